@@ -128,11 +128,10 @@ func (m *Mesh) Stuck(limit time.Duration) (ids []wire.NodeID) {
 		for k := range p.lanes {
 			if l := p.lanes[k].Load(); l != nil && l.Waiting() > limit {
 				ids = append(ids, id)
-				break
 			}
 		}
 	}
-	return ids
+	return slices.Compact(ids)
 }
 
 // Connected reports whether both connections to a peer are up.
