@@ -60,9 +60,7 @@ func (c clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, w
 func (c clients) Closed(s *gateway.Session) {
 	if a, ok := s.Attachment.(*attached); ok {
 		a.member.End()
-		if c.n.keep.Closed(s); s.CloseCode() != wire.Bye {
-			c.n.keep.Missed(s.Client())
-		}
+		c.n.keep.Closed(s)
 		if a.watcher != nil {
 			a.watcher.End()
 		}

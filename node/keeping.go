@@ -14,13 +14,13 @@ const storeReserve = 4
 
 func (n *Node) newKeeper() *keep.Keeper {
 	t := n.cfg.Timings
-	k := keep.New(n.ctx, keep.Config{
+	return keep.New(n.ctx, keep.Config{
 		HasRoom: func(size uint64) bool {
 			free, err := n.dir.Free()
 			return (n.cfg.StoreMax == 0 || size < n.cfg.StoreMax) && (err != nil || free >= storeReserve*n.cfg.MinFreeDisk)
 		},
-		Webhook: n.backends.Sender(),
-		Self:    n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, Log: n.log.With("part", "history"),
+		Webhook: n.backends.Sender(), Unnoticed: n.cfg.Idle + 4*t.Lease,
+		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, Log: n.log.With("part", "history"),
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,
 		Raft: store.Config{
 			Local: n.id, Await: n.mesh.AwaitRaft, Logger: n.log.With("part", "history"), Fatal: n.fatal,
@@ -32,8 +32,6 @@ func (n *Node) newKeeper() *keep.Keeper {
 		NoteMember: func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
 		Life:       n.routed,
 	})
-	n.backends.Missed = k.Missed
-	return k
 }
 
 func (c clients) Stored(s *gateway.Session, f *wire.Frame) {

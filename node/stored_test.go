@@ -214,6 +214,19 @@ func TestStoredWhileNodesRestart(t *testing.T) {
 	}
 }
 
+// TestStoredRightAfterLogin: a follower welcomes a client before its own table has the route.
+func TestStoredRightAfterLogin(t *testing.T) {
+	c := newCluster(t)
+	n1, n2, n3 := c.three()
+	alice := c.dial("alice", n1)
+	for i, n := range []*Node{n1, n2, n3, n1, n2, n3} {
+		id := fmt.Sprint("bob", i)
+		bob := c.dial(id, n)
+		alice.kept(client.ToClient(id), "welcome")
+		bob.receive()
+	}
+}
+
 // TestPhonesAreWoken: the back end hears of every message to somebody who is away, also when it was
 // down meanwhile and the writer has changed.
 func TestPhonesAreWoken(t *testing.T) {
@@ -274,6 +287,28 @@ func TestPhonesAreWoken(t *testing.T) {
 	}
 	_ = bob.conn.Close()
 	woken(4, "four", 4)
+}
+
+// TestPhoneIsWokenAfterRestart: a message is written to a connection that nobody reads. Then the
+// whole cluster ends, before it can notice that.
+func TestPhoneIsWokenAfterRestart(t *testing.T) {
+	c, hook := newCluster(t), newHook(t)
+	hooked := func(cfg *Config) {
+		cfg.Webhook = Webhook{URL: hook.url, Secret: hookSecret, Events: []string{webhook.Kept}}
+	}
+	n := c.found("n1", hooked)
+	alice, bob := c.dial("alice", n), rawLogin(t, n, "bob", 1, 1)
+	bob.want(wire.TypeWelcome)
+	alice.kept(client.ToClient("bob"), "into the void")
+	for _, away := range []string{"carol", "dave"} { // the writer gets past bob's message
+		alice.kept(client.ToClient(away), "later")
+		hook.has(c, webhook.Kept, away, "n1")
+	}
+	c.stop(n)
+	cfg := c.config("n1")
+	hooked(&cfg)
+	c.start(cfg)
+	hook.has(c, webhook.Kept, "bob", "n1")
 }
 
 // TestStoredInDatabase: the same in PostgreSQL, also after the writer has changed.

@@ -33,9 +33,6 @@ type Backends struct {
 	node func() string // this node's name
 	log  *slog.Logger
 
-	// Missed is called for each client of a dead node. It is set before clients log in.
-	Missed func(wire.ClientID)
-
 	events   *webhook.Sender // nil: no back end gets events
 	login    *webhook.Asker  // nil: no back end decides about logins
 	loginURL string

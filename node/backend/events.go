@@ -38,7 +38,7 @@ const maxLost = 200_000
 // routes are void afterwards. Call the returned function once, and say whether the incarnation has
 // ended. The clients are then reported in the background.
 func (b *Backends) Ending(table *raftfsm.FSM, node wire.NodeID, ends wire.Incarnation) func(ended bool) {
-	if !b.events.Wants(webhook.Disconnected) && !b.events.Wants(webhook.Kept) || ends == 0 {
+	if !b.events.Wants(webhook.Disconnected) || ends == 0 {
 		return func(bool) {}
 	}
 	name := node.String()
@@ -75,6 +75,5 @@ func (b *Backends) reportLost(ctx context.Context, view *raftfsm.View, name stri
 	}
 	for _, l := range all {
 		b.events.EmitWait(ctx, webhook.Session(webhook.Disconnected, name, l.client, l.epoch, webhook.NodeLost))
-		b.Missed(l.client)
 	}
 }

@@ -340,11 +340,9 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []O
 	return g.machine.state.Outdated(now, from)
 }
 
-// Unpushed implements Store.
-func (g *Group) Unpushed(_ context.Context, since time.Time) (at At, err error) {
-	defer g.machine.judge(&err)
+// Pushed implements Store.
+func (g *Group) Pushed(context.Context) (At, error) {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
-	at, err = g.machine.state.before(since)
-	return max(at, g.machine.state.now().pushed), err
+	return g.machine.state.now().pushed, nil
 }

@@ -179,9 +179,8 @@ type Store interface {
 	// Outdated returns ops that delete what the rules no longer keep. It looks at some
 	// conversations behind from, which is empty at first. next is empty after the last one.
 	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
-	// Unpushed returns from where on the webhook must hear of messages. Earlier than since, it need
-	// not.
-	Unpushed(ctx context.Context, since time.Time) (At, error)
+	// Pushed returns the highest Seq of an op of that kind.
+	Pushed(ctx context.Context) (At, error)
 }
 
 // Errors of a Store.

@@ -29,6 +29,12 @@ func suite(t *testing.T, s history.Store) {
 	t.Run("whole", func(t *testing.T) { testWhole(as("walter"), as("wendy")) })
 	t.Run("rules", func(t *testing.T) { testRules(as("rupert"), as("sybil")) })
 	t.Run("feed", func(t *testing.T) { testFeed(t, s, as("quentin")) })
+	t.Run("pushed", func(t *testing.T) {
+		as("trent").do(history.Op{Kind: history.Pushed, Seq: 7}, history.Op{Kind: history.Pushed, Seq: 5})
+		if at, err := s.Pushed(t.Context()); at != 7 || err != nil {
+			t.Errorf("the webhook has heard of %d, %v; want 7", at, err)
+		}
+	})
 }
 
 func testDirect(alice, bob *user) {

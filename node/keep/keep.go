@@ -47,6 +47,8 @@ type Config struct {
 	// without the log.
 	HasRoom func(size uint64) bool
 	Webhook *webhook.Sender // hears of messages to users who are away; nil: no back end does
+	// Unnoticed is how long a route can outlive the connection of its client.
+	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.
 	Life func() *route.Life
 }
@@ -64,14 +66,10 @@ type Keeper struct {
 	line     line
 	writer   writer
 	position atomic.Uint64 // the last change that the sessions here have got
-	before   atomic.Uint64 // position some time ago, see passed
-	noted    time.Duration // owned by the goroutine that dispatches: when before was set
-	between  uint64        // likewise: position then
 	full     atomic.Bool   // this node's copy has no room
 	wanted   history.At    // owned by keepCopy: a position that the copy did not have, see tend
 	isMember bool          // likewise: NoteMember was called
 	keptUp   atomic.Int64  // when the copy last reached wanted, by clock.Now
-	missed   work.Queue[wire.ClientID]
 	asks     chan struct{} // questions in progress
 
 	mu      sync.Mutex
@@ -85,7 +83,6 @@ const asksAtOnce = 64
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg, ctx: ctx, asks: make(chan struct{}, asksAtOnce), readers: map[wire.ClientID][]*Reader{}}
-	k.missed = work.Queue[wire.ClientID]{Group: &k.group, Limit: 1 << 20, Batch: 1000, Do: k.pushMissed}
 	k.line.init(k)
 	k.writer.init(k)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))

@@ -113,7 +113,6 @@ func (k *Keeper) Closed(s Session) {
 // begins notes from where on the writer's changes come. If some are left out, all readers ask the
 // store for what they missed.
 func (k *Keeper) begins(at history.At) {
-	k.before.CompareAndSwap(0, uint64(at))
 	if at == history.At(k.position.Swap(uint64(at))) {
 		return
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/history"
 	"imroute/node/own"
 	"imroute/node/route"
@@ -177,7 +176,6 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *history.Change) {
 	k.position.Store(uint64(c.At)) // first, so that a new reader asks the store for this change
-	k.passed(uint64(c.At))
 	if c.Kind == 0 {
 		return
 	}
@@ -206,22 +204,13 @@ func (k *Keeper) dispatch(c *history.Change) {
 		if l == nil || c.Kind != history.Send || user != c.To.Name {
 			continue
 		}
-		for _, d := range k.cfg.Table.Devices(id, nil) { // clients that do not use sync
-			if h := l.Find(d.Client, d.Epoch); h != nil {
+		// Clients that do not use sync. The table here may not have a login of a moment ago.
+		k.give(live, l.Current(id))
+		for _, d := range k.cfg.Table.Devices(id, nil) {
+			if h := l.Current(d.Client); d.Client != id {
 				k.give(live, h)
 			}
 		}
-	}
-}
-
-// silence is longer than a broken connection can stay unnoticed.
-const silence = 45 * time.Second
-
-// passed remembers a position that is older than silence.
-func (k *Keeper) passed(at uint64) {
-	if now := clock.Now(); now-k.noted >= silence {
-		k.before.Store(k.between)
-		k.noted, k.between = now, at-1
 	}
 }
 

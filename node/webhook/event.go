@@ -61,6 +61,8 @@ type Event struct {
 	Seq     uint64 `json:"seq,string,omitempty"`
 	Text    string `json:"text,omitempty"`
 	Payload []byte `json:"payload_b64,omitempty"` // in place of Text, if that is no text
+	// Text or Payload has only the start of the message.
+	Truncated bool `json:"truncated,omitempty"`
 	// Messages that the user has not read, for the badge.
 	Unread int `json:"unread,omitempty"`
 }

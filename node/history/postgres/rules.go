@@ -13,12 +13,11 @@ import (
 // outdatedOnce bounds how many conversations one call of Outdated looks at.
 const outdatedOnce = 1000
 
-// Unpushed implements history.Store. It looks back from the end, which is not far.
-func (s *Store) Unpushed(ctx context.Context, since time.Time) (at history.At, err error) {
+// Pushed implements history.Store.
+func (s *Store) Pushed(ctx context.Context) (at history.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	err = s.pool.QueryRow(ctx, `select greatest(pushed, coalesce(
-		(select at from imroute.change where time < $1 order by at desc limit 1), 0)) from imroute.progress`, since).Scan(&at)
+	err = s.pool.QueryRow(ctx, "select pushed from imroute.progress").Scan(&at)
 	return at, explain(err)
 }
 

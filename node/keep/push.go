@@ -1,0 +1,235 @@
+package keep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/history"
+	"imroute/node/webhook"
+)
+
+const (
+	pushTick    = 100 * time.Millisecond // between two looks for new messages
+	reviewTick  = time.Second            // between two looks at the users in doubt
+	reconnects  = 2 * time.Second        // a client may take this long before its phone is woken
+	pushMembers = 1000                   // the largest group whose members are told one by one
+	pushBytes   = 2 << 10                // of a payload; APNs and FCM take 4 KiB in all
+)
+
+// pusher tells the back end of messages to users who are away. The writer runs one for each term.
+//
+// A route does not prove that a message arrived, because the connection may be broken already. Such
+// a message is in doubt until the route has outlived any broken connection. The store notes the
+// last change before the first doubt. So the next writer repeats some events, and leaves out none.
+type pusher struct {
+	store     history.Store
+	node      string        // the name of this node
+	unnoticed time.Duration // see Config.Unnoticed
+	connected func(user wire.ClientID) bool
+	deliver   func([]webhook.Event) bool
+
+	at     history.At               // the last change that follow has handled
+	doubts map[wire.ClientID]*doubt // of users who are connected, or were a moment ago
+	events []webhook.Event          // wait for flush
+}
+
+// doubt has the messages that may not have reached a user: those behind since, up to last.
+type doubt struct {
+	since, last history.At
+	next        history.At    // becomes since if the user still has a route at the time due
+	due         time.Duration // by clock.Now
+	seen        time.Duration // when the user last had a route
+}
+
+// keepPushing calls push while this node writes, if a back end wants to hear of messages.
+func (k *Keeper) keepPushing() {
+	for k.cfg.Webhook.Wants(webhook.Kept) && clock.Sleep(k.ctx, time.Second) {
+		c := k.copy.Load()
+		if c == nil {
+			continue
+		}
+		if err := k.push(k.ctx, c); k.ctx.Err() == nil && !errors.Is(err, history.ErrNotWriter) {
+			k.cfg.Log.Warn("the back end does not hear of messages to users who are away; trying again", "err", err)
+		}
+	}
+}
+
+// push runs a pusher until something fails, or another node writes.
+func (k *Keeper) push(ctx context.Context, c *home) error {
+	term, err := k.writer.lead(c)
+	if err != nil {
+		return err
+	}
+	noted, err := c.Pushed(ctx)
+	p := pusher{
+		store: c.Store, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
+		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
+		at:        noted, doubts: map[wire.ClientID]*doubt{},
+	}
+	for reviewed := clock.Now(); err == nil; err = errors.Join(err, ctx.Err()) {
+		switch l := c.Leadership(); {
+		case !l.Leading || l.Term != term:
+			return history.ErrNotWriter
+		case clock.Now()-reviewed >= reviewTick:
+			var done history.At
+			if done, err = p.review(ctx, clock.Now()); err == nil && done > noted {
+				noted, err = done, k.writer.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(done)})
+			}
+			reviewed = clock.Now()
+		case p.at < c.Last():
+			err = p.follow(ctx, clock.Now())
+		default:
+			clock.Sleep(ctx, pushTick)
+		}
+	}
+	return err
+}
+
+// follow handles the next changes.
+func (p *pusher) follow(ctx context.Context, now time.Duration) error {
+	some, err := p.store.Feed(ctx, p.at)
+	if err != nil {
+		return err
+	}
+	away := map[wire.ClientID][]*history.Change{}
+	for i := range some {
+		m := &some[i]
+		users, err := p.recipients(ctx, m)
+		if err != nil {
+			return err
+		}
+		for _, name := range users {
+			user := wire.ClientID{Tenant: m.Tenant, ID: name}
+			switch d := p.doubts[user]; {
+			case name == history.UserOf(m.From):
+			case d != nil:
+				d.last = m.At
+			case name != "" && p.connected(user):
+				p.doubts[user] = &doubt{since: m.At - 1, last: m.At, next: m.At, due: now + p.unnoticed, seen: now}
+			default:
+				away[user] = append(away[user], m)
+			}
+		}
+	}
+	for user, messages := range away {
+		if err := p.tell(ctx, user, messages); err != nil {
+			return err
+		}
+	}
+	p.at = some[len(some)-1].At
+	return p.flush()
+}
+
+// recipients returns the users who get a change if it is a message. One empty name stands for all
+// members of a large group.
+func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, error) {
+	if m.Kind != history.Send {
+		return nil, nil
+	}
+	if m.To.Kind != wire.ToGroup {
+		return []string{m.To.Name}, nil
+	}
+	r, err := p.store.Ask(ctx, history.Question{Tenant: m.Tenant, With: m.To, Members: true}, 0)
+	if len(r.Members) > pushMembers {
+		return []string{""}, nil
+	}
+	return r.Members, err
+}
+
+// review ends the doubts about users who have stayed long enough, or have left. No message up to
+// done needs an event any more.
+func (p *pusher) review(ctx context.Context, now time.Duration) (done history.At, err error) {
+	done = p.at
+	for user, d := range p.doubts {
+		if p.connected(user) {
+			if d.seen = now; now >= d.due {
+				d.since, d.next, d.due = d.next, d.last, now+p.unnoticed
+			}
+		} else if now-d.seen >= reconnects {
+			if err := p.missed(ctx, user, d); err != nil {
+				return 0, err
+			}
+		}
+		if d.since < d.last {
+			done = min(done, d.since)
+		} else {
+			delete(p.doubts, user)
+		}
+	}
+	return done, p.flush()
+}
+
+// missed tells of the messages in doubt, because their recipient has left.
+func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error {
+	for d.since < d.last {
+		q := history.Question{Tenant: user.Tenant, User: user.ID, Since: d.since, Limit: history.MaxPage, Whole: 1}
+		r, err := p.store.Ask(ctx, q, d.last)
+		if err != nil {
+			return err
+		}
+		var messages []*history.Change
+		for i, m := range r.Changes {
+			if m.Kind == history.Send && m.At <= d.last && history.UserOf(m.From) != user.ID {
+				messages = append(messages, &r.Changes[i])
+			}
+		}
+		if err := p.tell(ctx, user, messages); err != nil {
+			return err
+		}
+		d.since = r.At
+	}
+	return nil
+}
+
+// tell adds an event for each message that a user has not read.
+func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
+	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID}, 0)
+	if err != nil {
+		return err
+	}
+	read, unread := map[history.Address]history.Seq{}, 0
+	for _, h := range r.Heads {
+		read[h.To], unread = h.Read, unread+h.Unread
+	}
+	for _, m := range messages {
+		if !m.Gone && m.Seq > read[m.Seen(user.ID)] {
+			p.events = append(p.events, p.event(user, m, unread))
+		}
+	}
+	if len(p.events) < pushMembers {
+		return nil
+	}
+	return p.flush()
+}
+
+// flush returns once the back end has the events.
+func (p *pusher) flush() error {
+	if len(p.events) > 0 && !p.deliver(p.events) {
+		return history.ErrNotWriter // this node ends
+	}
+	p.events = nil
+	return nil
+}
+
+func (p *pusher) event(to wire.ClientID, m *history.Change, unread int) webhook.Event {
+	e := webhook.Event{
+		ID: fmt.Sprintf("%s-%d-%016x", webhook.Kept, m.At, to.Hash()), Event: webhook.Kept, Time: m.Time.UTC(), Node: p.node,
+		Client: to.ID, Tenant: to.Tenant, From: m.From, Seq: uint64(m.Seq), Unread: unread,
+		Message: wire.MessageID{Instance: m.Sender, Counter: m.ID}.String(), Truncated: len(m.Payload) > pushBytes,
+	}
+	if m.To.Kind == wire.ToGroup {
+		e.Group = m.To.Name
+	}
+	if start := m.Payload[:min(len(m.Payload), pushBytes)]; utf8.Valid(m.Payload) {
+		e.Text = strings.ToValidUTF8(string(start), "") // the cut may split a character
+	} else {
+		e.Payload = start
+	}
+	return e
+}
