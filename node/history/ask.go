@@ -247,16 +247,15 @@ func (s *State) headFor(user, conv hash, m *Membership, last At) (h Head, err er
 	return h, err
 }
 
-// Feed returns changes in their order, see Store. If there are none, changed is closed when there
-// are.
-func (s *State) Feed(after At) (some []Change, changed <-chan struct{}, err error) {
+// Feed returns changes in their order, see Store.
+func (s *State) Feed(after At) (some []Change, err error) {
 	s.mu.RLock()
-	last, changed, some := s.last, s.changed, s.tail.After(after)
+	last, some := s.last, s.tail.After(after)
 	s.mu.RUnlock()
 	if len(some) == 0 && after < last {
 		some, err = s.between(after, last)
 	}
-	return some, changed, err
+	return some, err
 }
 
 // feedMost is how many changes Feed returns at a time.

@@ -134,27 +134,11 @@ func (g *Group) Ask(_ context.Context, q Question, known At) (r Reply, err error
 }
 
 // Feed implements Store.
-func (g *Group) Feed(ctx context.Context, after At) (some []Change, err error) {
+func (g *Group) Feed(_ context.Context, after At) (some []Change, err error) {
 	defer g.machine.judge(&err)
-	for {
-		some, changed, replaced, err := g.machine.feed(after)
-		if len(some) > 0 || err != nil {
-			return some, err
-		}
-		select {
-		case <-changed:
-		case <-replaced:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-func (m *machine) feed(after At) (some []Change, changed, replaced <-chan struct{}, err error) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	some, changed, err = m.state.Feed(after)
-	return some, changed, m.replaced, err
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Feed(after)
 }
 
 // Last implements Store.

@@ -1,7 +1,6 @@
 package history_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -186,9 +185,7 @@ func TestMinority(t *testing.T) {
 	if err := <-done; err == nil {
 		t.Error("one of three members is enough to store a message")
 	}
-	over, end := context.WithCancel(t.Context())
-	end()
-	if some, err := leader.Feed(over, last); err == nil {
+	if some, _ := leader.Feed(t.Context(), last); len(some) > 0 {
 		t.Errorf("the feed has %s, which no majority has", texts(some))
 	}
 	if err := leader.Close(); err != nil {

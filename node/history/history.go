@@ -170,8 +170,8 @@ type Store interface {
 	Append(ops []Op, done func([]Answer, error))
 	// Ask answers a question. The reply contains every change up to known, at least.
 	Ask(ctx context.Context, q Question, known At) (Reply, error)
-	// Feed returns changes of all conversations in their order, beginning behind after. It waits
-	// until there is one. Changes of Kind 0 are deleted ones. The caller must not change the
+	// Feed returns changes of all conversations in their order, beginning behind after. It returns
+	// none if after is Last. Changes of Kind 0 are deleted ones. The caller must not change the
 	// payloads.
 	Feed(ctx context.Context, after At) ([]Change, error)
 	// Last returns the last change.

@@ -33,10 +33,9 @@ type State struct {
 
 	mu sync.RWMutex // held by the goroutine that applies when it changes progress
 	progress
-	tail    Tail          // up to last
-	changed chan struct{} // closed and replaced when there are changes
-	begun   atomic.Uint64 // the last entry of which something may be in db
-	freed   atomic.Bool   // nothing was deleted since Free
+	tail  Tail          // up to last
+	begun atomic.Uint64 // the last entry of which something may be in db
+	freed atomic.Bool   // nothing was deleted since Free
 
 	checked   *pebble.Snapshot // after the last Check; nil: it was compared
 	checkedAt uint64
@@ -103,7 +102,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 		c.Unref()
 		return nil, unusable(err)
 	}
-	s := &State{db: db, cache: c, changed: make(chan struct{}), senders: recent.Map[uint64, Latest]{Limit: 1 << 16}}
+	s := &State{db: db, cache: c, senders: recent.Map[uint64, Latest]{Limit: 1 << 16}}
 	b, err := s.get([]byte{rowProgress})
 	switch {
 	case err == nil && b != nil && len(b) != 5*8:
@@ -232,11 +231,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 			}
 		}
 	}
-	if len(b.Fresh) > 0 {
-		s.tail.Add(b.Fresh)
-		close(s.changed)
-		s.changed = make(chan struct{})
-	}
+	s.tail.Add(b.Fresh)
 	return answers, nil
 }
 

@@ -1,8 +1,6 @@
 package history_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -302,17 +300,7 @@ func testFeed(t *testing.T, s history.Store, u *user) {
 	if err != nil || len(some) != 1 || some[0].At != last+1 || string(some[0].Payload) != "x" {
 		t.Fatalf("%+v, %v", some, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
-	defer cancel()
-	if some, err := s.Feed(ctx, s.Last()); !errors.Is(err, context.DeadlineExceeded) {
+	if some, err := s.Feed(t.Context(), s.Last()); len(some) > 0 || err != nil {
 		t.Errorf("a feed without news: %+v, %v", some, err)
 	}
-	woken := make(chan string)
-	last = s.Last()
-	go func() {
-		some, _ := s.Feed(t.Context(), last)
-		woken <- texts(some)
-	}()
-	u.say("#feed", "y")
-	u.want("woken", <-woken, "q2:y")
 }

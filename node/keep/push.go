@@ -94,7 +94,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 // follow handles the next changes.
 func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	some, err := p.store.Feed(ctx, p.at)
-	if err != nil {
+	if err != nil || len(some) == 0 {
 		return err
 	}
 	away := map[wire.ClientID][]*history.Change{}

@@ -52,8 +52,7 @@ func (p *phones) Ask(_ context.Context, q history.Question, known history.At) (h
 }
 
 func (p *phones) Feed(_ context.Context, after history.At) ([]history.Change, error) {
-	some, _, err := p.state.Feed(after)
-	return some, err
+	return p.state.Feed(after)
 }
 
 func (p *phones) do(op history.Op) {

@@ -25,7 +25,10 @@ type writer struct {
 	queue work.Queue[written]
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
-	slots chan struct{}
+	slots   chan struct{}
+	waiting atomic.Int64  // the cost of the ops in queue
+	large   chan struct{} // gets a token when waiting reaches largeBatch; capacity 1
+	lines   sync.Map      // has each *served as a key
 
 	leads  chan struct{} // full while lead runs, which takes time
 	term   uint64        // owned by lead: this node writes in it
@@ -47,49 +50,91 @@ const (
 	batchBytes = 512 << 10
 )
 
+// A batch costs an fsync and a round trip on every voter, however small it is. So the writer rests
+// after a batch for as long as that took, unless a large one waits. It does not rest after a single
+// op, because nobody else may be sending. DESIGN.md has the figures.
+const (
+	largeBatch = 48 << 10 // see cost: about 100 messages of 300 bytes
+	maxRest    = 10 * time.Millisecond
+)
+
 func (w *writer) init(k *Keeper) {
+	w.large = make(chan struct{}, 1)
 	w.k, w.slots, w.cares, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1), make(chan struct{}, 1)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * lineOps, Batch: batchOps, Do: w.append}
 }
 
-// append appends a batch. It returns as soon as the next one may follow.
+// append appends ops in batches. It returns when the next batch should follow.
 func (w *writer) append(all []written) {
+	began, alone := time.Now(), len(all) == 1
+	var stored <-chan struct{}
 	for len(all) > 0 {
 		size, n := 0, 0
-		for ; n < len(all) && (n == 0 || size < batchBytes); n++ {
+		for ; n < len(all) && size < batchBytes; n++ {
 			size += len(all[n].op.Payload)
 		}
-		w.slots <- struct{}{}
-		some := slices.DeleteFunc(all[:n], w.refuse)
-		all = all[n:]
-		if n = len(some); n == 0 {
-			<-w.slots
-			continue
-		}
-		done := func(answers []history.Answer, err error) {
-			<-w.slots
-			for i := range some {
-				var a history.Answer
-				if err == nil {
-					a = answers[i]
-				}
-				if some[i].op.Kind == history.Rule {
-					w.tidyAt.Store(0)
-				}
-				some[i].done(a, err)
-			}
-		}
-		c := w.k.copy.Load()
-		if c == nil {
-			done(nil, history.ErrNotWriter)
-			continue
-		}
-		ops := make([]history.Op, n)
-		for i := range some {
-			ops[i] = some[i].op
-		}
-		c.Append(ops, done)
+		stored, all = w.store(all[:n]), all[n:]
 	}
+	if await(w, stored) && !alone {
+		await(w, time.After(min(time.Since(began), maxRest)))
+	}
+}
+
+// await waits for c. It returns false as soon as enough ops wait for a large batch.
+func await[T any](w *writer, c <-chan T) bool {
+	for w.waiting.Load() < largeBatch {
+		select {
+		case <-c:
+			return true
+		case <-w.large:
+		}
+	}
+	return false
+}
+
+// store begins to store one batch. The channel is closed when all ops have their answers.
+func (w *writer) store(batch []written) <-chan struct{} {
+	w.slots <- struct{}{}
+	for i := range batch {
+		w.waiting.Add(-int64(cost(&batch[i].op)))
+	}
+	batch = slices.DeleteFunc(batch, w.refuse)
+	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
+	for i := range batch {
+		ops[i] = batch[i].op
+	}
+	done := func(answers []history.Answer, err error) {
+		for i := range batch {
+			var a history.Answer
+			if err == nil {
+				a = answers[i]
+			}
+			if ops[i].Kind == history.Rule {
+				w.tidyAt.Store(0)
+			}
+			batch[i].done(a, err)
+		}
+		<-w.slots
+		close(stored)
+		for s := range w.lines.Range {
+			work.Wake(s.(*served).news)
+		}
+	}
+	if c := w.k.copy.Load(); c != nil && len(ops) > 0 {
+		c.Append(ops, done)
+	} else {
+		done(nil, history.ErrNotWriter)
+	}
+	return stored
+}
+
+// add queues an op for the next batch.
+func (w *writer) add(r written) error {
+	err := w.queue.Add(r)
+	if err == nil && w.waiting.Add(int64(cost(&r.op))) >= largeBatch {
+		work.Wake(w.large)
+	}
+	return err
 }
 
 // refuse answers an op that must not be stored.
@@ -128,12 +173,11 @@ type served struct {
 	ctx  context.Context
 	end  context.CancelCauseFunc
 
-	writing chan struct{} // full during a write
-	out     *bufio.Writer
+	out *bufio.Writer // owned by the goroutine that feeds
 
 	mu      sync.Mutex
 	answers []answered
-	news    chan struct{} // has a token if there are answers; capacity 1
+	news    chan struct{} // has a token after a batch; capacity 1
 	room    chan struct{} // one for each op without an answer
 	full    bool          // owned by the goroutine that reads
 }
@@ -156,7 +200,7 @@ const lineOps = 1 << 14
 func (w *writer) serve(conn net.Conn) {
 	defer conn.Close()
 	s := &served{
-		w: w, conn: conn, out: bufio.NewWriterSize(conn, 64<<10), writing: make(chan struct{}, 1),
+		w: w, conn: conn, out: bufio.NewWriterSize(conn, 64<<10),
 		news: make(chan struct{}, 1), room: make(chan struct{}, lineOps),
 	}
 	s.ctx, s.end = context.WithCancelCause(w.k.ctx)
@@ -196,7 +240,7 @@ func (w *writer) serve(conn net.Conn) {
 	if err != nil || !leads {
 		return
 	}
-	for _, f := range []func() error{func() error { return s.feed(c, welcome.Position) }, s.answer, func() error { return s.watch(c, term) }} {
+	for _, f := range []func() error{func() error { return s.feed(c, welcome.Position) }, func() error { return s.watch(c, term) }} {
 		if !w.k.group.Go(func() { s.end(f()) }) {
 			return
 		}
@@ -250,8 +294,6 @@ const maxBehind = 100_000
 const lineWait = 10 * time.Second
 
 func (s *served) write(f func() error) error {
-	s.writing <- struct{}{}
-	defer func() { <-s.writing }()
 	_ = s.conn.SetWriteDeadline(time.Now().Add(lineWait))
 	if err := f(); err != nil {
 		return err
@@ -259,29 +301,40 @@ func (s *served) write(f func() error) error {
 	return s.out.Flush()
 }
 
-func writeAll[T any](s *served, all []T, one func(*bufio.Writer, *T) error) error {
-	return s.write(func() error {
-		for i := range all {
-			if err := one(s.out, &all[i]); err != nil {
-				return err
+// feed writes all changes behind a position, and the answers. Those of a batch share one write.
+func (s *served) feed(c *home, at history.At) (err error) {
+	s.w.lines.Store(s, nil)
+	defer s.w.lines.Delete(s)
+	alive := time.NewTicker(aliveEvery)
+	defer alive.Stop()
+	for err == nil {
+		if at >= c.Last() {
+			select {
+			case <-s.news:
+			case <-alive.C:
+			case <-s.ctx.Done():
+				return context.Cause(s.ctx)
 			}
 		}
-		return nil
-	})
-}
-
-// feed writes all changes behind a position.
-func (s *served) feed(c *home, at history.At) error {
-	for {
-		some, err := c.Feed(s.ctx, at)
-		if err != nil {
+		s.mu.Lock()
+		answers := s.answers
+		s.answers = nil
+		s.mu.Unlock()
+		var changes []history.Change
+		if changes, err = c.Feed(s.ctx, at); err != nil {
 			return err
 		}
-		if err := writeAll(s, some, writeChange); err != nil {
-			return err
-		}
-		at = some[len(some)-1].At
+		err = s.write(func() error { // the last write also returns the errors of earlier ones
+			for i := range changes {
+				_, at = writeChange(s.out, &changes[i]), changes[i].At
+			}
+			for i := range answers {
+				_ = writeAnswer(s.out, &answers[i])
+			}
+			return writeBlock(s.out, frameAlive, nil)
+		})
 	}
+	return err
 }
 
 // read takes ops until the line ends.
@@ -304,7 +357,7 @@ func (s *served) read(in *bufio.Reader) error {
 		case <-s.ctx.Done():
 			return context.Cause(s.ctx)
 		}
-		err = s.w.queue.Add(written{op, func(a history.Answer, err error) {
+		err = s.w.add(written{op, func(a history.Answer, err error) {
 			<-s.room
 			if err != nil { // the node repeats the op at the next writer
 				s.end(err)
@@ -322,29 +375,4 @@ func (s *served) reply(ref uint64, a history.Answer) {
 	s.mu.Lock()
 	s.answers = append(s.answers, answered{ref, a})
 	s.mu.Unlock()
-	work.Wake(s.news)
-}
-
-// answer writes answers as they come.
-func (s *served) answer() error {
-	alive := time.NewTicker(aliveEvery)
-	defer alive.Stop()
-	for {
-		select {
-		case <-s.news:
-		case <-alive.C:
-			if err := s.write(func() error { return writeBlock(s.out, frameAlive, nil) }); err != nil {
-				return err
-			}
-		case <-s.ctx.Done():
-			return context.Cause(s.ctx)
-		}
-		s.mu.Lock()
-		some := s.answers
-		s.answers = nil
-		s.mu.Unlock()
-		if err := writeAll(s, some, writeAnswer); err != nil {
-			return err
-		}
-	}
 }

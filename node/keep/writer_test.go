@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
@@ -63,6 +65,38 @@ func TestNoOvertaking(t *testing.T) {
 	if got := fmt.Sprint(s.stored); got != "[2]" || failed != 3 {
 		t.Errorf("the writer stored %s after a failure, and %d ops failed", got, failed)
 	}
+}
+
+// slowDisk is a store that takes 4 ms for a batch. It notes the size and the start of each.
+type slowDisk struct {
+	history.Store
+	began   time.Time
+	batches []string
+}
+
+func (s *slowDisk) Append(ops []history.Op, done func([]history.Answer, error)) {
+	s.batches = append(s.batches, fmt.Sprint(len(ops), " at ", time.Since(s.began)))
+	time.AfterFunc(4*time.Millisecond, func() { done(make([]history.Answer, len(ops)), nil) })
+}
+
+// TestRests: the writer rests after a batch of several ops, unless a large one waits.
+func TestRests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var k Keeper
+		k.writer.init(&k)
+		s := &slowDisk{began: time.Now()}
+		k.copy.Store(&home{Store: s})
+		for _, m := range []struct{ ms, size int }{{0, 1}, {1, 1}, {3, 1}, {5, 1}, {11, 1}, {13, 1}, {14, largeBatch}} {
+			<-time.After(time.Duration(m.ms)*time.Millisecond - time.Since(s.began))
+			if err := k.writer.add(written{history.Op{Payload: make([]byte, m.size)}, func(history.Answer, error) {}, t.Context()}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		k.group.Wait()
+		if got, want := strings.Join(s.batches, ", "), "1 at 0s, 2 at 4ms, 2 at 12ms, 2 at 14ms"; got != want {
+			t.Errorf("batches: %s; want %s", got, want)
+		}
+	})
 }
 
 // TestLag: a recovered cluster counts on in a new generation.

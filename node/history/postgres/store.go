@@ -28,10 +28,9 @@ type Store struct {
 	writing sync.Mutex // held during an Append
 	term    uint64     // of this writer, see Lead; guarded by writing
 
-	mu      sync.Mutex
-	last    history.At
-	tail    history.Tail  // of what this node wrote
-	changed chan struct{} // closed and replaced when last rises
+	mu   sync.Mutex
+	last history.At
+	tail history.Tail // of what this node wrote
 }
 
 var _ history.Store = (*Store)(nil)
@@ -40,8 +39,6 @@ const (
 	// askWait and writeWait bound what the database may take for a question and for a batch.
 	askWait   = 10 * time.Second
 	writeWait = 30 * time.Second
-	// pollWait is how often Feed looks for changes that another node wrote.
-	pollWait = 200 * time.Millisecond
 )
 
 // Open connects to a database and makes the tables if there are none. Once ctx has ended, nothing
@@ -58,7 +55,7 @@ func Open(ctx context.Context, url string, log *slog.Logger) (*Store, error) {
 	if err != nil {
 		return nil, explain(err)
 	}
-	s := &Store{pool: pool, log: log, ctx: ctx, changed: make(chan struct{})}
+	s := &Store{pool: pool, log: log, ctx: ctx}
 	if err := s.prepare(ctx); err != nil {
 		s.Close()
 		return nil, explain(err)
@@ -96,52 +93,32 @@ func (s *Store) Append(ops []history.Op, done func([]history.Answer, error)) {
 	done(answers, explain(err))
 }
 
-// reached notes the last change, and wakes every Feed if it is new. fresh are changes of this node.
-// With rewritten, earlier ones have lost something.
+// reached notes the last change. fresh are changes of this node. With rewritten, earlier ones have
+// lost something.
 func (s *Store) reached(last history.At, fresh []history.Change, rewritten bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tail.Add(fresh); rewritten {
 		s.tail = history.Tail{}
 	}
-	if last > s.last {
-		s.last = last
-		close(s.changed)
-		s.changed = make(chan struct{})
-	}
+	s.last = max(s.last, last)
 }
 
 // Last returns the last change that this node knows of. It learns of those by other nodes from Ask
-// and Feed.
+// and Lead.
 func (s *Store) Last() history.At {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.last
 }
 
-// Feed implements history.Store. It hears of this node's own changes at once.
+// Feed implements history.Store.
 func (s *Store) Feed(ctx context.Context, after history.At) ([]history.Change, error) {
-	poll := time.NewTicker(pollWait)
-	defer poll.Stop()
-	for look := false; ; {
-		s.mu.Lock()
-		changed, last, known := s.changed, s.last, s.tail.After(after)
-		s.mu.Unlock()
-		if len(known) > 0 {
-			return known, nil
-		}
-		if look || after < last {
-			if some, err := s.behind(ctx, after); len(some) > 0 || err != nil && ctx.Err() == nil {
-				return some, err
-			}
-		}
-		select {
-		case <-changed:
-			look = false
-		case <-poll.C:
-			look = true
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
+	s.mu.Lock()
+	last, known := s.last, s.tail.After(after)
+	s.mu.Unlock()
+	if len(known) > 0 || after >= last {
+		return known, nil
 	}
+	return s.behind(ctx, after)
 }
