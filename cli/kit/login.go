@@ -120,7 +120,7 @@ func (o *LoginOptions) clientAddrs(ctx context.Context, api Target, apiErr error
 	var addrs []string
 	draining := false
 	for _, n := range nodes {
-		if n.State == admin.StateUp {
+		if n.State == admin.StateUp && n.ClientTCP != "" {
 			addrs = append(addrs, n.ClientTCP)
 		}
 		draining = draining || n.State == admin.StateDraining

@@ -110,8 +110,10 @@ func learn(ctx context.Context, a *kit.App, name string) (kit.ClusterContext, er
 	nodes, err := kit.Call(ctx, a, (*admin.Client).Nodes)
 	c := kit.ClusterContext{Name: name, Cluster: s.ClusterID, Token: t.TokenFor(s.ClusterID), Admin: t.Admin, CA: t.CA}
 	for _, n := range nodes {
-		if n.State != admin.StateDown {
+		if n.State != admin.StateDown && n.ClientTCP != "" {
 			c.Client = append(c.Client, n.ClientTCP)
+		}
+		if n.State != admin.StateDown && n.Admin != "" {
 			c.Admin = append(c.Admin, t.AdminAddr(n))
 		}
 	}

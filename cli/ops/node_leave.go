@@ -178,7 +178,7 @@ func others(ctx context.Context, a *kit.App, c *admin.Client, n admin.Node) (*ad
 	}
 	var rest []string
 	for _, m := range nodes {
-		if m.ID != n.ID && m.State != admin.StateDown {
+		if m.ID != n.ID && m.State != admin.StateDown && m.Admin != "" {
 			rest = append(rest, t.AdminAddr(m))
 		}
 	}

@@ -179,7 +179,7 @@ type Store interface {
 	// Outdated returns ops that delete what the rules no longer keep. It looks at some
 	// conversations behind from, which is empty at first. next is empty after the last one.
 	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
-	// Pushed returns the highest Seq of an op of that kind.
+	// Pushed returns the last change that needs no more events of the webhook.
 	Pushed(ctx context.Context) (At, error)
 }
 

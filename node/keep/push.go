@@ -19,6 +19,7 @@ const (
 	reviewTick  = time.Second            // between two looks at the users in doubt
 	reconnects  = 2 * time.Second        // a client may take this long before its phone is woken
 	pushMembers = 1000                   // the largest group whose members are told one by one
+	pushEvents  = 1000                   // that may wait in memory
 	pushBytes   = 2 << 10                // of a payload; APNs and FCM take 4 KiB in all
 )
 
@@ -43,7 +44,7 @@ type pusher struct {
 type doubt struct {
 	since, last history.At
 	next        history.At    // becomes since if the user still has a route at the time due
-	due         time.Duration // by clock.Now
+	due         time.Duration // by the clock of push
 	seen        time.Duration // when the user last had a route
 }
 
@@ -72,18 +73,22 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
 		at:        noted, doubts: map[wire.ClientID]*doubt{},
 	}
+	var now time.Duration // stands still while routes cannot end, because no node leads their table
 	for reviewed := clock.Now(); err == nil; err = errors.Join(err, ctx.Err()) {
 		switch l := c.Leadership(); {
 		case !l.Leading || l.Term != term:
 			return history.ErrNotWriter
 		case clock.Now()-reviewed >= reviewTick:
+			if _, led := k.cfg.Routing.Leader(); led {
+				now += reviewTick
+			}
 			var done history.At
-			if done, err = p.review(ctx, clock.Now()); err == nil && done > noted {
+			if done, err = p.review(ctx, now); err == nil && done > noted {
 				noted, err = done, k.writer.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(done)})
 			}
 			reviewed = clock.Now()
 		case p.at < c.Last():
-			err = p.follow(ctx, clock.Now())
+			err = p.follow(ctx, now)
 		default:
 			clock.Sleep(ctx, pushTick)
 		}
@@ -95,6 +100,10 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	some, err := p.store.Feed(ctx, p.at)
 	if err != nil || len(some) == 0 {
+		return err
+	}
+	if noted, err := p.store.Pushed(ctx); err != nil || noted > p.at {
+		p.at = noted // a restored backup brings its own position
 		return err
 	}
 	away := map[wire.ClientID][]*history.Change{}
@@ -202,7 +211,7 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 			p.events = append(p.events, p.event(user, m, unread))
 		}
 	}
-	if len(p.events) < pushMembers {
+	if len(p.events) < pushEvents {
 		return nil
 	}
 	return p.flush()

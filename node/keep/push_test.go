@@ -25,6 +25,7 @@ type phones struct {
 	pusher pusher
 	now    time.Duration
 	online map[string]bool
+	noted  history.At
 	broken string // questions about this user fail
 	events []webhook.Event
 }
@@ -54,6 +55,8 @@ func (p *phones) Ask(_ context.Context, q history.Question, known history.At) (h
 func (p *phones) Feed(_ context.Context, after history.At) ([]history.Change, error) {
 	return p.state.Feed(after)
 }
+
+func (p *phones) Pushed(context.Context) (history.At, error) { return p.noted, nil }
 
 func (p *phones) do(op history.Op) {
 	op.Sender, op.ID = 1, p.state.Index()+1
@@ -138,6 +141,14 @@ func TestFailedQuestionSkipsNoMessage(t *testing.T) {
 	if err := p.pusher.follow(t.Context(), 0); err == nil || p.pusher.at != 0 {
 		t.Errorf("position %d, %v", p.pusher.at, err)
 	}
+}
+
+func TestRestoredPositionCounts(t *testing.T) {
+	p := newPhones(t)
+	p.say("alice", "bob", "old")
+	p.say("alice", "bob", "new")
+	p.noted = 1
+	p.after(0, 2, "bob new 2")
 }
 
 func TestPushToGroups(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 // tidyEvery is the longest time between two searches for messages that the rules no longer keep.
 const tidyEvery = 10 * time.Minute
 
-// tidy deletes what the rules no longer keep.
+// tidy deletes what the rules no longer keep. Without a webhook, it marks all messages as pushed.
 func (w *writer) tidy(ctx context.Context, c *home) error {
 	if _, err := w.lead(c); err != nil {
 		return err

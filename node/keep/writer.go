@@ -51,8 +51,8 @@ const (
 )
 
 // A batch costs an fsync and a round trip on every voter, however small it is. So the writer rests
-// after a batch for as long as that took, unless a large one waits. It does not rest after a single
-// op, because nobody else may be sending. DESIGN.md has the figures.
+// for as long as the last batch took, unless a large one waits. A single op suggests a single
+// sender, so no rest follows. DESIGN.md has the figures.
 const (
 	largeBatch = 48 << 10 // see cost: about 100 messages of 300 bytes
 	maxRest    = 10 * time.Millisecond
@@ -305,6 +305,7 @@ func (s *served) write(f func() error) error {
 func (s *served) feed(c *home, at history.At) (err error) {
 	s.w.lines.Store(s, nil)
 	defer s.w.lines.Delete(s)
+	work.Wake(s.news) // an answer may be there already
 	alive := time.NewTicker(aliveEvery)
 	defer alive.Stop()
 	for err == nil {
@@ -363,16 +364,12 @@ func (s *served) read(in *bufio.Reader) error {
 				s.end(err)
 				return
 			}
-			s.reply(ref, a)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.answers = append(s.answers, answered{ref, a})
 		}, s.ctx})
 		if err != nil {
 			return err
 		}
 	}
-}
-
-func (s *served) reply(ref uint64, a history.Answer) {
-	s.mu.Lock()
-	s.answers = append(s.answers, answered{ref, a})
-	s.mu.Unlock()
 }

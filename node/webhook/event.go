@@ -1,5 +1,5 @@
 // Package webhook tells a back end over HTTP what happens to clients: connected, disconnected,
-// undeliverable.
+// undeliverable, kept.
 //
 // Promised:
 //   - Kept events survive the end of a node: see package keep.

@@ -236,6 +236,8 @@ func (s *Sender) deliver(events []Event) bool {
 			return true
 		case s.ctx.Err() != nil:
 			return false
+		case errors.Is(err, errTooLarge) && len(events) > 1:
+			return s.deliver(events[:len(events)/2]) && s.deliver(events[len(events)/2:])
 		case !again:
 			s.refused.Add(uint64(len(events)))
 			s.log.Error("the webhook refuses events for good; they are dropped", "url", Shown(s.url), "events", len(events), "err", err)
@@ -254,6 +256,8 @@ func (s *Sender) deliver(events []Event) bool {
 		}
 	}
 }
+
+var errTooLarge = errors.New("it answered 413: the request is too large")
 
 // backoff returns half to all of a time that doubles with each try.
 func (s *Sender) backoff(try int) time.Duration {
@@ -280,7 +284,9 @@ func (s *Sender) try(raw []byte) (again bool, after time.Duration, err error) {
 	}
 	err = fmt.Errorf("it answered %s", resp.Status)
 	switch resp.StatusCode {
-	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity:
+	case http.StatusRequestEntityTooLarge:
+		return false, 0, errTooLarge
+	case http.StatusBadRequest, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity:
 		return false, 0, err
 	}
 	if sec, bad := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16); bad == nil {

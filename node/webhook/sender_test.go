@@ -244,6 +244,16 @@ func TestRefusedForGood(t *testing.T) {
 	}
 }
 
+func TestLargeRequestIsSplit(t *testing.T) {
+	b := newBackend(t, func(n int) (int, bool) { return map[int]int{1: http.StatusRequestEntityTooLarge}[n], false })
+	s := open(t, b.URL, maxQueue)
+	s.Deliver([]Event{session(Connected, 1, 1), session(Connected, 1, 2), session(Connected, 1, 3)})
+	closeAll(t, s, time.Minute)
+	if got := b.events(); len(got) != 3 || b.requests != 3 {
+		t.Errorf("%d requests brought %+v", b.requests, got)
+	}
+}
+
 // TestIDs: two reports of the same event have the same id. Different events have different ids.
 func TestIDs(t *testing.T) {
 	alice, bob := wire.ClientID{ID: "alice"}, wire.ClientID{ID: "bob"}

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -36,14 +37,14 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last histor
 	return last, nil
 }
 
-// behind reads changes behind a number. It returns none if that is the last.
+// behind reads changes behind a number. There must be some, unless the database was set back.
 func (s *Store) behind(ctx context.Context, after history.At) ([]history.Change, error) {
 	var rows []row
 	last, err := s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(some("select * from imroute.change where at > $1 order by at limit $2", "asc"), num(after), feedMost).Query(into(&rows, pgx.RowToStructByPos))
 	})
 	if err != nil || last <= after {
-		return nil, err
+		return nil, cmp.Or(err, history.ErrBehind)
 	}
 	list := changes(rows)
 	if n := len(rows); n == 0 || n == rows[0].Found && n < feedMost && rows[n-1].At < last {
