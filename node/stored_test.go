@@ -306,9 +306,47 @@ func TestPhoneIsWokenAfterRestart(t *testing.T) {
 	}
 	c.stop(n)
 	cfg := c.config("n1")
+	n = c.start(cfg) // the operator forgets the webhook once
+	c.dial("eve", n).kept(client.ToClient("carol"), "meanwhile")
+	c.stop(n)
 	hooked(&cfg)
 	c.start(cfg)
 	hook.has(c, webhook.Kept, "bob", "n1")
+}
+
+// complains waits until the cluster's health names a problem.
+func (c *cluster) complains(at *Node, text string) {
+	c.t.Helper()
+	c.until("health says "+text, func() error {
+		s, err := at.ops.ClusterStatus(c.ctx)
+		if all := strings.Join(s.Problems, "; "); err == nil && !strings.Contains(all, text) {
+			err = errors.New(all)
+		}
+		return err
+	})
+}
+
+// TestWrongStore: a node that is restarted for the other store says so, and stores nothing there.
+func TestWrongStore(t *testing.T) {
+	c := newCluster(t)
+	db := pgtest.Start(t)
+	for i, s := range []struct{ first, then, want string }{{"", db.URL(), "without --store"}, {db.URL(), "", "with --store"}} {
+		n := c.found(fmt.Sprint("n", i), func(cfg *Config) { cfg.Store = s.first })
+		c.dial("alice", n).kept(client.ToClient("bob"), "one")
+		if s.first != "" {
+			db.Stop()
+			c.complains(n, "the database for stored conversations")
+		}
+		c.stop(n)
+		cfg := c.config(n.Name())
+		cfg.Store = s.then
+		n = c.start(cfg)
+		_, err := c.dial("carol", n).SendTo(c.ctx, client.ToClient("bob"), []byte("two"), client.Keep())
+		if err == nil || !strings.Contains(err.Error(), s.want) {
+			t.Errorf("the sender hears %v, want %q", err, s.want)
+		}
+		c.complains(n, s.want)
+	}
 }
 
 // TestStoredInDatabase: the same in PostgreSQL, also after the writer has changed.
@@ -325,6 +363,11 @@ func TestStoredInDatabase(t *testing.T) {
 	last := bob.gets("alice:two")
 	if last.Seq != 2 {
 		t.Errorf("the second message has number %d", last.Seq)
+	}
+
+	page, err := bob.History(c.ctx, client.ToClient("alice"), client.Page{Forward: true, Limit: 1})
+	if err != nil || len(page) != 1 || page[0].Seq != 1 {
+		t.Errorf("the first page is %+v, %v", page, err)
 	}
 
 	// A backup leaves the conversations to the database. A new cluster goes on with both.

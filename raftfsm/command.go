@@ -138,7 +138,7 @@ const (
 	TrustFeatureLevel   uint32 = 4 // keys bound to nodes, bans, limited join tokens
 	RejoinFeatureLevel  uint32 = 5 // a joiner has the same keys at each attempt
 	HistoryFeatureLevel uint32 = 6 // stored conversations
-	BackupFeatureLevel  uint32 = 7 // clusters restored from a backup
+	BackupFeatureLevel  uint32 = 7 // clusters restored from a backup; Settings.Database
 	TraceFeatureLevel   uint32 = 7 // trace context in messages
 	MaxFeatureLevel     uint32 = 7 // the highest this program can read
 )
@@ -166,7 +166,7 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
-	case len(c.Settings.LoginKeys) > 0:
+	case len(c.Settings.LoginKeys) > 0, c.Settings.Database:
 		return BackupFeatureLevel
 	case len(c.Settings.History) > 0:
 		return HistoryFeatureLevel

@@ -94,6 +94,8 @@ type Settings struct {
 	// LoginKeys verify the login tokens of the cluster from which this one was restored. Rotating
 	// ClientKey ends them.
 	LoginKeys []wire.Key `cbor:"5,keyasint,omitempty"`
+	// Database says that the conversations are in a database. It excludes History, and never changes.
+	Database bool `cbor:"6,keyasint,omitempty"`
 }
 
 // DefaultVoters is how many voters a cluster aims at unless it was told otherwise. Five survive
@@ -109,6 +111,7 @@ type SettingsChange struct {
 	History     []wire.NodeID    `cbor:"4,keyasint,omitempty"`
 	// Replaces the list, unless it is empty.
 	LoginKeys []wire.Key `cbor:"5,keyasint,omitempty"`
+	Database  bool       `cbor:"6,keyasint,omitempty"`
 }
 
 func (c SettingsChange) check() error {
@@ -144,8 +147,8 @@ func (s *Settings) change(c SettingsChange) {
 	if c.OnePerClass != nil {
 		s.OnePerClass = *c.OnePerClass
 	}
-	if len(s.History) == 0 {
-		s.History = c.History
+	if len(s.History) == 0 && !s.Database {
+		s.History, s.Database = c.History, c.Database
 	}
 	if len(c.LoginKeys) > 0 {
 		s.LoginKeys = c.LoginKeys

@@ -241,7 +241,7 @@ func TestExitCodes(t *testing.T) {
 		{"history", kit.ExitError, "", "USER is missing"},
 		{"history bob/phone", kit.ExitError, "", `user "bob/phone": names a device`},
 		{"history bob --with alice --group lobby", kit.ExitError, "", "name the conversation with one of --with and --group"},
-		{"history bob --before 3", kit.ExitError, "", "--before needs a conversation"},
+		{"history bob --before 3", kit.ExitError, "", "name the conversation"},
 		{"history bob --with nobody", kit.ExitOK, "", "there are no messages"},
 		{"history read bob 7 --with alice", kit.ExitOK, "bob has read everything up to message 7", ""},
 		{"history recall bob 7 --group lobby", kit.ExitOK, "bob has recalled message 7", ""},

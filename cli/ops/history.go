@@ -34,12 +34,15 @@ A message is stored if its sender asks for that: "client send --keep".`,
   imctl history bob --group lobby --before 412 --limit 20`,
 		Args: kit.Args(1, "USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			o.of.User = args[0]
+			o.of.User, o.q.Forward = args[0], cmd.Flags().Changed("after")
 			return o.run(cmd.Context())
 		},
 	}
 	o.conversationFlags(c)
 	c.Flags().Uint64Var(&o.q.Before, "before", 0, "only messages with lower numbers")
+	c.Flags().Uint64Var(&o.q.After, "after", 0, "the first messages with higher numbers; 0 is the beginning")
+	c.Flags().Uint64Var(&o.q.RefsOf, "passed-on", 0, "the messages that the message with this number passes on")
+	c.MarkFlagsMutuallyExclusive("before", "after", "passed-on")
 	c.Flags().IntVar(&o.q.Limit, "limit", admin.DefaultPage, "most messages to show")
 	c.PersistentFlags().StringVar(&o.of.Tenant, "tenant", "", "tenant of the user")
 	c.AddCommand(newHistoryForgetCmd(a, &o.of.Tenant),
@@ -89,9 +92,7 @@ func (o *historyOptions) run(ctx context.Context) error {
 	switch {
 	case o.q.Limit < 1 || o.q.Limit > admin.MaxPage:
 		return kit.Usage("", "--limit must be between 1 and %d", admin.MaxPage)
-	case all && o.q.Before != 0:
-		return kit.Usage("", "--before needs a conversation: name it with --with or --group")
-	case all:
+	case all && o.q == admin.MessageQuery{Limit: o.q.Limit}:
 		return o.list(ctx)
 	}
 	if err := o.conversation(); err != nil {
@@ -105,6 +106,9 @@ func (o *historyOptions) run(ctx context.Context) error {
 		}
 		for _, m := range p.Messages {
 			o.Printf("%d  %s  %s: %s\n", m.Seq, m.Time.UTC().Format(time.RFC3339), m.From, messageText(&m))
+			if len(m.Refs) > 0 && o.q.RefsOf == 0 {
+				o.Printf("   passes on other messages: --passed-on %d shows them\n", m.Seq)
+			}
 		}
 	})
 }

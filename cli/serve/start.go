@@ -51,7 +51,7 @@ The first node founds the cluster. The others join it with a token:
   imctl cluster token create
   imctl node start --name n2 --data d2 --join ADDR --token TOKEN
 
-A node with a data folder comes back as itself and needs no other flags:
+A node with a data folder remembers its name, addresses and cluster. Give all other flags again:
   imctl node start --data d1
 
 A single node for development, without tokens:

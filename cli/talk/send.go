@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,6 +24,7 @@ type sendOptions struct {
 	all, others             bool
 	ack                     string
 	keep                    bool
+	passOn                  []string
 }
 
 // address returns the recipient that the flags name.
@@ -85,6 +88,7 @@ accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the
 	c.Flags().BoolVar(&o.others, "others", false, "all clients but the sender")
 	c.Flags().StringVar(&o.ack, "ack", "owner", "what to wait for: none, owner (written to the recipient's connection) or client (acknowledged by the client)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "store the message; needs --as")
+	c.Flags().StringArrayVar(&o.passOn, "pass-on", nil, "with --keep: forward a stored message, such as user/alice/412 or group/lobby/7; may be repeated")
 	c.MarkFlagsMutuallyExclusive("keep", "ack")
 	kit.OneOf(c, "ack", "none", "owner", "client")
 	_ = c.RegisterFlagCompletionFunc("to", a.CompleteClients(1)) // the flag exists
@@ -108,6 +112,8 @@ type sendOutput struct {
 	At  uint64 `json:"at,string,omitempty"`
 }
 
+var refForm = regexp.MustCompile(`^(user|group)/(.+)/(\d{1,19})$`)
+
 func (o *sendOptions) run(ctx context.Context, text string) error {
 	ack, err := wire.ParseAckMode(o.ack)
 	if err != nil {
@@ -117,7 +123,16 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 	if err != nil {
 		return err
 	}
-	opts := []client.SendOption{client.WithAck(ack), client.WithTimeout(o.Timeout)}
+	var refs []client.Ref
+	for _, ref := range o.passOn {
+		part := refForm.FindStringSubmatch(ref)
+		if part == nil || !o.keep {
+			return kit.Usage("", "--pass-on %q: want user/NAME/NUMBER or group/NAME/NUMBER, and --keep", ref)
+		}
+		seq, _ := strconv.ParseUint(part[3], 10, 64) // 19 digits fit
+		refs = append(refs, client.Ref{Kind: map[string]wire.Kind{"user": wire.ToClient, "group": wire.ToGroup}[part[1]], To: part[2], Seq: seq})
+	}
+	opts := []client.SendOption{client.PassOn(refs...), client.WithAck(ack), client.WithTimeout(o.Timeout)}
 	if o.keep {
 		if opts = append(opts, client.Keep()); o.As == "" {
 			return kit.Usage("", "--keep needs --as: whose conversation is this?")

@@ -47,7 +47,7 @@ const (
 	// group.
 	TypeSync   Type = 18 // C → S  id, [at, limit]; head and deliver frames follow, then a result with at
 	TypeHead   Type = 19 // S → C  to, [kind, seq, read, seen, count, first]
-	TypeFetch  Type = 20 // C → S  id, to, [kind, before, after, refs_of, limit]; entry frames and a result follow
+	TypeFetch  Type = 20 // C → S  id, to, [kind, before, after, first, refs_of, limit]; entry frames and a result follow
 	TypeEntry  Type = 21 // S → C  re: id of the fetch, and all that deliver has
 	TypeMark   Type = 22 // C → S  to, seq, id, [kind]: read up to there.  S → C  to, client, seq, at, [kind]
 	TypeRecall Type = 23 // C → S  to, seq, id, [kind].  S → C  to, client, seq, at, [kind]

@@ -191,15 +191,20 @@ func (f *Frame) refs() error {
 	case f.Type == TypeSend && f.Keep == 0:
 		return errors.New("refs is allowed only in messages that are stored: set keep")
 	}
+	return CheckRefs(f.Refs)
+}
+
+// CheckRefs tells why a frame cannot carry refs.
+func CheckRefs(refs []Ref) error {
 	size := 0
-	for _, r := range f.Refs {
+	for _, r := range refs {
 		if r.Kind != ToClient && r.Kind != ToGroup || r.Kind.ValidateTo(r.To) != nil || r.Seq == 0 {
 			return errors.New("refs: want the kind client or group, to and seq of each message")
 		}
 		size += len(r.To) + 10
 	}
-	if len(f.Refs) > MaxRefs || size > maxRefsBytes {
-		return fmt.Errorf("refs has %d entries: at most %d of %d bytes together", len(f.Refs), MaxRefs, maxRefsBytes)
+	if len(refs) > MaxRefs || size > maxRefsBytes {
+		return fmt.Errorf("refs has %d entries: at most %d of %d bytes together", len(refs), MaxRefs, maxRefsBytes)
 	}
 	return nil
 }

@@ -317,7 +317,11 @@ func (c *Client) Conversations(ctx context.Context, user wire.ClientID, since ui
 
 // Messages reads a page of a conversation. Limit 0 of the query is DefaultPage.
 func (c *Client) Messages(ctx context.Context, of ConversationRef, q MessageQuery) (MessagePage, error) {
-	return get[MessagePage](ctx, c, of.path(""), "tenant", of.Tenant, "before", q.Before, "after", q.After, "limit", q.Limit)
+	var after any = q.After
+	if q.Forward {
+		after = fmt.Sprint(q.After) // the number 0 would be left out
+	}
+	return get[MessagePage](ctx, c, of.path(""), "tenant", of.Tenant, "before", q.Before, "after", after, "refs_of", q.RefsOf, "limit", q.Limit)
 }
 
 // Recall deletes the payload of a message that the user has sent.

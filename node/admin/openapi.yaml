@@ -1639,6 +1639,11 @@ components:
         payload_b64:
           description: bytes in standard base64, padded
           type: string
+        refs:
+          description: Stored messages that this one passes on, as "from" sees them. Needs "keep" and the scope history.
+          items:
+            $ref: '#/components/schemas/MessageRef'
+          type: array
         tenant:
           type: string
         timeout_ms:
@@ -4529,6 +4534,10 @@ paths:
             type: string
         - in: query
           name: after
+          schema:
+            type: string
+        - in: query
+          name: refs_of
           schema:
             type: string
         - in: query

@@ -48,6 +48,9 @@ type SendRequest struct {
 	// Store the message for a user or group. Recipients who are away get it later. The result is
 	// stored, and "ack" has no effect.
 	Keep bool `json:"keep,omitzero"`
+	// Stored messages that this one passes on, as "from" sees them. Needs "keep" and the scope
+	// history.
+	Refs []MessageRef `json:"refs,omitempty"`
 }
 
 // SendResult is the outcome of a message. Every outcome has HTTP status 200.

@@ -34,9 +34,11 @@ type Conversation struct {
 
 // MessageQuery asks for messages of one conversation.
 type MessageQuery struct {
-	Before uint64 // the last messages before this number; 0: before the end
-	After  uint64 // or the first messages behind this number
-	Limit  int    // 1 to MaxPage
+	Before  uint64 // the last messages before this number; 0: before the end
+	After   uint64 // or the first messages behind this number
+	Limit   int    // 1 to MaxPage
+	Forward bool   // an After of 0 is the beginning
+	RefsOf  uint64 // the messages that this one passes on, in place of a page
 }
 
 // MessagePage is a part of a conversation, in the order of its messages.

@@ -113,6 +113,8 @@ type Page struct {
 	Before uint64 // lower numbers, the highest of them; 0: the end
 	After  uint64 // or higher numbers, the lowest of them
 	Limit  int    // default 100, at most 1000
+	// Forward makes an After of 0 the beginning. So After: Conversation.Read finds what is unread.
+	Forward bool
 	// PassedOn asks for the messages that the message with this number passes on.
 	PassedOn uint64
 }
@@ -129,6 +131,7 @@ func (c *Client) History(ctx context.Context, with Address, p Page) ([]Message, 
 	got := &page{}
 	err := c.ask(ctx, wire.Frame{
 		Type: wire.TypeFetch, Kind: with.kind, To: with.to, Before: p.Before, After: p.After, Limit: uint32(p.Limit), RefsOf: p.PassedOn,
+		First: map[bool]uint64{true: 1}[p.Forward],
 	}, got)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -3,6 +3,7 @@ package history
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 
 	"imroute/mesh/wire"
@@ -65,7 +66,7 @@ func (s *State) page(q *Question, r *Reply) error {
 		return s.refs(q, conv, r)
 	}
 	in, size := key(rowIndex, []hash{conv}), 0
-	from, to, back := key(rowIndex, []hash{conv}, uint64(max(q.After, m.Joined)+1)), after(in), q.After == 0
+	from, to, back := key(rowIndex, []hash{conv}, uint64(max(q.After, m.Joined)), math.MaxUint64), after(in), q.After == 0 && !q.Forward
 	if q.Before != 0 && back {
 		to = key(rowIndex, []hash{conv}, uint64(q.Before))
 	}

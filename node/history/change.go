@@ -108,8 +108,6 @@ func (o *Op) Check() error {
 	switch {
 	case o.Kind > Forget: // the store's own; no client frame becomes one
 		return nil
-	case len(o.Refs) > wire.MaxRefs:
-		return fmt.Errorf("refs has %d entries: at most %d", len(o.Refs), wire.MaxRefs)
 	case o.To.Kind != wire.ToClient && o.To.Kind != wire.ToGroup:
 		return fmt.Errorf("kind is %s: only messages to a user or a group can be stored", o.To.Kind)
 	case o.To.Kind == wire.ToClient && UserOf(o.To.Name) != o.To.Name:
@@ -125,7 +123,7 @@ func (o *Op) Check() error {
 			return fmt.Errorf("refs: %w", err)
 		}
 	}
-	return o.To.Kind.ValidateTo(o.To.Name)
+	return errors.Join(wire.CheckRefs(o.Refs), o.To.Kind.ValidateTo(o.To.Name))
 }
 
 // encodeOps makes the entry of the Raft log for ops that the writer got at that time: the time, and

@@ -325,8 +325,12 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []O
 }
 
 // Pushed implements Store.
-func (g *Group) Pushed(context.Context) (At, error) {
+func (g *Group) Pushed(_ context.Context, since time.Time) (at At, err error) {
+	defer g.machine.judge(&err)
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
-	return g.machine.state.now().pushed, nil
+	if at = g.machine.state.now().pushed; at > 0 {
+		return at, nil
+	}
+	return g.machine.state.before(since)
 }

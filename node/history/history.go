@@ -128,6 +128,8 @@ type Question struct {
 	Groups bool `cbor:"10,keyasint,omitempty"`
 	// Rules asks for all rules. Each is a Change whose Op would set it.
 	Rules bool `cbor:"12,keyasint,omitempty"`
+	// Forward asks for the first messages behind After, also if that is 0.
+	Forward bool `cbor:"13,keyasint,omitempty"`
 }
 
 // Reply answers a Question.
@@ -179,8 +181,9 @@ type Store interface {
 	// Outdated returns ops that delete what the rules no longer keep. It looks at some
 	// conversations behind from, which is empty at first. next is empty after the last one.
 	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
-	// Pushed returns the last change that needs no more events of the webhook.
-	Pushed(ctx context.Context) (At, error)
+	// Pushed returns the last change that needs no more events of the webhook. If no op has
+	// said so yet, that is the last change before since.
+	Pushed(ctx context.Context, since time.Time) (At, error)
 }
 
 // Errors of a Store.

@@ -28,8 +28,12 @@ func suite(t *testing.T, s history.Store) {
 	t.Run("rules", func(t *testing.T) { testRules(as("rupert"), as("sybil")) })
 	t.Run("feed", func(t *testing.T) { testFeed(t, s, as("quentin")) })
 	t.Run("pushed", func(t *testing.T) {
+		later := time.Now().Add(time.Hour)
+		if at, err := s.Pushed(t.Context(), later); at != s.Last() || err != nil {
+			t.Errorf("a new webhook begins behind %d, %v; want %d", at, err, s.Last())
+		}
 		as("trent").do(history.Op{Kind: history.Pushed, Seq: 7}, history.Op{Kind: history.Pushed, Seq: 5})
-		if at, err := s.Pushed(t.Context()); at != 7 || err != nil {
+		if at, err := s.Pushed(t.Context(), later); at != 7 || err != nil {
 			t.Errorf("the webhook has heard of %d, %v; want 7", at, err)
 		}
 	})
@@ -44,6 +48,8 @@ func testDirect(alice, bob *user) {
 		other := map[*user]string{alice: "bob", bob: "alice"}[u]
 		u.want("all", u.page(other, history.Question{}), "a1:one a2:two b3:three")
 		u.want("before", u.page(other, history.Question{Before: 3, Limit: 1}), "a2:two")
+		u.want("start", u.page(other, history.Question{Forward: true, Limit: 1}), "a1:one")
+		u.want("beyond", u.page(other, history.Question{After: math.MaxUint64}), "")
 		u.want("after", u.page(other, history.Question{After: 1, Limit: 1}), "a2:two")
 	}
 	heads, missed, at := bob.heads(start, 2)

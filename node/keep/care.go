@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,8 +45,9 @@ func (k *Keeper) Status() (st Status) {
 		return st
 	}
 	last := wire.Epoch(c.Last())
-	st.Copy, st.Writes, st.Changes, st.Lag = true, c.IsLeader(), last.Counter(), lag(last, wire.Epoch(k.position.Load()))
+	st.Copy, st.Writes, st.Changes = true, c.IsLeader(), last.Counter()
 	if c.group != nil {
+		st.Lag = lag(last, wire.Epoch(k.position.Load()))
 		st.Bytes, st.Fsync = c.group.Size(), c.Stats().Fsync.Quantile(.99)
 		ids, err := c.Voters()
 		st.Votes = err == nil && slices.Contains(ids, k.cfg.Self)
@@ -78,10 +80,29 @@ type Copy struct {
 	Status `cbor:"1,keyasint"`
 	Sum    uint64 `cbor:"2,keyasint,omitempty"` // after Verify: the same on all nodes with a copy
 	Rows   int    `cbor:"3,keyasint,omitempty"`
+	// Why the node cannot use the store, and what to do.
+	Problem string `cbor:"4,keyasint,omitempty"`
+}
+
+// problem returns Copy.Problem. It asks the database if there is one.
+func (k *Keeper) problem(ctx context.Context) string {
+	switch c, wrong := k.copy.Load(), k.wrongStore(); {
+	case wrong != nil:
+		return wrong.Text
+	case k.InDatabase() && c == nil:
+		return "the node has no connection to the database yet: its log says why"
+	case k.InDatabase():
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err := c.Ask(ctx, history.Question{}, 0); err != nil {
+			return strings.Join(strings.Fields(err.Error()), " ")
+		}
+	}
+	return ""
 }
 
 func (k *Keeper) handleCare(ctx context.Context, _ wire.NodeID, q *careRequest) (r *Copy, err error) {
-	r = &Copy{Status: k.Status()}
+	r = &Copy{Problem: k.problem(ctx), Status: k.Status()}
 	if c := k.copy.Load(); q.Check != 0 && c != nil && c.group != nil {
 		r.Sum, r.Rows, err = c.group.Checksum(ctx, q.Check)
 	}
@@ -115,7 +136,7 @@ func (k *Keeper) Verify(ctx context.Context) ([]Copy, error) {
 
 // askAll asks each node that can be reached.
 func (k *Keeper) askAll(ctx context.Context, q careRequest) []Copy {
-	if !k.stores() {
+	if !k.stores() && k.wrongStore() == nil {
 		return nil
 	}
 	nodes := k.cfg.Table.Nodes()

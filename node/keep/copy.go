@@ -119,7 +119,9 @@ func (k *Keeper) keepRoom() {
 		c, next := k.copy.Load(), &k.writer.tidyAt
 		if c != nil && c.IsLeader() && int64(clock.Now()) >= next.Load() {
 			next.Store(int64(clock.Now() + tidyEvery))
-			if err := k.writer.tidy(k.ctx, c); err != nil && !errors.Is(err, history.ErrNotWriter) && k.ctx.Err() == nil {
+			if err := k.writer.tidy(k.ctx, c); errors.Is(err, history.ErrNotWriter) {
+				next.Store(0)
+			} else if err != nil && k.ctx.Err() == nil {
 				k.cfg.Log.Warn("deleting what is no longer kept failed; trying again later", "err", err)
 			}
 		}

@@ -120,6 +120,26 @@ func (k *Keeper) stores() bool {
 	return k.cfg.Database != "" || len(k.cfg.Table.Settings().History) > 0
 }
 
+// wrongStore tells if this node was started for another store than the cluster has. Such a node
+// must neither store nor read, or the conversations would be in two places.
+func (k *Keeper) wrongStore() *wire.Error {
+	switch s := k.cfg.Table.Settings(); {
+	case s.Database && !k.InDatabase():
+		return wire.Errorf(wire.Refused, "the conversations of this cluster are in a database: restart this node with --store")
+	case len(s.History) > 0 && k.InDatabase():
+		return wire.Errorf(wire.Refused, "the conversations of this cluster are on its nodes: restart this node without --store")
+	}
+	return nil
+}
+
+// choose notes in the routing table where the conversations are. Only the first choice counts.
+func (k *Keeper) choose(where raftfsm.SettingsChange) error {
+	ctx, cancel := context.WithTimeout(k.ctx, quorum.ProposeTimeout)
+	defer cancel()
+	_, err := k.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindSetSettings, Settings: where})
+	return err
+}
+
 // Close returns when every goroutine has ended. The context given to New must have ended.
 func (k *Keeper) Close() error {
 	k.group.Wait()
@@ -146,9 +166,9 @@ const handOverWait = time.Second
 
 // found makes the cluster store messages. It returns why that is impossible.
 func (k *Keeper) found() *wire.Error {
-	switch {
-	case k.stores():
-		return nil
+	switch wrong := k.wrongStore(); {
+	case wrong != nil || k.stores():
+		return wrong
 	case k.cfg.Life() == nil:
 		return errStarting
 	case k.cfg.Table.FeatureLevel() < raftfsm.HistoryFeatureLevel:
@@ -160,9 +180,7 @@ func (k *Keeper) found() *wire.Error {
 		defer k.founding.Store(false)
 		voters, err := k.cfg.Routing.Voters()
 		if err == nil {
-			ctx, cancel := context.WithTimeout(k.ctx, quorum.ProposeTimeout)
-			defer cancel()
-			_, err = k.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindSetSettings, Settings: raftfsm.SettingsChange{History: voters}})
+			err = k.choose(raftfsm.SettingsChange{History: voters})
 		}
 		if err != nil && k.ctx.Err() == nil {
 			k.cfg.Log.Warn("the store for conversations could not be founded; the next message tries again", "err", err)
@@ -177,6 +195,9 @@ var errStarting = wire.Errorf(wire.Unavailable, "this node is starting, or cut o
 // Ask answers a question. The reply has every change up to the present position. With fresh, it has
 // everything that was stored before the call.
 func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (history.Reply, error) {
+	if wrong := k.wrongStore(); wrong != nil {
+		return history.Reply{}, wrong
+	}
 	if !k.stores() {
 		if k.cfg.Life() == nil {
 			return history.Reply{}, errStarting

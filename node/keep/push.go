@@ -18,6 +18,7 @@ const (
 	pushTick    = 100 * time.Millisecond // between two looks for new messages
 	reviewTick  = time.Second            // between two looks at the users in doubt
 	reconnects  = 2 * time.Second        // a client may take this long before its phone is woken
+	firstPush   = time.Hour              // a back end that is added later hears of no older messages
 	pushMembers = 1000                   // the largest group whose members are told one by one
 	pushEvents  = 1000                   // that may wait in memory
 	pushBytes   = 2 << 10                // of a payload; APNs and FCM take 4 KiB in all
@@ -67,7 +68,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 	if err != nil {
 		return err
 	}
-	noted, err := c.Pushed(ctx)
+	noted, err := c.Pushed(ctx, time.Now().Add(-firstPush))
 	p := pusher{
 		store: c.Store, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
@@ -102,7 +103,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	if err != nil || len(some) == 0 {
 		return err
 	}
-	if noted, err := p.store.Pushed(ctx); err != nil || noted > p.at {
+	if noted, err := p.store.Pushed(ctx, time.Now().Add(-firstPush)); err != nil || noted > p.at {
 		p.at = noted // a restored backup brings its own position
 		return err
 	}

@@ -56,7 +56,7 @@ func (p *phones) Feed(_ context.Context, after history.At) ([]history.Change, er
 	return p.state.Feed(after)
 }
 
-func (p *phones) Pushed(context.Context) (history.At, error) { return p.noted, nil }
+func (p *phones) Pushed(context.Context, time.Time) (history.At, error) { return p.noted, nil }
 
 func (p *phones) do(op history.Op) {
 	op.Sender, op.ID = 1, p.state.Index()+1

@@ -370,7 +370,8 @@ func (r *Reader) fetch(f *wire.Frame) {
 	defer cancel()
 	reply, err := r.k.Ask(ctx, history.Question{
 		Tenant: r.s.Client().Tenant, User: r.s.Client().User(), With: opOf(r.s, f, 0).To,
-		Before: history.Seq(f.Before), After: history.Seq(f.After), Refs: history.Seq(f.RefsOf), Limit: cmp.Or(int(f.Limit), usualLimit),
+		Before: history.Seq(f.Before), After: history.Seq(f.After), Forward: f.First != 0,
+		Refs: history.Seq(f.RefsOf), Limit: cmp.Or(int(f.Limit), usualLimit),
 	}, r.k.position.Load() == 0) // a node that has just started may have an old copy
 	if err == nil && len(reply.Heads) == 0 && f.Kind == wire.ToGroup {
 		err = wire.Errorf(wire.Forbidden, "only members read what is said in a group: join it with keep")

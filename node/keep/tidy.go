@@ -5,13 +5,12 @@ import (
 	"time"
 
 	"imroute/node/history"
-	"imroute/node/webhook"
 )
 
 // tidyEvery is the longest time between two searches for messages that the rules no longer keep.
 const tidyEvery = 10 * time.Minute
 
-// tidy deletes what the rules no longer keep. Without a webhook, it marks all messages as pushed.
+// tidy deletes what the rules no longer keep.
 func (w *writer) tidy(ctx context.Context, c *home) error {
 	if _, err := w.lead(c); err != nil {
 		return err
@@ -28,11 +27,7 @@ func (w *writer) tidy(ctx context.Context, c *home) error {
 			}
 		}
 	}
-	if w.k.cfg.Webhook.Wants(webhook.Kept) {
-		return nil
-	}
-	// A back end that is added later must not hear of all earlier messages.
-	return w.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(c.Last())})
+	return nil
 }
 
 // do appends the writer's own ops.

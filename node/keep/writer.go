@@ -261,6 +261,15 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 		return w.term, nil
 	}
 	if c.sql != nil {
+		if w.k.cfg.Life() == nil { // a node that is starting has an old table
+			return 0, history.ErrNotWriter
+		}
+		if t := w.k.cfg.Table; !t.Settings().Database && t.FeatureLevel() >= raftfsm.BackupFeatureLevel && w.k.wrongStore() == nil {
+			err = w.k.choose(raftfsm.SettingsChange{Database: true})
+		}
+		if err != nil || w.k.wrongStore() != nil {
+			return 0, errors.Join(history.ErrNotWriter, err)
+		}
 		// A recovered cluster may have lower terms.
 		term := wire.MakeEpoch(w.k.cfg.Generation(), now.Term)
 		if err := c.sql.Lead(w.k.ctx, uint64(term)); err != nil {

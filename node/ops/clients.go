@@ -76,7 +76,7 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + " (api)"}, m.ID.Instance)
 	end := make(outcome, 1)
 	if m.Keep {
-		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, nil, m.Timeout)
+		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, m.Refs, m.Timeout)
 	} else {
 		o.Router.Send(end, nil, &f, m.Timeout)
 	}

@@ -72,6 +72,7 @@ func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.Me
 	out := admin.MessagePage{User: of.User, Tenant: of.Tenant, Kind: of.Kind, With: of.With}
 	r, err := o.askHistory(ctx, history.Question{
 		Tenant: of.Tenant, User: of.User, With: history.AddressOf(of.Kind, of.With), Before: history.Seq(q.Before), After: history.Seq(q.After), Limit: q.Limit,
+		Forward: q.Forward, Refs: history.Seq(q.RefsOf),
 	})
 	if err == nil && len(r.Heads) == 0 && of.Kind == wire.ToGroup {
 		err = admin.Errorf(admin.StatusNotFound, "%s is no lasting member of %s", of.User, of.With).

@@ -25,7 +25,7 @@ func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 	for _, c := range o.Keeper.Nodes(ctx) {
 		n := admin.StoreNode{
 			Name: c.Node.Name, Copy: c.Copy, Changes: c.Changes, Lag: c.Lag, BehindMS: uint32(c.Behind.Milliseconds()),
-			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full,
+			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full, Error: c.Problem,
 		}
 		if c.Err != nil {
 			n.Error = c.Err.Error()
@@ -44,13 +44,15 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	if len(copies) == 0 {
 		return // no message was ever stored
 	}
-	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes }) {
+	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes || c.Problem != "" }) {
 		f.add(admin.HealthDegraded, "no message can be stored: no majority of the copies of stored conversations is up. An election takes some seconds. "+
 			"If this continues, start the nodes that are down; `imctl store status` shows the copies")
 	}
 	for _, c := range copies {
 		switch {
 		case c.Err != nil: // checkNodes says so
+		case c.Problem != "":
+			f.add(admin.HealthDegraded, "node %s cannot store messages: %s", c.Node.Name, c.Problem)
 		case c.Full:
 			f.add(admin.HealthDegraded, "no message can be stored: node %s has no room for stored conversations. "+
 				"Free disk space there, raise its --store-max, or delete messages with `imctl store keep` or `imctl history forget`", c.Node.Name)

@@ -195,7 +195,7 @@ export type Change =
 export interface Page {
   /** Lower numbers, the highest of them. Default: the end. */
   before?: string;
-  /** Or higher numbers, the lowest of them. */
+  /** Or higher numbers, the lowest of them. "0" is the beginning. */
   after?: string;
   /** 1 to 1000. Default 100. */
   limit?: number;

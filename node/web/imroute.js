@@ -817,6 +817,7 @@ export class Client {
 
   async history(conversation, { before, after, limit, passedOn } = {}) {
     const frame = { type: "fetch", ...checkConversation(conversation), limit: checkLimit(limit) };
+    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
     for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) if (v) frame[field] = checkNumber(field, v);
     return this.#call(frame);
   }

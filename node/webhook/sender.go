@@ -210,6 +210,8 @@ func (s *Sender) Deliver(events []Event) (done bool) {
 	if !s.group.Go(func() {}) {
 		return false
 	}
+	s.queued.Add(int64(len(events)))
+	defer s.queued.Add(-int64(len(events)))
 	for part := range slices.Chunk(events, maxBatch) {
 		done = done && s.deliver(part)
 	}

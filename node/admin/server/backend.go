@@ -190,6 +190,7 @@ type Message struct {
 	Timeout time.Duration  // more than 0, at most admin.MaxSendTimeout
 	ID      wire.MessageID // never zero: the server makes one if the caller gave none
 	Keep    bool           // store the message
+	Refs    []wire.Ref     // stored messages that it passes on
 	Trace   string         // the caller's trace context, a W3C traceparent; empty: none
 }
 

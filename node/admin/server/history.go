@@ -52,14 +52,16 @@ func messages(r *request, user wire.ClientID) (any, error) {
 	c, err := r.conversation(user)
 	before, errBefore := r.number("before", 0, 0, math.MaxUint64)
 	after, errAfter := r.number("after", 0, 0, math.MaxUint64)
+	refsOf, errRefs := r.number("refs_of", 0, 0, math.MaxUint64)
 	limit, errLimit := r.limit()
-	if err := cmp.Or(err, errBefore, errAfter, errLimit); err != nil {
+	if err := cmp.Or(err, errBefore, errAfter, errRefs, errLimit); err != nil {
 		return nil, err
 	}
-	if before != 0 && after != 0 {
+	forward := r.q.Has("after")
+	if before != 0 && forward {
 		return nil, badRequest(`parameters "before" and "after" are both given`).WithHint("give one of them")
 	}
-	return r.s.cfg.Backend.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Limit: limit})
+	return r.s.cfg.Backend.Messages(r.ctx, c, admin.MessageQuery{Before: before, After: after, Forward: forward, RefsOf: refsOf, Limit: limit})
 }
 
 // ofMessage turns a change of the message in the path into a handler.

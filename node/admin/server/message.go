@@ -40,6 +40,18 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 		}
 	}
 	m.From, m.Keep = q.From, q.Keep
+	for _, ref := range q.Refs {
+		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them
+			return m, refused
+		}
+		if !q.Keep {
+			return m, badRequest(`field "refs" needs "keep"`)
+		}
+		if ref.Kind == wire.ToUser {
+			ref.Kind = wire.ToClient
+		}
+		m.Refs = append(m.Refs, wire.Ref{Kind: ref.Kind, To: ref.With, Seq: ref.Seq})
+	}
 	if m.Payload, err = payload(q, r.s.cfg.MaxPayload); err != nil {
 		return m, err
 	}

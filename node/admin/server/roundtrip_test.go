@@ -161,7 +161,7 @@ func TestEveryCall(t *testing.T) {
 		{"SetMember", func() (any, error) { return none(c.RemoveMember(ctx, "lobby/1", eve)) }, nil, []any{group, "eve", false}},
 		{"Conversations", func() (any, error) { return c.Conversations(ctx, eve, 1<<63) }, b.talks, []any{eve, uint64(1 << 63)}},
 		{"Messages", func() (any, error) { return c.Messages(ctx, lobby, admin.MessageQuery{Before: 9, Limit: 7}) }, b.said, []any{lobby, admin.MessageQuery{Before: 9, Limit: 7}}},
-		{"Messages", func() (any, error) { return c.Messages(ctx, lobby, admin.MessageQuery{After: 9}) }, b.said, []any{lobby, admin.MessageQuery{After: 9, Limit: admin.DefaultPage}}},
+		{"Messages", func() (any, error) { return c.Messages(ctx, lobby, admin.MessageQuery{After: 9, Forward: true}) }, b.said, []any{lobby, admin.MessageQuery{After: 9, Forward: true, Limit: admin.DefaultPage}}},
 		{"Recall", func() (any, error) { return none(c.Recall(ctx, lobby, 1<<63)) }, nil, []any{lobby, uint64(1 << 63)}},
 		{"MarkRead", func() (any, error) { return none(c.MarkRead(ctx, lobby, 7)) }, nil, []any{lobby, uint64(7)}},
 		{"ForgetUser", func() (any, error) { return c.ForgetUser(ctx, eve) }, b.forgot, []any{eve}},

@@ -66,8 +66,13 @@ func (s *Store) apply(ops []history.Op) ([]history.Answer, error) {
 	if err := b.load(); err != nil {
 		return nil, err
 	}
-	if b.Term != s.term {
+	if b.Term > s.term {
 		return nil, history.ErrNotWriter
+	}
+	b.Term = s.term
+	if known := wire.Epoch(s.Last()); wire.Epoch(b.Before) < known && b.Next <= known.Generation() {
+		b.Next = known.Generation() + 1 // so that no number comes twice
+		s.log.Error("the database has lost stored messages", "hint", "unless you restored a backup, make its standby synchronous")
 	}
 	b.Time, b.Last, b.Generation = time.UnixMilli(time.Now().UnixMilli()), b.Before, b.Next
 	answers := make([]history.Answer, len(ops))
@@ -168,7 +173,7 @@ func (b *batch) finish(ops []history.Op) error {
 	for i := range ops {
 		b.own(q, &ops[i])
 	}
-	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3", num(b.Last), num(b.Pushed), b.Next)
+	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4", num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
 	q.Queue("commit")
 	return b.conn.SendBatch(b.ctx, q).Close()
 }

@@ -104,7 +104,7 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 	switch {
 	case q.Refs != 0:
 		after, before, limit = q.Refs-1, q.Refs+1, 1
-	case q.After == 0:
+	case q.After == 0 && !q.Forward:
 		order = "desc"
 		if q.Before != 0 {
 			before = q.Before

@@ -14,10 +14,11 @@ import (
 const outdatedOnce = 1000
 
 // Pushed implements history.Store.
-func (s *Store) Pushed(ctx context.Context) (at history.At, err error) {
+func (s *Store) Pushed(ctx context.Context, since time.Time) (at history.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	err = s.pool.QueryRow(ctx, "select pushed from imroute.progress").Scan(&at)
+	err = s.pool.QueryRow(ctx, `select coalesce(nullif(pushed, 0),
+		(select at from imroute.change where time < $1 order by at desc limit 1), 0) from imroute.progress`, since).Scan(&at)
 	return at, explain(err)
 }
 

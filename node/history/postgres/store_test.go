@@ -62,6 +62,28 @@ func eventually(t *testing.T, what string, f func() error) {
 	}
 }
 
+// TestSetBack: the database loses what it had confirmed. No number comes twice.
+func TestSetBack(t *testing.T) {
+	url := pgtest.Start(t).URL()
+	s := open(t, url)
+	if err := s.Lead(t.Context(), 5); err != nil {
+		t.Fatal(err)
+	}
+	lost := must(t, s, 1)
+	c, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(context.Background())
+	if _, err := c.Exec(t.Context(), "truncate imroute.change, imroute.conversation; update imroute.progress set last = 0, term = 0"); err != nil {
+		t.Fatal(err)
+	}
+	next := must(t, s, 2)
+	if some, err := s.Feed(t.Context(), lost.At); next.Seq <= lost.Seq || len(some) != 1 {
+		t.Errorf("%+v follows %+v; the feed has %+v, %v", next, lost, some, err)
+	}
+}
+
 // TestWriters lets one node after another write.
 func TestWriters(t *testing.T) {
 	server := pgtest.Start(t)
