@@ -42,7 +42,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store"},
 		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook"),
 		"imroute/node/observe":  all,
-		"imroute/node/backend":  parts("auth", "presence", "webhook"),
+		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
 		"imroute/node/trace":    {"imroute/node/clock"},
 		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/cork", "imroute/node/recent", "imroute/node/guard"},

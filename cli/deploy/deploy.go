@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"embed"
+	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,7 +38,7 @@ var outputs = []output{
 	{"alerts", "Print alert rules for Prometheus, each with its meaning and remedy", "alerts.yaml", nil},
 }
 
-var functions = template.FuncMap{"inc": func(i int) int { return i + 1 }, "join": strings.Join, "panels": func() []panel { return panels }}
+var functions = template.FuncMap{"inc": func(i int) int { return i + 1 }, "ip": net.ParseIP, "join": strings.Join, "panels": func() []panel { return panels }}
 
 const maxNodes = 9
 

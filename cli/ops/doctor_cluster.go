@@ -65,12 +65,8 @@ func (d *doctor) access(ctx context.Context, t kit.Target) {
 }
 
 func (d *doctor) health(s admin.ClusterStatus) {
-	state := warning
-	if s.Health == admin.HealthNoQuorum {
-		state = problem
-	}
 	for _, p := range s.Problems {
-		d.say("health", state, "%s", p)
+		d.say("health", problem, "%s", p)
 	}
 	switch {
 	case s.Voters == 1:
@@ -150,6 +146,7 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 	const replace = "Replace its file, and the node reads that again by itself"
 	before := len(d.findings)
 	for i, cert := range certs {
+		host, _, _ := net.SplitHostPort(addrs[i])
 		ends := ""
 		if cert != nil {
 			ends = cert.NotAfter.Format(time.DateOnly)
@@ -157,6 +154,8 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 		switch {
 		case cert != nil && time.Until(cert.NotAfter) < 0:
 			d.sayOf(names[i], "certificates", problem, "ended on "+ends+". "+replace)
+		case cert != nil && cert.VerifyHostname(host) != nil:
+			d.sayOf(names[i], "certificates", warning, "is not made for "+host+", so clients refuse that address. "+replace)
 		case cert != nil && time.Until(cert.NotAfter) < endsSoon:
 			d.sayOf(names[i], "certificates", warning, "ends on "+ends+". "+replace)
 		case cert != nil || addrs[i] == "" || auth.Loopback(addrs[i]): // without an address there is no such port

@@ -3,7 +3,9 @@ package ops
 import (
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,11 +24,12 @@ func TestDoctor(t *testing.T) {
 	}
 	_ = silent.Close()
 	api := clitest.NewAPI(t, nil)
+	ws := ""
 	set := func(s admin.ClusterStatus, version2 string, clock2 time.Duration, down2 ...string) {
 		now := time.Now()
 		n1, n2 := admin.Node{Name: "n1", ID: 1, State: admin.StateUp, Version: "v1"}, admin.Node{Name: "n2", ID: 2, State: admin.StateUp, Version: version2}
 		n1.Addrs = wire.Addrs{Admin: api.Addr()}
-		n2.Addrs = wire.Addrs{Admin: api.Addr(), ClientTCP: silent.Addr().String()}
+		n2.Addrs = wire.Addrs{Admin: api.Addr(), ClientTCP: silent.Addr().String(), ClientWS: ws}
 		api.Set("GET /v1/nodes", http.StatusOK, []admin.Node{n1, n2})
 		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{Cluster: s, Nodes: []admin.NodeDetail{
 			{Node: n1, Reachable: true, Detail: &admin.Detail{ClockMS: uint64(now.UnixMilli())}},
@@ -54,7 +57,13 @@ func TestDoctor(t *testing.T) {
 	set(well, "v1", -time.Hour)
 	run(kit.ExitOK, `clocks +warn +n1 is .* ahead of n2`)
 	set(admin.ClusterStatus{Health: admin.HealthDegraded, Voters: 1, Problems: []string{"node n3 is down: start it again"}}, "v1", 0, "n1", "n3")
-	run(kit.ExitDegraded, `health +warn +node n3 is down: start it again`, `voters +warn .*add two nodes`, `links +problem +n2 has no connection to n1: open UDP port`)
+	run(kit.ExitDegraded, `health +problem +node n3 is down: start it again`, `voters +warn .*add two nodes`, `links +problem +n2 has no connection to n1: open UDP port`)
 	set(admin.ClusterStatus{Health: admin.HealthNoQuorum, Voters: 3, Problems: []string{"no quorum"}}, "v1", 0)
 	run(kit.ExitDegraded, `health +problem +no quorum`)
+
+	other := httptest.NewTLSServer(nil) // its certificate is for example.com and 127.0.0.1
+	defer other.Close()
+	ws = strings.Replace(other.Listener.Addr().String(), "127.0.0.1", "localhost", 1)
+	set(well, "v1", 0)
+	run(kit.ExitOK, `certificates +warn +is not made for localhost`)
 }

@@ -101,7 +101,7 @@ func (r *restart) choose(nodes []admin.NodeDetail, refs []string) ([]admin.NodeD
 func (r *restart) one(ctx context.Context, n admin.NodeDetail) error {
 	ctx, cancel := r.Bounded(ctx)
 	defer cancel()
-	r.Note("%s: %d clients move to other nodes", n.Name, n.Clients)
+	r.Note("%s: its clients move to other nodes", n.Name)
 	if _, err := r.c.Restart(ctx, n.ID.String()); err != nil {
 		return err
 	}

@@ -252,6 +252,9 @@ func (o *startOptions) remember(n server, log *slog.Logger) {
 		former = f.Current
 		f.Merge(c)
 		now = f.Current
+		if ca := &f.Contexts[f.Find(now)].CA; o.AdminTLS.CertFile != "" && strings.HasSuffix(filepath.ToSlash(*ca), string(datadir.CACert)) {
+			*ca = "" // left by --admin-node-cert
+		}
 		return nil
 	}); err != nil {
 		log.Warn("cannot remember this cluster as the current one", "err", err)

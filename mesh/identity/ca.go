@@ -2,7 +2,8 @@ package identity
 
 import (
 	"crypto"
-	"crypto/ed25519"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
@@ -194,9 +195,9 @@ var hostName = regexp.MustCompile(`^` + hostLabel + `(\.` + hostLabel + `)*$`)
 // underscores and dots are allowed. Wildcards are not.
 func IsHostName(name string) bool { return len(name) <= 253 && hostName.MatchString(name) }
 
-// NewKey makes a private key (Ed25519) for a node or a CA.
+// NewKey makes a private key for a node or a CA. It uses P-256, because browsers refuse Ed25519.
 func NewKey() crypto.Signer {
-	_, key, _ := ed25519.GenerateKey(nil) // crypto/rand never returns an error
+	key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader) // crypto/rand never returns an error
 	return key
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/clock"
 	"imroute/node/presence"
 	"imroute/node/webhook"
 )
@@ -40,6 +41,8 @@ type Backends struct {
 
 	loginFails    atomic.Bool // the last answer of the login webhook was unusable
 	loginFailures atomic.Uint64
+	dropped       atomic.Uint64 // events, when Problems last looked
+	droppedUntil  atomic.Int64  // Problems names them up to this time, by clock.Now
 }
 
 // New checks the configuration and sends nothing yet. node returns the name of this node, for
@@ -140,15 +143,32 @@ func (b *Backends) loginAnswered() {
 	}
 }
 
+// slow is how long a back end may take before an operator hears of it.
+const slow = 2 * time.Second
+
 // Problems lists the problems with back ends that an operator must know.
 func (b *Backends) Problems() (out []string) {
-	if b.loginFails.Load() {
-		out = append(out, fmt.Sprintf("the login webhook fails at node %s, and clients are refused until it answers: the log says why", b.node()))
+	check := func(name string, took time.Duration, fails bool, effect string) {
+		if took >= slow {
+			out = append(out, fmt.Sprintf("the %s is slow at node %s: its last request took %.1f s. Check the back end, and let it answer before it does its work", name, b.node(), took.Seconds()))
+		}
+		if took > 0 && fails {
+			out = append(out, fmt.Sprintf("the %s fails at node %s, and %s: check the back end and its secret. The log of the node has the error", name, b.node(), effect))
+		}
 	}
-	if st := b.Events(); st.Failing {
-		out = append(out, fmt.Sprintf("the webhook fails at node %s, and %d events wait: the log says why", b.node(), st.Queued))
-	} else if d := st.Dropped(); d > 0 {
-		out = append(out, fmt.Sprintf("node %s has dropped %d webhook events since it started: imroute_webhook_dropped_total says why", b.node(), d))
+	if b.login != nil {
+		check("login webhook", b.login.Took(), b.loginFails.Load(), "clients are refused")
+	}
+	if b.events == nil {
+		return out
+	}
+	st := b.Events()
+	check("webhook", b.events.Took(), st.Failing, fmt.Sprintf("%d events wait", st.Queued))
+	if b.dropped.Swap(st.Dropped()) != st.Dropped() {
+		b.droppedUntil.Store(int64(clock.Now() + webhook.Lately))
+	}
+	if int64(clock.Now()) < b.droppedUntil.Load() {
+		out = append(out, fmt.Sprintf("node %s has dropped webhook events: the back end refused %d, and was too slow for %d. Check the back end, or send it fewer --webhook-events", b.node(), st.Refused, st.Overflow))
 	}
 	return out
 }

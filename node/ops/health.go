@@ -100,7 +100,7 @@ func (o *Ops) checkQuorum(ctx context.Context, f *findings, st *admin.ClusterSta
 	return false
 }
 
-const ifInVain = ". If that does not help, read its log, and see whether a firewall blocks UDP to %[2]s"
+const ifInVain = ". If that does not help, read its log, and run `imctl doctor --data DIR` on its machine. Its disk may be full, or a firewall blocks UDP to %[2]s"
 
 // checkNodes counts the nodes and names those that need an operator.
 func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {

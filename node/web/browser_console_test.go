@@ -171,6 +171,7 @@ func traceMessage(t *testing.T, p *tab, c *nodetest.Cluster) {
 	}
 	p.sees("#trace-list", "shop → "+hostile+", 5 B")
 	p.sees("#trace-list", "acknowledged")
+	p.sees("#trace-list", "+0 ms")
 	p.pictures("trace")
 	p.click("#trace-start")
 	p.sees("#trace-note", "")

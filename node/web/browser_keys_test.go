@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"context"
+	"crypto/tls"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +18,9 @@ import (
 func TestBrowserConsoleKeys(t *testing.T) {
 	browser := startBrowser(t)
 	data, at := t.TempDir(), node.Bind{Bind: "127.0.0.1:0"}
-	n, err := node.Start(t.Context(), node.Config{Name: "n1", Data: data, Bootstrap: true, Mesh: at, ClientTCP: at, ClientWS: at, Admin: at}, nil)
+	cfg := node.Config{Name: "n1", Data: data, Bootstrap: true, Mesh: at, ClientTCP: at, ClientWS: at, Admin: at}
+	cfg.AdminTLS.NodeCert = true // as in the files of imctl deploy
+	n, err := node.Start(t.Context(), cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,13 +35,13 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	operator, err := admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Token: strings.TrimSpace(string(token))})
+	operator, err := admin.NewClient(admin.ClientConfig{Addrs: []string{"https://" + n.Addrs().Admin}, TLS: &tls.Config{InsecureSkipVerify: true}, Token: strings.TrimSpace(string(token))})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer operator.Close()
 
-	p := openTab(t, browser, "console", "http://"+n.Addrs().Admin+"/")
+	p := openTab(t, browser, "console", "https://"+n.Addrs().Admin+"/")
 	logIn := func(key string) {
 		t.Helper()
 		p.sees("#door h2", "Log in")

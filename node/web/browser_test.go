@@ -51,7 +51,7 @@ func startBrowser(t *testing.T) context.Context {
 	t.Cleanup(func() { // the browser's child processes may still write for a moment
 		eventually(func() bool { return os.RemoveAll(dir) == nil })
 	})
-	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.UserDataDir(dir), chromedp.WindowSize(1200, 780))
+	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.UserDataDir(dir), chromedp.WindowSize(1200, 780))
 	if os.Getuid() == 0 { // the sandbox does not run as root
 		opts = append(opts, chromedp.NoSandbox)
 	}

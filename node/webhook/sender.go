@@ -47,7 +47,19 @@ func Shown(target string) string {
 // target is the URL of a back end.
 type target struct {
 	url, secret string
-	client      *http.Client // follows no redirects
+	client      *http.Client                 // follows no redirects
+	last        atomic.Pointer[[2]time.Time] // start and end of the last request
+}
+
+// Lately is how long a trouble of a back end counts if no further request shows whether it lasts.
+const Lately = 5 * time.Minute
+
+// Took returns how long the last request took, or 0 if there was none lately.
+func (t *target) Took() time.Duration {
+	if last := t.last.Load(); last != nil && time.Since(last[1]) < Lately {
+		return max(1, last[1].Sub(last[0]))
+	}
+	return 0
 }
 
 // newTarget refuses URLs that would reveal secrets, and secrets that are too short. atOnce is the
@@ -62,7 +74,7 @@ func newTarget(to, secret string, atOnce int) (*target, error) {
 	case len(secret) < MinSecret:
 		return nil, fmt.Errorf("webhook: the secret has %d characters: use at least %d random ones", len(secret), MinSecret)
 	}
-	return &target{to, secret, &http.Client{
+	return &target{url: to, secret: secret, client: &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: atOnce, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
@@ -77,7 +89,9 @@ func (t *target) post(ctx context.Context, raw []byte) (*http.Response, error) {
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "imroute-webhook")
 	req.Header.Set(SignatureHeader, Sign(t.secret, time.Now(), raw))
+	began := time.Now()
 	resp, err := t.client.Do(req)
+	t.last.Store(&[2]time.Time{began, time.Now()})
 	if at, ok := errors.AsType[*url.Error](err); ok {
 		err = at.Err
 	}

@@ -136,7 +136,7 @@ func clientToken(r *request, q *admin.ClientTokenRequest) (any, error) {
 	if err := cmp.Or(err, errTTL); err != nil {
 		return nil, err
 	}
-	r.note("ttl", d)
+	r.note("ttl_seconds", d.Seconds())
 	if q.Send != nil {
 		r.note("send", strings.Join(*q.Send, " "))
 	}

@@ -111,7 +111,7 @@ func createToken(r *request, q *admin.JoinTokenRequest) (any, error) {
 		return nil, err
 	}
 	n := NewJoinToken{TTL: d, Uses: max(1, q.Uses), Name: q.Name, NonVoter: q.NonVoter}
-	r.note("ttl", d, "uses", n.Uses, "name", n.Name)
+	r.note("ttl_seconds", d.Seconds(), "uses", n.Uses, "name", n.Name)
 	t, err := r.s.cfg.Backend.CreateToken(r.ctx, n)
 	r.note("token_id", t.ID)
 	return t, err

@@ -29,7 +29,7 @@ func (s *Server) trace(r *request, w http.ResponseWriter) {
 		s.fail(w, err)
 		return
 	}
-	r.note("client", q.Client.String(), "for", q.For)
+	r.note("client", q.Client.String(), "seconds", q.For.Seconds())
 	s.auditLine(r, 0, nil)
 	s.events(r, w, func(ctx context.Context, emit func(any) error) error {
 		timed, cancel := context.WithTimeout(ctx, q.For)

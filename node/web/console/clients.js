@@ -175,8 +175,8 @@ export function endTrace() {
   write($("trace-note"), "");
 }
 
-const step = ({ event, node, peer, reason, text }) =>
-  [node, event, peer && `to ${peer}`, (reason || text) && `(${[reason, text].filter(Boolean).join(": ")})`].filter(Boolean).join(" ");
+const step = ({ at, event, node, peer, reason, text }, began) =>
+  [`+${Math.max(0, new Date(at) - new Date(began))} ms`, node, event, peer && `to ${peer}`, (reason || text) && `(${[reason, text].filter(Boolean).join(": ")})`].filter(Boolean).join(" ");
 
 /** Shows one row for each message, the latest one first, with all that happened to it. */
 async function trace({ client, tenant }, signal) {
@@ -192,7 +192,7 @@ async function trace({ client, tenant }, signal) {
       if (!s.at) return;
       const key = s.id ?? `${s.event} ${s.at}`;
       if (!rows.has(key)) rows.set(key, { key, at: s.at, what: s.id ? `${s.from} → ${s.to}, ${bytes(s.size ?? 0)}` : (s.client ?? ""), steps: [] });
-      if (rows.get(key).steps.length < most) rows.get(key).steps.push(step(s));
+      if (rows.get(key).steps.length < most) rows.get(key).steps.push(step(s, rows.get(key).at));
       if (rows.size > most) rows.delete(rows.keys().next().value);
     });
     say("The trace has ended.");
