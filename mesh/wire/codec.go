@@ -56,7 +56,7 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 		h.instance, h.code, h.from = 0, f.Code, f.Node
 		dst = h.append(dst)
 		if f.RetryMS != 0 || f.Text != "" || f.Count != 0 || f.Missed != 0 || len(f.MissedIDs) != 0 || f.Seq|f.At != 0 {
-			dst = appendFields(dst, Frame{
+			dst = appendFields(dst, resultFields{
 				RetryMS: f.RetryMS, Text: f.Text, Count: f.Count, Missed: f.Missed, MissedIDs: f.MissedIDs, Seq: f.Seq, At: f.At,
 			})
 		}
@@ -72,8 +72,20 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	return setLength(append(dst, f.Payload...), start)
 }
 
+// resultFields are the fields of a Frame that follow the header of a result. Every stored message
+// has some, and the library encodes them twice as fast as a whole Frame.
+type resultFields struct {
+	RetryMS   uint32   `cbor:"15,keyasint,omitempty"`
+	Text      string   `cbor:"16,keyasint,omitempty"`
+	Count     uint32   `cbor:"22,keyasint,omitempty"`
+	Missed    uint32   `cbor:"29,keyasint,omitempty"`
+	MissedIDs []string `cbor:"30,keyasint,omitempty"`
+	Seq       uint64   `cbor:"34,keyasint,omitempty"`
+	At        uint64   `cbor:"35,keyasint,omitempty"`
+}
+
 // appendFields appends f as a CBOR map. The copy of f lets the caller's frame stay on the stack.
-func appendFields(dst []byte, f Frame) []byte {
+func appendFields[F Frame | resultFields](dst []byte, f F) []byte {
 	b, err := Marshal(&f)
 	if err != nil {
 		panic(fmt.Sprintf("wire: a frame cannot be encoded: %v", err)) // Frame has a field of a wrong type

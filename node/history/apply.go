@@ -161,9 +161,12 @@ func (b *batch) forget(conv hash, seq Seq) (err error) {
 // finish writes the new rows in the order of their keys. Pebble then finds the place of each from
 // that of the one before.
 func (b *batch) finish() error {
+	var row []byte // Pebble copies it
+	b.rows = make([][2][]byte, 0, len(b.Fresh)+len(b.Senders)+len(b.Members))
 	for i := range b.Fresh {
 		c, at := &b.Fresh[i], b.Places[i]
-		b.set(key(rowChange, nil, uint64(c.At)), c.append(make([]byte, 0, c.size())))
+		row = c.append(row[:0])
+		b.set(key(rowChange, nil, uint64(c.At)), row)
 		user := hashOfUser(c.Tenant, UserOf(c.From))
 		switch c.Kind {
 		case Send, Recall:

@@ -69,8 +69,8 @@ func (c *Change) decode(b []byte) error {
 	if len(b) < tenant+from+to {
 		return errDamaged
 	}
-	c.Tenant, c.From, c.To.Name = string(b[:tenant]), string(b[tenant:tenant+from]), string(b[tenant+from:tenant+from+to])
-	b = b[tenant+from+to:]
+	names := string(b[:tenant+from+to])
+	c.Tenant, c.From, c.To.Name, b = names[:tenant], names[tenant:tenant+from], names[tenant+from:], b[len(names):]
 	for range refs {
 		if len(b) < 10 || len(b) < 10+int(b[1]) {
 			return errDamaged
@@ -86,8 +86,11 @@ func (c *Change) decode(b []byte) error {
 }
 
 // MarshalBinary gives a Change its form in answers between nodes.
-func (c Change) MarshalBinary() ([]byte, error) {
-	return c.append(binary.BigEndian.AppendUint64(make([]byte, 0, 8+c.size()), uint64(c.At))), nil
+func (c Change) MarshalBinary() ([]byte, error) { return c.AppendTo(make([]byte, 0, 8+c.size())), nil }
+
+// AppendTo appends the result of MarshalBinary.
+func (c *Change) AppendTo(b []byte) []byte {
+	return c.append(binary.BigEndian.AppendUint64(b, uint64(c.At)))
 }
 
 // UnmarshalBinary reads the result of MarshalBinary.
@@ -142,12 +145,13 @@ func encodeOps(at time.Time, ops []Op) []byte {
 	return b
 }
 
-// decodeOps reads the result of encodeOps. The payloads share memory with b.
-func decodeOps(b []byte) (at time.Time, ops []Op, err error) {
+// decodeOps reads the result of encodeOps. The ops share memory with into, their payloads with b.
+func decodeOps(into []Op, b []byte) (at time.Time, ops []Op, err error) {
 	if len(b) < 8 {
 		return at, nil, errDamaged
 	}
 	at, b = time.UnixMilli(int64(binary.BigEndian.Uint64(b))), b[8:]
+	ops = into[:0]
 	for len(b) > 0 {
 		if len(b) < 4 || uint64(len(b)-4) < uint64(binary.BigEndian.Uint32(b)) {
 			return at, nil, errDamaged

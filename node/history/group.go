@@ -157,7 +157,9 @@ type machine struct {
 	replaced chan struct{} // closed before state is replaced, and replaced with it
 	copies   atomic.Uint32 // made so far
 
-	failed error // owned by the goroutine that applies
+	// Owned by the goroutine that applies.
+	failed error
+	ops    []Op // of the last entry; the next one takes their memory
 }
 
 var _ store.OnDisk = (*machine)(nil)
@@ -220,8 +222,8 @@ func (m *machine) judge(err *error) {
 
 func (m *machine) apply(l *raft.Log) (answers any, err error) {
 	defer m.judge(&err)
-	at, ops, err := decodeOps(l.Data)
-	if err != nil {
+	at, ops, err := decodeOps(m.ops, l.Data)
+	if m.ops = ops; err != nil {
 		return nil, err
 	}
 	return m.state.Apply(l.Index, at, ops) // only this goroutine replaces state

@@ -225,11 +225,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 		}
 	}
 	for at, deleted := range b.gone {
-		if c := s.tail.find(at); c != nil {
-			if c.Gone, c.Payload, c.Refs = true, nil, nil; deleted {
-				c.Kind = 0
-			}
-		}
+		s.tail.erase(at, deleted)
 	}
 	s.tail.Add(b.Fresh)
 	return answers, nil

@@ -1,44 +1,67 @@
 package history
 
-import "slices"
-
 // Tail has the latest changes of a store, without gaps. Other nodes and clients that come back read
-// most of what they need from there. Its owner locks it.
+// most of what they need from there. Its owner locks it. The zero value is empty.
 type Tail struct {
-	changes []Change
-	size    int
+	ring       []Change // has each change at its number modulo tailChanges
+	from, upto At       // the tail has the changes behind from
+	size       int
 }
 
-// tailBytes bounds the memory of a Tail.
-const tailBytes = 16 << 20
+// Limits of a Tail.
+const (
+	tailChanges = 1 << 13
+	tailBytes   = 16 << 20
+)
 
 // Add adds the changes that follow. If others came in between, it forgets the earlier ones.
 func (t *Tail) Add(fresh []Change) {
-	if n := len(t.changes); n > 0 && len(fresh) > 0 && t.changes[n-1].At+1 != fresh[0].At {
-		*t = Tail{}
+	if t.ring == nil {
+		t.ring = make([]Change, tailChanges)
 	}
-	if n := len(t.changes) + len(fresh); n > cap(t.changes) {
-		// Append would make a quarter more, and copy four times as often.
-		t.changes = slices.Grow(t.changes, n)
-	}
-	t.changes = append(t.changes, fresh...)
 	for i := range fresh {
-		t.size += fresh[i].size()
+		c := &fresh[i]
+		if c.At != t.upto+1 {
+			t.Clear()
+			t.from, t.upto = c.At-1, c.At-1
+		}
+		for t.from < t.upto && (t.upto-t.from == tailChanges || t.size+c.size() > tailBytes) {
+			t.dropFirst()
+		}
+		t.ring[c.At%tailChanges], t.upto, t.size = *c, c.At, t.size+c.size()
 	}
-	n := 0
-	for ; t.size > tailBytes && n < len(t.changes)-1; n++ {
-		t.size -= t.changes[n].size()
+}
+
+// Clear forgets all changes.
+func (t *Tail) Clear() {
+	for t.from < t.upto {
+		t.dropFirst()
 	}
-	clear(t.changes[:n])
-	t.changes = t.changes[n:]
+}
+
+func (t *Tail) dropFirst() {
+	t.from++
+	c := &t.ring[t.from%tailChanges]
+	t.size, *c = t.size-c.size(), Change{}
+}
+
+// erase takes the payload of a message that was recalled or deleted.
+func (t *Tail) erase(at At, deleted bool) {
+	if c := t.find(at); c != nil {
+		t.size -= c.size()
+		if c.Gone, c.Payload, c.Refs = true, nil, nil; deleted {
+			c.Kind = 0
+		}
+		t.size += c.size()
+	}
 }
 
 // find returns a change, or nil if the tail does not have it.
 func (t *Tail) find(at At) *Change {
-	if n := len(t.changes); n == 0 || at < t.changes[0].At || at > t.changes[n-1].At {
+	if at <= t.from || at > t.upto {
 		return nil
 	}
-	return &t.changes[at-t.changes[0].At]
+	return &t.ring[at%tailChanges]
 }
 
 // After returns some changes that follow one. It returns none if the tail does not have the next.
@@ -46,6 +69,9 @@ func (t *Tail) After(at At) []Change {
 	if t.find(at+1) == nil {
 		return nil
 	}
-	some := t.changes[at+1-t.changes[0].At:]
-	return slices.Clone(some[:min(len(some), feedMost)])
+	some := make([]Change, min(t.upto-at, feedMost))
+	for i := range some {
+		some[i] = *t.find(at + 1 + At(i))
+	}
+	return some
 }

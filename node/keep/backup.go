@@ -15,7 +15,7 @@ import (
 
 // Backups are made and restored at the writer. Any other node passes the bytes on.
 
-// careWait is how long an operator waits for a writer, and a backup for each piece.
+// careWait is how long a backup waits for another one to end.
 const careWait = 15 * time.Second
 
 // careResult is the writer's answer to frameBackup and frameRestore.
@@ -49,7 +49,7 @@ func (w *writer) care(s *served, kind byte, in *bufio.Reader) {
 			r.Err.Code = wire.Unknown
 		}
 	}
-	err = s.write(func() error { return writeFrame(s.out, kind, &r) })
+	err = sendFrame(s.out, kind, &r)
 	if from != nil {
 		if err == nil {
 			_, _ = io.Copy(patient{s.conn}, from) // the other side counts the bytes
@@ -77,14 +77,6 @@ func (w *writer) backup(ctx context.Context, kind byte, in *bufio.Reader, r *car
 	}
 	from, r.Size, err = c.group.Backup()
 	return from, err
-}
-
-// patient is a connection whose writes have a deadline each.
-type patient struct{ net.Conn }
-
-func (p patient) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(careWait))
-	return p.Conn.Write(b)
 }
 
 // Backup returns everything that is stored as one stream, and its size. The stream ends with ctx.
@@ -130,7 +122,7 @@ func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) erro
 		return net.ErrClosed
 	}
 	out := bufio.NewWriterSize(patient{conn}, 64<<10)
-	_ = writeFrame(out, frameRestore, careResult{Size: size}) // Flush returns the error
+	_ = sendFrame(out, frameRestore, careResult{Size: size}) // Flush returns the error
 	_, broken := io.CopyN(out, backup, size)
 	if out.Flush() == nil && broken != nil {
 		_ = conn.Close()

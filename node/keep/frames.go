@@ -2,9 +2,12 @@ package keep
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"net"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
@@ -58,56 +61,78 @@ type answered struct {
 // maxFrame bounds what a peer can make this node allocate: one message of the largest size.
 const maxFrame = 17 << 20
 
-func writeFrame(w *bufio.Writer, kind byte, v any) error {
+// lineWait bounds the exchange of hellos and each write.
+const lineWait = 10 * time.Second
+
+// patient is a connection whose writes have a deadline each.
+type patient struct{ net.Conn }
+
+func (p patient) Write(b []byte) (int, error) {
+	_ = p.SetWriteDeadline(time.Now().Add(lineWait))
+	return p.Conn.Write(b)
+}
+
+// sendFrame writes v as CBOR, and flushes w.
+func sendFrame(w *bufio.Writer, kind byte, v any) error {
 	b, err := wire.Marshal(v)
 	if err != nil {
 		return err
 	}
-	return writeBlock(w, kind, b)
+	return cmp.Or(writeBlock(w, kind, b), w.Flush())
 }
 
-func writeBlock(w *bufio.Writer, kind byte, b []byte) error {
-	var h [5]byte
-	binary.BigEndian.PutUint32(h[:], uint32(len(b)+1))
-	h[4] = kind
-	_, _ = w.Write(h[:]) // the next write returns the error
-	_, err := w.Write(b)
+// beginFrame starts a frame in the buffer of w. The caller appends the rest, and calls endFrame.
+func beginFrame(w *bufio.Writer, kind byte) []byte {
+	return append(w.AvailableBuffer(), 0, 0, 0, 0, kind)
+}
+
+func endFrame(w *bufio.Writer, frame []byte) error {
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	_, err := w.Write(frame)
 	return err
 }
 
+func writeBlock(w *bufio.Writer, kind byte, b []byte) error {
+	return endFrame(w, append(beginFrame(w, kind), b...))
+}
+
 func writeChange(w *bufio.Writer, c *history.Change) error {
-	b, _ := c.MarshalBinary() // never fails
-	return writeBlock(w, frameChange, b)
+	return endFrame(w, c.AppendTo(beginFrame(w, frameChange)))
 }
 
 func writeOp(w *bufio.Writer, ref uint64, op *history.Op) error {
 	// An op is a change without a number, so the number of the op stands in its place.
-	b, _ := history.Change{At: history.At(ref), Op: *op}.MarshalBinary()
-	return writeBlock(w, frameOp, b)
+	c := history.Change{At: history.At(ref), Op: *op}
+	return endFrame(w, c.AppendTo(beginFrame(w, frameOp)))
 }
 
 func writeAnswer(w *bufio.Writer, a *answered) error {
-	var b [26]byte
-	binary.BigEndian.PutUint64(b[:], a.ref)
-	binary.BigEndian.PutUint16(b[8:], uint16(a.Code))
-	binary.BigEndian.PutUint64(b[10:], uint64(a.Seq))
-	binary.BigEndian.PutUint64(b[18:], uint64(a.At))
-	return writeBlock(w, frameAnswer, b[:])
+	n := binary.BigEndian
+	b := n.AppendUint16(n.AppendUint64(beginFrame(w, frameAnswer), a.ref), uint16(a.Code))
+	return endFrame(w, n.AppendUint64(n.AppendUint64(b, uint64(a.Seq)), uint64(a.At)))
 }
 
-// readAny reads one frame.
+// readAny reads one frame. The body is valid until the next read.
 func readAny(r *bufio.Reader) (kind byte, body []byte, err error) {
-	var b [5]byte
-	if _, err := io.ReadFull(r, b[:]); err != nil {
+	b, err := r.Peek(4)
+	if err != nil {
 		return 0, nil, err
 	}
-	n := binary.BigEndian.Uint32(b[:])
-	if n == 0 || n > maxFrame {
+	n := 4 + int64(binary.BigEndian.Uint32(b))
+	switch {
+	case n == 4 || n > maxFrame:
 		return 0, nil, fmt.Errorf("a frame of %d bytes", n)
+	case n > int64(r.Size()):
+		b = make([]byte, n)
+		_, err = io.ReadFull(r, b)
+	default:
+		b, err = r.Peek(int(n))
+		_, _ = r.Discard(len(b)) // they are in the buffer
 	}
-	body = make([]byte, n-1)
-	_, err = io.ReadFull(r, body)
-	return b[4], body, err
+	if err != nil {
+		return 0, nil, err
+	}
+	return b[4], b[5:], nil
 }
 
 func readFrame(r *bufio.Reader, want byte, v any) error {
@@ -124,7 +149,7 @@ func readFrame(r *bufio.Reader, want byte, v any) error {
 // readOp reads what writeOp wrote.
 func readOp(body []byte) (ref uint64, op history.Op, err error) {
 	var c history.Change
-	err = c.Share(body)
+	err = c.UnmarshalBinary(body)
 	return uint64(c.At), c.Op, err
 }
 

@@ -152,11 +152,10 @@ func (l *line) connect() error {
 	defer end()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in, out := bufio.NewReaderSize(conn, 64<<10), bufio.NewWriterSize(conn, 64<<10)
+	in, out := bufio.NewReaderSize(conn, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
 	var welcome lineWelcome
-	_ = conn.SetDeadline(time.Now().Add(lineWait))
-	err = writeFrame(out, frameHello, &lineHello{history.At(l.k.position.Load()), l.all})
-	if err = errors.Join(err, out.Flush()); err == nil {
+	_ = conn.SetReadDeadline(time.Now().Add(lineWait))
+	if err = sendFrame(out, frameHello, &lineHello{history.At(l.k.position.Load()), l.all}); err == nil {
 		err = readFrame(in, frameHello, &welcome)
 	}
 	if err != nil {
@@ -168,7 +167,6 @@ func (l *line) connect() error {
 		l.mu.Unlock()
 		return fmt.Errorf("node %s does not write", to)
 	}
-	_ = conn.SetDeadline(time.Time{})
 	l.k.begins(welcome.Position)
 	l.mu.Lock()
 	l.peer, l.next = to, l.last+1
@@ -222,7 +220,6 @@ func (l *line) send(ctx context.Context, conn net.Conn, out *bufio.Writer) error
 			}
 		}
 		for ref, r := l.unsent(); r != nil; ref, r = l.unsent() {
-			_ = conn.SetWriteDeadline(time.Now().Add(lineWait))
 			if err := writeOp(out, ref, &r.op); err != nil {
 				return err
 			}
@@ -259,6 +256,7 @@ const (
 
 // read handles answers and changes until the connection ends.
 func (l *line) read(conn net.Conn, in *bufio.Reader) error {
+	var c live
 	for {
 		if in.Buffered() == 0 {
 			_ = conn.SetReadDeadline(time.Now().Add(lineSilence))
@@ -277,7 +275,7 @@ func (l *line) read(conn net.Conn, in *bufio.Reader) error {
 				r.answer(a.Answer, nil)
 			}
 		case frameChange:
-			var c history.Change
+			c = live{}
 			if err := c.Share(body); err != nil {
 				return err
 			}

@@ -23,9 +23,9 @@ type Groups interface {
 	MayRead(group string) bool
 }
 
-// live is a change that was stored a moment ago.
+// live is a change that was stored a moment ago. It and its payload are valid during dispatch only.
 type live struct {
-	*history.Change
+	history.Change
 	shared *wire.Shared // see encoded
 }
 
@@ -33,7 +33,7 @@ type live struct {
 // messages have none on a node.
 func (l *live) encoded() *live {
 	if l.shared == nil && l.Kind == history.Send {
-		l.shared = wire.NewShared(frameOf(l.Change, ""))
+		l.shared = wire.NewShared(frameOf(&l.Change, ""))
 	}
 	return l
 }
@@ -140,7 +140,9 @@ func (r *Reader) offer(c *live) {
 			r.fallBehindLocked()
 		}
 	case len(r.later) < maxLater && r.size+len(c.Payload) <= maxLaterBytes && c.Kind != history.Join:
-		r.later, r.size = append(r.later, c), r.size+len(c.Payload)
+		kept := *c
+		kept.Payload = slices.Clone(c.Payload)
+		r.later, r.size = append(r.later, &kept), r.size+len(c.Payload)
 	default: // a group's changes come only to its members; the session joins with the next read
 		r.later, r.size, r.missed = nil, 0, true
 	}
@@ -149,12 +151,12 @@ func (r *Reader) offer(c *live) {
 // pass queues a change for the client.
 func (r *Reader) pass(c *live) (code wire.Code) {
 	switch {
-	case madeBy(c.Change, r.s):
+	case madeBy(&c.Change, r.s):
 	case c.shared != nil:
 		code = r.s.QueueShared(c.shared)
 	default:
-		r.follow(c.Change)
-		code = r.s.Queue(frameOf(c.Change, r.s.Client().User()))
+		r.follow(&c.Change)
+		code = r.s.Queue(frameOf(&c.Change, r.s.Client().User()))
 	}
 	if code == wire.None {
 		r.at = c.At

@@ -174,23 +174,22 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 }
 
 // dispatch gives a change to the sessions here that it concerns.
-func (k *Keeper) dispatch(c *history.Change) {
+func (k *Keeper) dispatch(c *live) {
 	k.position.Store(uint64(c.At)) // first, so that a new reader asks the store for this change
 	if c.Kind == 0 {
 		return
 	}
-	live := &live{Change: c}
 	l := k.cfg.Life()
 	if c.To.Kind == wire.ToGroup && (c.Kind == history.Send || c.Kind == history.Recall) {
 		if l == nil {
 			return
 		}
 		for _, m := range l.Topics.Members(wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}) {
-			k.give(live, m.Session)
+			k.give(c, m.Session)
 		}
 		return
 	}
-	users := []string{history.UserOf(c.From)}
+	users := append(make([]string, 0, 2), history.UserOf(c.From))
 	if c.To.Kind == wire.ToClient && c.To.Name != users[0] {
 		users = append(users, c.To.Name)
 	}
@@ -198,17 +197,17 @@ func (k *Keeper) dispatch(c *history.Change) {
 		id := wire.ClientID{Tenant: c.Tenant, ID: user}
 		for _, r := range k.readersOf(id) {
 			if r.synced.Load() {
-				r.offer(live.encoded())
+				r.offer(c.encoded())
 			}
 		}
 		if l == nil || c.Kind != history.Send || user != c.To.Name {
 			continue
 		}
 		// Clients that do not use sync. The table here may not have a login of a moment ago.
-		k.give(live, l.Current(id))
+		k.give(c, l.Current(id))
 		for _, d := range k.cfg.Table.Devices(id, nil) {
 			if h := l.Current(d.Client); d.Client != id {
-				k.give(live, h)
+				k.give(c, h)
 			}
 		}
 	}
@@ -229,7 +228,7 @@ func (k *Keeper) give(c *live, h own.Holder) {
 			return
 		}
 	}
-	if c.Kind == history.Send && !madeBy(c.Change, s) {
+	if c.Kind == history.Send && !madeBy(&c.Change, s) {
 		_ = s.QueueShared(c.encoded().shared) // a client that wants to miss nothing uses sync
 	}
 }

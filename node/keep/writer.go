@@ -200,7 +200,7 @@ const lineOps = 1 << 14
 func (w *writer) serve(conn net.Conn) {
 	defer conn.Close()
 	s := &served{
-		w: w, conn: conn, out: bufio.NewWriterSize(conn, 64<<10),
+		w: w, conn: conn, out: bufio.NewWriterSize(patient{conn}, 64<<10),
 		news: make(chan struct{}, 1), room: make(chan struct{}, lineOps),
 	}
 	s.ctx, s.end = context.WithCancelCause(w.k.ctx)
@@ -236,8 +236,7 @@ func (w *writer) serve(conn net.Conn) {
 	if !leads && welcome.Leader == w.k.cfg.Self {
 		welcome.Leader = 0 // it is about to write, or has just lost the leadership
 	}
-	err = s.write(func() error { return writeFrame(s.out, frameHello, &welcome) })
-	if err != nil || !leads {
+	if sendFrame(s.out, frameHello, &welcome) != nil || !leads {
 		return
 	}
 	for _, f := range []func() error{func() error { return s.feed(c, welcome.Position) }, func() error { return s.watch(c, term) }} {
@@ -299,17 +298,6 @@ func (s *served) watch(c *home, term uint64) error {
 // clients ask for what they missed.
 const maxBehind = 100_000
 
-// lineWait bounds the exchange of hellos and each write.
-const lineWait = 10 * time.Second
-
-func (s *served) write(f func() error) error {
-	_ = s.conn.SetWriteDeadline(time.Now().Add(lineWait))
-	if err := f(); err != nil {
-		return err
-	}
-	return s.out.Flush()
-}
-
 // feed writes all changes behind a position, and the answers. Those of a batch share one write.
 func (s *served) feed(c *home, at history.At) (err error) {
 	s.w.lines.Store(s, nil)
@@ -334,15 +322,14 @@ func (s *served) feed(c *home, at history.At) (err error) {
 		if changes, err = c.Feed(s.ctx, at); err != nil {
 			return err
 		}
-		err = s.write(func() error { // the last write also returns the errors of earlier ones
-			for i := range changes {
-				_, at = writeChange(s.out, &changes[i]), changes[i].At
-			}
-			for i := range answers {
-				_ = writeAnswer(s.out, &answers[i])
-			}
-			return writeBlock(s.out, frameAlive, nil)
-		})
+		for i := range changes {
+			_, at = writeChange(s.out, &changes[i]), changes[i].At
+		}
+		for i := range answers {
+			_ = writeAnswer(s.out, &answers[i])
+		}
+		_ = writeBlock(s.out, frameAlive, nil)
+		err = s.out.Flush() // also returns the errors of earlier writes
 	}
 	return err
 }

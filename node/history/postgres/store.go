@@ -99,7 +99,7 @@ func (s *Store) reached(last history.At, fresh []history.Change, rewritten bool)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.tail.Add(fresh); rewritten {
-		s.tail = history.Tail{}
+		s.tail.Clear()
 	}
 	s.last = max(s.last, last)
 }
