@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
 	"imroute/node/webhook"
 )
@@ -432,6 +433,26 @@ func TestSlowReader(t *testing.T) {
 	}
 	alice.kept(client.ToClient("bob"), "last")
 	bob.gets("alice:last")
+}
+
+// TestLongAnswers: a node that does not write gets answers with more entries than strangers may
+// send in a list.
+func TestLongAnswers(t *testing.T) {
+	c := newCluster(t)
+	c.three()
+	const many = 1100
+	var ops []history.Op
+	for i := range many {
+		ops = append(ops, history.Op{Kind: history.Send, From: fmt.Sprint("u", i), To: history.Address{Name: "bob"}, Sender: uint64(i + 1), ID: 1})
+	}
+	if _, err := c.nodes()[0].keep.DoAll(c.ctx, patience, ops...); err != nil {
+		t.Fatal(err)
+	}
+	for _, n := range c.nodes() {
+		if l, err := n.ops.Conversations(c.ctx, wire.ClientID{ID: "bob"}, 0); err != nil || len(l.Conversations) != many {
+			t.Errorf("%s: %d conversations, %v", n.Name(), len(l.Conversations), err)
+		}
+	}
 }
 
 // TestStoredAndForbidden: a device whose login may not join a group reads nothing of it, even if

@@ -80,7 +80,7 @@ func readHead(r io.Reader) (*backupHead, error) {
 	case crc32.Checksum(head, castagnoli) != binary.BigEndian.Uint32(rest[6:]):
 		return nil, damaged("its checksum is wrong")
 	}
-	if err := wire.Unmarshal(head, h); err != nil {
+	if err := wire.UnmarshalLong(head, h); err != nil {
 		return nil, damaged(err.Error())
 	}
 	if h.FeatureLevel > raftfsm.MaxFeatureLevel {

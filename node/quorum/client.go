@@ -88,7 +88,7 @@ func (c *Client) Ask(ctx context.Context, to wire.NodeID, kind wire.CallKind, re
 	if b, err = c.cfg.Mesh.Call(ctx, to, kind, b); err != nil {
 		return err
 	}
-	return wire.Unmarshal(b, reply)
+	return wire.UnmarshalLong(b, reply)
 }
 
 // Reply is an answer of the leader. Every such answer tells whether the asked node leads.
