@@ -92,10 +92,12 @@ func (g *Group) Checksum(ctx context.Context, index uint64) (sum uint64, rows in
 		}
 	}
 	s.mu.Lock()
-	snap, at := s.checked, s.checkedAt
-	s.checked = nil
+	var snap *pebble.Snapshot
+	if s.checkedAt == index { // the snapshot of a later check stays for that check
+		snap, s.checked = s.checked, nil
+	}
 	s.mu.Unlock()
-	if at != index || snap == nil {
+	if snap == nil {
 		return 0, 0, wire.Errorf(wire.Refused, "another check has begun: run it again")
 	}
 	s.cache.Reserve(int(s.cache.MaxSize()))() // empties it: the disk must be read

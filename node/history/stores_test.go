@@ -105,6 +105,12 @@ func testBackup(t *testing.T, g *history.Group) {
 		}
 		return sum
 	}
+	// A check that was overtaken fails, and does not disturb the later one.
+	first, second := walter.do(history.Op{Kind: history.Check})[0].Seq, walter.do(history.Op{Kind: history.Check})[0].Seq
+	_, _, overtaken := g.Checksum(t.Context(), uint64(first))
+	if _, _, err := g.Checksum(t.Context(), uint64(second)); overtaken == nil || err != nil {
+		t.Errorf("the first of two checks: %v; the second: %v", overtaken, err)
+	}
 	before := sum()
 	r, size, err := g.Backup()
 	if err != nil {
