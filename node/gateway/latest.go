@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"strings"
 	"time"
 
 	"imroute/mesh/wire"
@@ -32,8 +33,9 @@ func (s *Session) Describe(to *wire.ProbeReply) {
 	l := &s.latest
 	for i := range min(l.n, uint(len(l.ring))) {
 		m := &l.ring[(l.n-1-i)%uint(len(l.ring))]
+		from := strings.ToValidUTF8(string(m.from[:m.length]), "") // the cut may split a character
 		to.Latest = append(to.Latest, wire.Received{
-			From: string(m.from[:m.length]), AgeMS: uint64(max(0, s.g.coarseNow()-m.at).Milliseconds()), Size: m.size,
+			From: from, AgeMS: uint64(max(0, s.g.coarseNow()-m.at).Milliseconds()), Size: m.size,
 		})
 	}
 }
