@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,9 @@ func ExportFrom(env func(string) string) Export {
 	}
 	for pair := range strings.SplitSeq(env("OTEL_EXPORTER_OTLP_HEADERS"), ",") {
 		if name, value, ok := strings.Cut(pair, "="); ok {
+			if decoded, err := url.PathUnescape(value); err == nil {
+				value = decoded
+			}
 			e.Headers.Add(strings.TrimSpace(name), strings.TrimSpace(value))
 		}
 	}
@@ -112,6 +116,9 @@ func (p *Spans) Run(ctx context.Context) {
 		}
 		err := p.send(export(p.cfg.Service, p.node, spans))
 		if err != nil && works || lost > 0 {
+			if err != nil {
+				lost += len(spans)
+			}
 			p.log.Warn("spans are dropped: look at the receiver that OTEL_EXPORTER_OTLP_ENDPOINT names", "dropped", lost, "err", err)
 		}
 		works = err == nil
@@ -154,7 +161,9 @@ func (p *Spans) take(all bool) (messages [][]Step, lost int) {
 			messages = append(messages, steps)
 		}
 	}
-	lost, p.lost = p.lost, 0
+	if len(messages) > 0 { // otherwise Run reports nothing
+		lost, p.lost = p.lost, 0
+	}
 	return messages, lost
 }
 

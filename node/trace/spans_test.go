@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
 )
 
 // TestExportHidesPassword: the log says that spans are dropped, and does not show the password for
@@ -19,5 +22,31 @@ func TestExportHidesPassword(t *testing.T) {
 	p.Run(ended)
 	if out := log.String(); !strings.Contains(out, "spans are dropped") || strings.Contains(out, "secret") {
 		t.Error(out)
+	}
+}
+
+// TestExportDecodesHeaders: OpenTelemetry prescribes percent-encoded values.
+func TestExportDecodesHeaders(t *testing.T) {
+	env := map[string]string{"OTEL_EXPORTER_OTLP_HEADERS": "Authorization=Basic%20a+b==, share = 100%"}
+	h := ExportFrom(func(name string) string { return env[name] }).Headers
+	if h.Get("Authorization") != "Basic a+b==" || h.Get("share") != "100%" {
+		t.Error(h)
+	}
+}
+
+// TestLostSpansAreReported: the count of lost spans survives a round in which no message ends.
+func TestLostSpansAreReported(t *testing.T) {
+	p := NewSpans(Export{URL: "http://127.0.0.1:0"}, "n1", slog.New(slog.DiscardHandler))
+	for i := range uint64(maxSpans + 3) {
+		p.add(&Step{
+			Event: Received, At: clock.Now(), ID: wire.MessageID{Counter: i + 1}, Ack: wire.AckClient,
+			Parent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
+		})
+	}
+	if messages, _ := p.take(false); len(messages) > 0 {
+		t.Fatalf("%d messages have ended", len(messages))
+	}
+	if _, lost := p.take(true); lost != 3 {
+		t.Errorf("%d spans are lost, want 3", lost)
 	}
 }
