@@ -66,7 +66,10 @@ func writeBackup(ctx context.Context, a *kit.App, c *admin.Client, path string) 
 	if _, err := io.Copy(io.MultiWriter(f, &progress{total: size, a: a}), backup); err != nil {
 		return 0, kit.Fail("backup", "run the command again", "the backup is incomplete, and was not kept: %w", err)
 	}
-	if err := errors.Join(f.Sync(), f.Close(), os.Rename(f.Name(), path), datadir.SyncDir(filepath.Dir(path))); err != nil {
+	if err = errors.Join(f.Sync(), f.Close()); err == nil { // otherwise the former backup must stay
+		err = errors.Join(os.Rename(f.Name(), path), datadir.SyncDir(filepath.Dir(path)))
+	}
+	if err != nil {
 		return 0, kit.Fail("file", "", "cannot write the backup: %w", err)
 	}
 	return size, nil
