@@ -17,10 +17,9 @@ import (
 
 // Status describes a node's part in stored conversations.
 type Status struct {
-	Copy    bool        `cbor:"1,keyasint,omitempty"` // the node has a copy
-	Writes  bool        `cbor:"2,keyasint,omitempty"` // it is the writer
-	Writer  wire.NodeID `cbor:"3,keyasint,omitempty"` // as it knows
-	Changes uint64      `cbor:"4,keyasint,omitempty"` // in the copy
+	Copy    bool   `cbor:"1,keyasint,omitempty"` // the node has a copy
+	Writes  bool   `cbor:"2,keyasint,omitempty"` // it is the writer
+	Changes uint64 `cbor:"4,keyasint,omitempty"` // in the copy
 	// Changes that the sessions there have got, and the copy has not.
 	Lag   uint64 `cbor:"5,keyasint,omitempty"`
 	Bytes uint64 `cbor:"6,keyasint,omitempty"` // size of the copy without its log
@@ -37,7 +36,7 @@ type Status struct {
 // Status returns the present values of this node.
 func (k *Keeper) Status() (st Status) {
 	k.line.mu.Lock()
-	st.Writer, st.Waiting = k.line.peer, len(k.line.open)
+	st.Waiting = len(k.line.open)
 	k.line.mu.Unlock()
 	st.Full = k.full.Load()
 	c := k.copy.Load()
