@@ -22,8 +22,8 @@ func newBackupCmd(a *kit.App) *cobra.Command {
 conversations as they are at this moment, while the cluster goes on. An existing FILE is replaced
 once the new backup is complete and on the disk.
 
-FILE is not encrypted: whoever can read it can read all messages. It opens no door, because it has no
-secret: of API keys it has hashes, of login keys the public side.
+FILE contains all messages, and is not encrypted. It contains no credentials: only the hashes of API
+keys, and the public halves of login keys.
 
 The file lacks join tokens and the keys of the nodes: a new cluster makes its own. It also lacks your
 files, such as those of --client-keys and --secret-file. With --store, the conversations are in your

@@ -21,8 +21,8 @@ func newClusterRestartCmd(a *kit.App) *cobra.Command {
 		Use: "restart [NODE...]", Short: "Restart all nodes, one after the other, while the cluster serves its clients",
 		Long: `Each node moves its clients to other nodes, hands leadership over and ends with exit code 5. Its
 supervisor then has to start it again, as the files of "imctl deploy" tell it to. The next node
-follows when the cluster is as healthy as before, and the leader comes last. If the nodes have a new
-version by then, this command upgrades the cluster.
+follows when the cluster is as healthy as before, and the leader comes last. To change the version,
+install it before this command, and run "cluster upgrade" after it.
 
 With NODE, only these nodes restart. --timeout limits the wait for each node (2m by default).
 

@@ -33,7 +33,7 @@ func New(to, node string, log *slog.Logger) *Log {
 	return l
 }
 
-// leaveOut removes what the result says better.
+// leaveOut removes the level and the message, because action and result say the same.
 func leaveOut(groups []string, a slog.Attr) slog.Attr {
 	if len(groups) == 0 && (a.Key == slog.LevelKey || a.Key == slog.MessageKey) {
 		return slog.Attr{}

@@ -41,7 +41,7 @@ type Change struct {
 	Left     *Mark // this user left a group for good, on another device
 }
 
-// Mark names a message and whose doing the change is.
+// Mark names a message, and the client that made the change.
 type Mark struct {
 	With Address
 	From string // client id
@@ -140,7 +140,7 @@ func (c *Client) History(ctx context.Context, with Address, p Page) ([]Message, 
 }
 
 // ask sends a frame as soon as there is a session, and returns when the cluster has answered. It
-// sends the frame again if the session ends, or the node is busy, perhaps with the sync.
+// sends the frame again if the session ends or the node is busy, for example with the sync.
 func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 	f.ID = 1 // controlLocked replaces it
 	if err := f.Validate(true); err != nil {

@@ -46,8 +46,8 @@ func (s *Session) traceWritten(it *item, err error) {
 	s.g.cfg.Trace.Add(next)
 }
 
-// traceEnd records the outcome of a message that somebody waits for. Of a written message that
-// needs no acknowledgement, the step before says it all.
+// traceEnd records the outcome of a message that somebody waits for. A message that needs no
+// acknowledgement gets no step after it was written.
 func (s *Session) traceEnd(p *awaited, code wire.Code) {
 	if p.trace == nil || code == wire.Delivered && !p.client {
 		return

@@ -93,8 +93,7 @@ func (s *State) page(q *Question, r *Reply) error {
 	return err
 }
 
-// mostRefs bounds the bytes of the messages that refs adds, but for the last. A message that passes
-// on more is shown in part.
+// mostRefs is the size in bytes at which refs stops adding messages. The others are left out.
 const mostRefs = 8 << 20
 
 // refs adds the messages that a message passes on. Its sender could read them.

@@ -1,8 +1,8 @@
 // Package history stores conversations, so that nothing said to somebody who is away is lost.
 //
 // A conversation is what two users say to each other, or what is said in a group. Its messages are
-// numbered: see Seq. All changes of the store together are numbered, too: see At. Whoever comes
-// back names the last change that they saw, and gets the later ones.
+// numbered: see Seq. All changes of the store together are numbered, too: see At. A client that
+// comes back names the last change that it saw, and gets the later ones.
 //
 // Draft has the rules. State is one member's copy on disk, and Group keeps such copies equal
 // through Raft.
@@ -116,8 +116,8 @@ type Question struct {
 	After  Seq     `cbor:"5,keyasint,omitempty"`
 	Since  At      `cbor:"6,keyasint,omitempty"`
 	Limit  int     `cbor:"7,keyasint,omitempty"`
-	// Whole ends the part that Limit may cut: of later changes, none is left out. 0: Limit always
-	// counts.
+	// Limit applies only to changes up to Whole. No later change is left out. 0: Limit applies to
+	// all changes.
 	Whole At `cbor:"11,keyasint,omitempty"`
 
 	// Refs asks for the messages that message Refs of With passes on.

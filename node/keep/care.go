@@ -66,8 +66,8 @@ func lag(copied, position wire.Epoch) uint64 {
 	return max(position.Counter(), copied.Counter()+1) - copied.Counter()
 }
 
-// careRequest asks a node for its Status, and to read its whole copy as it was at an entry of the
-// log. 0: not to.
+// careRequest asks a node for its Status. Unless Check is 0, it also asks for the checksum of the
+// copy as it was at that entry of the log.
 type careRequest struct {
 	Check uint64 `cbor:"1,keyasint,omitempty"`
 }

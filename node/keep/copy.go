@@ -62,7 +62,7 @@ func (k *Keeper) tend() error {
 		return err
 	}
 	if c := k.copy.Load(); c != nil {
-		// A copy that the majority does without must not stop the others.
+		// Only a voter's full disk stops the store. The majority does not need other copies.
 		if full := slices.Contains(voters, k.cfg.Self) && !k.cfg.HasRoom(c.group.Size()); k.full.Swap(full) != full {
 			if full {
 				k.cfg.Log.Error("no message can be stored: this node has no room", "hint", "free disk space, raise --store-max, or delete messages")
@@ -112,8 +112,8 @@ func (k *Keeper) lost(c *home, founders, voters []wire.NodeID) bool {
 	})
 }
 
-// keepRoom deletes what the rules no longer keep if this node writes. It makes a full copy smaller
-// once messages were deleted. That may take minutes.
+// keepRoom deletes outdated messages if this node is the writer. It also compacts a full copy after
+// messages were deleted, which may take minutes.
 func (k *Keeper) keepRoom() {
 	for clock.Sleep(k.ctx, copyTick) {
 		c, next := k.copy.Load(), &k.writer.tidyAt

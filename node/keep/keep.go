@@ -38,7 +38,7 @@ type Config struct {
 	Routing  *store.Store // its voters store conversations, too
 	Raft     store.Config // times and functions for the Raft group of the store
 
-	// Generation returns how often the cluster was recovered. It is right before the table says so.
+	// Generation returns how often the cluster was recovered, even if the table lags behind.
 	Generation func() uint16
 	// WasMember tells whether this node has had a copy before, and NoteMember writes that down.
 	WasMember  func() bool

@@ -32,8 +32,8 @@ const (
 	maxHead       = 64 << 20 // more than the most keys and bans need
 )
 
-// backupHead is what the routing table contributes to a backup. It has no secret: of keys it has
-// hashes and public sides. Join tokens are left out, because they name the CA of their cluster.
+// backupHead is what the routing table contributes to a backup. It has no secret, only hashes and
+// public keys. Join tokens are left out, because they name the CA of their cluster.
 type backupHead struct {
 	Cluster       uint64           `cbor:"1,keyasint"`
 	Generation    uint16           `cbor:"2,keyasint,omitempty"`

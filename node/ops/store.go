@@ -14,7 +14,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// lagging is how long a copy may lack something before an operator hears of it.
+// lagging is how long a copy may lag behind before the health check reports it.
 const lagging = 15 * time.Second
 
 func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {

@@ -26,7 +26,7 @@ func (o *Ops) traceHere(_ context.Context, _ wire.NodeID, q *traceCall) (*trace.
 	return o.Steps.Read(q.Client, after, !again)
 }
 
-// placed is a step with its place and, by the clock of this node, its time.
+// placed is a step and the node where it happened. Its time is converted to this node's clock.
 type placed struct {
 	trace.Step
 	node wire.NodeID
@@ -51,7 +51,7 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 			case err != nil && !began && node.ID == o.Self:
 				return err
 			case err != nil && !silent[node.ID]:
-				// Ask has added the node.
+				// Unwrap removes the name of the node, which the line has already.
 				lines = append(lines, admin.TraceStep{Event: admin.TraceGap, Node: node.Name, Text: errors.Unwrap(err).Error()})
 			case r.Lost > 0:
 				lines = append(lines, admin.TraceStep{Event: admin.TraceGap, Node: node.Name, Text: fmt.Sprintf("%d steps came too fast to be kept", r.Lost)})
@@ -89,8 +89,8 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 	}
 }
 
-// settled returns the steps of messages of which nothing new is to be expected for a moment. The
-// others wait, because their causes may come with the next answers. No step waits for long.
+// settled returns the steps of messages that have been quiet for a moment. The other steps wait,
+// because their causes may come with the next answers. No step waits for long.
 func settled(steps []placed, asked time.Duration) (ready, waiting []placed) {
 	latest := map[wire.MessageID]time.Duration{}
 	for _, s := range steps {
@@ -136,7 +136,7 @@ func inOrder(steps []placed) (out []placed) {
 	return out
 }
 
-// clockError is more than the comparison of two clocks is usually wrong by.
+// clockError exceeds the usual error in the comparison of two clocks.
 const clockError = 5 * time.Millisecond
 
 // causes tells whether a came before b, though their times say otherwise. first: a is not a

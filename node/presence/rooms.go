@@ -16,8 +16,8 @@ const (
 	maxMembers = 10_000      // that a watcher sees of a group
 	firstWait  = time.Second // for nodes that do not tell their members
 
-	// grace is how long members who have left still count. Who comes back, or moves to another node
-	// meanwhile, has never left.
+	// grace is how long members who have left still count. So watchers do not see a member
+	// reconnect, or move to another node.
 	grace = time.Second
 )
 
