@@ -22,8 +22,8 @@ func newBackupCmd(a *kit.App) *cobra.Command {
 conversations as they are at this moment, while the cluster goes on. An existing FILE is replaced
 once the new backup is complete and on the disk.
 
-FILE is not encrypted: whoever can read it can read all messages. It opens no door, because it has no
-secret: of API keys it has hashes, of login keys the public side.
+FILE contains all messages, and is not encrypted. It contains no credentials: only the hashes of API
+keys, and the public halves of login keys.
 
 The file lacks join tokens and the keys of the nodes: a new cluster makes its own. It also lacks your
 files, such as those of --client-keys and --secret-file. With --store, the conversations are in your
@@ -66,7 +66,10 @@ func writeBackup(ctx context.Context, a *kit.App, c *admin.Client, path string) 
 	if _, err := io.Copy(io.MultiWriter(f, &progress{total: size, a: a}), backup); err != nil {
 		return 0, kit.Fail("backup", "run the command again", "the backup is incomplete, and was not kept: %w", err)
 	}
-	if err := errors.Join(f.Sync(), f.Close(), os.Rename(f.Name(), path), datadir.SyncDir(filepath.Dir(path))); err != nil {
+	if err = errors.Join(f.Sync(), f.Close()); err == nil { // otherwise the former backup must stay
+		err = errors.Join(os.Rename(f.Name(), path), datadir.SyncDir(filepath.Dir(path)))
+	}
+	if err != nil {
 		return 0, kit.Fail("file", "", "cannot write the backup: %w", err)
 	}
 	return size, nil

@@ -17,10 +17,9 @@ import (
 
 // Status describes a node's part in stored conversations.
 type Status struct {
-	Copy    bool        `cbor:"1,keyasint,omitempty"` // the node has a copy
-	Writes  bool        `cbor:"2,keyasint,omitempty"` // it is the writer
-	Writer  wire.NodeID `cbor:"3,keyasint,omitempty"` // as it knows
-	Changes uint64      `cbor:"4,keyasint,omitempty"` // in the copy
+	Copy    bool   `cbor:"1,keyasint,omitempty"` // the node has a copy
+	Writes  bool   `cbor:"2,keyasint,omitempty"` // it is the writer
+	Changes uint64 `cbor:"4,keyasint,omitempty"` // in the copy
 	// Changes that the sessions there have got, and the copy has not.
 	Lag   uint64 `cbor:"5,keyasint,omitempty"`
 	Bytes uint64 `cbor:"6,keyasint,omitempty"` // size of the copy without its log
@@ -37,7 +36,7 @@ type Status struct {
 // Status returns the present values of this node.
 func (k *Keeper) Status() (st Status) {
 	k.line.mu.Lock()
-	st.Writer, st.Waiting = k.line.peer, len(k.line.open)
+	st.Waiting = len(k.line.open)
 	k.line.mu.Unlock()
 	st.Full = k.full.Load()
 	c := k.copy.Load()
@@ -67,8 +66,8 @@ func lag(copied, position wire.Epoch) uint64 {
 	return max(position.Counter(), copied.Counter()+1) - copied.Counter()
 }
 
-// careRequest asks a node for its Status, and to read its whole copy as it was at an entry of the
-// log. 0: not to.
+// careRequest asks a node for its Status. Unless Check is 0, it also asks for the checksum of the
+// copy as it was at that entry of the log.
 type careRequest struct {
 	Check uint64 `cbor:"1,keyasint,omitempty"`
 }
