@@ -40,7 +40,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
 		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store"},
-		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook"),
+		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard"),
 		"imroute/node/observe":  all,
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},

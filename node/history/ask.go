@@ -93,9 +93,6 @@ func (s *State) page(q *Question, r *Reply) error {
 	return err
 }
 
-// mostRefs is the size in bytes at which refs stops adding messages. The others are left out.
-const mostRefs = 8 << 20
-
 // refs adds the messages that a message passes on. Its sender could read them.
 func (s *State) refs(q *Question, conv hash, r *Reply) error {
 	c, err := s.message(conv, q.Refs)
@@ -104,7 +101,7 @@ func (s *State) refs(q *Question, conv hash, r *Reply) error {
 	}
 	size := 0
 	for _, ref := range c.Refs {
-		if size > mostRefs {
+		if size >= MaxPassedOn {
 			break
 		}
 		named, err := s.message(conversation(c.Tenant, UserOf(c.From), Address{ref.Kind, ref.To}), Seq(ref.Seq))
@@ -112,7 +109,7 @@ func (s *State) refs(q *Question, conv hash, r *Reply) error {
 			return err
 		}
 		if named != nil {
-			size += named.size()
+			size += len(named.Payload)
 			r.Changes = append(r.Changes, *named)
 		}
 	}

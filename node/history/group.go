@@ -288,14 +288,18 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	// The process may end at any moment. A state without some of its files would count as damaged.
 	// One that is missing is made from the snapshot again.
 	old := m.Dir + ".old"
-	err := errors.Join(m.state.Close(), m.FS.Rename(m.Dir, old), m.FS.Rename(fresh, m.Dir), syncFolder(m.FS, m.FS.PathDir(m.Dir)))
-	if err == nil {
-		err = m.FS.RemoveAll(old)
-	}
-	if err != nil {
+	if err := errors.Join(m.state.Close(), m.FS.Rename(m.Dir, old)); err != nil {
 		return err
 	}
-	if m.state, err = OpenState(m.StateConfig); err != nil {
+	if err := errors.Join(m.FS.Rename(fresh, m.Dir), syncFolder(m.FS, m.FS.PathDir(m.Dir))); err != nil {
+		return err
+	}
+	next, err := OpenState(m.StateConfig)
+	if err != nil {
+		return err // the node ends; until then, readers get errors from the closed state
+	}
+	m.state = next
+	if err := m.FS.RemoveAll(old); err != nil {
 		return err
 	}
 	m.Log.Info("got the stored conversations from another member", slog.Uint64("index", m.state.Index()))

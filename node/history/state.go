@@ -217,6 +217,9 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if b.first > s.first {
+		s.tail.Clear() // it may have changes that have expired
+	}
 	s.progress = b.progress
 	if b.check {
 		err := s.dropCheckLocked()

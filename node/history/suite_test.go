@@ -3,6 +3,7 @@ package history_test
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,6 +29,7 @@ func suite(t *testing.T, s history.Store) {
 	t.Run("rules", func(t *testing.T) { testRules(as("rupert"), as("sybil")) })
 	t.Run("feed", func(t *testing.T) { testFeed(t, s, as("quentin")) })
 	t.Run("pushed", func(t *testing.T) {
+		as("victor").say("trent", "hello")
 		later := time.Now().Add(time.Hour)
 		if at, err := s.Pushed(t.Context(), later); at != s.Last() || err != nil {
 			t.Errorf("a new webhook begins behind %d, %v; want %d", at, err, s.Last())
@@ -214,6 +216,9 @@ func testLarge(olivia, peggy *user) {
 		at = r.At
 	}
 	peggy.want("messages", got, "6")
+	refs := slices.Repeat([]history.Ref{{To: "peggy", Seq: uint64(olivia.say("peggy", large))}}, 20)
+	seq := olivia.do(history.Op{Kind: history.Send, To: to("peggy"), Sender: olivia.sender, ID: 100, Refs: refs})[0].Seq
+	peggy.want("what is passed on ends behind 2 MiB", len(peggy.ask(history.Question{With: to("olivia"), Refs: seq}).Changes), "6")
 }
 
 // testWhole reads what a limit would cut, because the user had everything before it.
@@ -308,5 +313,9 @@ func testFeed(t *testing.T, s history.Store, u *user) {
 	}
 	if some, err := s.Feed(t.Context(), s.Last()); len(some) > 0 || err != nil {
 		t.Errorf("a feed without news: %+v, %v", some, err)
+	}
+	u.do(history.Op{Kind: history.Expire, Seq: history.Seq(s.Last())})
+	if some, err := s.Feed(t.Context(), last); err != nil || len(some) != 1 || some[0].Kind != 0 {
+		t.Errorf("a feed of what has expired: %+v, %v", some, err)
 	}
 }

@@ -58,8 +58,8 @@ type answered struct {
 	history.Answer
 }
 
-// maxFrame bounds what a peer can make this node allocate: one message of the largest size.
-const maxFrame = 17 << 20
+// maxFrame bounds what a peer can make this node allocate: the largest message with its refs.
+const maxFrame = 2 * maxStored
 
 // lineWait bounds the exchange of hellos and each write.
 const lineWait = 10 * time.Second

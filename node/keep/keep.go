@@ -15,6 +15,7 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
+	"imroute/node/guard"
 	"imroute/node/history"
 	"imroute/node/quorum"
 	"imroute/node/route"
@@ -58,6 +59,7 @@ type Config struct {
 type Keeper struct {
 	cfg Config
 	ctx context.Context // of all goroutines
+	log *guard.Log      // for failures that repeat
 
 	group    work.Group
 	begin    sync.Once
@@ -82,7 +84,7 @@ const asksAtOnce = 64
 
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, ctx: ctx, asks: make(chan struct{}, asksAtOnce), readers: map[wire.ClientID][]*Reader{}}
+	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), asks: make(chan struct{}, asksAtOnce), readers: map[wire.ClientID][]*Reader{}}
 	k.line.init(k)
 	k.writer.init(k)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))

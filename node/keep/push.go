@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -57,7 +58,7 @@ func (k *Keeper) keepPushing() {
 			continue
 		}
 		if err := k.push(k.ctx, c); k.ctx.Err() == nil && !errors.Is(err, history.ErrNotWriter) {
-			k.cfg.Log.Warn("the back end does not hear of messages to users who are away; trying again", "err", err)
+			k.log.Write(slog.LevelWarn, "push", "the back end does not hear of messages to users who are away; trying again", "err", err)
 		}
 	}
 }

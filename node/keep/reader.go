@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -334,6 +335,9 @@ func (r *Reader) ask(q history.Question) (history.Reply, error) {
 		case <-r.s.Fenced():
 			return reply, errEnded
 		default:
+		}
+		if wait == time.Second {
+			r.k.log.Write(slog.LevelWarn, "sync", "a client waits for the messages that it missed; trying again", "client", r.s.Client().String(), "err", err)
 		}
 		if !clock.Sleep(r.k.ctx, wait) {
 			return reply, err

@@ -139,7 +139,13 @@ func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, 
 			b.Queue(message, conv, num(ref.Seq)).Query(into(&named[i], pgx.RowToStructByPos))
 		}
 	})
-	return slices.Concat(named...), err
+	size := 0
+	for _, r := range slices.Concat(named...) {
+		if size < history.MaxPassedOn {
+			rows, size = append(rows, r), size+len(r.Payload)
+		}
+	}
+	return rows, err
 }
 
 // catchUp answers what is new for a user. In a conversation, at and place rise together. So the
