@@ -189,6 +189,7 @@ async function trace({ client, tenant }, signal) {
   try {
     await listen(query("/v1/trace", { client, tenant, seconds: 300 }), signal, (s) => {
       if (s.event === "began") write($("trace-note"), `on ${s.count} nodes until ${clock(Date.now() + 300_000)}`);
+      if (s.event === "gap") write($("trace-note"), `Steps of ${s.node} are missing: ${s.text}`);
       if (!s.at) return;
       const key = s.id ?? `${s.event} ${s.at}`;
       if (!rows.has(key)) rows.set(key, { key, at: s.at, what: s.id ? `${s.from} → ${s.to}, ${bytes(s.size ?? 0)}` : (s.client ?? ""), steps: [] });
@@ -201,6 +202,9 @@ async function trace({ client, tenant }, signal) {
   }
   clearInterval(timer);
   draw();
+  if (signal.aborted) return;
+  tracing = null; // the rows stay
+  write($("trace-start"), "Trace for 5 minutes");
 }
 
 $("trace-start").addEventListener("click", () => {
