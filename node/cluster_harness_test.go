@@ -45,6 +45,15 @@ type cluster struct {
 	mu  sync.Mutex
 	dir map[string]string // of each node, kept over restarts
 	up  map[string]*Node
+
+	// onLog, if set before the first node opens, gets each line of each node's log.
+	onLog func(line string)
+}
+
+// Write passes a line of a log to onLog.
+func (c *cluster) Write(line []byte) (int, error) {
+	c.onLog(string(line))
+	return len(line), nil
 }
 
 func newCluster(t *testing.T) *cluster {
@@ -111,7 +120,11 @@ func testLog(name string) *slog.Logger {
 
 // open starts a node without waiting for it to be ready.
 func (c *cluster) open(cfg Config) (*Node, error) {
-	n, err := New(cfg, testLog(cfg.Name))
+	log := testLog(cfg.Name)
+	if c.onLog != nil {
+		log = slog.New(slog.NewTextHandler(c, nil))
+	}
+	n, err := New(cfg, log)
 	if err != nil {
 		return nil, err
 	}

@@ -121,6 +121,31 @@ func TestBackups(t *testing.T) {
 	late.gets("alice:hello again")
 }
 
+// Followers answer no heartbeat while they install a large backup, so the writer loses its
+// leadership. The restore must go on to keys and bans all the same.
+func TestSlowRestore(t *testing.T) {
+	c := newCluster(t)
+	c.onLog = func(line string) {
+		if strings.Contains(line, "got the stored conversations") {
+			time.Sleep(3 * fast.Heartbeat) // stands for the size of the backup
+		}
+	}
+	old := c.found("old")
+	alice := c.reads("alice", 0, old)
+	alice.kept(client.ToClient("bob"), "one")
+	backup := c.backup(old)
+	alice.hangUp()
+	c.closeAll()
+
+	n1, n2, _ := c.three()
+	if err := n2.ops.Restore(c.ctx, bytes.NewReader(backup), false); err != nil {
+		t.Fatal(err)
+	}
+	if got, generation := c.said(n1), n2.fsm.Generation(); got != "one" || generation == 0 {
+		t.Errorf("restored %q in generation %d", got, generation)
+	}
+}
+
 // brokenReader is an upload that breaks.
 type brokenReader struct{}
 

@@ -127,11 +127,8 @@ func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error
 		return err
 	}
 	if h.Conversations > 0 {
-		if err := o.Keeper.Restore(ctx, backup, h.Conversations); err != nil {
-			if _, told := errors.AsType[*wire.Error](err); told {
-				return err
-			}
-			return &wire.Error{Code: wire.Unknown, Text: "the conversations may have been restored: " + err.Error()}
+		if err := o.restoreConversations(ctx, backup, h.Conversations); err != nil {
+			return err
 		}
 	}
 	if replace && h.Cluster == o.Table.ClusterID() { // this cluster still has its keys and bans
@@ -145,6 +142,41 @@ func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error
 			WithHint("run the command again, with --replace")
 	}
 	return nil
+}
+
+// restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
+// install a large backup, so the writer loses its leadership although the backup takes effect.
+func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
+	before, err := o.storeGeneration(ctx)
+	if err != nil {
+		return err
+	}
+	before = max(before, o.Table.Generation()) // the next stored message would reach this one
+	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
+		return nil
+	}
+	why, told := errors.AsType[*wire.Error](err)
+	if told && why.Code != wire.Refused && why.Code != wire.Unknown {
+		return err // the writer has not begun
+	}
+	// An empty Renew changes nothing. It waits until a majority follows a writer again.
+	if _, err := o.Keeper.DoAll(ctx, restoreWait, history.Op{Kind: history.Renew}); err == nil {
+		if now, err := o.storeGeneration(ctx); err == nil && now > before {
+			return nil
+		} else if err == nil && told && why.Code == wire.Refused {
+			return why
+		}
+	}
+	return &admin.Error{
+		Code: wire.Unknown, Hint: "run the command again, with --replace",
+		Text: "the conversations may be restored, but keys and bans are not: " + err.Error(),
+	}
+}
+
+// storeGeneration returns the generation of the last stored change. Each restore raises it.
+func (o *Ops) storeGeneration(ctx context.Context) (uint16, error) {
+	r, err := o.askHistory(ctx, history.Question{Rules: true})
+	return wire.Epoch(r.At).Generation(), err
 }
 
 // leap is more generations than the lost cluster can have begun after the backup. Each recovery and
