@@ -48,6 +48,11 @@ database: back them up with its own tools, for example pg_dump.`,
 
 // writeBackup writes to a temporary name first. So a file with the final name is always complete.
 func writeBackup(ctx context.Context, a *kit.App, c *admin.Client, path string) (size int64, err error) {
+	// The rename would replace a device or a pipe, such as /dev/null, for all programs.
+	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
+		return 0, kit.Fail("file", "name a file, which the backup then replaces",
+			"cannot write the backup: %s is a folder, link, pipe or device", path)
+	}
 	// Only its owner can read it.
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.part")
 	if err != nil {
