@@ -76,6 +76,7 @@ type Node struct {
 	own      *own.Owner
 	present  atomic.Pointer[life]
 	diskFull atomic.Bool       // as the log says
+	failed   atomic.Bool       // fatal has logged a cause
 	picker   *assign.Picker    // fixed by New
 	backends *backend.Backends // fixed by New
 	files    *reload.Files     // fixed by New
@@ -265,7 +266,9 @@ func (n *Node) fatal(err error) {
 	if errors.Is(err, os.ErrNotExist) {
 		err = cmp.Or(n.dir.Check(), err)
 	}
-	n.log.Error("stopping: this node can no longer be trusted", "err", err)
+	if !n.failed.Swap(true) { // on a full disk, the store repeats its failure without a pause
+		n.log.Error("stopping: this node can no longer be trusted", "err", err)
+	}
 	n.end(err)
 }
 

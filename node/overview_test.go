@@ -2,9 +2,11 @@ package node
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -77,4 +79,16 @@ func TestOverviewHasAllProblems(t *testing.T) {
 		}
 		return err
 	})
+}
+
+// A part that repeats a fatal error must not flood the log.
+func TestFatalIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	n := &Node{log: slog.New(slog.NewTextHandler(&log, nil)), stop: func(error) {}}
+	for range 3 {
+		n.fatal(syscall.ENOSPC)
+	}
+	if strings.Count(log.String(), "\n") != 1 {
+		t.Errorf("want one line:\n%s", &log)
+	}
 }
