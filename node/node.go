@@ -102,7 +102,10 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: log, picker: assign.NewPicker(policy), files: reload.New(log), ready: make(chan struct{})}
+	n := &Node{cfg: cfg, log: log, picker: assign.NewPicker(policy), ready: make(chan struct{})}
+	// These parts exist before the node knows its name. They log nothing before Open has set it.
+	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
+	n.files = reload.New(log)
 	if n.backends, err = backend.New(cfg.Webhook, n.Name, log); err != nil {
 		return nil, err
 	}

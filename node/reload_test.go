@@ -25,6 +25,11 @@ import (
 // one in force, and the health says so.
 func TestFilesAreReadAnew(t *testing.T) {
 	c := newCluster(t)
+	c.onLog = func(line string) {
+		if strings.Contains(line, "flags=") && !strings.Contains(line, "node=n1") {
+			t.Errorf("this line does not name its node: %s", line)
+		}
+	}
 	dir := t.TempDir()
 	path := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name string, b []byte) {
