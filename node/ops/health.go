@@ -154,7 +154,8 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 		st.MayFail = uint32(max(signers-1, 0))
 		f.add(admin.HealthDegraded, "new voters still fetch the key of the cluster's CA; that takes a second")
 	} else if st.MayFail == 0 && st.Voters > 2 {
-		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed", live, st.Voters, st.Quorum)
+		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed. "+
+			"Start the missing voters before you stop another node", live, st.Voters, st.Quorum)
 	}
 }
 

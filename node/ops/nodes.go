@@ -44,7 +44,8 @@ func (o *Ops) Ready() admin.Readiness {
 	if free, err := o.FreeDisk(); err != nil {
 		why = append(why, "disk: "+err.Error())
 	} else if free < o.MinFreeDisk {
-		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d", free>>20, o.MinFreeDisk>>20))
+		why = append(why, fmt.Sprintf("disk nearly full: %d MiB free, want %d. Free disk space there",
+			free>>20, o.MinFreeDisk>>20))
 	}
 	return admin.Readiness{Ready: len(why) == 0, Reasons: why}
 }
