@@ -92,6 +92,14 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	}
 	p.click("#leave")
 
+	logIn(newKey(nil, "trace").Key)
+	p.sees("#caller", "trace")
+	p.eval(`location.hash = "client=bob"`)
+	p.sees("#one-name", "bob")
+	p.click("#trace-start")
+	p.sees("#trace-note", "on 1 node")
+	p.click("#leave")
+
 	logIn(newKey(nil, "send").Key)
 	p.sees("#refused", "its scopes are send")
 }

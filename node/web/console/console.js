@@ -85,7 +85,7 @@ async function enter() {
     timer = setTimeout(enter, every);
     return;
   }
-  if (!["read", "presence", "kick"].some(may)) return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. The console needs read, presence or kick.`);
+  if (!["read", "presence", "kick", "trace"].some(may)) return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. The console needs read, presence, kick or trace.`);
   banner();
   $("nav").hidden = !may("read");
   $("leave").hidden = !token();
