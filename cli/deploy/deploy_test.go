@@ -138,7 +138,7 @@ func TestKubernetes(t *testing.T) {
 // TestSystemd has systemd check the unit.
 func TestSystemd(t *testing.T) {
 	unit := deployed(t, "systemd", "--hosts", "a,b,10.0.0.3")
-	if !strings.Contains(unit, "=DNS:a,DNS:b,IP:10.0.0.3\n") {
+	if !strings.Contains(unit, "=DNS:a,DNS:b,IP:10.0.0.3,DNS:$(ssh root@10.0.0.3 hostname)\n") {
 		t.Error("the certificate for clients lacks a host")
 	}
 	tool, err := exec.LookPath("systemd-analyze")
