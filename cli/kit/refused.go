@@ -112,7 +112,8 @@ func (o *LoginOptions) loginError(ctx context.Context, cfg client.Config, err er
 		f.Cause = said
 		return f
 	case cert != "" && late:
-		return Fail("ca", "if the certificate is valid, give --ca the file of the authority that signed it, or of the certificate itself", "cannot log in as %s at %s", o.As, cert)
+		return Fail("ca", "if the certificate is valid, give --ca the file of the authority that signed it, or of the certificate itself.\n"+
+			"\""+o.Program()+" doctor\" finds certificates that have ended or are made for another name", "cannot log in as %s at %s", o.As, cert)
 	case mute != "" && late:
 		return Fail("connection_lost", "is this a client port? With TLS, write tls://HOST:PORT; for WebSocket, ws://HOST:PORT. The column CLIENT of \""+o.Program()+" node list\" has the addresses",
 			"%s%s accepts connections and closes them without an answer", where, mute)

@@ -53,7 +53,7 @@ func (d *doctor) sayUnless(check, bad, good string) {
 func newDoctorCmd(a *kit.App) *cobra.Command {
 	data, clients := "", 0
 	c := &cobra.Command{
-		Use: "doctor [HOST:PORT...]", SuggestFor: []string{"check", "diagnose", "preflight"}, Short: "Check this machine and the cluster, and say what to do",
+		Use: "doctor [HOST[:PORT]...]", SuggestFor: []string{"check", "diagnose", "preflight"}, Short: "Check this machine and the cluster, and say what to do",
 		Long: `Before the first start, doctor checks whether this machine is fit for a node: open files, UDP
 buffers, disk and ports. HOST:PORT are mesh addresses of other nodes that it should reach. Run it on
 each machine to check both directions.
@@ -166,10 +166,10 @@ func (d *doctor) free() {
 func (d *doctor) others(ctx context.Context, addrs []string) {
 	for _, addr := range addrs {
 		host, _, err := net.SplitHostPort(addr)
-		if err == nil {
-			_, err = net.DefaultResolver.LookupHost(ctx, host)
+		if err != nil { // a name alone means the usual port
+			host, addr = addr, net.JoinHostPort(addr, "7900")
 		}
-		switch {
+		switch _, err := net.DefaultResolver.LookupHost(ctx, host); {
 		case err != nil:
 			d.say("other nodes", problem, "%s cannot be looked up: %v. Nodes need each other's names, for example in /etc/hosts", addr, err)
 		case kit.IsMesh(ctx, addr):
