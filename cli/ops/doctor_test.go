@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -66,4 +67,18 @@ func TestDoctor(t *testing.T) {
 	ws = strings.Replace(other.Listener.Addr().String(), "127.0.0.1", "localhost", 1)
 	set(well, "v1", 0)
 	run(kit.ExitOK, `certificates +warn +is not made for localhost`)
+}
+
+// TestDoctorBeforeStart: without a cluster, doctor checks this machine and the way to other nodes.
+func TestDoctorBeforeStart(t *testing.T) {
+	_, out, errs := newWorld(t).Run("doctor", "--clients", "2000000000", "--data", t.TempDir(), "127.0.0.1")
+	want := []string{`UDP buffers +(ok|warn)`, `disk space +ok`, `disk speed +(ok|warn) +a write to`, `other nodes +\w+ +127.0.0.1:7900 `, `cluster +ok +none is known`}
+	if runtime.GOOS == "linux" {
+		want = append(want, `open files +warn .*ulimit -n`)
+	}
+	for _, re := range want {
+		if !regexp.MustCompile(`(?m)^` + re).MatchString(out) {
+			t.Errorf("want %s in\n%s%s", re, out, errs)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package audit
 
 import (
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net"
 	"os"
@@ -123,5 +124,26 @@ func TestSyslog(t *testing.T) {
 	}
 	if err := l.Close(); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestStdout: entries go to the standard output, which stays open after Close.
+func TestStdout(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "out"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func(was *os.File) { os.Stdout = was }(os.Stdout)
+	os.Stdout = f
+	l := New("stdout", "n1", slog.New(slog.DiscardHandler))
+	if err := l.Open(); err != nil {
+		t.Fatal(err)
+	}
+	l.Info("audit", "action", "one")
+	if err := errors.Join(l.Close(), f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if got := entries(t, f.Name()); len(got) != 1 || got[0]["action"] != "one" {
+		t.Errorf("got %v", got)
 	}
 }
