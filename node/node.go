@@ -76,6 +76,7 @@ type Node struct {
 	own      *own.Owner
 	present  atomic.Pointer[life]
 	diskFull atomic.Bool       // as the log says
+	failed   atomic.Bool       // fatal has logged a cause
 	picker   *assign.Picker    // fixed by New
 	backends *backend.Backends // fixed by New
 	files    *reload.Files     // fixed by New
@@ -101,7 +102,10 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: log, picker: assign.NewPicker(policy), files: reload.New(log), ready: make(chan struct{})}
+	n := &Node{cfg: cfg, log: log, picker: assign.NewPicker(policy), ready: make(chan struct{})}
+	// These parts exist before the node knows its name. They log nothing before Open has set it.
+	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
+	n.files = reload.New(log)
 	if n.backends, err = backend.New(cfg.Webhook, n.Name, log); err != nil {
 		return nil, err
 	}
@@ -265,7 +269,9 @@ func (n *Node) fatal(err error) {
 	if errors.Is(err, os.ErrNotExist) {
 		err = cmp.Or(n.dir.Check(), err)
 	}
-	n.log.Error("stopping: this node can no longer be trusted", "err", err)
+	if !n.failed.Swap(true) { // on a full disk, the store repeats its failure without a pause
+		n.log.Error("stopping: this node can no longer be trusted", "err", err)
+	}
 	n.end(err)
 }
 
