@@ -1,6 +1,10 @@
 package ops
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -25,7 +29,7 @@ func TestDoctor(t *testing.T) {
 	}
 	_ = silent.Close()
 	api := clitest.NewAPI(t, nil)
-	ws := ""
+	ws, fsync := "", uint32(0)
 	set := func(s admin.ClusterStatus, version2 string, clock2 time.Duration, down2 ...string) {
 		now := time.Now()
 		n1, n2 := admin.Node{Name: "n1", ID: 1, State: admin.StateUp, Version: "v1"}, admin.Node{Name: "n2", ID: 2, State: admin.StateUp, Version: version2}
@@ -34,7 +38,7 @@ func TestDoctor(t *testing.T) {
 		api.Set("GET /v1/nodes", http.StatusOK, []admin.Node{n1, n2})
 		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{Cluster: s, Nodes: []admin.NodeDetail{
 			{Node: n1, Reachable: true, Detail: &admin.Detail{ClockMS: uint64(now.UnixMilli())}},
-			{Node: n2, Reachable: true, Detail: &admin.Detail{ClockMS: uint64(now.Add(clock2).UnixMilli()), PeersDown: down2}},
+			{Node: n2, Reachable: true, Detail: &admin.Detail{ClockMS: uint64(now.Add(clock2).UnixMilli()), PeersDown: down2, FsyncP99US: fsync}},
 		}})
 	}
 	w := newWorld(t)
@@ -67,6 +71,31 @@ func TestDoctor(t *testing.T) {
 	ws = strings.Replace(other.Listener.Addr().String(), "127.0.0.1", "localhost", 1)
 	set(well, "v1", 0)
 	run(kit.ExitOK, `certificates +warn +is not made for localhost`)
+
+	for left, want := range map[time.Duration]string{-time.Hour: `problem +ended on`, 48 * time.Hour: `warn +ends on`} {
+		ws = endsIn(t, left)
+		set(well, "v1", 0)
+		run(map[bool]int{true: kit.ExitDegraded}[left < 0], `certificates +`+want+`.*n2's WebSocket port`)
+	}
+	// This address leads to this machine, and does not count as loopback.
+	ws, fsync = strings.Replace(api.Addr(), "127.0.0.1", "0.0.0.0", 1), 900_000
+	set(well, "v1", 0)
+	run(kit.ExitOK, `ports +warn +no TLS\. .*n2's WebSocket port`, `disks +warn +n2: .* 900ms.*faster disk`)
+}
+
+// endsIn returns the address of a server whose certificate ends after some time.
+func endsIn(t *testing.T, left time.Duration) string {
+	public, key, _ := ed25519.GenerateKey(nil) // never fails
+	c := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(left)}
+	der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := httptest.NewUnstartedServer(nil)
+	s.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}}
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	return s.Listener.Addr().String()
 }
 
 // TestDoctorBeforeStart: without a cluster, doctor checks this machine and the way to other nodes.
