@@ -155,16 +155,13 @@ func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size i
 	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
 		return nil
 	}
-	why, told := errors.AsType[*wire.Error](err)
-	if told && why.Code != wire.Refused && why.Code != wire.Unknown {
-		return err // the writer has not begun
+	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
+		return err // nothing was changed
 	}
 	// An empty Renew changes nothing. It waits until a majority follows a writer again.
 	if _, err := o.Keeper.DoAll(ctx, restoreWait, history.Op{Kind: history.Renew}); err == nil {
 		if now, err := o.storeGeneration(ctx); err == nil && now > before {
 			return nil
-		} else if err == nil && told && why.Code == wire.Refused {
-			return why
 		}
 	}
 	return &admin.Error{

@@ -46,7 +46,7 @@ func (s *Store) Replace(ctx context.Context, index uint64, size int64, state io.
 	err := s.await(ctx, func() error {
 		return s.raft.Restore(&raft.SnapshotMeta{Version: 1, Index: index, Size: size}, state, 0)
 	})
-	if errors.Is(err, errGaveUp) || errors.Is(err, raft.ErrRaftShutdown) {
+	if errors.Is(err, errGaveUp) || errors.Is(err, raft.ErrRaftShutdown) || errors.Is(err, raft.ErrLeadershipLost) || errors.Is(err, raft.ErrNotLeader) {
 		return fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
 	return err
