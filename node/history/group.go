@@ -311,7 +311,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 func (g *Group) Size() uint64 {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
-	return g.machine.state.db.Metrics().DiskSpaceUsage()
+	return g.machine.state.Size()
 }
 
 // Free gives back the room of what was deleted.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/time/rate"
 
 	"imroute/mesh/wire"
 	"imroute/node/recent"
@@ -84,7 +85,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(8 << 20) // the database has a reference, too
 	o := &pebble.Options{
 		FS: cfg.FS, Cache: c, DisableWAL: true, FormatMajorVersion: pebble.FormatNewest,
-		MemTableSize: 32 << 20, Logger: logger{cfg},
+		MemTableSize: 32 << 20, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", errDamaged, i.Path, i.Details, replaceCopy))
 		}},
@@ -122,11 +123,14 @@ const replaceCopy = "if the disk has lost or changed data, remove this node from
 	"If no other node has a copy, restore a backup with `imctl cluster restore`"
 
 // logger takes the messages of Pebble.
-type logger struct{ StateConfig }
+type logger struct {
+	StateConfig
+	seldom *rate.Sometimes // on a full disk, Pebble repeats a failed write without a pause
+}
 
 func (logger) Infof(string, ...any) {} // files that come and go
 func (l logger) Errorf(format string, args ...any) {
-	l.Log.Warn("stored conversations", "err", fmt.Sprintf(format, args...))
+	l.seldom.Do(func() { l.Log.Warn("stored conversations", "err", fmt.Sprintf(format, args...)) })
 }
 
 func (l logger) Fatalf(format string, args ...any) {
@@ -148,6 +152,13 @@ func (s *State) Last() At { return s.now().last }
 
 // Flush returns once everything that was applied is on the disk.
 func (s *State) Flush() error { return s.db.Flush() }
+
+// Size returns the bytes that the state takes on the disk. Pebble counts the local files with
+// payloads from zero after each start, so the sum of all such files takes their place.
+func (s *State) Size() uint64 {
+	m := s.db.Metrics()
+	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize
+}
 
 // Free gives back the room of what was deleted. Pebble does so when new messages come, and a full
 // store takes none.

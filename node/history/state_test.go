@@ -256,10 +256,11 @@ func BenchmarkApply(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*len(ops)), "µs/message")
 }
 
-// TestDeletingFreesRoom: a full store gets room by deleting alone, without new messages or a
-// restart.
+// TestDeletingFreesRoom: a full store gets room by deleting alone, without new messages. Its size
+// is right after a restart.
 func TestDeletingFreesRoom(t *testing.T) {
-	s := openState(t, vfs.NewMem())
+	files := vfs.NewMem()
+	s := openState(t, files)
 	apply := func(op Op) {
 		t.Helper()
 		if _, err := s.Apply(s.index+1, time.Now(), []Op{op}); err != nil {
@@ -271,18 +272,22 @@ func TestDeletingFreesRoom(t *testing.T) {
 		_, _ = rand.NewChaCha8([32]byte{byte(id)}).Read(text) // never fails
 		apply(Op{Kind: Send, From: "alice", To: bob, Sender: 1, ID: id + 1, Payload: text})
 	}
-	if err := s.Flush(); err != nil {
+	if err := errors.Join(s.Flush(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	full := s.db.Metrics().DiskSpaceUsage()
+	s = openState(t, files)
+	full := s.Size()
+	if full < 80<<20 {
+		t.Errorf("after a restart, 80 MiB count as %d bytes", full)
+	}
 	apply(Op{Kind: Forget, From: "alice", To: bob, Seq: 79})
 	if err := s.Free(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(15 * time.Second); s.db.Metrics().DiskSpaceUsage() > full/4; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(15 * time.Second); s.Size() > full/4; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Log(s.db.Metrics())
-			t.Fatalf("%d of %d bytes are left", s.db.Metrics().DiskSpaceUsage(), full)
+			t.Fatalf("%d of %d bytes are left", s.Size(), full)
 		}
 	}
 	if err := s.Close(); err != nil {
