@@ -113,6 +113,12 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 			return
 		}
 	}
+	for _, ref := range f.Refs { // otherwise a client could forward to itself what it may not read
+		if ref.Kind == wire.ToGroup && !(lastingGroups{s: s}).MayRead(ref.To) {
+			c.n.router.Refuse(s, a.m, wire.Errorf(wire.Forbidden, "this client may not read group %q", ref.To))
+			return
+		}
+	}
 	if f.Keep != 0 {
 		c.n.keep.Send(c.n.router.Follow(s, a.m, true), a.m, f.Refs, timeout)
 		return

@@ -465,6 +465,11 @@ func TestStoredAndForbidden(t *testing.T) {
 	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.Forbidden {
 		t.Errorf("the guest reads the board: %v", err)
 	}
+	secret := client.PassOn(client.Ref{Kind: wire.ToGroup, To: "board", Seq: 1})
+	if r, _ := guest.Send(c.ctx, "bob", nil, client.Keep(), secret); r.Code != wire.Forbidden {
+		t.Errorf("the guest forwards a message of the board to itself: %s", r.Code)
+	}
+	bob.kept(client.ToClient("alice"), "look", secret)
 	if all, err := guest.History(c.ctx, client.ToGroup("lobby"), client.Page{}); err != nil || len(all) != 2 {
 		t.Errorf("the guest reads %d messages of the lobby: %v", len(all), err)
 	}
