@@ -182,11 +182,12 @@ func (d *Draft[K]) visible(in [2]K, seq Seq) *Change {
 }
 
 func (d *Draft[K]) recall(o *Op, me [2]K) Answer {
-	c := d.visible(me, o.Seq)
+	c := d.Named[Place[K]{me[1], o.Seq}]
+	own := c != nil && UserOf(c.From) == UserOf(o.From) // the author need not be a member
 	switch {
-	case c == nil:
+	case !own && d.visible(me, o.Seq) == nil:
 		return Answer{Code: wire.Gone}
-	case UserOf(c.From) != UserOf(o.From):
+	case !own:
 		return Answer{Code: wire.Forbidden}
 	case c.Gone:
 		return Answer{Code: wire.OK, Seq: o.Seq}

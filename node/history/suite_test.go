@@ -148,6 +148,9 @@ func testRecall(heidi, ivan, judy *user) {
 	heidi.want("no number", recall(heidi, "ivan", math.MaxUint64), "gone")
 	twice := history.Op{Kind: history.Recall, To: to("judy"), Seq: heidi.say("judy", "oops")}
 	heidi.want("twice in one call", heidi.do(twice, twice)[1].At, "0")
+	outside := heidi.say("#strangers", "oops")
+	judy.want("a message that the user cannot read", recall(judy, "#strangers", outside), "gone")
+	heidi.want("an own message to a group of others", recall(heidi, "#strangers", outside), "ok")
 	ivan.want("the payload is gone", ivan.page("heidi", history.Question{}), "h1:- h2:fine")
 	heads, missed, _ := ivan.heads(at, 10)
 	ivan.want("whoever was away hears of it", heads+"; "+missed, "heidi last 2 read 0 seen 0 unread 1 first 0; h1:recall")
