@@ -1925,10 +1925,10 @@ components:
           minimum: 0
           type: integer
         group:
-          description: 'empty: the rule is for the whole tenant'
+          description: 'left out: the rule is for the whole tenant'
           type: string
         tenant:
-          description: 'empty, without a group: the rule is for everything'
+          description: 'left out, without a group: the rule is for everything'
           type: string
       type: object
     StoreStatus:

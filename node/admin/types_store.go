@@ -47,9 +47,9 @@ type StoreCheckNode struct {
 // StoreRule says how long messages are kept. The rule of a group comes before the rule of its
 // tenant, and that one before the rule for everything. A limit of 0 is none.
 type StoreRule struct {
-	// empty, without a group: the rule is for everything
+	// left out, without a group: the rule is for everything
 	Tenant     string `json:"tenant,omitempty"`
-	Group      string `json:"group,omitempty"`      // empty: the rule is for the whole tenant
+	Group      string `json:"group,omitempty"`      // left out: the rule is for the whole tenant
 	AgeSeconds uint32 `json:"age_seconds,omitzero"` // older messages are deleted
 	Count      uint32 `json:"count,omitzero"`       // messages of each conversation
 	Bytes      uint32 `json:"bytes,omitzero"`       // payloads of each conversation

@@ -31,6 +31,7 @@ func (r *request) body(v any) error {
 	// ServeHTTP set this deadline for the body. If a long call kept the deadline, the caller would
 	// seem to have gone.
 	_ = http.NewResponseController(r.w).SetReadDeadline(time.Time{})
+	r.raw = raw
 	return decodeBody(raw, v)
 }
 

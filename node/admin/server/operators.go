@@ -248,9 +248,16 @@ func removeStoreRule(r *request) (any, error) {
 	return done{}, r.s.cfg.Backend.RemoveStoreRule(r.ctx, tenant, group)
 }
 
-// checkScope checks what a rule is for.
+// checkScope checks what a rule is for. An empty name is refused, because it may come from an unset
+// variable. The rule would then delete messages of all groups or tenants.
 func (r *request) checkScope(tenant, group string) error {
 	r.note("group", group)
+	var fields map[string]any
+	_ = decodeBody(r.raw, &fields) // it was decoded before
+	given := func(name string) bool { _, in := fields[name]; return in || r.q.Has(name) }
+	if group == "" && (given("group") || tenant == "" && given("tenant")) {
+		return badRequest("the group or tenant is empty").WithHint("name one, or leave the field out for a wider rule")
+	}
 	if err := checkTenant(tenant); err != nil || group == "" {
 		return err
 	}

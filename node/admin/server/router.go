@@ -46,6 +46,7 @@ type request struct {
 	params map[string]string // of the path
 	q      url.Values        // parameters behind "?", see readQuery
 	in     string            // the tenant that the parameters or the body mean, see request.tenant
+	raw    []byte            // the body, once request.body has read it
 	w      http.ResponseWriter
 	who    caller
 	audit  []any // what the audit line says about the change

@@ -435,3 +435,25 @@ func TestNeedlessTokenIsQuiet(t *testing.T) {
 		t.Errorf("audit: %v", a)
 	}
 }
+
+// TestEmptyScope: an unset variable in a script must not turn a group's rule into a wider one.
+func TestEmptyScope(t *testing.T) {
+	s := start(t, &fake{}, nil)
+	for _, c := range []struct {
+		method, query, body string
+		want                int
+	}{
+		{"PUT", "", `{"group":"","count":1}`, 400},
+		{"PUT", "", `{"tenant":"acme","group":null,"count":1}`, 400},
+		{"PUT", "", `{"tenant":"","count":1}`, 400},
+		{"DELETE", "?group=", "", 400},
+		{"DELETE", "?tenant=", "", 400},
+		{"PUT", "", `{"tenant":"","group":"news","count":1}`, 200},
+		{"PUT", "", `{"count":1}`, 200},
+		{"DELETE", "", "", 200},
+	} {
+		if status, _, _ := raw(t, s, c.method, "/v1/store/rules"+c.query, c.body); status != c.want {
+			t.Errorf("%+v: status %d", c, status)
+		}
+	}
+}
