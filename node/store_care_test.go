@@ -18,6 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/history/postgres/pgtest"
 )
 
 // backup makes a backup at a node.
@@ -273,4 +274,44 @@ func TestFullStore(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestForgetUser: a user's messages go also from groups that the user has left, or joined later.
+func TestForgetUser(t *testing.T) {
+	for _, name := range []string{"embedded", "postgres"} {
+		t.Run(name, func(t *testing.T) {
+			url := ""
+			if name == "postgres" {
+				url = pgtest.Start(t).URL()
+			}
+			c := newCluster(t)
+			n := c.found("n1", func(cfg *Config) { cfg.Store = url })
+			set := func(group, user string, member bool) {
+				if err := n.ops.SetMember(c.ctx, wire.Topic{Name: group}, user, member); err != nil {
+					t.Fatal(err)
+				}
+			}
+			alice, bob := c.dial("alice", n), c.dial("bob/phone", n)
+			groups := []string{"left", "later"}
+			set("left", "bob", true)
+			for _, group := range groups {
+				set(group, "alice", true)
+				bob.kept(client.ToGroup(group), "secret")
+				alice.kept(client.ToGroup(group), "stays")
+			}
+			set("left", "bob", false)
+			set("later", "bob", true)
+			for _, want := range []admin.UserForgotten{{User: "bob", Groups: 1, Recalled: 2}, {User: "bob"}} {
+				if got, err := n.ops.ForgetUser(c.ctx, wire.ClientID{ID: "bob"}); err != nil || got != want {
+					t.Errorf("%+v, %v; want %+v", got, err, want)
+				}
+			}
+			for _, group := range groups {
+				all, err := alice.History(c.ctx, client.ToGroup(group), client.Page{})
+				if err != nil || len(all) != 2 || len(all[0].Payload) > 0 || all[1].Recalled {
+					t.Errorf("%s has %+v, %v", group, all, err)
+				}
+			}
+		})
+	}
 }

@@ -2115,7 +2115,7 @@ components:
           minimum: 0
           type: integer
         recalled:
-          description: messages of the user in these groups
+          description: messages of the user in these and in former groups
           minimum: 0
           type: integer
         tenant:

@@ -51,6 +51,9 @@ func (s *State) page(q *Question, r *Reply) error {
 	conv := conversation(q.Tenant, q.User, q.With)
 	user := hashOfUser(q.Tenant, q.User)
 	m, err := s.membership(user, conv)
+	if q.Former {
+		m = &Membership{To: q.With}
+	}
 	if err != nil || m == nil {
 		return err
 	}
@@ -127,7 +130,7 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 	in := key(rowMembership, []hash{user})
 	for k, v := range s.rows(in, after(in), false, &err) {
 		if v[32]&leftBit != 0 {
-			if q.Since > 0 && At(number(v[:32], 0)) > q.Since {
+			if (q.Since > 0 || q.Former) && At(number(v[:32], 0)) > q.Since {
 				r.Heads = append(r.Heads, Head{To: Address{wire.ToGroup, string(v[33:])}, Left: true})
 			}
 			continue

@@ -131,11 +131,11 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 	return out, err
 }
 
-// ForgetUser deletes in an order that lets a repeated call find what is left: a user can recall
-// messages only while a member.
+// ForgetUser deletes the user's direct conversations. It recalls the user's messages in all groups
+// of which the user is or was a lasting member. A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID})
+	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Former: true})
 	if err != nil {
 		return out, err
 	}
@@ -147,7 +147,9 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 			if err != nil {
 				return out, unfinished(err)
 			}
-			out.Recalled += n
+			if out.Recalled += n; h.Left {
+				continue
+			}
 			out.Groups++
 			op.Kind = history.Leave
 		} else {
@@ -174,7 +176,7 @@ func unfinished(err error) error {
 
 // recallAll recalls all messages that op.From has sent to a group, a page at a time.
 func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error) {
-	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage}
+	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage, Former: true}
 	for op.Kind = history.Recall; ; {
 		r, err := o.askHistory(ctx, q)
 		if err != nil || len(r.Changes) == 0 {

@@ -114,8 +114,9 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(heads+" and m.conversation = $4", me, q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
 		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place < $4
-			and place > (select greatest(joined, $3) from imroute.member where who = $2 and conversation = $1)
-			order by place `+order+` limit $5`, order), conv, me, num(after), num(before), limit).Query(into(&rows, pgx.RowToStructByPos))
+			and place > case when $6 then $3::bigint
+				else (select greatest(joined, $3) from imroute.member where who = $2 and conversation = $1) end
+			order by place `+order+` limit $5`, order), conv, me, num(after), num(before), limit, q.Former).Query(into(&rows, pgx.RowToStructByPos))
 	})
 	if order == "desc" {
 		slices.Reverse(rows)
@@ -158,7 +159,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 						and at > greatest($2::bigint, $4::bigint) order by at limit $5)) as latest
 				where m.who = $1 and c.at > $2 and latest.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), wholeMost).Query(into(&rows, pgx.RowToStructByPos))
 		}
-		if q.Since > 0 {
+		if q.Since > 0 || q.Former {
 			b.Queue(left, me, q.User, num(q.Since), utf8.RuneCountInString(q.Tenant)+1, q.Tenant+":").Query(into(&gone, pgx.RowTo[string]))
 		}
 		if q.Groups {
