@@ -120,7 +120,11 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 		}
 	}
 	if f.Keep != 0 {
-		c.n.keep.Send(c.n.router.Follow(s, a.m, true), a.m, f.Refs, timeout)
+		id := wire.MessageID{Instance: a.sender, Counter: f.ID}
+		if key := f.Instance; key != 0 && key != s.ID().Instance && key != a.sender {
+			id = wire.MessageID{Instance: wire.Sender(s.Client(), key), Counter: 1}
+		}
+		c.n.keep.Send(c.n.router.Follow(s, a.m, true), a.m, id, f.Refs, timeout)
 		return
 	}
 	var from route.Sender = s

@@ -513,3 +513,20 @@ func TestFirstStoredMessage(t *testing.T) {
 		}
 	}
 }
+
+// TestKeepOnce: a message with a key is stored once, also if a restarted program repeats it.
+func TestKeepOnce(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	bob, alice := client.ToClient("bob"), c.dial("alice", n)
+	alice.kept(bob, "one", client.KeepOnce("order-1"))
+	alice.kept(bob, "two", client.KeepOnce("order-2"))
+	alice.hangUp()
+	alice = c.dial("alice", n)
+	alice.kept(bob, "three")
+	if r := alice.kept(bob, "one", client.KeepOnce("order-1")); r.Seq != 1 {
+		t.Errorf("the repeated message has number %d", r.Seq)
+	}
+	c.dial("carol", n).kept(bob, "keys belong to their client", client.KeepOnce("order-1"))
+	c.reads("bob", 0, n).gets("alice:one", "alice:two", "alice:three", "carol:keys belong to their client")
+}

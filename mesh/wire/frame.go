@@ -25,7 +25,7 @@ const (
 	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
-	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, refs, traceparent] · payload
+	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, instance, refs, traceparent] · payload
 	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time] · payload
 	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at]

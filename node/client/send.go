@@ -49,6 +49,7 @@ type sendOptions struct {
 	ack     wire.AckMode
 	timeout time.Duration
 	keep    wire.Flag
+	key     uint64 // see KeepOnce; 0: none
 	refs    []Ref
 	trace   string
 }
@@ -62,7 +63,10 @@ func (c *Client) message(to Address, payload []byte, o *sendOptions, opts []Send
 	if o.keep != 0 {
 		o.ack = wire.AckOwner // the result says that the message is stored
 	}
-	f := wire.Frame{Type: wire.TypeSend, Kind: to.kind, To: to.to, Ack: o.ack, Keep: o.keep, Refs: o.refs, Trace: o.trace, Payload: payload}
+	f := wire.Frame{
+		Type: wire.TypeSend, Kind: to.kind, To: to.to, Ack: o.ack, Trace: o.trace, Payload: payload,
+		Keep: o.keep, Instance: o.key, Refs: o.refs,
+	}
 	if len(opts) > 0 || o.ack > wire.AckClient { // few messages need the check, which allocates memory
 		checked := f
 		checked.ID = 1

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"strings"
 	"time"
 
@@ -12,6 +14,18 @@ import (
 // message is on the disks of a majority: wire.Stored. Result.Seq is its number in the conversation.
 // Only messages to a user or a group can be stored. WithAck has no effect beside Keep.
 func Keep() SendOption { return func(o *sendOptions) { o.keep = 1 } }
+
+// KeepOnce is Keep with a key that the application chooses for one message of this client id. A
+// message with the same key is not stored again, also after a restart of the program. Its result
+// has the first Seq. The message comes back to this Client like one from another device. An empty
+// key counts as none.
+func KeepOnce(key string) SendOption {
+	if key == "" {
+		return Keep()
+	}
+	sum := sha256.Sum256([]byte(key))
+	return func(o *sendOptions) { o.keep, o.key = 1, binary.BigEndian.Uint64(sum[:])|1 }
+}
 
 // PassOn names stored messages that this one passes on. It needs Keep. The cluster refuses messages
 // that were recalled, or that this client cannot read, with wire.Gone.

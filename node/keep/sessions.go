@@ -30,13 +30,13 @@ type Session interface {
 const maxStored = 1 << 20
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
-// only. m.Instance is what recipients see.
-func (k *Keeper) Send(end route.Sender, m *wire.Forward, refs []wire.Ref, timeout time.Duration) {
-	id := m.Counter
+// only. Recipients see id, and the store recognises a repeated message by it.
+func (k *Keeper) Send(end route.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
+	counter := m.Counter
 	k.Do(history.Op{
 		Kind: history.Send, Tenant: m.Tenant, From: m.From, To: history.AddressOf(m.Kind, strings.Clone(m.To)),
-		Sender: m.Instance, ID: id, Refs: slices.Clone(refs), Payload: slices.Clone(m.Payload),
-	}, timeout, func(a history.Answer, why *wire.Error) { end.Ended(id, outcome(a, why)) })
+		Sender: id.Instance, ID: id.Counter, Refs: slices.Clone(refs), Payload: slices.Clone(m.Payload),
+	}, timeout, func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) })
 }
 
 // outcome is the answer to an op as its sender gets it.

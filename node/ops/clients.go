@@ -76,7 +76,8 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + " (api)"}, m.ID.Instance)
 	end := make(outcome, 1)
 	if m.Keep {
-		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, m.Refs, m.Timeout)
+		id := wire.MessageID{Instance: f.Instance, Counter: f.Counter}
+		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, id, m.Refs, m.Timeout)
 	} else {
 		o.Router.Send(end, nil, &f, m.Timeout)
 	}

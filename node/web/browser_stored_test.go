@@ -177,6 +177,16 @@ func TestBrowserStored(t *testing.T) {
 			return [t.laptop.texts(), head.kind, head.with.to, head.unread, earlier.map((x) => x.text).join(" ")].join("|");`,
 			"two three|conversation|ann|3|look one",
 		},
+		{
+			"a restarted program repeats a message under its key", `
+			const first = await t.say("eve", "paid", { key: "order-1" });
+			await t.ann.close();
+			t.ann = await t.at(0, "ann");
+			const other = await t.say("eve", "paid", { key: "order-2" });
+			const again = await t.say("eve", "paid", { key: "order-1" });
+			return [first.seq, other.seq, again.seq].join("|");`,
+			"1|2|1",
+		},
 	}
 	for _, s := range steps {
 		if got := p.eval("(async () => {" + s.js + "})()"); got != s.want {

@@ -226,6 +226,11 @@ export interface SendOptions {
    * then waits until the message is on the disks of a majority, whatever `ack` says.
    */
   keep?: boolean;
+  /**
+   * Names one stored message of this client id, and implies `keep`. A message with the same key is
+   * not stored again, also after a reload. It comes back like a message from another device.
+   */
+  key?: string;
   /** Up to 100 stored messages that this one passes on. Needs `keep`. */
   refs?: Ref[];
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too. */
