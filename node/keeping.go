@@ -59,3 +59,11 @@ func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder b
 	}
 	return g.Member.Join(t, answered)
 }
+
+// Follow implements keep.Groups. The user's lasting groups have room beside those that the session
+// has joined itself, because nobody would hear of a refusal.
+func (g lastingGroups) Follow(t wire.Topic) {
+	if g.n.mayJoin(g.s, t.Name) == nil {
+		g.JoinUpTo(2*wire.MaxGroups, t, func(*wire.Error) {})
+	}
+}

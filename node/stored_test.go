@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
 	"imroute/node/webhook"
 )
@@ -529,4 +530,35 @@ func TestKeepOnce(t *testing.T) {
 	}
 	c.dial("carol", n).kept(bob, "keys belong to their client", client.KeepOnce("order-1"))
 	c.reads("bob", 0, n).gets("alice:one", "alice:two", "alice:three", "carol:keys belong to their client")
+}
+
+// TestManyLastingGroups: every lasting group delivers, also beside other groups of the session. One
+// more than the limit is refused.
+func TestManyLastingGroups(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	bob := c.reads("bob", 0, n)
+	if err := bob.Join(c.ctx, "plain"); err != nil {
+		t.Fatal(err)
+	}
+	var joins []history.Op
+	for i := range wire.MaxGroups {
+		joins = append(joins, history.Op{Kind: history.Join, From: "bob/x", To: history.AddressOf(wire.ToGroup, fmt.Sprint(i))})
+	}
+	if _, err := n.keep.DoAll(c.ctx, patience, joins...); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "0"}, "bob", true); err != nil {
+		t.Errorf("a repeated call: %v", err)
+	}
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "more"}, "bob", true); err == nil {
+		t.Error("one group too many is accepted")
+	}
+	for range joins {
+		bob.change()
+	}
+	alice := c.dial("alice", n)
+	alice.kept(client.ToGroup(fmt.Sprint(wire.MaxGroups-1)), "last group")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:last group", "alice:direct")
 }

@@ -18,6 +18,7 @@ import (
 // Groups are the groups of a session. *route.Member implements it.
 type Groups interface {
 	Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool)
+	Follow(t wire.Topic) // joins a group of which the user is a lasting member
 	Leave(t wire.Topic)
 	Has(t wire.Topic) bool
 	MayRead(group string) bool
@@ -166,7 +167,7 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 func (r *Reader) follow(c *history.Change) {
 	switch group := r.group(c.To.Name); c.Kind {
 	case history.Join:
-		r.groups.Join(group, func(*wire.Error) {})
+		r.groups.Follow(group)
 	case history.Leave:
 		r.groups.Leave(group)
 	}
@@ -353,7 +354,7 @@ func (r *Reader) group(name string) wire.Topic {
 func (r *Reader) joinAll(groups []string) (news bool) {
 	for _, name := range groups {
 		if t := r.group(name); !r.groups.Has(t) {
-			r.groups.Join(t, func(*wire.Error) {})
+			r.groups.Follow(t)
 			news = news || r.groups.Has(t)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"math"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -111,6 +112,15 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	op := history.Op{Kind: history.Leave, Tenant: group.Tenant, From: user, To: history.Address{Kind: wire.ToGroup, Name: group.Name}}
 	if member {
 		op.Kind = history.Join
+		// Concurrent calls can exceed the limit a little. Sessions have room for that.
+		r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
+		if err != nil {
+			return err
+		}
+		if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
+			return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
+				WithHint("remove the user from another group first")
+		}
 	}
 	return o.store(ctx, op)
 }

@@ -33,7 +33,12 @@ func (l *Life) NewMember(s Session) *Member { return &Member{Session: s, topics:
 
 // Join makes the session a member of t. See topic.Registry.Join.
 func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
-	if why := m.enter(t); why != nil {
+	return m.JoinUpTo(wire.MaxGroups, t, answered)
+}
+
+// JoinUpTo is Join with another limit for the topics of the session.
+func (m *Member) JoinUpTo(limit int, t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
+	if why := m.enter(t, limit); why != nil {
 		answered(why)
 		return true
 	}
@@ -126,7 +131,7 @@ func (m *Member) hasLocked(t wire.Topic) bool {
 	return in
 }
 
-func (m *Member) enter(t wire.Topic) *wire.Error {
+func (m *Member) enter(t wire.Topic, limit int) *wire.Error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
@@ -134,8 +139,8 @@ func (m *Member) enter(t wire.Topic) *wire.Error {
 		return nil
 	case m.ended:
 		return &wire.Error{Code: wire.Left}
-	case len(m.in) >= wire.MaxGroups:
-		return wire.Errorf(wire.Refused, "a session may be in %d groups and services at most", wire.MaxGroups)
+	case len(m.in) >= limit:
+		return wire.Errorf(wire.Refused, "a session may be in %d groups and services at most", limit)
 	}
 	if m.in == nil {
 		m.in = map[wire.Topic]struct{}{}
