@@ -300,6 +300,10 @@ func TestForgetUser(t *testing.T) {
 				alice.kept(client.ToGroup(group), "stays")
 			}
 			set("left", "bob", false)
+			list, err := n.ops.Conversations(c.ctx, wire.ClientID{ID: "bob"}, 1)
+			if err != nil || len(list.Conversations) != 1 || !list.Conversations[0].Left {
+				t.Errorf("the list does not say that bob has left: %+v, %v", list, err)
+			}
 			set("later", "bob", true)
 			for _, want := range []admin.UserForgotten{{User: "bob", Groups: 1, Recalled: 2}, {User: "bob"}} {
 				if got, err := n.ops.ForgetUser(c.ctx, wire.ClientID{ID: "bob"}); err != nil || got != want {

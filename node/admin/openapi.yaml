@@ -419,6 +419,9 @@ components:
           description: number of the last message
           pattern: ^[0-9]+$
           type: string
+        left:
+          description: 'with since: the user has left this group, and the numbers are 0'
+          type: boolean
         read:
           description: the user has read up to here
           pattern: ^[0-9]+$

@@ -30,6 +30,8 @@ type Conversation struct {
 	Read   uint64    `json:"read,string"` // the user has read up to here
 	Seen   uint64    `json:"seen,string"` // the other user has read up to here
 	Unread uint32    `json:"unread"`      // messages of others behind read; at most 1000
+	// with since: the user has left this group, and the numbers are 0
+	Left bool `json:"left,omitzero"`
 }
 
 // MessageQuery asks for messages of one conversation.

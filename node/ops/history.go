@@ -64,6 +64,7 @@ func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint6
 	for _, h := range r.Heads {
 		out.Conversations = append(out.Conversations, admin.Conversation{
 			Kind: kindOf(h.To.Kind), With: h.To.Name, Last: uint64(h.Seq), Read: uint64(h.Read), Seen: uint64(h.Seen), Unread: uint32(h.Unread),
+			Left: h.Left,
 		})
 	}
 	return out, err
