@@ -67,10 +67,11 @@ export class Conversations {
       this.forget(c);
     } else if (news.kind === "recalled") {
       this.recalled(c, news.seq);
+      if (c.unread && BigInt(news.seq) > BigInt(c.read)) this.recount(c);
     } else if (userOf(news.from) !== this.me) {
       c.seen = news.seq;
     } else if (BigInt(news.seq) >= BigInt(c.last)) {
-      c.unread = 0; // read on another device
+      Object.assign(c, { read: news.seq, unread: 0 }); // read on another device
     }
     this.show();
   }
@@ -81,6 +82,15 @@ export class Conversations {
     if (!line) return;
     line.classList.add("recalled");
     line.querySelector(".bubble").textContent = "(recalled)";
+  }
+
+  /** Counts the unread messages anew: the cluster's count may already leave a recalled one out. */
+  async recount(c) {
+    const page = await this.client.history(c.with, { after: c.read || "0", limit: 1000 }).catch(() => null);
+    if (!page || !c.unread) return;
+    c.unread = page.filter((m) => !m.recalled && userOf(m.from) !== this.me).length;
+    c.counted = page.at(-1)?.seq ?? c.counted;
+    this.show();
   }
 
   /** Notes that the user has read the open conversation, if the page is in front. */
