@@ -486,6 +486,11 @@ func TestStoredAndForbidden(t *testing.T) {
 	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.Forbidden {
 		t.Errorf("the guest reads the board: %v", err)
 	}
+	secret := client.PassOn(client.Ref{Kind: wire.ToGroup, To: "board", Seq: 1})
+	if r, _ := guest.Send(c.ctx, "bob", nil, client.Keep(), secret); r.Code != wire.Forbidden {
+		t.Errorf("the guest forwards a message of the board to itself: %s", r.Code)
+	}
+	bob.kept(client.ToClient("alice"), "look", secret)
 	if all, err := guest.History(c.ctx, client.ToGroup("lobby"), client.Page{}); err != nil || len(all) != 2 {
 		t.Errorf("the guest reads %d messages of the lobby: %v", len(all), err)
 	}
@@ -528,4 +533,52 @@ func TestFirstStoredMessage(t *testing.T) {
 			t.Errorf("%s got %q", u.ID(), m.Payload)
 		}
 	}
+}
+
+// TestKeepOnce: a message with a key is stored once, also if a restarted program repeats it.
+func TestKeepOnce(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	bob, alice := client.ToClient("bob"), c.dial("alice", n)
+	alice.kept(bob, "one", client.KeepOnce("order-1"))
+	alice.kept(bob, "two", client.KeepOnce("order-2"))
+	alice.hangUp()
+	alice = c.dial("alice", n)
+	alice.kept(bob, "three")
+	if r := alice.kept(bob, "one", client.KeepOnce("order-1")); r.Seq != 1 {
+		t.Errorf("the repeated message has number %d", r.Seq)
+	}
+	c.dial("carol", n).kept(bob, "keys belong to their client", client.KeepOnce("order-1"))
+	c.reads("bob", 0, n).gets("alice:one", "alice:two", "alice:three", "carol:keys belong to their client")
+}
+
+// TestManyLastingGroups: every lasting group delivers, also beside other groups of the session. One
+// more than the limit is refused.
+func TestManyLastingGroups(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	bob := c.reads("bob", 0, n)
+	if err := bob.Join(c.ctx, "plain"); err != nil {
+		t.Fatal(err)
+	}
+	var joins []history.Op
+	for i := range wire.MaxGroups {
+		joins = append(joins, history.Op{Kind: history.Join, From: "bob/x", To: history.AddressOf(wire.ToGroup, fmt.Sprint(i))})
+	}
+	if _, err := n.keep.DoAll(c.ctx, patience, joins...); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "0"}, "bob", true); err != nil {
+		t.Errorf("a repeated call: %v", err)
+	}
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "more"}, "bob", true); err == nil {
+		t.Error("one group too many is accepted")
+	}
+	for range joins {
+		bob.change()
+	}
+	alice := c.dial("alice", n)
+	alice.kept(client.ToGroup(fmt.Sprint(wire.MaxGroups-1)), "last group")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:last group", "alice:direct")
 }

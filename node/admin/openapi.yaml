@@ -419,6 +419,9 @@ components:
           description: number of the last message
           pattern: ^[0-9]+$
           type: string
+        left:
+          description: 'with since: the user has left this group, and the numbers are 0'
+          type: boolean
         read:
           description: the user has read up to here
           pattern: ^[0-9]+$
@@ -1925,10 +1928,10 @@ components:
           minimum: 0
           type: integer
         group:
-          description: 'empty: the rule is for the whole tenant'
+          description: 'left out: the rule is for the whole tenant'
           type: string
         tenant:
-          description: 'empty, without a group: the rule is for everything'
+          description: 'left out, without a group: the rule is for everything'
           type: string
       type: object
     StoreStatus:
@@ -2115,7 +2118,7 @@ components:
           minimum: 0
           type: integer
         recalled:
-          description: messages of the user in these groups
+          description: messages of the user in these and in former groups
           minimum: 0
           type: integer
         tenant:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"math"
 	"slices"
 	"time"
 	"unicode/utf8"
@@ -63,6 +64,7 @@ func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint6
 	for _, h := range r.Heads {
 		out.Conversations = append(out.Conversations, admin.Conversation{
 			Kind: kindOf(h.To.Kind), With: h.To.Name, Last: uint64(h.Seq), Read: uint64(h.Read), Seen: uint64(h.Seen), Unread: uint32(h.Unread),
+			Left: h.Left,
 		})
 	}
 	return out, err
@@ -111,6 +113,15 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	op := history.Op{Kind: history.Leave, Tenant: group.Tenant, From: user, To: history.Address{Kind: wire.ToGroup, Name: group.Name}}
 	if member {
 		op.Kind = history.Join
+		// Concurrent calls can exceed the limit a little. Sessions have room for that.
+		r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
+		if err != nil {
+			return err
+		}
+		if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
+			return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
+				WithHint("remove the user from another group first")
+		}
 	}
 	return o.store(ctx, op)
 }
@@ -131,11 +142,11 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 	return out, err
 }
 
-// ForgetUser deletes in an order that lets a repeated call find what is left: a user can recall
-// messages only while a member.
+// ForgetUser deletes the user's direct conversations. It recalls the user's messages in all groups
+// of which the user is or was a lasting member. A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID})
+	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Former: true})
 	if err != nil {
 		return out, err
 	}
@@ -147,7 +158,9 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 			if err != nil {
 				return out, unfinished(err)
 			}
-			out.Recalled += n
+			if out.Recalled += n; h.Left {
+				continue
+			}
 			out.Groups++
 			op.Kind = history.Leave
 		} else {
@@ -174,7 +187,7 @@ func unfinished(err error) error {
 
 // recallAll recalls all messages that op.From has sent to a group, a page at a time.
 func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error) {
-	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage}
+	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage, Former: true}
 	for op.Kind = history.Recall; ; {
 		r, err := o.askHistory(ctx, q)
 		if err != nil || len(r.Changes) == 0 {

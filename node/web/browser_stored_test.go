@@ -67,6 +67,8 @@ func TestBrowserConversations(t *testing.T) {
 	bob.sees("#log", "who has the kettle?")
 	bob.sees(`[data-key="client ann"] .latest`, "wrong window")
 	bob.sees(`[data-key="client ann"] .unread`, "41")
+	ann.eval(`[...document.querySelectorAll("#log .recall")].at(-2).click(); ""`)
+	bob.sees(`[data-key="client ann"] .unread`, "40")
 	bob.choose("client ann")
 	bob.sees("#log", "wrong window")
 	bob.sees(`[data-key="client ann"] .unread`, "")
@@ -176,6 +178,16 @@ func TestBrowserStored(t *testing.T) {
 			const earlier = await t.laptop.history("ann", { before: head.first });
 			return [t.laptop.texts(), head.kind, head.with.to, head.unread, earlier.map((x) => x.text).join(" ")].join("|");`,
 			"two three|conversation|ann|3|look one",
+		},
+		{
+			"a restarted program repeats a message under its key", `
+			const first = await t.say("eve", "paid", { key: "order-1" });
+			await t.ann.close();
+			t.ann = await t.at(0, "ann");
+			const other = await t.say("eve", "paid", { key: "order-2" });
+			const again = await t.say("eve", "paid", { key: "order-1" });
+			return [first.seq, other.seq, again.seq].join("|");`,
+			"1|2|1",
 		},
 	}
 	for _, s := range steps {
