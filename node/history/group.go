@@ -57,7 +57,7 @@ func openMachine(cfg *GroupConfig) (*machine, error) {
 	}
 	cfg.Raft.Dir, cfg.Raft.FSM, cfg.Raft.RequireState = filepath.Join(cfg.Dir, logDir), m, cfg.WasMember
 	// An entry has up to half a megabyte, so a few of them fill a request.
-	cfg.Raft.MaxAppendEntries = 16
+	cfg.Raft.MaxAppendEntries, cfg.Raft.Overlap = 16, true
 	cfg.Raft.TrailingLogs, cfg.Raft.SegmentBytes = cmp.Or(cfg.Raft.TrailingLogs, 128), cmp.Or(cfg.Raft.SegmentBytes, 64<<20)
 	return m, err
 }

@@ -66,6 +66,8 @@ type Config struct {
 	// SegmentFS has these files. Default (nil): the operating system. Tests cut the power of
 	// others.
 	SegmentFS types.VFS
+	// Overlap lets the leader send entries while it writes them to its own disk. See overlap.go.
+	Overlap bool
 	// SnapshotBytes is how much log is written between two snapshots. A larger snapshot raises it
 	// to its own size, so that snapshots never cause more writes than the log. Each node adds up to
 	// a half at random, so that the nodes take turns. Default (0): 64 MiB.

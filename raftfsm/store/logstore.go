@@ -23,6 +23,9 @@ type disk struct {
 	fail     *failStop
 	deadline time.Duration
 	configs  *configTracker
+	local    raft.ServerID
+	overlap  bool                     // see overlap.go
+	behind   atomic.Pointer[ownWrite] // the last write that overlapped
 
 	applied   atomic.Uint64 // the last entry that the state machine has got
 	fsync     Durations
@@ -44,13 +47,19 @@ const inSnapshot raft.LogType = 255
 // deletes a hundred thousand entries would block appends, and with them heartbeats, for seconds.
 const deleteChunk = 1024
 
-// write does one durable write, and never retries.
+// write does one durable write behind all earlier ones.
+func (d *disk) write(what string, fn func() error) {
+	d.settle(everything)
+	d.writeNow(what, fn)
+}
+
+// writeNow does one durable write, and never retries.
 //
 // Issue 503 of hashicorp/raft: a leader whose disk hangs in StoreLogs still sends heartbeats, and
 // stays leader of a cluster that makes no progress. Hence the deadline. Issue 614: a node whose
 // writes fail steps down, is elected again, and fails again. Besides, a failed fsync leaves unknown
 // pages on the disk, and a retry could succeed over lost ones. Hence the first error is final.
-func (d *disk) write(what string, fn func() error) {
+func (d *disk) writeNow(what string, fn func() error) {
 	if d.fail.hasFailed() != nil {
 		d.fail.halt(nil)
 	}
@@ -101,18 +110,26 @@ func (d *disk) StoreLogs(logs []*raft.Log) error {
 		sealed[i] = seal(l)
 		size += int64(len(l.Data) + len(l.Extensions))
 	}
-	d.write("append to the Raft log", func() error {
+	const what = "append to the Raft log"
+	store := func() error {
 		return d.db.StoreLogs(sealed)
-	})
+	}
+	if d.mayOverlap(logs) {
+		d.writeBehind(logs[0].Index, what, store)
+	} else {
+		d.write(what, store)
+	}
 	for _, l := range logs {
 		if l.Type == raft.LogConfiguration {
 			d.configs.appended(l.Index, raft.DecodeConfiguration(l.Data))
 		}
 	}
-	d.logBytes.Add(size)
-	select {
-	case d.writes <- struct{}{}:
-	default:
+	// Small entries make a snapshot due by their number, so every 1,024th causes a look, too.
+	if d.logBytes.Add(size) >= d.snapBytes.Load() || logs[len(logs)-1].Index%1024 < uint64(len(logs)) {
+		select {
+		case d.writes <- struct{}{}:
+		default:
+		}
 	}
 	return nil
 }
@@ -126,6 +143,7 @@ func (d *disk) StoreLog(l *raft.Log) error { return d.StoreLogs([]*raft.Log{l}) 
 // them. The follower then refused them for ever, or panicked. So a follower gets an entry without
 // data for the end of its snapshot. A leader must not, for it would send that entry.
 func (d *disk) GetLog(index uint64, l *raft.Log) error {
+	d.settle(index)
 	err := d.getLog(index, l)
 	if errors.Is(err, raft.ErrLogNotFound) {
 		m, r := d.newest(), d.raft.Load()
@@ -164,6 +182,7 @@ func (d *disk) FirstIndex() (uint64, error) { return d.bound("first", d.db.First
 func (d *disk) LastIndex() (uint64, error) { return d.bound("last", d.db.LastIndex) }
 
 func (d *disk) bound(which string, fn func() (uint64, error)) (i uint64, err error) {
+	d.settle(everything)
 	if i, err = guardIndex(fn); err != nil {
 		d.fail.halt(fmt.Errorf("read the %s index of the Raft log: %w; %s", which, err, wipe))
 	}

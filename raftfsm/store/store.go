@@ -59,7 +59,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s.trans = newTransport(s.cfg)
-	s.trans.reach = s.reach
+	s.trans.reach, s.trans.durable = s.reach, s.disk.durable
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
 	}
@@ -111,7 +111,10 @@ func (s *Store) openDisk() error {
 	if s.cfg.wrapDB != nil {
 		b = s.cfg.wrapDB(b)
 	}
-	s.disk = &disk{db: b, fail: s.fail, deadline: s.cfg.StoreDeadline, configs: new(configTracker), writes: make(chan struct{}, 1)}
+	s.disk = &disk{
+		db: b, fail: s.fail, deadline: s.cfg.StoreDeadline, configs: new(configTracker), writes: make(chan struct{}, 1),
+		local: raft.ServerID(s.cfg.Local.String()), overlap: s.cfg.Overlap,
+	}
 	s.stable = &stable{disk: s.disk}
 	s.fsm = &fsm{BatchingFSM: s.cfg.FSM, fail: s.fail, applied: &s.disk.applied}
 	if s.snaps, err = openSnapshots(s.cfg.Dir, s.cfg.Logger, s.fail); err != nil {
@@ -333,6 +336,9 @@ func (s *Store) shutdown() (err error) {
 	s.calls.Wait()
 	s.loops.Wait()
 	if s.disk != nil {
+		if w := s.disk.behind.Load(); w != nil {
+			<-w.ended
+		}
 		err = errors.Join(err, guard(s.disk.db.Close))
 	}
 	return err

@@ -15,7 +15,10 @@ type transport struct {
 	*raft.NetworkTransport
 	local raft.ServerAddress
 	conns *connTracker
-	reach func(peer raft.ServerAddress, term uint64) // fixed before Raft starts
+
+	// Fixed before Raft starts.
+	reach   func(peer raft.ServerAddress, term uint64)
+	durable func(index uint64) bool
 }
 
 var (
@@ -58,7 +61,11 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return ErrNotLeader
 	}
 	t.reach(target, args.Term)
-	return t.NetworkTransport.AppendEntries(id, target, args, resp)
+	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	if n := len(args.Entries); err == nil && n > 0 && !t.durable(args.Entries[n-1].Index) { // see overlap.go
+		return ErrClosed
+	}
+	return err
 }
 
 // LocalAddr returns the node's id. The Raft configuration has ids as addresses, whatever the
