@@ -29,7 +29,9 @@ func startNodes(b *testing.B) Target {
 	if out, err := exec.Command("go", "build", "-o", w.Exe, "../imctl").CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)
 	}
-	c, err := dev.StartCluster(b.Context(), w.App(io.Discard, io.Discard), 3, 18900, "error")
+	a := w.App(io.Discard, io.Discard)
+	a.Forced = context.Background()
+	c, err := dev.StartCluster(b.Context(), a, 3, 18900, "error")
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -68,49 +70,57 @@ func store(b *testing.B, t Target, senders, each int, to func(n int) string) uin
 	return slices.Max(ats)
 }
 
-// BenchmarkBesideStore compares live messages and logins beside stored messages with those in
-// peace. The two take turns, and the result is the median ratio of their p50.
+// BenchmarkBesideStore compares the p50 of live messages and of logins beside stored messages with
+// that in peace. Any load slows them on a small machine. So a third turn gives the same stored
+// messages to another cluster, the neighbour. The results are medians of ratios.
 func BenchmarkBesideStore(b *testing.B) {
-	t := startNodes(b)
-	p50 := func(r Result, err error) float64 {
-		if err != nil || len(r.Problems) > 0 {
-			b.Fatal(err, r.Problems)
-		}
-		if r.Send != nil {
-			return r.Send.SentP50
-		}
-		return r.P50
-	}
-	others := func() (live, login float64) {
-		const warm, duration = 500 * time.Millisecond, 1500 * time.Millisecond
-		o := SendOptions{Pairs: 16, Size: 128, Rate: 1000, Window: 100, Placement: Across, Warm: warm, Duration: duration}
-		return p50(Send(b.Context(), t, o)), p50((&runOptions{warm: warm, duration: duration}).logins(b.Context(), t, 1))
-	}
-	for _, rate := range []float64{1000, 5000, 0} {
+	t, neighbour := startNodes(b), startNodes(b)
+	for _, rate := range []float64{1000, 0} {
 		b.Run(fmt.Sprint("rate=", rate), func(b *testing.B) {
-			var lives, logins []float64
+			ratios := map[string][]float64{}
 			for b.Loop() {
-				live, login := others()
-				ctx, stop := context.WithCancel(b.Context())
-				stored := make(chan Result)
-				go func() {
-					r, _ := Send(ctx, t, SendOptions{ // the error is that of ctx
-						Pairs: 16, Size: 300, Rate: rate, Window: 16, Ack: wire.AckOwner, Keep: true, Placement: Mix, Duration: time.Hour,
-					})
-					stored <- r
-				}()
-				busyLive, busyLogin := others()
-				stop()
-				r := <-stored
-				if r.Rate < .9*rate || r.Received == 0 || len(r.Problems) > 0 {
-					b.Fatalf("%.0f messages were stored in a second: %v", r.Rate, r.Problems)
+				peace := others(b, t)
+				var busy, beside map[string]float64
+				whileStoring(b, t, rate, func() { busy = others(b, t) })
+				whileStoring(b, neighbour, rate, func() { beside = others(b, t) })
+				for what, p50 := range busy {
+					ratios[what+"/peace"] = append(ratios[what+"/peace"], p50/peace[what])
+					ratios[what+"/neighbour"] = append(ratios[what+"/neighbour"], p50/beside[what])
 				}
-				b.Logf("%.0f stored/s with p50 %.0f µs: live %.0f → %.0f µs, login %.0f → %.0f µs", r.Rate, r.P50, live, busyLive, login, busyLogin)
-				lives, logins = append(lives, busyLive/live), append(logins, busyLogin/login)
 			}
-			b.ReportMetric(median(lives), "live/peace")
-			b.ReportMetric(median(logins), "login/peace")
+			for unit, all := range ratios {
+				b.ReportMetric(median(all), unit)
+			}
 		})
+	}
+}
+
+// others returns the p50 of 1,000 live messages a second, and then that of one login at a time.
+func others(b *testing.B, t Target) map[string]float64 {
+	const warm, duration = 200 * time.Millisecond, time.Second
+	live, err := Send(b.Context(), t, SendOptions{Pairs: 16, Size: 128, Rate: 1000, Placement: Across, Warm: warm, Duration: duration})
+	login, err2 := (&runOptions{warm: warm, duration: duration}).logins(b.Context(), t, 1)
+	if err != nil || err2 != nil || len(live.Problems)+len(login.Problems) > 0 {
+		b.Fatal(err, err2, live.Problems, login.Problems)
+	}
+	return map[string]float64{"live": live.Send.SentP50, "login": login.P50}
+}
+
+// whileStoring calls f while messages are stored at a rate. At rate 0, 256 are always in flight.
+func whileStoring(b *testing.B, t Target, rate float64, f func()) {
+	ctx, stop := context.WithCancel(b.Context())
+	defer stop()
+	stored := make(chan Result, 1)
+	go func() {
+		r, _ := Send(ctx, t, SendOptions{ // the error is that of ctx
+			Pairs: 16, Size: 300, Rate: rate, Window: 16, Ack: wire.AckOwner, Keep: true, Placement: Mix, Duration: time.Hour,
+		})
+		stored <- r
+	}()
+	f()
+	stop()
+	if r := <-stored; r.Rate < .9*rate || r.Received == 0 || len(r.Problems) > 0 {
+		b.Fatalf("%.0f messages were stored in a second: %v", r.Rate, r.Problems)
 	}
 }
 
@@ -140,7 +150,7 @@ func BenchmarkWritten(b *testing.B) {
 }
 
 // BenchmarkDeviceReturns: a device comes back to 1,000 conversations, 20 of them changed. The time
-// runs from dialling to the last missed message, so it includes the login.
+// runs from the end of the login to the last missed message.
 func BenchmarkDeviceReturns(b *testing.B) {
 	t := startNodes(b)
 	since := store(b, t, 1000, 10, func(int) string { return "bob" })
@@ -148,7 +158,7 @@ func BenchmarkDeviceReturns(b *testing.B) {
 	var took []float64
 	for b.Loop() {
 		var missed atomic.Int32
-		all, began := make(chan struct{}), time.Now()
+		all := make(chan struct{})
 		c, err := client.Dial(b.Context(), client.Config{
 			Client: "bob", Addrs: t.Addrs[len(took)%3:][:1], Sync: &client.Sync{Since: since},
 			OnMessage: func(client.Message) {
@@ -160,6 +170,7 @@ func BenchmarkDeviceReturns(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
+		began := time.Now()
 		select {
 		case <-all:
 		case <-time.After(sendTimeout):
