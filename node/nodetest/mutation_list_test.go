@@ -49,6 +49,10 @@ func mutations() []mutation {
 			why: "a killed process does not lose files that it never synced",
 		},
 		{
+			name: "leader-counted-early", rule: "the leader counts for the majority once its disk has the entry", standIn: [2]string{"./raftfsm/store", "TestOverlap"},
+			why: "a killed process does not lose files that it never synced",
+		},
+		{
 			name: "stored-by-one", rule: "a majority has a message before stored is reported", standIn: [2]string{"./node/history", "TestMinority"},
 			why: "the leader would have to be lost before it reaches another node",
 		},
