@@ -301,7 +301,7 @@ func TestFullStore(t *testing.T) {
 	})
 }
 
-// TestForgetUser: a user's messages go also from groups that the user has left, or joined later.
+// TestForgetUser: a user's messages go from all groups, whether or not the user is a member.
 func TestForgetUser(t *testing.T) {
 	for _, name := range []string{"embedded", "postgres"} {
 		t.Run(name, func(t *testing.T) {
@@ -317,7 +317,7 @@ func TestForgetUser(t *testing.T) {
 				}
 			}
 			alice, bob := c.dial("alice", n), c.dial("bob/phone", n)
-			groups := []string{"left", "later"}
+			groups := []string{"left", "later", "never:a/member"}
 			set("left", "bob", true)
 			for _, group := range groups {
 				set(group, "alice", true)
@@ -330,7 +330,7 @@ func TestForgetUser(t *testing.T) {
 				t.Errorf("the list does not say that bob has left: %+v, %v", list, err)
 			}
 			set("later", "bob", true)
-			for _, want := range []admin.UserForgotten{{User: "bob", Groups: 1, Recalled: 2}, {User: "bob"}} {
+			for _, want := range []admin.UserForgotten{{User: "bob", Groups: 1, Recalled: 3}, {User: "bob"}} {
 				if got, err := n.ops.ForgetUser(c.ctx, wire.ClientID{ID: "bob"}); err != nil || got != want {
 					t.Errorf("%+v, %v; want %+v", got, err, want)
 				}

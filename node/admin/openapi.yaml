@@ -2118,7 +2118,7 @@ components:
           minimum: 0
           type: integer
         recalled:
-          description: messages of the user in these and in former groups
+          description: messages of the user in all groups
           minimum: 0
           type: integer
         tenant:

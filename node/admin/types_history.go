@@ -77,5 +77,5 @@ type UserForgotten struct {
 	Tenant   string `json:"tenant"`
 	Direct   uint32 `json:"direct"`   // direct conversations whose messages were deleted
 	Groups   uint32 `json:"groups"`   // groups that the user left
-	Recalled uint32 `json:"recalled"` // messages of the user in these and in former groups
+	Recalled uint32 `json:"recalled"` // messages of the user in all groups
 }

@@ -171,6 +171,9 @@ func (b *batch) finish() error {
 		switch c.Kind {
 		case Send, Recall:
 			b.list(at, c.At, indexValue(c.Kind, user, len(c.Payload)))
+			if c.To.Kind == wire.ToGroup {
+				b.set(key(rowWritten, []hash{user, at.Conversation}), []byte(c.To.Name))
+			}
 		case Join:
 			b.set(key(rowMember, []hash{at.Conversation, user}), []byte(UserOf(c.From)))
 		case Leave:

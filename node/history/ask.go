@@ -19,7 +19,9 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 	case q.Rules:
 		r.Changes, err = s.allRules()
 	case q.Members:
-		r.Members, err = s.members(conversation(q.Tenant, "", q.With))
+		r.Members, err = s.names(rowMember, conversation(q.Tenant, "", q.With))
+	case q.Written && q.With == (Address{}):
+		r.Members, err = s.names(rowWritten, hashOfUser(q.Tenant, q.User))
 	case q.With != (Address{}):
 		err = s.page(&q, &r)
 	default:
@@ -28,8 +30,9 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 	return r, err
 }
 
-func (s *State) members(group hash) (names []string, err error) {
-	in := key(rowMember, []hash{group})
+// names returns the values of the rows that belong to a group or a user.
+func (s *State) names(kind byte, of hash) (names []string, err error) {
+	in := key(kind, []hash{of})
 	for _, name := range s.rows(in, after(in), false, &err) {
 		names = append(names, string(name))
 	}
@@ -51,7 +54,7 @@ func (s *State) page(q *Question, r *Reply) error {
 	conv := conversation(q.Tenant, q.User, q.With)
 	user := hashOfUser(q.Tenant, q.User)
 	m, err := s.membership(user, conv)
-	if q.Former {
+	if q.Written {
 		m = &Membership{To: q.With}
 	}
 	if err != nil || m == nil {
@@ -126,7 +129,7 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 	in := key(rowMembership, []hash{user})
 	for k, v := range s.rows(in, after(in), false, &err) {
 		if v[32]&leftBit != 0 {
-			if (q.Since > 0 || q.Former) && At(number(v[:32], 0)) > q.Since {
+			if q.Since > 0 && At(number(v[:32], 0)) > q.Since {
 				r.Heads = append(r.Heads, Head{To: Address{wire.ToGroup, string(v[33:])}, Left: true})
 			}
 			continue

@@ -130,9 +130,10 @@ type Question struct {
 	Rules bool `cbor:"12,keyasint,omitempty"`
 	// Forward asks for the first messages behind After, also if that is 0.
 	Forward bool `cbor:"13,keyasint,omitempty"`
-	// Former also asks for the groups that the user has left, and for all messages of With, whatever
-	// the user may read. It serves to delete a user's data. Clients must not set it.
-	Former bool `cbor:"14,keyasint,omitempty"`
+	// Written asks for the groups in which the user has written. Beside With, it asks for messages
+	// whether or not the user may read them. It serves to delete a user's data: clients must not
+	// set it.
+	Written bool `cbor:"14,keyasint,omitempty"`
 }
 
 // Reply answers a Question.

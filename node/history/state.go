@@ -59,6 +59,7 @@ type progress struct {
 //	s sender → id at                  the latest message of each sender
 //	u user conversation → membership  the conversations of each user
 //	g group user → name               the members of each group
+//	w user group → name               the groups in which each user has written
 //	r scope → rules                   how long to keep messages
 //	a → progress
 const (
@@ -67,6 +68,7 @@ const (
 	rowSender     = 's'
 	rowMembership = 'u'
 	rowMember     = 'g'
+	rowWritten    = 'w'
 	rowRules      = 'r'
 	rowProgress   = 'a'
 )

@@ -142,25 +142,28 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 	return out, err
 }
 
-// ForgetUser deletes the user's direct conversations. It recalls the user's messages in all groups
-// of which the user is or was a lasting member. A repeated call finds what is left.
+// ForgetUser recalls the user's messages in groups, deletes the user's direct conversations, and
+// ends the lasting memberships. A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Former: true})
+	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Written: true})
 	if err != nil {
 		return out, err
+	}
+	for _, group := range r.Members {
+		n, err := o.recallAll(ctx, history.Op{Tenant: user.Tenant, From: user.ID, To: history.Address{Kind: wire.ToGroup, Name: group}})
+		if err != nil {
+			return out, unfinished(err)
+		}
+		out.Recalled += n
+	}
+	if r, err = o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID}); err != nil {
+		return out, unfinished(err)
 	}
 	var ends []history.Op
 	for _, h := range r.Heads {
 		op := history.Op{Kind: history.Forget, Tenant: user.Tenant, From: user.ID, To: h.To, Seq: h.Seq}
 		if h.To.Kind == wire.ToGroup {
-			n, err := o.recallAll(ctx, op)
-			if err != nil {
-				return out, unfinished(err)
-			}
-			if out.Recalled += n; h.Left {
-				continue
-			}
 			out.Groups++
 			op.Kind = history.Leave
 		} else {
@@ -187,7 +190,7 @@ func unfinished(err error) error {
 
 // recallAll recalls all messages that op.From has sent to a group, a page at a time.
 func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error) {
-	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage, Former: true}
+	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage, Written: true}
 	for op.Kind = history.Recall; ; {
 		r, err := o.askHistory(ctx, q)
 		if err != nil || len(r.Changes) == 0 {

@@ -66,6 +66,10 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 			b.Queue("select substr(who, $2) from imroute.member where conversation = $1", conversation(q.Tenant, "", q.With), utf8.RuneCountInString(q.Tenant)+2).
 				Query(into(&r.Members, pgx.RowTo[string]))
 		})
+	case q.Written && q.With == (history.Address{}):
+		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue(written, q.User, q.Tenant+":").Query(into(&r.Members, pgx.RowTo[string]))
+		})
 	case q.With != (history.Address{}):
 		r, err = s.page(ctx, &q)
 	default:
@@ -76,6 +80,11 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 	}
 	return r, err
 }
+
+// written selects the groups in which user $1 has written. Their conversations begin with $2.
+const written = `
+	select distinct substr(conversation, length($2) + 1) from imroute.change
+	where kind = 1 and ` + isGroup + ` and split_part(author, '/', 1) = $1 and starts_with(conversation, $2)`
 
 // heads selects the conversations of user $1, whose name is $2, that changed behind $3.
 const heads = `
@@ -116,7 +125,7 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place < $4
 			and place > case when $6 then $3::bigint
 				else (select greatest(joined, $3) from imroute.member where who = $2 and conversation = $1) end
-			order by place `+order+` limit $5`, order), conv, me, num(after), num(before), limit, q.Former).Query(into(&rows, pgx.RowToStructByPos))
+			order by place `+order+` limit $5`, order), conv, me, num(after), num(before), limit, q.Written).Query(into(&rows, pgx.RowToStructByPos))
 	})
 	if order == "desc" {
 		slices.Reverse(rows)
@@ -165,7 +174,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 						and at > greatest($2::bigint, $4::bigint) order by at limit $5)) as latest
 				where m.who = $1 and c.at > $2 and latest.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), wholeMost).Query(into(&rows, pgx.RowToStructByPos))
 		}
-		if q.Since > 0 || q.Former {
+		if q.Since > 0 {
 			b.Queue(left, me, q.User, num(q.Since), utf8.RuneCountInString(q.Tenant)+1, q.Tenant+":").Query(into(&gone, pgx.RowTo[string]))
 		}
 		if q.Groups {

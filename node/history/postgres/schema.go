@@ -19,6 +19,9 @@ const version = 1
 // oldest is the first supported version of PostgreSQL.
 const oldest = 15
 
+// isGroup is true for the conversations of groups: see conversation.
+const isGroup = "conversation ~ '^[^/]*:'"
+
 // Names of conversations and users have their bytes' order, whatever the order of the database is.
 // So an update of the system's locales does no harm to an index.
 const schema = `
@@ -47,6 +50,7 @@ create table if not exists imroute.change (
 );
 create index if not exists change_place on imroute.change (conversation, place, at) include (kind, author, size, gone);
 create index if not exists change_left on imroute.change (split_part(author, '/', 1), at) where kind = 5;
+create index if not exists change_author on imroute.change (split_part(author, '/', 1), conversation) where kind = 1 and ` + isGroup + `;
 create index if not exists change_sender on imroute.change (sender, id) where kind = 1;
 create table if not exists imroute.conversation (
 	name text collate "C" primary key,
