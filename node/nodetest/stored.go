@@ -234,7 +234,10 @@ func (w *Workload) readBack(t testing.TB) (wrong []Violation, operations int) {
 				continue
 			}
 			w.c.Await(t, "the history at "+n.Name, startWait, func(ctx context.Context) (err error) {
-				e.Histories[user+" at "+n.Name], err = w.historyOf(ctx, user, sent, n)
+				// The node's copy may catch up between two pages, so only the second reading counts.
+				if _, err = w.historyOf(ctx, user, sent, n); err == nil {
+					e.Histories[user+" at "+n.Name], err = w.historyOf(ctx, user, sent, n)
+				}
 				return err
 			})
 		}
