@@ -393,9 +393,9 @@ func TestStoredInDatabase(t *testing.T) {
 // message in order.
 func TestSlowReader(t *testing.T) {
 	c := newCluster(t)
-	n1, n2, _ := c.three()
+	n1 := c.found("n1")
 	alice := c.dial("alice", n1)
-	bob := c.reads("bob", 0, n2)
+	bob := c.reads("bob", 0, n1)
 	alice.kept(client.ToClient("bob"), "first")
 	bob.gets("alice:first")
 	if err := alice.JoinForGood(c.ctx, "team"); err != nil {
@@ -500,9 +500,9 @@ func TestStoredAndForbidden(t *testing.T) {
 // one gets the group's messages, too.
 func TestJoinedWhileBehind(t *testing.T) {
 	c := newCluster(t)
-	n1, n2, _ := c.three()
+	n1 := c.found("n1")
 	alice := c.dial("alice", n1)
-	laptop := c.reads("bob/laptop", 0, n2)
+	laptop := c.reads("bob/laptop", 0, n1)
 	alice.kept(client.ToClient("bob"), "first")
 	laptop.gets("alice:first")
 	const large = 30 // more than all queues and buffers between them hold

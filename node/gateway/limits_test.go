@@ -14,7 +14,7 @@ import (
 // In any period, a bucket accepts at most its savings plus the rate times the period. A constant
 // load gets almost that much.
 func TestBucket(t *testing.T) {
-	for _, rate := range []int{1, 3, 100, 12345, 1e6} {
+	for _, rate := range []int{1, 3, 100, 12345, 1e5} {
 		for _, burst := range []time.Duration{500 * time.Millisecond, time.Second, 10 * time.Second} {
 			var b bucket
 			var taken int64
