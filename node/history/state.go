@@ -8,11 +8,13 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"golang.org/x/time/rate"
 
@@ -82,16 +84,24 @@ type StateConfig struct {
 	Fatal func(error)
 }
 
+// Pebble counts its two memory tables against the cache. With cacheBytes beside them, and with
+// Bloom filters, BenchmarkUsersAway is three times as fast.
+const (
+	memTableBytes = 32 << 20
+	cacheBytes    = 16 << 20
+)
+
 // OpenState opens a folder, or makes it.
 func OpenState(cfg StateConfig) (*State, error) {
-	c := pebble.NewCache(8 << 20) // the database has a reference, too
+	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
 	o := &pebble.Options{
 		FS: cfg.FS, Cache: c, DisableWAL: true, FormatMajorVersion: pebble.FormatNewest,
-		MemTableSize: 32 << 20, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
+		MemTableSize: memTableBytes, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", errDamaged, i.Path, i.Details, replaceCopy))
 		}},
 	}
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		return pebble.ValueSeparationPolicy{
 			Enabled: true, MinimumSize: 128, MaxBlobReferenceDepth: 10, RewriteMinimumAge: time.Minute, TargetGarbageRatio: .2,
@@ -224,7 +234,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 	if err := b.finish(); err != nil {
 		return nil, err
 	}
-	s.heads.put(b.Tops)
+	s.heads.put(b.Tops, b.last)
 	if len(b.gone) > 0 || b.first > s.first {
 		s.freed.Store(false)
 	}
@@ -260,17 +270,14 @@ const mostHeads = 1 << 17
 
 func (h *heads) begin(at At) { h.young, h.from, h.back = map[hash]Top{}, at, at }
 
-func (h *heads) put(all map[hash]Top) {
+// put notes heads as they are after the change last. Marks bring heads that are much older.
+func (h *heads) put(all map[hash]Top, last At) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	var top At
-	for c, v := range all {
-		h.young[c] = v
-		top = max(top, v.At)
-	}
+	maps.Copy(h.young, all)
 	if len(h.young) >= mostHeads {
 		h.old, h.back = h.young, h.from
-		h.young, h.from = map[hash]Top{}, top
+		h.young, h.from = map[hash]Top{}, last
 	}
 }
 

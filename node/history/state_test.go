@@ -295,6 +295,31 @@ func TestDeletingFreesRoom(t *testing.T) {
 	}
 }
 
+// TestForgottenHeads: a device gets a message whose head is no longer in memory. Here marks fill
+// that memory, and their conversations have no recent change.
+func TestForgottenHeads(t *testing.T) {
+	s := openState(t, vfs.NewMem())
+	defer s.Close()
+	apply := func(op Op) {
+		t.Helper()
+		if _, err := s.Apply(s.index+1, time.Now(), []Op{op}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply(Op{Kind: Send, From: "carol", To: Address{Name: "dave"}, Sender: 1, ID: 1})
+	since := s.Last()
+	apply(Op{Kind: Send, From: "alice", To: Address{Name: "bob"}, Sender: 2, ID: 1})
+	for range 2 {
+		for i := 0; len(s.heads.young) < mostHeads; i++ {
+			s.heads.young[hash{byte(i), byte(i >> 8), byte(i >> 16)}] = Top{}
+		}
+		apply(Op{Kind: Read, From: "dave", To: Address{Name: "carol"}, Seq: 1})
+	}
+	if r, err := s.Ask(Question{User: "bob", Since: since, Limit: 10}, 0); err != nil || len(r.Changes) != 1 {
+		t.Errorf("bob gets %+v, %v", r, err)
+	}
+}
+
 func openDisk(b *testing.B, dir string) *State {
 	s, err := OpenState(StateConfig{Dir: dir, FS: vfs.Default, Log: slog.New(slog.DiscardHandler), Fatal: func(err error) { panic(err) }})
 	if err != nil {
