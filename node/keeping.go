@@ -1,6 +1,8 @@
 package node
 
 import (
+	"fmt"
+
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/gateway"
@@ -61,9 +63,16 @@ func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder b
 }
 
 // Follow implements keep.Groups. The user's lasting groups have room beside those that the session
-// has joined itself, because nobody would hear of a refusal.
+// has joined itself. If the node has no room, the session ends: it would miss the group's messages.
 func (g lastingGroups) Follow(t wire.Topic) {
-	if g.n.mayJoin(g.s, t.Name) == nil {
-		g.JoinUpTo(2*wire.MaxGroups, t, func(*wire.Error) {})
+	answered := func(why *wire.Error) {
+		if why != nil && why.Code != wire.Forbidden && why.Code != wire.Left {
+			g.s.Close(wire.Overloaded, fmt.Sprintf("this session cannot follow its group %q: %s", t.Name, why.Text))
+		}
 	}
+	if why := g.n.mayJoin(g.s, t.Name); why != nil {
+		answered(why)
+		return
+	}
+	g.JoinUpTo(2*wire.MaxGroups, t, answered)
 }

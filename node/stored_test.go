@@ -552,6 +552,38 @@ func TestKeepOnce(t *testing.T) {
 	c.reads("bob", 0, n).gets("alice:one", "alice:two", "alice:three", "carol:keys belong to their client")
 }
 
+// TestAddedByBackEnd: a back end adds a user whose client id names no device. The session follows
+// the group at once.
+func TestAddedByBackEnd(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	alice, bob := c.dial("alice", n), c.reads("bob", 0, n)
+	alice.kept(client.ToClient("bob"), "first")
+	bob.gets("alice:first")
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "team"}, "bob", true); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(client.ToGroup("team"), "welcome")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:welcome", "alice:direct")
+}
+
+// TestNoRoomToFollow: a session that cannot follow a lasting group ends, and misses nothing.
+func TestNoRoomToFollow(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1", func(cfg *Config) { cfg.Limits.TenantGroups = 1 })
+	alice, bob := c.dial("alice", n), c.reads("bob", 0, n)
+	if err := errors.Join(alice.Join(c.ctx, "first"), n.ops.SetMember(c.ctx, wire.Topic{Name: "team"}, "bob", true)); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(client.ToGroup("team"), "welcome")
+	alice.kept(client.ToClient("bob"), "direct")
+	if err := alice.Leave(c.ctx, "first"); err != nil {
+		t.Fatal(err)
+	}
+	bob.gets("alice:welcome", "alice:direct")
+}
+
 // TestManyLastingGroups: every lasting group delivers, also beside other groups of the session. One
 // more than the limit is refused.
 func TestManyLastingGroups(t *testing.T) {

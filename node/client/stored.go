@@ -17,8 +17,8 @@ func Keep() SendOption { return func(o *sendOptions) { o.keep = 1 } }
 
 // KeepOnce is Keep with a key that the application chooses for one message of this client id. A
 // message with the same key is not stored again, also after a restart of the program. Its result
-// has the first Seq. The message comes back to this Client like one from another device. An empty
-// key counts as none.
+// has the first Seq. The message comes back to this Client like one from another device. Recipients
+// see another id than Result.ID. An empty key counts as none.
 func KeepOnce(key string) SendOption {
 	if key == "" {
 		return Keep()

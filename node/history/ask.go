@@ -232,12 +232,12 @@ func (s *State) headFor(user, conv hash, m *Membership, last At) (h Head, err er
 	expired, n := s.now().first, 0
 	in := key(rowIndex, []hash{conv})
 	for k, v := range s.rows(in, after(in), true, &err) { // a user's own messages are not counted
-		if n++; n > 4*MaxUnread {
-			break
-		}
 		seq, at := Seq(number(k, 1)), At(number(k, 0))
 		if at > last {
 			continue
+		}
+		if n++; n > 4*MaxUnread {
+			break
 		}
 		h.Seq = max(h.Seq, seq)
 		if seq <= h.Read || at <= expired || h.Unread == MaxUnread {

@@ -208,6 +208,7 @@ func question(random *rand.Rand, last uint64) history.Question {
 	q := history.Question{User: fmt.Sprintf("u%d", random.IntN(4)), Limit: random.IntN(20), Groups: random.IntN(2) == 0}
 	if random.IntN(2) == 0 {
 		q.Since = history.At(last - min(random.Uint64N(200), last))
+		q.Whole = history.At(uint64(random.IntN(2)) * (last - min(random.Uint64N(200), last)))
 		return q
 	}
 	q.With = []history.Address{to("#g"), to("u0"), to("u1")}[random.IntN(3)]

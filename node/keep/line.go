@@ -38,7 +38,7 @@ type line struct {
 // request is an op that waits for its answer.
 type request struct {
 	op     history.Op
-	sent   bool
+	sent   int // how often
 	answer func(history.Answer, *wire.Error)
 	over   *time.Timer
 }
@@ -152,9 +152,9 @@ func (l *line) connect() error {
 	defer end()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in, out := bufio.NewReaderSize(conn, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
+	from := &watched{conn, lineWait}
+	in, out := bufio.NewReaderSize(from, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
 	var welcome lineWelcome
-	_ = conn.SetReadDeadline(time.Now().Add(lineWait))
 	if err = sendFrame(out, frameHello, &lineHello{history.At(l.k.position.Load()), l.all}); err == nil {
 		err = readFrame(in, frameHello, &welcome)
 	}
@@ -167,6 +167,7 @@ func (l *line) connect() error {
 		l.mu.Unlock()
 		return fmt.Errorf("node %s does not write", to)
 	}
+	from.silence = lineSilence
 	l.k.begins(welcome.Position)
 	l.mu.Lock()
 	l.peer, l.next = to, l.last+1
@@ -184,7 +185,7 @@ func (l *line) connect() error {
 	if !l.k.group.Go(func() { sent <- l.send(ctx, conn, out) }) {
 		return l.k.ctx.Err()
 	}
-	err = l.read(conn, in)
+	err = l.read(in)
 	end()
 	return errors.Join(err, <-sent)
 }
@@ -239,7 +240,7 @@ func (l *line) unsent() (uint64, *request) {
 	}
 	for ; l.next <= l.last; l.next++ {
 		if r := l.open[l.next]; r != nil {
-			r.sent = true
+			r.sent++
 			l.next++
 			return l.next - 1, r
 		}
@@ -254,13 +255,21 @@ const (
 	aliveEvery  = lineSilence / 5
 )
 
+// watched is a connection whose reads fail after some silence.
+type watched struct {
+	net.Conn
+	silence time.Duration
+}
+
+func (w *watched) Read(b []byte) (int, error) {
+	_ = w.SetReadDeadline(time.Now().Add(w.silence))
+	return w.Conn.Read(b)
+}
+
 // read handles answers and changes until the connection ends.
-func (l *line) read(conn net.Conn, in *bufio.Reader) error {
+func (l *line) read(in *bufio.Reader) error {
 	var c live
 	for {
-		if in.Buffered() == 0 {
-			_ = conn.SetReadDeadline(time.Now().Add(lineSilence))
-		}
 		kind, body, err := readAny(in)
 		if err != nil {
 			return err
@@ -271,7 +280,11 @@ func (l *line) read(conn net.Conn, in *bufio.Reader) error {
 			if err != nil {
 				return err
 			}
-			if r := l.take(a.ref); r != nil {
+			switch r := l.take(a.ref); {
+			case r == nil:
+			case a.Code == wire.Full && r.sent > 1: // an earlier writer may have had room
+				r.answer(history.Answer{}, wire.Errorf(wire.Timeout, perhapsStored))
+			default:
 				r.answer(a.Answer, nil)
 			}
 		case frameChange:
@@ -287,13 +300,15 @@ func (l *line) read(conn net.Conn, in *bufio.Reader) error {
 	}
 }
 
+const perhapsStored = "the message may be stored: repeat it with the same id"
+
 // giveUp answers a request whose time is up.
 func (l *line) giveUp(ref uint64) {
 	r := l.take(ref)
 	switch {
 	case r == nil:
-	case r.sent:
-		r.answer(history.Answer{}, wire.Errorf(wire.Timeout, "the message may be stored: repeat it with the same id"))
+	case r.sent > 0:
+		r.answer(history.Answer{}, wire.Errorf(wire.Timeout, perhapsStored))
 	default:
 		r.answer(history.Answer{}, wire.Errorf(wire.Unavailable, "no majority of the nodes that store messages can be reached"))
 	}

@@ -40,14 +40,10 @@ func (l *live) encoded() *live {
 	return l
 }
 
-// madeBy tells whether a client made a change itself. It has the result then. A message counts only
-// if this run of the program sent it.
-func madeBy(c *history.Change, s Session) bool {
-	if c.Kind != history.Send {
-		return c.From == s.Client().ID
-	}
-	return c.Sender == wire.Sender(s.Client(), s.ID().Instance)
-}
+// madeBy tells whether this run of a client's program made a change. It has the result then.
+func madeBy(c *history.Change, s Session) bool { return c.Sender == senderOf(s) }
+
+func senderOf(s Session) uint64 { return wire.Sender(s.Client(), s.ID().Instance) }
 
 // Reader is a session that reads stored conversations. After a sync it gets every change of its
 // user's conversations once, in order. A client that reads slowly, or was away, first gets what it

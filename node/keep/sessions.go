@@ -92,7 +92,7 @@ func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...histor
 // opOf makes an op of a client's frame. It copies the names.
 func opOf(s Session, f *wire.Frame, kind history.Kind) history.Op {
 	to := history.AddressOf(f.Kind, strings.Clone(f.To))
-	return history.Op{Kind: kind, Tenant: s.Client().Tenant, From: s.Client().ID, To: to, Seq: history.Seq(f.Seq)}
+	return history.Op{Kind: kind, Tenant: s.Client().Tenant, From: s.Client().ID, Sender: senderOf(s), To: to, Seq: history.Seq(f.Seq)}
 }
 
 // opKinds says which frames are ops.

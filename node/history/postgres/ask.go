@@ -169,7 +169,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
 				cross join lateral ((select * from imroute.change where conversation = m.conversation and place > m.joined
-						order by place desc, at desc limit $3)
+						and ($4::bigint = 0 or at <= $4) order by place desc, at desc limit $3)
 					union (select * from imroute.change where $4::bigint > 0 and conversation = m.conversation and place > m.joined
 						and at > greatest($2::bigint, $4::bigint) order by at limit $5)) as latest
 				where m.who = $1 and c.at > $2 and latest.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), wholeMost).Query(into(&rows, pgx.RowToStructByPos))
