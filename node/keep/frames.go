@@ -61,7 +61,7 @@ type answered struct {
 // maxFrame bounds what a peer can make this node allocate: the largest message with its refs.
 const maxFrame = 2 * maxStored
 
-// lineWait bounds the exchange of hellos and each write.
+// lineWait bounds each write, and the writer's wait for a hello.
 const lineWait = 10 * time.Second
 
 // patient is a connection whose writes have a deadline each.

@@ -152,8 +152,7 @@ func (l *line) connect() error {
 	defer end()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	from := &watched{conn, lineWait}
-	in, out := bufio.NewReaderSize(from, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
+	in, out := bufio.NewReaderSize(watched{conn}, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
 	var welcome lineWelcome
 	if err = sendFrame(out, frameHello, &lineHello{history.At(l.k.position.Load()), l.all}); err == nil {
 		err = readFrame(in, frameHello, &welcome)
@@ -167,7 +166,6 @@ func (l *line) connect() error {
 		l.mu.Unlock()
 		return fmt.Errorf("node %s does not write", to)
 	}
-	from.silence = lineSilence
 	l.k.begins(welcome.Position)
 	l.mu.Lock()
 	l.peer, l.next = to, l.last+1
@@ -248,21 +246,18 @@ func (l *line) unsent() (uint64, *request) {
 	return 0, nil
 }
 
-// lineSilence is how long the writer may say nothing. Another node may write then. The connection
-// itself can take much longer to end.
+// lineSilence is how long the writer may say nothing, also before its hello. Another node may write
+// then. The connection itself can take much longer to end.
 const (
 	lineSilence = 2 * time.Second
 	aliveEvery  = lineSilence / 5
 )
 
-// watched is a connection whose reads fail after some silence.
-type watched struct {
-	net.Conn
-	silence time.Duration
-}
+// watched is a connection whose reads fail after lineSilence.
+type watched struct{ net.Conn }
 
-func (w *watched) Read(b []byte) (int, error) {
-	_ = w.SetReadDeadline(time.Now().Add(w.silence))
+func (w watched) Read(b []byte) (int, error) {
+	_ = w.SetReadDeadline(time.Now().Add(lineSilence))
 	return w.Conn.Read(b)
 }
 

@@ -83,7 +83,7 @@ func farBehind(name string, starts int) Fault {
 		n.Kill(t)
 		before := len(n.c.history.snapshot().Stored)
 		n.c.Await(t, "the log to be replaced", startWait, func(context.Context) error {
-			if k := len(n.c.history.snapshot().Stored) - before; k < 250 {
+			if k := len(n.c.history.snapshot().Stored) - before; k < 700 { // several of them share an entry
 				return fmt.Errorf("%d messages so far", k)
 			}
 			return nil
