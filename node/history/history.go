@@ -166,7 +166,7 @@ const (
 	MaxUnread = 1000
 	MaxPage   = 1000    // messages
 	maxReply  = 1 << 20 // bytes; one message may exceed it
-	// The messages that one passes on end after this many bytes. So they fit an answer between nodes.
+	// Forwarded messages end after this many bytes, so that they fit an answer between nodes.
 	MaxPassedOn = 2 << 20
 )
 
