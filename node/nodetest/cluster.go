@@ -291,17 +291,20 @@ func awaitErr(timeout time.Duration, f func(ctx context.Context) error) error {
 	defer cancel()
 	tick := time.NewTicker(poll)
 	defer tick.Stop()
-	for {
+	for why := error(nil); ; {
 		look, stop := context.WithTimeout(ctx, 5*time.Second)
 		err := f(look)
 		stop()
 		if err == nil {
 			return nil
 		}
+		if why == nil || ctx.Err() == nil { // the last try may only report the deadline
+			why = err
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return err
+			return why
 		}
 	}
 }
