@@ -346,6 +346,22 @@ func TestNewPorts(t *testing.T) {
 	bob.hears("hello")
 }
 
+// left waits until a node has left the cluster.
+func (c *cluster) left(n *Node) {
+	c.t.Helper()
+	ended := make(chan error, 1)
+	go func() { ended <- n.Wait() }()
+	select {
+	case err := <-ended:
+		if err != nil {
+			c.t.Errorf("%s ended with %v", n.Name(), err)
+		}
+	case <-time.After(patience):
+		c.t.Fatalf("%s did not leave: %+v", n.Name(), n.ops.Ready())
+	}
+	c.stop(n)
+}
+
 func TestLeave(t *testing.T) {
 	c := newCluster(t)
 	n1, n2, n3 := c.three()
@@ -358,17 +374,7 @@ func TestLeave(t *testing.T) {
 		if _, err := at.ops.LeaveNode(ctx, n.Name()); err != nil {
 			t.Fatalf("%s: %v", n.Name(), err)
 		}
-		ended := make(chan error, 1)
-		go func() { ended <- n.Wait() }()
-		select {
-		case err := <-ended:
-			if err != nil {
-				t.Errorf("%s ended with %v", n.Name(), err)
-			}
-		case <-time.After(patience):
-			t.Fatalf("%s did not leave: %+v", n.Name(), n.ops.Ready())
-		}
-		c.stop(n)
+		c.left(n)
 		c.until(n.Name()+" is out", func() error {
 			for _, m := range rest {
 				members, _, err := m.store.Members()

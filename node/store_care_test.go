@@ -344,3 +344,38 @@ func TestForgetUser(t *testing.T) {
 		})
 	}
 }
+
+// TestOnlyCopyLeaves: a cluster of one node moves to another machine. The old node stays until the
+// new one has the conversations.
+func TestOnlyCopyLeaves(t *testing.T) {
+	c := newCluster(t)
+	n1 := c.found("n1")
+	alice := c.dial("alice", n1)
+	alice.kept(client.ToClient("bob"), "one")
+	alice.hangUp()
+	n2 := c.join("n2", n1)
+	obstacle := n2.dir.HistoryDir() // the copy of n2 takes its time
+	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n2.ops.LeaveNode(c.ctx, "n1"); err != nil {
+		t.Fatal(err)
+	}
+	c.until("n1 has no vote on routes", func() error {
+		if ids, err := n2.store.Voters(); err != nil || !slices.Equal(ids, []wire.NodeID{n2.ID()}) {
+			return fmt.Errorf("the voters are %v, %v", ids, err)
+		}
+		return nil
+	})
+	if !n1.keep.Needed() {
+		t.Error("n1 may leave with the only copy")
+	}
+	if err := os.Remove(obstacle); err != nil {
+		t.Fatal(err)
+	}
+	c.left(n1)
+	c.dial("alice", n2).kept(client.ToClient("bob"), "two")
+	if got := c.said(n2); got != "one two" {
+		t.Errorf("the new node has %q", got)
+	}
+}

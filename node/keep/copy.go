@@ -211,14 +211,17 @@ func (k *Keeper) caughtUp(ctx context.Context, c *home, id wire.NodeID) bool {
 	return k.cfg.Quorum.Ask(ctx, id, wire.CallHistory, &askRequest{Known: c.Last()}, &history.Reply{}) == nil
 }
 
-// Needed tells whether the others need this node's copy to agree. A node must not leave before.
+// Needed tells whether the others need this node's copy. A node must not leave before.
+//
+// The loss of its vote must be committed. Until then another member may know only older voters, and
+// Raft refuses its vote to any other candidate.
 func (k *Keeper) Needed() bool {
 	c := k.copy.Load()
 	if c == nil || c.group == nil {
-		return false
+		return !k.InDatabase() && (k.cfg.WasMember() || slices.Contains(k.cfg.Table.Settings().History, k.cfg.Self))
 	}
-	ids, err := c.Voters()
-	return err != nil || slices.Contains(ids, k.cfg.Self) && len(ids) > 1
+	members, index, err := c.Members()
+	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: k.cfg.Self, Voter: true})
 }
 
 // Filling tells whether this node votes on routes while its copy is still being filled. Until then,
