@@ -68,8 +68,8 @@ func (o *Ops) TransferLeadership(ctx context.Context, to string) (admin.Transfer
 	}
 }
 
-// transferTries is how often this node offers its leadership. Raft gives up if the other node does
-// not win within an election time-out, which happens on a busy machine. Then nothing has changed.
+// transferTries is how often this node offers its leadership. The store gives up if the other node
+// does not stand for election in time, which happens on a busy machine. Then nothing has changed.
 const transferTries = 3
 
 // transfer hands the leadership of this node over.

@@ -20,8 +20,8 @@ var (
 	ErrNotMember = errors.New("not a member")
 	// ErrLastVoter: the change would leave the cluster without a voter.
 	ErrLastVoter = errors.New("the last voter can be neither demoted nor removed")
-	// ErrNoTarget: there is no voter to hand leadership to.
-	ErrNoTarget = errors.New("no voter to hand leadership to")
+	// ErrNoTarget: the member that should lead is no other voter, or cannot be reached.
+	ErrNoTarget = errors.New("no such voter can be reached to take over the leadership")
 	// ErrDamaged: a file is missing or is not what was written.
 	ErrDamaged = errors.New("damaged")
 )

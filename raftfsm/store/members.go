@@ -93,7 +93,7 @@ func (s *Store) change(ctx context.Context, id wire.NodeID, want change) error {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
-		if !s.IsLeader() {
+		if !s.takesEntries() {
 			return ErrNotLeader
 		}
 		members, index, err := s.Members()

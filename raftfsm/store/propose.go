@@ -24,7 +24,9 @@ func (s *Store) Propose(ctx context.Context, cmd []byte) (result any, index uint
 		return nil, 0, err
 	}
 	defer s.end()
-	if !s.IsLeader() {
+	s.proposals.Add(1)
+	defer s.proposals.Add(-1)
+	if !s.takesEntries() {
 		return nil, 0, ErrNotLeader
 	}
 	var f raft.ApplyFuture
@@ -35,7 +37,6 @@ func (s *Store) Propose(ctx context.Context, cmd []byte) (result any, index uint
 	if err != nil {
 		return nil, 0, s.translate(err)
 	}
-	s.transfer.over()
 	return f.Response(), f.Index(), nil
 }
 
@@ -46,7 +47,8 @@ func (s *Store) ProposeNext(cmd []byte, answered func(result any, err error)) {
 		answered(nil, err)
 		return
 	}
-	if !s.IsLeader() {
+	if s.proposals.Add(1); !s.takesEntries() {
+		s.proposals.Add(-1)
 		s.end()
 		answered(nil, ErrNotLeader)
 		return
@@ -55,11 +57,11 @@ func (s *Store) ProposeNext(cmd []byte, answered func(result any, err error)) {
 	f := s.raft.Apply(cmd, enqueueTimeout)
 	finish := func() {
 		defer s.end()
+		defer s.proposals.Add(-1)
 		if err := s.answer(f); err != nil {
 			answered(nil, s.translate(err))
 			return
 		}
-		s.transfer.over()
 		answered(f.Response(), nil)
 	}
 	if time.Since(began) < enqueueTimeout {
@@ -125,11 +127,7 @@ func (s *Store) translate(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrNotLeader):
-		s.transfer.over()
 		return ErrNotLeader
-	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		s.transferRefused()
-		return fmt.Errorf("%w: it is handing leadership over", ErrNotLeader)
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return ErrOverloaded
 	default:

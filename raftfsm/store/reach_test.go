@@ -117,3 +117,35 @@ func TestReachEnds(t *testing.T) {
 	}
 	<-ended
 }
+
+// Transfers to a member that is silent fail, and leave nothing behind. With Raft's own transfer, the
+// second one would block every later write.
+func TestTransferToSilentMember(t *testing.T) {
+	a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
+	nodes := cluster(t, newHub(), func(c *Config) {
+		c.Await = func(ctx context.Context, id wire.NodeID) error {
+			if ctx == past && a.count(id) == 2 { // the leader has not noticed that requests hang
+				return nil
+			}
+			return a.await(ctx, id)
+		}
+	})
+	lead := leaderOf(t, nodes...)
+	silent, third := others(nodes, lead)[0], others(nodes, lead)[1]
+	a.leave(silent.id)
+	if err := silent.Close(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "requests to the member hang", func() bool { return a.count(silent.id) == 2 })
+	mustPropose(t, lead, 1)
+	for range 2 {
+		if err := lead.TransferLeadership(within(t), silent.id); err == nil || errors.Is(err, ErrNoTarget) {
+			t.Fatalf("transfer to the silent member: %v", err)
+		}
+	}
+	mustPropose(t, lead, 1)
+	if err := lead.TransferLeadership(within(t), 0); err != nil {
+		t.Fatal(err)
+	}
+	waitLeads(t, third)
+}

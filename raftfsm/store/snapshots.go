@@ -40,7 +40,7 @@ func (s *Store) Replace(ctx context.Context, index uint64, size int64, state io.
 		return err
 	}
 	defer s.end()
-	if !s.IsLeader() {
+	if !s.takesEntries() {
 		return ErrNotLeader
 	}
 	err := s.await(ctx, func() error {

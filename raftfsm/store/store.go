@@ -38,9 +38,10 @@ type Store struct {
 	calls  sync.WaitGroup // calls between begin and end
 	loops  sync.WaitGroup // the store's own goroutines
 
-	leader   atomic.Pointer[published]
-	transfer transferWatch
-	trailing sync.Mutex // guards changes of Raft's reloadable settings
+	leader    atomic.Pointer[published]
+	handsOver atomic.Bool  // see TransferLeadership
+	proposals atomic.Int32 // without an answer; each counts before it looks at handsOver
+	trailing  sync.Mutex   // guards changes of Raft's reloadable settings
 
 	closing  sync.Once
 	closeErr error // set within closing
@@ -182,9 +183,11 @@ func (s *Store) checkFolder() error {
 	return nil
 }
 
+const protocolVersion = 3
+
 func (s *Store) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
-	c.ProtocolVersion = 3
+	c.ProtocolVersion = protocolVersion
 	c.LocalID = raft.ServerID(s.cfg.Local.String())
 	c.HeartbeatTimeout = s.cfg.Heartbeat
 	c.ElectionTimeout = s.cfg.Election

@@ -382,29 +382,6 @@ func TestCloseAnswersWhatIsUnderWay(t *testing.T) {
 	}
 }
 
-func TestStuckTransferIsFatal(t *testing.T) {
-	n := single(t, t.TempDir(), func(c *Config) { c.RPCTimeout = time.Millisecond })
-	limit := n.transferLimit()
-	n.transferRefused()
-	n.transfer.over() // a successful proposal ends the transfer normally
-	n.transferRefused()
-	n.transfer.mu.Lock()
-	n.transfer.since = n.transfer.since.Add(-limit - time.Second)
-	n.transfer.mu.Unlock()
-	n.transferRefused()
-	select {
-	case err := <-n.fatal:
-		if !strings.Contains(err.Error(), "stuck") {
-			t.Fatal(err)
-		}
-	default:
-		t.Fatal("nobody was told")
-	}
-	if n.IsLeader() || n.Stats().State != "Failed" {
-		t.Fatal("a member that failed leads")
-	}
-}
-
 func TestConfigNamesTheField(t *testing.T) {
 	good := Config{Dir: "d", Local: 1, FSM: new(sumFSM), Layer: newHub().layer(1), Fatal: func(error) {}}
 	for field, bad := range map[string]func(*Config){

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"imroute/mesh/wire"
 )
 
 // transport is raft.NetworkTransport over the configured layer. Its addresses are node ids.
@@ -19,6 +21,9 @@ type transport struct {
 	// Fixed before Raft starts.
 	reach   func(peer raft.ServerAddress, term uint64)
 	durable func(index uint64) bool
+
+	mu      sync.Mutex
+	matched map[raft.ServerAddress]uint64 // guarded by mu: see has
 }
 
 var (
@@ -41,8 +46,9 @@ func newTransport(cfg Config) *transport {
 			// costs almost nothing, because entries are batches.
 			MaxRPCsInFlight: 1,
 		}),
-		local: raft.ServerAddress(cfg.Local.String()),
-		conns: conns,
+		local:   raft.ServerAddress(cfg.Local.String()),
+		conns:   conns,
+		matched: map[raft.ServerAddress]uint64{},
 	}
 }
 
@@ -65,7 +71,19 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if n := len(args.Entries); err == nil && n > 0 && !t.durable(args.Entries[n-1].Index) { // see overlap.go
 		return ErrClosed
 	}
+	if last := args.PrevLogEntry + uint64(len(args.Entries)); err == nil && resp.Success && last > 0 { // 0: a heartbeat
+		t.mu.Lock()
+		t.matched[target] = last
+		t.mu.Unlock()
+	}
 	return err
+}
+
+// has returns the last entry that a follower has confirmed.
+func (t *transport) has(id wire.NodeID) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.matched[raft.ServerAddress(id.String())]
 }
 
 // LocalAddr returns the node's id. The Raft configuration has ids as addresses, whatever the
