@@ -26,6 +26,7 @@ import (
 // startNodes starts a cluster, and stores the first message, which founds the store.
 func startNodes(b *testing.B) Target {
 	w := &clitest.World{Dir: b.TempDir(), Exe: filepath.Join(b.TempDir(), "imctl")}
+	b.Setenv("CGO_ENABLED", "0") // like make build
 	if out, err := exec.Command("go", "build", "-o", w.Exe, "../imctl").CombinedOutput(); err != nil {
 		b.Fatalf("%v: %s", err, out)
 	}

@@ -103,6 +103,7 @@ func (o *startOptions) run(ctx context.Context) error {
 		return err
 	}
 	takeBallast()
+	relaxTimers()
 	o.leaveLoopback(log)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
