@@ -27,7 +27,8 @@ type writer struct {
 	// grows.
 	slots   chan struct{}
 	waiting atomic.Int64  // the cost of the ops in queue
-	large   chan struct{} // gets a token when waiting reaches largeBatch; capacity 1
+	away    atomic.Uint64 // see bit: senders of the last batch who have sent nothing since
+	large   chan struct{} // gets a token when waiting reaches largeBatch, or away 0; capacity 1
 	lines   sync.Map      // has each *served as a key
 
 	leads  chan struct{} // full while lead runs, which takes time
@@ -51,8 +52,9 @@ const (
 )
 
 // A batch costs an fsync and a round trip on every voter, however small it is. So the writer rests
-// for as long as the last batch took, unless a large one waits. A single op suggests a single
-// sender, so no rest follows. DESIGN.md has the figures.
+// three times as long as the last batch took, unless a large one waits. Senders who wait for each
+// answer gain nothing from that. So a third of the rest is enough if all senders are back by then,
+// and no rest follows a single op. DESIGN.md has the figures.
 const (
 	largeBatch = 48 << 10 // see cost: about 100 messages of 300 bytes
 	maxRest    = 10 * time.Millisecond
@@ -66,23 +68,32 @@ func (w *writer) init(k *Keeper) {
 
 // append appends ops in batches. It returns when the next batch should follow.
 func (w *writer) append(all []written) {
-	began, alone := time.Now(), len(all) == 1
+	began, alone, senders := time.Now(), len(all) == 1, uint64(0)
 	var stored <-chan struct{}
 	for len(all) > 0 {
 		size, n := 0, 0
 		for ; n < len(all) && size < batchBytes; n++ {
-			size += len(all[n].op.Payload)
+			size, senders = size+len(all[n].op.Payload), senders|bit(&all[n].op)
 		}
+		w.away.Store(senders)
 		stored, all = w.store(all[:n]), all[n:]
 	}
-	if await(w, stored) && !alone {
-		await(w, time.After(min(time.Since(began), maxRest)))
+	if !await(w, stored, false) || alone {
+		return
+	}
+	first := min(time.Since(began), maxRest)
+	if await(w, time.After(first), false) {
+		await(w, time.After(min(2*first, maxRest-first)), true)
 	}
 }
 
-// await waits for c. It returns false as soon as enough ops wait for a large batch.
-func await[T any](w *writer, c <-chan T) bool {
-	for w.waiting.Load() < largeBatch {
+// bit stands for the sender of an op in a set. Several senders may share it.
+func bit(op *history.Op) uint64 { return 1 << (op.Sender % 64) }
+
+// await waits for c. It returns false as soon as enough ops wait for a large batch. With untilBack,
+// it also does when all senders of the last batch have sent again.
+func await[T any](w *writer, c <-chan T, untilBack bool) bool {
+	for w.waiting.Load() < largeBatch && !(untilBack && w.away.Load() == 0) {
 		select {
 		case <-c:
 			return true
@@ -131,7 +142,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 // add queues an op for the next batch.
 func (w *writer) add(r written) error {
 	err := w.queue.Add(r)
-	if err == nil && w.waiting.Add(int64(cost(&r.op))) >= largeBatch {
+	last := w.away.And(^bit(&r.op)) == bit(&r.op)
+	if err == nil && w.waiting.Add(int64(cost(&r.op))) >= largeBatch || last {
 		work.Wake(w.large)
 	}
 	return err

@@ -100,24 +100,33 @@ func (s *slowDisk) Append(ops []history.Op, done func([]history.Answer, error)) 
 	time.AfterFunc(4*time.Millisecond, func() { done(make([]history.Answer, len(ops)), nil) })
 }
 
-// TestRests: the writer rests after a batch of several ops, unless a large one waits.
+// TestRests: the writer rests after a batch of several ops, unless a large one waits. The rest is
+// short if the senders of that batch are back.
 func TestRests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var k Keeper
-		k.writer.init(&k)
-		s := &slowDisk{began: time.Now()}
-		k.copy.Store(&home{Store: s})
-		for _, m := range []struct{ ms, size int }{{0, 1}, {1, 1}, {3, 1}, {5, 1}, {11, 1}, {13, 1}, {14, largeBatch}} {
-			<-time.After(time.Duration(m.ms)*time.Millisecond - time.Since(s.began))
-			if err := k.writer.add(written{history.Op{Payload: make([]byte, m.size)}, func(history.Answer, error) {}, t.Context()}); err != nil {
-				t.Fatal(err)
+	type op struct{ ms, sender, size int }
+	for want, ops := range map[string][]op{
+		"1 at 0s, 2 at 4ms, 2 at 12ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 2, 1}, {10, 3, 1}},
+		"1 at 0s, 2 at 4ms, 3 at 18ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 2, 1}, {10, 4, 1}, {15, 5, 1}},
+		"1 at 0s, 2 at 4ms, 2 at 14ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 4, 1}, {14, 5, largeBatch}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var k Keeper
+			k.writer.init(&k)
+			s := &slowDisk{began: time.Now()}
+			k.copy.Store(&home{Store: s})
+			for _, o := range ops {
+				<-time.After(time.Duration(o.ms)*time.Millisecond - time.Since(s.began))
+				op := history.Op{Sender: uint64(o.sender), Payload: make([]byte, o.size)}
+				if err := k.writer.add(written{op, func(history.Answer, error) {}, t.Context()}); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		k.group.Wait()
-		if got, want := strings.Join(s.batches, ", "), "1 at 0s, 2 at 4ms, 2 at 12ms, 2 at 14ms"; got != want {
-			t.Errorf("batches: %s; want %s", got, want)
-		}
-	})
+			k.group.Wait()
+			if got := strings.Join(s.batches, ", "); got != want {
+				t.Errorf("batches: %s; want %s", got, want)
+			}
+		})
+	}
 }
 
 // TestLag: a recovered cluster counts on in a new generation.
