@@ -196,6 +196,12 @@ func (k *Keeper) follow(c *home, voters []wire.NodeID) error {
 			return named("remove", m.ID, c.Remove(ctx, m.ID))
 		}
 	}
+	if id := c.Faster(); id != 0 {
+		if err := c.TransferLeadership(ctx, id); err != nil {
+			return named("hand over to", id, err)
+		}
+		k.cfg.Log.Warn("this node's disk is slow, so another node writes the stored conversations", "peer", id, "hint", "check the disk")
+	}
 	return nil
 }
 

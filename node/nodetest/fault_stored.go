@@ -45,7 +45,7 @@ func storedFaults() (all []Fault) {
 		storeFull("the writer's disk has no room for more", (*Cluster).Writer),
 		storeFull("another node's disk has no room for more", (*Cluster).reader),
 		withOptions(diskFull("the writer's disk is full", (*Cluster).Writer, servedLeader), Options{DiskBytes: storeDisk}, needsDisks),
-		slowDisk("the writer's disk is slow", (*Cluster).Writer),
+		slowDisk("the writer's disk is slow, until another node writes", (*Cluster).Writer),
 		slowDisk("another node's disk is slow", (*Cluster).reader),
 	} {
 		f.Name = "messages are stored: " + f.Name
@@ -120,11 +120,17 @@ func storeFull(name string, who func(*Cluster, testing.TB) *Node) Fault {
 	}), nil), Options{DiskBytes: storeDisk}, needsDisks)
 }
 
-// slowDisk makes every fsync of a node take longer, for some seconds.
+// slowDisk makes every fsync of a node take longer, for some seconds. A writer must hand over.
 func slowDisk(name string, who func(*Cluster, testing.TB) *Node) Fault {
 	return withOptions(one(name, who, nil, fromEnd(func(n *Node, t testing.TB) {
-		tracer := n.inject(t, "delay_enter=50000")
+		tracer := n.inject(t, "delay_enter=150000")
 		n.c.Wait(n.c.Timings.Lease)
+		n.c.Await(t, "another writer", startWait, func(context.Context) error {
+			if n.c.Writer(t) == n {
+				return errors.New("the node with the slow disk writes")
+			}
+			return nil
+		})
 		tracer.kill()
 	}), nil), Options{}, needsTracer)
 }

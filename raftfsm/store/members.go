@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -165,22 +166,9 @@ func (s *Store) request(ctx context.Context, id wire.NodeID, want change, index 
 // settled waits until the configuration at index is committed. Nothing had to change compared with
 // it, but until it is committed it can be lost with this leader.
 func (s *Store) settled(ctx context.Context, index uint64) error {
-	if s.CommitIndex() >= index {
-		return nil
-	}
-	tick := newPoll()
-	defer tick.Stop()
-	for s.CommitIndex() < index {
-		if !s.IsLeader() {
-			return fmt.Errorf("%w: leadership was lost", ErrUnknown)
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ErrUnknown, context.Cause(ctx))
-		case <-s.ctx.Done():
-			return ErrUnknown
-		}
+	err := s.poll(ctx, func() bool { return s.CommitIndex() >= index || !s.IsLeader() })
+	if s.CommitIndex() < index {
+		return fmt.Errorf("%w: %w", ErrUnknown, cmp.Or(err, raft.ErrLeadershipLost))
 	}
 	return nil
 }

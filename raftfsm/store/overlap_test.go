@@ -54,6 +54,25 @@ func TestOverlapEndsWithTerm(t *testing.T) {
 	})
 }
 
+// TestFaster: a leader whose disk holds up the answers of a follower can hand over to that follower.
+func TestFaster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lead, followers, release := overlapping(t, 2)
+		if id := lead.Faster(); id != 0 {
+			t.Errorf("node %v is faster before any write was slow", id)
+		}
+		time.AfterFunc(2*time.Second, release)
+		mustPropose(t, lead, 1)
+		if id := lead.Faster(); id != followers[0].id {
+			t.Errorf("node %v is faster, want the other voter", id)
+		}
+		mustPropose(t, lead, 1)
+		if id := lead.Faster(); id != 0 {
+			t.Errorf("node %v is faster after a fast write", id)
+		}
+	})
+}
+
 // overlapping starts three members, some of them voters. The leader's appends hang until release.
 func overlapping(t *testing.T, voters int) (lead *node, followers []*node, release func()) {
 	var bad badDB

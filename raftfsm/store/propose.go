@@ -108,6 +108,20 @@ func (s *Store) await(ctx context.Context, ask func() error) error {
 	}
 }
 
+// poll waits for a condition of which Raft gives no notice.
+func (s *Store) poll(ctx context.Context, holds func() bool) error {
+	for !holds() {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-s.ctx.Done():
+			return ErrClosed
+		}
+	}
+	return nil
+}
+
 // answer waits for f, at most until s.done is closed. When Raft shuts down, it never answers the
 // futures in its queues. Their Error would block for ever, one goroutine for each. Futures have a
 // ShutdownCh for this purpose, but Raft mostly leaves it empty and offers no way to set it.

@@ -12,8 +12,6 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func newPoll() *time.Ticker { return time.NewTicker(10 * time.Millisecond) }
-
 // Snapshot takes a snapshot and drops the log entries that it replaces. It does nothing if nothing
 // is new. It continues in the background if ctx ends.
 func (s *Store) Snapshot(ctx context.Context) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -44,8 +45,6 @@ func (s *Store) TransferLeadership(ctx context.Context, to wire.NodeID) error {
 		return fmt.Errorf("another transfer of leadership is under way: %w", ErrOverloaded)
 	}
 	defer s.handsOver.Store(false)
-	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.Election) // nothing is written meanwhile
-	defer cancel()
 	if err := s.handOver(ctx, lead, targets); err != nil && s.Leadership() == lead {
 		return fmt.Errorf("leadership was not handed over: %w", err)
 	}
@@ -54,19 +53,17 @@ func (s *Store) TransferLeadership(ctx context.Context, to wire.NodeID) error {
 
 // handOver returns nil once this member no longer leads in lead's term.
 func (s *Store) handOver(ctx context.Context, lead Leadership, targets []wire.NodeID) error {
-	hasAll := func(id wire.NodeID) bool { return s.proposals.Load() == 0 && s.trans.has(id) == s.LastIndex() }
-	tick := newPoll()
-	defer tick.Stop()
-	next := slices.IndexFunc(targets, hasAll)
-	for ; next < 0; next = slices.IndexFunc(targets, hasAll) {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return fmt.Errorf("no voter has all entries: %w", context.Cause(ctx))
-		}
+	if err := s.poll(ctx, func() bool { return s.proposals.Load() == 0 }); err != nil {
+		return err
 	}
-	if s.Leadership() != lead {
-		return nil
+	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.Election) // nothing is written meanwhile
+	defer cancel()
+	next := -1
+	if err := s.poll(ctx, func() bool {
+		next = slices.IndexFunc(targets, func(id wire.NodeID) bool { return s.trans.progress(id).has == s.LastIndex() })
+		return next >= 0 || s.Leadership() != lead
+	}); err != nil || s.Leadership() != lead {
+		return err
 	}
 	err := s.await(ctx, func() error {
 		local, name := []byte(s.cfg.Local.String()), targets[next].String()
@@ -81,3 +78,15 @@ func (s *Store) handOver(ctx context.Context, lead Leadership, targets []wire.No
 
 // takesEntries tells whether this member leads, and does not hand over.
 func (s *Store) takesEntries() bool { return !s.handsOver.Load() && s.IsLeader() }
+
+// Faster returns a voter that should lead, because this member's disk has held up its answers for a
+// second. It returns 0 if there is none, and always without Config.Overlap.
+func (s *Store) Faster() wire.NodeID {
+	ids, _ := s.Voters() // none after an error
+	for _, id := range ids {
+		if s.trans.progress(id).waited > time.Second && s.reachable(id) {
+			return id
+		}
+	}
+	return 0
+}

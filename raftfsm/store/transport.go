@@ -22,8 +22,16 @@ type transport struct {
 	reach   func(peer raft.ServerAddress, term uint64)
 	durable func(index uint64) bool
 
-	mu      sync.Mutex
-	matched map[raft.ServerAddress]uint64 // guarded by mu: see has
+	mu        sync.Mutex
+	followers map[raft.ServerAddress]progress // guarded by mu
+}
+
+// progress is what the leader has seen of a follower.
+type progress struct {
+	has uint64 // the last entry that it has confirmed
+	// The time that its answers have waited for the leader's disk. It returns to 0 whenever that disk
+	// takes less than ten times as long as the follower.
+	waited time.Duration
 }
 
 var (
@@ -46,9 +54,9 @@ func newTransport(cfg Config) *transport {
 			// costs almost nothing, because entries are batches.
 			MaxRPCsInFlight: 1,
 		}),
-		local:   raft.ServerAddress(cfg.Local.String()),
-		conns:   conns,
-		matched: map[raft.ServerAddress]uint64{},
+		local:     raft.ServerAddress(cfg.Local.String()),
+		conns:     conns,
+		followers: map[raft.ServerAddress]progress{},
 	}
 }
 
@@ -67,23 +75,36 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return ErrNotLeader
 	}
 	t.reach(target, args.Term)
+	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
-	if n := len(args.Entries); err == nil && n > 0 && !t.durable(args.Entries[n-1].Index) { // see overlap.go
+	took, last := time.Since(began), args.PrevLogEntry+uint64(len(args.Entries))
+	if err != nil || last == 0 { // a heartbeat names no entry
+		return err
+	}
+	if len(args.Entries) > 0 && !t.durable(last) { // see overlap.go
 		return ErrClosed
 	}
-	if last := args.PrevLogEntry + uint64(len(args.Entries)); err == nil && resp.Success && last > 0 { // 0: a heartbeat
-		t.mu.Lock()
-		t.matched[target] = last
-		t.mu.Unlock()
-	}
-	return err
-}
-
-// has returns the last entry that a follower has confirmed.
-func (t *transport) has(id wire.NodeID) uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.matched[raft.ServerAddress(id.String())]
+	p := t.followers[target]
+	if resp.Success {
+		p.has = last
+	}
+	switch all := time.Since(began); {
+	case len(args.Entries) == 0:
+	case all > 10*took:
+		p.waited += all - took
+	default:
+		p.waited = 0
+	}
+	t.followers[target] = p
+	return nil
+}
+
+func (t *transport) progress(id wire.NodeID) progress {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.followers[raft.ServerAddress(id.String())]
 }
 
 // LocalAddr returns the node's id. The Raft configuration has ids as addresses, whatever the
