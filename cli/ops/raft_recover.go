@@ -36,7 +36,8 @@ its data, start it instead.
      and could agree on changes that the remaining nodes do not know.
   2. Stop all remaining nodes.
   3. Run this command on each of them, with the same FILE.
-  4. Start them, remove the lost nodes (imctl node remove) and let new nodes join.
+  4. Start all of them. The first election waits for each one, because any may know the most.
+  5. Remove the lost nodes (imctl node remove), and let new nodes join.
 
 Changes that only the lost nodes had are lost. Changes that reached a remaining node count, even
 if no majority had them. All clients have to log in again and do so by themselves. A lost node

@@ -88,6 +88,7 @@ func OpenGroup(cfg GroupConfig) (*Group, error) {
 	if g.Store, err = store.Open(cfg.Raft); err != nil {
 		return nil, errors.Join(err, m.state.Close())
 	}
+	m.started.Store(true)
 	if len(cfg.Founders) > 0 {
 		if err := g.Bootstrap(cfg.Founders...); err != nil && !errors.Is(err, store.ErrHasState) {
 			return nil, errors.Join(err, g.Close())
@@ -156,6 +157,7 @@ type machine struct {
 	state    *State
 	replaced chan struct{} // closed before state is replaced, and replaced with it
 	copies   atomic.Uint32 // made so far
+	started  atomic.Bool   // Raft has given it the snapshot from its own disk
 
 	// Owned by the goroutine that applies.
 	failed error
@@ -261,14 +263,15 @@ func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
 }
 
 // Restore implements raft.FSM. A mark only says what the state must have. A copy takes the place of
-// a state that lacks something.
+// a state that lacks something. A leader's copy always does: after a recovery, this state may have
+// entries that no other member has.
 func (m *machine) Restore(r io.ReadCloser) error {
 	var b [store.MarkSize]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return err
 	}
 	index := binary.BigEndian.Uint64(b[:])
-	if m.Index() >= index {
+	if m.Index() >= index && !m.started.Load() {
 		return nil
 	}
 	var first [1]byte

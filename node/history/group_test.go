@@ -205,3 +205,38 @@ func leaderOf(t *testing.T, members []*history.Group) (leader *history.Group) {
 	})
 	return leader
 }
+
+// TestRecoverDropsOverruled: a deposed writer has more entries than its successor. A recovery
+// applies them, so the successor's state must replace a state that is further on.
+func TestRecoverDropsOverruled(t *testing.T) {
+	h, dir := &hub{layers: map[raft.ServerAddress]*layer{}}, t.TempDir()
+	recovered := func(id wire.NodeID, voters ...wire.NodeID) *history.Group {
+		cfg := history.GroupConfig{Dir: fmt.Sprint(dir, "/", id), Raft: store.Config{Local: id, Logger: slog.New(slog.DiscardHandler)}}
+		if err := history.Recover(cfg, voters); err != nil {
+			t.Fatal(err)
+		}
+		return h.member(t, dir, id)
+	}
+	storeAlone := func(id wire.NodeID, messages uint64) {
+		g, done := recovered(id, id), make(chan error, 1)
+		until(t, "a writer", g.IsLeader)
+		for n := range messages {
+			op := history.Op{Kind: history.Send, From: "alice", To: history.Address{Name: "bob"}, Sender: uint64(id), ID: n + 1}
+			g.Append([]history.Op{op}, func(_ []history.Answer, err error) { done <- err })
+			if err := <-done; err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := g.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	storeAlone(1, 9)
+	storeAlone(2, 0) // so its next term is higher
+	storeAlone(2, 2)
+	deposed, successor := recovered(1, 1, 2), recovered(2, 1, 2)
+	until(t, "the deposed writer has the state of its successor", func() bool { return deposed.Last() == 2 })
+	if err := errors.Join(deposed.Close(), successor.Close()); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -66,9 +66,12 @@ func TestFaster(t *testing.T) {
 		if id := lead.Faster(); id != followers[0].id {
 			t.Errorf("node %v is faster, want the other voter", id)
 		}
-		mustPropose(t, lead, 1)
+		if err := lead.TransferLeadership(within(t), followers[0].id); err != nil {
+			t.Fatal(err)
+		}
+		waitLeads(t, followers[0])
 		if id := lead.Faster(); id != 0 {
-			t.Errorf("node %v is faster after a fast write", id)
+			t.Errorf("node %v is faster in the next term, too", id)
 		}
 	})
 }

@@ -104,7 +104,6 @@ func TestRecoverAlone(t *testing.T) {
 	}
 }
 
-// Two members survive, and one of them does not have the last entries.
 // TestEntriesAfterSnapshotRepeated: the answer to the first entries after a snapshot gets lost, so
 // the leader sends them again. The leader's log begins after the snapshot, as after a recovery.
 func TestEntriesAfterSnapshotRepeated(t *testing.T) {

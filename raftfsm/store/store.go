@@ -60,7 +60,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s.trans = newTransport(s.cfg)
-	s.trans.reach, s.trans.durable = s.reach, s.disk.durable
+	s.trans.reach, s.trans.durable, s.trans.configs = s.reach, s.disk.durable, s.disk.configs
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
 	}

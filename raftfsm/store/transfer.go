@@ -60,7 +60,7 @@ func (s *Store) handOver(ctx context.Context, lead Leadership, targets []wire.No
 	defer cancel()
 	next := -1
 	if err := s.poll(ctx, func() bool {
-		next = slices.IndexFunc(targets, func(id wire.NodeID) bool { return s.trans.progress(id).has == s.LastIndex() })
+		next = slices.IndexFunc(targets, func(id wire.NodeID) bool { return s.trans.progress(id, lead.Term).has == s.LastIndex() })
 		return next >= 0 || s.Leadership() != lead
 	}); err != nil || s.Leadership() != lead {
 		return err
@@ -84,7 +84,7 @@ func (s *Store) takesEntries() bool { return !s.handsOver.Load() && s.IsLeader()
 func (s *Store) Faster() wire.NodeID {
 	ids, _ := s.Voters() // none after an error
 	for _, id := range ids {
-		if s.trans.progress(id).waited > time.Second && s.reachable(id) {
+		if s.trans.progress(id, s.Term()).waited > time.Second && s.reachable(id) {
 			return id
 		}
 	}

@@ -21,16 +21,18 @@ type transport struct {
 	// Fixed before Raft starts.
 	reach   func(peer raft.ServerAddress, term uint64)
 	durable func(index uint64) bool
+	configs *configTracker
 
 	mu        sync.Mutex
 	followers map[raft.ServerAddress]progress // guarded by mu
 }
 
-// progress is what the leader has seen of a follower.
+// progress is what the leader has seen of a follower in one term.
 type progress struct {
-	has uint64 // the last entry that it has confirmed
-	// The time that its answers have waited for the leader's disk. It returns to 0 whenever that disk
-	// takes less than ten times as long as the follower.
+	term uint64
+	has  uint64 // the last entry that it has confirmed
+	// The time by which the leader's disk took more than ten times as long as the follower. Faster
+	// writes lower it, down to 0.
 	waited time.Duration
 }
 
@@ -87,24 +89,26 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.followers[target]
+	if p.term != args.Term {
+		p = progress{term: args.Term}
+	}
 	if resp.Success {
 		p.has = last
 	}
-	switch all := time.Since(began); {
-	case len(args.Entries) == 0:
-	case all > 10*took:
-		p.waited += all - took
-	default:
-		p.waited = 0
+	if len(args.Entries) > 0 {
+		p.waited = max(p.waited+time.Since(began)-10*took, 0)
 	}
 	t.followers[target] = p
 	return nil
 }
 
-func (t *transport) progress(id wire.NodeID) progress {
+func (t *transport) progress(id wire.NodeID, term uint64) progress {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.followers[raft.ServerAddress(id.String())]
+	if p := t.followers[raft.ServerAddress(id.String())]; p.term == term {
+		return p
+	}
+	return progress{}
 }
 
 // LocalAddr returns the node's id. The Raft configuration has ids as addresses, whatever the

@@ -1,0 +1,57 @@
+package store
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Member 3 was away when member 4 became a voter. The two are a majority, and elect a leader.
+func TestVoteForUnknownVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead, away, fresh := nodes[0], nodes[2], open(t, h, 4, t.TempDir())
+		eventually(t, "member 3 knows of its vote", func() bool { return away.LastIndex() == lead.LastIndex() })
+		if err := errors.Join(away.Close(), lead.AddNonvoter(within(t), 4), lead.Promote(within(t), 4), lead.Remove(within(t), 2)); err != nil {
+			t.Fatal(err)
+		}
+		mustPropose(t, lead, 1)
+		if err := errors.Join(lead.Close(), nodes[1].Close()); err != nil {
+			t.Fatal(err)
+		}
+		open(t, h, 3, away.cfg.Dir)
+		waitLeads(t, fresh)
+		if sum, _ := mustPropose(t, fresh, 2); sum != 3 {
+			t.Errorf("sum %d, want 3", sum)
+		}
+	})
+}
+
+// After a recovery, a member that lags and an empty one must not outvote the one with all entries.
+func TestRecoveredElectTheLongestLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		mustPropose(t, nodes[0], 1)
+		if err := nodes[2].Close(); err != nil {
+			t.Fatal(err)
+		}
+		mustPropose(t, nodes[0], 2)
+		if err := errors.Join(nodes[0].Close(), nodes[1].Close()); err != nil {
+			t.Fatal(err)
+		}
+		for _, n := range nodes[1:] {
+			if _, err := Recover(recoverConfig(n.id, n.cfg.Dir), []Member{{2, true}, {3, true}, {4, true}}, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		lagging, empty := open(t, h, 3, nodes[2].cfg.Dir), open(t, h, 4, t.TempDir())
+		<-time.After(time.Minute) // of virtual time
+		complete := open(t, h, 2, nodes[1].cfg.Dir)
+		if sum, _ := mustPropose(t, leaderOf(t, lagging, empty, complete), 4); sum != 7 {
+			t.Errorf("sum %d, want 7", sum)
+		}
+	})
+}
