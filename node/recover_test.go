@@ -327,6 +327,9 @@ func TestRecoverWithoutCopies(t *testing.T) {
 	alice := c.dial("alice", n1, n2)
 	alice.kept(client.ToClient("bob"), "lost")
 	for _, n := range []*Node{n3, n2, n1} {
+		if err := n.quorum.Refresh(c.ctx); err != nil { // it knows of the store
+			t.Fatal(err)
+		}
 		c.stop(n)
 	}
 	for _, name := range []string{"n2", "n3"} {
@@ -341,12 +344,14 @@ func TestRecoverWithoutCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.ready(n2)
-	c.until("the lost node is removed", func() error { return n2.ops.RemoveNode(c.ctx, "n1", false) })
+	c.until("a warning", func() error { return isError(n2.ops.RemoveNode(c.ctx, "n1", false), "may have the only complete copy") })
+	c.until("the lost node is removed", func() error { return n2.ops.RemoveNode(c.ctx, "n1", true) })
 	alice.kept(client.ToClient("bob"), "new")
 	c.reads("bob", 0, n3).gets("alice:new")
 }
 
-// The only copy of the stored conversations is on a node that loses its vote in a recovery.
+// The only copy of the stored conversations is on a node that loses its vote in a recovery. Another
+// node without a vote never had a copy.
 func TestRecoverWithCopyOfNonvoter(t *testing.T) {
 	c := newCluster(t)
 	n1 := c.found("n1", func(cfg *Config) { cfg.Voters = 1 })
@@ -355,11 +360,14 @@ func TestRecoverWithCopyOfNonvoter(t *testing.T) {
 	var again []Config
 	for i := range nodes {
 		n := nodes[len(nodes)-1-i]
+		if err := n.quorum.Refresh(c.ctx); err != nil { // it knows of the store
+			t.Fatal(err)
+		}
 		again = append(again, c.again(n.Name(), n.Addrs()))
 		c.stop(n)
 	}
 	for _, cfg := range again {
-		peers := append(onlyVoter("n2", "n3"), member.RecoverPeer{Node: "n1"})
+		peers := []member.RecoverPeer{{Node: "n1"}, {Node: "n2", Voter: true}, {Node: "n3"}}
 		if _, err := member.Recover(member.RecoverConfig{Data: cfg.Data, Peers: peers}); err != nil {
 			t.Fatal(err)
 		}

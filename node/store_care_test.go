@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -19,6 +20,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/raftfsm"
 )
 
 // backup makes a backup at a node.
@@ -370,9 +372,25 @@ func TestOnlyCopyLeaves(t *testing.T) {
 	if !n1.keep.Needed() {
 		t.Error("n1 may leave with the only copy")
 	}
+	if _, err := n2.ops.DrainNode(c.ctx, "n1", true); err != nil {
+		t.Fatal(err)
+	}
+	c.until("n1 stays, and may vote again", func() error {
+		if node, _ := n2.fsm.Node(n1.ID()); node.Role != raftfsm.RoleAuto {
+			return fmt.Errorf("its role is %v", node.Role)
+		}
+		return nil
+	})
 	if err := os.Remove(obstacle); err != nil {
 		t.Fatal(err)
 	}
+	c.until("n1 is asked again", func() error { // it ignores that until the first leave has ended
+		if node, in := n2.fsm.Node(n1.ID()); !in || node.State != raftfsm.Up {
+			return nil
+		}
+		_, err := n2.ops.LeaveNode(c.ctx, "n1")
+		return cmp.Or(err, errors.New("it does not drain yet"))
+	})
 	c.left(n1)
 	c.dial("alice", n2).kept(client.ToClient("bob"), "two")
 	if got := c.said(n2); got != "one two" {

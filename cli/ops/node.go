@@ -143,13 +143,16 @@ func newNodeRemoveCmd(a *kit.App) *cobra.Command {
 		Use: "remove NODE", Aliases: []string{"rm"}, Short: "Remove a dead node from the cluster for good",
 		Long: `Remove takes a dead node out of the cluster. Its identity never comes back, but the machine can
 join again with an empty data folder. A node that is alive should leave instead. --force removes
-it anyway: the cluster first waits until the node may not deliver any more, for up to one lease.`,
+it anyway: the cluster first waits until the node may not deliver any more, for up to one lease.
+
+A node may have the only complete copy of the stored conversations. Only --force removes such a
+node, and gives up that copy.`,
 		Args: kit.Args(1, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error { return remove(ctx, a, c, args[0], force) })
 		},
 	}
-	c.Flags().BoolVar(&force, "force", false, "remove the node even if it is alive")
+	c.Flags().BoolVar(&force, "force", false, "remove the node even if it is alive, or if stored conversations need it")
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -132,15 +133,23 @@ func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) erro
 	return <-answer // after a failure to write, the answer says why
 }
 
-// dialWriter waits for a writer, and connects to it. The connection ends with ctx.
-func (k *Keeper) dialWriter(ctx context.Context, first byte) (net.Conn, error) {
-	for end := clock.Now() + defaultTimeout; k.line.writer() == 0; {
+// awaitWriter waits some seconds for a writer other than not. It makes the store if there is none.
+func (k *Keeper) awaitWriter(ctx context.Context, not wire.NodeID) error {
+	for end := clock.Now() + defaultTimeout; slices.Contains([]wire.NodeID{0, not}, k.line.writer()); {
 		if why := k.found(); why != nil {
-			return nil, why
+			return why
 		}
 		if clock.Now() > end || !clock.Sleep(ctx, 50*time.Millisecond) {
-			return nil, errNoWriter
+			return errNoWriter
 		}
+	}
+	return nil
+}
+
+// dialWriter waits for a writer, and connects to it. The connection ends with ctx.
+func (k *Keeper) dialWriter(ctx context.Context, first byte) (net.Conn, error) {
+	if err := k.awaitWriter(ctx, 0); err != nil {
+		return nil, err
 	}
 	conn, err := k.line.dial(k.line.writer())
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres"
 	"imroute/node/work"
+	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
 
@@ -85,14 +87,21 @@ func (k *Keeper) tend() error {
 	}
 	founders, c := k.cfg.Table.Settings().History, k.copy.Load()
 	switch {
-	case c == nil && (k.cfg.WasMember() || slices.Contains(slices.Concat(voters, founders), k.cfg.Self)):
+	case c == nil && (k.hasFolder() || slices.Contains(slices.Concat(voters, founders), k.cfg.Self)):
 		return k.open(founders)
 	case c != nil && c.IsLeader():
 		return k.follow(c, voters)
 	case c != nil && k.cfg.Routing.IsLeader() && k.lost(c, founders, voters):
+		k.cfg.Log.Error("the stored conversations were lost with the nodes that had them; new ones begin", "hint", "`imctl cluster restore` brings back a backup")
 		return c.Bootstrap(voters...)
 	}
 	return nil
+}
+
+// hasFolder tells whether this node has had a copy, or was named in a recovery of the store.
+func (k *Keeper) hasFolder() bool {
+	_, err := os.Stat(k.cfg.Dir)
+	return err == nil || k.cfg.WasMember()
 }
 
 // lost tells whether no copy is left, because a cluster was recovered from nodes that had none. All
@@ -107,7 +116,7 @@ func (k *Keeper) lost(c *home, founders, voters []wire.NodeID) bool {
 		}
 	}
 	return !slices.ContainsFunc(k.Nodes(k.ctx), func(c Copy) bool {
-		starting := !c.Copy && slices.Contains(voters, c.Node.ID) // it may have a copy on its disk
+		starting := c.Opens || !c.Copy && slices.Contains(voters, c.Node.ID)
 		return c.Err != nil || starting || c.Votes || c.Changes > 0
 	})
 }
@@ -163,16 +172,20 @@ func (k *Keeper) follow(c *home, voters []wire.NodeID) error {
 	if err != nil {
 		return err
 	}
+	down := func(id wire.NodeID) bool {
+		node, in := k.cfg.Table.Node(id)
+		return (!in || node.State == raftfsm.Down) && id != k.cfg.Self && !k.cfg.Mesh.Connected(id)
+	}
 	// First, so that nothing is left to do once a new member has its vote.
 	for _, m := range members {
-		if m.Voter && !slices.Contains(voters, m.ID) && m.ID != k.cfg.Self && !k.cfg.Mesh.Connected(m.ID) {
+		if m.Voter && !slices.Contains(voters, m.ID) && down(m.ID) {
 			return named("demote", m.ID, c.Demote(ctx, m.ID))
 		}
 	}
 	for _, id := range voters {
 		at := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == id })
 		switch {
-		case at >= 0 && members[at].Voter || !k.cfg.Mesh.Connected(id):
+		case at >= 0 && members[at].Voter || down(id):
 		case at < 0:
 			return named("add", id, c.AddNonvoter(ctx, id))
 		case k.caughtUp(ctx, c, id):
@@ -219,15 +232,20 @@ func (k *Keeper) caughtUp(ctx context.Context, c *home, id wire.NodeID) bool {
 
 // Needed tells whether the others need this node's copy. A node must not leave before.
 //
-// The loss of its vote must be committed. Until then another member may know only older voters, and
-// Raft refuses its vote to any other candidate.
+// The loss of its vote must be committed. Until then a new leader could take that back.
 func (k *Keeper) Needed() bool {
 	c := k.copy.Load()
 	if c == nil || c.group == nil {
-		return !k.InDatabase() && (k.cfg.WasMember() || slices.Contains(k.cfg.Table.Settings().History, k.cfg.Self))
+		return !k.InDatabase() && (k.hasFolder() || slices.Contains(k.cfg.Table.Settings().History, k.cfg.Self))
 	}
 	members, index, err := c.Members()
 	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: k.cfg.Self, Voter: true})
+}
+
+// GoesOnWithout tells whether the store can do without a node that is down. If no other node
+// writes, that node may have the only complete copy.
+func (k *Keeper) GoesOnWithout(ctx context.Context, id wire.NodeID) bool {
+	return k.InDatabase() || !k.stores() || k.awaitWriter(ctx, id) == nil
 }
 
 // Filling tells whether this node votes on routes while its copy is still being filled. Until then,

@@ -93,7 +93,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 }
 
 // leaveCluster empties this node, hands leadership over and removes the node from the cluster. It
-// returns errStays if the drain is cancelled while the node is still a voter.
+// returns errStays if the drain is cancelled while the others still need the node.
 func (m *Member) leaveCluster(ctx context.Context) error {
 	m.log.Info("leaving the cluster")
 	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: m.self.ID}); err != nil {
@@ -116,10 +116,17 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	}
 	// A voter must give up its vote before it goes. Of two voters, the one that stays could
 	// otherwise not even agree on the removal.
+	was, _ := m.Table.Node(m.self.ID)
 	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: raftfsm.RoleNonVoter}); err != nil {
 		return fmt.Errorf("becoming a non-voter: %w", err)
 	}
+	if m.Needed() {
+		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
+	}
 	for m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil {
+		if !m.drains() {
+			return cmp.Or(m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: was.Role}), errStays)
+		}
 		if !clock.Sleep(ctx, 50*time.Millisecond) {
 			return context.Cause(ctx)
 		}

@@ -216,6 +216,10 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 	if o.isLastVoter(node.ID) {
 		return admin.Errorf(admin.StatusConflict, "%s is the last voter: without it the cluster has no quorum", node.Name).WithHint(promoteFirst)
 	}
+	if !force && !o.Keeper.GoesOnWithout(ctx, node.ID) {
+		return admin.Errorf(admin.StatusConflict, "no other node writes to the stored conversations, so %s may have the only complete copy", node.Name).
+			WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; `imctl raft recover --help` says how to go on", node.Name)
+	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: raftfsm.RoleRemoved}
 	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
