@@ -333,8 +333,8 @@ func TestRecoverWithoutCopies(t *testing.T) {
 		c.stop(n)
 	}
 	for _, name := range []string{"n2", "n3"} {
-		if _, err := member.Recover(member.RecoverConfig{Data: c.dir[name], Peers: onlyVoter("n2", "n3")}); err != nil {
-			t.Fatal(err)
+		if plan, err := member.Recover(member.RecoverConfig{Data: c.dir[name], Peers: onlyVoter("n2", "n3")}); err != nil || !plan.NoCopy {
+			t.Fatal(plan, err)
 		}
 	}
 	var err2, err3 error

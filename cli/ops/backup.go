@@ -119,8 +119,10 @@ A damaged file changes nothing. Each node needs free disk space of three times t
 
 With --replace, the cluster need not be empty. Its stored conversations are lost, and those of FILE
 take their place. Its other API keys and bans stay. In the cluster that made the backup, --replace
-brings back only the conversations, and clients stay connected. They do not hear of messages that
-are gone.`,
+brings back only the conversations, with the rules of "store keep". Clients stay connected. They do
+not hear of messages that are gone.
+
+The numbers of new messages jump, so that none comes twice.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := os.Open(args[0])
 			if err != nil {

@@ -132,6 +132,9 @@ func newGroupMembersCmd(a *kit.App) *cobra.Command {
 		a.Print(t.String())
 		printMissing(a, all.Errors)
 		a.Printf("%d members\n", all.Count)
+		if all.Count == 0 && !lasting {
+			a.Printf("only connected clients count here; --lasting lists the users who are members for good\n")
+		}
 	})
 	c.Flags().BoolVar(&lasting, "lasting", false, "list the users who are members until they leave, online or not")
 	return c

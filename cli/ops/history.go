@@ -2,6 +2,7 @@ package ops
 
 import (
 	"context"
+	"fmt"
 	"encoding/base64"
 	"strconv"
 	"time"
@@ -132,7 +133,7 @@ func (o *historyOptions) list(ctx context.Context) error {
 	}, func(l admin.ConversationList) {
 		t := kit.NewTable("WITH", "KIND", "UNREAD", "LAST")
 		for _, c := range l.Conversations {
-			t.Row(c.With, c.Kind, c.Unread, c.Last)
+			t.Row(c.With, c.Kind, fmt.Sprint(c.Unread, map[bool]string{true: "+"}[c.Unread >= 1000]), c.Last) // the store counts no further
 		}
 		o.Print(t.String())
 	})

@@ -116,6 +116,11 @@ func (o *raftRecoverOptions) ask(ctx context.Context, p member.RecoverPlan) erro
 node has a copy, no new node can ever join.
 `)
 	}
+	if p.NoCopy {
+		b.WriteString(`This node has no copy of the stored conversations; only voters have one. Unless another remaining
+node has a copy, ALL stored messages are lost. Better restore a backup into a new cluster.
+`)
+	}
 	if !o.AsJSON() || !o.Yes {
 		if _, err := fmt.Fprint(o.IO.Err, kit.PrintableLines(b.String(), "")); err != nil {
 			return o.Written(err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,8 +23,9 @@ func newStoreStatusCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the copies of the stored conversations", Args: kit.Args(0),
 		Long: `Status asks every node. CHANGES counts messages and other changes, deleted ones included. LAG is
-how many of them the copy does not have yet. SIZE is without the log. FSYNC is how long a durable write
-takes (99th percentile). WAITING counts messages of the node's clients that are being stored.`,
+how many of them the copy does not have yet. SIZE is without the log, and differs between equal
+copies. FSYNC is how long a durable write takes (99th percentile).
+WAITING counts messages of the node's clients that are being stored.`,
 		RunE: kit.Ask(a, (*admin.Client).StoreStatus, func(s admin.StoreStatus) {
 			if s.Database {
 				a.Printf("the conversations are in a PostgreSQL database, whose own tools look after the copies\n")
@@ -39,7 +41,7 @@ takes (99th percentile). WAITING counts messages of the node's clients that are 
 					problem = "no room for more messages"
 				}
 				if !n.Copy {
-					t.Row(n.Name, "no", "", "", "", "", n.Waiting, problem)
+					t.Row(n.Name, map[bool]string{true: "no", false: "unknown"}[n.Error == ""], "", "", "", "", n.Waiting, problem)
 					continue
 				}
 				role := "yes"
@@ -111,7 +113,8 @@ func newStoreKeepCmd(a *kit.App) *cobra.Command {
 
 A rule is for everything, for one tenant, or for one group. The rule of a group replaces that of its
 tenant, and that one replaces the rule for everything. --count and --bytes count in each
-conversation. What exceeds a rule is deleted for good, on all nodes, within some minutes.`,
+conversation. A new rule replaces all limits of the former one. What exceeds a rule is deleted for
+good, on all nodes, within some minutes.`,
 		Example: `  imctl store keep --age 30d
   imctl store keep --group lobby --count 10000 --age 1y
   imctl store keep --group archive --forever
@@ -177,7 +180,6 @@ func (o *keepOptions) change(ctx context.Context, limited bool) error {
 		of = "tenant " + o.rule.Tenant
 	}
 	if limited {
-		done = "what exceeds the limits is deleted within some minutes"
 		var err error
 		if o.rule.AgeSeconds, err = parseAge(o.age); err != nil {
 			return err
@@ -185,7 +187,8 @@ func (o *keepOptions) change(ctx context.Context, limited bool) error {
 		if o.rule.AgeSeconds|o.rule.Count|o.rule.Bytes == 0 {
 			return kit.Usage("", "a limit of 0 is none: use --forever to keep everything")
 		}
-		if err := o.Confirm(ctx, "delete all stored messages of "+of+" that exceed this, now and in the future?"); err != nil {
+		done = "the rule is now " + limitsText(o.rule) + "; what exceeds it is deleted within some minutes"
+		if err := o.Confirm(ctx, "delete all stored messages of "+of+" beyond "+limitsText(o.rule)+", now and in the future?"); err != nil {
 			return err
 		}
 	}
@@ -195,6 +198,21 @@ func (o *keepOptions) change(ctx context.Context, limited bool) error {
 		}
 		return o.rule, c.SetStoreRule(ctx, o.rule)
 	}, func(any) { o.Printf("%s: %s\n", of, done) })
+}
+
+// limitsText names the limits of a rule.
+func limitsText(r admin.StoreRule) string {
+	var all []string
+	if r.AgeSeconds > 0 {
+		all = append(all, "an age of "+ageText(r.AgeSeconds))
+	}
+	if r.Count > 0 {
+		all = append(all, fmt.Sprint("a count of ", r.Count))
+	}
+	if r.Bytes > 0 {
+		all = append(all, fmt.Sprint(r.Bytes, " bytes"))
+	}
+	return strings.Join(all, " or ")
 }
 
 const day = 24 * 60 * 60 // seconds
@@ -220,6 +238,9 @@ func parseAge(text string) (seconds uint32, err error) {
 func ageText(seconds uint32) string {
 	if seconds%day == 0 {
 		return fmt.Sprintf("%dd", seconds/day)
+	}
+	if seconds < 3600 && seconds%60 == 0 { // "1m" could be a month
+		return fmt.Sprintf("%d min", seconds/60)
 	}
 	return (time.Duration(seconds) * time.Second).String()
 }

@@ -24,6 +24,7 @@ type sendOptions struct {
 	all, others             bool
 	ack                     string
 	keep                    bool
+	key                     string
 	passOn                  []string
 }
 
@@ -70,7 +71,8 @@ The command returns when all recipients have answered, or after --timeout (10s b
 minute at most). Who has not acknowledged by then counts as not reached.
 
 With --keep, the cluster stores the message for a user or a group. Recipients who are away get it
-later. The result is "stored", with the number of the message in the conversation.
+later. The result is "stored", with the number of the message in the conversation. With --key,
+the command may be repeated: the message is stored once.
 
 Send logs in with the id of --as, which ends a running "client connect" with the same id.
 
@@ -88,6 +90,7 @@ accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the
 	c.Flags().BoolVar(&o.others, "others", false, "all clients but the sender")
 	c.Flags().StringVar(&o.ack, "ack", "owner", "what to wait for: none, owner (written to the recipient's connection) or client (acknowledged by the client)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "store the message; needs --as")
+	c.Flags().StringVar(&o.key, "key", "", "with --keep: a name for this message, such as order-17")
 	c.Flags().StringArrayVar(&o.passOn, "pass-on", nil, "with --keep: forward a stored message, such as user/alice/412 or group/lobby/7; may be repeated")
 	c.MarkFlagsMutuallyExclusive("keep", "ack")
 	kit.OneOf(c, "ack", "none", "owner", "client")
@@ -134,9 +137,11 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 	}
 	opts := []client.SendOption{client.PassOn(refs...), client.WithAck(ack), client.WithTimeout(o.Timeout)}
 	if o.keep {
-		if opts = append(opts, client.Keep()); o.As == "" {
+		if opts = append(opts, client.KeepOnce(o.key)); o.As == "" {
 			return kit.Usage("", "--keep needs --as: whose conversation is this?")
 		}
+	} else if o.key != "" {
+		return kit.Usage("", "--key needs --keep")
 	}
 	payload, cfg, err := o.prepare(ctx, text)
 	if err != nil {

@@ -144,7 +144,9 @@ func (d *Draft[K]) send(o *Op, from string, conv K) Answer {
 	id, before := wire.MessageID{Instance: o.Sender, Counter: o.ID}, d.Senders[o.Sender]
 	if o.ID <= before.ID {
 		switch c := d.Sent[id]; {
-		case c == nil: // overtaken, or expired
+		case c == nil && o.ID == before.ID: // stored, and deleted since
+			return Answer{Code: wire.Gone}
+		case c == nil: // overtaken, or deleted
 			return Answer{Code: wire.OutOfOrder}
 		case d.conversation(c.Tenant, UserOf(c.From), c.To) != conv: // an id names one message
 			return Answer{Code: wire.BadRequest}

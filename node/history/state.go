@@ -38,6 +38,7 @@ type State struct {
 	progress
 	tail  Tail          // up to last
 	begun atomic.Uint64 // the last entry of which something may be in db
+	fresh atomic.Uint64 // bytes that came since the last flush
 	freed atomic.Bool   // nothing was deleted since Free
 
 	checked   *pebble.Snapshot // after the last Check; nil: it was compared
@@ -94,12 +95,13 @@ const (
 // OpenState opens a folder, or makes it.
 func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
+	s := &State{cache: c, senders: recent.Map[uint64, Latest]{Limit: 1 << 16}}
 	o := &pebble.Options{
 		FS: cfg.FS, Cache: c, DisableWAL: true, FormatMajorVersion: pebble.FormatNewest,
 		MemTableSize: memTableBytes, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", errDamaged, i.Path, i.Details, replaceCopy))
-		}},
+		}, FlushEnd: func(pebble.FlushInfo) { s.fresh.Store(0) }},
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
@@ -110,12 +112,11 @@ func OpenState(cfg StateConfig) (*State, error) {
 	unusable := func(err error) error {
 		return fmt.Errorf("the stored conversations in %s cannot be used: %w; %s", cfg.Dir, err, replaceCopy)
 	}
-	db, err := pebble.Open(cfg.Dir, o)
-	if err != nil {
+	var err error
+	if s.db, err = pebble.Open(cfg.Dir, o); err != nil {
 		c.Unref()
 		return nil, unusable(err)
 	}
-	s := &State{db: db, cache: c, senders: recent.Map[uint64, Latest]{Limit: 1 << 16}}
 	b, err := s.get([]byte{rowProgress})
 	switch {
 	case err == nil && b != nil && len(b) != 5*8:
@@ -165,11 +166,11 @@ func (s *State) Last() At { return s.now().last }
 // Flush returns once everything that was applied is on the disk.
 func (s *State) Flush() error { return s.db.Flush() }
 
-// Size returns the bytes that the state takes on the disk. Pebble counts the local files with
-// payloads from zero after each start, so the sum of all such files takes their place.
+// Size returns the bytes that the state takes on the disk, or will after its next flush. Pebble counts
+// the local files with payloads from zero after each start, so the sum of all takes their place.
 func (s *State) Size() uint64 {
 	m := s.db.Metrics()
-	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize
+	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize + s.fresh.Load()
 }
 
 // Free gives back the room of what was deleted. Pebble does so when new messages come, and a full
@@ -234,6 +235,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 	if err := b.finish(); err != nil {
 		return nil, err
 	}
+	s.fresh.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
 	if len(b.gone) > 0 || b.first > s.first {
 		s.freed.Store(false)

@@ -271,6 +271,9 @@ func TestDeletingFreesRoom(t *testing.T) {
 	for id := range uint64(80) {
 		_, _ = rand.NewChaCha8([32]byte{byte(id)}).Read(text) // never fails
 		apply(Op{Kind: Send, From: "alice", To: bob, Sender: 1, ID: id + 1, Payload: text})
+		if size := s.Size(); id == 0 && size < 1<<20 {
+			t.Errorf("before a flush, 1 MiB counts as %d bytes", size)
+		}
 	}
 	if err := errors.Join(s.Flush(), s.Close()); err != nil {
 		t.Fatal(err)

@@ -188,6 +188,7 @@ func testDeleted(mallory, niaj *user) {
 	mallory.do(history.Op{Kind: history.Expire, Seq: history.Seq(mallory.s.Last())})
 	niaj.want("expired", fmt.Sprint(niaj.page("mallory", history.Question{}), unread()), "0")
 	mallory.want("a repeated message has expired", mallory.do(history.Op{Kind: history.Send, To: to("niaj"), Sender: mallory.sender, ID: 1})[0].Code, "out_of_order")
+	mallory.want("the latest one was stored", mallory.do(history.Op{Kind: history.Send, To: to("niaj"), Sender: mallory.sender, ID: 4})[0].Code, "gone")
 	mallory.want("numbers go on", mallory.say("niaj", "five"), "5")
 	niaj.want("what came later", niaj.page("mallory", history.Question{}), "m5:five")
 	mallory.do(history.Op{Kind: history.Renew, Seq: 3})

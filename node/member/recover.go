@@ -56,11 +56,12 @@ type RecoverPlan struct {
 	Generation uint16        `json:"generation"` // that the cluster begins
 	Recovery   string        `json:"recovery"`   // must be the same on all survivors: sixteen hex digits
 	Index      uint64        `json:"index,string"`
-	Term       uint64        `json:"term,string"` // of the last entry
-	Routes     int           `json:"routes"`      // that become void
-	Keep       []RecoverNode `json:"keep"`        // the new Raft configuration
-	Lose       []RecoverNode `json:"lose"`        // the other members; Voter: they were one
-	CAKey      bool          `json:"ca_key"`      // this node can sign the certificates of joiners
+	Term       uint64        `json:"term,string"`       // of the last entry
+	Routes     int           `json:"routes"`            // that become void
+	Keep       []RecoverNode `json:"keep"`              // the new Raft configuration
+	Lose       []RecoverNode `json:"lose"`              // the other members; Voter: they were one
+	CAKey      bool          `json:"ca_key"`            // this node can sign the certificates of joiners
+	NoCopy     bool          `json:"no_copy,omitempty"` // the nodes store conversations, and this one has no copy
 }
 
 // Errors of Recover for which a person has to do different things. Compare them with errors.Is.
@@ -206,6 +207,7 @@ func makePlan(cfg RecoverConfig, dir *datadir.Dir, table *raftfsm.FSM, found sto
 	p := RecoverPlan{
 		Cluster: fmt.Sprintf("%016x", table.ClusterID()), Index: found.Index, Term: found.Term, Routes: table.Stats().Routes,
 		Generation: cfg.Generation, CAKey: dir.HasSecret(datadir.CAKey),
+		NoCopy: len(table.Settings().History) > 0 && !dir.HasSecret(datadir.History),
 	}
 	if table.ClusterID() == 0 {
 		return p, errors.New("the table of this node is empty: it had not received the state of its cluster yet, so there is nothing to recover; " +

@@ -152,7 +152,12 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	st.MayFail = uint32(max(live-int(st.Quorum), 0))
 	if int(st.MayFail) >= signers { // otherwise nobody could join any more
 		st.MayFail = uint32(max(signers-1, 0))
-		f.add(admin.HealthDegraded, "new voters still fetch the key of the cluster's CA; that takes a second")
+		if signers > 0 {
+			f.add(admin.HealthDegraded, "new voters still fetch the key of the cluster's CA; that takes a second")
+		} else {
+			f.add(admin.HealthDegraded, "no voter that is up has the key of the cluster's CA, so no node can join: start the voters that are down. "+
+				"If they are lost for good, restore a backup into a new cluster")
+		}
 	} else if st.MayFail == 0 && st.Voters > 2 {
 		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed. "+
 			"Start the missing voters before you stop another node", live, st.Voters, st.Quorum)
