@@ -133,7 +133,7 @@ func newGroupMembersCmd(a *kit.App) *cobra.Command {
 		printMissing(a, all.Errors)
 		a.Printf("%d members\n", all.Count)
 		if all.Count == 0 && !lasting {
-			a.Printf("only connected clients count here; --lasting lists the users who are members for good\n")
+			a.Printf("only connected clients count here; --lasting lists the lasting members\n")
 		}
 	})
 	c.Flags().BoolVar(&lasting, "lasting", false, "list the users who are members until they leave, online or not")

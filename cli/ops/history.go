@@ -2,8 +2,8 @@ package ops
 
 import (
 	"context"
-	"fmt"
 	"encoding/base64"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -133,7 +133,11 @@ func (o *historyOptions) list(ctx context.Context) error {
 	}, func(l admin.ConversationList) {
 		t := kit.NewTable("WITH", "KIND", "UNREAD", "LAST")
 		for _, c := range l.Conversations {
-			t.Row(c.With, c.Kind, fmt.Sprint(c.Unread, map[bool]string{true: "+"}[c.Unread >= 1000]), c.Last) // the store counts no further
+			unread := fmt.Sprint(c.Unread)
+			if c.Unread >= 1000 { // the store counts no further
+				unread += "+"
+			}
+			t.Row(c.With, c.Kind, unread, c.Last)
 		}
 		o.Print(t.String())
 	})

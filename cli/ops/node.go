@@ -145,8 +145,8 @@ func newNodeRemoveCmd(a *kit.App) *cobra.Command {
 join again with an empty data folder. A node that is alive should leave instead. --force removes
 it anyway: the cluster first waits until the node may not deliver any more, for up to one lease.
 
-A node may have the only complete copy of the stored conversations. Only --force removes such a
-node, and gives up that copy.`,
+While no other node writes the stored conversations, only --force removes a node. Its copy may be
+the only complete one.`,
 		Args: kit.Args(1, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error { return remove(ctx, a, c, args[0], force) })

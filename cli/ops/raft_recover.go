@@ -36,8 +36,9 @@ its data, start it instead.
      and could agree on changes that the remaining nodes do not know.
   2. Stop all remaining nodes.
   3. Run this command on each of them, with the same FILE.
-  4. Start all of them. The first election waits for each one, because any may know the most.
-  5. Remove the lost nodes (imctl node remove), and let new nodes join.
+  4. Start all of them. The first election waits for each one, since it may have the newest data.
+  5. Remove the lost nodes (imctl node remove), and let new nodes join. If no remaining node has a
+     copy of the stored conversations, the removal needs --force.
 
 Changes that only the lost nodes had are lost. Changes that reached a remaining node count, even
 if no majority had them. All clients have to log in again and do so by themselves. A lost node
@@ -118,7 +119,8 @@ node has a copy, no new node can ever join.
 	}
 	if p.NoCopy {
 		b.WriteString(`This node has no copy of the stored conversations; only voters have one. Unless another remaining
-node has a copy, ALL stored messages are lost. Better restore a backup into a new cluster.
+node has a copy, ALL stored messages are lost. If you have a backup, restore it into a new cluster
+instead.
 `)
 	}
 	if !o.AsJSON() || !o.Yes {

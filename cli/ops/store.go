@@ -41,7 +41,11 @@ WAITING counts messages of the node's clients that are being stored.`,
 					problem = "no room for more messages"
 				}
 				if !n.Copy {
-					t.Row(n.Name, map[bool]string{true: "no", false: "unknown"}[n.Error == ""], "", "", "", "", n.Waiting, problem)
+					has := "no"
+					if n.Error != "" {
+						has = "unknown"
+					}
+					t.Row(n.Name, has, "", "", "", "", n.Waiting, problem)
 					continue
 				}
 				role := "yes"

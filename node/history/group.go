@@ -157,7 +157,7 @@ type machine struct {
 	state    *State
 	replaced chan struct{} // closed before state is replaced, and replaced with it
 	copies   atomic.Uint32 // made so far
-	started  atomic.Bool   // Raft has given it the snapshot from its own disk
+	started  atomic.Bool   // Open has returned, so each later Restore comes from a leader
 
 	// Owned by the goroutine that applies.
 	failed error
@@ -262,9 +262,9 @@ func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
 	return r, size, nil
 }
 
-// Restore implements raft.FSM. A mark only says what the state must have. A copy takes the place of
-// a state that lacks something. A leader's copy always does: after a recovery, this state may have
-// entries that no other member has.
+// Restore implements raft.FSM. A mark only says what the state must have. At the start, a copy
+// replaces only a state that is behind. Later a copy always replaces the state: after a recovery,
+// the state may have entries that no other member has.
 func (m *machine) Restore(r io.ReadCloser) error {
 	var b [store.MarkSize]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {

@@ -166,8 +166,9 @@ func (s *State) Last() At { return s.now().last }
 // Flush returns once everything that was applied is on the disk.
 func (s *State) Flush() error { return s.db.Flush() }
 
-// Size returns the bytes that the state takes on the disk, or will after its next flush. Pebble counts
-// the local files with payloads from zero after each start, so the sum of all takes their place.
+// Size returns the bytes that the state takes on the disk, or will after its next flush. Pebble
+// counts the local files with payloads from zero after each start, so the sum of all such files
+// takes their place.
 func (s *State) Size() uint64 {
 	m := s.db.Metrics()
 	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize + s.fresh.Load()

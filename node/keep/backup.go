@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -133,9 +132,9 @@ func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) erro
 	return <-answer // after a failure to write, the answer says why
 }
 
-// awaitWriter waits some seconds for a writer other than not. It makes the store if there is none.
-func (k *Keeper) awaitWriter(ctx context.Context, not wire.NodeID) error {
-	for end := clock.Now() + defaultTimeout; slices.Contains([]wire.NodeID{0, not}, k.line.writer()); {
+// awaitWriter waits some seconds for a writer other than except. It makes the store if necessary.
+func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
+	for end := clock.Now() + defaultTimeout; k.line.writer() == 0 || k.line.writer() == except; {
 		if why := k.found(); why != nil {
 			return why
 		}

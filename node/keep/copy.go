@@ -232,7 +232,7 @@ func (k *Keeper) caughtUp(ctx context.Context, c *home, id wire.NodeID) bool {
 
 // Needed tells whether the others need this node's copy. A node must not leave before.
 //
-// The loss of its vote must be committed. Until then a new leader could take that back.
+// The node's demotion must be committed, or a new leader could undo it.
 func (k *Keeper) Needed() bool {
 	c := k.copy.Load()
 	if c == nil || c.group == nil {

@@ -50,7 +50,7 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
 	wire.BadRequest: "another message has this id: take a new id for each message",
-	wire.OutOfOrder: "a message of this sender with a higher id is stored, and this one is not: it came too late, or was deleted",
+	wire.OutOfOrder: "this message is not stored: a message with a higher id came first, or this one was deleted",
 }
 
 // Do brings an op to the writer. answer is called once, from any goroutine. With wire.Timeout the

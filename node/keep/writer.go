@@ -51,13 +51,13 @@ const (
 	batchBytes = 512 << 10
 )
 
-// A batch costs an fsync and a round trip on every voter, however small it is. So the writer rests
+// A batch costs an fsync and a round trip on every voter, however small it is. So the writer pauses
 // three times as long as the last batch took, unless a large one waits. Senders who wait for each
-// answer gain nothing from that. So a third of the rest is enough if all senders are back by then,
-// and no rest follows a single op. DESIGN.md has the figures.
+// answer gain nothing from that. So a third of the pause is enough if all senders are back by then,
+// and no pause follows a single op. DESIGN.md has the figures.
 const (
 	largeBatch = 48 << 10 // see cost: about 100 messages of 300 bytes
-	maxRest    = 10 * time.Millisecond
+	maxPause   = 10 * time.Millisecond
 )
 
 func (w *writer) init(k *Keeper) {
@@ -81,14 +81,14 @@ func (w *writer) append(all []written) {
 	if !await(w, stored, false) || alone {
 		return
 	}
-	first := min(time.Since(began), maxRest)
+	first := min(time.Since(began), maxPause)
 	if await(w, time.After(first), false) {
-		await(w, time.After(min(2*first, maxRest-first)), true)
+		await(w, time.After(min(2*first, maxPause-first)), true)
 	}
 }
 
-// bit stands for the sender of an op in a set. Several senders may share it.
-func bit(op *history.Op) uint64 { return 1 << (op.Sender % 64) }
+// bit stands for the client of an op in a set. Several clients may share it.
+func bit(op *history.Op) uint64 { return 1 << (wire.ClientID{ID: op.From}.Hash() % 64) }
 
 // await waits for c. It returns false as soon as enough ops wait for a large batch. With untilBack,
 // it also does when all senders of the last batch have sent again.
@@ -142,7 +142,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 // add queues an op for the next batch.
 func (w *writer) add(r written) error {
 	err := w.queue.Add(r)
-	last := w.away.And(^bit(&r.op)) == bit(&r.op)
+	from := bit(&r.op)
+	last := w.away.And(^from) == from
 	if err == nil && w.waiting.Add(int64(cost(&r.op))) >= largeBatch || last {
 		work.Wake(w.large)
 	}

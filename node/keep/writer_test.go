@@ -100,9 +100,9 @@ func (s *slowDisk) Append(ops []history.Op, done func([]history.Answer, error)) 
 	time.AfterFunc(4*time.Millisecond, func() { done(make([]history.Answer, len(ops)), nil) })
 }
 
-// TestRests: the writer rests after a batch of several ops, unless a large one waits. The rest is
-// short if the senders of that batch are back.
-func TestRests(t *testing.T) {
+// TestPauses: the writer pauses after a batch of several ops, unless a large one waits. The pause
+// is short if the senders of that batch are back.
+func TestPauses(t *testing.T) {
 	type op struct{ ms, sender, size int }
 	for want, ops := range map[string][]op{
 		"1 at 0s, 2 at 4ms, 2 at 12ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 2, 1}, {10, 3, 1}},
@@ -116,7 +116,7 @@ func TestRests(t *testing.T) {
 			k.copy.Store(&home{Store: s})
 			for _, o := range ops {
 				<-time.After(time.Duration(o.ms)*time.Millisecond - time.Since(s.began))
-				op := history.Op{Sender: uint64(o.sender), Payload: make([]byte, o.size)}
+				op := history.Op{From: fmt.Sprint("sender", o.sender), Payload: make([]byte, o.size)}
 				if err := k.writer.add(written{op, func(history.Answer, error) {}, t.Context()}); err != nil {
 					t.Fatal(err)
 				}

@@ -69,7 +69,7 @@ func (o *Ops) TransferLeadership(ctx context.Context, to string) (admin.Transfer
 }
 
 // transferTries is how often this node offers its leadership. The store gives up if the other node
-// does not stand for election in time, which happens on a busy machine. Then nothing has changed.
+// does not stand for election in time, which happens on a busy machine. This node then still leads.
 const transferTries = 3
 
 // transfer hands the leadership of this node over.

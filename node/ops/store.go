@@ -46,7 +46,8 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	}
 	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes || c.Problem != "" }) {
 		f.add(admin.HealthDegraded, "no message can be stored: no majority of the copies of stored conversations is up. An election takes some seconds. "+
-			"If this continues, start the nodes that are down; `imctl store status` shows the copies. If they are lost for good, see `imctl raft recover --help`")
+			"If this continues, start the nodes that are down; `imctl store status` shows the copies. "+
+			"If they are lost for good, see `imctl raft recover --help`. After a recovery, every node that it named must start once")
 	}
 	for _, c := range copies {
 		switch {

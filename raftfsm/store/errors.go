@@ -21,7 +21,7 @@ var (
 	// ErrLastVoter: the change would leave the cluster without a voter.
 	ErrLastVoter = errors.New("the last voter can be neither demoted nor removed")
 	// ErrNoTarget: the member that should lead is no other voter, or cannot be reached.
-	ErrNoTarget = errors.New("no such voter can be reached to take over the leadership")
+	ErrNoTarget = errors.New("the voter that should take over leadership cannot be reached, or there is none")
 	// ErrDamaged: a file is missing or is not what was written.
 	ErrDamaged = errors.New("damaged")
 )

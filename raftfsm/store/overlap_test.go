@@ -54,7 +54,7 @@ func TestOverlapEndsWithTerm(t *testing.T) {
 	})
 }
 
-// TestFaster: a leader whose disk holds up the answers of a follower can hand over to that follower.
+// TestFaster: a leader whose disk holds up a follower's answers can hand over to that follower.
 func TestFaster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lead, followers, release := overlapping(t, 2)

@@ -47,7 +47,8 @@ func (s *Store) ProposeNext(cmd []byte, answered func(result any, err error)) {
 		answered(nil, err)
 		return
 	}
-	if s.proposals.Add(1); !s.takesEntries() {
+	s.proposals.Add(1)
+	if !s.takesEntries() {
 		s.proposals.Add(-1)
 		s.end()
 		answered(nil, ErrNotLeader)

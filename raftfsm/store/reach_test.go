@@ -118,8 +118,8 @@ func TestReachEnds(t *testing.T) {
 	<-ended
 }
 
-// Transfers to a member that is silent fail, and leave nothing behind. With Raft's own transfer, the
-// second one would block every later write.
+// Transfers to a member that is silent fail, and leave nothing behind. With Raft's own transfer,
+// the second one would block every later write.
 func TestTransferToSilentMember(t *testing.T) {
 	a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
 	nodes := cluster(t, newHub(), func(c *Config) {

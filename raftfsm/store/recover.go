@@ -38,7 +38,7 @@ type Found struct {
 // any that the former cluster can have reached.
 //
 // A member without any state begins anew if it is the only one. Otherwise it stays empty. The first
-// election needs all voters, so that the one with the longest log wins.
+// election needs all voters, so that the one with the most recent log wins.
 //
 // before may be nil. It is called with the final FSM before anything is written, and its error ends
 // Recover. After an interruption, repeat Recover: the member must not be started before Recover has

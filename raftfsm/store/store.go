@@ -40,7 +40,7 @@ type Store struct {
 
 	leader    atomic.Pointer[published]
 	handsOver atomic.Bool  // see TransferLeadership
-	proposals atomic.Int32 // without an answer; each counts before it looks at handsOver
+	proposals atomic.Int32 // in flight; counted before handsOver is read
 	trailing  sync.Mutex   // guards changes of Raft's reloadable settings
 
 	closing  sync.Once

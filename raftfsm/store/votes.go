@@ -8,15 +8,18 @@ import "github.com/hashicorp/raft"
 //
 // The library looks at the ID in a request only for this check. The vote goes to the address.
 
-// RequestVote leaves the ID out, and so the check.
+// RequestVote omits the candidate's ID, so the receiver skips that check. A transfer keeps the ID:
+// no pre-vote came before it, and its target may have lost its vote since.
 func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
 	q := *args
-	q.ID = nil
+	if !q.LeadershipTransfer {
+		q.ID = nil
+	}
 	return t.NetworkTransport.RequestVote(id, target, &q, resp)
 }
 
-// RequestPreVote needs the consent of all voters for the first election after Recover. Their logs
-// are no longer those of one majority, so two short ones could outvote the only complete one.
+// RequestPreVote needs a pre-vote from every voter for the first election after Recover. Otherwise
+// two members with short logs could outvote the only complete one.
 func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	if err := t.preVote(id, *args, resp); err != nil || args.Term-args.LastLogTerm < recoverTermStep {
 		return err
@@ -30,12 +33,15 @@ func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, args 
 	return nil
 }
 
-// preVote repeats a refused request under the ID of the member asked. A pre-vote must have an ID.
+// preVote repeats a refused request under the ID of each other voter, because a pre-vote must have
+// an ID that the receiver knows.
 func (t *transport) preVote(id raft.ServerID, q raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	err := t.NetworkTransport.RequestPreVote(id, raft.ServerAddress(id), &q, resp)
-	if err != nil || resp.Granted {
-		return err
+	for _, s := range t.configs.latest().Servers {
+		if err == nil && !resp.Granted && s.Suffrage == raft.Voter && s.Address != t.local {
+			q.ID = []byte(s.ID)
+			err = t.NetworkTransport.RequestPreVote(id, raft.ServerAddress(id), &q, resp)
+		}
 	}
-	q.ID = []byte(id)
-	return t.NetworkTransport.RequestPreVote(id, raft.ServerAddress(id), &q, resp)
+	return err
 }

@@ -29,6 +29,26 @@ func TestVoteForUnknownVoter(t *testing.T) {
 	})
 }
 
+// Member 4 missed its own promotion, and that of member 5. It knows neither as a voter.
+func TestVoteOfUnknowingVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead, away, fresh := nodes[0], open(t, h, 4, t.TempDir()), open(t, h, 5, t.TempDir())
+		if err := lead.AddNonvoter(within(t), 4); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "member 4 has the log", func() bool { return away.LastIndex() == lead.LastIndex() })
+		ctx := within(t)
+		if err := errors.Join(away.Close(), lead.AddNonvoter(ctx, 5), lead.Promote(ctx, 4), lead.Promote(ctx, 5), lead.Remove(ctx, 2), lead.Remove(ctx, 3),
+			lead.Close(), nodes[1].Close(), nodes[2].Close()); err != nil {
+			t.Fatal(err)
+		}
+		open(t, h, 4, away.cfg.Dir)
+		waitLeads(t, fresh)
+	})
+}
+
 // After a recovery, a member that lags and an empty one must not outvote the one with all entries.
 func TestRecoveredElectTheLongestLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
