@@ -225,9 +225,12 @@ func named(what string, id wire.NodeID, err error) error {
 	return fmt.Errorf("%s node %s: %w", what, id, err)
 }
 
-// caughtUp tells whether a member has everything that was stored before the call.
+// caughtUp tells whether a member has everything that was stored before the call. It waits a
+// moment, because a follower learns of each commit only with the next entry. So the follower of a
+// busy store never has the latest change.
 func (k *Keeper) caughtUp(ctx context.Context, c *home, id wire.NodeID) bool {
-	return k.cfg.Quorum.Ask(ctx, id, wire.CallHistory, &askRequest{Known: c.Last()}, &history.Reply{}) == nil
+	q := askRequest{Known: c.Last()}
+	return clock.Sleep(ctx, copyTick) && k.cfg.Quorum.Ask(ctx, id, wire.CallHistory, &q, &history.Reply{}) == nil
 }
 
 // Needed tells whether the others need this node's copy. A node must not leave before.
