@@ -45,8 +45,8 @@ bench: ## run the Go benchmarks
 bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
 
-faults: ## run all faults on real processes, and the test of a split LAN; about 35 minutes
-	IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),33) $(GO) test -race -count=1 -timeout 0 -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
+faults: ## run all faults on real processes, and the test of a split LAN; about 40 minutes
+	IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),38) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
 
 sim: ## simulate clusters in virtual time for IMROUTE_SIM_MINUTES (default 5)
 	IMROUTE_SIM_MINUTES=$(or $(IMROUTE_SIM_MINUTES),5) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest

@@ -384,7 +384,8 @@ func TestOnlyCopyLeaves(t *testing.T) {
 	if err := os.Remove(obstacle); err != nil {
 		t.Fatal(err)
 	}
-	c.until("n1 is asked again", func() error { // it ignores that until the first leave has ended
+	// n1 ignores the request until its first leave has ended.
+	c.until("n1 is asked again", func() error {
 		if node, in := n2.fsm.Node(n1.ID()); !in || node.State != raftfsm.Up {
 			return nil
 		}

@@ -36,7 +36,7 @@ its data, start it instead.
      and could agree on changes that the remaining nodes do not know.
   2. Stop all remaining nodes.
   3. Run this command on each of them, with the same FILE.
-  4. Start all of them. The first election waits for each one, since it may have the newest data.
+  4. Start all of them. The first election waits for every one: any may have the newest data.
   5. Remove the lost nodes (imctl node remove), and let new nodes join. If no remaining node has a
      copy of the stored conversations, the removal needs --force.
 

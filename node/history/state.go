@@ -38,8 +38,9 @@ type State struct {
 	progress
 	tail  Tail          // up to last
 	begun atomic.Uint64 // the last entry of which something may be in db
-	fresh atomic.Uint64 // bytes that came since the last flush
 	freed atomic.Bool   // nothing was deleted since Free
+
+	unflushed atomic.Uint64 // bytes that were applied since the last flush
 
 	checked   *pebble.Snapshot // after the last Check; nil: it was compared
 	checkedAt uint64
@@ -101,7 +102,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 		MemTableSize: memTableBytes, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
 			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", errDamaged, i.Path, i.Details, replaceCopy))
-		}, FlushEnd: func(pebble.FlushInfo) { s.fresh.Store(0) }},
+		}, FlushEnd: func(pebble.FlushInfo) { s.unflushed.Store(0) }},
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
@@ -171,7 +172,7 @@ func (s *State) Flush() error { return s.db.Flush() }
 // takes their place.
 func (s *State) Size() uint64 {
 	m := s.db.Metrics()
-	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize + s.fresh.Load()
+	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize + s.unflushed.Load()
 }
 
 // Free gives back the room of what was deleted. Pebble does so when new messages come, and a full
@@ -236,7 +237,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 	if err := b.finish(); err != nil {
 		return nil, err
 	}
-	s.fresh.Add(uint64(b.b.Len()))
+	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
 	if len(b.gone) > 0 || b.first > s.first {
 		s.freed.Store(false)

@@ -31,7 +31,8 @@ type Status struct {
 	Behind time.Duration `cbor:"10,keyasint,omitempty"`
 	// The copy counts for the majority that must store each message.
 	Votes bool `cbor:"11,keyasint,omitempty"`
-	Opens bool `cbor:"12,keyasint,omitempty"` // the node has a copy on its disk that is not open yet
+	// The node has a copy on its disk that is not open yet.
+	Opening bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Status returns the present values of this node.
@@ -42,7 +43,7 @@ func (k *Keeper) Status() (st Status) {
 	st.Full = k.full.Load()
 	c := k.copy.Load()
 	if c == nil {
-		st.Opens = k.hasFolder()
+		st.Opening = k.hasFolder()
 		return st
 	}
 	last := wire.Epoch(c.Last())

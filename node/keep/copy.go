@@ -116,7 +116,7 @@ func (k *Keeper) lost(c *home, founders, voters []wire.NodeID) bool {
 		}
 	}
 	return !slices.ContainsFunc(k.Nodes(k.ctx), func(c Copy) bool {
-		starting := c.Opens || !c.Copy && slices.Contains(voters, c.Node.ID)
+		starting := c.Opening || !c.Copy && slices.Contains(voters, c.Node.ID)
 		return c.Err != nil || starting || c.Votes || c.Changes > 0
 	})
 }

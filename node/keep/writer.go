@@ -27,8 +27,8 @@ type writer struct {
 	// grows.
 	slots   chan struct{}
 	waiting atomic.Int64  // the cost of the ops in queue
-	away    atomic.Uint64 // see bit: senders of the last batch who have sent nothing since
-	large   chan struct{} // gets a token when waiting reaches largeBatch, or away 0; capacity 1
+	awaited atomic.Uint64 // senders of the last batch who have sent nothing since; see bit
+	enough  chan struct{} // gets a token when a pause may end early; capacity 1
 	lines   sync.Map      // has each *served as a key
 
 	leads  chan struct{} // full while lead runs, which takes time
@@ -61,7 +61,7 @@ const (
 )
 
 func (w *writer) init(k *Keeper) {
-	w.large = make(chan struct{}, 1)
+	w.enough = make(chan struct{}, 1)
 	w.k, w.slots, w.cares, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1), make(chan struct{}, 1)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * lineOps, Batch: batchOps, Do: w.append}
 }
@@ -75,7 +75,7 @@ func (w *writer) append(all []written) {
 		for ; n < len(all) && size < batchBytes; n++ {
 			size, senders = size+len(all[n].op.Payload), senders|bit(&all[n].op)
 		}
-		w.away.Store(senders)
+		w.awaited.Store(senders)
 		stored, all = w.store(all[:n]), all[n:]
 	}
 	if !await(w, stored, false) || alone {
@@ -93,11 +93,11 @@ func bit(op *history.Op) uint64 { return 1 << (wire.ClientID{ID: op.From}.Hash()
 // await waits for c. It returns false as soon as enough ops wait for a large batch. With untilBack,
 // it also does when all senders of the last batch have sent again.
 func await[T any](w *writer, c <-chan T, untilBack bool) bool {
-	for w.waiting.Load() < largeBatch && !(untilBack && w.away.Load() == 0) {
+	for w.waiting.Load() < largeBatch && !(untilBack && w.awaited.Load() == 0) {
 		select {
 		case <-c:
 			return true
-		case <-w.large:
+		case <-w.enough:
 		}
 	}
 	return false
@@ -142,12 +142,15 @@ func (w *writer) store(batch []written) <-chan struct{} {
 // add queues an op for the next batch.
 func (w *writer) add(r written) error {
 	err := w.queue.Add(r)
-	from := bit(&r.op)
-	last := w.away.And(^from) == from
-	if err == nil && w.waiting.Add(int64(cost(&r.op))) >= largeBatch || last {
-		work.Wake(w.large)
+	if err != nil {
+		return err
 	}
-	return err
+	from := bit(&r.op)
+	allBack := w.awaited.And(^from) == from
+	if w.waiting.Add(int64(cost(&r.op))) >= largeBatch || allBack {
+		work.Wake(w.enough)
+	}
+	return nil
 }
 
 // refuse answers an op that must not be stored.

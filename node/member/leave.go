@@ -80,7 +80,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 		}
 		m.leave.final.Store(false)
 		if errors.Is(err, errStays) {
-			m.log.Info(err.Error(), "hint", "if it has lost its vote meanwhile, `imctl node promote` gives that back")
+			m.log.Info(err.Error(), "hint", "if this node has lost its vote, run `imctl node promote`")
 		} else {
 			m.log.Error("leaving failed; ask again", "err", err)
 		}

@@ -56,12 +56,14 @@ type RecoverPlan struct {
 	Generation uint16        `json:"generation"` // that the cluster begins
 	Recovery   string        `json:"recovery"`   // must be the same on all survivors: sixteen hex digits
 	Index      uint64        `json:"index,string"`
-	Term       uint64        `json:"term,string"`       // of the last entry
-	Routes     int           `json:"routes"`            // that become void
-	Keep       []RecoverNode `json:"keep"`              // the new Raft configuration
-	Lose       []RecoverNode `json:"lose"`              // the other members; Voter: they were one
-	CAKey      bool          `json:"ca_key"`            // this node can sign the certificates of joiners
-	NoCopy     bool          `json:"no_copy,omitempty"` // the nodes store conversations, and this one has no copy
+	Term       uint64        `json:"term,string"` // of the last entry
+	Routes     int           `json:"routes"`      // that become void
+	Keep       []RecoverNode `json:"keep"`        // the new Raft configuration
+	Lose       []RecoverNode `json:"lose"`        // the other members; Voter: they were one
+	CAKey      bool          `json:"ca_key"`      // this node can sign the certificates of joiners
+
+	// The nodes store conversations, and this one has no copy.
+	NoCopy bool `json:"no_copy,omitempty"`
 }
 
 // Errors of Recover for which a person has to do different things. Compare them with errors.Is.

@@ -33,7 +33,7 @@ type matrixLine struct {
 // or for less if the time would not be enough for every fault.
 func TestFaultMatrix(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" {
-		t.Skip("make faults runs it, in about 35 minutes")
+		t.Skip("make faults runs it, in about 40 minutes")
 	}
 	minutes := 20.0
 	if v := os.Getenv("IMROUTE_FAULTS_MINUTES"); v != "" {

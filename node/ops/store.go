@@ -47,7 +47,7 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes || c.Problem != "" }) {
 		f.add(admin.HealthDegraded, "no message can be stored: no majority of the copies of stored conversations is up. An election takes some seconds. "+
 			"If this continues, start the nodes that are down; `imctl store status` shows the copies. "+
-			"If they are lost for good, see `imctl raft recover --help`. After a recovery, every node that it named must start once")
+			"If they are lost for good, see `imctl raft recover --help`. After a recovery, start every node of its peers file")
 	}
 	for _, c := range copies {
 		switch {

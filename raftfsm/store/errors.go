@@ -20,7 +20,7 @@ var (
 	ErrNotMember = errors.New("not a member")
 	// ErrLastVoter: the change would leave the cluster without a voter.
 	ErrLastVoter = errors.New("the last voter can be neither demoted nor removed")
-	// ErrNoTarget: the member that should lead is no other voter, or cannot be reached.
+	// ErrNoTarget: no other voter can take over leadership, or not the one that was named.
 	ErrNoTarget = errors.New("the voter that should take over leadership cannot be reached, or there is none")
 	// ErrDamaged: a file is missing or is not what was written.
 	ErrDamaged = errors.New("damaged")

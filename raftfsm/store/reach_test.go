@@ -124,7 +124,8 @@ func TestTransferToSilentMember(t *testing.T) {
 	a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
 	nodes := cluster(t, newHub(), func(c *Config) {
 		c.Await = func(ctx context.Context, id wire.NodeID) error {
-			if ctx == past && a.count(id) == 2 { // the leader has not noticed that requests hang
+			// The leader has not noticed that requests hang.
+			if ctx == past && a.count(id) == 2 {
 				return nil
 			}
 			return a.await(ctx, id)

@@ -70,17 +70,17 @@ func (s *Store) handOver(ctx context.Context, lead Leadership, targets []wire.No
 		q := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: protocolVersion, ID: local, Addr: local}}
 		return s.trans.TimeoutNow(raft.ServerID(name), raft.ServerAddress(name), &q, &raft.TimeoutNowResponse{})
 	})
-	for known := s.leader.Load().Leadership; err == nil && s.Leadership() == lead; {
-		known, err = s.WaitLeadership(ctx, known)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.poll(ctx, func() bool { return s.Leadership() != lead })
 }
 
 // takesEntries tells whether this member leads, and does not hand over.
 func (s *Store) takesEntries() bool { return !s.handsOver.Load() && s.IsLeader() }
 
-// Faster returns a voter that should lead, because this member's disk has held up its answers for a
-// second. It returns 0 if there is none, and always without Config.Overlap.
+// Faster returns a voter that should lead instead, or 0. The answers of that voter have waited a
+// second for this member's disk. Only a member with Config.Overlap can notice that.
 func (s *Store) Faster() wire.NodeID {
 	ids, _ := s.Voters() // none after an error
 	for _, id := range ids {

@@ -31,8 +31,8 @@ type transport struct {
 type progress struct {
 	term uint64
 	has  uint64 // the last entry that it has confirmed
-	// How long its answers have waited for the leader's disk, beyond ten times their round trips.
-	// Faster writes lower it, down to 0.
+	// How long its answers have waited for the leader's disk, beyond ten times their round
+	// trips. Faster writes lower it, down to 0.
 	waited time.Duration
 }
 
