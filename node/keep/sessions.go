@@ -50,6 +50,7 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
 	wire.BadRequest: "another message has this id: take a new id for each message",
+	wire.Gone:       "the message, or one that it passes on, was recalled, deleted or never stored",
 	wire.OutOfOrder: "this message is not stored: a message with a higher id came first, or this one was deleted",
 }
 
