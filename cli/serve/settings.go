@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"imroute/cli/kit"
 	"imroute/node"
 	"imroute/node/trace"
 )
@@ -90,7 +91,7 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.DurationVar(&s.Timings.Renew, "renew", 0, "time between two renewals of a lease. Only the founding node uses this (default 500ms)")
 	f.DurationVar(&s.Timings.Quiet, "quiet", 0, "time without a lease after which clients are sent to other nodes. Only the founding node uses this (default 10s)")
 	f.DurationVar(&s.Idle, "idle", 0, "silence after which a client connection is closed (default 30s)")
-	f.IntVar(&s.MaxPayload, "max-payload", 0, "largest message, in bytes (default 1048576)")
+	f.Var(kit.Size[int]{To: &s.MaxPayload}, "max-payload", "largest message (default 1MiB)")
 	f.IntVar(&s.MaxSessions, "max-sessions", 0, "most clients of this node (default 100000, or what the limit of open files allows)")
 	f.IntVar(&s.LoginRate, "login-rate", 0, "most logins per second (default: no limit)")
 	f.IntVar(&s.Limits.ClientRate, "client-rate", 0, "most messages per second from one client (default: no limit)")
@@ -107,7 +108,7 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.DurationVar(&s.CheckEvery, "check-every", 0, "time between two checks of the sessions against the table of routes (default 5m)")
 	f.DurationVar(&s.DiskTimeout, "disk-timeout", 0, "stop the node when a write to the log takes longer than this (default 10s)")
 	f.StringVar(&s.Store, "store", "", "store conversations in this PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE. Give all nodes the same one (default: the nodes store them; a program argument shows the password to other users, so prefer --config)")
-	f.Uint64Var(&s.StoreMax, "store-max", 0, "most bytes of stored conversations on this node, at least 67108864; then messages to be stored are refused as full. The log takes up to 400 MB more (default: as the disk allows)")
+	f.Var(kit.Size[uint64]{To: &s.StoreMax}, "store-max", "room for stored conversations on this node, such as 100GB, and at least 64MiB. Beyond it, messages to be stored are refused as full. The log takes up to 400 MB more (default: as the disk allows)")
 	f.IntVar(&s.Lanes, "lanes", 0, "parallel streams to each other node (default 4)")
 	f.BoolVar(&s.AnyOrigin, "any-origin", false, "allow WebSocket connections from web pages of any origin")
 
