@@ -428,3 +428,13 @@ func BenchmarkPropose(b *testing.B) {
 		})
 	})
 }
+
+// Bootstrap writes the term and then the first entry. A process may end in between.
+func TestInterruptedBootstrap(t *testing.T) {
+	dir := t.TempDir()
+	n := open(t, newHub(), 1, dir)
+	if err := errors.Join(n.stable.SetUint64([]byte(keyTerm), 1), n.Close()); err != nil {
+		t.Fatal(err)
+	}
+	mustPropose(t, single(t, dir), 1)
+}
