@@ -10,11 +10,12 @@ FUZZTIME ?= 20s
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
 
-# Stories and browsers find no more races than the tests of the parts, and take twice as long with
-# the detector. The simulation runs without it: virtual time may crash it (golang/go issue 78156).
-PROCESSES = $$($(GO) list ./cli ./node/web)
+# These packages take two to five times as long with the race detector, and the tests of package
+# node run the same code under it. Virtual time may also crash it (golang/go issue 78156). Tests of
+# real processes mostly wait, so both runs share the time. The longest package begins first.
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model)
 test: ## all tests
-	@$(GO) run ./testdata/testall "-race -timeout 30m $$($(GO) list ./... | grep -vxF "$(PROCESSES)")" "-timeout 30m $(PROCESSES)" "-timeout 30m -run ^TestSimulat ./node/nodetest"
+	@$(GO) run ./testdata/testall "-race -timeout 30m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" "-timeout 30m $(PLAIN)"
 
 race: ## all tests with the race detector
 	@$(GO) run ./testdata/testall "-race -timeout 60m ./..."

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
@@ -22,10 +23,11 @@ import (
 func (c *cluster) guest(cfg guest.Config) *guest.Guest {
 	c.t.Helper()
 	cfg.Cluster, cfg.Secret = "programs", sharedSecret
-	g, err := guest.Start(c.ctx, cfg, testLog("guest"))
+	g, err := guest.Start(c.ctx, cfg, slog.New(slog.NewTextHandler(c.t.Output(), nil)))
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	c.t.Cleanup(g.Close)
 	return g
 }
 

@@ -303,6 +303,7 @@ func (c *cluster) sharing() (nodes []*Node, join []string) {
 	var cfgs []Config
 	for i := range 3 {
 		cfg := c.config(fmt.Sprintf("n%d", i+1))
+		keepLease(&cfg) // programs lose their ids with the lease of their node
 		cfg.Mesh.Bind = freeMesh(c.t)
 		cfg.ClientTCP, cfg.ClientWS, cfg.Admin = Bind{}, Bind{}, Bind{}
 		cfg.Discover = Discover{Cluster: "programs", Secret: sharedSecret, Wait: 500 * time.Millisecond}

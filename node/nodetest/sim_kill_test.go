@@ -19,7 +19,7 @@ import (
 func TestSimulatedKills(t *testing.T) {
 	now := clock.UseRuntime()
 	if raceEnabled && os.Getenv("IMROUTE_SIM_KILLS") == "" {
-		t.Skip("the race detector may crash in virtual time: make test runs this once more without it")
+		t.Skip("the race detector may crash in virtual time: make test runs this without it")
 	}
 	kills, seed := int(envFloat(t, "IMROUTE_SIM_KILLS", 10)), rand.Uint64N(1<<31)
 	var took []time.Duration

@@ -39,7 +39,7 @@ func TestSimulation(t *testing.T) {
 	if raceEnabled { // ten times slower
 		length = 12
 		if os.Getenv("IMROUTE_SIM_SEED")+os.Getenv("IMROUTE_SIM_SEEDS")+os.Getenv("IMROUTE_SIM_MINUTES") == "" {
-			t.Skip("the race detector may crash in virtual time: make test runs this once more without it")
+			t.Skip("the race detector may crash in virtual time: make test runs this without it")
 		}
 	}
 	seconds, minutes := envFloat(t, "IMROUTE_SIM_SECONDS", length), envFloat(t, "IMROUTE_SIM_MINUTES", 0)

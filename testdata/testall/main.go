@@ -1,6 +1,6 @@
-// Command testall runs "go test" several times, whatever fails. At the end it prints what failed,
-// what was skipped, and which tests were slowest. "make test" uses it. Each argument is the
-// argument list of one run:
+// Command testall runs several "go test" at the same time. At the end it prints what failed, what
+// was skipped, and which tests were slowest. "make test" uses it. Each argument is the argument list
+// of one run:
 //
 //	go run ./testdata/testall "-race ./..." "-run ^TestSimulation$ ./node/nodetest"
 package main
@@ -10,12 +10,12 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // event is a line of "go test -json".
@@ -26,6 +26,7 @@ type event struct {
 
 // report collects the results of all runs.
 type report struct {
+	mu      sync.Mutex
 	output  map[event]string    // of tests that have not ended, by package and test
 	failed  []string            // package and test
 	skipped map[string][]string // by reason
@@ -37,24 +38,11 @@ const shown = 15
 
 func main() {
 	r := report{output: map[event]string{}, skipped: map[string][]string{}}
+	var runs sync.WaitGroup
 	for _, args := range os.Args[1:] {
-		list := strings.Fields(args)
-		name := fmt.Sprintf("go test %.80s", strings.Join(list, " "))
-		fmt.Println(name)
-		cmd := exec.Command("go", append([]string{"test", "-json"}, list...)...)
-		cmd.Stderr = os.Stderr
-		out, err := cmd.StdoutPipe()
-		if err == nil {
-			err = cmd.Start()
-		}
-		if err == nil {
-			r.read(out)
-			err = cmd.Wait()
-		}
-		if err != nil {
-			r.failed = append(r.failed, fmt.Sprintf("%s: %v", name, err))
-		}
+		runs.Go(func() { r.run(strings.Fields(args)) })
 	}
+	runs.Wait()
 	slices.SortFunc(r.slow, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
 	for _, e := range r.slow[:min(shown, len(r.slow))] {
 		fmt.Printf("%4.0f s  %s %s\n", e.Elapsed, e.Package, e.Test)
@@ -69,50 +57,70 @@ func main() {
 	fmt.Println("nothing failed")
 }
 
-// read prints the output of failed tests and the result of each package.
-func (r *report) read(out io.Reader) {
-	lines := bufio.NewReader(out)
-	for {
-		line, err := lines.ReadBytes('\n')
-		if err != nil {
-			return
+// run runs "go test" once.
+func (r *report) run(args []string) {
+	name := fmt.Sprintf("go test %.80s", strings.Join(args, " "))
+	fmt.Println(name)
+	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off"}, args...)...)
+	cmd.Stderr = os.Stderr
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		for lines := bufio.NewReader(out); err == nil; {
+			var line []byte
+			line, err = lines.ReadBytes('\n')
+			r.read(line)
 		}
-		var e event
-		if json.Unmarshal(line, &e) != nil {
-			fmt.Print(string(line))
-			continue
-		}
-		key := event{Package: e.Package, Test: e.Test}
-		switch e.Action {
-		case "output":
-			if e.Test == "" && strings.TrimSpace(e.Output) != "PASS" {
-				fmt.Print(e.Output)
-			}
-			r.output[key] += e.Output
-		case "build-output":
+		err = cmd.Wait()
+	}
+	if err != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.failed = append(r.failed, fmt.Sprintf("%s: %v", name, err))
+	}
+}
+
+// read takes one event. It prints the output of failed tests and the result of each package.
+func (r *report) read(line []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var e event
+	if json.Unmarshal(line, &e) != nil {
+		fmt.Print(string(line))
+		return
+	}
+	key := event{Package: e.Package, Test: e.Test}
+	switch e.Action {
+	case "output":
+		if e.Test == "" && strings.TrimSpace(e.Output) != "PASS" {
 			fmt.Print(e.Output)
-		case "fail":
-			if e.Test != "" {
-				fmt.Print(r.output[key])
-			}
-			r.failed = append(r.failed, strings.TrimSpace(e.Package+" "+e.Test)+said(r.output[key]))
-			for k, output := range r.output { // a panic or a time-out ended the process
-				if e.Test == "" && k.Package == e.Package && k.Test != "" {
-					fmt.Print(output)
-					r.failed = append(r.failed, k.Package+" "+k.Test+", which did not end")
-				}
-			}
-		case "skip":
-			if why := reason(r.output[key]); e.Test != "" && !slices.Contains(r.skipped[why], e.Test) {
-				r.skipped[why] = append(r.skipped[why], e.Test)
+		}
+		r.output[key] += e.Output
+	case "build-output":
+		fmt.Print(e.Output)
+	case "fail":
+		if e.Test != "" {
+			fmt.Print(r.output[key])
+		}
+		r.failed = append(r.failed, strings.TrimSpace(e.Package+" "+e.Test)+said(r.output[key]))
+		for k, output := range r.output { // a panic or a time-out ended the process
+			if e.Test == "" && k.Package == e.Package && k.Test != "" {
+				fmt.Print(output)
+				r.failed = append(r.failed, k.Package+" "+k.Test+", which did not end")
 			}
 		}
-		if e.Action == "pass" || e.Action == "fail" || e.Action == "skip" {
-			if e.Test != "" && e.Elapsed > 1 {
-				r.slow = append(r.slow, e)
-			}
-			delete(r.output, key)
+	case "skip":
+		if why := reason(r.output[key]); e.Test != "" && !slices.Contains(r.skipped[why], e.Test) {
+			r.skipped[why] = append(r.skipped[why], e.Test)
 		}
+	}
+	if e.Action == "pass" || e.Action == "fail" || e.Action == "skip" {
+		if e.Test != "" && e.Elapsed > 1 {
+			r.slow = append(r.slow, e)
+		}
+		delete(r.output, key)
 	}
 }
 
