@@ -2,7 +2,6 @@ package history
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"slices"
 
@@ -77,7 +76,7 @@ func (s *State) page(q *Question, r *Reply) error {
 		to = key(rowIndex, []hash{conv}, uint64(q.Before))
 	}
 	for k, v := range s.rows(from, to, back, &err) {
-		if len(r.Changes) == q.Limit || size >= maxReply {
+		if len(r.Changes) == q.Limit || size >= MaxReply {
 			break
 		}
 		at := At(number(k, 0))
@@ -125,7 +124,7 @@ func (s *State) refs(q *Question, conv hash, r *Reply) error {
 // catchUp answers what is new for a user.
 func (s *State) catchUp(q *Question, r *Reply) (err error) {
 	user := hashOfUser(q.Tenant, q.User)
-	var missed []missing
+	var missed []At
 	in := key(rowMembership, []hash{user})
 	for k, v := range s.rows(in, after(in), false, &err) {
 		if v[32]&leftBit != 0 {
@@ -163,63 +162,56 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 	if err != nil {
 		return err
 	}
+	defer r.NoteFirst(q.User)
 	return s.collect(missed, r)
-}
-
-// missing is a change that a user has not seen, in the conversation Heads[head].
-type missing struct {
-	at   At
-	head int
 }
 
 // missed adds the latest changes of a conversation behind q.Since, up to r.At. If there are too
 // many for one reply, it adds the earliest, and lowers r.At.
-func (s *State) missed(q *Question, conv hash, m *Membership, r *Reply, list []missing) (_ []missing, err error) {
+func (s *State) missed(q *Question, conv hash, m *Membership, r *Reply, list []At) (_ []At, err error) {
 	if q.Limit == 0 {
 		return list, nil
 	}
 	begin, n := len(list), 0
 	in := key(rowIndex, []hash{conv})
-	for k := range s.rows(in, after(in), true, &err) {
+	for k, v := range s.rows(in, after(in), true, &err) {
 		at := At(number(k, 0))
-		if n == q.Limit || at <= q.Since || Seq(number(k, 1)) <= m.Joined {
-			break
-		}
 		if at > r.At {
 			continue
 		}
-		if list = append(list, missing{at, len(r.Heads)}); q.Whole == 0 || at <= q.Whole {
+		// Recalls do not count. So a recall is left out only together with a message.
+		if v[0] == byte(Send) && (q.Whole == 0 || at <= q.Whole) {
 			n++
 		}
-		if len(list)-begin > 2*MaxPage {
+		if n > q.Limit || at <= q.Since || Seq(number(k, 1)) <= m.Joined {
+			break
+		}
+		if list = append(list, at); len(list)-begin > 2*MaxPage {
 			list = slices.Delete(list, begin, begin+MaxPage)
-			r.At, r.More = list[begin].at, true
+			r.At, r.More = list[begin], true
 		}
 	}
 	return list, err
 }
 
 // collect reads the missed changes in their order, until the reply is full.
-func (s *State) collect(missed []missing, r *Reply) error {
-	slices.SortFunc(missed, func(a, b missing) int { return cmp.Compare(a.at, b.at) })
+func (s *State) collect(missed []At, r *Reply) error {
+	slices.Sort(missed)
 	size := 0
-	for _, one := range missed {
-		if one.at > r.At {
+	for _, at := range missed {
+		if at > r.At {
 			break
 		}
-		c, err := s.change(one.at)
+		c, err := s.change(at)
 		if err != nil {
 			return err
 		}
 		if c == nil {
 			continue
 		}
-		if size += c.size(); size > maxReply && len(r.Changes) > 0 {
+		if size += c.size(); size > MaxReply && len(r.Changes) > 0 {
 			r.At, r.More = r.Changes[len(r.Changes)-1].At, true
 			return nil
-		}
-		if h := &r.Heads[one.head]; h.First == 0 && c.Kind == Send {
-			h.First = c.Seq
 		}
 		r.Changes = append(r.Changes, *c)
 	}
@@ -261,14 +253,11 @@ func (s *State) Feed(after At) (some []Change, err error) {
 	return some, err
 }
 
-// feedMost is how many changes Feed returns at a time.
-const feedMost = 512
-
 // between reads changes behind after, up to last, from the disk.
 func (s *State) between(after, last At) (some []Change, err error) {
 	size := 0
 	for k, v := range s.rows(key(rowChange, nil, uint64(after)+1), key(rowChange, nil, uint64(last)+1), false, &err) {
-		if len(some) == feedMost || size >= maxReply {
+		if len(some) == MaxFeed || size >= MaxReply {
 			return some, err
 		}
 		c := Change{}

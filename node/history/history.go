@@ -13,6 +13,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -147,6 +148,19 @@ type Reply struct {
 	Members []string // users, or groups
 }
 
+// NoteFirst sets the First of each head from the changes. They belong to this user.
+func (r *Reply) NoteFirst(user string) {
+	first := map[Address]Seq{}
+	for i := range slices.Backward(r.Changes) {
+		if c := &r.Changes[i]; c.Kind == Send {
+			first[c.Seen(user)] = c.Seq
+		}
+	}
+	for i := range r.Heads {
+		r.Heads[i].First = first[r.Heads[i].To]
+	}
+}
+
 // Head is the state of a conversation for one user.
 type Head struct {
 	To   Address `cbor:"1,keyasint"`
@@ -165,9 +179,15 @@ type Head struct {
 const (
 	MaxUnread = 1000
 	MaxPage   = 1000    // messages
-	maxReply  = 1 << 20 // bytes; one message may exceed it
+	MaxReply  = 1 << 20 // bytes; one message may exceed it
 	// Forwarded messages end after this many bytes, so that they fit an answer between nodes.
 	MaxPassedOn = 2 << 20
+)
+
+// Limits of the work in one call of a Store.
+const (
+	MaxFeed     = 512  // changes that Feed returns
+	MaxOutdated = 1000 // conversations that Outdated looks at
 )
 
 // Store is where conversations are stored. Its methods are safe for concurrent use.

@@ -17,9 +17,6 @@ type Rules struct {
 	Bytes uint64        `cbor:"3,keyasint,omitempty"` // payloads of each conversation
 }
 
-// outdatedOnce bounds how many conversations one call of Outdated looks at.
-const outdatedOnce = 1000
-
 // rule is a Rules with its age as a change: what came up to there is too old.
 type rule struct {
 	Rules
@@ -54,7 +51,7 @@ func (s *State) Outdated(now time.Time, from []byte) (ops []Op, next []byte, err
 	if len(from) == 0 {
 		from = []byte{rowIndex}
 	}
-	for range outdatedOnce {
+	for range MaxOutdated {
 		k, _, err := s.row(from, []byte{rowIndex + 1}, false)
 		if k == nil || err != nil {
 			return append(ops, s.expired(rules)...), nil, err

@@ -156,6 +156,9 @@ func testRecall(heidi, ivan, judy *user) {
 	ivan.want("the payload is gone", ivan.page("heidi", history.Question{}), "h1:- h2:fine")
 	heads, missed, _ := ivan.heads(at, 10)
 	ivan.want("whoever was away hears of it", heads+"; "+missed, "heidi last 2 read 0 seen 0 unread 1 first 0; h1:recall")
+	heidi.say("ivan", "later")
+	_, missed, _ = ivan.heads(at, 1)
+	ivan.want("a recall does not count against the limit", missed, "h1:recall h3:later")
 
 	pass := func(u *user, refs ...history.Ref) string {
 		u.id++

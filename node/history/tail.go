@@ -69,7 +69,7 @@ func (t *Tail) After(at At) []Change {
 	if t.find(at+1) == nil {
 		return nil
 	}
-	some := make([]Change, min(t.upto-at, feedMost))
+	some := make([]Change, min(t.upto-at, MaxFeed))
 	for i := range some {
 		some[i] = *t.find(at + 1 + At(i))
 	}

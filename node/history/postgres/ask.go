@@ -13,9 +13,6 @@ import (
 	"imroute/node/history"
 )
 
-// feedMost is how many changes Feed returns at a time.
-const feedMost = 512
-
 // planFresh lets the database plan each query for the present size of its tables. Otherwise it
 // keeps plans that were good for empty ones.
 const planFresh = "set local plan_cache_mode = force_custom_plan"
@@ -41,13 +38,13 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last histor
 func (s *Store) behind(ctx context.Context, after history.At) ([]history.Change, error) {
 	var rows []row
 	last, err := s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(some("select * from imroute.change where at > $1 order by at limit $2", "asc"), num(after), feedMost).Query(into(&rows, pgx.RowToStructByPos))
+		b.Queue(some("select * from imroute.change where at > $1 order by at limit $2", "asc"), num(after), history.MaxFeed).Query(into(&rows, pgx.RowToStructByPos))
 	})
 	if err != nil || last <= after {
 		return nil, cmp.Or(err, history.ErrBehind)
 	}
 	list := changes(rows)
-	if n := len(rows); n == 0 || n == rows[0].Found && n < feedMost && rows[n-1].At < last {
+	if n := len(rows); n == 0 || n == rows[0].Found && n < history.MaxFeed && rows[n-1].At < last {
 		list = append(list, history.Change{At: last}) // the others were deleted
 	}
 	return list, nil
@@ -168,8 +165,10 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 		b.Queue(heads, me, q.User, num(q.Since)).Query(into(&r.Heads, headOf(q.User)))
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
+				left join lateral (select place, at from imroute.change where conversation = m.conversation and kind = 1
+						and ($4::bigint = 0 or at <= $4) order by place desc offset $3 limit 1) as cut on true
 				cross join lateral ((select * from imroute.change where conversation = m.conversation and place > m.joined
-						and ($4::bigint = 0 or at <= $4) order by place desc, at desc limit $3)
+						and (place, at) > (coalesce(cut.place, 0), coalesce(cut.at, 0)) and ($4::bigint = 0 or at <= $4))
 					union (select * from imroute.change where $4::bigint > 0 and conversation = m.conversation and place > m.joined
 						and at > greatest($2::bigint, $4::bigint) order by at limit $5)) as latest
 				where m.who = $1 and c.at > $2 and latest.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), wholeMost).Query(into(&rows, pgx.RowToStructByPos))
@@ -182,15 +181,6 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 				me, utf8.RuneCountInString(q.Tenant)+1).Query(into(&r.Members, pgx.RowTo[string]))
 		}
 	})
-	first := map[string]history.Seq{}
-	for _, c := range slices.Backward(rows) {
-		if c.Kind == history.Send {
-			first[c.Conversation] = c.Seq
-		}
-	}
-	for i := range r.Heads {
-		r.Heads[i].First = first[conversation(q.Tenant, q.User, r.Heads[i].To)]
-	}
 	for _, group := range gone {
 		r.Heads = append(r.Heads, history.Head{To: history.Address{Kind: wire.ToGroup, Name: group}, Left: true})
 	}
@@ -201,6 +191,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 	if q.Whole > 0 {
 		cutWhole(q, rows, &r)
 	}
+	r.NoteFirst(q.User)
 	return r, err
 }
 

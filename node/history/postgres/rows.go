@@ -65,7 +65,7 @@ func some(rows, order string) string {
 	return fmt.Sprintf(`select at, conversation, place, kind, author, seq, sender, id, time, gone, refs, payload, found
 		from (select at, count(*) over () as found, sum(size) over (order by at %[2]s) - size as ahead from (%[1]s) as few) as sized
 		join imroute.change using (at)
-		where ahead < %[3]d order by at %[2]s`, rows, order, 1<<20)
+		where ahead < %[3]d order by at %[2]s`, rows, order, history.MaxReply)
 }
 
 // into returns a callback that collects the rows which a query of a batch returns.

@@ -10,9 +10,6 @@ import (
 	"imroute/node/history"
 )
 
-// outdatedOnce bounds how many conversations one call of Outdated looks at.
-const outdatedOnce = 1000
-
 // Pushed implements history.Store.
 func (s *Store) Pushed(ctx context.Context, since time.Time) (at history.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
@@ -44,7 +41,7 @@ func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops [
 			return nil, nil, err
 		}
 	}
-	rows, _ := s.pool.Query(ctx, "select name from imroute.conversation where name > $1 order by name limit $2", string(from), outdatedOnce)
+	rows, _ := s.pool.Query(ctx, "select name from imroute.conversation where name > $1 order by name limit $2", string(from), history.MaxOutdated)
 	names, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, nil, err
@@ -75,7 +72,7 @@ func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops [
 	if err := s.pool.SendBatch(ctx, q).Close(); err != nil {
 		return nil, nil, err
 	}
-	if len(names) == outdatedOnce {
+	if len(names) == history.MaxOutdated {
 		next = []byte(names[len(names)-1])
 	}
 	return ops, next, nil
