@@ -162,7 +162,12 @@ func (n *fakeNode) Watch(s *Session, f *wire.Frame) {
 	s.Result(f.ID, wire.OK, f.To, "")
 }
 
-func (n *fakeNode) Stored(s *Session, f *wire.Frame) { s.Result(f.ID, wire.OK, "", "") }
+// Stored answers all frames but those to "nobody".
+func (n *fakeNode) Stored(s *Session, f *wire.Frame) {
+	if f.To != "nobody" {
+		s.Ended(f.ID, wire.Outcome{Code: wire.OK})
+	}
+}
 
 func (n *fakeNode) Leave(s *Session, group string, id uint64) {
 	s.Result(id, wire.Left, "", "out of "+group)

@@ -93,9 +93,11 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	}
 	node, service := s.g.cfg.Backend, f.Kind == wire.ToService
-	if f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave) {
+	if f.Type == wire.TypeMark || f.Type == wire.TypeRecall || f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave) {
 		s.pace()
-		node.Stored(s, f)
+		if f.Ack = wire.AckOwner; s.mayWait(f) { // it waits for the store like a message
+			node.Stored(s, f)
+		}
 		return nil
 	}
 	switch f.Type {
@@ -116,7 +118,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		} else {
 			node.Leave(s, f.To, f.ID)
 		}
-	case wire.TypeSync, wire.TypeFetch, wire.TypeMark, wire.TypeRecall:
+	case wire.TypeSync, wire.TypeFetch:
 		s.pace()
 		node.Stored(s, f)
 	case wire.TypeWatch:

@@ -51,3 +51,20 @@ func TestLongLogin(t *testing.T) {
 		expectKick(t, c, wire.ProtocolError)
 	})
 }
+
+// TestMarksUnderWay: read marks wait for the store in memory that all clients share. One client
+// cannot take all of it.
+func TestMarksUnderWay(t *testing.T) {
+	r := newRig(t, nil)
+	c := r.dial()
+	r.login(c, "bob")
+	const most = openMost / openCost
+	var marks []byte
+	for id := range uint64(most + 1) {
+		marks = wire.AppendFrame(marks, &wire.Frame{Type: wire.TypeMark, To: "nobody", Seq: 1, ID: id + 1})
+	}
+	c.write(marks)
+	if f := expect(t, c, wire.TypeResult); f.ID != most+1 || f.Code != wire.Overloaded {
+		t.Errorf("the first result: %+v", f)
+	}
+}

@@ -21,7 +21,7 @@ type Session interface {
 	QueueShared(f *wire.Shared) wire.Code
 	Drained() <-chan struct{}
 
-	// Ended tells how a message ended, and Answer what became of any other frame with an id.
+	// Ended tells how a message or another op ended. Answer answers any other frame with an id.
 	Ended(counter uint64, o wire.Outcome)
 	Answer(id uint64, o wire.Outcome)
 }
@@ -111,7 +111,7 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 			f.Kind = wire.ToGroup
 		}
 		op := opOf(s, f, kind)
-		answer := func(a history.Answer, why *wire.Error) { s.Answer(id, outcome(a, why)) }
+		answer := func(a history.Answer, why *wire.Error) { s.Ended(id, outcome(a, why)) }
 		group := wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}
 		switch kind {
 		case history.Join:
@@ -124,7 +124,7 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 			})
 			return
 		case history.Leave:
-			groups.Leave(group)
+			groups.Leave(group) // a session that follows the group stays until the op takes effect
 		}
 		k.Do(op, defaultTimeout, answer)
 		return
