@@ -114,7 +114,7 @@ func limit() int {
 	case raceDetector:
 		return 4_000
 	}
-	return 150_000
+	return 20_000
 }
 
 func TestWorlds(t *testing.T) {

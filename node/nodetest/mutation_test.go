@@ -115,23 +115,6 @@ func testStandIn(t *testing.T, m mutation) {
 	}
 }
 
-// This mutation is detected quickly. The test shows in every test run, not only in "make
-// mutations", that the checkers find faults of a real cluster.
-func TestMutationIsCaught(t *testing.T) {
-	if testing.Short() || raceEnabled {
-		t.Skip("builds a second binary and starts real processes; make mutations runs all of them")
-	}
-	binary := binary(t, mutated)
-	for _, m := range mutations() {
-		if m.name != "nack-is-offline" {
-			continue
-		}
-		if v := m.trouble.try(t, binary, m.name, seedOf(t)); v.check == "" {
-			t.Errorf("no check failed without the rule that %s", m.rule)
-		}
-	}
-}
-
 // The list must contain every switch and no other name.
 func TestMutationsAreComplete(t *testing.T) {
 	if _, err := overlay(); err != nil {

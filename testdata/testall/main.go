@@ -1,8 +1,8 @@
 // Command testall runs several "go test" at the same time. At the end it prints what failed, what
 // was skipped, and which tests were slowest. "make test" uses it. Each argument is the argument list
-// of one run:
+// of one run. It may begin with a variable for the environment:
 //
-//	go run ./testdata/testall "-race ./..." "-run ^TestSimulation$ ./node/nodetest"
+//	go run ./testdata/testall "-race ./mesh/..." "CGO_ENABLED=0 ./cli"
 package main
 
 import (
@@ -61,8 +61,11 @@ func main() {
 func (r *report) run(args []string) {
 	name := fmt.Sprintf("go test %.80s", strings.Join(args, " "))
 	fmt.Println(name)
-	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off"}, args...)...)
-	cmd.Stderr = os.Stderr
+	cmd := exec.Command("go", "test", "-json", "-vet=off") // make lint vets
+	if !strings.HasPrefix(args[0], "-") && strings.Contains(args[0], "=") {
+		cmd.Env, args = append(os.Environ(), args[0]), args[1:]
+	}
+	cmd.Args, cmd.Stderr = append(cmd.Args, args...), os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
