@@ -62,8 +62,8 @@ func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder b
 	return g.Member.Join(t, answered)
 }
 
-// Follow implements keep.Groups. The user's lasting groups have room beside those that the session
-// has joined itself. If the node has no room, the session ends: it would miss the group's messages.
+// Follow implements keep.Groups. If the node has no room, the session ends: it would miss the
+// group's messages.
 func (g lastingGroups) Follow(t wire.Topic) {
 	answered := func(why *wire.Error) {
 		if why != nil && why.Code != wire.Forbidden && why.Code != wire.Left {
@@ -74,5 +74,5 @@ func (g lastingGroups) Follow(t wire.Topic) {
 		answered(why)
 		return
 	}
-	g.JoinUpTo(2*wire.MaxGroups, t, answered)
+	g.Member.Follow(t, answered)
 }

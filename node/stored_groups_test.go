@@ -72,3 +72,80 @@ func TestManyLastingGroups(t *testing.T) {
 	alice.kept(client.ToClient("bob"), "direct")
 	bob.gets("alice:last group", "alice:direct")
 }
+
+// TestLastingMemberStays: only a lasting leave takes a session out of a lasting group. Otherwise
+// the next direct message would move the device past messages that it never got.
+func TestLastingMemberStays(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	alice, bob, team := c.dial("alice", n), c.reads("bob", 0, n), client.ToGroup("team")
+	if err := errors.Join(bob.JoinForGood(c.ctx, "team"), bob.Join(c.ctx, "team"), alice.Join(c.ctx, "team")); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(team, "first")
+	bob.gets("alice:first")
+	if err := bob.Leave(c.ctx, "team"); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(team, "after a leave")
+	if closed, err := n.ops.CloseGroup(c.ctx, wire.Topic{Kind: wire.TopicGroup, Name: "team"}, ""); err != nil || closed.Count != 1 {
+		t.Errorf("%+v, %v; want only alice removed", closed, err)
+	}
+	alice.kept(team, "after closing")
+	if err := bob.LeaveForGood(c.ctx, "team"); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(team, "not for bob")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:after a leave", "alice:after closing", "alice:direct")
+}
+
+// TestLeavesDuringSync: a sync may still find the membership that its session has just ended.
+func TestLeavesDuringSync(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	alice := c.dial("alice", n)
+	if err := n.ops.SetMember(c.ctx, wire.Topic{Name: "team"}, "bob", true); err != nil {
+		t.Fatal(err)
+	}
+	bob := rawLoginFrame(t, n, &wire.Frame{Type: wire.TypeLogin, Client: "bob", Instance: 1, Attempt: 1, Version: wire.ProtocolVersion, Keep: 1})
+	bob.want(wire.TypeWelcome)
+	leave := wire.AppendFrame(nil, &wire.Frame{Type: wire.TypeLeave, To: "team", Keep: 1, ID: 1})
+	if _, err := bob.conn.Write(wire.AppendFrame(leave, &wire.Frame{Type: wire.TypeSync, ID: 2})); err != nil {
+		t.Fatal(err)
+	}
+	bob.want(wire.TypeResult)
+	bob.want(wire.TypeResult)
+	alice.kept(client.ToGroup("team"), "not for bob")
+	alice.kept(client.ToClient("bob"), "direct")
+	if f := bob.want(wire.TypeDeliver); string(f.Payload) != "direct" {
+		t.Errorf("bob gets %q", f.Payload)
+	}
+}
+
+// TestOldLeave: a device hears that its user has left a group long ago. The membership that the
+// device has asked for since then goes on.
+func TestOldLeave(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	alice, team := c.dial("alice", n), wire.Topic{Name: "team"}
+	since := alice.kept(client.ToClient("bob"), "first").At
+	if err := errors.Join(n.ops.SetMember(c.ctx, team, "bob", true), n.ops.SetMember(c.ctx, team, "bob", false)); err != nil {
+		t.Fatal(err)
+	}
+	cfg, u := dialConfig("bob", n)
+	bob := &reader{u, make(chan client.Change, 10)}
+	cfg.Groups, cfg.Sync = []string{"team"}, &client.Sync{Since: since, OnChange: func(c client.Change) { bob.changes <- c }}
+	cfg.OnLeft = func(group string, why *wire.Error) { t.Errorf("bob is told that he left %s: %v", group, why) }
+	if err := c.dialErr(cfg, u); err != nil {
+		t.Fatal(err)
+	}
+	if got := bob.change(); got != "left team" {
+		t.Errorf("bob hears %s", got)
+	}
+	alice.kept(client.ToClient("bob"), "the sync has ended")
+	bob.gets("alice:the sync has ended")
+	alice.kept(client.ToGroup("team"), "for all who are there")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:for all who are there", "alice:direct")
+}

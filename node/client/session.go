@@ -236,12 +236,13 @@ func (s *session) handle(f *wire.Frame) *ending {
 		}
 		s.c.mu.Unlock()
 	case wire.TypeLeave:
-		if f.Kind == wire.ToService {
+		switch f.Kind {
+		case wire.ToService:
 			s.c.noInstance(s, f.To, errorOf(f))
-			break
-		}
-		if s.c.left(s, strings.Clone(f.To), errorOf(f)); f.Kind == wire.ToGroup {
+		case wire.ToGroup: // the user has left for good, perhaps long ago
 			s.c.news(f)
+		default:
+			s.c.left(s, strings.Clone(f.To), errorOf(f))
 		}
 	case wire.TypePong:
 		s.hearClock(f)

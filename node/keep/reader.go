@@ -19,9 +19,12 @@ import (
 // Groups are the groups of a session. *route.Member implements it.
 type Groups interface {
 	Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool)
-	Follow(t wire.Topic) // joins a group of which the user is a lasting member
 	Leave(t wire.Topic)
-	Has(t wire.Topic) bool
+	// A session follows the groups of which its user is a lasting member.
+	Follow(t wire.Topic)
+	Unfollow(t wire.Topic)
+	Lasting(t wire.Topic) bool
+	Followed() []wire.Topic
 	MayRead(group string) bool
 }
 
@@ -130,6 +133,9 @@ func (k *Keeper) begins(at history.At) {
 func (r *Reader) offer(c *live) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if c.Kind == history.Leave && c.At > r.at && r.behind {
+		r.follow(&c.Change) // at once, so that no later message of the group waits for the client
+	}
 	switch {
 	case c.At <= r.at:
 	case !r.behind:
@@ -148,12 +154,12 @@ func (r *Reader) offer(c *live) {
 
 // pass queues a change for the client.
 func (r *Reader) pass(c *live) (code wire.Code) {
+	r.follow(&c.Change)
 	switch {
 	case madeBy(&c.Change, r.s):
 	case c.shared != nil:
 		code = r.s.QueueShared(c.shared)
 	default:
-		r.follow(&c.Change)
 		code = r.s.Queue(frameOf(&c.Change, r.s.Client().User()))
 	}
 	if code == wire.None {
@@ -164,11 +170,11 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 
 // follow lets all sessions of a user into a group that the user joined for good, and out again.
 func (r *Reader) follow(c *history.Change) {
-	switch group := r.group(c.To.Name); c.Kind {
+	switch c.Kind {
 	case history.Join:
-		r.groups.Follow(group)
+		r.groups.Follow(r.group(c.To.Name))
 	case history.Leave:
-		r.groups.Leave(group)
+		r.groups.Unfollow(r.group(c.To.Name))
 	}
 }
 
@@ -291,17 +297,11 @@ func (r *Reader) read(since history.At, limit int) error {
 		r.whole = history.At(cmp.Or(known, r.k.position.Load(), 1))
 	}
 	more := reply.More
-	if r.joinAll(reply.Members) { // a message to these groups may have come before, so ask again
+	if r.followOnly(reply.Members) { // a message to these groups may have come before, so ask again
 		reply, more = history.Reply{At: since}, true
 	}
 	for i := range reply.Heads {
-		h := &reply.Heads[i]
-		if h.Left {
-			r.groups.Leave(r.group(h.To.Name))
-		} else if !r.may(h.To) {
-			continue
-		}
-		if r.queue(headFrame(h)) != wire.None {
+		if h := &reply.Heads[i]; (h.Left || r.may(h.To)) && r.queue(headFrame(h)) != wire.None {
 			return errEnded
 		}
 	}
@@ -351,13 +351,20 @@ func (r *Reader) group(name string) wire.Topic {
 	return wire.Topic{Tenant: r.s.Client().Tenant, Kind: wire.TopicGroup, Name: name}
 }
 
-// joinAll makes the session a member of its user's groups. It returns false if it was in all of
-// them.
-func (r *Reader) joinAll(groups []string) (news bool) {
+// followOnly makes the session follow these groups and no others. It returns true if one of them is
+// new.
+func (r *Reader) followOnly(groups []string) (news bool) {
+	wanted := map[string]bool{}
 	for _, name := range groups {
-		if t := r.group(name); !r.groups.Has(t) {
+		wanted[name] = true
+		if t := r.group(name); !r.groups.Lasting(t) {
 			r.groups.Follow(t)
-			news = news || r.groups.Has(t)
+			news = news || r.groups.Lasting(t)
+		}
+	}
+	for _, t := range r.groups.Followed() {
+		if !wanted[t.Name] {
+			r.groups.Unfollow(t)
 		}
 	}
 	return news

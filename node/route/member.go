@@ -19,8 +19,11 @@ type Member struct {
 	Session
 	topics *topic.Registry[*Member]
 
+	// moving is held while a session leaves a topic, or begins to follow it. Take it before mu.
+	moving sync.Mutex
+
 	mu    sync.Mutex
-	in    map[wire.Topic]struct{} // includes topics that the session is about to join
+	in    map[wire.Topic]bool // includes topics that the session is about to join; true: lasting
 	ended bool
 
 	// instances has an entry for each service of the session. Services that the session has left
@@ -33,12 +36,19 @@ func (l *Life) NewMember(s Session) *Member { return &Member{Session: s, topics:
 
 // Join makes the session a member of t. See topic.Registry.Join.
 func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
-	return m.JoinUpTo(wire.MaxGroups, t, answered)
+	return m.join(t, false, answered)
 }
 
-// JoinUpTo is Join with another limit for the topics of the session.
-func (m *Member) JoinUpTo(limit int, t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
-	if why := m.enter(t, limit); why != nil {
+// Follow joins a group of which the user is a lasting member. Only Unfollow and End take the
+// session out again, because the session must not miss a stored message.
+func (m *Member) Follow(t wire.Topic, answered func(*wire.Error)) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	m.join(t, true, answered)
+}
+
+func (m *Member) join(t wire.Topic, lasting bool, answered func(*wire.Error)) (inOrder bool) {
+	if why := m.enter(t, lasting); why != nil {
 		answered(why)
 		return true
 	}
@@ -69,10 +79,43 @@ func (m *Member) Serve(service wire.Topic, limit int, answered func(*wire.Error)
 	m.Join(service, answered)
 }
 
-// Leave ends a membership.
+// Leave ends a membership, unless it is lasting.
 func (m *Member) Leave(t wire.Topic) {
-	m.topics.Leave(t, m)
-	m.forget(t)
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	if !m.Lasting(t) {
+		m.topics.Leave(t, m)
+		m.forget(t)
+	}
+}
+
+// Unfollow ends a membership of any kind, and tells the client if there was one.
+func (m *Member) Unfollow(t wire.Topic) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	if m.topics.Leave(t, m) {
+		m.forget(t)
+		m.Left(t.Name, wire.Left, "the user is no longer a member of this group")
+	}
+}
+
+// Lasting tells whether the session follows t.
+func (m *Member) Lasting(t wire.Topic) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.in[t]
+}
+
+// Followed returns the groups that the session follows.
+func (m *Member) Followed() (all []wire.Topic) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for t, lasting := range m.in {
+		if lasting {
+			all = append(all, t)
+		}
+	}
+	return all
 }
 
 // End ends all memberships of a session that has ended. No new ones can begin.
@@ -88,6 +131,11 @@ func (m *Member) End() {
 
 // Removed tells the client that it was removed from t, for topic.Member.
 func (m *Member) Removed(t wire.Topic, code wire.Code, text string) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	if m.Lasting(t) { // it has begun to follow t since it was removed
+		return
+	}
 	m.forget(t)
 	if t.Kind == wire.TopicService {
 		m.NoInstance(t.Name, code, text)
@@ -131,21 +179,24 @@ func (m *Member) hasLocked(t wire.Topic) bool {
 	return in
 }
 
-func (m *Member) enter(t wire.Topic, limit int) *wire.Error {
+func (m *Member) enter(t wire.Topic, lasting bool) *wire.Error {
+	limit := wire.MaxGroups
+	if lasting { // these have room beside the groups that the session has joined itself
+		limit *= 2
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
 	case m.hasLocked(t):
-		return nil
 	case m.ended:
 		return &wire.Error{Code: wire.Left}
 	case len(m.in) >= limit:
 		return wire.Errorf(wire.Refused, "a session may be in %d groups and services at most", limit)
 	}
 	if m.in == nil {
-		m.in = map[wire.Topic]struct{}{}
+		m.in = map[wire.Topic]bool{}
 	}
-	m.in[t] = struct{}{}
+	m.in[t] = m.in[t] || lasting
 	return nil
 }
 

@@ -33,6 +33,9 @@ const (
 // Member is one session in a topic.
 type Member interface {
 	Client() wire.ClientID
+	// Lasting tells whether the member stays in t when Clear removes the others. It must not call
+	// the registry.
+	Lasting(t wire.Topic) bool
 	// Removed tells the member that Clear removed it from t, and why. It must not block.
 	Removed(t wire.Topic, code wire.Code, text string)
 }
@@ -166,15 +169,7 @@ func (r *Registry[M]) Leave(t wire.Topic, m M) bool {
 		sh.mu.Unlock()
 		return false
 	}
-	var left, stay []joining[M]
-	for _, j := range e.waiting {
-		if j.member == m {
-			left = append(left, j)
-		} else {
-			stay = append(stay, j)
-		}
-	}
-	e.waiting = stay
+	left := e.abandonLocked()
 	sh.emptiedLocked(t, e)
 	sh.mu.Unlock()
 	for _, j := range left {
@@ -183,7 +178,7 @@ func (r *Registry[M]) Leave(t wire.Topic, m M) bool {
 	return true
 }
 
-// Clear removes all members of t and tells them why. It returns their number.
+// Clear removes the members of t that are not lasting, and tells them why. It returns their number.
 func (r *Registry[M]) Clear(t wire.Topic, code wire.Code, text string) int {
 	sh := r.shard(t)
 	sh.mu.Lock()
@@ -192,15 +187,15 @@ func (r *Registry[M]) Clear(t wire.Topic, code wire.Code, text string) int {
 		sh.mu.Unlock()
 		return 0
 	}
-	members, waiting := e.at, e.waiting
-	for m := range members {
-		sh.tellLocked(t, m, false)
+	members := map[M]bool{}
+	for _, m := range slices.Backward(e.members) { // removeLocked moves only the last member
+		if !m.Lasting(t) {
+			members[m] = r.removeLocked(t, e, m)
+		}
 	}
-	r.count.Add(-int64(len(members)))
-	e.members, e.at, e.snapshot, e.waiting = nil, map[M]int{}, nil, nil
+	waiting, removed := e.abandonLocked(), len(members)
 	sh.emptiedLocked(t, e)
 	sh.mu.Unlock()
-	removed := len(members)
 	for _, j := range waiting {
 		delete(members, j.member)
 		j.answered(&wire.Error{Code: code, Text: text})
@@ -208,6 +203,20 @@ func (r *Registry[M]) Clear(t wire.Topic, code wire.Code, text string) int {
 	for m := range members {
 		m.Removed(t, code, text)
 	}
+	return removed
+}
+
+// abandonLocked takes the joins of removed members off the waiting list, and returns them.
+func (e *entry[M]) abandonLocked() (removed []joining[M]) {
+	var stay []joining[M]
+	for _, j := range e.waiting {
+		if _, in := e.at[j.member]; in {
+			stay = append(stay, j)
+		} else {
+			removed = append(removed, j)
+		}
+	}
+	e.waiting = stay
 	return removed
 }
 

@@ -35,6 +35,7 @@ type member struct{ removed wire.Code }
 
 func (*member) Client() wire.ClientID { return wire.ClientID{ID: "x"} }
 
+func (m *member) Lasting(wire.Topic) bool                        { return false }
 func (m *member) Removed(_ wire.Topic, code wire.Code, _ string) { m.removed = code }
 
 func newRig() *rig {

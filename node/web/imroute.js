@@ -1213,8 +1213,8 @@ export class Client {
         if (s === this.#cur) this.#sawMembers(f); // the next session begins with a new list
         return;
       case "leave":
+        if (f.kind === "group") return this.#changed(f); // the user has left for good, perhaps long ago
         if (s === this.#cur) this.#left((f.kind === "service" ? this.#services : this.#groups).get(text(f.to)), f);
-        if (f.kind === "group") this.#changed(f); // left for good on another device
         return;
       case "head":
       case "mark":

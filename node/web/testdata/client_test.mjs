@@ -508,6 +508,7 @@ const tests = {
     w.last.say({ type: "result", id: w.last.take("join").id, code: m.codes.forbidden });
     await w.clock.settle();
     equal(no.error.reason, "forbidden");
+    w.last.say({ type: "leave", kind: "group", to: "c", code: m.codes.left }); // news of an old lasting leave
     w.last.say({ type: "leave", to: "a", code: m.codes.group_closed });
     equal(left, [["a", "group_closed"]]);
     const leave = outcome(c.leave("b"));
