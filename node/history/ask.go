@@ -80,14 +80,14 @@ func (s *State) page(q *Question, r *Reply) error {
 			break
 		}
 		at := At(number(k, 0))
-		if v[0] != byte(Send) || at > r.At {
+		if v[0] != byte(Send) || at > r.At || q.Written && !bytes.Equal(v[1:5], user[:4]) {
 			continue
 		}
 		c, err := s.change(at)
 		if err != nil {
 			return err
 		}
-		if c != nil {
+		if c != nil && (!q.Written || UserOf(c.From) == q.User) { // the index has only part of a hash
 			r.Changes = append(r.Changes, *c)
 			size += c.size()
 		}

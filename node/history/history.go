@@ -131,9 +131,9 @@ type Question struct {
 	Rules bool `cbor:"12,keyasint,omitempty"`
 	// Forward asks for the first messages behind After, also if that is 0.
 	Forward bool `cbor:"13,keyasint,omitempty"`
-	// Written asks for the groups in which the user has written. Beside With, it asks for messages
-	// whether or not the user may read them. It serves to delete a user's data: clients must not
-	// set it.
+	// Written asks for the groups in which the user has written. With a group in With, it asks for
+	// the user's messages there that are not recalled, also if the user has left. It serves to
+	// delete a user's data: clients must not set it.
 	Written bool `cbor:"14,keyasint,omitempty"`
 }
 

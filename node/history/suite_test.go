@@ -153,6 +153,9 @@ func testRecall(heidi, ivan, judy *user) {
 	outside := heidi.say("#strangers", "oops")
 	judy.want("a message that the user cannot read", recall(judy, "#strangers", outside), "gone")
 	heidi.want("an own message to a group of others", recall(heidi, "#strangers", outside), "ok")
+	heidi.say("#strangers", "stays")
+	judy.say("#strangers", "other")
+	heidi.want("what is left to recall", heidi.page("#strangers", history.Question{Written: true}), "h2:stays")
 	ivan.want("the payload is gone", ivan.page("heidi", history.Question{}), "h1:- h2:fine")
 	heads, missed, _ := ivan.heads(at, 10)
 	ivan.want("whoever was away hears of it", heads+"; "+missed, "heidi last 2 read 0 seen 0 unread 1 first 0; h1:recall")
@@ -290,6 +293,8 @@ func testRules(rupert, sybil *user) {
 	}
 	tidy(time.Now())
 	sybil.want("without rules", sybil.page("rupert", history.Question{}), "r1:1 r2:22 r3:333")
+	rule(history.Op{}, history.Rules{Count: 3 << 30, Bytes: 3 << 30})
+	tidy(time.Now())
 	rule(history.Op{To: to("#small")}, history.Rules{Count: 1})
 	rule(history.Op{}, history.Rules{Bytes: 5})
 	if r := sybil.ask(history.Question{Rules: true}); len(r.Changes) != 2 || r.Changes[0].To.Name != "" || r.Changes[1].To != to("#small") {

@@ -198,10 +198,8 @@ func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error
 		}
 		var own []history.Op
 		for _, c := range r.Changes {
-			if (wire.ClientID{ID: c.From}).User() == op.From && !c.Gone {
-				op.Seq = c.Seq
-				own = append(own, op)
-			}
+			op.Seq = c.Seq
+			own = append(own, op)
 		}
 		if err := o.store(ctx, own...); err != nil {
 			return n, err

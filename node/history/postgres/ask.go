@@ -116,13 +116,15 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 			before = q.Before
 		}
 	}
+	which, whose := "place > (select joined from imroute.member where who = $2 and conversation = $1)", me
+	if q.Written {
+		which, whose = isGroup+" and split_part(author, '/', 1) = $2 and not gone", q.User
+	}
 	var rows []row
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(heads+" and m.conversation = $4", me, q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
-		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place < $4
-			and place > case when $6 then $3::bigint
-				else (select greatest(joined, $3) from imroute.member where who = $2 and conversation = $1) end
-			order by place `+order+` limit $5`, order), conv, me, num(after), num(before), limit, q.Written).Query(into(&rows, pgx.RowToStructByPos))
+		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which+`
+			order by place `+order+` limit $5`, order), conv, whose, num(after), num(before), limit).Query(into(&rows, pgx.RowToStructByPos))
 	})
 	if order == "desc" {
 		slices.Reverse(rows)
@@ -156,7 +158,7 @@ func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, 
 }
 
 // catchUp answers what is new for a user. In a conversation, at and place rise together. So the
-// latest rows are found by place, without a look at those up to q.Since.
+// latest rows are found by place. They follow cut, the last message that the limit leaves out.
 func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Reply, err error) {
 	me := who(q.Tenant, q.User)
 	var rows []row
@@ -165,13 +167,11 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 		b.Queue(heads, me, q.User, num(q.Since)).Query(into(&r.Heads, headOf(q.User)))
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
-				left join lateral (select place, at from imroute.change where conversation = m.conversation and kind = 1
-						and ($4::bigint = 0 or at <= $4) order by place desc offset $3 limit 1) as cut on true
-				cross join lateral ((select * from imroute.change where conversation = m.conversation and place > m.joined
-						and (place, at) > (coalesce(cut.place, 0), coalesce(cut.at, 0)) and ($4::bigint = 0 or at <= $4))
-					union (select * from imroute.change where $4::bigint > 0 and conversation = m.conversation and place > m.joined
-						and at > greatest($2::bigint, $4::bigint) order by at limit $5)) as latest
-				where m.who = $1 and c.at > $2 and latest.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), wholeMost).Query(into(&rows, pgx.RowToStructByPos))
+				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
+					and kind = 1 and ($4::bigint = 0 or at <= $4) order by place desc offset $3 limit 1) as cut on true
+				cross join lateral (select * from imroute.change where conversation = m.conversation
+					and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 order by place, at limit $5) as latest
+				where m.who = $1 and c.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
 		}
 		if q.Since > 0 {
 			b.Queue(left, me, q.User, num(q.Since), utf8.RuneCountInString(q.Tenant)+1, q.Tenant+":").Query(into(&gone, pgx.RowTo[string]))
@@ -188,9 +188,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 	if n := len(rows); n > 0 && n < rows[0].Found {
 		r.At, r.More = rows[n-1].At, true
 	}
-	if q.Whole > 0 {
-		cutWhole(q, rows, &r)
-	}
+	endEarly(rows, &r)
 	r.NoteFirst(q.User)
 	return r, err
 }
@@ -201,17 +199,14 @@ const left = `
 	where kind = 5 and split_part(author, '/', 1) = $2 and at > $3 and left(conversation, $4) = $5
 	and not exists (select 1 from imroute.member where who = $1 and conversation = c.conversation)`
 
-// wholeMost is how many changes behind Question.Whole a reply has of one conversation.
-const wholeMost = 2 * history.MaxPage
+// mostOfOne is how many changes of one conversation a reply has.
+const mostOfOne = 2 * history.MaxPage
 
-// cutWhole ends a reply where a conversation may have more changes than the query returned.
-func cutWhole(q *history.Question, rows []row, r *history.Reply) {
+// endEarly ends a reply where a conversation may have more changes than the query returned.
+func endEarly(rows []row, r *history.Reply) {
 	count := map[string]int{}
 	for i := range rows {
-		if rows[i].At <= max(q.Whole, q.Since) {
-			continue
-		}
-		if count[rows[i].Conversation]++; count[rows[i].Conversation] == wholeMost {
+		if count[rows[i].Conversation]++; count[rows[i].Conversation] == mostOfOne {
 			r.Changes, r.At, r.More = r.Changes[:i+1], rows[i].At, true
 			return
 		}

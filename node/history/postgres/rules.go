@@ -60,7 +60,7 @@ func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops [
 		q.Queue(`select coalesce(max(seq), 0) from (
 				select seq, time, row_number() over newest as count, sum(size - 100) over newest as bytes
 				from imroute.change where conversation = $1 and kind = 1 window newest as (order by place desc)
-			) as m where $2 > 0 and count > $2 or $3 > 0 and bytes > $3 or time < $4`, name, num(r.Count), num(r.Bytes), old).
+			) as m where $2::bigint > 0 and count > $2 or $3::bigint > 0 and bytes > $3 or time < $4`, name, num(r.Count), num(r.Bytes), old).
 			QueryRow(func(row pgx.Row) error {
 				err := row.Scan(&o.Seq)
 				if o.Seq > 0 {
