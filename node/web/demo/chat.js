@@ -112,7 +112,7 @@ async function enter(name, addrs) {
   clear();
   const c = new Client({ client: name, addrs, background: true, sync: { limit: 10, onChange: (news) => conversations.changed(news) } });
   client = c;
-  conversations = new Conversations(c, opened);
+  conversations = new Conversations(c, opened, closed);
   c.on("state", showState);
   c.on("message", (m) => {
     if (!m.seq) return room?.hear(m);
@@ -209,16 +209,19 @@ $("node").addEventListener("change", async () => {
 $("node").addEventListener("focus", loadNodes);
 $("first-node").addEventListener("focus", loadNodes);
 
+/** Empties the page of a conversation that the user has left, here or on another device. */
+function closed() {
+  room?.leave();
+  room = null;
+  $("title").textContent = "";
+  $("quit").hidden = $("text").disabled = true;
+}
+
 $("quit").addEventListener("click", async () => {
   const c = conversations.open;
   try {
-    await client.leave(c.with.to);
     await client.leaveForGood(c.with.to);
     conversations.forget(c);
-    room?.leave();
-    room = null;
-    $("title").textContent = "";
-    $("quit").hidden = $("text").disabled = true;
   } catch (err) {
     note(`You are still in this room: ${err.message}`, "bad");
   }

@@ -23,11 +23,12 @@ export class Conversations {
   all = new Map();
   open = null;
 
-  /** opens is called with each conversation that the user chooses. */
-  constructor(client, opens) {
+  /** opens is called with each conversation that the user chooses, closes when the user has left it. */
+  constructor(client, opens, closes) {
     this.client = client;
     this.me = userOf(client.id);
     this.opens = opens;
+    this.closes = closes;
   }
 
   /** Returns a conversation. Its numbers are decimal strings, or "" if there is none. */
@@ -70,7 +71,7 @@ export class Conversations {
       if (c.unread && BigInt(news.seq) > BigInt(c.read)) this.recount(c);
     } else if (userOf(news.from) !== this.me) {
       c.seen = news.seq;
-    } else if (BigInt(news.seq) >= BigInt(c.last)) {
+    } else if (BigInt(news.seq) >= BigInt(c.theirs)) {
       Object.assign(c, { read: news.seq, unread: 0 }); // read on another device
     }
     this.show();
@@ -117,9 +118,13 @@ export class Conversations {
 
   /** Removes a conversation that the user has left. */
   forget(c) {
+    this.client.leave(c.with.to).catch(() => {}); // the page has also joined the room itself
     this.all.delete(c.key);
-    this.open = null;
-    clear();
+    if (c === this.open) {
+      this.open = null;
+      clear();
+      this.closes();
+    }
     this.show();
   }
 
@@ -178,7 +183,8 @@ export class Conversations {
       this.show();
     } catch (err) {
       line.querySelector(".fate").classList.add("bad");
-      line.querySelector(".fate").textContent = `not stored: ${err.reason ?? err.message}`;
+      const fate = ["timeout", "unknown"].includes(err.reason) ? "perhaps stored" : "not stored";
+      line.querySelector(".fate").textContent = `${fate}: ${err.reason ?? err.message}`;
     }
   }
 
