@@ -15,9 +15,10 @@ build: ## build imctl; without C libraries, so that the binary runs on any syste
 # real processes mostly wait, so both runs share the time. The longest package begins first.
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model)
 # The plain tests and the programs that they start are built like "make build", and share its cache.
+# The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 test: export GOFLAGS += -trimpath -ldflags=-w
 test: ## all tests
-	@$(GO) run ./testdata/testall "-race -timeout 30m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" "CGO_ENABLED=0 -timeout 30m $(PLAIN)"
+	@$(GO) run ./testdata/testall "-race -tags pebblegozstd -timeout 30m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" "CGO_ENABLED=0 -timeout 30m $(PLAIN)"
 
 race: ## all tests with the race detector
 	@$(GO) run ./testdata/testall "-race -timeout 60m ./..."
