@@ -106,7 +106,7 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 	if timeout == 0 {
 		timeout = defaultTimeout
 	}
-	answers := f.Re != 0 && f.Kind == wire.ToClient && a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
+	answers := f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient && a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
 	if (f.Kind != wire.ToClient || s.Grants() != nil) && !answers { // an instance may always answer
 		if why := c.n.rules().Send(s.Grants(), f.Kind, f.To); why != nil {
 			c.n.router.Refuse(s, a.m, why)

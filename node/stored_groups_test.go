@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/history"
+	"imroute/node/history/postgres/pgtest"
 )
 
 // TestAddedByBackEnd: a back end adds a user whose client id names no device. The session follows
@@ -148,4 +150,33 @@ func TestOldLeave(t *testing.T) {
 	alice.kept(client.ToGroup("team"), "for all who are there")
 	alice.kept(client.ToClient("bob"), "direct")
 	bob.gets("alice:for all who are there", "alice:direct")
+}
+
+// TestRestoredMembership: a backup brings back a membership while the device stays connected.
+func TestRestoredMembership(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	alice, bob := c.dial("alice", n), c.reads("bob", 0, n)
+	if err := bob.JoinForGood(c.ctx, "team"); err != nil {
+		t.Fatal(err)
+	}
+	backup := c.backup(n)
+	if err := errors.Join(bob.LeaveForGood(c.ctx, "team"), n.ops.Restore(c.ctx, bytes.NewReader(backup), true)); err != nil {
+		t.Fatal(err)
+	}
+	alice.kept(client.ToGroup("team"), "welcome back")
+	alice.kept(client.ToClient("bob"), "direct")
+	bob.gets("alice:welcome back", "alice:direct")
+}
+
+// TestJoinWithNumber: a database cannot store every number that a frame can have.
+func TestJoinWithNumber(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1", func(cfg *Config) { cfg.Store = pgtest.Start(t).URL() })
+	c.dial("alice", n).kept(client.ToClient("carol"), "the store is ready")
+	bob := rawLogin(t, n, "bob", 1, 1)
+	bob.want(wire.TypeWelcome)
+	if f, _ := bob.ask(wire.Frame{Type: wire.TypeJoin, To: "team", Keep: 1, ID: 1, Seq: 1 << 63}); f.Code != wire.Joined {
+		t.Errorf("%+v", f)
+	}
 }

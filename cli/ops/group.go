@@ -172,10 +172,9 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 func newGroupCloseCmd(a *kit.App) *cobra.Command {
 	var tenant, reason string
 	c := &cobra.Command{
-		Use: "close GROUP", Short: "Remove the connected clients from a group and tell them", Args: kit.Args(1, "GROUP"),
-		Long: `Close removes the connected clients from a group. Users who joined it for good stay members, and
-their devices go on getting its stored messages. "group members --lasting" lists them, and
-"group remove" removes one.`,
+		Use: "close GROUP", Short: "Remove all but the lasting members from a group, and tell them", Args: kit.Args(1, "GROUP"),
+		Long: `Users who joined the group for good stay members. Their devices that read stored messages stay in
+the group, too. "group members --lasting" lists these users, and "group remove" removes one.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.GroupClosed, error) {
 				return c.CloseGroup(ctx, tenant, args[0], reason)

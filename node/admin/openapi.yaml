@@ -2972,7 +2972,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Remove all members of a group
+      summary: Remove all but the lasting members of a group
       x-scope: groups
   /v1/groups/{group}/members:
     get:

@@ -93,9 +93,11 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	}
 	node, service := s.g.cfg.Backend, f.Kind == wire.ToService
-	if f.Type == wire.TypeMark || f.Type == wire.TypeRecall || f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave) {
+	forGood := f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave)
+	if forGood || f.Type == wire.TypeMark || f.Type == wire.TypeRecall {
 		s.pace()
-		if f.Ack = wire.AckOwner; s.mayWait(f) { // it waits for the store like a message
+		f.Ack = wire.AckOwner // the frame waits for the store like a message
+		if s.mayWait(f) {
 			node.Stored(s, f)
 		}
 		return nil

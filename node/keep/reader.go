@@ -134,7 +134,10 @@ func (r *Reader) offer(c *live) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if c.Kind == history.Leave && c.At > r.at && r.behind {
-		r.follow(&c.Change) // at once, so that no later message of the group waits for the client
+		// Leave now, or later messages of the group would be queued. A read in progress may include
+		// a later join, so another read must follow.
+		r.groups.Unfollow(r.group(c.To.Name))
+		r.missed = true
 	}
 	switch {
 	case c.At <= r.at:
@@ -297,7 +300,7 @@ func (r *Reader) read(since history.At, limit int) error {
 		r.whole = history.At(cmp.Or(known, r.k.position.Load(), 1))
 	}
 	more := reply.More
-	if r.followOnly(reply.Members) { // a message to these groups may have come before, so ask again
+	if r.followOnly(reply.Members) { // a group's message may have come in between, so ask again
 		reply, more = history.Reply{At: since}, true
 	}
 	for i := range reply.Heads {
@@ -351,8 +354,8 @@ func (r *Reader) group(name string) wire.Topic {
 	return wire.Topic{Tenant: r.s.Client().Tenant, Kind: wire.TopicGroup, Name: name}
 }
 
-// followOnly makes the session follow these groups and no others. It returns true if one of them is
-// new.
+// followOnly makes the session follow these groups and no others. It returns true if that changed
+// anything.
 func (r *Reader) followOnly(groups []string) (news bool) {
 	wanted := map[string]bool{}
 	for _, name := range groups {
@@ -365,6 +368,7 @@ func (r *Reader) followOnly(groups []string) (news bool) {
 	for _, t := range r.groups.Followed() {
 		if !wanted[t.Name] {
 			r.groups.Unfollow(t)
+			news = true
 		}
 	}
 	return news

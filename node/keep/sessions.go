@@ -108,7 +108,7 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	id := f.ID
 	if kind, is := opKinds[f.Type]; is {
 		if kind == history.Join || kind == history.Leave {
-			f.Kind = wire.ToGroup
+			f.Kind, f.Seq = wire.ToGroup, 0 // a database would refuse a huge number, and its whole batch
 		}
 		op := opOf(s, f, kind)
 		answer := func(a history.Answer, why *wire.Error) { s.Ended(id, outcome(a, why)) }
@@ -177,6 +177,9 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *live) {
+	if wire.Epoch(c.At).Generation() != wire.Epoch(k.position.Load()).Generation() {
+		k.begins(c.At) // a restored backup changes memberships without a change for each
+	}
 	k.position.Store(uint64(c.At)) // first, so that a new reader asks the store for this change
 	if c.Kind == 0 {
 		return

@@ -72,8 +72,8 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	} else if m.Kind == wire.ToOthers {
 		f.Epoch = wire.WholeSender
 	}
-	// The API's message ids must differ from those of a client with the same name.
-	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + " (api)"}, m.ID.Instance)
+	// The API's message ids must differ from those of every client. No client id has two slashes.
+	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + "//api"}, m.ID.Instance)
 	end := make(outcome, 1)
 	if m.Keep {
 		id := wire.MessageID{Instance: f.Instance, Counter: f.Counter}

@@ -19,7 +19,7 @@ type Member struct {
 	Session
 	topics *topic.Registry[*Member]
 
-	// moving is held while a session leaves a topic, or begins to follow it. Take it before mu.
+	// moving is held while the session joins or leaves a topic. Take it before mu.
 	moving sync.Mutex
 
 	mu    sync.Mutex
@@ -34,8 +34,10 @@ type Member struct {
 // NewMember returns the member for s. It is in no topic.
 func (l *Life) NewMember(s Session) *Member { return &Member{Session: s, topics: l.Topics} }
 
-// Join makes the session a member of t. See topic.Registry.Join.
+// Join makes the session a member of t. See topic.Registry.Join. answered must not join or leave.
 func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
 	return m.join(t, false, answered)
 }
 
@@ -53,7 +55,7 @@ func (m *Member) join(t wire.Topic, lasting bool, answered func(*wire.Error)) (i
 		return true
 	}
 	return m.topics.Join(t, m, func(why *wire.Error) {
-		if why != nil {
+		if why != nil && !(why.Code == wire.GroupClosed && m.Lasting(t)) { // see Removed
 			m.forget(t)
 		}
 		answered(why)
@@ -133,7 +135,7 @@ func (m *Member) End() {
 func (m *Member) Removed(t wire.Topic, code wire.Code, text string) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
-	if m.Lasting(t) { // it has begun to follow t since it was removed
+	if m.Lasting(t) { // Follow has added the session again since Clear removed it
 		return
 	}
 	m.forget(t)

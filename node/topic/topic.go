@@ -118,8 +118,8 @@ func New[M key](propose Propose) *Registry[M] {
 func (r *Registry[M]) shard(t wire.Topic) *shard[M] { return &r.shards[t.HashID()%shardCount] }
 
 // Join makes m a member of t. It calls answered exactly once, perhaps before it returns, and never
-// with a lock held. After nil, every linearizable read shows that this node holds t. After an
-// error, m is no member.
+// with a lock of the registry. After nil, every linearizable read shows that this node holds t.
+// After an error, m is no member.
 //
 // Join returns true if the answer comes before that of any operation that is proposed later. It
 // returns false if a Leave of t must be answered first.
@@ -190,7 +190,8 @@ func (r *Registry[M]) Clear(t wire.Topic, code wire.Code, text string) int {
 	members := map[M]bool{}
 	for _, m := range slices.Backward(e.members) { // removeLocked moves only the last member
 		if !m.Lasting(t) {
-			members[m] = r.removeLocked(t, e, m)
+			r.removeLocked(t, e, m)
+			members[m] = true
 		}
 	}
 	waiting, removed := e.abandonLocked(), len(members)

@@ -129,7 +129,7 @@ type Backend interface {
 	Services(ctx context.Context, q admin.GroupQuery) (admin.ServicePage, error)
 	// SetMember makes a user a lasting member of a group, or ends that. The call may be repeated.
 	SetMember(ctx context.Context, group wire.Topic, user string, member bool) error
-	// CloseGroup removes all members. Clients may join again. The call may be repeated.
+	// CloseGroup removes all but lasting members. Clients may join again. It may be repeated.
 	CloseGroup(ctx context.Context, group wire.Topic, reason string) (admin.GroupClosed, error)
 
 	// Conversations lists what changed after since. This and Messages include everything that was

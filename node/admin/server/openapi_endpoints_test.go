@@ -79,7 +79,7 @@ var endpoints = map[string]endpoint{
 
 	"GET /v1/groups":                 {summary: "One page of a tenant's groups", out: admin.GroupPage{}, query: []string{"tenant", "cursor", "limit:integer"}},
 	"GET /v1/groups/{group}/members": {summary: "One page of a group's members", out: admin.GroupMembers{}, query: []string{"tenant", "cursor", "limit:integer", "lasting:boolean"}},
-	"POST /v1/groups/{group}/close":  {summary: "Remove all members of a group", in: admin.GroupCloseRequest{}, out: admin.GroupClosed{}},
+	"POST /v1/groups/{group}/close":  {summary: "Remove all but the lasting members of a group", in: admin.GroupCloseRequest{}, out: admin.GroupClosed{}},
 
 	"PUT /v1/groups/{group}/members/{user}":    {summary: "Make a user a lasting member of a group, online or not", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/groups/{group}/members/{user}": {summary: "End a lasting membership", query: []string{"tenant"}, out: done{}},
