@@ -33,14 +33,44 @@ func (b *batch) delete(k []byte) { _ = b.b.Delete(k, nil) }
 
 // load reads the rows that the ops concern.
 func (b *batch) load() error {
-	s, seen := b.s, map[uint64][]*Change{}
+	s, seen := b.s, map[uint64]*chain{}
 	return errors.Join(
 		fill(b.Tops, s.top),
 		fill(b.Senders, s.latest),
 		fill(b.Members, func(k [2]hash) (*Membership, error) { return s.membership(k[0], k[1]) }),
-		fill(b.Named, func(p Place[hash]) (*Change, error) { return s.message(p.Conversation, p.Seq) }),
+		fill(b.Named, b.named()),
 		fill(b.Sent, func(id wire.MessageID) (*Change, error) { return s.sent(id, b.Senders[id.Instance], seen) }),
 	)
+}
+
+// named returns a function that reads a message for Draft.Named. A client can name a hundred large
+// messages in a small frame. So the index stands in for each message that its author does not recall.
+func (b *batch) named() func(Place[hash]) (*Change, error) {
+	type recall struct {
+		Place[hash]
+		by [4]byte
+	}
+	recalls := map[recall]bool{}
+	for i := range b.ops {
+		if o := &b.ops[i]; o.Kind == Recall {
+			by := hashOfUser(o.Tenant, UserOf(o.From))
+			recalls[recall{Place[hash]{b.in[i], o.Seq}, [4]byte(by[:])}] = true
+		}
+	}
+	return func(p Place[hash]) (*Change, error) {
+		at, v, err := b.s.indexed(p.Conversation, p.Seq)
+		switch {
+		case at <= b.s.first:
+			return nil, err
+		case !bytes.Equal(v[1:], nobody) && !recalls[recall{p, [4]byte(v[1:])}]:
+			return &Change{}, nil
+		}
+		c, err := b.s.change(at)
+		if c != nil {
+			c.Payload = nil // a batch may recall a thousand large messages
+		}
+		return c, err
+	}
 }
 
 func fill[K comparable, V any](rows map[K]V, read func(K) (V, error)) error {
@@ -99,36 +129,45 @@ func indexValue(k Kind, who hash, size int) []byte {
 // nobody takes the place of the author and the size.
 var nobody = make([]byte, 8)
 
+// chain has the latest messages of a sender, without their payloads. Their ids fall.
+type chain struct {
+	messages []*Change
+	next     At  // the message before them
+	bytes    int // that were read for them
+}
+
+// The search for a repeated message holds up all other ops. The limits cover all messages that
+// a client can have without an answer.
+const (
+	mostRepeats     = 1 << 16
+	mostRepeatBytes = 64 << 20
+)
+
 // sent returns the message of an id that is not above the sender's highest, or nil. The sender's
-// messages lead from each to the one before, and their ids fall. seen has those of each sender that
-// were read for the same entry.
-func (s *State) sent(id wire.MessageID, last Latest, of map[uint64][]*Change) (*Change, error) {
+// messages lead from each to the one before. seen has those that were read for the same entry.
+func (s *State) sent(id wire.MessageID, last Latest, seen map[uint64]*chain) (*Change, error) {
 	if id.Counter > last.ID {
 		return nil, nil
 	}
-	seen, at := of[id.Instance], last.At
-	if n := len(seen); n > 0 {
-		at = seen[n-1].before
-	}
-	for at != 0 && len(seen) < mostRepeats && (len(seen) == 0 || seen[len(seen)-1].ID > id.Counter) {
-		c, err := s.change(at)
-		if err != nil {
-			return nil, err
-		}
-		if c == nil { // expired
+	l := cmp.Or(seen[id.Instance], &chain{next: last.At})
+	seen[id.Instance] = l
+	for n := len(l.messages); n == 0 || l.messages[n-1].ID > id.Counter; n++ {
+		if l.next == 0 || n == mostRepeats || l.bytes > mostRepeatBytes {
 			break
 		}
-		seen, at = append(seen, c), c.before
+		c, err := s.change(l.next)
+		if c == nil || err != nil { // nil: deleted
+			return nil, err
+		}
+		l.bytes, c.Payload, c.Refs = l.bytes+c.size(), nil, nil
+		l.messages, l.next = append(l.messages, c), c.before
 	}
-	of[id.Instance] = seen
-	i, found := slices.BinarySearchFunc(seen, id.Counter, func(c *Change, id uint64) int { return cmp.Compare(id, c.ID) })
+	i, found := slices.BinarySearchFunc(l.messages, id.Counter, func(c *Change, id uint64) int { return cmp.Compare(id, c.ID) })
 	if !found {
 		return nil, nil
 	}
-	return seen[i], nil
+	return l.messages[i], nil
 }
-
-const mostRepeats = 1 << 16
 
 func (s *State) latest(sender uint64) (Latest, error) {
 	if l, ok := s.senders.Get(sender); ok {

@@ -40,12 +40,21 @@ func (s *State) names(kind byte, of hash) (names []string, err error) {
 
 // message returns a message of a conversation, or nil if that was deleted or never stored.
 func (s *State) message(conv hash, seq Seq) (*Change, error) {
+	at, _, err := s.indexed(conv, seq)
+	if at == 0 {
+		return nil, err
+	}
+	return s.change(at)
+}
+
+// indexed returns the change of a message, and its indexValue. The change is 0 if there is none.
+func (s *State) indexed(conv hash, seq Seq) (At, []byte, error) {
 	in := key(rowIndex, []hash{conv}, uint64(seq))
 	k, v, err := s.row(in, after(in), false)
 	if k == nil || err != nil || v[0] != byte(Send) {
-		return nil, err
+		return 0, nil, err
 	}
-	return s.change(At(number(k, 0)))
+	return At(number(k, 0)), v, nil
 }
 
 // page answers a question about one conversation.
@@ -157,7 +166,9 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 		if err != nil {
 			return err
 		}
-		r.Heads = append(r.Heads, head)
+		if r.Heads = append(r.Heads, head); len(r.Heads) == q.MaxHeads {
+			break
+		}
 	}
 	if err != nil {
 		return err

@@ -135,6 +135,8 @@ type Question struct {
 	// the user's messages there that are not recalled, also if the user has left. It serves to
 	// delete a user's data: clients must not set it.
 	Written bool `cbor:"14,keyasint,omitempty"`
+	// MaxHeads makes the reply leave out any further conversations. 0: no limit. Limit must be 0.
+	MaxHeads int `cbor:"15,keyasint,omitempty"`
 }
 
 // Reply answers a Question.

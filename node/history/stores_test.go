@@ -10,6 +10,7 @@ import (
 	"net"
 	"reflect"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -354,4 +355,26 @@ func (u *user) heads(since history.At, limit int) (heads, missed string, at hist
 		out = append(out, fmt.Sprintf("%s last %d read %d seen %d unread %d first %d", h.To.Name, h.Seq, h.Read, h.Seen, h.Unread, h.First))
 	}
 	return strings.Join(out, ", "), texts(r.Changes), r.At
+}
+
+// TestOldRepeat: a small op must not make the embedded store read all that its sender has stored.
+func TestOldRepeat(t *testing.T) {
+	g := openGroup(t, t.TempDir())
+	defer g.Close()
+	alice, large := &user{t: t, s: g, name: "alice", sender: 1}, strings.Repeat("x", 1<<20)
+	var refs []history.Ref
+	for range 70 {
+		refs = append(refs, history.Ref{To: "bob", Seq: uint64(alice.say("bob", large))})
+	}
+	send := func(id uint64, refs []history.Ref) wire.Code {
+		return alice.do(history.Op{Kind: history.Send, To: to("bob"), Sender: 1, ID: id, Refs: refs})[0].Code
+	}
+	alice.want("60 MiB back", send(10, nil), "stored")
+	alice.want("70 MiB back", send(1, nil), "out_of_order")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	alice.want("all are passed on", send(71, refs), "stored")
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 30<<20 {
+		t.Errorf("naming the messages took %d bytes", after.TotalAlloc-before.TotalAlloc)
+	}
 }

@@ -173,6 +173,7 @@ func testRecall(heidi, ivan, judy *user) {
 	ivan.want("recalled", pass(ivan, good, history.Ref{To: "heidi", Seq: 1}), "gone")
 	ivan.want("never stored", pass(ivan, history.Ref{To: "heidi", Seq: 9}), "gone")
 	judy.want("not visible", pass(judy, history.Ref{To: "heidi", Seq: uint64(seq)}), "gone")
+	judy.want("one of two conversations", len(judy.ask(history.Question{MaxHeads: 1}).Heads), "1")
 	judy.want("the message", judy.page("ivan", history.Question{}), "i1:see")
 	judy.want("what it passes on", judy.page("ivan", history.Question{Refs: 1}), "h2:fine")
 }

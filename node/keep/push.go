@@ -198,9 +198,13 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error
 	return nil
 }
 
+// pushHeads bounds the conversations that count for a badge. A shop may have a million, and the
+// events of all other users would wait for them.
+const pushHeads = 5000
+
 // tell adds an event for each message that a user has not read.
 func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
-	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID}, 0)
+	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, MaxHeads: pushHeads}, 0)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 var reasons = map[wire.Code]string{
 	wire.BadRequest: "another message has this id: take a new id for each message",
 	wire.Gone:       "the message, or one that it passes on, was recalled, deleted or never stored",
-	wire.OutOfOrder: "this message is not stored: a message with a higher id came first, or this one was deleted",
+	wire.OutOfOrder: "a message with a higher id came first. If this one is a repeat, it was deleted or lies too far back",
 }
 
 // Do brings an op to the writer. answer is called once, from any goroutine. With wire.Timeout the

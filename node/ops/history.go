@@ -43,6 +43,8 @@ func refusal(c wire.Code) error {
 		return nil
 	case wire.Gone:
 		return admin.Errorf(admin.StatusNotFound, "there is no such message: it has expired, was never stored, or is not for this user")
+	case wire.Full:
+		return wire.Errorf(wire.Full, "the store has no room: `imctl cluster health` says what to do")
 	case wire.Forbidden:
 		return admin.Errorf(admin.StatusForbidden, "only its sender can recall a message, and only a member can mark it as read").WithHint("name that user")
 	}
@@ -163,10 +165,13 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 	var ends []history.Op
 	for _, h := range r.Heads {
 		op := history.Op{Kind: history.Forget, Tenant: user.Tenant, From: user.ID, To: h.To, Seq: h.Seq}
-		if h.To.Kind == wire.ToGroup {
+		switch {
+		case h.To.Kind == wire.ToGroup:
 			out.Groups++
 			op.Kind = history.Leave
-		} else {
+		case len(ends) >= history.MaxPage: // an exact count could take longer than the call may last
+			out.Direct++
+		default:
 			last, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: h.To, Limit: 1})
 			if err != nil {
 				return out, unfinished(err)

@@ -138,23 +138,24 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 
 // refs returns the messages that a message passes on. Its sender could read them.
 func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, err error) {
-	if len(of) == 0 || len(of[0].Refs) == 0 {
+	if len(of) == 0 {
 		return nil, nil
 	}
-	named, message := make([][]row, len(of[0].Refs)), some("select * from imroute.change where conversation = $1 and place = $2 and kind = 1", "asc")
-	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		for i, ref := range of[0].Refs {
-			conv := conversation(tenant, history.UserOf(of[0].Author), history.Address{Kind: ref.Kind, Name: ref.To})
-			b.Queue(message, conv, num(ref.Seq)).Query(into(&named[i], pgx.RowToStructByPos))
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	size, message := 0, some("select * from imroute.change where conversation = $1 and place = $2 and kind = 1", "asc")
+	for _, ref := range of[0].Refs { // one at a time: all of them could have 100 MiB
+		conv := conversation(tenant, history.UserOf(of[0].Author), history.Address{Kind: ref.Kind, Name: ref.To})
+		found, _ := s.pool.Query(ctx, message, conv, num(ref.Seq)) // AppendRows returns the error
+		n := len(rows)
+		if rows, err = pgx.AppendRows(rows, found, pgx.RowToStructByPos[row]); len(rows) > n {
+			size += len(rows[n].Payload)
 		}
-	})
-	size := 0
-	for _, r := range slices.Concat(named...) {
-		if size < history.MaxPassedOn {
-			rows, size = append(rows, r), size+len(r.Payload)
+		if err != nil || size >= history.MaxPassedOn {
+			break
 		}
 	}
-	return rows, err
+	return rows, explain(err)
 }
 
 // catchUp answers what is new for a user. In a conversation, at and place rise together. So the
@@ -164,7 +165,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 	var rows []row
 	var gone []string
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(heads, me, q.User, num(q.Since)).Query(into(&r.Heads, headOf(q.User)))
+		b.Queue(heads+" limit nullif($4::bigint, 0)", me, q.User, num(q.Since), q.MaxHeads).Query(into(&r.Heads, headOf(q.User)))
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
 				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
