@@ -292,6 +292,9 @@ func TestFullStore(t *testing.T) {
 	}
 	for send() == wire.Stored {
 	}
+	if err := isError(alice.JoinForGood(c.ctx, "team"), "full"); err != nil {
+		t.Errorf("a full store takes a new member: %v", err)
+	}
 	if _, err := n1.ops.ForgetUser(c.ctx, wire.ClientID{ID: "bob"}); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,9 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/history"
+	"imroute/node/history/postgres"
 	"imroute/node/history/postgres/pgtest"
 	"imroute/node/webhook"
 )
@@ -348,6 +352,31 @@ func TestWrongStore(t *testing.T) {
 		}
 		c.complains(n, s.want)
 	}
+}
+
+// TestDatabaseOfOthers: a cluster says why it cannot write to a database that another one has used.
+func TestDatabaseOfOthers(t *testing.T) {
+	c, url := newCluster(t), pgtest.Start(t).URL()
+	db, err := pgx.Connect(c.ctx, url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close(c.ctx)
+	other, err := postgres.Open(c.ctx, url, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.Close()
+	if err := other.Lead(c.ctx, 1000); err != nil {
+		t.Fatal(err)
+	}
+	n := c.found("n1", func(cfg *Config) { cfg.Store = url })
+	const advice = "update imroute.progress set term = 0"
+	c.complains(n, advice)
+	if _, err := db.Exec(c.ctx, advice); err != nil {
+		t.Fatal(err)
+	}
+	c.dial("alice", n).kept(client.ToClient("bob"), "one")
 }
 
 // TestStoredInDatabase: the same in PostgreSQL, also after the writer has changed.

@@ -93,6 +93,8 @@ func (k *Keeper) problem(ctx context.Context) string {
 		return wrong.Text
 	case k.InDatabase() && c == nil:
 		return "the node has no connection to the database yet: its log says why"
+	case k.writer.fenced.Load() && c.IsLeader():
+		return fencedText
 	case k.InDatabase():
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()

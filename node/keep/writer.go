@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"slices"
 	"sync"
@@ -30,6 +31,8 @@ type writer struct {
 	awaited atomic.Uint64 // senders of the last batch who have sent nothing since; see bit
 	enough  chan struct{} // gets a token when a pause may end early; capacity 1
 	lines   sync.Map      // has each *served as a key
+
+	fenced atomic.Bool // the database refused this node's last attempt to lead
 
 	leads  chan struct{} // full while lead runs, which takes time
 	term   uint64        // owned by lead: this node writes in it
@@ -153,12 +156,13 @@ func (w *writer) add(r written) error {
 	return nil
 }
 
-// refuse answers an op that must not be stored.
+// refuse answers an op that must not be stored. A full store takes only ops whose number is bounded
+// by its messages and members.
 func (w *writer) refuse(r written) bool {
 	switch {
 	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
 		r.done(history.Answer{}, context.Cause(r.line))
-	case r.op.Kind == history.Send && w.full.Load() > 0:
+	case w.full.Load() > 0 && (r.op.Kind == history.Send || r.op.Kind == history.Join):
 		r.done(history.Answer{Code: wire.Full}, nil)
 	default:
 		return false
@@ -287,7 +291,11 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 		}
 		// A recovered cluster may have lower terms.
 		term := wire.MakeEpoch(w.k.cfg.Generation(), now.Term)
-		if err := c.sql.Lead(w.k.ctx, uint64(term)); err != nil {
+		err := c.sql.Lead(w.k.ctx, uint64(term))
+		if w.fenced.Store(errors.Is(err, history.ErrNotWriter)); w.fenced.Load() {
+			w.k.log.Write(slog.LevelWarn, "fenced", "this node cannot write to the stored conversations", "err", fencedText)
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -297,6 +305,9 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	w.term = now.Term
 	return w.term, nil
 }
+
+const fencedText = "the database has had a later writer. Give each cluster its own database. " +
+	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
 
 // watch returns when this node no longer writes in a term. If it leads again, it may have lost some
 // of the line's ops in between.

@@ -173,12 +173,16 @@ func TestErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if _, err = c.Exec(t.Context(), "create database ascii encoding SQL_ASCII locale 'C' template template0"); err != nil {
+		t.Fatal(err)
+	}
 	at := "/postgres?host=" + server.Dir
 	for _, test := range [][3]string{
 		{"no address", "postgres://host:port/x", "want postgres://USER:PASSWORD@HOST:PORT/DATABASE"},
 		{"wrong host", "postgres://imroute@/postgres?host=/nowhere", "check the host and port"},
 		{"wrong password", "postgres://careful:wrong@" + at, "check the user and password"},
 		{"wrong database", "postgres://imroute@/nothing?host=" + server.Dir, "create the database"},
+		{"wrong encoding", "postgres://imroute@/ascii?host=" + server.Dir, "with the encoding UTF8"},
 		{"no rights", "postgres://poor@" + at, "grant create on database"},
 	} {
 		s, err := postgres.Open(t.Context(), test[1], slog.New(slog.DiscardHandler))
