@@ -376,7 +376,17 @@ func TestDatabaseOfOthers(t *testing.T) {
 	if _, err := db.Exec(c.ctx, advice); err != nil {
 		t.Fatal(err)
 	}
-	c.dial("alice", n).kept(client.ToClient("bob"), "one")
+	alice := c.dial("alice", n)
+	alice.kept(client.ToClient("bob"), "one")
+
+	// The other cluster takes the database while this one writes.
+	if err := other.Lead(c.ctx, 1000); err != nil {
+		t.Fatal(err)
+	}
+	if r, _ := alice.Send(c.ctx, "bob", nil, client.Keep(), client.WithTimeout(time.Second)); r.Code == wire.Stored {
+		t.Error("two clusters write")
+	}
+	c.complains(n, advice)
 }
 
 // TestStoredInDatabase: the same in PostgreSQL, also after the writer has changed.

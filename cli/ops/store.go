@@ -147,7 +147,7 @@ good, on all nodes, within some minutes.`,
 	f.StringVar(&o.rule.Group, "group", "", "the rule is for this group")
 	f.StringVar(&o.age, "age", "", "delete older messages: 12h, 30d, 1y")
 	f.Uint32Var(&o.rule.Count, "count", 0, "most messages of each conversation")
-	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "most payload of each conversation, such as 10MB")
+	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "payload bytes to keep in each conversation, such as 10MB")
 	f.BoolVar(&o.forever, "forever", false, "delete nothing, whatever wider rules say")
 	f.BoolVar(&o.unset, "unset", false, "remove the rule, so that the next wider one applies")
 	return c

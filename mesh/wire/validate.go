@@ -317,3 +317,11 @@ func (f *Frame) sizes() error {
 	}
 	return nil
 }
+
+// RefBytes returns about how much memory refs take.
+func RefBytes(refs []Ref) (n int) {
+	for _, r := range refs {
+		n += 64 + len(r.To)
+	}
+	return n
+}

@@ -296,7 +296,7 @@ func memberPath(group string, user wire.ClientID) string {
 	return withQuery("/v1/groups/"+segment(group)+"/members/"+segment(user.ID), "tenant", user.Tenant)
 }
 
-// CloseGroup removes the sessions in a group. Those that follow it for a lasting member stay.
+// CloseGroup removes all sessions from a group, except synced sessions of lasting members.
 func (c *Client) CloseGroup(ctx context.Context, tenant, group, reason string) (GroupClosed, error) {
 	in := GroupCloseRequest{Tenant: tenant, Reason: reason}
 	return post[GroupClosed](ctx, c, "/v1/groups/"+segment(group)+"/close", in)

@@ -110,7 +110,7 @@ func (c *Client) dropGroupLocked(group string, err error) {
 }
 
 // Leave ends a membership and returns when the node knows. Leaving another group is no error.
-// With Config.Sync, a group that the user joined for good goes on until LeaveForGood.
+// With Config.Sync, Leave does not end a lasting membership: use LeaveForGood.
 func (c *Client) Leave(ctx context.Context, group string) error {
 	answer := make(chan error, 1)
 	c.mu.Lock()

@@ -64,7 +64,7 @@ func (s *Session) mayWait(f *wire.Frame) bool {
 	if f.Ack == wire.AckNone && s.openBytes.Load() == 0 {
 		return true
 	}
-	size := len(f.Payload) + openCost
+	size := len(f.Payload) + wire.RefBytes(f.Refs) + openCost
 	s.mu.Lock()
 	now, again := s.open[f.ID]
 	if f.Ack == wire.AckNone && !again {

@@ -43,8 +43,8 @@ func (b *batch) load() error {
 	)
 }
 
-// named returns a function that reads a message for Draft.Named. A client can name a hundred large
-// messages in a small frame. So the index stands in for each message that its author does not recall.
+// named returns the reader for Draft.Named. A small frame can name 100 large messages. So a message
+// is read only if it was recalled, or if its author recalls it now. Any other is an empty Change.
 func (b *batch) named() func(Place[hash]) (*Change, error) {
 	type recall struct {
 		Place[hash]
@@ -132,12 +132,11 @@ var nobody = make([]byte, 8)
 // chain has the latest messages of a sender, without their payloads. Their ids fall.
 type chain struct {
 	messages []*Change
-	next     At  // the message before them
-	bytes    int // that were read for them
+	next     At  // the next message to read; 0: none
+	bytes    int // read so far, with payloads
 }
 
-// The search for a repeated message holds up all other ops. The limits cover all messages that
-// a client can have without an answer.
+// These limits bound the search for a repeated message, which blocks all other ops.
 const (
 	mostRepeats     = 1 << 16
 	mostRepeatBytes = 64 << 20

@@ -18,9 +18,9 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 	case q.Rules:
 		r.Changes, err = s.allRules()
 	case q.Members:
-		r.Members, err = s.names(rowMember, conversation(q.Tenant, "", q.With))
+		r.Members, err = s.names(rowMember, conversation(q.Tenant, "", q.With), q.Most)
 	case q.Written && q.With == (Address{}):
-		r.Members, err = s.names(rowWritten, hashOfUser(q.Tenant, q.User))
+		r.Members, err = s.names(rowWritten, hashOfUser(q.Tenant, q.User), 0)
 	case q.With != (Address{}):
 		err = s.page(&q, &r)
 	default:
@@ -29,11 +29,13 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 	return r, err
 }
 
-// names returns the values of the rows that belong to a group or a user.
-func (s *State) names(kind byte, of hash) (names []string, err error) {
+// names returns the values of the rows that belong to a group or a user. most 0: all of them.
+func (s *State) names(kind byte, of hash, most int) (names []string, err error) {
 	in := key(kind, []hash{of})
 	for _, name := range s.rows(in, after(in), false, &err) {
-		names = append(names, string(name))
+		if names = append(names, string(name)); len(names) == most {
+			break
+		}
 	}
 	return names, err
 }
@@ -47,7 +49,7 @@ func (s *State) message(conv hash, seq Seq) (*Change, error) {
 	return s.change(at)
 }
 
-// indexed returns the change of a message, and its indexValue. The change is 0 if there is none.
+// indexed returns the At and indexValue of a message. At is 0 if there is no such message.
 func (s *State) indexed(conv hash, seq Seq) (At, []byte, error) {
 	in := key(rowIndex, []hash{conv}, uint64(seq))
 	k, v, err := s.row(in, after(in), false)
@@ -166,7 +168,7 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 		if err != nil {
 			return err
 		}
-		if r.Heads = append(r.Heads, head); len(r.Heads) == q.MaxHeads {
+		if r.Heads = append(r.Heads, head); len(r.Heads) == q.Most {
 			break
 		}
 	}
@@ -190,7 +192,7 @@ func (s *State) missed(q *Question, conv hash, m *Membership, r *Reply, list []A
 		if at > r.At {
 			continue
 		}
-		// Recalls do not count. So a recall is left out only together with a message.
+		// Only messages count. So a recall is left out only if a later message is, too.
 		if v[0] == byte(Send) && (q.Whole == 0 || at <= q.Whole) {
 			n++
 		}

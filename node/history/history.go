@@ -135,8 +135,8 @@ type Question struct {
 	// the user's messages there that are not recalled, also if the user has left. It serves to
 	// delete a user's data: clients must not set it.
 	Written bool `cbor:"14,keyasint,omitempty"`
-	// MaxHeads makes the reply leave out any further conversations. 0: no limit. Limit must be 0.
-	MaxHeads int `cbor:"15,keyasint,omitempty"`
+	// Most bounds the heads in the reply, or the members of a group; 0: no limit. Limit must be 0.
+	Most int `cbor:"15,keyasint,omitempty"`
 }
 
 // Reply answers a Question.
@@ -150,7 +150,7 @@ type Reply struct {
 	Members []string // users, or groups
 }
 
-// NoteFirst sets the First of each head from the changes. They belong to this user.
+// NoteFirst sets each head's First from r.Changes, as user sees them.
 func (r *Reply) NoteFirst(user string) {
 	first := map[Address]Seq{}
 	for i := range slices.Backward(r.Changes) {

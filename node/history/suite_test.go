@@ -115,6 +115,7 @@ func testGroups(erin, frank, grace *user) {
 	heads, missed, _ := erin.heads(start, 10)
 	erin.want("heads", heads+"; "+missed, "team last 2 read 1 seen 0 unread 1 first 2; f2:hello")
 	erin.want("members", len(erin.ask(history.Question{With: to("#team"), Members: true}).Members), "2")
+	erin.want("some members", len(erin.ask(history.Question{With: to("#team"), Members: true, Most: 1}).Members), "1")
 	frank.id++
 	frank.do(history.Op{Kind: history.Send, To: to("#team"), Sender: frank.sender, ID: frank.id, Refs: []history.Ref{{Kind: wire.ToGroup, To: "team", Seq: 2}}})
 	erin.want("what a message passes on", erin.page("#team", history.Question{Refs: 3}), "f2:hello")
@@ -173,7 +174,7 @@ func testRecall(heidi, ivan, judy *user) {
 	ivan.want("recalled", pass(ivan, good, history.Ref{To: "heidi", Seq: 1}), "gone")
 	ivan.want("never stored", pass(ivan, history.Ref{To: "heidi", Seq: 9}), "gone")
 	judy.want("not visible", pass(judy, history.Ref{To: "heidi", Seq: uint64(seq)}), "gone")
-	judy.want("one of two conversations", len(judy.ask(history.Question{MaxHeads: 1}).Heads), "1")
+	judy.want("one of two conversations", len(judy.ask(history.Question{Most: 1}).Heads), "1")
 	judy.want("the message", judy.page("ivan", history.Question{}), "i1:see")
 	judy.want("what it passes on", judy.page("ivan", history.Question{Refs: 1}), "h2:fine")
 }

@@ -88,7 +88,7 @@ func (l *line) add(op history.Op, timeout time.Duration, answer func(history.Ans
 	work.Wake(l.news)
 }
 
-func cost(op *history.Op) int { return 200 + len(op.Payload) }
+func cost(op *history.Op) int { return 200 + len(op.Payload) + wire.RefBytes(op.Refs) }
 
 // take removes a request, or returns nil if it was answered already.
 func (l *line) take(ref uint64) *request {

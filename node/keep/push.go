@@ -146,7 +146,7 @@ func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, e
 	if m.To.Kind != wire.ToGroup {
 		return []string{m.To.Name}, nil
 	}
-	r, err := p.store.Ask(ctx, history.Question{Tenant: m.Tenant, With: m.To, Members: true}, 0)
+	r, err := p.store.Ask(ctx, history.Question{Tenant: m.Tenant, With: m.To, Members: true, Most: pushMembers + 1}, 0)
 	if len(r.Members) > pushMembers {
 		return []string{""}, nil
 	}
@@ -198,13 +198,13 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error
 	return nil
 }
 
-// pushHeads bounds the conversations that count for a badge. A shop may have a million, and the
-// events of all other users would wait for them.
+// pushHeads bounds the conversations that count for a badge. One user with a million of them would
+// delay all events.
 const pushHeads = 5000
 
 // tell adds an event for each message that a user has not read.
 func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
-	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, MaxHeads: pushHeads}, 0)
+	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Most: pushHeads}, 0)
 	if err != nil {
 		return err
 	}
@@ -213,7 +213,17 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 		read[h.To], unread = h.Read, unread+h.Unread
 	}
 	for _, m := range messages {
-		if !m.Gone && m.Seq > read[m.Seen(user.ID)] {
+		with := m.Seen(user.ID)
+		if _, counted := read[with]; !counted && len(r.Heads) == pushHeads {
+			one, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: with}, 0)
+			if err != nil {
+				return err
+			}
+			for _, h := range one.Heads {
+				read[with], unread = h.Read, unread+h.Unread
+			}
+		}
+		if !m.Gone && m.Seq > read[with] {
 			p.events = append(p.events, p.event(user, m, unread))
 		}
 	}

@@ -175,3 +175,18 @@ func TestLongTextIsCut(t *testing.T) {
 		t.Error("the event does not say so")
 	}
 }
+
+// TestManyConversations: the badge counts only some conversations. Marks count in all of them.
+func TestManyConversations(t *testing.T) {
+	p := newPhones(t)
+	for i := range 2 * pushHeads {
+		p.say("shop", fmt.Sprint(i), "offer")
+	}
+	p.pusher.at = p.state.Last()
+	for i := range 20 {
+		p.say(fmt.Sprint(i), "shop", "read")
+		p.do(history.Op{Kind: history.Read, From: "shop", To: history.Address{Name: fmt.Sprint(i)}, Seq: 2})
+	}
+	p.say("20", "shop", "unread")
+	p.after(0, p.state.Last(), "shop unread 1")
+}

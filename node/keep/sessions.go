@@ -51,7 +51,7 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 var reasons = map[wire.Code]string{
 	wire.BadRequest: "another message has this id: take a new id for each message",
 	wire.Gone:       "the message, or one that it passes on, was recalled, deleted or never stored",
-	wire.OutOfOrder: "a message with a higher id came first. If this one is a repeat, it was deleted or lies too far back",
+	wire.OutOfOrder: "a message with a higher id was stored first. If this is a very late retry, the original may be stored: check the history",
 }
 
 // Do brings an op to the writer. answer is called once, from any goroutine. With wire.Timeout the
@@ -108,7 +108,7 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	id := f.ID
 	if kind, is := opKinds[f.Type]; is {
 		if kind == history.Join || kind == history.Leave {
-			f.Kind, f.Seq = wire.ToGroup, 0 // a database would refuse a huge number, and its whole batch
+			f.Kind, f.Seq = wire.ToGroup, 0 // PostgreSQL would fail the whole batch for a huge Seq
 		}
 		op := opOf(s, f, kind)
 		answer := func(a history.Answer, why *wire.Error) { s.Ended(id, outcome(a, why)) }
@@ -178,7 +178,7 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *live) {
 	if wire.Epoch(c.At).Generation() != wire.Epoch(k.position.Load()).Generation() {
-		k.begins(c.At) // a restored backup changes memberships without a change for each
+		k.begins(c.At) // a restore changes memberships without Join or Leave changes
 	}
 	k.position.Store(uint64(c.At)) // first, so that a new reader asks the store for this change
 	if c.Kind == 0 {

@@ -32,7 +32,7 @@ type writer struct {
 	enough  chan struct{} // gets a token when a pause may end early; capacity 1
 	lines   sync.Map      // has each *served as a key
 
-	fenced atomic.Bool // the database refused this node's last attempt to lead
+	fenced atomic.Bool // the database has refused this node as its writer
 
 	leads  chan struct{} // full while lead runs, which takes time
 	term   uint64        // owned by lead: this node writes in it
@@ -76,7 +76,7 @@ func (w *writer) append(all []written) {
 	for len(all) > 0 {
 		size, n := 0, 0
 		for ; n < len(all) && size < batchBytes; n++ {
-			size, senders = size+len(all[n].op.Payload), senders|bit(&all[n].op)
+			size, senders = size+len(all[n].op.Payload)+wire.RefBytes(all[n].op.Refs), senders|bit(&all[n].op)
 		}
 		w.awaited.Store(senders)
 		stored, all = w.store(all[:n]), all[n:]
@@ -135,7 +135,12 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		}
 	}
 	if c := w.k.copy.Load(); c != nil && len(ops) > 0 {
-		c.Append(ops, done)
+		c.Append(ops, func(answers []history.Answer, err error) {
+			if c.sql != nil && errors.Is(err, history.ErrNotWriter) {
+				w.fenced.Store(true) // lead asks the database again
+			}
+			done(answers, err)
+		})
 	} else {
 		done(nil, history.ErrNotWriter)
 	}
@@ -156,8 +161,7 @@ func (w *writer) add(r written) error {
 	return nil
 }
 
-// refuse answers an op that must not be stored. A full store takes only ops whose number is bounded
-// by its messages and members.
+// refuse answers an op that must not be stored. A full store refuses messages and joins.
 func (w *writer) refuse(r written) bool {
 	switch {
 	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
@@ -276,7 +280,7 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	switch {
 	case !now.Leading:
 		return 0, history.ErrNotWriter
-	case now.Term == w.term:
+	case now.Term == w.term && !w.fenced.Load():
 		return w.term, nil
 	}
 	if c.sql != nil {
@@ -306,7 +310,7 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	return w.term, nil
 }
 
-const fencedText = "the database has had a later writer. Give each cluster its own database. " +
+const fencedText = "another cluster has written to this database. Give each cluster its own database. " +
 	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
 
 // watch returns when this node no longer writes in a term. If it leads again, it may have lost some

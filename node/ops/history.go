@@ -30,11 +30,16 @@ func (o *Ops) askHistory(ctx context.Context, q history.Question) (history.Reply
 
 // store carries out ops and waits for all of them. It returns the first error.
 func (o *Ops) store(ctx context.Context, all ...history.Op) error {
-	answers, err := o.Keeper.DoAll(ctx, historyWait, all...)
-	for _, a := range answers {
-		err = cmp.Or(err, refusal(a.Code))
+	for some := range slices.Chunk(all, history.MaxPage) { // clients need room on the line, too
+		answers, err := o.Keeper.DoAll(ctx, historyWait, some...)
+		for _, a := range answers {
+			err = cmp.Or(err, refusal(a.Code))
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func refusal(c wire.Code) error {

@@ -448,7 +448,7 @@ export class Client {
    * until `leave`.
    */
   join(group: string): Promise<void>;
-  /** With `sync`, a group that the user joined for good goes on until `leaveForGood`. */
+  /** With `sync`, this does not end a lasting membership: use `leaveForGood`. */
   leave(group: string): Promise<void>;
   /**
    * Reports to listener which of ids are online: first the present states, then every change. The

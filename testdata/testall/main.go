@@ -1,6 +1,6 @@
 // Command testall runs several "go test" at the same time. At the end it prints what failed, what
-// was skipped, and which tests were slowest. "make test" uses it. Each argument is the argument list
-// of one run. It may begin with a variable for the environment:
+// was skipped, and which tests were slowest. "make test" uses it. Each argument is the argument
+// list of one run. It may begin with a variable for the environment:
 //
 //	go run ./testdata/testall "-race ./mesh/..." "CGO_ENABLED=0 ./cli"
 package main

@@ -60,8 +60,8 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 		})
 	case q.Members:
 		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-			b.Queue("select substr(who, $2) from imroute.member where conversation = $1", conversation(q.Tenant, "", q.With), utf8.RuneCountInString(q.Tenant)+2).
-				Query(into(&r.Members, pgx.RowTo[string]))
+			b.Queue("select substr(who, $2) from imroute.member where conversation = $1 limit nullif($3::bigint, 0)",
+				conversation(q.Tenant, "", q.With), utf8.RuneCountInString(q.Tenant)+2, q.Most).Query(into(&r.Members, pgx.RowTo[string]))
 		})
 	case q.Written && q.With == (history.Address{}):
 		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
@@ -146,7 +146,8 @@ func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, 
 	size, message := 0, some("select * from imroute.change where conversation = $1 and place = $2 and kind = 1", "asc")
 	for _, ref := range of[0].Refs { // one at a time: all of them could have 100 MiB
 		conv := conversation(tenant, history.UserOf(of[0].Author), history.Address{Kind: ref.Kind, Name: ref.To})
-		found, _ := s.pool.Query(ctx, message, conv, num(ref.Seq)) // AppendRows returns the error
+		// This mode keeps no plan, see planFresh. AppendRows returns the error.
+		found, _ := s.pool.Query(ctx, message, pgx.QueryExecModeCacheDescribe, conv, num(ref.Seq))
 		n := len(rows)
 		if rows, err = pgx.AppendRows(rows, found, pgx.RowToStructByPos[row]); len(rows) > n {
 			size += len(rows[n].Payload)
@@ -165,7 +166,7 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 	var rows []row
 	var gone []string
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(heads+" limit nullif($4::bigint, 0)", me, q.User, num(q.Since), q.MaxHeads).Query(into(&r.Heads, headOf(q.User)))
+		b.Queue(heads+" limit nullif($4::bigint, 0)", me, q.User, num(q.Since), q.Most).Query(into(&r.Heads, headOf(q.User)))
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
 				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
@@ -200,7 +201,7 @@ const left = `
 	where kind = 5 and split_part(author, '/', 1) = $2 and at > $3 and left(conversation, $4) = $5
 	and not exists (select 1 from imroute.member where who = $1 and conversation = c.conversation)`
 
-// mostOfOne is how many changes of one conversation a reply has.
+// mostOfOne bounds the changes of one conversation in a reply.
 const mostOfOne = 2 * history.MaxPage
 
 // endEarly ends a reply where a conversation may have more changes than the query returned.

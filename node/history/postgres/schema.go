@@ -91,7 +91,7 @@ func (s *Store) prepare(ctx context.Context) error {
 		return fmt.Errorf("the database is PostgreSQL %s: stored conversations need version %d or later", v, oldest)
 	}
 	if e := c.Conn().PgConn().ParameterStatus("server_encoding"); e != "UTF8" {
-		return fmt.Errorf("its encoding is %s, which cannot store all names: create it with the encoding UTF8", e)
+		return fmt.Errorf("the encoding is %s: create the database with the encoding UTF8", e)
 	}
 	for try := 0; ; try++ {
 		var found int

@@ -100,7 +100,9 @@ function opened(c) {
 async function goTo(name) {
   const group = name.startsWith("#") && `room:${name.slice(1)}`;
   try {
-    if (group) await client.joinForGood(group);
+    const member = conversations.all.has(`group ${group}`);
+    // A full store refuses each join, also that of a member.
+    if (group) await client.joinForGood(group).catch((err) => (member && err.reason === "full") || Promise.reject(err));
     await conversations.choose(conversations.get(group ? { kind: "group", to: group } : { kind: "client", to: name }));
   } catch (err) {
     note(`${name} cannot be opened: ${err.message}`, "bad");

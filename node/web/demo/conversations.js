@@ -23,7 +23,7 @@ export class Conversations {
   all = new Map();
   open = null;
 
-  /** opens is called with each conversation that the user chooses, closes when the user has left it. */
+  /** opens gets each chosen conversation. closes runs when the user leaves the open one. */
   constructor(client, opens, closes) {
     this.client = client;
     this.me = userOf(client.id);
