@@ -189,7 +189,7 @@ func (c *Config) validate() error {
 	case c.MaxPayload < 1 || c.MaxPayload > 16<<20:
 		return fmt.Errorf("max-payload is %d: want 1 to %d bytes", c.MaxPayload, 16<<20)
 	case c.StoreMax > 0 && c.StoreMax < minStoreMax:
-		return fmt.Errorf("store-max is %d: want at least %d bytes, or 0 for no limit", c.StoreMax, minStoreMax)
+		return fmt.Errorf("store-max is %d: want at least %dMiB, or 0 for no limit", c.StoreMax, minStoreMax>>20)
 	case c.Idle < 100*time.Millisecond:
 		return fmt.Errorf("idle is %v: want at least 100ms", c.Idle)
 	case c.DiskTimeout < 100*time.Millisecond || c.DiskTimeout > time.Hour:

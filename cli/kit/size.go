@@ -17,7 +17,7 @@ func (s Size[T]) Set(text string) error {
 	switch {
 	// The parser skips commas, so it would read 1,5GB as 15 GB.
 	case err != nil || strings.Contains(text, ","):
-		return errors.New("want a size such as 4096, 1.5MB or 10GiB")
+		return errors.New("want a size such as 4096, 1.5MB or 2GiB")
 	case T(n) < 0 || uint64(T(n)) != n:
 		return errors.New("this size is too large")
 	}

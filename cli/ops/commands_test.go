@@ -248,7 +248,7 @@ func TestExitCodes(t *testing.T) {
 		{"history recall bob 7", kit.ExitError, "", "name the conversation"},
 		{"history recall bob last --with alice", kit.ExitError, "", "want the number of a message"},
 		{"history forget bob", kit.ExitError, "", "add --yes"},
-		{"store keep --age 30d", kit.ExitError, "", "delete all stored messages of everything"},
+		{"store keep --age 30d", kit.ExitError, "", "beyond an age of 30d in each conversation"},
 		{"store keep --age soon", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --age 300y", kit.ExitError, "", "want a time such as 12h, 30d or 1y"},
 		{"store keep --count 0", kit.ExitError, "", "use --forever to keep everything"},

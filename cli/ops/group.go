@@ -180,7 +180,7 @@ the group, too. "group members --lasting" lists these users, and "group remove" 
 				return c.CloseGroup(ctx, tenant, args[0], reason)
 			}, func(r admin.GroupClosed) {
 				printMissing(a, r.Errors)
-				a.Printf("%s is closed: %d members were removed\n", args[0], r.Count)
+				a.Printf("%s is closed: %d members were removed; lasting members stay\n", args[0], r.Count)
 			})
 		},
 	}

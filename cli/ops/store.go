@@ -147,7 +147,7 @@ good, on all nodes, within some minutes.`,
 	f.StringVar(&o.rule.Group, "group", "", "the rule is for this group")
 	f.StringVar(&o.age, "age", "", "delete older messages: 12h, 30d, 1y")
 	f.Uint32Var(&o.rule.Count, "count", 0, "most messages of each conversation")
-	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "payload bytes to keep in each conversation, such as 10MB")
+	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "payload bytes to keep in each conversation, such as 10MB; at most 4GB")
 	f.BoolVar(&o.forever, "forever", false, "delete nothing, whatever wider rules say")
 	f.BoolVar(&o.unset, "unset", false, "remove the rule, so that the next wider one applies")
 	return c
@@ -166,7 +166,11 @@ func (o *keepOptions) list(rules []admin.StoreRule) {
 		return text
 	}
 	for _, r := range rules {
-		t.Row(r.Tenant, r.Group, limit(r.AgeSeconds, ageText(r.AgeSeconds)), limit(r.Count, fmt.Sprint(r.Count)), limit(r.Bytes, fmt.Sprint(r.Bytes)))
+		age := limit(r.AgeSeconds, ageText(r.AgeSeconds))
+		if r.AgeSeconds|r.Count|r.Bytes == 0 {
+			age = "for ever"
+		}
+		t.Row(r.Tenant, r.Group, age, limit(r.Count, fmt.Sprint(r.Count)), limit(r.Bytes, fmt.Sprint(r.Bytes)))
 	}
 	o.Print(t.String())
 }
@@ -192,7 +196,7 @@ func (o *keepOptions) change(ctx context.Context, limited bool) error {
 			return kit.Usage("", "a limit of 0 is none: use --forever to keep everything")
 		}
 		done = "the rule is now " + limitsText(o.rule) + "; what exceeds it is deleted within some minutes"
-		if err := o.Confirm(ctx, "delete all stored messages of "+of+" beyond "+limitsText(o.rule)+", now and in the future?"); err != nil {
+		if err := o.Confirm(ctx, of+": delete the messages beyond "+limitsText(o.rule)+" in each conversation, now and in the future?"); err != nil {
 			return err
 		}
 	}

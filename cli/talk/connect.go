@@ -162,6 +162,8 @@ func (o *connectOptions) showChange(c client.Change) {
 	case c.Recalled != nil:
 		m := c.Recalled
 		o.Event(connectEvent{Event: "recalled", From: m.From, With: m.With.Name(), Seq: m.Seq, At: m.At}, "* %s: %s has recalled %d\n", m.With.Name(), m.From, m.Seq)
+	case c.Left != nil:
+		o.showLeft(c.Left.With.Name(), wire.Errorf(wire.Left, "the lasting membership has ended"))
 	}
 }
 

@@ -129,8 +129,11 @@ func (o *sendOptions) run(ctx context.Context, text string) error {
 	var refs []client.Ref
 	for _, ref := range o.passOn {
 		part := refForm.FindStringSubmatch(ref)
-		if part == nil || !o.keep {
-			return kit.Usage("", "--pass-on %q: want user/NAME/NUMBER or group/NAME/NUMBER, and --keep", ref)
+		switch {
+		case part == nil:
+			return kit.Usage("", "--pass-on %q: want user/NAME/NUMBER or group/NAME/NUMBER", ref)
+		case !o.keep:
+			return kit.Usage("", "--pass-on needs --keep")
 		}
 		seq, _ := strconv.ParseUint(part[3], 10, 64) // 19 digits fit
 		refs = append(refs, client.Ref{Kind: map[string]wire.Kind{"user": wire.ToClient, "group": wire.ToGroup}[part[1]], To: part[2], Seq: seq})
@@ -246,7 +249,7 @@ func (o *sendOptions) show(r client.Result, err error) error {
 		if o.to == "" {
 			return kit.CodeError(r.Code, "no recipient is online", "")
 		}
-		return kit.CodeError(r.Code, o.to+" is not connected anywhere", "connect it with \""+o.Program()+" client connect --as "+kit.Quoted([]string{o.to})+o.TenantFlag()+"\"")
+		return kit.CodeError(r.Code, o.to+" is not connected anywhere", "connect it with \""+o.Program()+" client connect --as "+kit.Quoted([]string{o.to})+o.TenantFlag()+"\", or store the message with --keep")
 	case wire.Unavailable, wire.NoQuorum:
 		return kit.CodeError(r.Code, r.Text, "nothing was delivered: see \""+o.Program()+" cluster status\" and try again")
 	case wire.TooLarge:

@@ -51,7 +51,8 @@ func refusal(c wire.Code) error {
 	case wire.Full:
 		return wire.Errorf(wire.Full, "the store has no room: `imctl cluster health` says what to do")
 	case wire.Forbidden:
-		return admin.Errorf(admin.StatusForbidden, "only its sender can recall a message, and only a member can mark it as read").WithHint("name that user")
+		return admin.Errorf(admin.StatusForbidden, "the message or the conversation does not belong to this user").
+			WithHint("only its sender can recall a message, and only a user of the conversation can mark it as read")
 	}
 	return &wire.Error{Code: c}
 }

@@ -82,7 +82,16 @@ func fieldWants(t reflect.Type) string {
 		return "text"
 	case reflect.Uint32:
 		return "a whole number from 0 to 4294967295"
+	case reflect.Uint64:
+		return `a whole number in quotes, such as "412"`
+	case reflect.Uint8: // a wire.Kind
+		return `a name, such as "user" or "group"`
+	case reflect.Struct:
+		return "an object"
 	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Struct {
+			return "a list of objects"
+		}
 		return "a list of texts"
 	case reflect.Pointer:
 		return fieldWants(t.Elem())

@@ -83,6 +83,8 @@ func TestBadInput(t *testing.T) {
 		{"POST", "/v1/messages", `{"to":"a","\ud800":1}`, 400, `invalid surrogate pair`},
 		{"POST", "/v1/messages", `{"to":"a","payload":[1]}`, 400, `field "payload": want text, not a list`},
 		{"POST", "/v1/messages", `{"to":"a","payload":{"x":1}}`, 400, `field "payload": want text, not an object`},
+		{"POST", "/v1/messages", `{"to":"a","payload":"","refs":[{"seq":3}]}`, 400, `field "refs/0/seq": want a whole number in quotes`},
+		{"POST", "/v1/messages", `{"to":"a","payload":"","refs":[{"kind":3}]}`, 400, `field "refs/0/kind": want a name`},
 		{"POST", "/v1/messages/many", `{"to":"a","payload":""}`, 400, `field "to": want a list of texts, not text`},
 		{"POST", "/v1/messages/many", `{"to":["a",1],"payload":""}`, 400, `field "to/1": want text, not a number`},
 		{"POST", "/v1/presence", `{"Clients":["a"]}`, 400, `known are tenant, clients`},
