@@ -117,3 +117,37 @@ func TestDeadlinesAfterTheHello(t *testing.T) {
 		t.Errorf("time left %v", left)
 	}
 }
+
+// TestFirstMessageIsLate: the first message of a lane waits in the network beyond its time-out.
+func TestFirstMessageIsLate(t *testing.T) {
+	var now atomic.Int64
+	from, to := newRecorder(), newRecorder()
+	from.clock, to.clock = &now, &now
+	to.reply = func(*Session, uint64, *wire.Forward) (wire.Code, uint64) {
+		t.Error("the message has arrived")
+		return 0, 0
+	}
+	a, b := newSession(t, from, nil), newSession(t, to, nil)
+	ca, cb := net.Pipe()
+	slow := &slowReader{Conn: cb, has: make(chan struct{}), goOn: make(chan struct{})}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan struct{})
+	go func() { defer close(ended); _, _ = join(ctx, a, b, ca, slow) }()
+	defer func() { cancel(); <-ended }()
+
+	// A message in the other direction shows that b has read all that a wrote at the start.
+	if _, err := b.Send(forward(1, 8), nil); err != nil {
+		t.Fatal(err)
+	}
+	to.awaitAcked(t, 1)
+	slow.hold.Store(true)
+	m := forward(1, 8)
+	m.LeftMS = 1000
+	if _, err := a.Send(m, nil); err != nil {
+		t.Fatal(err)
+	}
+	<-slow.has
+	now.Add(int64(3 * time.Second))
+	slow.goOn <- struct{}{}
+	from.awaitAcked(t, 1)
+}

@@ -69,6 +69,11 @@ func (a *attachment) tryDirectLocked() bool {
 // write is the writer of a stream. It writes statuses first, then the ack that they allow, then
 // messages.
 func (a *attachment) write(resume []byte) error {
+	// The peer learns this node's clock now. Otherwise a first message that waits in the network
+	// would look fresh.
+	if now, agreed := a.s.cfg.Handler.Clock(); agreed {
+		resume = appendNumbers(resume, kindClock, uint64(now/time.Millisecond))
+	}
 	if _, err := a.stream.Write(resume); err != nil {
 		return err
 	}
