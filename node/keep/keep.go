@@ -68,6 +68,7 @@ type Keeper struct {
 	line     line
 	writer   writer
 	position atomic.Uint64 // the last change that the sessions here have got
+	told     atomic.Uint64 // the last change in a reply of the writer; no later reply lacks it
 	full     atomic.Bool   // this node's copy has no room
 	wanted   history.At    // owned by keepCopy: a position that the copy did not have, see tend
 	isMember bool          // likewise: NoteMember was called
@@ -194,8 +195,8 @@ func (k *Keeper) found() *wire.Error {
 // errStarting means that this node may not know the settings of the cluster yet.
 var errStarting = wire.Errorf(wire.Unavailable, "this node is starting, or cut off from the others: try again")
 
-// Ask answers a question. The reply has every change up to the present position. With fresh, it has
-// everything that was stored before the call.
+// Ask answers a question. The reply has every change up to the present position, and every change
+// that an earlier reply had. With fresh, it has everything that was stored before the call.
 func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (history.Reply, error) {
 	if wrong := k.wrongStore(); wrong != nil {
 		return history.Reply{}, wrong
@@ -212,7 +213,7 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 	case <-ctx.Done():
 		return history.Reply{}, context.Cause(ctx)
 	}
-	known, writer := history.At(k.position.Load()), k.line.writer()
+	known, writer := history.At(max(k.position.Load(), k.told.Load())), k.line.writer()
 	if c := k.copy.Load(); c != nil && (writer == k.cfg.Self || !fresh) {
 		r, err := c.Ask(ctx, q, known)
 		if !errors.Is(err, history.ErrBehind) {
@@ -224,6 +225,9 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 	}
 	var r history.Reply
 	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallHistory, &askRequest{q, known}, &r)
+	for told := k.told.Load(); told < uint64(r.At) && !k.told.CompareAndSwap(told, uint64(r.At)); {
+		told = k.told.Load()
+	}
 	return r, err
 }
 

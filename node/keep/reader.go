@@ -114,8 +114,11 @@ func (k *Keeper) Closed(s Session) {
 // begins notes from where on the writer's changes come. If some are left out, all readers ask the
 // store for what they missed.
 func (k *Keeper) begins(at history.At) {
-	if at == history.At(k.position.Swap(uint64(at))) {
+	switch was := history.At(k.position.Swap(uint64(at))); {
+	case at == was:
 		return
+	case at < was: // the database was set back
+		k.told.Store(0)
 	}
 	k.mu.Lock()
 	all := slices.Concat(slices.Collect(maps.Values(k.readers))...)
