@@ -98,7 +98,8 @@ func (s *State) page(q *Question, r *Reply) error {
 		if err != nil {
 			return err
 		}
-		if c != nil && (!q.Written || UserOf(c.From) == q.User) { // the index has only part of a hash
+		// The index has only part of the author's hash.
+		if c != nil && (!q.Written || UserOf(c.From) == q.User) {
 			r.Changes = append(r.Changes, *c)
 			size += c.size()
 		}

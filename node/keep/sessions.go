@@ -108,7 +108,8 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	id := f.ID
 	if kind, is := opKinds[f.Type]; is {
 		if kind == history.Join || kind == history.Leave {
-			f.Kind, f.Seq = wire.ToGroup, 0 // PostgreSQL would fail the whole batch for a huge Seq
+			// PostgreSQL would fail the whole batch for a huge Seq.
+			f.Kind, f.Seq = wire.ToGroup, 0
 		}
 		op := opOf(s, f, kind)
 		answer := func(a history.Answer, why *wire.Error) { s.Ended(id, outcome(a, why)) }
@@ -124,7 +125,8 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 			})
 			return
 		case history.Leave:
-			groups.Leave(group) // a session that follows the group stays until the op takes effect
+			// A session that follows the group stays until the op takes effect.
+			groups.Leave(group)
 		}
 		k.Do(op, defaultTimeout, answer)
 		return

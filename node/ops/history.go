@@ -175,7 +175,7 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 		case h.To.Kind == wire.ToGroup:
 			out.Groups++
 			op.Kind = history.Leave
-		case len(ends) >= history.MaxPage: // an exact count could take longer than the call may last
+		case len(ends) >= history.MaxPage: // an exact count would take too long
 			out.Direct++
 		default:
 			last, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: h.To, Limit: 1})

@@ -150,7 +150,8 @@ func (s *Store) checkFolder() error {
 		return bad("the last entry of the Raft log: %v", err)
 	}
 	s.hadState = snap > 0 || last > 0
-	if term, _ := s.stable.getUint64(keyTerm); term == 1 && !s.hadState { // the loop below reports errors
+	term, _ := s.stable.getUint64(keyTerm) // the loop below reports errors
+	if term == 1 && !s.hadState {
 		// Only Bootstrap writes term 1, and then the first entry. The process ended in between.
 		// With that term, Raft would refuse another Bootstrap, and never have a leader.
 		if err := guard(func() error { return s.disk.db.Set([]byte(keyTerm), sealValue(keyTerm, make([]byte, 8))) }); err != nil {
