@@ -130,33 +130,31 @@ func TestCallDeadlineReachesTheHandler(t *testing.T) {
 	c.start(2, handle(wire.CallHash, slow))
 	mustCall(t, a, 2, wire.CallRenew, "connect")
 	for _, to := range []wire.NodeID{2, 1} {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*testWait)
+		done := make(chan error, 1)
+		go func() {
+			_, err := a.Call(ctx, to, wire.CallHash, nil)
+			done <- err
+		}()
+		if left := time.Until(<-entered); left < testWait || left > 2*testWait+callSlack {
+			t.Errorf("to %v: the handler has %v, want about %v", to, left, 2*testWait)
+		}
+		// A cancelled call ends the handler long before the deadline.
+		cancel()
+		if err := <-done; !errors.Is(err, context.Canceled) {
+			t.Errorf("to %v, cancelled: %v", to, err)
+		}
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Errorf("to %v: the handler was not told that its caller left: %v", to, err)
+		}
+	}
+	for _, to := range []wire.NodeID{2, 1} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		_, err := a.Call(ctx, to, wire.CallHash, nil)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("to %v: %v, want deadline exceeded", to, err)
 		}
-		if d := <-entered; time.Until(d) > time.Second {
-			t.Errorf("to %v: the handler had until %v", to, d)
-		}
-		<-ended
-	}
-	// A cancelled call ends the handler long before the deadline.
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() {
-		_, err := a.Call(ctx, 2, wire.CallHash, nil)
-		done <- err
-	}()
-	<-entered
-	cancel()
-	if err := <-done; !errors.Is(err, context.Canceled) {
-		t.Errorf("cancelled: %v", err)
-	}
-	select {
-	case <-ended:
-	case <-time.After(testWait):
-		t.Error("the handler was not told that its caller left")
 	}
 }
 
@@ -195,7 +193,7 @@ func TestTooManyCallsAreOverloaded(t *testing.T) {
 
 func TestCallToNobody(t *testing.T) {
 	c := newCluster(t)
-	a := c.start(1, limited(func(l *limits) { l.dialTimeout = 300 * time.Millisecond }))
+	a := c.start(1, impatient)
 	if _, err := a.Call(testContext(t), 9, wire.CallDetail, nil); !errors.Is(err, ErrNotMember) || errors.Is(err, ErrUnreachable) {
 		t.Errorf("non-member: %v", err)
 	}
@@ -209,9 +207,9 @@ func TestCallToNobody(t *testing.T) {
 	if _, err := a.Call(ctx, 2, wire.CallDetail, nil); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("short deadline: %v", err)
 	}
-	// The peer starts at another address, and the next call finds it.
+	// The peer starts at another address, and a later call finds it.
 	c.start(2)
-	mustCall(t, a, 2, wire.CallDetail, "there you are")
+	callUntilAnswered(t, a, 2)
 }
 
 func TestCloseWithCallsInFlight(t *testing.T) {

@@ -75,7 +75,6 @@ type Config struct {
 
 const (
 	keepAlive      = time.Second            // time between signs of life on an idle connection
-	idleTimeout    = 3 * time.Second        // a connection ends after this silence
 	retryMin       = 25 * time.Millisecond  // first pause between attempts to connect
 	retryMax       = time.Second            // longest pause
 	lanePause      = 100 * time.Millisecond // before a lane's stream is opened again
@@ -91,12 +90,18 @@ const (
 // limits are the same on every node. Tests change them before Open.
 type limits struct {
 	dialTimeout time.Duration // for one attempt to connect, and for the hello of an accepted connection
+	idleTimeout time.Duration // a connection ends after this silence
+	twinWait    time.Duration // for the answer of a node's former process; see slot.twin
+	retireMin   time.Duration // a replaced connection stays so long, for streams that are under way
 	callTimeout time.Duration // for calls whose context has no deadline
 	maxMessage  int           // size of a request and of an answer in bytes
 	maxCalls    int           // calls of one peer in progress; further calls get wire.Overloaded
 }
 
-var defaultLimits = limits{dialTimeout: 2 * time.Second, callTimeout: 5 * time.Second, maxMessage: 4 << 20, maxCalls: 256}
+var defaultLimits = limits{
+	dialTimeout: 2 * time.Second, idleTimeout: 3 * time.Second, twinWait: 1500 * time.Millisecond, retireMin: 500 * time.Millisecond,
+	callTimeout: 5 * time.Second, maxMessage: 4 << 20, maxCalls: 256,
+}
 
 // complete sets defaults and checks the fields.
 func (c *Config) complete() error {

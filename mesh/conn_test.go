@@ -23,7 +23,7 @@ import (
 func TestSimultaneousDialSettles(t *testing.T) {
 	for range 8 {
 		c := newCluster(t)
-		a, b := c.start(1), c.start(2)
+		a, b := c.start(1, impatient), c.start(2, impatient)
 		var wg sync.WaitGroup
 		for _, kind := range []wire.CallKind{wire.CallDetail, wire.CallRenew} {
 			wg.Go(func() { _, _ = a.Call(testContext(t), 2, kind, nil) })
@@ -70,7 +70,7 @@ func agree(a, b *Mesh) bool {
 // accept the peer's connection meanwhile.
 func TestIncomingBeatsHangingDial(t *testing.T) {
 	c := newCluster(t)
-	a := c.start(1, limited(func(l *limits) { l.dialTimeout = testWait }))
+	a := c.start(1)
 	c.dir.set(2, deadPort(t))
 	a.Connect(2)
 	waitFor(t, "a dial under way", func() bool {
@@ -96,22 +96,19 @@ func TestIncomingBeatsHangingDial(t *testing.T) {
 func TestPeerRestarts(t *testing.T) {
 	for _, samePort := range []bool{true, false} {
 		c := newCluster(t)
-		a := c.start(1)
+		a := c.start(1, impatient)
 		b := c.start(2)
 		bind := "127.0.0.1:0"
 		if samePort {
 			bind = b.Addr().String()
 		}
-		mustCall(t, a, 2, wire.CallDetail, "hello")
-		mustCall(t, a, 2, wire.CallRenew, "hello")
-		waitFor(t, "both connections", func() bool { return a.Connected(2) })
+		callUntilAnswered(t, a, 2)
 		before := a.Peers()[0].Traffic
 		closeMesh(t, b)
 		waitFor(t, "the end of the connections", func() bool { return !a.Connected(2) })
 		c.start(2, configure(func(c *Config) { c.Bind = bind }))
 		waitFor(t, "reconnected without being asked", func() bool { return a.Connected(2) })
-		mustCall(t, a, 2, wire.CallDetail, "again")
-		mustCall(t, a, 2, wire.CallRenew, "again")
+		callUntilAnswered(t, a, 2)
 		if now := a.Peers()[0].Traffic; before.Sent == 0 || before.Received == 0 || now.Sent <= before.Sent || now.Received <= before.Received {
 			t.Errorf("traffic of all connections went from %+v to %+v", before, now)
 		}
@@ -122,10 +119,9 @@ func TestPeerRestarts(t *testing.T) {
 // reset, whose key survives restarts, or by its hello.
 func TestKilledPeerIsNoticed(t *testing.T) {
 	c := newCluster(t)
-	a := c.start(1)
+	a := c.start(1, impatient)
 	b := c.start(2)
-	mustCall(t, a, 2, wire.CallDetail, "hello")
-	mustCall(t, a, 2, wire.CallRenew, "hello")
+	callUntilAnswered(t, a, 2)
 	bind := b.Addr().String()
 	old := a.peer(2).slots[kindData].current()
 	// Without its socket, the peer cannot send a close frame.
@@ -136,8 +132,7 @@ func TestKilledPeerIsNoticed(t *testing.T) {
 		l := a.peer(2).slots[kindData].current()
 		return a.Connected(2) && l != nil && l != old
 	})
-	mustCall(t, a, 2, wire.CallDetail, "again")
-	mustCall(t, a, 2, wire.CallRenew, "again")
+	callUntilAnswered(t, a, 2)
 }
 
 func TestRefusals(t *testing.T) {

@@ -41,7 +41,7 @@ func connect(
 		return nil, nil, err
 	}
 	tlsConf, check := clientTLS(id, kind.alpn(), want)
-	conf := quicConfig(defaultLimits.dialTimeout)
+	conf := defaultLimits.quicConfig()
 	if kind == kindBytes {
 		conf = forBytes(conf)
 	}

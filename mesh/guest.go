@@ -104,7 +104,7 @@ func dialGuest(ctx context.Context, s *socket, addr string, key []byte, number u
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, defaultLimits.dialTimeout, errNoAnswer)
 	defer cancel()
-	conf := quicConfig(defaultLimits.dialTimeout)
+	conf := defaultLimits.quicConfig()
 	if bulk != 0 {
 		conf = forBytes(conf)
 	}

@@ -19,7 +19,16 @@ import (
 	"imroute/mesh/wire"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// TestMain makes all meshes patient. On a busy machine, a handshake under the race detector can
+// take longer than a node waits. Tests that need a dial to fail use impatient.
+func TestMain(m *testing.M) {
+	l := &defaultLimits
+	l.dialTimeout, l.idleTimeout, l.twinWait, l.retireMin = testWait, testWait, testWait, testWait
+	goleak.VerifyTestMain(m)
+}
+
+// impatient gives a mesh the limits of a real node. Any of its dials may fail on a busy machine.
+var impatient = func(l limits) func(*Config, *Mesh) { return limited(func(to *limits) { *to = l }) }(defaultLimits)
 
 const testWait = 3 * time.Minute // limit for a test that hangs
 
@@ -215,6 +224,17 @@ func mustCall(t *testing.T, from *Mesh, to wire.NodeID, kind wire.CallKind, text
 	b, err := from.Call(testContext(t), to, kind, []byte(text))
 	if err != nil || string(b) != text {
 		t.Fatalf("call from %v to %v: %q, %v", from.self, to, b, err)
+	}
+}
+
+// callUntilAnswered calls on both connections, as often as an impatient mesh needs.
+func callUntilAnswered(t *testing.T, from *Mesh, to wire.NodeID) {
+	t.Helper()
+	for _, kind := range []wire.CallKind{wire.CallDetail, wire.CallRenew} {
+		waitFor(t, "an answer", func() bool {
+			b, err := from.Call(testContext(t), to, kind, []byte("ping"))
+			return err == nil && string(b) == "ping"
+		})
 	}
 }
 

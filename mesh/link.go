@@ -52,8 +52,8 @@ func (l *link) acceptStreams(p *peer) {
 }
 
 const (
-	retireMin = 500 * time.Millisecond // the peer may just have opened a stream
-	retireMax = 5 * time.Second
+	retireMax  = 5 * time.Second
+	retirePoll = 50 * time.Millisecond
 )
 
 // retire ends a connection that was replaced by another one, made at the same moment. Its lanes
@@ -61,7 +61,7 @@ const (
 func (l *link) retire(p *peer) {
 	l.endLanes()
 	deadline := time.Now().Add(retireMax)
-	for wait := retireMin; ; wait = retireMin / 10 {
+	for wait := p.m.limits.retireMin; ; wait = retirePoll {
 		select {
 		case <-time.After(wait):
 		case <-l.conn.Context().Done():

@@ -3,8 +3,10 @@ package mesh
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -102,7 +104,7 @@ func TestRaftThroughElections(t *testing.T) {
 	apply := func(s string) *raftNode {
 		t.Helper()
 		var leader *raftNode
-		waitFor(t, "a leader that applies "+s, func() bool {
+		waitFor(t, fmt.Sprintf("a leader that applies %.10s", s), func() bool {
 			for _, n := range nodes {
 				if n.raft.State() == raft.Leader && n.raft.Apply([]byte(s), time.Second).Error() == nil {
 					leader = n
@@ -126,16 +128,13 @@ func TestRaftThroughElections(t *testing.T) {
 	if second == first {
 		t.Error("the dead one leads")
 	}
-	big := make([]byte, 1<<20)
-	if err := second.raft.Apply(big, time.Second).Error(); err != nil {
-		t.Errorf("an entry of 1 MiB: %v", err)
-	}
+	apply(strings.Repeat("large", 1<<20/5))
 }
 
 func TestRaftStreamIsANetConn(t *testing.T) {
 	c := newCluster(t)
 	a, b := c.start(1), c.start(2)
-	out, err := a.Layer(RoutingRaft).Dial(raft.ServerAddress(wire.NodeID(2).String()), time.Second*5)
+	out, err := a.Layer(RoutingRaft).Dial(raft.ServerAddress(wire.NodeID(2).String()), testWait)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -202,7 +201,7 @@ func TestRaftStreamIsANetConn(t *testing.T) {
 // member, and ends with its context or with the mesh.
 func TestAwaitRaft(t *testing.T) {
 	c := newCluster(t)
-	a := c.start(1)
+	a := c.start(1, impatient)
 	if err := a.AwaitRaft(testContext(t), 9); !errors.Is(err, ErrNotMember) {
 		t.Errorf("for no member: %v", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/quic-go/quic-go"
 
@@ -15,10 +14,10 @@ import (
 // quicConfig has receive windows for two needs. One lane or Raft snapshot must fill a fast link,
 // and all streams of a connection together must not fill the memory. Strangers get the initial
 // windows at most, because the mesh reads nothing from them.
-func quicConfig(handshake time.Duration) *quic.Config {
+func (l *limits) quicConfig() *quic.Config {
 	return &quic.Config{
-		HandshakeIdleTimeout:           handshake,
-		MaxIdleTimeout:                 idleTimeout,
+		HandshakeIdleTimeout:           l.dialTimeout,
+		MaxIdleTimeout:                 l.idleTimeout,
 		KeepAlivePeriod:                keepAlive,
 		InitialStreamReceiveWindow:     512 << 10,
 		MaxStreamReceiveWindow:         6 << 20,
@@ -43,7 +42,7 @@ func forBytes(c *quic.Config) *quic.Config {
 // member or guest that dials for streams of bytes has another connection from the same address
 // already.
 func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
-	c, addr := quicConfig(m.limits.dialTimeout), from.RemoteAddr.String()
+	c, addr := m.limits.quicConfig(), from.RemoteAddr.String()
 	for _, p := range *m.peers.Load() {
 		for _, s := range p.slots {
 			if l := s.current(); l != nil && l.conn.RemoteAddr().String() == addr {

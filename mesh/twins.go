@@ -3,12 +3,7 @@ package mesh
 import (
 	"context"
 	"errors"
-	"time"
 )
-
-// twinWait is how long a process has to answer. Only a node that returns at another address after a
-// crash waits that long.
-const twinWait = 1500 * time.Millisecond
 
 // seen is the process that a peer was last connected with.
 type seen struct {
@@ -18,7 +13,8 @@ type seen struct {
 
 // twin returns ErrTwin if l leads to a second process that runs as the same node, for example with
 // a copy of its data folder. The former process must still answer at its own address. The newcomer
-// is refused before it can disturb anything.
+// is refused before it can disturb anything. Only a node that returns at another address after a
+// crash waits for all of twinWait.
 func (s *slot) twin(l *link) error {
 	s.mu.Lock()
 	former := s.seen
@@ -27,7 +23,7 @@ func (s *slot) twin(l *link) error {
 		return nil
 	}
 	m := s.p.m
-	ctx, cancel := context.WithTimeout(s.p.ctx, twinWait)
+	ctx, cancel := context.WithTimeout(s.p.ctx, m.limits.twinWait)
 	defer cancel()
 	conn, theirs, err := connect(ctx, m.transport, m.identity.Load(), kindData, s.p.id, former.addr, m.hello(s.p.id, true))
 	if err != nil { // the former process has ended, or nobody can reach it
