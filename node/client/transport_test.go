@@ -189,7 +189,7 @@ func TestTransports(t *testing.T) {
 			big := make([]byte, 300<<10)
 			rand.Read(big)
 			for _, payload := range [][]byte{nil, []byte("hello, wörld"), {0xff, 0}, big} {
-				r, err := c.Send(ctx, "alice", payload)
+				r, err := c.Send(ctx, "alice", payload, WithTimeout(patience))
 				if err != nil || r.Owner != "n1" || r.RTT <= 0 {
 					t.Fatalf("%+v, %v", r, err)
 				}

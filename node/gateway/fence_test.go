@@ -262,42 +262,58 @@ func TestCloseAnywhere(t *testing.T) {
 	}
 }
 
+// waitsForReader lets a client stay silent, and read nothing, for as long as a test may take.
+func waitsForReader(c *Config, _ *fakeNode) { c.writeTimeout, c.Idle = 2*patience, 2*patience }
+
 // TestLeaseEndsDuringAWrite: the end of the lease also ends a blocked write.
 func TestLeaseEndsDuringAWrite(t *testing.T) {
-	both(t, func(c *Config, _ *fakeNode) { c.writeTimeout = time.Minute }, func(t *testing.T, r *rig, dial func() client) {
-		c := dial()
-		s := r.login(c, "bob")
-		end := time.Now().Add(3 * time.Second) // the write must block before this time
-		r.node.leaseEnd.Store(&end)
-		var rc receipts
-		fill(t, s, &rc, wire.AckOwner)
-		<-s.Done() // fill's write was in progress when the lease ended
+	both(t, waitsForReader, func(t *testing.T, r *rig, dial func() client) {
+		s := r.login(dial(), "bob")
+		renew := func() {
+			end := time.Now().Add(500 * time.Millisecond)
+			r.node.lease.Store(new(func() time.Duration { return time.Until(end) }))
+		}
+		renew()
+		next := uint64(1)
+		eventually(t, "the end of the session", func() bool {
+			next = topUp(s, next)
+			s.mu.Lock()
+			if s.parked { // the lease ended before a write blocked
+				renew()
+			}
+			s.mu.Unlock()
+			return s.gone()
+		})
 		if n := r.Stats().Closes.Read()[wire.LeaseLost]; n != 1 {
 			t.Errorf("closes %v", r.Stats().Closes.Read())
 		}
 	})
 }
 
+// topUp delivers messages until s takes no more. It returns the next free counter.
+func topUp(s *Session, next uint64) uint64 {
+	for payload := strings.Repeat("x", 8<<10); s.Deliver(message(next, wire.AckOwner, payload), &receipts{}, nil) == wire.None; {
+		next++
+	}
+	return next
+}
+
 // TestWriteGoesOnUnderARenewedLease: a slow client on plain TCP keeps its connection if the
 // lease is renewed during a write.
 func TestWriteGoesOnUnderARenewedLease(t *testing.T) {
-	r := newRig(t, func(c *Config, _ *fakeNode) { c.writeTimeout = time.Minute })
+	r := newRig(t, waitsForReader)
 	c := r.dial()
 	s := r.login(c, "bob")
-	end := time.Now().Add(500 * time.Millisecond)
-	r.node.leaseEnd.Store(&end)
-	var rc receipts
-	last := fill(t, s, &rc, wire.AckOwner)
-	first := end
-	end2 := time.Now().Add(time.Hour)
-	r.node.leaseEnd.Store(&end2)
-	// The deadline moves after the blocked write has passed its first deadline.
-	eventually(t, "the deadline to move", func() bool {
+	const left = 100 * time.Millisecond
+	r.node.lease.Store(new(func() time.Duration { return left }))
+	next := uint64(1)
+	eventually(t, "a write that outlasts its first deadline", func() bool {
+		next = topUp(s, next)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.writeBy.After(first.Add(time.Second))
+		return s.writeBy.Sub(s.writeSince) > 2*left
 	})
-	for got := uint64(0); got < last; {
+	for got, last := uint64(0), next-1; got < last; {
 		var f wire.Frame
 		if err := c.recv(&f); err != nil {
 			t.Fatalf("after %d of %d: %v", got, last, err)

@@ -113,7 +113,7 @@ type fakeNode struct {
 	mayNot   atomic.Bool // true: the node has no lease
 	mayCount atomic.Int64
 	mayHook  atomic.Pointer[func(n int64) bool]
-	leaseEnd atomic.Pointer[time.Time] // end of the lease; replaces the other fields if set
+	lease    atomic.Pointer[func() time.Duration] // what is left; replaces the other fields if set
 
 	mu     sync.Mutex
 	epoch  wire.Epoch
@@ -180,8 +180,8 @@ func (n *fakeNode) Closed(s *Session) {
 }
 
 func (n *fakeNode) LeaseLeft() time.Duration {
-	if end := n.leaseEnd.Load(); end != nil {
-		return time.Until(*end)
+	if left := n.lease.Load(); left != nil {
+		return (*left)()
 	}
 	k := n.mayCount.Add(1)
 	may := !n.mayNot.Load()

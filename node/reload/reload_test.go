@@ -79,8 +79,12 @@ func TestChanges(t *testing.T) {
 		}
 		write("six")
 		expect("six", "", 1)
+		loads.Store(0)
 		f.Reload()
-		expect("six", "", 1)
+		synctest.Wait()
+		if n := loads.Load(); n != 1 {
+			t.Errorf("%d loads after Reload, want 1", n)
+		}
 		// Strangers can cause a Reload, so one without a change must not fill the log.
 		if n := strings.Count(log.String(), "read anew"); n != 2 {
 			t.Errorf("%d changes in the log: %s", n, log.String())

@@ -212,7 +212,7 @@ func TestTLS(t *testing.T) {
 	pool := x509.NewCertPool()
 	pool.AddCert(cert.Leaf)
 	try := func(addr string, conf *tls.Config) error {
-		c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{addr}, Token: testToken, TLS: conf, Timeout: 5 * time.Second})
+		c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{addr}, Token: testToken, TLS: conf, DialTimeout: patience, Timeout: patience})
 		if err != nil {
 			t.Fatal(err)
 		}
