@@ -62,6 +62,8 @@ func TestAnswersAfterServing(t *testing.T) {
 	}
 	serve.Count = 2
 	says(serve, wire.Joined)
+	// The right to answer is no right to store a message.
+	says(wire.Frame{Type: wire.TypeSend, To: "alice", Keep: 1, Re: asked[0].ID, ReInstance: asked[0].Instance}, wire.Forbidden)
 	answer(asked[0])
 	says(wire.Frame{Type: wire.TypeLeave, Kind: wire.ToService, To: "clock"}, wire.Left)
 	answer(asked[1])

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin/server"
 )
 
 // ask writes a frame and returns its result, and the frames that came before.
@@ -84,5 +85,22 @@ func TestStoredFrames(t *testing.T) {
 	}
 	if f, _ := bob.ask(wire.Frame{Type: wire.TypeFetch, Kind: wire.ToGroup, To: "lobby", ID: 5}); f.Code != wire.Forbidden {
 		t.Errorf("the group of others: %+v", f)
+	}
+}
+
+// TestIDsOfTheAPI: a client's high message id must not make the API's next id look late.
+func TestIDsOfTheAPI(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	for i, name := range []string{"shop", "shop (api)", "shop/api"} {
+		r := rawLogin(t, n, name, 77, 1)
+		r.want(wire.TypeWelcome)
+		if f, _ := r.ask(wire.Frame{Type: wire.TypeSend, To: "bob", ID: 1000, Keep: 1}); f.Code != wire.Stored {
+			t.Fatalf("%s: %+v", name, f)
+		}
+		m := server.Message{From: "shop", To: wire.ClientID{ID: "bob"}, Keep: true, Timeout: patience, ID: wire.MessageID{Instance: 77, Counter: uint64(i + 1)}}
+		if got, err := n.ops.Send(c.ctx, m); err != nil || got.Code != wire.Stored {
+			t.Errorf("after a message of %s: %+v, %v", name, got, err)
+		}
 	}
 }
