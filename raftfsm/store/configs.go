@@ -14,8 +14,10 @@ import (
 //
 // Its methods are safe for concurrent use.
 type configTracker struct {
-	mu   sync.Mutex
-	list []indexedConfig // guarded by mu: rising
+	mu       sync.Mutex
+	snapshot indexedConfig   // guarded by mu: of the newest snapshot; it outlives the whole log
+	covered  uint64          // guarded by mu: the last entry in that snapshot
+	list     []indexedConfig // guarded by mu: of the later entries, rising
 }
 
 type indexedConfig struct {
@@ -23,12 +25,14 @@ type indexedConfig struct {
 	raft.Configuration
 }
 
-// appended records that the log entry at index is a configuration.
+// appended records that the log entry at index is a configuration. It ignores all but a new one,
+// because Raft may read old entries again before Open has returned.
 func (t *configTracker) appended(index uint64, c raft.Configuration) {
-	t.truncated(index) // the log may be read more than once
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.list = append(t.list, indexedConfig{index, c})
+	if index > max(t.covered, t.latestLocked().index) {
+		t.list = append(t.list, indexedConfig{index, c})
+	}
 }
 
 // truncated records that the log has lost index and all later entries.
@@ -44,15 +48,19 @@ func (t *configTracker) installed(m *raft.SnapshotMeta) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.list = slices.DeleteFunc(t.list, func(c indexedConfig) bool { return c.index <= m.Index })
-	t.list = slices.Insert(t.list, 0, indexedConfig{m.ConfigurationIndex, m.Configuration})
+	t.snapshot, t.covered = indexedConfig{m.ConfigurationIndex, m.Configuration}, m.Index
 }
 
 // latest returns the newest configuration; the caller must not change it.
 func (t *configTracker) latest() indexedConfig {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return t.latestLocked()
+}
+
+func (t *configTracker) latestLocked() indexedConfig {
 	if len(t.list) == 0 {
-		return indexedConfig{}
+		return t.snapshot
 	}
 	return t.list[len(t.list)-1]
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -104,75 +105,81 @@ func TestFailingWriteStopsTheMember(t *testing.T) {
 // A follower with a failing disk acknowledges nothing and is no candidate. The other members
 // continue.
 func TestFollowerWithFailingDisk(t *testing.T) {
-	h := newHub()
-	nodes := cluster(t, h)
-	lead := leaderOf(t, nodes...)
-	var bad badDB
-	old := others(nodes, lead)[0]
-	dir := old.cfg.Dir
-	if err := old.Close(); err != nil {
-		t.Fatal(err)
-	}
-	sick := open(t, h, old.id, dir, withBadDB(&bad))
-	eventually(t, "it follows", func() bool { return sick.CommitIndex() >= lead.CommitIndex() && sick.CommitIndex() > 0 })
-	last, err := sick.disk.db.LastIndex()
-	if err != nil {
-		t.Fatal(err)
-	}
-	bad.failing.Store(true)
-	mustPropose(t, lead, 1)
-	wantFatal(t, sick, errDisk, "disk")
-	mustPropose(t, lead, 1)
-	if now, err := sick.disk.db.LastIndex(); now != last || err != nil {
-		t.Fatalf("last index %d, was %d: %v", now, last, err)
-	}
-	if bad.writes.Load() != 1 {
-		t.Fatalf("%d writes were tried, want 1", bad.writes.Load())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead := leaderOf(t, nodes...)
+		var bad badDB
+		old := others(nodes, lead)[0]
+		dir := old.cfg.Dir
+		if err := old.Close(); err != nil {
+			t.Fatal(err)
+		}
+		sick := open(t, h, old.id, dir, withBadDB(&bad))
+		eventually(t, "it follows", func() bool { return sick.CommitIndex() >= lead.CommitIndex() && sick.CommitIndex() > 0 })
+		last, err := sick.disk.db.LastIndex()
+		if err != nil {
+			t.Fatal(err)
+		}
+		bad.failing.Store(true)
+		mustPropose(t, lead, 1)
+		wantFatal(t, sick, errDisk, "disk")
+		mustPropose(t, lead, 1)
+		if now, err := sick.disk.db.LastIndex(); now != last || err != nil {
+			t.Fatalf("last index %d, was %d: %v", now, last, err)
+		}
+		if bad.writes.Load() != 1 {
+			t.Fatalf("%d writes were tried, want 1", bad.writes.Load())
+		}
+	})
 }
 
 func TestHangingWriteStopsTheMember(t *testing.T) {
-	var bad badDB
-	n := single(t, t.TempDir(), withBadDB(&bad), func(c *Config) { c.StoreDeadline = 200 * time.Millisecond })
-	release := make(chan struct{})
-	bad.hanging.Store(&release)
-	_, _, err := n.Propose(within(t), num(1))
-	if !errors.Is(err, ErrUnknown) {
-		t.Fatalf("proposed to a disk that hangs: %v", err)
-	}
-	wantFatal(t, n, nil, "did not answer within 200ms")
-	// The write returns too late, and the member must not acknowledge it.
-	bad.hanging.Store(nil)
-	close(release)
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if sum, _ := n.fsm.read(); sum != 0 {
-		t.Fatal("it was applied")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		var bad badDB
+		n := single(t, t.TempDir(), withBadDB(&bad), func(c *Config) { c.StoreDeadline = 200 * time.Millisecond })
+		release := make(chan struct{})
+		bad.hanging.Store(&release)
+		_, _, err := n.Propose(within(t), num(1))
+		if !errors.Is(err, ErrUnknown) {
+			t.Fatalf("proposed to a disk that hangs: %v", err)
+		}
+		wantFatal(t, n, nil, "did not answer within 200ms")
+		// The write returns too late, and the member must not acknowledge it.
+		bad.hanging.Store(nil)
+		close(release)
+		if err := n.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if sum, _ := n.fsm.read(); sum != 0 {
+			t.Fatal("it was applied")
+		}
+	})
 }
 
 // The members replace a leader with a hanging disk even if its process still runs.
 func TestHangingLeaderIsSucceeded(t *testing.T) {
-	h := newHub()
-	bad := map[wire.NodeID]*badDB{}
-	var nodes []*node
-	for _, n := range cluster(t, h) {
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		bad := map[wire.NodeID]*badDB{}
+		var nodes []*node
+		for _, n := range cluster(t, h) {
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
+			bad[n.id] = new(badDB)
+			nodes = append(nodes, open(t, h, n.id, n.cfg.Dir, withBadDB(bad[n.id]), func(c *Config) { c.StoreDeadline = 200 * time.Millisecond }))
 		}
-		bad[n.id] = new(badDB)
-		nodes = append(nodes, open(t, h, n.id, n.cfg.Dir, withBadDB(bad[n.id]), func(c *Config) { c.StoreDeadline = 200 * time.Millisecond }))
-	}
-	lead := leaderOf(t, nodes...)
-	release := make(chan struct{})
-	defer close(release) // must run before the members close
-	bad[lead.id].hanging.Store(&release)
-	if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrUnknown) {
-		t.Fatalf("proposed to a disk that hangs: %v", err)
-	}
-	wantFatal(t, lead, nil, "did not answer within")
-	mustPropose(t, leaderOf(t, others(nodes, lead)...), 1)
+		lead := leaderOf(t, nodes...)
+		release := make(chan struct{})
+		defer close(release) // must run before the members close
+		bad[lead.id].hanging.Store(&release)
+		if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrUnknown) {
+			t.Fatalf("proposed to a disk that hangs: %v", err)
+		}
+		wantFatal(t, lead, nil, "did not answer within")
+		mustPropose(t, leaderOf(t, others(nodes, lead)...), 1)
+	})
 }
 
 func TestFailingDiskWithinOpen(t *testing.T) {
@@ -319,4 +326,23 @@ func TestConfigTracker(t *testing.T) {
 	tr.appended(99, conf(3)) // never committed
 	tr.installed(&raft.SnapshotMeta{Index: 120, ConfigurationIndex: 80, Configuration: conf(8)})
 	want(80, 8)
+	tr.appended(99, conf(3)) // read again
+	want(80, 8)
+	tr.truncated(1) // a log in segments is deleted behind a leader's snapshot
+	want(80, 8)
+}
+
+// Raft applies old entries as soon as a leader calls, which may be before Open has returned. An old
+// configuration among them must not replace the newest one.
+func TestOldConfigurationIsReadAtStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := cluster(t, newHub())[0]
+		_, err := apart(n.Store, func() (first raft.Log, err error) {
+			err = n.disk.GetLog(1, &first)
+			return first, err
+		})
+		if voters, _ := n.Voters(); len(voters) != 3 || err != nil {
+			t.Errorf("the voters are %v: %v", voters, err)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -64,39 +65,41 @@ func (a *absence) count(id wire.NodeID) int {
 // and longer between two attempts. An unreachable member cannot become the leader. A leader
 // stops waiting for members when its leadership ends.
 func TestReplicationFollowsReconnection(t *testing.T) {
-	h := newHub()
-	a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
-	nodes := cluster(t, h, func(c *Config) { c.Await = a.await })
-	lead := leaderOf(t, nodes...)
-	gone := others(nodes, lead)[0]
-	a.leave(gone.id)
-	if err := gone.Close(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "replication and heartbeats wait for the member", func() bool { return a.count(gone.id) == 2 })
-	if err := lead.TransferLeadership(within(t), gone.id); !errors.Is(err, ErrNoTarget) {
-		t.Errorf("leadership was to go to a member that is away: %v", err)
-	}
-	mustPropose(t, lead, 1)
-	_, index := mustPropose(t, lead, 2)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
+		nodes := cluster(t, h, func(c *Config) { c.Await = a.await })
+		lead := leaderOf(t, nodes...)
+		gone := others(nodes, lead)[0]
+		a.leave(gone.id)
+		if err := gone.Close(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "replication and heartbeats wait for the member", func() bool { return a.count(gone.id) == 2 })
+		if err := lead.TransferLeadership(within(t), gone.id); !errors.Is(err, ErrNoTarget) {
+			t.Errorf("leadership was to go to a member that is away: %v", err)
+		}
+		mustPropose(t, lead, 1)
+		_, index := mustPropose(t, lead, 2)
 
-	back := open(t, h, gone.id, gone.cfg.Dir, func(c *Config) { c.Await = a.await })
-	began := time.Now()
-	a.comeBack(gone.id)
-	eventually(t, "the member has what it missed", func() bool { return back.CommitIndex() >= index })
-	if took := time.Since(began); took > 20*time.Second {
-		t.Errorf("that took %v", took)
-	}
+		back := open(t, h, gone.id, gone.cfg.Dir, func(c *Config) { c.Await = a.await })
+		began := time.Now()
+		a.comeBack(gone.id)
+		eventually(t, "the member has what it missed", func() bool { return back.CommitIndex() >= index })
+		if took := time.Since(began); took > 20*time.Second {
+			t.Errorf("that took %v", took)
+		}
 
-	a.leave(gone.id)
-	if err := back.Close(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "they wait again", func() bool { return a.count(gone.id) == 2 })
-	if err := lead.TransferLeadership(within(t), others(others(nodes, lead), gone)[0].id); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "only the new leader waits", func() bool { return a.count(gone.id) == 2 && !lead.IsLeader() })
+		a.leave(gone.id)
+		if err := back.Close(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "they wait again", func() bool { return a.count(gone.id) == 2 })
+		if err := lead.TransferLeadership(within(t), others(others(nodes, lead), gone)[0].id); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "only the new leader waits", func() bool { return a.count(gone.id) == 2 && !lead.IsLeader() })
+	})
 }
 
 // The wait for a member ends when the store closes. For an invalid node id, the wait ends at
@@ -121,32 +124,34 @@ func TestReachEnds(t *testing.T) {
 // Transfers to a member that is silent fail, and leave nothing behind. With Raft's own transfer,
 // the second one would block every later write.
 func TestTransferToSilentMember(t *testing.T) {
-	a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
-	nodes := cluster(t, newHub(), func(c *Config) {
-		c.Await = func(ctx context.Context, id wire.NodeID) error {
-			// The leader has not noticed that requests hang.
-			if ctx == past && a.count(id) == 2 {
-				return nil
+	synctest.Test(t, func(t *testing.T) {
+		a := &absence{away: map[wire.NodeID]chan struct{}{}, waiting: map[wire.NodeID]int{}}
+		nodes := cluster(t, newHub(), func(c *Config) {
+			c.Await = func(ctx context.Context, id wire.NodeID) error {
+				// The leader has not noticed that requests hang.
+				if ctx == past && a.count(id) == 2 {
+					return nil
+				}
+				return a.await(ctx, id)
 			}
-			return a.await(ctx, id)
+		})
+		lead := leaderOf(t, nodes...)
+		silent, third := others(nodes, lead)[0], others(nodes, lead)[1]
+		a.leave(silent.id)
+		if err := silent.Close(); err != nil {
+			t.Fatal(err)
 		}
+		eventually(t, "requests to the member hang", func() bool { return a.count(silent.id) == 2 })
+		mustPropose(t, lead, 1)
+		for range 2 {
+			if err := lead.TransferLeadership(within(t), silent.id); err == nil || errors.Is(err, ErrNoTarget) {
+				t.Fatalf("transfer to the silent member: %v", err)
+			}
+		}
+		mustPropose(t, lead, 1)
+		if err := lead.TransferLeadership(within(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		waitLeads(t, third)
 	})
-	lead := leaderOf(t, nodes...)
-	silent, third := others(nodes, lead)[0], others(nodes, lead)[1]
-	a.leave(silent.id)
-	if err := silent.Close(); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "requests to the member hang", func() bool { return a.count(silent.id) == 2 })
-	mustPropose(t, lead, 1)
-	for range 2 {
-		if err := lead.TransferLeadership(within(t), silent.id); err == nil || errors.Is(err, ErrNoTarget) {
-			t.Fatalf("transfer to the silent member: %v", err)
-		}
-	}
-	mustPropose(t, lead, 1)
-	if err := lead.TransferLeadership(within(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	waitLeads(t, third)
 }

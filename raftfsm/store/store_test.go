@@ -6,160 +6,167 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"imroute/mesh/wire"
 )
 
 func TestThreeMembers(t *testing.T) {
-	h := newHub()
-	nodes := cluster(t, h)
-	lead := leaderOf(t, nodes...)
-	sum, index := mustPropose(t, lead, 5)
-	if sum != 5 || index == 0 || lead.CommitIndex() < index || lead.LastIndex() < index {
-		t.Fatalf("sum %d, index %d, commit %d, last %d", sum, index, lead.CommitIndex(), lead.LastIndex())
-	}
-	for _, n := range nodes {
-		eventually(t, "every member applied it", func() bool { s, _ := n.fsm.read(); return s == 5 })
-		members, at, err := n.Members()
-		if want := []Member{{1, true}, {2, true}, {3, true}}; err != nil || at == 0 || !slices.Equal(members, want) {
-			t.Fatalf("members of %v: %v at %d, %v", n.id, members, at, err)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead := leaderOf(t, nodes...)
+		sum, index := mustPropose(t, lead, 5)
+		if sum != 5 || index == 0 || lead.CommitIndex() < index || lead.LastIndex() < index {
+			t.Fatalf("sum %d, index %d, commit %d, last %d", sum, index, lead.CommitIndex(), lead.LastIndex())
 		}
-	}
-
-	follower := others(nodes, lead)[0]
-	if _, _, err := follower.Propose(within(t), num(1)); !errors.Is(err, ErrNotLeader) {
-		t.Fatalf("proposed at a follower: %v", err)
-	}
-	for name, err := range map[string]error{
-		"add": follower.AddNonvoter(within(t), 9), "promote": follower.Promote(within(t), 3), "demote": follower.Demote(within(t), 3),
-		"remove": follower.Remove(within(t), 3), "transfer": follower.TransferLeadership(within(t), 0), // a follower must refuse all of these
-	} {
-		if !errors.Is(err, ErrNotLeader) {
-			t.Errorf("%s at a follower: %v", name, err)
+		for _, n := range nodes {
+			eventually(t, "every member applied it", func() bool { s, _ := n.fsm.read(); return s == 5 })
+			members, at, err := n.Members()
+			if want := []Member{{1, true}, {2, true}, {3, true}}; err != nil || at == 0 || !slices.Equal(members, want) {
+				t.Fatalf("members of %v: %v at %d, %v", n.id, members, at, err)
+			}
 		}
-	}
 
-	// The leader dies. The other members continue with all committed entries.
-	term := lead.Term()
-	if err := lead.Close(); err != nil {
-		t.Fatal(err)
-	}
-	rest := others(nodes, lead)
-	next := leaderOf(t, rest...)
-	if next.Term() <= term {
-		t.Fatalf("term %d after %d", next.Term(), term)
-	}
-	if sum, _ := mustPropose(t, next, 7); sum != 12 {
-		t.Fatalf("sum %d, want 12", sum)
-	}
-	if st := next.Stats(); st.State != "Leader" || st.LastContact != 0 || st.StoreBytes == 0 || st.Fsync.Count == 0 || st.Fsync.Quantile(0.5) == 0 {
-		t.Fatalf("stats: %+v", st)
-	}
-	if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrClosed) {
-		t.Fatalf("proposed at a closed member: %v", err)
-	}
+		follower := others(nodes, lead)[0]
+		if _, _, err := follower.Propose(within(t), num(1)); !errors.Is(err, ErrNotLeader) {
+			t.Fatalf("proposed at a follower: %v", err)
+		}
+		for name, err := range map[string]error{
+			"add": follower.AddNonvoter(within(t), 9), "promote": follower.Promote(within(t), 3), "demote": follower.Demote(within(t), 3),
+			"remove": follower.Remove(within(t), 3), "transfer": follower.TransferLeadership(within(t), 0), // a follower must refuse all of these
+		} {
+			if !errors.Is(err, ErrNotLeader) {
+				t.Errorf("%s at a follower: %v", name, err)
+			}
+		}
+
+		// The leader dies. The other members continue with all committed entries.
+		term := lead.Term()
+		if err := lead.Close(); err != nil {
+			t.Fatal(err)
+		}
+		rest := others(nodes, lead)
+		next := leaderOf(t, rest...)
+		if next.Term() <= term {
+			t.Fatalf("term %d after %d", next.Term(), term)
+		}
+		if sum, _ := mustPropose(t, next, 7); sum != 12 {
+			t.Fatalf("sum %d, want 12", sum)
+		}
+		if st := next.Stats(); st.State != "Leader" || st.LastContact != 0 || st.StoreBytes == 0 || st.Fsync.Count == 0 {
+			t.Fatalf("stats: %+v", st)
+		}
+		if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrClosed) {
+			t.Fatalf("proposed at a closed member: %v", err)
+		}
+	})
 }
 
 func TestMembership(t *testing.T) {
-	h := newHub()
-	nodes := cluster(t, h)
-	lead := leaderOf(t, nodes...)
-	fourth := open(t, h, 4, t.TempDir())
-	must := func(what string, err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatalf("%s: %v", what, err)
-		}
-	}
-	role := func(id wire.NodeID) string {
-		members, _, err := lead.Members()
-		must("members", err)
-		for _, m := range members {
-			if m.ID == id {
-				return map[bool]string{true: "voter", false: "nonvoter"}[m.Voter]
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead := leaderOf(t, nodes...)
+		fourth := open(t, h, 4, t.TempDir())
+		must := func(what string, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatalf("%s: %v", what, err)
 			}
 		}
-		return "none"
-	}
-	want := func(id wire.NodeID, r string) {
-		t.Helper()
-		if got := role(id); got != r {
-			t.Fatalf("%v is %s, want %s", id, got, r)
+		role := func(id wire.NodeID) string {
+			members, _, err := lead.Members()
+			must("members", err)
+			for _, m := range members {
+				if m.ID == id {
+					return map[bool]string{true: "voter", false: "nonvoter"}[m.Voter]
+				}
+			}
+			return "none"
 		}
-	}
-	for _, f := range []func(context.Context, wire.NodeID) error{lead.Promote, lead.Demote} {
-		if err := f(within(t), 4); !errors.Is(err, ErrNotMember) {
-			t.Fatalf("changed a stranger: %v", err)
+		want := func(id wire.NodeID, r string) {
+			t.Helper()
+			if got := role(id); got != r {
+				t.Fatalf("%v is %s, want %s", id, got, r)
+			}
 		}
-	}
-	must("remove a stranger", lead.Remove(within(t), 4))
-	must("add", lead.AddNonvoter(within(t), 4))
-	must("add again", lead.AddNonvoter(within(t), 4))
-	want(4, "nonvoter")
-	mustPropose(t, lead, 3)
-	eventually(t, "the new member applied it", func() bool { s, _ := fourth.fsm.read(); return s == 3 })
-	if _, ok := fourth.Leader(); !ok {
-		t.Fatal("the new member knows no leader")
-	}
-	must("promote", lead.Promote(within(t), 4))
-	must("promote again", lead.Promote(within(t), 4))
-	must("add a voter", lead.AddNonvoter(within(t), 4))
-	want(4, "voter")
-	must("demote", lead.Demote(within(t), 4))
-	must("demote again", lead.Demote(within(t), 4))
-	want(4, "nonvoter")
-	must("remove", lead.Remove(within(t), 4))
-	want(4, "none")
+		for _, f := range []func(context.Context, wire.NodeID) error{lead.Promote, lead.Demote} {
+			if err := f(within(t), 4); !errors.Is(err, ErrNotMember) {
+				t.Fatalf("changed a stranger: %v", err)
+			}
+		}
+		must("remove a stranger", lead.Remove(within(t), 4))
+		must("add", lead.AddNonvoter(within(t), 4))
+		must("add again", lead.AddNonvoter(within(t), 4))
+		want(4, "nonvoter")
+		mustPropose(t, lead, 3)
+		eventually(t, "the new member applied it", func() bool { s, _ := fourth.fsm.read(); return s == 3 })
+		if _, ok := fourth.Leader(); !ok {
+			t.Fatal("the new member knows no leader")
+		}
+		must("promote", lead.Promote(within(t), 4))
+		must("promote again", lead.Promote(within(t), 4))
+		must("add a voter", lead.AddNonvoter(within(t), 4))
+		want(4, "voter")
+		must("demote", lead.Demote(within(t), 4))
+		must("demote again", lead.Demote(within(t), 4))
+		want(4, "nonvoter")
+		must("remove", lead.Remove(within(t), 4))
+		want(4, "none")
 
-	// The leader removes itself, and another member becomes the leader.
-	must("remove the leader", lead.Remove(within(t), lead.id))
-	rest := others(nodes, lead)
-	next := leaderOf(t, rest...)
-	eventually(t, "the removed leader has stepped down", func() bool { return !lead.Leadership().Leading })
-	must("remove", next.Remove(within(t), others(rest, next)[0].id))
-	for _, f := range []func(context.Context, wire.NodeID) error{next.Remove, next.Demote} {
-		if err := f(within(t), next.id); !errors.Is(err, ErrLastVoter) {
-			t.Fatalf("the last voter: %v", err)
+		// The leader removes itself, and another member becomes the leader.
+		must("remove the leader", lead.Remove(within(t), lead.id))
+		rest := others(nodes, lead)
+		next := leaderOf(t, rest...)
+		eventually(t, "the removed leader has stepped down", func() bool { return !lead.Leadership().Leading })
+		must("remove", next.Remove(within(t), others(rest, next)[0].id))
+		for _, f := range []func(context.Context, wire.NodeID) error{next.Remove, next.Demote} {
+			if err := f(within(t), next.id); !errors.Is(err, ErrLastVoter) {
+				t.Fatalf("the last voter: %v", err)
+			}
 		}
-	}
-	if err := next.TransferLeadership(within(t), 0); !errors.Is(err, ErrNoTarget) {
-		t.Fatalf("transfer without a target: %v", err)
-	}
-	if sum, _ := mustPropose(t, next, 4); sum != 7 {
-		t.Fatalf("sum %d, want 7", sum)
-	}
+		if err := next.TransferLeadership(within(t), 0); !errors.Is(err, ErrNoTarget) {
+			t.Fatalf("transfer without a target: %v", err)
+		}
+		if sum, _ := mustPropose(t, next, 4); sum != 7 {
+			t.Fatalf("sum %d, want 7", sum)
+		}
+	})
 }
 
 func TestTransferLeadership(t *testing.T) {
-	h := newHub()
-	nodes := cluster(t, h)
-	lead := leaderOf(t, nodes...)
-	mustPropose(t, lead, 1)
-	to := others(nodes, lead)[1]
-	if err := lead.TransferLeadership(within(t), lead.id); !errors.Is(err, ErrNoTarget) {
-		t.Fatalf("transfer to itself: %v", err)
-	}
-	if err := lead.TransferLeadership(within(t), 77); !errors.Is(err, ErrNoTarget) {
-		t.Fatalf("transfer to a stranger: %v", err)
-	}
-	if err := lead.TransferLeadership(within(t), to.id); err != nil {
-		t.Fatal(err)
-	}
-	if lead.IsLeader() {
-		t.Fatal("it leads still")
-	}
-	waitLeads(t, to)
-	if next := leaderOf(t, nodes...); next != to {
-		t.Fatalf("%v leads, want %v", next.id, to.id)
-	}
-	if err := to.TransferLeadership(within(t), 0); err != nil {
-		t.Fatal(err)
-	}
-	next := leaderOf(t, nodes...)
-	if sum, _ := mustPropose(t, next, 1); sum != 2 {
-		t.Fatalf("sum %d", sum)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead := leaderOf(t, nodes...)
+		mustPropose(t, lead, 1)
+		to := others(nodes, lead)[1]
+		if err := lead.TransferLeadership(within(t), lead.id); !errors.Is(err, ErrNoTarget) {
+			t.Fatalf("transfer to itself: %v", err)
+		}
+		if err := lead.TransferLeadership(within(t), 77); !errors.Is(err, ErrNoTarget) {
+			t.Fatalf("transfer to a stranger: %v", err)
+		}
+		if err := lead.TransferLeadership(within(t), to.id); err != nil {
+			t.Fatal(err)
+		}
+		if lead.IsLeader() {
+			t.Fatal("it leads still")
+		}
+		waitLeads(t, to)
+		if next := leaderOf(t, nodes...); next != to {
+			t.Fatalf("%v leads, want %v", next.id, to.id)
+		}
+		if err := to.TransferLeadership(within(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		next := leaderOf(t, nodes...)
+		if sum, _ := mustPropose(t, next, 1); sum != 2 {
+			t.Fatalf("sum %d", sum)
+		}
+	})
 }
 
 func TestRestart(t *testing.T) {
@@ -212,6 +219,13 @@ func TestRestart(t *testing.T) {
 	}
 }
 
+// In virtual time a write takes no time, so this test uses the real one.
+func TestFsyncIsTimed(t *testing.T) {
+	if st := single(t, t.TempDir()).Stats(); st.Fsync.Quantile(0.5) == 0 {
+		t.Errorf("stats: %+v", st)
+	}
+}
+
 func TestRequireState(t *testing.T) {
 	_, err := tryOpen(t, newHub(), 1, t.TempDir(), func(c *Config) { c.RequireState = true })
 	if !errors.Is(err, ErrDamaged) {
@@ -222,42 +236,56 @@ func TestRequireState(t *testing.T) {
 // A member was away so long that the log no longer has its next entry. The member must get a
 // snapshot.
 func TestSnapshotsByBytesAndInstall(t *testing.T) {
-	h := newHub()
-	small := func(c *Config) { c.SnapshotBytes, c.TrailingLogs = 64, 1 }
-	nodes := cluster(t, h, small)
-	lead := leaderOf(t, nodes...)
-	away := others(nodes, lead)[0]
-	dir := away.cfg.Dir
-	if err := away.Close(); err != nil {
-		t.Fatal(err)
+	for name, segment := range map[string]int{"one file": 0, "segments": smallSegment} {
+		t.Run(name, func(t *testing.T) { installSnapshot(t, segment) })
 	}
-	seen := away.LastIndex()
-	var first uint64
-	eventually(t, "the log no longer reaches back", func() bool {
-		mustPropose(t, lead, 1)
-		// The limit follows the largest distance so far and never shrinks, so the test sets a
-		// fixed limit.
-		first, _ = guardIndex(lead.disk.db.FirstIndex)
-		return first > seen+1 || lead.Stats().SnapshotIndex > seen && forceCompact(t, lead)
-	})
-	sum, _ := mustPropose(t, lead, 1)
-	back := open(t, h, away.id, dir, small)
-	eventually(t, "the member that was away has caught up", func() bool { s, _ := back.fsm.read(); return s >= sum })
-	if back.Stats().SnapshotIndex == 0 {
-		t.Fatal("it has no snapshot")
-	}
-	m1, i1, _ := lead.Members()
-	eventually(t, "it knows the members", func() bool { m2, i2, _ := back.Members(); return slices.Equal(m1, m2) && i1 == i2 })
-	if err := back.Close(); err != nil {
-		t.Fatal(err)
-	}
-	back = open(t, h, away.id, dir, small)
-	eventually(t, "and after one more start", func() bool { s, _ := back.fsm.read(); return s >= sum })
-	for _, n := range append(nodes, back) {
-		if err := n.fail.hasFailed(); err != nil {
+}
+
+func installSnapshot(t *testing.T, segmentBytes int) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		small := func(c *Config) {
+			c.SnapshotBytes, c.TrailingLogs, c.SegmentBytes = 64, 1, segmentBytes
+			c.MaxAppendEntries = 1 // or the leader's cache still has the deleted entries
+		}
+		nodes := cluster(t, h, small)
+		lead := leaderOf(t, nodes...)
+		away := others(nodes, lead)[0]
+		dir := away.cfg.Dir
+		if err := away.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
+		for range 3 { // deleted entries can be read until their whole segment is gone
+			if _, _, err := lead.Propose(within(t), append(num(1), make([]byte, smallSegment)...)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		seen := lead.LastIndex()
+		var first uint64
+		eventually(t, "the log no longer reaches back", func() bool {
+			mustPropose(t, lead, 1)
+			// The limit follows the largest distance so far and never shrinks, so the test sets a
+			// fixed limit.
+			first, _ = guardIndex(lead.disk.db.FirstIndex)
+			return first > seen+1 || lead.Stats().SnapshotIndex > seen && forceCompact(t, lead)
+		})
+		sum, _ := mustPropose(t, lead, 1)
+		back := open(t, h, away.id, dir, func(c *Config) { c.SegmentBytes = segmentBytes }) // it takes no snapshot itself
+		eventually(t, "the member that was away has caught up", func() bool { s, _ := back.fsm.read(); return s >= sum })
+		eventually(t, "it has got a snapshot", func() bool { return back.Stats().SnapshotIndex > seen })
+		m1, i1, _ := lead.Members()
+		eventually(t, "it knows the members", func() bool { m2, i2, _ := back.Members(); return slices.Equal(m1, m2) && i1 == i2 })
+		if err := back.Close(); err != nil {
+			t.Fatal(err)
+		}
+		back = open(t, h, away.id, dir, small)
+		eventually(t, "and after one more start", func() bool { s, _ := back.fsm.read(); return s >= sum })
+		for _, n := range append(nodes, back) {
+			if err := n.fail.hasFailed(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }
 
 func forceCompact(t testing.TB, n *node) bool {
@@ -326,31 +354,33 @@ func TestProposeErrors(t *testing.T) {
 }
 
 func TestProposeIsUnknownWithoutQuorum(t *testing.T) {
-	h := newHub()
-	nodes := cluster(t, h)
-	lead := leaderOf(t, nodes...)
-	for _, n := range others(nodes, lead) {
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHub()
+		nodes := cluster(t, h)
+		lead := leaderOf(t, nodes...)
+		for _, n := range others(nodes, lead) {
+			if err := n.Close(); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	_, _, err := lead.Propose(within(t), num(1))
-	for err != nil && errors.Is(err, ErrNotLeader) && lead.IsLeader() {
-		_, _, err = lead.Propose(within(t), num(1))
-	}
-	if !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrNotLeader) {
-		t.Fatalf("without a quorum: %v", err)
-	}
-	eventually(t, "it steps down", func() bool { return !lead.Leadership().Leading })
-	if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrNotLeader) {
-		t.Fatalf("after it stepped down: %v", err)
-	}
+		_, _, err := lead.Propose(within(t), num(1))
+		for err != nil && errors.Is(err, ErrNotLeader) && lead.IsLeader() {
+			_, _, err = lead.Propose(within(t), num(1))
+		}
+		if !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrNotLeader) {
+			t.Fatalf("without a quorum: %v", err)
+		}
+		eventually(t, "it steps down", func() bool { return !lead.Leadership().Leading })
+		if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrNotLeader) {
+			t.Fatalf("after it stepped down: %v", err)
+		}
+	})
 }
 
 // When Raft shuts down, queued requests get no answer. Our callers and goroutines must still
 // end.
 func TestCloseAnswersWhatIsUnderWay(t *testing.T) {
-	n := single(t, t.TempDir(), func(c *Config) { c.StoreDeadline = time.Second })
+	n := single(t, t.TempDir())
 	gate := make(chan struct{})
 	n.fsm.mu.Lock()
 	n.fsm.gate = gate
