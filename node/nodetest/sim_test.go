@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -9,6 +10,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -74,23 +76,45 @@ type simOutcome struct {
 	done       int // number of faults, repairs and operator commands
 }
 
-// simPatience is much longer than the real time of one seed.
-const simPatience = 90 * time.Second
+// simPatience is much longer than the real time of one virtual second.
+const simPatience = time.Minute
+
+// watchTime panics if virtual time stands still, until stop is called. That happens if a goroutine
+// sleeps with a mutex held that another goroutine needs. Call watchTime outside of the bubble, and
+// run tick inside.
+func watchTime(seed uint64) (tick func(context.Context), stop func()) {
+	var moved atomic.Bool
+	done := make(chan struct{})
+	go func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(simPatience):
+			}
+			if !moved.Swap(false) {
+				debug.SetTraceback("all")
+				panic(fmt.Sprintf("seed %d: the simulation is stuck; look for a goroutine in sync.Mutex.Lock below", seed))
+			}
+		}
+	}()
+	return func(ctx context.Context) {
+		for clock.Sleep(ctx, time.Second) {
+			moved.Store(true)
+		}
+	}, func() { close(done) }
+}
 
 // simulate runs one seed and checks the result.
 func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.Duration, total *simOutcome) {
 	var s *simulation
 	var e Evidence
 	var lost []Violation
-	// Virtual time stops for ever if a goroutine sleeps with a mutex held that another goroutine
-	// needs. This real timer reports such a deadlock.
-	stuck := time.AfterFunc(simPatience, func() {
-		debug.SetTraceback("all")
-		panic(fmt.Sprintf("seed %d: the simulation is stuck; look for a goroutine in sync.Mutex.Lock below", seed))
-	})
-	defer stuck.Stop()
+	tick, stop := watchTime(seed)
 	passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		defer stop()
 		synctest.Test(t, func(t *testing.T) {
+			go tick(t.Context())
 			s = newSimulation(t, seed, now)
 			defer s.end()
 			s.begin()
