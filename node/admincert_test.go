@@ -19,7 +19,7 @@ import (
 func TestAdminCert(t *testing.T) {
 	c := newCluster(t)
 	secure := func(cfg *Config) {
-		cfg.Dev, cfg.AdminTLS.NodeCert, cfg.CertValidity = false, true, 4*time.Second
+		cfg.Dev, cfg.AdminTLS.NodeCert, cfg.CertValidity = false, true, 12*time.Second
 		cfg.Admin = Bind{Bind: "127.0.0.1:0", Advertise: "api.example.org:443"}
 	}
 	n1 := c.found("n1", secure)

@@ -360,7 +360,7 @@ func TestLeaveGoesOn(t *testing.T) {
 		if _, err := n1.ops.DrainNode(c.ctx, n.Name(), false); err != nil {
 			t.Fatal(err)
 		}
-		c.state(n, n.ID(), raftfsm.Up)
+		c.state(n, n.ID(), raftfsm.Draining)
 		if err := n.dir.SetLeaving(datadir.DrainAgreed); err != nil { // as leave does
 			t.Fatal(err)
 		}

@@ -420,7 +420,9 @@ func (c *cluster) route(at *Node, id string) admin.Route {
 	c.t.Helper()
 	var r admin.Route
 	c.until("the route of "+id+" at "+at.Name(), func() (err error) {
-		r, err = c.routeErr(at, id)
+		if r, err = c.routeErr(at, id); err == nil && r.OwnerCheck == admin.OwnerUnreachable {
+			err = fmt.Errorf("%s did not answer in time", r.Node)
+		}
 		return err
 	})
 	return r

@@ -94,6 +94,14 @@ func (c *cluster) discovering(name string, lan *lanInMemory) Config {
 	return cfg
 }
 
+// expecting is like discovering. The node founds no cluster while it hears fewer nodes, however slow
+// the others are.
+func (c *cluster) expecting(nodes int, name string, lan *lanInMemory) Config {
+	cfg := c.discovering(name, lan)
+	cfg.Discover.Expect = nodes
+	return cfg
+}
+
 // openAll starts nodes at the same moment and waits until all are ready.
 func (c *cluster) openAll(cfgs ...Config) []*Node {
 	c.t.Helper()
@@ -117,7 +125,7 @@ func (c *cluster) openAll(cfgs ...Config) []*Node {
 func TestS2Discovery(t *testing.T) {
 	c := newCluster(t)
 	lan := &lanInMemory{}
-	nodes := c.openAll(c.discovering("n1", lan), c.discovering("n2", lan), c.discovering("n3", lan))
+	nodes := c.openAll(c.expecting(3, "n1", lan), c.expecting(3, "n2", lan), c.expecting(3, "n3", lan))
 	for _, n := range nodes[1:] {
 		if n.ClusterID() != nodes[0].ClusterID() {
 			t.Fatalf("%s is in cluster %s, n1 in %s", n.Name(), n.ClusterID(), nodes[0].ClusterID())
@@ -136,7 +144,7 @@ func TestS2Discovery(t *testing.T) {
 		again = append(again, cfg)
 	}
 	nodes = c.openAll(again...)
-	late := c.discovering("late", lan)
+	late := c.expecting(2, "late", lan)
 	late.Name = "" // it gets one
 	n := c.openAll(late)[0]
 	if n.ClusterID() != nodes[0].ClusterID() || n.Name() == "" {
@@ -153,7 +161,7 @@ func TestS2Discovery(t *testing.T) {
 		"name":   {func(cfg *Config) { cfg.Name = "n2" }, "n2"},
 		"silent": {func(cfg *Config) { cfg.Discover.Secret = "" }, "--cluster and --secret belong together"},
 	} {
-		cfg := c.discovering("x"+name, lan)
+		cfg := c.expecting(2, "x"+name, lan)
 		try.change(&cfg)
 		if _, err := c.open(cfg); err == nil || !strings.Contains(err.Error(), try.want) {
 			t.Errorf("%s: %v, want %q", name, err, try.want)
@@ -228,7 +236,7 @@ func TestSplitLAN(t *testing.T) {
 		}
 		return nil
 	})
-	if n := c.openAll(c.discovering("n3", lan))[0]; n.ClusterID() != nodes[0].ClusterID() {
+	if n := c.openAll(c.expecting(2, "n3", lan))[0]; n.ClusterID() != nodes[0].ClusterID() {
 		t.Error("n3 is not in the remaining cluster")
 	}
 }

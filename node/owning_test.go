@@ -162,6 +162,7 @@ func TestFightingDevices(t *testing.T) {
 	n1, n2, n3 := c.three(func(cfg *Config) { cfg.TakeoverBurst, cfg.TakeoverEvery = burst, every })
 	alice := c.dial("alice", n3)
 	c.dial("bob", n1).hangUp()
+	c.routeGoes(n3, "bob")
 	began := time.Now()
 	ctx, stop := context.WithCancel(c.ctx)
 	defer stop()

@@ -68,13 +68,13 @@ func TestLateMessage(t *testing.T) {
 	for id, tt := range map[uint64]struct {
 		sent int64 // before now
 		want wire.Code
-	}{1: {2000, wire.Timeout}, 2: {0, wire.Delivered}} {
-		alice.write(&wire.Frame{Type: wire.TypeSend, To: "bob", ID: id, Ack: wire.AckOwner, TimeoutMS: wire.Deadline(1900, now-tt.sent)})
+	}{1: {50_100, wire.Timeout}, 2: {0, wire.Delivered}} {
+		alice.write(&wire.Frame{Type: wire.TypeSend, To: "bob", ID: id, Ack: wire.AckOwner, TimeoutMS: wire.Deadline(50_000, now-tt.sent)})
 		if f := alice.want(wire.TypeResult); f.ID != id || f.Code != tt.want {
 			t.Errorf("sent %d ms ago: %+v, want %v", tt.sent, f, tt.want)
 		}
 	}
-	if f := bob.want(wire.TypeDeliver); f.ID != 2 || f.TimeoutMS > 1900 {
+	if f := bob.want(wire.TypeDeliver); f.ID != 2 || f.TimeoutMS > 50_000 {
 		t.Errorf("bob got %+v", f)
 	}
 }

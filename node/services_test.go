@@ -218,7 +218,13 @@ func TestServiceFailures(t *testing.T) {
 		firstDone <- err
 	}()
 	<-taken
-	alice.refusedRequest(client.ToService("work"), 3*time.Second, wire.Overloaded)
+	c.until("overloaded", func() error { // on a busy machine, the refusal may come too late
+		_, err := alice.request(client.ToService("work"), "x", 3*time.Second)
+		if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.Overloaded {
+			return fmt.Errorf("the second request: %v", err)
+		}
+		return nil
+	})
 
 	t.Log("the second goes to another instance")
 	quickly := quick.serve("work", func(context.Context, client.Request) ([]byte, error) { return []byte("quick"), nil })

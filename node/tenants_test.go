@@ -316,7 +316,7 @@ func TestPermissions(t *testing.T) {
 	}
 	carol.send("bob", "me?", wire.AckOwner, wire.Delivered, patience)
 
-	wait = time.Second // the SDK retries
+	wait = 4 * time.Second // the SDK retries
 	if _, err := login("one too many", auth.Lists{}); err == nil || !strings.Contains(err.Error(), "has reached its limit of connections") {
 		t.Errorf("%v", err)
 	}

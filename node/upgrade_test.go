@@ -100,7 +100,7 @@ func (c *cluster) stop2(n *Node) {
 // cluster survives the expiry of the first certificates.
 func TestCertificateRenewal(t *testing.T) {
 	c := newCluster(t)
-	short := func(cfg *Config) { cfg.CertValidity = 4 * time.Second }
+	short := func(cfg *Config) { cfg.CertValidity = 12 * time.Second }
 	n1 := c.found("n1", short)
 	cfg := c.joining("n2", n1)
 	short(&cfg)

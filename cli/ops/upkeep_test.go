@@ -73,13 +73,13 @@ func TestDrainWait(t *testing.T) {
 			out, errs string
 		}
 		done := make(chan result, 1)
-		before := len(api.Requests())
 		go func() {
 			code, out, errs := newWorld(t).Run(append([]string{"node", "drain", "n1", "--wait", "--addr", api.Addr()}, args...)...)
 			done <- result{code, out, errs}
 		}()
 		return func(n int) {
 			t.Helper()
+			before := len(api.Requests())
 			clitest.WaitUntil(t, "it is asked", func() bool {
 				k := 0
 				for _, q := range api.Requests()[before:] {
@@ -95,16 +95,16 @@ func TestDrainWait(t *testing.T) {
 	asked, end := start()
 	asked(2)
 	api.Refuse(path, 503, admin.StatusUnavailable, "no leader", "") // a temporary error does not end the wait
-	asked(3)
+	asked(2)
 	api.Set(path, http.StatusOK, node(admin.StateDraining, 5, true))
-	asked(5)
+	asked(2)
 	api.Set(path, http.StatusOK, node(admin.StateDraining, 0, true))
 	if code, out, errs := end(); code != kit.ExitOK || out != "n1 is draining: 0 clients left\n" || errs != "n1: 5 clients left\nn1: 0 clients left\n" {
 		t.Errorf("exit code %d, %q, %q", code, out, errs)
 	}
 	api.Set(path, http.StatusOK, node(admin.StateDraining, 5, true))
-	_, end = start("--timeout", "300ms")
-	if code, _, errs := end(); code != kit.ExitError || !strings.Contains(errs, "n1 still has 5 clients after 300ms") || !strings.Contains(errs, "node drain n1 --wait") {
+	_, end = start("--timeout", "3s")
+	if code, _, errs := end(); code != kit.ExitError || !strings.Contains(errs, "n1 still has 5 clients after 3s") || !strings.Contains(errs, "node drain n1 --wait") {
 		t.Errorf("exit code %d, %q", code, errs)
 	}
 	api.Set(path, http.StatusOK, node(admin.StateUp, 5, true))

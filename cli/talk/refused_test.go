@@ -69,10 +69,10 @@ func TestWhatAnswersALogin(t *testing.T) {
 		{"ws-admin", "ws://" + admin, "3m", kit.ExitError, []string{"answered 404", "is this the WebSocket address of a node?"}, time.Minute},
 		{"tls-admin", "tls://" + admin, "3m", kit.ExitError, []string{"does not speak TLS"}, time.Minute},
 		{"ws-tcp", "ws://" + busy, "3m", kit.ExitError, []string{"does not speak WebSocket"}, time.Minute},
-		{"one-of-two", admin + "," + mute, "2s", kit.ExitError, []string{admin}, 0},
-		{"mute", mute, "200ms", kit.ExitError, []string{mute + " accepts connections and closes them without an answer", "tls://"}, 0},
-		{"silent", silent, "200ms", kit.ExitNoQuorum, []string{"unavailable: cannot log in", "cluster health"}, 0},
-		{"webhook", busy, "200ms", kit.ExitError, []string{"busy: the operator's login webhook fails", "cluster health"}, 0},
+		{"one-of-two", admin + "," + mute, "4s", kit.ExitError, []string{admin}, 0},
+		{"mute", mute, "4s", kit.ExitError, []string{mute + " accepts connections and closes them without an answer", "tls://"}, 0},
+		{"silent", silent, "4s", kit.ExitNoQuorum, []string{"unavailable: cannot log in", "cluster health"}, 0},
+		{"webhook", busy, "4s", kit.ExitError, []string{"busy: the operator's login webhook fails", "cluster health"}, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()

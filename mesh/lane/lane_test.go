@@ -117,6 +117,7 @@ func TestCuts(t *testing.T) {
 					if id%5 == 0 {
 						m.Ack, m.LeftMS = wire.AckClient, uint32(id)
 					}
+					full := side.s.Stats().AckedSeq // before Send, or the last ack may be missed
 					switch _, err := side.s.Send(m, contexts[talk]); {
 					case err == nil:
 						if id%3 == 0 {
@@ -124,7 +125,6 @@ func TestCuts(t *testing.T) {
 						}
 						id++
 					case errors.Is(err, ErrOverloaded):
-						full := side.s.Stats().AckedSeq
 						side.r.await(t, "room", func(es []event) bool { return side.s.Stats().AckedSeq > full })
 						if t.Failed() {
 							return
@@ -384,11 +384,11 @@ func TestNoDeadlock(t *testing.T) {
 	for s, r := range map[*Session]*recorder{a: ra, b: rb} {
 		wg.Go(func() {
 			for id := uint64(1); id <= messages && !t.Failed(); {
+				full := s.Stats().AckedSeq
 				if _, err := s.Send(forward(id, 200), nil); err == nil {
 					id++
 					continue
 				}
-				full := s.Stats().AckedSeq
 				r.await(t, "room", func([]event) bool { return s.Stats().AckedSeq > full })
 			}
 		})

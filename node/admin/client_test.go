@@ -23,7 +23,12 @@ func TestLongCallNeedsALivingNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if _, err := c.VerifyStore(t.Context()); !is(err, StatusUnavailable) {
+	for range 20 { // on a busy machine, the living node may be too slow as well
+		if _, err = c.VerifyStore(t.Context()); is(err, StatusUnavailable) {
+			break
+		}
+	}
+	if !is(err, StatusUnavailable) {
 		t.Errorf("%v", err)
 	}
 

@@ -78,7 +78,7 @@ func exampleNode() (addr string, stop func()) {
 func Example() {
 	addr, stop := exampleNode()
 	defer stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
 	c, err := client.Dial(ctx, client.Config{Addrs: []string{addr}, Client: "alice"})
@@ -94,7 +94,7 @@ func Example() {
 	msg, err := c.Receive(ctx)
 	fmt.Printf("%s: %s, %v\n", msg.From, msg.Payload, err)
 
-	_, err = c.Send(ctx, "bob", []byte("hello"), client.WithTimeout(time.Second))
+	_, err = c.Send(ctx, "bob", []byte("hello"), client.WithTimeout(10*time.Second))
 	var refused *wire.Error
 	if errors.As(err, &refused) {
 		fmt.Println("bob is", refused.Code)

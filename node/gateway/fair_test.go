@@ -3,7 +3,6 @@ package gateway
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"imroute/mesh/wire"
 )
@@ -81,10 +80,14 @@ func TestMessagesWithoutOutcome(t *testing.T) {
 
 // A WebSocket library may ping a session to which nothing was written for long.
 func TestPingAfterSilence(t *testing.T) {
-	r := newRig(t, func(c *Config, _ *fakeNode) { c.writeTimeout = 20 * time.Millisecond })
+	r := newRig(t, nil)
 	c := r.dialWS()
-	r.login(c, "bob")
-	time.Sleep(40 * time.Millisecond) // the deadline of the last write is over
+	s := r.login(c, "bob")
+	eventually(t, "the end of the writer", func() bool { return r.writers() == 0 })
+	s.mu.Lock()
+	s.writeBy = longAgo // the deadline of the last write
+	s.conn.setWriteDeadline(longAgo)
+	s.mu.Unlock()
 	reader := c.ws.CloseRead(t.Context())
 	if err := c.ws.Ping(reader); err != nil {
 		t.Error(err)

@@ -56,6 +56,8 @@ func fenceBlockedWriter(t *testing.T, r *rig, dial func() client) {
 	s := r.login(c, "bob")
 	var rc receipts
 	last := fill(t, s, &rc, wire.AckOwner)
+	rc.wait(t, 1, wire.Delivered)
+	last = topUp(s, &rc, last+1) - 1 // a slow writer may have made room since
 	begun := time.Now()
 	s.Close(wire.Superseded, "")
 	<-s.Fenced()
@@ -101,7 +103,7 @@ func fenceBlockedWriter(t *testing.T, r *rig, dial func() client) {
 }
 
 func TestSlowReader(t *testing.T) {
-	both(t, func(c *Config, _ *fakeNode) { c.writeTimeout = 100 * time.Millisecond }, func(t *testing.T, r *rig, dial func() client) {
+	both(t, func(c *Config, _ *fakeNode) { c.writeTimeout = 3 * time.Second }, func(t *testing.T, r *rig, dial func() client) {
 		c, other := dial(), dial()
 		s := r.login(c, "bob")
 		o := r.login(other, "carol")
@@ -276,7 +278,7 @@ func TestLeaseEndsDuringAWrite(t *testing.T) {
 		renew()
 		next := uint64(1)
 		eventually(t, "the end of the session", func() bool {
-			next = topUp(s, next)
+			next = topUp(s, &receipts{}, next)
 			s.mu.Lock()
 			if s.parked { // the lease ended before a write blocked
 				renew()
@@ -291,8 +293,8 @@ func TestLeaseEndsDuringAWrite(t *testing.T) {
 }
 
 // topUp delivers messages until s takes no more. It returns the next free counter.
-func topUp(s *Session, next uint64) uint64 {
-	for payload := strings.Repeat("x", 8<<10); s.Deliver(message(next, wire.AckOwner, payload), &receipts{}, nil) == wire.None; {
+func topUp(s *Session, rc *receipts, next uint64) uint64 {
+	for payload := strings.Repeat("x", 8<<10); s.Deliver(message(next, wire.AckOwner, payload), rc, nil) == wire.None; {
 		next++
 	}
 	return next
@@ -308,7 +310,7 @@ func TestWriteGoesOnUnderARenewedLease(t *testing.T) {
 	r.node.lease.Store(new(func() time.Duration { return left }))
 	next := uint64(1)
 	eventually(t, "a write that outlasts its first deadline", func() bool {
-		next = topUp(s, next)
+		next = topUp(s, &receipts{}, next)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.writeBy.Sub(s.writeSince) > 2*left

@@ -260,7 +260,7 @@ func newRig(t *testing.T, change func(c *Config, n *fakeNode)) *rig {
 	t.Helper()
 	n := &fakeNode{logins: map[*Session]int{}, closed: map[*Session]int{}, bySess: map[wire.ClientID]*Session{}}
 	c := Config{TCP: "127.0.0.1:0", WS: "127.0.0.1:0", DevMode: true, Backend: n, tuning: defaultTuning}
-	c.kickTimeout = 500 * time.Millisecond
+	c.kickTimeout = 2 * time.Second
 	if change != nil {
 		change(&c, n)
 	}

@@ -13,9 +13,9 @@ func TestReserve(t *testing.T) {
 		sure, most, more = 64 << 10, 512 << 10, 600 << 10
 		slack            = 10 << 10 // the next message of fill is larger than this
 	)
-	both(t, func(c *Config, _ *fakeNode) {
+	both(t, func(c *Config, n *fakeNode) {
 		c.queueBytes, c.queueMost, c.queueReserve = sure, most, more
-		c.writeTimeout = time.Minute
+		n.mayNot.Store(true) // without a lease, nothing leaves the queues
 	}, func(t *testing.T, r *rig, dial func() client) {
 		var rc receipts
 		held := func(s *Session, want int) {

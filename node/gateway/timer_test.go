@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -72,7 +73,13 @@ func TestHandshakeTimeout(t *testing.T) {
 			dial = func() client { return r.dialWS() }
 		}
 		c := dial()
-		eventually(t, "the connection", func() bool { return r.Stats().Connections.Load() == 1 })
+		eventually(t, "the session's timer", func() bool {
+			return slices.ContainsFunc(r.snapshot(), func(s *Session) bool {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				return s.timer != nil
+			})
+		})
 		clock.advance(9 * time.Second)
 		if r.Stats().Connections.Load() != 1 {
 			t.Fatal("closed early")

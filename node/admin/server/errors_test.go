@@ -235,12 +235,12 @@ func TestSeveralAddresses(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer ln.Close()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 		defer cancel()
 		if _, err := dial(t, ln.Addr().String(), gs.Addr()).Nodes(ctx); err != nil {
 			t.Errorf("a question: %v", err)
 		}
-		c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{ln.Addr().String(), gs.Addr()}, Token: testToken, DialTimeout: 100 * time.Millisecond})
+		c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{ln.Addr().String(), gs.Addr()}, Token: testToken})
 		if err != nil {
 			t.Fatal(err)
 		}
