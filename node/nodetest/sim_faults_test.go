@@ -131,6 +131,8 @@ func (s *simulation) tormentNodes(r *rand.Rand, until time.Time) {
 			n.crash()
 			n.disk++
 			s.bringBack(n)
+		case k < 18:
+			s.ask(n, "snapshot", func(ctx context.Context, c *admin.Client) error { _, err := c.TakeSnapshot(ctx); return err })
 		default:
 			s.ask(n, "routes compared", func(ctx context.Context, c *admin.Client) error { _, err := c.CheckRoutes(ctx, true); return err })
 		}
