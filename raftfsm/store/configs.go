@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 
@@ -25,13 +26,14 @@ type indexedConfig struct {
 	raft.Configuration
 }
 
-// appended records that the log entry at index is a configuration. It ignores all but a new one,
-// because Raft may read old entries again before Open has returned.
+// appended records that the log entry at index is a configuration. The order of the calls does not
+// matter. At its start, Raft reads the last entry first, and may read old entries several times.
 func (t *configTracker) appended(index uint64, c raft.Configuration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if index > max(t.covered, t.latestLocked().index) {
-		t.list = append(t.list, indexedConfig{index, c})
+	i, known := slices.BinarySearchFunc(t.list, index, func(c indexedConfig, index uint64) int { return cmp.Compare(c.index, index) })
+	if !known && index > t.covered {
+		t.list = slices.Insert(t.list, i, indexedConfig{index, c})
 	}
 }
 
@@ -55,10 +57,6 @@ func (t *configTracker) installed(m *raft.SnapshotMeta) {
 func (t *configTracker) latest() indexedConfig {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.latestLocked()
-}
-
-func (t *configTracker) latestLocked() indexedConfig {
 	if len(t.list) == 0 {
 		return t.snapshot
 	}

@@ -330,6 +330,33 @@ func TestConfigTracker(t *testing.T) {
 	want(80, 8)
 	tr.truncated(1) // a log in segments is deleted behind a leader's snapshot
 	want(80, 8)
+	for _, i := range []int{14, 13, 14} { // as Raft reads them at its start
+		tr.appended(uint64(10*i), conf(i))
+	}
+	want(140, 14)
+	tr.truncated(140)
+	want(130, 13)
+}
+
+// A member's own snapshot may be finished after a newer one of the leader was installed.
+func TestOvertakenSnapshot(t *testing.T) {
+	n := single(t, t.TempDir())
+	for _, index := range []uint64{200, 100} {
+		c, err := configurationOf([]Member{{wire.NodeID(index), true}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sink, err := n.snaps.Create(raft.SnapshotVersionMax, index, n.Term(), c, index, nil)
+		if err == nil {
+			err = sumSnap{}.Persist(sink)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, index, err := n.Members(); index != 200 || err != nil {
+		t.Errorf("the configuration is that of entry %d: %v", index, err)
+	}
 }
 
 // Raft applies old entries as soon as a leader calls, which may be before Open has returned. An old

@@ -142,7 +142,7 @@ func (s *snapStore) install(tmp string, m *raft.SnapshotMeta) error {
 		return err
 	}
 	s.add(name, m)
-	if s.installed != nil {
+	if s.installed != nil && s.last() == m { // a leader's snapshot may overtake this member's own
 		s.installed(m)
 	}
 	return nil
