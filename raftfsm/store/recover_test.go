@@ -82,7 +82,7 @@ func TestRecoverAlone(t *testing.T) {
 				}
 				one := open(t, h, 3, n.cfg.Dir, func(c *Config) { c.RequireState = true })
 				waitLeads(t, one)
-				// A leader that found an entry for the end of its snapshot would send it without data.
+				// A leader with an entry for the end of its snapshot would send it without data.
 				if err := one.disk.GetLog(one.snaps.last().Index, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
 					t.Errorf("the last entry of the snapshot: %v", err)
 				}
