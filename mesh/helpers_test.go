@@ -27,8 +27,11 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
+// nodeLimits are the limits before TestMain changes them.
+var nodeLimits = defaultLimits
+
 // impatient gives a mesh the limits of a real node. Any of its dials may fail on a busy machine.
-var impatient = func(l limits) func(*Config, *Mesh) { return limited(func(to *limits) { *to = l }) }(defaultLimits)
+var impatient = limited(func(l *limits) { *l = nodeLimits })
 
 const testWait = 3 * time.Minute // limit for a test that hangs
 

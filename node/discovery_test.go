@@ -94,8 +94,7 @@ func (c *cluster) discovering(name string, lan *lanInMemory) Config {
 	return cfg
 }
 
-// expecting is like discovering. The node founds no cluster while it hears fewer nodes, however
-// slow the others are.
+// expecting is like discovering, but the node founds no cluster before that many nodes are there.
 func (c *cluster) expecting(nodes int, name string, lan *lanInMemory) Config {
 	cfg := c.discovering(name, lan)
 	cfg.Discover.Expect = nodes

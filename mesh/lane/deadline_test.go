@@ -2,11 +2,11 @@ package lane
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -61,12 +61,7 @@ func TestDeadlines(t *testing.T) {
 	send(1000)
 	send(0)
 	pass(2 * time.Second)
-	ca, cb := net.Pipe()
-	slow := &slowReader{Conn: cb, has: make(chan struct{}), goOn: make(chan struct{})}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan struct{})
-	go func() { defer close(ended); _, _ = join(ctx, a, b, ca, slow) }()
-	defer func() { cancel(); <-ended }()
+	slow := joinSlowly(t, a, b)
 	from.awaitAcked(t, 3)
 	for _, ms := range []uint32{4000, 1000} {
 		slow.hold.Store(true)
@@ -118,6 +113,16 @@ func TestDeadlinesAfterTheHello(t *testing.T) {
 	}
 }
 
+// joinSlowly connects two sessions until the test ends. b reads through the result.
+func joinSlowly(t *testing.T, a, b *Session) *slowReader {
+	ca, cb := net.Pipe()
+	slow := &slowReader{Conn: cb, has: make(chan struct{}), goOn: make(chan struct{})}
+	var joined sync.WaitGroup
+	joined.Go(func() { _, _ = join(t.Context(), a, b, ca, slow) })
+	t.Cleanup(joined.Wait)
+	return slow
+}
+
 // TestFirstMessageIsLate: the first message of a lane waits in the network beyond its time-out.
 func TestFirstMessageIsLate(t *testing.T) {
 	var now atomic.Int64
@@ -128,12 +133,7 @@ func TestFirstMessageIsLate(t *testing.T) {
 		return 0, 0
 	}
 	a, b := newSession(t, from, nil), newSession(t, to, nil)
-	ca, cb := net.Pipe()
-	slow := &slowReader{Conn: cb, has: make(chan struct{}), goOn: make(chan struct{})}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan struct{})
-	go func() { defer close(ended); _, _ = join(ctx, a, b, ca, slow) }()
-	defer func() { cancel(); <-ended }()
+	slow := joinSlowly(t, a, b)
 
 	// A message in the other direction shows that b has read all that a wrote at the start.
 	if _, err := b.Send(forward(1, 8), nil); err != nil {

@@ -105,8 +105,8 @@ func OpenState(cfg StateConfig) (*State, error) {
 		}, FlushEnd: func(pebble.FlushInfo) { s.unflushed.Store(0) }},
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
-	// Pebble 2.1.7 panics if the disk fills up while it ends a blob file. The node then
-	// ends as in a crash, and its next start applies the log again.
+	// Pebble 2.1.7 panics if the disk fills up while it finishes a blob file. The node crashes
+	// then. Its next start applies the log again.
 	o.Experimental.ValueSeparationPolicy = func() pebble.ValueSeparationPolicy {
 		return pebble.ValueSeparationPolicy{
 			Enabled: true, MinimumSize: 128, MaxBlobReferenceDepth: 10, RewriteMinimumAge: time.Minute, TargetGarbageRatio: .2,

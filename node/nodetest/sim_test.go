@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -84,8 +85,9 @@ const simPatience = time.Minute
 // run tick inside.
 func watchTime(seed uint64) (tick func(context.Context), stop func()) {
 	var moved atomic.Bool
+	var watching sync.WaitGroup
 	done := make(chan struct{})
-	go func() {
+	watching.Go(func() {
 		for {
 			select {
 			case <-done:
@@ -97,12 +99,12 @@ func watchTime(seed uint64) (tick func(context.Context), stop func()) {
 				panic(fmt.Sprintf("seed %d: the simulation is stuck; look for a goroutine in sync.Mutex.Lock below", seed))
 			}
 		}
-	}()
+	})
 	return func(ctx context.Context) {
 		for clock.Sleep(ctx, time.Second) {
 			moved.Store(true)
 		}
-	}, func() { close(done) }
+	}, func() { close(done); watching.Wait() }
 }
 
 // simulate runs one seed and checks the result.

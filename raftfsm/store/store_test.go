@@ -35,7 +35,7 @@ func TestThreeMembers(t *testing.T) {
 		}
 		for name, err := range map[string]error{
 			"add": follower.AddNonvoter(within(t), 9), "promote": follower.Promote(within(t), 3), "demote": follower.Demote(within(t), 3),
-			"remove": follower.Remove(within(t), 3), "transfer": follower.TransferLeadership(within(t), 0), // a follower must refuse all of these
+			"remove": follower.Remove(within(t), 3), "transfer": follower.TransferLeadership(within(t), 0),
 		} {
 			if !errors.Is(err, ErrNotLeader) {
 				t.Errorf("%s at a follower: %v", name, err)
@@ -270,7 +270,8 @@ func installSnapshot(t *testing.T, segmentBytes int) {
 			return first > seen+1 || lead.Stats().SnapshotIndex > seen && forceCompact(t, lead)
 		})
 		sum, _ := mustPropose(t, lead, 1)
-		back := open(t, h, away.id, dir, func(c *Config) { c.SegmentBytes = segmentBytes }) // it takes no snapshot itself
+		// With the usual limit, the member takes no snapshot of its own.
+		back := open(t, h, away.id, dir, func(c *Config) { c.SegmentBytes = segmentBytes })
 		eventually(t, "the member that was away has caught up", func() bool { s, _ := back.fsm.read(); return s >= sum })
 		eventually(t, "it has got a snapshot", func() bool { return back.Stats().SnapshotIndex > seen })
 		m1, i1, _ := lead.Members()
