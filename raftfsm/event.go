@@ -6,15 +6,16 @@ import "imroute/mesh/wire"
 type EventKind uint8
 
 const (
-	RouteSet         EventKind = 1 // Route: a client has a new owner or session, and may have had another one before
-	RouteGone        EventKind = 2 // Route.Client, Node, Incarnation, Epoch: unregistered
-	NodeChanged      EventKind = 3 // Node: joined, up, draining, down, new addresses
-	NodeRemoved      EventKind = 4 // Node as it was
-	IncarnationEnded EventKind = 5 // Route.Node, Route.Incarnation: everything that it owned is void; there is no event for each route
-	Resync           EventKind = 6 // events were lost: read the table, then continue
-	ClientBanned     EventKind = 7 // Route.Client: see Ban
-	HistoryFounded   EventKind = 8 // Settings.History was set
-	TopicChanged     EventKind = 9 // Topic: a node now holds it, or no longer does
+	RouteSet         EventKind = 1  // Route: a client has a new owner or session, and may have had another one before
+	RouteGone        EventKind = 2  // Route.Client, Node, Incarnation, Epoch: unregistered
+	NodeChanged      EventKind = 3  // Node: joined, up, draining, down, new addresses
+	NodeRemoved      EventKind = 4  // Node as it was
+	IncarnationEnded EventKind = 5  // Route.Node, Route.Incarnation: everything that it owned is void; there is no event for each route
+	Resync           EventKind = 6  // events were lost: read the table, then continue
+	ClientBanned     EventKind = 7  // Route.Client: see Ban
+	HistoryFounded   EventKind = 8  // Settings.History was set
+	TopicChanged     EventKind = 9  // Topic: a node now holds it, or no longer does
+	BlocksChanged    EventKind = 10 // Route.Client: the user whose BlockList may have changed
 )
 
 // Event is one change of the table. Index is the entry that made it. For Resync, it is the entry of

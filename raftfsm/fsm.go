@@ -56,6 +56,8 @@ type FSM struct {
 	hub     hub
 	failed  atomic.Pointer[error]
 	mark    atomic.Pointer[View] // the table at the last marked entry; see TakeMark
+
+	hasBlocks atomic.Bool // see HasBlocks
 }
 
 // paddedLock fills a cache line, so that look-ups in different stripes do not slow each other down.
@@ -143,6 +145,7 @@ func (f *FSM) lockAll() {
 
 func (f *FSM) unlockAll() {
 	f.hash.Store(uint64(f.table.HashKey))
+	f.hasBlocks.Store(f.table.blocks.count > 0)
 	for i := range f.stripes {
 		f.stripes[i].Unlock()
 	}

@@ -16,6 +16,7 @@ type Table struct {
 	tokens  map[string]Token
 	keys    map[string]APIKey
 	bans    bans
+	blocks  blocks
 
 	owners  owners
 	stripes [stripes]stripe
@@ -157,6 +158,10 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.endBans(func(b Ban) bool { return b.Client == c.Ban.Client }), nil
 	case KindBansEnd:
 		return t.endBans(func(b Ban) bool { return b.Over(c.ExpiresUnix) }), nil
+	case KindBlock:
+		return t.block(c.Blocks)
+	case KindUnblock:
+		return t.unblock(c.Blocks)
 	case KindSetSettings:
 		var events []Event
 		if len(t.Settings.History) == 0 && len(c.Settings.History) > 0 {

@@ -19,6 +19,7 @@ type View struct {
 	tokens  []Token  // by id
 	keys    []APIKey // by id
 	bans    bans
+	blocks  blocks
 	owners  []owner
 	counts  []int // rows by owner
 	rows    int   // without void rows
@@ -38,6 +39,7 @@ func (t *Table) Grab(index uint64) *View {
 	v := &View{
 		Index: index, meta: t.meta, rows: t.rows - t.owners.void,
 		owners: slices.Clone(t.owners.list), counts: slices.Clone(t.owners.rows), tokens: byKey(t.tokens), keys: byKey(t.keys), bans: t.bans,
+		blocks: t.blocks,
 	}
 	for _, m := range byKey(t.nodes) {
 		v.members = append(v.members, *m)
@@ -117,6 +119,9 @@ func (v *View) Hash() uint64 {
 	}
 	if len(v.bans) > 0 {
 		add(v.bans)
+	}
+	for part := range SplitBlockLists(v.BlockLists()) {
+		add(part)
 	}
 	if v.holds > 0 { // likewise for topics
 		d.number(v.topicsHash())

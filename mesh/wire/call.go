@@ -39,6 +39,9 @@ const (
 	// From feature level 8 on.
 	CallStoreLast CallKind = 30 // node → writer: prove that you write, and name the last change
 	CallStoreTerm CallKind = 31 // writer → voter: is your term among the copies still mine?
+
+	CallApplied CallKind = 40 // node → node: answer once your table has applied this index
+	CallRecent  CallKind = 41 // node → node: what were your numbers during the last hour?
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

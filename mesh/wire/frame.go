@@ -16,13 +16,14 @@ package wire
 //	Steady state:  C → S  send, ack, join, leave, watch, unwatch, renew, ping, bye
 //	               S → C  deliver, result, leave, presence, members, pong, goaway, kick
 //	Stored:        C → S  sync, fetch, mark, recall    S → C  head, entry, mark, recall, reset
+//	Blocking:      C → S  block, unblock, blocked      S → C  blocked
 //
 // Every frame from the server is a sign of life, and so is every frame from the client. An idle
 // client sends ping before the idle time of welcome ends. A wrong frame that expects a result gets
 // bad_request or too_large. Any other wrong frame closes the connection with kick protocol_error.
 const (
 	TypeLogin   Type = 1 // C → S  client, instance, attempt, version, [token, tenant, groups, if_free, keep, node]
-	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, token_ms]
+	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, token_ms, revision]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, instance, refs, traceparent] · payload
@@ -62,7 +63,16 @@ const (
 	// recovered. Changes after at follow; without at, all conversations. Only for clients whose
 	// sync had keep. With first, they never get an at.
 	TypeReset Type = 26 // S → C  [at]
+
+	// The users whom this client's user blocks. Send these only after a welcome with revision.
+	TypeBlock   Type = 27 // C → S  to, id; a result follows
+	TypeUnblock Type = 28 // C → S  to, id; a result follows
+	TypeBlocked Type = 29 // C → S  id; blocked frames and a result follow.  S → C  id, ids
 )
+
+// Revision counts the additions of frame types that clients send. A welcome has it, because a node
+// ends the session of a client that sends a type which the node does not know.
+const Revision = 1
 
 // ProtocolVersion is the version that a login must name.
 const ProtocolVersion = 1
@@ -147,6 +157,8 @@ type Frame struct {
 
 	TokenMS uint32 `cbor:"47,keyasint,omitempty"` // time until the session's token expires
 	Addr    string `cbor:"48,keyasint,omitempty"` // the address that the node advertises for this transport
+
+	Revision uint32 `cbor:"55,keyasint,omitempty"` // welcome: see Revision; older nodes leave it out
 
 	Payload []byte `cbor:"-"`
 }

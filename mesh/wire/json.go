@@ -77,6 +77,7 @@ var jsonFields = [...]struct {
 	{"left", func(f *Frame) any { return &f.Left }},
 	{"token_ms", func(f *Frame) any { return &f.TokenMS }},
 	{"addr", func(f *Frame) any { return &f.Addr }},
+	{"revision", func(f *Frame) any { return &f.Revision }},
 }
 
 // AppendFrameJSON appends the WebSocket form of f. Fields that are zero are left out, except online

@@ -58,6 +58,10 @@ var typeRules = [...]struct {
 
 	TypeRenew: {"renew", true, false, []requiredField{needID, needToken}},
 	TypeReset: {"reset", false, true, nil},
+
+	TypeBlock:   {"block", true, false, []requiredField{needTo, needID}},
+	TypeUnblock: {"unblock", true, false, []requiredField{needTo, needID}},
+	TypeBlocked: {"blocked", true, true, []requiredField{needID}},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -120,7 +124,7 @@ func (f *Frame) Validate(fromClient bool) error {
 	}
 	rules := &typeRules[f.Type]
 	if fromClient && !rules.client {
-		return fmt.Errorf("%s: only servers send this; clients send login, send, ack, join, leave, watch, unwatch, sync, fetch, mark, recall, renew, ping or bye", f.Type)
+		return fmt.Errorf("%s: only servers send this; clients send login, send, ack, join, leave, watch, unwatch, sync, fetch, mark, recall, block, unblock, blocked, renew, ping or bye", f.Type)
 	}
 	if !fromClient && !rules.server {
 		return fmt.Errorf("%s: only clients send this", f.Type)
@@ -156,7 +160,7 @@ func (f *Frame) fields() error {
 		return errors.New("payload is not allowed here")
 	case len(f.Trace) > MaxTrace || f.Trace != "" && !message:
 		return fmt.Errorf("traceparent: want at most %d bytes, and only with a message", MaxTrace)
-	case len(f.IDs) > 0 && (f.Type != TypeWatch && f.Type != TypeUnwatch && f.Type != TypeMembers || len(f.Groups) > 0 || len(f.Addrs) > 0 || f.Text != ""):
+	case len(f.IDs) > 0 && (f.Type != TypeWatch && f.Type != TypeUnwatch && f.Type != TypeMembers && f.Type != TypeBlocked || len(f.Groups) > 0 || len(f.Addrs) > 0 || f.Text != ""):
 		return errors.New("ids is not allowed here")
 	case len(f.Left) > 0 && (f.Type != TypeMembers || f.Token != ""):
 		return errors.New("left is not allowed here")
@@ -237,6 +241,10 @@ func (f *Frame) address() error {
 	case TypeHead, TypeFetch, TypeMark, TypeRecall:
 		if kind != ToClient && kind != ToUser && kind != ToGroup {
 			return fmt.Errorf("kind is %s: want client or group", kind)
+		}
+	case TypeBlock, TypeUnblock:
+		if kind != ToClient && kind != ToUser {
+			return fmt.Errorf("kind is %s: only users can be blocked", kind)
 		}
 	case TypeMembers:
 		kind = ToGroup

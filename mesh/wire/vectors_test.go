@@ -130,6 +130,11 @@ func TestFrameVectors(t *testing.T) {
 		{"welcome, with a token that lasts an hour", Frame{Type: TypeWelcome, Epoch: 46, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, TokenMS: 3600000}},
 		{"renew the token", Frame{Type: TypeRenew, ID: 9, Token: "eyJ"}},
 		{"it is renewed, with other permissions", Frame{Type: TypeResult, ID: 9, Code: OK, Count: 1, TokenMS: 3600000}},
+		{"welcome by a node that knows blocking", Frame{Type: TypeWelcome, Epoch: 47, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, Revision: 1}},
+		{"block a user", Frame{Type: TypeBlock, To: "mallory", ID: 10}},
+		{"ask who is blocked", Frame{Type: TypeBlocked, ID: 11}},
+		{"these users are blocked", Frame{Type: TypeBlocked, ID: 11, IDs: []string{"eve", "mallory"}}},
+		{"unblock a user", Frame{Type: TypeUnblock, To: "mallory", ID: 12}},
 	} {
 		if err := v.f.Validate(true); err != nil {
 			if err := v.f.Validate(false); err != nil {
