@@ -78,8 +78,10 @@ faults: ## run all faults on real processes, and the test of a split LAN; about 
 	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),38) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
 
 sim: export CGO_ENABLED = 0
-sim: ## simulate clusters in virtual time, with random seeds, for IMROUTE_SIM_MINUTES (default 5)
-	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_SIM_MINUTES=$(or $(IMROUTE_SIM_MINUTES),5) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
+sim: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
+sim: export IMROUTE_SIM_MINUTES ?= $(if $(IMROUTE_SIM_SEEDS)$(IMROUTE_SIM_SEED),,5)
+sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
+	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
 
 DEBIAN_TOOLS = strace nftables iproute2 chromium fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base
 # Of Prometheus only the programs are taken, because the package also starts a service.

@@ -105,8 +105,15 @@ func (n *simNode) config() node.Config {
 		Name: n.name, Data: filepath.Join(n.s.c.dir, n.label()), Dev: true, Mesh: b(7900), ClientTCP: b(7901), ClientWS: b(7902), Admin: b(7903),
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
 		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1, Journal: n.journal(n.label()), Host: n.s.net.host(n.i),
-		StoreLog: 8 << 10, // so that members take snapshots, and catch up by them
+		StoreLog: n.s.storeLog(),
 	}
+}
+
+// storeLog is small, so that members take snapshots, and catch up by them. With the larger sizes,
+// members that were away for a moment catch up by the log.
+func (s *simulation) storeLog() int {
+	sizes := []int{8 << 10, 32 << 10, 128 << 10}
+	return sizes[s.seed%uint64(len(sizes))]
 }
 
 // note adds a line to the story of the run.

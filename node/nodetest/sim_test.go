@@ -32,6 +32,7 @@ import (
 //	IMROUTE_SIM_SEEDS=500   number of seeds, starting at IMROUTE_SEED; default 4, with -short 1
 //	IMROUTE_SIM_MINUTES=5   as many seeds as fit into this time (make sim)
 //	IMROUTE_SIM_SECONDS=60  virtual time under faults for each seed; default 30, with race detector 12
+//	IMROUTE_SIM_WORKERS=2   processes that share the seeds; default 1, and one per core in make sim
 //
 // Under the race detector, the test runs only if one of these variables is set. The detector
 // itself may crash with virtual time (golang/go issue 78156). The tests of package node find the
@@ -56,6 +57,10 @@ func TestSimulation(t *testing.T) {
 			t.Fatalf("IMROUTE_SIM_SEED %q: %v", v, err)
 		}
 		count = int(envFloat(t, "IMROUTE_SIM_SEEDS", 1))
+	}
+	if workers := int(envFloat(t, "IMROUTE_SIM_WORKERS", 1)); workers > 1 {
+		simulateInWorkers(t, workers, seed, count, minutes > 0)
+		return
 	}
 	total := simOutcome{results: map[wire.Code]int{}}
 	began := time.Now()
@@ -127,6 +132,7 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 	var s *simulation
 	var e Evidence
 	var lost []Violation
+	defer useThreads(seed)()
 	tick, stop := watchTime(seed)
 	passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		defer stop()
