@@ -42,6 +42,8 @@ const (
 
 	CallApplied CallKind = 40 // node → node: answer once your table has applied this index
 	CallRecent  CallKind = 41 // node → node: what were your numbers during the last hour?
+
+	CallBackground CallKind = 45 // writer → owner: which of these sessions are in the background?
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

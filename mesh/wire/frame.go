@@ -31,7 +31,7 @@ const (
 	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client
 	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms]
 
-	TypePing   Type = 8  // C → S  nothing
+	TypePing   Type = 8  // C → S  [background or foreground]
 	TypePong   Type = 9  // S → C  [clock]; JSON: [count], the size of the large frame that follows
 	TypeKick   Type = 10 // S → C  code, [text, retry_ms, addrs]; the server then closes
 	TypeGoaway Type = 11 // S → C  code, [addrs, timeout_ms]: log in elsewhere before the time is up
@@ -159,6 +159,11 @@ type Frame struct {
 	Addr    string `cbor:"48,keyasint,omitempty"` // the address that the node advertises for this transport
 
 	Revision uint32 `cbor:"55,keyasint,omitempty"` // welcome: see Revision; older nodes leave it out
+
+	// A ping with one of these says whether the user sees the application from now on. A session
+	// begins in the foreground.
+	Background Flag `cbor:"65,keyasint,omitempty"`
+	Foreground Flag `cbor:"66,keyasint,omitempty"`
 
 	Payload []byte `cbor:"-"`
 }

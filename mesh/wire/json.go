@@ -78,6 +78,8 @@ var jsonFields = [...]struct {
 	{"token_ms", func(f *Frame) any { return &f.TokenMS }},
 	{"addr", func(f *Frame) any { return &f.Addr }},
 	{"revision", func(f *Frame) any { return &f.Revision }},
+	{"background", func(f *Frame) any { return &f.Background }},
+	{"foreground", func(f *Frame) any { return &f.Foreground }},
 }
 
 // AppendFrameJSON appends the WebSocket form of f. Fields that are zero are left out, except online
