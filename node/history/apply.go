@@ -59,7 +59,8 @@ func (b *batch) load() error {
 }
 
 // named returns the reader for Draft.Named. A small frame can name 100 large messages. So a message
-// is read only if it was recalled, or if its author recalls it now. Any other is an empty Change.
+// is read only if it was recalled or withheld, or if its author recalls it now. Any other is an
+// empty Change.
 func (b *batch) named() func(Place[hash]) (*Change, error) {
 	type recall struct {
 		Place[hash]
@@ -77,7 +78,7 @@ func (b *batch) named() func(Place[hash]) (*Change, error) {
 		switch {
 		case at <= b.s.first:
 			return nil, err
-		case !bytes.Equal(v[1:], nobody) && !recalls[recall{p, [4]byte(v[1:])}]:
+		case len(v) == indexBytes && !bytes.Equal(v[1:], nobody) && !recalls[recall{p, [4]byte(v[1:])}]:
 			return &Change{}, nil
 		}
 		c, err := b.s.change(at)
@@ -191,7 +192,7 @@ func (b *batch) finish() error {
 		user := hashOfUser(c.Tenant, UserOf(c.From))
 		switch c.Kind {
 		case Send, Recall:
-			b.list(at, c.At, indexValue(c.Kind, user, len(c.Payload)))
+			b.list(at, c.At, withRecipient(indexValue(c.Kind, user, len(c.Payload)), c))
 			if c.To.Kind == wire.ToGroup {
 				b.set(key(rowWritten, []hash{user, at.Conversation}), []byte(c.To.Name))
 			}
@@ -212,7 +213,7 @@ func (b *batch) finish() error {
 		if !b.gone[c.At] {
 			b.gone[c.At] = false
 			b.set(key(rowChange, nil, uint64(c.At)), c.append(nil))
-			b.list(Place[hash]{c.conversation(), c.Seq}, c.At, append([]byte{byte(Send)}, nobody...))
+			b.list(Place[hash]{c.conversation(), c.Seq}, c.At, withRecipient(append([]byte{byte(Send)}, nobody...), c))
 		}
 	}
 	for sender, l := range b.Senders {

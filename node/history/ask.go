@@ -20,6 +20,8 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 		r.Changes, err = s.allRules()
 	case q.Past:
 		err = s.past(&q, &r)
+	case q.Tops:
+		r.Heads, err = s.tops(&q)
 	case q.Usage:
 		r.Usage, err = s.allUsage()
 	case q.Members:
@@ -101,7 +103,7 @@ func (s *State) page(q *Question, r *Reply) error {
 			break
 		}
 		at := At(number(k, 0))
-		if v[0] != byte(Send) || at > r.At || q.Written && !bytes.Equal(v[1:5], user[:4]) {
+		if v[0] != byte(Send) || at > r.At || hiddenFrom(v, user) || q.Written && !bytes.Equal(v[1:5], user[:4]) {
 			continue
 		}
 		c, err := s.change(at)
@@ -123,7 +125,7 @@ func (s *State) page(q *Question, r *Reply) error {
 // refs adds the messages that a message passes on. Its sender could read them.
 func (s *State) refs(q *Question, conv hash, r *Reply) error {
 	c, err := s.message(conv, q.Refs)
-	if err != nil || c == nil {
+	if err != nil || c == nil || c.withheldFrom(q.User) {
 		return err
 	}
 	size := 0
@@ -173,7 +175,7 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 		if err != nil {
 			return err
 		}
-		if missed, err = s.missed(q, conv, m, last, r, missed); err != nil {
+		if missed, err = s.missed(q, user, conv, m, last, r, missed); err != nil {
 			return err
 		}
 		head, err := s.headFor(user, conv, m, last)
@@ -196,7 +198,7 @@ func (s *State) catchUp(q *Question, r *Reply) (err error) {
 
 // missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
 // many for one reply, it adds the earliest, and lowers r.At.
-func (s *State) missed(q *Question, conv hash, m *Membership, last At, r *Reply, list []At) (_ []At, err error) {
+func (s *State) missed(q *Question, user, conv hash, m *Membership, last At, r *Reply, list []At) (_ []At, err error) {
 	if q.Limit == 0 {
 		return list, nil
 	}
@@ -208,13 +210,16 @@ func (s *State) missed(q *Question, conv hash, m *Membership, last At, r *Reply,
 			continue
 		}
 		// Only messages count. So a recall is left out only if a later message is, too.
-		if v[0] == byte(Send) && (q.Whole == 0 || at <= q.Whole) {
+		shown := !hiddenFrom(v, user)
+		if shown && v[0] == byte(Send) && (q.Whole == 0 || at <= q.Whole) {
 			n++
 		}
 		if n > q.Limit || at <= since || Seq(number(k, 1)) <= m.Joined {
 			break
 		}
-		list = append(list, at)
+		if shown {
+			list = append(list, at)
+		}
 		if len(list)-begin == 2*mostOfOne {
 			list = slices.Delete(list, begin, begin+mostOfOne)
 		}
@@ -257,6 +262,7 @@ func (s *State) collect(missed []At, r *Reply) error {
 func (s *State) headFor(user, conv hash, m *Membership, last At) (h Head, err error) {
 	h = Head{To: m.To, Read: max(m.Read, m.Joined), Seen: m.Seen}
 	expired := s.now().first
+	lastShown, topHidden := h.Read, false
 	in := key(rowIndex, []hash{conv})
 	for k, v := range s.rows(in, after(in), true, &err) { // a user's own messages are not counted
 		seq, at := Seq(number(k, 1)), At(number(k, 0))
@@ -267,9 +273,20 @@ func (s *State) headFor(user, conv hash, m *Membership, last At) (h Head, err er
 		if seq <= h.Read || at <= expired || h.Unread == MaxUnread {
 			break
 		}
-		if v[0] == byte(Send) && !bytes.Equal(v[1:5], user[:4]) && !bytes.Equal(v[1:], nobody) {
+		if v[0] != byte(Send) {
+			continue
+		}
+		if hiddenFrom(v, user) {
+			topHidden = topHidden || seq == h.Seq
+			continue
+		}
+		lastShown = max(lastShown, seq)
+		if !bytes.Equal(v[1:5], user[:4]) && !bytes.Equal(v[1:indexBytes], nobody) {
 			h.Unread++
 		}
+	}
+	if topHidden {
+		h.Seq = lastShown
 	}
 	return h, err
 }

@@ -85,6 +85,9 @@ func NewDraft[K comparable](ops []Op, conversation func(tenant, user string, wit
 		d.in[i], d.Tops[conv] = conv, Top{}
 		if o.Kind == Send {
 			d.Senders[o.Sender], d.Sent[wire.MessageID{Instance: o.Sender, Counter: o.ID}] = Latest{}, nil
+			if o.Withheld {
+				d.Members[[2]K{user(o.Tenant, o.To.Name), conv}] = nil
+			}
 			for _, r := range o.Refs {
 				of := conversation(o.Tenant, from, Address{r.Kind, r.To})
 				d.Members[[2]K{user(o.Tenant, from), of}], d.Named[Place[K]{of, Seq(r.Seq)}] = nil, nil
@@ -165,7 +168,7 @@ func (d *Draft[K]) send(o *Op, from string, conv K) Answer {
 	}
 	for _, r := range o.Refs {
 		of := d.conversation(o.Tenant, from, Address{r.Kind, r.To})
-		if c := d.visible([2]K{d.user(o.Tenant, from), of}, Seq(r.Seq)); c == nil || c.Gone {
+		if c := d.visible([2]K{d.user(o.Tenant, from), of}, Seq(r.Seq)); c == nil || c.Gone || c.withheldFrom(from) {
 			return Answer{Code: wire.Gone}
 		}
 	}
@@ -178,6 +181,9 @@ func (d *Draft[K]) send(o *Op, from string, conv K) Answer {
 		d.Members[[2]K{d.user(o.Tenant, o.To.Name), conv}] = &Membership{To: Address{Name: from}, Dirty: true}
 	}
 	at := Place[K]{conv, Seq(d.next(uint64(max(top, d.Floor))))}
+	if o.Withheld {
+		d.hideConversation(o, conv, top, at.Seq)
+	}
 	c := d.add(*o, at)
 	c.Seq, c.before = at.Seq, before.At
 	d.Senders[o.Sender], d.Sent[id] = Latest{o.ID, c.At}, c
@@ -199,7 +205,7 @@ func (d *Draft[K]) recall(o *Op, me [2]K) Answer {
 	c := d.Named[Place[K]{me[1], o.Seq}]
 	own := c != nil && UserOf(c.From) == UserOf(o.From) // the author need not be a member
 	switch {
-	case !own && d.visible(me, o.Seq) == nil:
+	case !own && (d.visible(me, o.Seq) == nil || c.Withheld):
 		return Answer{Code: wire.Gone}
 	case !own:
 		return Answer{Code: wire.Forbidden}
@@ -208,7 +214,9 @@ func (d *Draft[K]) recall(o *Op, me [2]K) Answer {
 	}
 	c.Gone, c.Payload, c.Refs = true, nil, nil
 	d.Recalled = append(d.Recalled, c)
-	return Answer{wire.OK, o.Seq, d.add(*o, Place[K]{me[1], d.Tops[me[1]].Seq}).At}
+	recall := d.add(*o, Place[K]{me[1], d.Tops[me[1]].Seq})
+	recall.Withheld = c.Withheld
+	return Answer{wire.OK, o.Seq, recall.At}
 }
 
 func (d *Draft[K]) read(o *Op, conv K, m *Membership) Answer {
@@ -216,7 +224,7 @@ func (d *Draft[K]) read(o *Op, conv K, m *Membership) Answer {
 		return Answer{Code: wire.Forbidden}
 	}
 	c := *o
-	if c.Seq = min(o.Seq, d.Tops[conv].Seq); c.Seq <= m.Read {
+	if c.Seq = min(o.Seq, d.Tops[conv].Seq); c.Seq <= max(m.Read, m.Joined) {
 		return Answer{Code: wire.OK, Seq: m.Read}
 	}
 	mark := d.add(c, Place[K]{Conversation: conv})
@@ -225,7 +233,7 @@ func (d *Draft[K]) read(o *Op, conv K, m *Membership) Answer {
 	}
 	at := mark.At
 	m.Read, m.Changed, m.Dirty = c.Seq, at, true
-	if o.To.Kind == wire.ToClient && o.To.Name != UserOf(o.From) {
+	if o.To.Kind == wire.ToClient && o.To.Name != UserOf(o.From) && !o.Withheld {
 		if other := d.Members[[2]K{d.user(o.Tenant, o.To.Name), conv}]; other != nil {
 			other.Seen, other.Changed, other.Dirty = c.Seq, at, true
 		}

@@ -47,7 +47,7 @@ var rowFormats = [256]uint8{
 // formatOf returns the oldest format that has all of these ops.
 func formatOf(ops []Op) uint8 {
 	for i := range ops {
-		if ops[i].Kind > Check {
+		if ops[i].Kind > Check || ops[i].Withheld {
 			return format3
 		}
 	}

@@ -97,6 +97,10 @@ type Op struct {
 	Seq     Seq
 	Refs    []Ref // the messages that this one passes on
 	Payload []byte
+
+	// Withheld keeps a message, its recall or a read mark from the other user of a direct
+	// conversation, because of a block. It belongs to format 3.
+	Withheld bool
 }
 
 // Change is an Op that took effect.
@@ -165,6 +169,9 @@ type Question struct {
 	Former bool `cbor:"23,keyasint,omitempty"`
 	// Usage asks what each tenant has stored, and for the quotas.
 	Usage bool `cbor:"24,keyasint,omitempty"`
+	// Tops asks only for To and Seq of the user's heads, and counts messages that are withheld from
+	// the user. It serves to delete a user's data: clients must not set it.
+	Tops bool `cbor:"40,keyasint,omitempty"`
 }
 
 // NotBegun is the Begun of a device that has nothing yet.

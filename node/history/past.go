@@ -133,13 +133,13 @@ func (s *State) addDeletion(q *Question, conv hash, of *reach, r *Reply) error {
 // missedOf adds the recalls of a conversation after q.Since, and the messages of its spans. It
 // reads only the index.
 func (s *State) missedOf(q *Question, conv hash, of *reach, list []At) (_ []At, err error) {
-	in, begin := key(rowIndex, []hash{conv}), of.begin()
+	in, begin, user := key(rowIndex, []hash{conv}), of.begin(), hashOfUser(q.Tenant, q.User)
 	for k, v := range s.rows(in, after(in), true, &err) {
 		seq, at := Seq(number(k, 1)), At(number(k, 0))
 		if at <= q.Since || seq <= begin {
 			break
 		}
-		if Kind(v[0]) == Recall || Kind(v[0]) == Send && of.inSpan(seq) {
+		if Kind(v[0]) == Recall && !hiddenFrom(v, user) || Kind(v[0]) == Send && of.inSpan(seq) {
 			list = append(list, at)
 		}
 	}

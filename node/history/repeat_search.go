@@ -166,7 +166,7 @@ func (r *repeats) lastOf(sender uint64, author, conv hash, low, high Seq) (_ *Ch
 			return nil, errGaveUp
 		}
 		r.probes.indexRows++
-		if v[0] != byte(Send) || !bytes.Equal(v[1:5], author[:4]) && !bytes.Equal(v[1:], nobody) {
+		if v[0] != byte(Send) || !bytes.Equal(v[1:5], author[:4]) && !bytes.Equal(v[1:indexBytes], nobody) {
 			continue
 		}
 		c, err := r.b.s.change(at)

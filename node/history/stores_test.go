@@ -165,7 +165,8 @@ func TestPostgres(t *testing.T) {
 // TestSameAnswers gives both stores the same random ops and questions.
 func TestSameAnswers(t *testing.T) { sameAnswers(t, false) }
 
-// TestSameAnswersAfterUpgrade adds what the newest format has: a quota, deleted users and devices.
+// TestSameAnswersAfterUpgrade adds what the newest format has: a quota, deleted users, devices and
+// withheld messages.
 func TestSameAnswersAfterUpgrade(t *testing.T) { sameAnswers(t, true) }
 
 func sameAnswers(t *testing.T, upgrade bool) {
@@ -179,6 +180,8 @@ func sameAnswers(t *testing.T, upgrade bool) {
 		var ops []history.Op
 		for range random.IntN(20) {
 			o := op()
+			blockable := o.To.Kind == wire.ToClient && o.To.Name != history.UserOf(o.From) && (o.Kind == history.Send || o.Kind == history.Read)
+			o.Withheld = upgrade && round > 10 && blockable && random.IntN(2) == 0
 			if o.Kind >= history.Forget { // the store's own ops come alone
 				ops = []history.Op{o}
 				break
@@ -204,7 +207,8 @@ func sameAnswers(t *testing.T, upgrade bool) {
 			q := question(random, uint64(g.Last()))
 			if upgrade && round >= 10 {
 				q.Usage = random.IntN(10) == 0
-				q.Device = !q.Usage && q.With == history.Address{} && random.IntN(2) == 0
+				q.Tops = !q.Usage && random.IntN(10) == 0
+				q.Device = !q.Usage && !q.Tops && q.With == history.Address{} && random.IntN(2) == 0
 			}
 			same(t, seed, round, q, func(s history.Store) any {
 				r, err := q.Answer(t.Context(), s, 0)

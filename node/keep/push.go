@@ -36,6 +36,7 @@ type pusher struct {
 	unnoticed time.Duration // see Config.Unnoticed
 	connected func(user wire.ClientID) bool
 	deliver   func([]webhook.Event) bool
+	silenced  func(user wire.ClientID, from string) bool // nil: nobody is
 
 	at     history.At               // the last change that follow has handled
 	doubts map[wire.ClientID]*doubt // of users who are connected, or were a moment ago
@@ -73,6 +74,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 	p := pusher{
 		store: c.Store, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
+		silenced:  k.silenced,
 		at:        noted, doubts: map[wire.ClientID]*doubt{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -103,6 +105,14 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 		}
 	}
 	return err
+}
+
+// silenced reports whether a sender must not wake a user's phone: one of the two is banned, or the
+// user blocks the sender. That also covers groups, and messages from before the ban or block.
+func (k *Keeper) silenced(user wire.ClientID, from string) bool {
+	_, userBanned := k.cfg.Table.Ban(user)
+	_, senderBanned := k.cfg.Table.Ban(wire.ClientID{Tenant: user.Tenant, ID: from})
+	return userBanned || senderBanned || k.cfg.Table.Blocks(user, from)
 }
 
 // follow handles the next changes.
@@ -147,7 +157,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 // recipients returns the users who get a change if it is a message. One empty name stands for all
 // members of a large group.
 func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, error) {
-	if m.Kind != history.Send {
+	if m.Kind != history.Send || m.Withheld {
 		return nil, nil
 	}
 	if m.To.Kind != wire.ToGroup {
@@ -220,6 +230,9 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 		read[h.To], unread = h.Read, unread+h.Unread
 	}
 	for _, m := range messages {
+		if p.silenced != nil && p.silenced(user, m.From) {
+			continue
+		}
 		with := m.Seen(user.ID)
 		if _, counted := read[with]; !counted && len(r.Heads) == pushHeads {
 			one, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: with}, 0)

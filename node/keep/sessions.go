@@ -67,7 +67,18 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", maxStored))
 		return
 	}
+	op.Withheld = k.withholds(&op)
 	k.line.add(op, timeout, answer)
+}
+
+// withholds reports whether a block keeps an op from the other user. Read marks pass in neither
+// direction, because somebody who is away reads nothing.
+func (k *Keeper) withholds(op *history.Op) bool {
+	if op.To.Kind != wire.ToClient || op.Kind != history.Send && op.Kind != history.Read {
+		return false
+	}
+	from, to := wire.ClientID{Tenant: op.Tenant, ID: op.From}, wire.ClientID{Tenant: op.Tenant, ID: op.To.Name}
+	return k.cfg.Table.Blocks(to, from.ID) || op.Kind == history.Read && k.cfg.Table.Blocks(from, to.ID)
 }
 
 // DoAll carries out ops at the same time, and returns their answers. It returns after the first
@@ -212,7 +223,7 @@ func (k *Keeper) dispatch(c *live) {
 		return
 	}
 	users := append(make([]string, 0, 2), history.UserOf(c.From))
-	if c.To.Kind == wire.ToClient && c.To.Name != users[0] {
+	if c.To.Kind == wire.ToClient && c.To.Name != users[0] && !c.Withheld {
 		users = append(users, c.To.Name)
 	}
 	for _, user := range users {

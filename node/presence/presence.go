@@ -30,7 +30,7 @@ import (
 	"imroute/raftfsm"
 )
 
-// Config has the settings of a Presence. All fields except Friends are required.
+// Config has the settings of a Presence. All fields except Friends and Blocks are required.
 type Config struct {
 	Table Table
 	// Events are those of Table, from before the first watch on. Run closes them.
@@ -47,6 +47,8 @@ type Config struct {
 	// cannot watch friends.
 	Friends FriendSource
 	Log     *slog.Logger
+	// Blocks hides users from watchers. Events must include BlocksChanged then.
+	Blocks Blocks
 }
 
 // Table is the part of the state machine that holds the routes of online clients, and the nodes
@@ -95,6 +97,8 @@ type sighting struct {
 	id wire.ClientID
 	state
 	by map[*Watcher]string // the list that the watch came from, or ""
+	// the watchers whom the user blocks, with the last epoch that they got
+	hidden map[*Watcher]wire.Epoch
 }
 
 // state is the state of an id, as holders get it.
@@ -189,11 +193,13 @@ func (p *Presence) lookLocked(s *sighting, since int64) (changed bool) {
 }
 
 // lookAgainLocked tells all watchers of an id if its state has changed. The id was watched all the
-// time, so a new session has just begun.
-func (p *Presence) lookAgainLocked(s *sighting) {
-	if p.lookLocked(s, time.Now().UnixMilli()) {
+// time, so a new session has just begun. With blocksToo, it also checks each watcher for a block
+// that has begun or ended.
+func (p *Presence) lookAgainLocked(s *sighting, blocksToo bool) {
+	before := s.state
+	if p.lookLocked(s, time.Now().UnixMilli()) || blocksToo {
 		for w := range s.by {
-			p.tellLocked(w, s)
+			p.showLocked(w, s, before)
 		}
 	}
 }
@@ -206,6 +212,8 @@ func (p *Presence) saw(e *raftfsm.Event) {
 		if user := e.Route.Client.User(); user != e.Route.Client.ID {
 			p.lookAgain(wire.ClientID{Tenant: e.Route.Client.Tenant, ID: user})
 		}
+	case raftfsm.BlocksChanged:
+		p.sawBlocks(e.Route.Client)
 	case raftfsm.IncarnationEnded:
 		p.sweep(func(s *sighting) bool { return s.online && s.node == e.Route.Node })
 	case raftfsm.Resync: // events were lost
@@ -218,7 +226,7 @@ func (p *Presence) lookAgain(id wire.ClientID) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if s := sh.by[id]; s != nil {
-		p.lookAgainLocked(s)
+		p.lookAgainLocked(s, true)
 	}
 }
 
@@ -229,7 +237,7 @@ func (p *Presence) sweep(is func(*sighting) bool) {
 		sh.mu.Lock()
 		for _, s := range sh.by {
 			if is(s) {
-				p.lookAgainLocked(s)
+				p.lookAgainLocked(s, true)
 			}
 		}
 		sh.mu.Unlock()
@@ -255,7 +263,9 @@ func (p *Presence) tellLocked(w *Watcher, s *sighting) {
 // sendLocked returns false if the holder has no room.
 func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
 	f := wire.Frame{Type: wire.TypePresence, Client: s.id.ID, To: s.by[w], Epoch: s.epoch}
-	if s.online {
+	if epoch, hidden := s.hidden[w]; hidden {
+		f.Epoch = epoch
+	} else if s.online {
 		f.Online, f.Node, f.Since = 1, p.cfg.NodeName(s.node), uint64(s.since)
 	}
 	if !w.holder.Presence(&f) {

@@ -50,8 +50,9 @@ type source struct {
 
 // progress is what a watcher still gets of a round. Then it knows the members of that round.
 type progress struct {
-	round uint64 // 0: none
-	todo  []*wire.Frame
+	round  uint64 // 0: none
+	todo   []*wire.Frame
+	hidden map[string]struct{} // members who block the watcher
 }
 
 // watchGroup starts or ends the watch of a group.
@@ -96,9 +97,14 @@ func (p *Presence) leaveLocked(w *Watcher, t wire.Topic) {
 func (p *Presence) sawGroup(e *raftfsm.Event) {
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
+	if e.Kind == raftfsm.BlocksChanged || e.Kind == raftfsm.Resync {
+		for _, r := range p.rooms.by {
+			p.relistLocked(r, e.Route.Client)
+		}
+	}
 	if r := p.rooms.by[e.Topic]; r != nil {
 		p.followLocked(r)
-	} else if e.Kind != raftfsm.TopicChanged { // an incarnation ended, or events were lost
+	} else if e.Kind != raftfsm.TopicChanged && e.Kind != raftfsm.BlocksChanged { // an incarnation ended, or events were lost
 		for _, r := range p.rooms.by {
 			p.followLocked(r)
 		}
@@ -186,6 +192,16 @@ func (r *room) framesLocked(in, left []string) (out []*wire.Frame) {
 	return out
 }
 
+// listLocked returns the frames that replace a watcher's list.
+func (r *room) listLocked(members []string) []*wire.Frame {
+	list := r.framesLocked(members, nil)
+	if list == nil {
+		list = []*wire.Frame{{Type: wire.TypeMembers, To: r.group.Name}}
+	}
+	list[0].Seq = 1
+	return list
+}
+
 // tellRooms gives watchers of groups what they lack, as far as they have room.
 func (p *Presence) tellRooms() {
 	p.rooms.mu.Lock()
@@ -202,15 +218,12 @@ func (p *Presence) tellRooms() {
 			switch {
 			case len(at.todo) > 0 || at.round == r.round || at.round == 0 && silent:
 			case at.round != 0 && at.round == r.round-1 && news != nil:
-				at.todo, at.round = news, r.round
+				at.todo, at.round = p.withoutHiddenLocked(r, w, at, news), r.round
 			default:
 				if list == nil {
-					if list = r.framesLocked(slices.Collect(maps.Keys(r.members)), nil); list == nil {
-						list = []*wire.Frame{{Type: wire.TypeMembers, To: r.group.Name}}
-					}
-					list[0].Seq = 1
+					list = r.listLocked(slices.Collect(maps.Keys(r.members)))
 				}
-				at.todo, at.round = list, r.round
+				at.todo, at.round = p.withoutHiddenLocked(r, w, at, list), r.round
 			}
 			for len(at.todo) > 0 && w.holder.Presence(at.todo[0]) {
 				at.todo = at.todo[1:]

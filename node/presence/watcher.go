@@ -208,13 +208,22 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 		p.stats.Watched.Add(1)
 		p.lookLocked(s, 0)
 	} else {
-		p.lookAgainLocked(s) // the table may be ahead of the events
+		p.lookAgainLocked(s, false) // the table may be ahead of the events
 	}
 	if s.online && s.since == 0 {
 		s.since = began[s.epoch]
 	}
-	if _, again := s.by[w]; !again || list != "" {
+	_, again := s.by[w]
+	if !again || list != "" {
 		s.by[w] = list
+	}
+	switch _, wasHidden := s.hidden[w]; {
+	case !p.hides(id, w):
+		delete(s.hidden, w)
+	case !again:
+		s.hideLocked(w, 0) // as for an id that nobody here has seen online
+	case !wasHidden:
+		s.hideLocked(w, s.epoch)
 	}
 	p.tellLocked(w, s)
 }
@@ -247,6 +256,7 @@ func (p *Presence) unwatch(w *Watcher, id wire.ClientID, list string) bool {
 	if s == nil || list != "" && s.by[w] != list {
 		return false
 	}
+	delete(s.hidden, w)
 	if delete(s.by, w); len(s.by) == 0 {
 		delete(sh.by, id)
 		p.stats.Watched.Add(-1)

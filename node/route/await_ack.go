@@ -106,7 +106,7 @@ func (r *Router) ended(f *inFlight, node wire.NodeID, o wire.Outcome) {
 		f.sender.Ended(f.m.Counter, o)
 		return
 	}
-	if o.Code != wire.Delivered {
+	if o.Code != wire.Delivered && !r.blocked(&f.m) { // a back end would wake the recipient's phone
 		r.Undelivered(&f.m, o.Code)
 	}
 	if f.m.Ack != wire.AckNone {

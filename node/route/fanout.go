@@ -259,7 +259,8 @@ func (m *fanoutMessage) recipients(yield func(Session) bool) {
 		c := s.Client()
 		skip := c.Tenant != a.tenant ||
 			a.kind == wire.ToPrefix && !strings.HasPrefix(c.ID, a.to) ||
-			a.kind == wire.ToOthers && m.sentBy(s)
+			a.kind == wire.ToOthers && m.sentBy(s) ||
+			m.r.Blocks != nil && m.r.Blocks(c, m.from)
 		return skip || yield(s)
 	})
 }

@@ -21,6 +21,9 @@ func (r *Router) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.C
 	if !r.HasLease() {
 		return wire.NotReady
 	}
+	if r.blocked(m) { // the table of the sender's node is behind
+		return wire.NotOwner
+	}
 	// Messages with the same context in a lane share a memo of their session. A session that lost
 	// the epoch refuses messages itself, and never gets that epoch back.
 	var h own.Holder

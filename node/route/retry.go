@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sort"
@@ -162,7 +163,7 @@ func (q *retryQueue) run(r *Router) {
 			q.await(r)
 			continue
 		}
-		at, err := q.locate(r, latest(batch), index, tried)
+		at, err := q.locateFor(r, batch, index, tried)
 		if err == nil && at.Devices {
 			if err = r.turnToDevices(batch, at.Index); err == nil {
 				continue
@@ -223,6 +224,20 @@ func latest(batch []*inFlight) (last time.Duration) {
 		last = max(last, f.deadline)
 	}
 	return last
+}
+
+// locateFor is locate, but does not find a recipient who blocks the sender. That takes the same
+// linearizable read as a recipient who is away.
+func (q *retryQueue) locateFor(r *Router, batch []*inFlight, index uint64, tried wire.Epoch) (quorum.Location, error) {
+	m := &batch[0].m // all messages have the same sender and recipient
+	if r.blocked(m) {
+		index = math.MaxUint64 // no local table is good enough
+	}
+	at, err := q.locate(r, latest(batch), index, tried)
+	if r.blocked(m) {
+		at = quorum.Location{}
+	}
+	return at, err
 }
 
 // locate finds the recipient. A linearizable read decides, unless the local table is good enough.

@@ -48,6 +48,9 @@ type Config struct {
 
 	// Undelivered is called for each message to one client that was not delivered.
 	Undelivered func(m *wire.Forward, code wire.Code)
+
+	// Blocks reports whether the user of a client blocks that of a sender. Nil: nobody does.
+	Blocks func(client wire.ClientID, sender string) bool
 }
 
 // Table is this node's copy of the state machine; *raftfsm.FSM implements it.

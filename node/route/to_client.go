@@ -15,6 +15,9 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 	m.LeftMS = uint32(timeout / time.Millisecond)
 	rec := o.find(m.To)
 	route, found := rec.lookup(r.Table, m)
+	if r.blocked(m) {
+		route, found = raftfsm.Route{}, false
+	}
 	behind := rec.unresolved(r, route.Epoch)
 	// Call unresolved first: a message that it found resolved may have moved into a retry queue.
 	direct := found && behind == nil && !r.retries.has(m)

@@ -22,7 +22,7 @@ import (
 func (r *Router) sendToUser(s Sender, o *Order, m *wire.Forward, timeout time.Duration) {
 	user := m.Kind == wire.ToUser
 	m.Kind = wire.ToClient // a forwarded message names a client
-	if strings.IndexByte(m.To, '/') >= 0 {
+	if strings.IndexByte(m.To, '/') >= 0 || r.blocked(m) {
 		r.sendToClient(s, o, m, timeout)
 		return
 	}

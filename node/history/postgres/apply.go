@@ -195,7 +195,7 @@ func (b *batch) insert(q *pgx.Batch) {
 	for i, c := range b.Fresh {
 		at := b.Places[i]
 		fresh[i] = row{
-			At: c.At, Conversation: at.Conversation, Place: at.Seq, Kind: c.Kind, Author: c.From, Seq: c.Seq,
+			At: c.At, Conversation: at.Conversation, Place: at.Seq, Kind: c.Kind, Author: authorOf(&b.Fresh[i]), Seq: c.Seq,
 			Sender: int64(c.Sender), ID: int64(c.ID), Time: c.Time, Gone: c.Gone, Refs: c.Refs,
 		}
 		payloads[i] = c.Payload

@@ -63,6 +63,8 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 		})
 	case q.Past:
 		r, err = s.past(ctx, &q)
+	case q.Tops:
+		r, err = s.tops(ctx, &q)
 	case q.Usage:
 		r, err = s.allUsage(ctx)
 	case q.Members:
@@ -101,11 +103,12 @@ const written = `
 
 // heads selects the conversations of user $1, whose name is $2, that changed behind $3.
 const heads = `
-	select m.conversation, coalesce(c.seq, 0), greatest(m.read, m.joined), m.seen, unread.n
+	select m.conversation, ` + lastShown + `, greatest(m.read, m.joined), m.seen, unread.n
 	from imroute.member m left join imroute.conversation c on c.name = m.conversation
 	cross join lateral (select count(*) as n from (
 		select 1 from imroute.change
 		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and split_part(author, '/', 1) <> $2
+			and split_part(author, '/', 3) = ''
 		limit 1000) as few) as unread
 	where m.who = $1 and greatest(coalesce(c.at, 0), m.changed) > $3`
 
@@ -137,7 +140,7 @@ func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply,
 			before = q.Before
 		}
 	}
-	which, whose := "place > (select joined from imroute.member where who = $2 and conversation = $1)", me
+	which, whose := "place > (select joined from imroute.member where who = $2 and conversation = $1) and "+isShownTo2, me
 	if q.Written {
 		which, whose = isGroup+" and split_part(author, '/', 1) = $2 and not gone", q.User
 	}
@@ -196,9 +199,10 @@ func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Rep
 		if q.Limit > 0 {
 			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
 				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
-					and kind = 1 and ($4::bigint = 0 or at <= $4) order by place desc offset $3 limit 1) as cut on true
+					and kind = 1 and ($4::bigint = 0 or at <= $4) and `+isShown+` order by place desc offset $3 limit 1) as cut on true
 				cross join lateral (select * from imroute.change where conversation = m.conversation
-					and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 order by place, at limit $5) as latest
+					and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 and `+isShown+`
+					order by place, at limit $5) as latest
 				where m.who = $1 and c.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
 		}
 		if q.Since > 0 {

@@ -92,7 +92,8 @@ func missedIn(ranges string) string {
 		left join lateral (select place from imroute.change where conversation = r.conversation and place > r.joined and at <= $2
 			order by place desc, at desc limit 1) as known on true
 		cross join lateral (select * from imroute.change where conversation = r.conversation and place >= coalesce(known.place, r.joined + 1)
-			and at > $2 and (kind = 2 or kind = 1 and r.ended) and seq > r.joined and seq <= r.until order by place, at limit $3) as x
+			and at > $2 and (kind = 2 or kind = 1 and r.ended) and seq > r.joined and seq <= r.until and ` + isShown + `
+			order by place, at limit $3) as x
 		order by x.at limit $3`
 }
 

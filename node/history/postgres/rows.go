@@ -81,8 +81,9 @@ func into[T any](list *[]T, scan pgx.RowToFunc[T]) func(pgx.Rows) error {
 
 func (r *row) change() *history.Change {
 	c := &history.Change{At: r.At, Time: r.Time, Gone: r.Gone, Op: history.Op{
-		Kind: r.Kind, From: r.Author, Seq: r.Seq, Sender: uint64(r.Sender), ID: uint64(r.ID), Refs: r.Refs, Payload: r.Payload,
+		Kind: r.Kind, Seq: r.Seq, Sender: uint64(r.Sender), ID: uint64(r.ID), Refs: r.Refs, Payload: r.Payload,
 	}}
+	c.From, c.Withheld = parseAuthor(r.Author)
 	c.Tenant, c.To = address(r.Conversation, history.UserOf(r.Author))
 	return c
 }
