@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,9 @@ type Config struct {
 	FriendsTTL time.Duration // how long an answer about friends is valid; default 30 s
 
 	PlainHTTP bool // all URLs may have http beyond loopback, for a private network
+
+	// DialContext opens the connections to all back ends. Default: a net.Dialer.
+	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // Backends tells and asks the back ends. Several goroutines may use it.
@@ -51,7 +55,7 @@ type Backends struct {
 // events; it is called only for clients that log in.
 func New(cfg Config, node func() string, log *slog.Logger) (*Backends, error) {
 	b := &Backends{node: node, log: log, loginURL: webhook.Shown(cfg.LoginURL)}
-	options := webhook.Options{PlainHTTP: cfg.PlainHTTP}
+	options := webhook.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext}
 	var err error
 	switch {
 	case cfg.FriendsURL == "" && cfg.FriendsTTL != 0:

@@ -2,16 +2,20 @@ package webhook
 
 import (
 	"cmp"
+	"context"
+	"net"
 	"time"
 
 	"imroute/mesh/wire"
 )
 
-// Options loosen what New, NewAsker and NewFriends require of a URL. The zero value loosens nothing.
+// Options say how New, NewAsker and NewFriends may reach a URL. The zero value gives the defaults.
 type Options struct {
 	// PlainHTTP allows http beyond loopback, for a back end on a private network. Requests are still
 	// signed, but whoever sees the network can read them and forge the answers.
 	PlainHTTP bool
+	// DialContext opens the connections to the back end. Default: a net.Dialer.
+	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
 // NewAsker is the function NewAsker with these options.

@@ -71,7 +71,10 @@ func (o Options) newTarget(to, secret string, atOnce int) (*target, error) {
 		return nil, fmt.Errorf("webhook: the secret has %d characters: use at least %d random ones, in --webhook-secret-file", len(secret), MinSecret)
 	}
 	return &target{url: to, secret: secret, client: &http.Client{
-		Transport:     &http.Transport{MaxIdleConnsPerHost: atOnce, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true},
+		Transport: &http.Transport{
+			MaxIdleConnsPerHost: atOnce, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true,
+			Proxy: http.ProxyFromEnvironment, DialContext: o.DialContext,
+		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
 }
