@@ -5,7 +5,7 @@ GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 20s
 
-.PHONY: build baselines docs test test-long race lint fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda mutations module figures compare
+.PHONY: build baselines docs test test-long race lint fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -44,12 +44,20 @@ fmt:
 # With the flags of "make build", the checks share its cache.
 lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
-lint: ## check formatting, and run vet, staticcheck and shellcheck
+lint: lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... ./testdata/seed
 	$(STATICCHECK) ./... ./testdata/seed
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
+
+PYTHON_TOOLS = /opt/imroute-python
+lint-examples: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
+lint-examples: ## check the examples in Python and Java
+	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else echo "skipped: ruff is not installed"; fi
+	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null testdata/examples; else echo "skipped: mypy is not installed"; fi
+	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
+		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else echo "skipped: javac is not installed"; fi
 
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 dist: ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
@@ -85,10 +93,13 @@ sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS rando
 
 DEBIAN_TOOLS = strace nftables iproute2 chromium fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base
 # Of Prometheus only the programs are taken, because the package also starts a service.
-tools: tools-conda ## install the programs that the long tests use, as root on Debian
+tools: tools-conda tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
+	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
+	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
+	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
 	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
 		dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x -C /usr/local --strip-components=2 ./usr/bin && rm -r $$dir; }
 
@@ -99,6 +110,11 @@ tools-conda: ## install Kubernetes and Docker Compose, where there is micromamba
 		micromamba create -y -q -p /opt/imroute-tools --override-channels -c conda-forge --no-deps etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3 docker-compose=5.5.1 && \
 		for p in etcd kube-apiserver kube-controller-manager kubectl docker-compose; do command -v $$p || ln -sf /opt/imroute-tools/bin/$$p /usr/local/bin/; done || \
 		echo "Kubernetes and Docker Compose could not be installed, so some tests will be skipped"; fi
+
+tools-python: ## install Ruff and mypy, where there is micromamba
+	@if command -v micromamba && [ -w /opt ] && [ ! -x $(PYTHON_TOOLS)/bin/mypy ]; then \
+		micromamba create -y -q -p $(PYTHON_TOOLS) --override-channels -c conda-forge ruff=0.16.9 mypy=2.3.0 || \
+		echo "Ruff and mypy could not be installed, so the Python examples will not be checked"; fi
 
 mutations: ## disable each rule of the program and check that a test fails; about 6 minutes
 	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest
