@@ -5,7 +5,7 @@ GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 20s
 
-.PHONY: build baselines docs test test-long race lint fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare
+.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -44,7 +44,7 @@ fmt:
 # With the flags of "make build", the checks share its cache.
 lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
-lint: lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
+lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... ./testdata/seed
 	$(STATICCHECK) ./... ./testdata/seed
@@ -58,6 +58,20 @@ lint-examples: ## check the examples in Python and Java
 	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null testdata/examples; else echo "skipped: mypy is not installed"; fi
 	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
 		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else echo "skipped: javac is not installed"; fi
+
+JS_TOOLS = testdata/jslint/node_modules
+$(JS_TOOLS): testdata/jslint/package-lock.json
+	@if command -v npm >/dev/null; then cd testdata/jslint && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
+
+lint-js: $(JS_TOOLS) ## run ESLint and tsc
+	@if [ ! -d $(JS_TOOLS) ]; then echo "skipped: ESLint and tsc, because npm is not installed"; else set -x; \
+		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web && $(JS_TOOLS)/.bin/tsc --project testdata/jslint; fi
+
+sdk: ## join node/web/sdk into node/web/imroute.js
+	$(GO) run ./node/internal/bundle
+
+npm: ## write only the npm package to dist/
+	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -npm -version "$(VERSION)"
 
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 dist: ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
@@ -97,6 +111,8 @@ tools: tools-conda tools-python ## install the programs that the long tests use,
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
+	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
+	@$(MAKE) --no-print-directory $(JS_TOOLS)
 	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
 	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
 	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless

@@ -23,7 +23,7 @@ func TestCodes(t *testing.T) {
 	}
 	js += "];\n"
 	ts += "  | `code_${number}`;\n"
-	for file, want := range map[string]string{"imroute.js": js, "imroute.d.ts": ts} {
+	for file, want := range map[string]string{"sdk/codes.js": js, "imroute.d.ts": ts} {
 		b, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -38,7 +38,7 @@ func TestCodes(t *testing.T) {
 			continue
 		}
 		if !*update {
-			t.Errorf("%s has another table of codes than mesh/wire/code.go: run `go test ./node/web -run TestCodes -update`", file)
+			t.Errorf("%s has another table of codes than mesh/wire/code.go: run `go test ./node/web -run TestCodes -update && make sdk`", file)
 			continue
 		}
 		if err := os.WriteFile(file, []byte(head+"// codes begin"+intro+"\n"+want+"// codes end"+tail), 0o644); err != nil {

@@ -1,7 +1,8 @@
 /**
- * imroute for browsers. Every node serves the module and these types on its WebSocket port:
+ * imroute for browsers and Node.js. This is the npm package "imroute". Every node also serves it on
+ * its WebSocket port, as /v1/imroute.js and /v1/imroute.d.ts.
  *
- *     import { Client } from "http://127.0.0.1:7902/v1/imroute.js";
+ *     import { Client } from "imroute";
  *     const c = new Client({ addrs: ["127.0.0.1:7902"], client: "alice" });
  *     c.on("message", (m) => console.log(m.from, m.text));
  *     await c.connect();
@@ -83,8 +84,13 @@ export function codeName(code: number): string;
 export function codeClass(code: number): CodeClass;
 
 export interface Config {
-  /** Client id to log in as, 1 to 255 bytes. */
+  /** Client id to log in as, USER or USER/DEVICE, 1 to 255 bytes. A second login replaces the first. */
   client: string;
+  /**
+   * Logs in as a device of the user `client` that the SDK names, such as `ann/web-1k3x9`. No other tab
+   * has that name, not even a duplicated one. A reload keeps it.
+   */
+  autoDevice?: boolean;
   /**
    * WebSocket addresses of nodes: `host:port`, `ws://…` or `wss://…`. The first login tries them in
    * this order, later logins in random order. Default: the host of the page.
@@ -111,9 +117,9 @@ export interface Config {
   reconnect?: boolean;
   /**
    * Uses a worker for timers while the page is hidden. Browsers run the timers of hidden pages once
-   * a minute, which is too slow for a session. The worker is this file, so the file must come from
-   * the page's origin, and a Content-Security-Policy must allow `worker-src 'self'`. Without the
-   * worker, a hidden page may have to log in again.
+   * a minute, which is too slow for a session. A Content-Security-Policy must allow `worker-src blob:`,
+   * or `'self'` if the page imports imroute.js from its own origin. Without the worker, a hidden page
+   * may have to log in again.
    */
   background?: boolean;
   /** How long a send waits for its result, unless the call says otherwise. Default 5000. */
@@ -149,6 +155,8 @@ export interface Sync {
    * messages of all conversations, up to `limit` of each.
    */
   since?: string;
+  /** Without `since`: begins with the first login, and replays nothing from before. Older nodes ignore it. */
+  fromNow?: boolean;
   /**
    * How many missed messages of each conversation come by themselves, 1 to 1000. Default 100.
    * `history` has the others.
@@ -210,8 +218,108 @@ export type Change =
       erased?: boolean;
     };
 
+export interface CallOptions {
+  /** Stops waiting, as a context does in Go. After `timeout` the call may still take effect. */
+  signal?: AbortSignal;
+}
+
+/** Which conversations `conversations` returns. */
+export interface ListPage extends CallOptions {
+  /** `next` of the former page. Default: the first page. */
+  before?: string;
+  /** 1 to 100. Default 50. */
+  limit?: number;
+  /** Only this conversation, or none if the user is not in it. */
+  only?: string | Conversation;
+}
+
+export interface ConversationList {
+  /** The conversation with the latest message comes first. */
+  conversations: Summary[];
+  /** `before` of the next page, or "" after the last one. Any page may be shorter than its limit. */
+  next: string;
+}
+
+/** A conversation in a list. Numbers are "" if there is none. */
+export interface Summary {
+  /** Unique in the list, such as "client bob" or "group lobby". */
+  readonly key: string;
+  readonly with: Conversation;
+  /** The last message that this user may read. It may be recalled. */
+  readonly last: Message | null;
+  /** Messages of others after `read` that are not recalled, at most 1000. */
+  readonly unread: number;
+  /** Number of the last message. */
+  readonly seq: string;
+  /** This user has read up to here, on any device. */
+  readonly read: string;
+  /** The other user of a direct conversation has read up to here. */
+  readonly seen: string;
+  /** Orders the list: `at` of the last message, or of the join. */
+  readonly at: string;
+}
+
+/**
+ * A value that changes, for React's `useSyncExternalStore` and its like. A snapshot is frozen, and
+ * stays the same object until its content changes. No function of a store needs `this`.
+ */
+export interface Store<T> {
+  readonly subscribe: (listener: () => void) => () => void;
+  readonly getSnapshot: () => T;
+}
+
+export interface Loading {
+  /** The first page has neither come nor failed. */
+  readonly loading: boolean;
+  /** `loadMore` may bring more. */
+  readonly more: boolean;
+  /** Why the last read failed. The SDK tries again by itself; after a `final` error, with the next news or login. */
+  readonly error: ImrouteError | null;
+}
+
+export interface InboxSnapshot extends Loading {
+  /** The conversation with the latest message comes first. */
+  readonly conversations: readonly Summary[];
+  /** The sum over `conversations`. */
+  readonly unread: number;
+}
+
+/** The conversations of this user, kept current across tabs, devices and reconnects. It begins with 50. */
+export interface Inbox extends Store<InboxSnapshot> {
+  /** Adds the next 50 conversations. */
+  readonly loadMore: () => Promise<void>;
+  /** Returns the same object for the same conversation, so a component may call it while it renders. */
+  readonly thread: (conversation: string | Conversation) => Thread;
+}
+
+export interface ThreadSnapshot extends Loading {
+  /** The latest messages in their order, without gaps. Recalled ones stay, and deleted ones go. */
+  readonly messages: readonly Message[];
+  readonly unread: number;
+  /** The other user of a direct conversation has read up to here. */
+  readonly seen: string;
+}
+
+/**
+ * One conversation. It loads its latest 30 messages and stays current while it has subscribers. For a
+ * group without a persistent membership, it has no messages and the error `forbidden`.
+ */
+export interface Thread extends Store<ThreadSnapshot> {
+  readonly with: Conversation;
+  /** Adds 30 earlier messages. */
+  readonly loadMore: () => Promise<void>;
+  /** Stores a message, and resolves once `messages` has it. */
+  readonly send: (payload: Payload, options?: Omit<SendOptions, "kind" | "keep" | "ack">) => Promise<Result>;
+  /**
+   * Marks `messages` as read, or without subscribers the whole conversation. It sends nothing if
+   * nothing is unread. The SDK never calls it: only the application knows what the user has seen.
+   */
+  readonly markRead: () => Promise<void>;
+  readonly recall: (seq: string) => Promise<void>;
+}
+
 /** Which messages `history` returns. */
-export interface Page {
+export interface Page extends CallOptions {
   /** Lower numbers, the highest of them. Default: the end. */
   before?: string;
   /** Or higher numbers, the lowest of them. "0" is the beginning. */
@@ -375,7 +483,17 @@ export interface Members {
 }
 
 export interface Message {
+  /** The sender's client id, perhaps with a device. */
   readonly from: string;
+  /** The sender without the device. */
+  readonly user: string;
+  /** This user sent it, on any device. */
+  readonly mine: boolean;
+  /**
+   * This stored message came by catching up, and not as it was sent. The `unread` of its conversation
+   * includes it already. Older nodes mark none.
+   */
+  readonly replayed: boolean;
   readonly kind: Kind;
   /**
    * The recipient. For a stored message to a user, this is perhaps not this client: the user may
@@ -428,7 +546,7 @@ export interface Events {
    * other name is "".
    */
   left: { group: string; service: string; error: ImrouteError };
-  /** The cluster refused a watch after a reconnect, and the watch has ended. */
+  /** The cluster ended a watch, or refused it after a reconnect. */
   unwatched: { ids: string[]; friends: boolean; group: string; error: ImrouteError };
   /** A message with ack `none` that failed. Without an id: see Sync.onReset. */
   refused: Result;
@@ -439,8 +557,15 @@ export interface Events {
 /** Connects one client id to a cluster. */
 export class Client {
   constructor(config: Config);
+  /** With `autoDevice`, it includes the device. */
   readonly id: string;
+  /** `id` without the device. */
+  readonly user: string;
   readonly state: State;
+  /** `state` as a store. */
+  readonly connection: Store<State>;
+  /** Its first use starts it. A client without `sync` then behaves as with `{ fromNow: true }`. */
+  readonly inbox: Inbox;
   readonly groups: string[];
   /** WebSocket URLs: the configured ones, then those that nodes named. */
   readonly addrs: string[];
@@ -455,7 +580,7 @@ export class Client {
 
   /**
    * Resolves with the first login. Rejects, and ends the client, when a node refuses for good or
-   * signal aborts.
+   * signal aborts. A client that has ended rejects: make a new one.
    */
   connect(options?: { signal?: AbortSignal }): Promise<void>;
   /**
@@ -512,24 +637,29 @@ export class Client {
    */
   serve(service: string, handler: Handler, options?: { capacity?: number }): Promise<(options?: { timeout?: number }) => Promise<void>>;
   /**
+   * Resolves with one page of this user's conversations. `inbox` keeps such a list current. Rejects with
+   * `refused` until the cluster is upgraded.
+   */
+  conversations(page?: ListPage): Promise<ConversationList>;
+  /**
    * Resolves with stored messages of a conversation, in their order. The conversation is the name
-   * of a user, or `{ kind: "group", to: "lobby" }`. This call and the next four wait for a
-   * connection and survive reconnects.
+   * of a user, or `{ kind: "group", to: "lobby" }`. All calls about stored conversations wait
+   * for a connection and survive reconnects.
    */
   history(conversation: string | Conversation, page?: Page): Promise<Message[]>;
   /**
    * Notes that this user has read a conversation up to message seq. All devices of this user hear
    * of it, and the other user of a direct conversation.
    */
-  markRead(conversation: string | Conversation, seq: string): Promise<void>;
+  markRead(conversation: string | Conversation, seq: string, options?: CallOptions): Promise<void>;
   /** Deletes the payload of a message that this user sent. Its number stays. */
-  recall(conversation: string | Conversation, seq: string): Promise<void>;
+  recall(conversation: string | Conversation, seq: string, options?: CallOptions): Promise<void>;
   /**
    * Makes this user a member of a group until `leaveForGood`, on all devices. With `sync`, members
    * also get what was said while they were away.
    */
-  joinForGood(group: string): Promise<void>;
-  leaveForGood(group: string): Promise<void>;
+  joinForGood(group: string, options?: CallOptions): Promise<void>;
+  leaveForGood(group: string, options?: CallOptions): Promise<void>;
   /**
    * Sends a frame of any type and resolves with its result frame. The frame is not repeated after a
    * reconnect: `exchange` rejects with `connection_lost`.

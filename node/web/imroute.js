@@ -1,133 +1,11 @@
-// The imroute client for browsers: one module without dependencies. imroute.d.ts has its types and
-// its documentation. mesh/wire/frame.go has the protocol. After a lost connection this client
-// behaves like the Go SDK in node/client.
+// Code generated from node/web/sdk by "make sdk". DO NOT EDIT.
 
-export const PROTOCOL_VERSION = 1;
-export const SUBPROTOCOL = "imroute.v1.json";
-export const PATH = "/v1/ws";
+// ---- limits.js ----
+// Constants of the protocol, limits and times.
 
-// codes begin: written from the table in mesh/wire/code.go by `go test ./node/web -run TestCodes -update`
-const table = [
-  [0, "none", "final"],
-  [1, "delivered", "final"],
-  [2, "offline", "final"],
-  [3, "unavailable", "retry-here"],
-  [4, "timeout", "retry-here"],
-  [5, "unknown", "retry-here"],
-  [6, "overloaded", "retry-here"],
-  [7, "too_large", "final"],
-  [8, "bad_request", "final"],
-  [9, "out_of_order", "final"],
-  [10, "forbidden", "final"],
-  [11, "accepted", "final"],
-  [12, "not_owner", "retry-here"],
-  [13, "rate_limited", "retry-here"],
-  [14, "stored", "final"],
-  [15, "gone", "final"],
-  [16, "full", "retry-here"],
-  [20, "joined", "final"],
-  [21, "left", "final"],
-  [22, "group_closed", "final"],
-  [100, "bye", "final"],
-  [101, "replaced", "final"],
-  [102, "superseded", "final"],
-  [103, "kicked", "final"],
-  [104, "idle_timeout", "retry-here"],
-  [105, "draining", "retry-elsewhere"],
-  [106, "lease_lost", "retry-elsewhere"],
-  [107, "bad_token", "final"],
-  [108, "token_expired", "retry-here"],
-  [109, "slow_reader", "retry-here"],
-  [110, "protocol_error", "final"],
-  [111, "busy", "retry-elsewhere"],
-  [112, "already_online", "final"],
-  [113, "login_timeout", "retry-elsewhere"],
-  [114, "bad_version", "final"],
-  [115, "shutting_down", "retry-elsewhere"],
-  [116, "connection_lost", "retry-elsewhere"],
-  [117, "no_quorum", "retry-elsewhere"],
-  [200, "ok", "final"],
-  [201, "not_leader", "retry-elsewhere"],
-  [202, "not_member", "final"],
-  [203, "bad_incarnation", "final"],
-  [204, "not_ready", "retry-here"],
-  [205, "refused", "final"],
-  [206, "internal", "retry-here"],
-];
-// codes end
-
-const byCode = new Map(table.map(([code, name, cls]) => [code, { name, class: cls }]));
-
-/** Numbers by name: codes.delivered is 1. */
-export const codes = Object.freeze(Object.fromEntries(table.map(([code, name]) => [name, code])));
-
-const SENT = new Set([codes.delivered, codes.accepted, codes.stored]);
-
-export function codeName(code) {
-  return byCode.get(code)?.name ?? `code_${code}`;
-}
-
-/** What to do about a code. An unknown code, of a newer node, is retry-elsewhere. */
-export function codeClass(code) {
-  return byCode.get(code)?.class ?? "retry-elsewhere";
-}
-
-/**
- * Whether the result of a repeated frame is a refusal that says nothing about the first attempt. A
- * caller who believed it and sent the message anew could double it.
- * @param {{type: string, keep?: boolean}} frame
- * @param {number} code
- * @returns {boolean}
- */
-function hidesFirstAttempt(frame, code) {
-  if (frame.type === "fetch" || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
-  // The message is gone or another user's, whatever came before.
-  if (frame.type === "recall") return code !== codes.gone && code !== codes.forbidden;
-  // Results such as offline describe the recipient, and stay true.
-  if (frame.type === "send" && !frame.keep) return [codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
-  return true;
-}
-
-/**
- * The text of the result that replaces such a refusal.
- * @param {number} code
- * @param {string} why
- * @returns {string}
- */
-function inDoubt(code, why) {
-  return `the first attempt got no answer and may have taken effect; its repeat was refused (${codeName(code)}${why && `: ${why}`})`;
-}
-
-const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
-
-export class ImrouteError extends Error {
-  constructor(code, text = "", options) {
-    super(text ? `${codeName(code)}: ${text}` : codeName(code), options);
-    this.name = "ImrouteError";
-    this.code = code;
-    this.reason = codeName(code);
-    this.class = codeClass(code);
-    this.text = text;
-    this.result = undefined;
-  }
-}
-
-/**
- * The answer to a request whose handler failed. Requester and handler agree on the meaning of code,
- * never 0.
- */
-export class Fault extends Error {
-  constructor(code, text = "", options) {
-    if (!Number.isInteger(code) || code < 1 || code >= 2 ** 32) throw new RangeError(`fault ${code}: want a whole number from 1 to 4294967295`);
-    super(text ? `fault ${code}: ${text}` : `fault ${code}`, options);
-    this.name = "Fault";
-    this.code = code;
-    this.text = text;
-  }
-}
-
-/** Codes of faults that this client answers with. */
-export const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
+const PROTOCOL_VERSION = 1;
+const SUBPROTOCOL = "imroute.v1.json";
+const PATH = "/v1/ws";
 
 const NEVER = Infinity;
 const DEFAULT_IDLE = 30_000; // all times are in milliseconds
@@ -167,6 +45,8 @@ const WATCH_IDS = 64; // in one frame
 const WATCH_BYTES = 3 << 10;
 const WATCH_ASKS = 8; // watch and unwatch frames without a result; further ones wait
 const MAX_STORED_PAGE = 1000;
+const MAX_LIST_PAGE = 100;
+const MAX_TENANT = 64;
 const MAX_REFS = 100;
 const MAX_TRACE = 128;
 const MAX_REFS_BYTES = 4 << 10;
@@ -174,216 +54,8 @@ const KINDS = new Set(["client", "group", "all", "others", "prefix", "user", "se
 const SERVICE = 6; // the number of that kind in mesh/wire
 const ACKS = new Set(["none", "owner", "client"]);
 
-const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
-const EVENTS = new Set(["message", "state", "left", "unwatched", "refused", "frame"]); // events that no frame type can replace
-const MISPLACED = new Set(["login", "welcome", "waiting", "send", "ack", "ping", "bye", "join", "watch", "unwatch", "sync", "fetch", "renew"]); // from a node, after the login
-
-const FAILED = Symbol("a listener threw");
-
-const byteLength = (s) => encoder.encode(s).length;
-
-class Malformed extends Error {}
-
-const DIGITS = /^\d{1,20}$/;
-const MAX_U64 = (1n << 64n) - 1n;
-
-/** A 64-bit number: text, or an integer that JSON keeps exactly. Absent: 0. */
-function u64(frame, field) {
-  const v = frame[field];
-  if (v === undefined || v === null) return 0n;
-  if (typeof v === "string" && DIGITS.test(v)) {
-    const n = BigInt(v);
-    if (n <= MAX_U64) return n;
-  } else if (Number.isSafeInteger(v) && v >= 0) {
-    return BigInt(v);
-  }
-  throw new Malformed(`${field}: not a 64-bit number`);
-}
-
-/** Such a number as a decimal string. Absent: "". */
-const numeral = (frame, field) => (u64(frame, field) || "").toString();
-
-const text = (v) => (typeof v === "string" ? v : "");
-const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
-const texts = (v) => (Array.isArray(v) ? v.filter((s) => typeof s === "string") : []);
-
-function toBase64(bytes) {
-  let s = "";
-  for (let i = 0; i < bytes.length; i += 0x8000) s += String.fromCharCode(...bytes.subarray(i, i + 0x8000));
-  return btoa(s);
-}
-
-function fromBase64(s) {
-  let raw;
-  try {
-    raw = atob(s);
-  } catch {
-    throw new Malformed("payload_b64: not base64");
-  }
-  return Uint8Array.from(raw, (c) => c.charCodeAt(0));
-}
-
-/**
- * Returns the frame field for a payload, as {size, field, value}. The cluster counts size in bytes.
- */
-function encodePayload(payload) {
-  if (typeof payload === "string") {
-    const wellFormed = /[\ud800-\udfff]/.test(payload) ? decoder.decode(encoder.encode(payload)) : payload; // U+FFFD for a lone surrogate
-    const size = byteLength(wellFormed);
-    // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
-    const escaped = size + JSON.stringify(wellFormed).length - 2 - wellFormed.length;
-    if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value: wellFormed };
-    return { size, field: "payload_b64", value: toBase64(encoder.encode(wellFormed)) };
-  }
-  let bytes;
-  if (ArrayBuffer.isView(payload)) bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
-  else if (payload instanceof ArrayBuffer) bytes = new Uint8Array(payload);
-  else if (payload === undefined) throw new TypeError('payload is missing: give a string or bytes, "" for an empty message');
-  else throw new ImrouteError(codes.bad_request, "payload: want a string or bytes");
-  return { size: bytes.length, field: "payload_b64", value: toBase64(bytes) };
-}
-
-/** A received payload, as text or bytes; with fields, a request or an answer. */
-class Content {
-  #text;
-  #bytes;
-  constructor(f, fields) {
-    Object.assign(this, fields);
-    if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
-    else this.#text = text(f.payload);
-  }
-  get text() {
-    return this.#text ?? decoder.decode(this.#bytes);
-  }
-  get bytes() {
-    return this.#bytes ?? encoder.encode(this.#text);
-  }
-}
-
-/** A received message. */
-export class Message extends Content {
-  #ack;
-  #reply;
-  constructor(ack, reply, f) {
-    super(f);
-    this.from = f.from;
-    this.kind = text(f.kind) || "client";
-    this.to = text(f.to);
-    this.group = this.kind === "group" ? this.to : "";
-    this.instance = u64(f, "instance").toString();
-    this.id = u64(f, "id").toString();
-    this.epoch = u64(f, "epoch").toString();
-    this.wantsAck = f.ack === "client";
-    this.seq = numeral(f, "seq");
-    this.at = numeral(f, "at");
-    this.time = this.at ? new Date(Number(u64(f, "time"))) : null;
-    this.recalled = number(f.code) === codes.gone;
-    this.traceparent = text(f.traceparent);
-    this.refs = (Array.isArray(f.refs) ? f.refs : []).filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") }));
-    this.#ack = ack;
-    this.#reply = reply;
-    Object.freeze(this);
-  }
-  ack() {
-    if (this.wantsAck) this.#ack(this);
-  }
-  /** Answers a message that was sent with request. */
-  reply(payload) {
-    this.#reply(this, encodePayload(payload), 0);
-  }
-  /** Answers such a message with a failure. */
-  replyFault(code, text = "") {
-    const fault = new Fault(code, text);
-    this.#reply(this, encodePayload(fault.text), fault.code);
-  }
-}
-
-// ---- the instance of requests to services -------------------------------------------------------
-
-/** The first n primes: SHA-256 takes its constants from their roots. */
-function primes(n) {
-  const out = [];
-  for (let k = 2; out.length < n; k++) if (out.every((p) => k % p !== 0)) out.push(k);
-  return out;
-}
-const fraction = (x) => ((x - Math.floor(x)) * 2 ** 32) | 0;
-let rounds; // constants of SHA-256, made when needed
-
-/** SHA-256. crypto.subtle is asynchronous, and exists in secure contexts only. */
-export function sha256(bytes) {
-  rounds ??= primes(64).map((p) => fraction(Math.cbrt(p)));
-  const h = primes(8).map((p) => fraction(Math.sqrt(p)));
-  const padded = new Uint8Array((bytes.length + 9 + 63) & ~63);
-  padded.set(bytes);
-  padded[bytes.length] = 0x80;
-  const view = new DataView(padded.buffer);
-  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
-  view.setUint32(padded.length - 4, bytes.length << 3);
-  const w = new Int32Array(64);
-  const turn = (x, n) => (x >>> n) | (x << (32 - n));
-  for (let at = 0; at < padded.length; at += 64) {
-    for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + 4 * i);
-    for (let i = 16; i < 64; i++) {
-      const x = w[i - 15];
-      const y = w[i - 2];
-      w[i] = w[i - 16] + (turn(x, 7) ^ turn(x, 18) ^ (x >>> 3)) + w[i - 7] + (turn(y, 17) ^ turn(y, 19) ^ (y >>> 10));
-    }
-    let [a, b, c, d, e, f, g, k] = h;
-    for (let i = 0; i < 64; i++) {
-      const t1 = (k + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i] + w[i]) | 0;
-      const t2 = ((turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0;
-      [k, g, f, e, d, c, b, a] = [g, f, e, (d + t1) | 0, c, b, a, (t1 + t2) | 0];
-    }
-    [a, b, c, d, e, f, g, k].forEach((v, i) => (h[i] = (h[i] + v) | 0));
-  }
-  const out = new DataView(new ArrayBuffer(32));
-  h.forEach((v, i) => out.setInt32(4 * i, v));
-  return new Uint8Array(out.buffer);
-}
-
-/**
- * The instance of a client's requests to a service, as in mesh/wire.CastSender. It derives from the
- * secret instance of the login. So only an instance of the service that got the request can name it
- * in an answer.
- */
-function serviceInstance(secret, service) {
-  const name = encoder.encode(service);
-  const b = new Uint8Array(9 + name.length);
-  new DataView(b.buffer).setBigUint64(0, BigInt(secret));
-  b[8] = SERVICE;
-  b.set(name, 9);
-  const n = new DataView(sha256(b).buffer).getBigUint64(0);
-  return (n || 1n).toString();
-}
-
-/** Whether from is the client `to`, or a device of the user `to`. */
-const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
-
-// ---- received message ids -----------------------------------------------------------------------
-
-const SEEN_IDS = 1024; // remembered for each sender
-const SEEN_SENDERS = 1024;
-
-/**
- * A Map that forgets the entry that was set first when there are too many. A forgotten message id
- * counts as new: losing a message is worse than repeating it.
- */
-class Recent extends Map {
-  constructor(most) {
-    super();
-    this.most = most;
-  }
-  set(key, value) {
-    this.delete(key);
-    super.set(key, value);
-    if (this.size > this.most) this.delete(this.keys().next().value);
-    return this;
-  }
-}
-
-// ---- addresses ----------------------------------------------------------------------------------
+// ---- addresses.js ----
+// The addresses of nodes, and the order in which logins try them.
 
 /** Returns the WebSocket URL of an address, or undefined. */
 function parseAddress(said, scheme, path) {
@@ -493,7 +165,1273 @@ class AddressBook {
   }
 }
 
-// ---- one connection -----------------------------------------------------------------------------
+// ---- codes.js ----
+// Result codes, and what a client does about each.
+
+// codes begin: written from the table in mesh/wire/code.go by `go test ./node/web -run TestCodes -update`
+const table = [
+  [0, "none", "final"],
+  [1, "delivered", "final"],
+  [2, "offline", "final"],
+  [3, "unavailable", "retry-here"],
+  [4, "timeout", "retry-here"],
+  [5, "unknown", "retry-here"],
+  [6, "overloaded", "retry-here"],
+  [7, "too_large", "final"],
+  [8, "bad_request", "final"],
+  [9, "out_of_order", "final"],
+  [10, "forbidden", "final"],
+  [11, "accepted", "final"],
+  [12, "not_owner", "retry-here"],
+  [13, "rate_limited", "retry-here"],
+  [14, "stored", "final"],
+  [15, "gone", "final"],
+  [16, "full", "retry-here"],
+  [20, "joined", "final"],
+  [21, "left", "final"],
+  [22, "group_closed", "final"],
+  [100, "bye", "final"],
+  [101, "replaced", "final"],
+  [102, "superseded", "final"],
+  [103, "kicked", "final"],
+  [104, "idle_timeout", "retry-here"],
+  [105, "draining", "retry-elsewhere"],
+  [106, "lease_lost", "retry-elsewhere"],
+  [107, "bad_token", "final"],
+  [108, "token_expired", "retry-here"],
+  [109, "slow_reader", "retry-here"],
+  [110, "protocol_error", "final"],
+  [111, "busy", "retry-elsewhere"],
+  [112, "already_online", "final"],
+  [113, "login_timeout", "retry-elsewhere"],
+  [114, "bad_version", "final"],
+  [115, "shutting_down", "retry-elsewhere"],
+  [116, "connection_lost", "retry-elsewhere"],
+  [117, "no_quorum", "retry-elsewhere"],
+  [200, "ok", "final"],
+  [201, "not_leader", "retry-elsewhere"],
+  [202, "not_member", "final"],
+  [203, "bad_incarnation", "final"],
+  [204, "not_ready", "retry-here"],
+  [205, "refused", "final"],
+  [206, "internal", "retry-here"],
+];
+// codes end
+
+const byCode = new Map(table.map(([code, name, cls]) => [code, { name, class: cls }]));
+
+/** Numbers by name: codes.delivered is 1. */
+const codes = Object.freeze(Object.fromEntries(table.map(([code, name]) => [name, code])));
+
+const SENT = new Set([codes.delivered, codes.accepted, codes.stored]);
+
+function codeName(code) {
+  return byCode.get(code)?.name ?? `code_${code}`;
+}
+
+/** What to do about a code. An unknown code, of a newer node, is retry-elsewhere. */
+function codeClass(code) {
+  return byCode.get(code)?.class ?? "retry-elsewhere";
+}
+
+/**
+ * Whether the result of a repeated frame is a refusal that says nothing about the first attempt. A
+ * caller who believed it and sent the message anew could double it.
+ * @param {{type: string, keep?: boolean}} frame
+ * @param {number} code
+ * @returns {boolean}
+ */
+function hidesFirstAttempt(frame, code) {
+  if (frame.type === "fetch" || frame.type === "list" || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
+  // The message is gone or another user's, whatever came before.
+  if (frame.type === "recall") return code !== codes.gone && code !== codes.forbidden;
+  // Results such as offline describe the recipient, and stay true.
+  if (frame.type === "send" && !frame.keep) return [codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
+  return true;
+}
+
+/**
+ * The text of the result that replaces such a refusal.
+ * @param {number} code
+ * @param {string} why
+ * @returns {string}
+ */
+function inDoubt(code, why) {
+  return `the first attempt got no answer and may have taken effect; its repeat was refused (${codeName(code)}${why && `: ${why}`})`;
+}
+
+// ---- errors.js ----
+// The errors of this SDK, and how exceptions of the application are shown.
+
+class ImrouteError extends Error {
+  constructor(code, text = "", options) {
+    super(text ? `${codeName(code)}: ${text}` : codeName(code), options);
+    this.name = "ImrouteError";
+    this.code = code;
+    this.reason = codeName(code);
+    this.class = codeClass(code);
+    this.text = text;
+    this.result = undefined;
+  }
+}
+
+/**
+ * The answer to a request whose handler failed. Requester and handler agree on the meaning of code,
+ * never 0.
+ */
+class Fault extends Error {
+  constructor(code, text = "", options) {
+    if (!Number.isInteger(code) || code < 1 || code >= 2 ** 32) throw new RangeError(`fault ${code}: want a whole number from 1 to 4294967295`);
+    super(text ? `fault ${code}: ${text}` : `fault ${code}`, options);
+    this.name = "Fault";
+    this.code = code;
+    this.text = text;
+  }
+}
+
+/** Codes of faults that this client answers with. */
+const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
+
+const FAILED = Symbol("a listener threw");
+
+/** Shows an exception of the application, which does not end the client. */
+function complain(err) {
+  if (typeof globalThis.reportError === "function") globalThis.reportError(err);
+  else console.error(err);
+}
+
+const isPromise = (r) => typeof r?.then === "function";
+
+/** Calls a function of the application, and shows what it throws. */
+function tell(f, news) {
+  try {
+    const r = f(news);
+    if (isPromise(r)) r.then(undefined, complain);
+    return r;
+  } catch (err) {
+    complain(err);
+    return FAILED;
+  }
+}
+
+// ---- frames.js ----
+// Reads and writes the fields of JSON frames.
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+const byteLength = (s) => encoder.encode(s).length;
+
+class Malformed extends Error {}
+
+const DIGITS = /^\d{1,20}$/;
+const MAX_U64 = (1n << 64n) - 1n;
+
+/** A 64-bit number: text, or an integer that JSON keeps exactly. Absent: 0. */
+function u64(frame, field) {
+  const v = frame[field];
+  if (v === undefined || v === null) return 0n;
+  if (typeof v === "string" && DIGITS.test(v)) {
+    const n = BigInt(v);
+    if (n <= MAX_U64) return n;
+  } else if (Number.isSafeInteger(v) && v >= 0) {
+    return BigInt(v);
+  }
+  throw new Malformed(`${field}: not a 64-bit number`);
+}
+
+/** Such a number as a decimal string. Absent: "". */
+const numeral = (frame, field) => (u64(frame, field) || "").toString();
+
+const text = (v) => (typeof v === "string" ? v : "");
+const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
+const texts = (v) => (Array.isArray(v) ? v.filter((s) => typeof s === "string") : []);
+
+function toBase64(bytes) {
+  let s = "";
+  for (let i = 0; i < bytes.length; i += 0x8000) s += String.fromCharCode(...bytes.subarray(i, i + 0x8000));
+  return btoa(s);
+}
+
+function fromBase64(s) {
+  let raw;
+  try {
+    raw = atob(s);
+  } catch {
+    throw new Malformed("payload_b64: not base64");
+  }
+  return Uint8Array.from(raw, (c) => c.charCodeAt(0));
+}
+
+/**
+ * Returns the frame field for a payload, as {size, field, value}. The cluster counts size in bytes.
+ */
+function encodePayload(payload) {
+  if (typeof payload === "string") {
+    const wellFormed = /[\ud800-\udfff]/.test(payload) ? decoder.decode(encoder.encode(payload)) : payload; // U+FFFD for a lone surrogate
+    const size = byteLength(wellFormed);
+    // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
+    const escaped = size + JSON.stringify(wellFormed).length - 2 - wellFormed.length;
+    if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value: wellFormed };
+    return { size, field: "payload_b64", value: toBase64(encoder.encode(wellFormed)) };
+  }
+  let bytes;
+  if (ArrayBuffer.isView(payload)) bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
+  else if (payload instanceof ArrayBuffer) bytes = new Uint8Array(payload);
+  else if (payload === undefined) throw new TypeError('payload is missing: give a string or bytes, "" for an empty message');
+  else throw new ImrouteError(codes.bad_request, "payload: want a string or bytes");
+  return { size: bytes.length, field: "payload_b64", value: toBase64(bytes) };
+}
+
+/**
+ * The conversation that a frame or a ref names.
+ * @returns {import("../imroute.js").Conversation}
+ */
+const conversationOf = (f) => ({ kind: text(f.kind) || "client", to: text(f.to) });
+
+/** @type {(conversation: {kind: string, to: string}) => string} */
+const keyOf = ({ kind, to }) => `${kind} ${to}`;
+
+/** @type {(client: string) => string} */
+const userOf = (client) => client.split("/")[0];
+
+/**
+ * Compares two numerals without converting them: they have no leading zeros.
+ * @type {(a: string, b: string) => boolean}
+ */
+const isAfter = (a, b) => (a.length === b.length ? a > b : a.length > b.length);
+
+/** @type {(a: string, b: string) => boolean} */
+const isNext = (a, b) => BigInt(a) === BigInt(b) + 1n;
+
+/** Splits ids over frames that a node accepts. */
+function watchFrames(ids) {
+  const frames = [];
+  let bytes = Infinity;
+  for (const id of ids) {
+    const n = byteLength(id) + 3;
+    if (bytes + n > WATCH_BYTES || frames.at(-1).ids.length === WATCH_IDS) {
+      frames.push({ ids: [] });
+      bytes = 0;
+    }
+    frames.at(-1).ids.push(id);
+    bytes += n;
+  }
+  return frames;
+}
+
+function loginGroups(names) {
+  let bytes = 0;
+  const i = names.findIndex((n, i) => (bytes += byteLength(n) + 3) > LOGIN_GROUP_BYTES || i === LOGIN_GROUPS);
+  return i < 0 ? names : names.slice(0, i);
+}
+
+// ---- checks.js ----
+// Checks of the application's arguments.
+
+function positive(cfg, name, fallback, most = Number.MAX_SAFE_INTEGER) {
+  const v = cfg[name] ?? fallback;
+  if (!Number.isFinite(v) || v <= 0 || v > most) throw new RangeError(`${name} is ${v}: want a number above 0, at most ${most}`);
+  return v;
+}
+
+function checkTo(kind, to) {
+  if (!KINDS.has(kind)) throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: want ${[...KINDS].join(", ")}`);
+  if (typeof to !== "string") throw new ImrouteError(codes.bad_request, "recipient: want a string");
+  if (kind === "all" || kind === "others") {
+    if (to !== "") throw new ImrouteError(codes.bad_request, `recipient: must be empty, kind ${kind} means everybody`);
+    return to;
+  }
+  const wrong = kind === "client" ? badClient(to) : badName(to) || (kind === "user" && to.includes("/") ? "a user's id has no '/'" : "");
+  if (wrong) throw new ImrouteError(codes.bad_request, `recipient: ${wrong}`);
+  return to;
+}
+
+/**
+ * A conversation as the application names it: by a user, or by {kind, to}.
+ * @returns {import("../imroute.js").Conversation}
+ */
+function checkConversation(said) {
+  const { kind = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
+  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a client or a group`);
+  checkTo(kind, to);
+  if (kind === "client" && to.includes("/")) throw new ImrouteError(codes.bad_request, `${to} is a device, but conversations are between users: see Message.user`);
+  return { kind, to };
+}
+
+/** A number of a stored message as the application names it. */
+function checkNumber(name, v) {
+  const s = String(v);
+  if (!/^[1-9]\d*$/.test(s) || BigInt(s) > MAX_U64) throw new ImrouteError(codes.bad_request, `${name} is ${s}: want the number of a stored message, as its seq or at`);
+  return s;
+}
+
+function checkRefs(refs) {
+  if (!Array.isArray(refs)) throw new ImrouteError(codes.bad_request, "refs: want an array");
+  const out = refs.map((r) => ({ ...checkConversation(r), seq: checkNumber("seq", r?.seq) }));
+  const bytes = out.reduce((n, r) => n + byteLength(r.to) + 10, 0);
+  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message passes on ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
+  return out;
+}
+
+function checkLimit(n, most = MAX_STORED_PAGE) {
+  if (n !== undefined && !(Number.isInteger(n) && n > 0 && n <= most)) throw new ImrouteError(codes.bad_request, `limit is ${n}: want 1 to ${most}`);
+  return n;
+}
+
+/** @param {unknown} timeout */
+function checkTimeout(timeout) {
+  if (typeof timeout === "number" && timeout > 0 && timeout <= MAX_TIMEOUT) return;
+  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${MAX_TIMEOUT}`);
+}
+
+/**
+ * Throws if a call's signal is none, or has aborted.
+ * @param {AbortSignal | undefined} signal
+ */
+function checkSignal(signal) {
+  if (!signal) return;
+  if (typeof signal.addEventListener !== "function") throw new ImrouteError(codes.bad_request, "signal: want an AbortSignal");
+  if (signal.aborted) throw new ImrouteError(codes.unavailable, "aborted", { cause: signal.reason });
+}
+
+/**
+ * Throws if a frame for exchange cannot be written, or can have no result.
+ * @param {{type?: unknown} | undefined} frame
+ */
+function checkFrame(frame) {
+  if (typeof frame?.type !== "string" || ["login", "ack", "ping", "bye"].includes(frame.type)) {
+    throw new ImrouteError(codes.bad_request, "frame: want an object whose type gets a result");
+  }
+  JSON.stringify(frame);
+}
+
+/**
+ * Throws if no login can succeed with a configuration.
+ * @param {import("../imroute.js").Config} cfg
+ */
+function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups }) {
+  if (typeof client !== "string") throw new TypeError("client: want a string");
+  if (badClient(client)) throw new TypeError(`client: ${badClient(client)}`);
+  if (autoDevice && client.includes("/")) throw new TypeError("client: with autoDevice, name only the user");
+  if (tenant && (typeof tenant !== "string" || badName(tenant) || /[:/]/.test(tenant) || byteLength(tenant) > MAX_TENANT)) {
+    throw new TypeError(`tenant: want at most ${MAX_TENANT} bytes, without ':', '/', '*' and control characters`);
+  }
+  if (token && typeof token !== "string") throw new TypeError("token: want a string; a function belongs in tokenSource");
+  if (tokenSource && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function");
+  for (const [name, list] of Object.entries({ addrs, groups })) {
+    if (typeof list === "string") throw new TypeError(`${name}: want an array of strings`);
+  }
+}
+
+/**
+ * What is wrong with a client id, or "".
+ * @param {string} id
+ * @returns {string}
+ */
+function badClient(id) {
+  return badName(id) || (/^[^/]+(\/[^/]+)?$/.test(id) ? "" : "want USER or USER/DEVICE");
+}
+
+/** What is wrong with a name, or "". Older nodes end the session over a wrong one. */
+function badName(s) {
+  const bytes = byteLength(s);
+  if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";
+  // eslint-disable-next-line no-control-regex
+  if (/[\u0000-\u001f\u007f-\u009f]/.test(s)) return "control characters are not allowed";
+  if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
+  if (decoder.decode(encoder.encode(s)) !== s) return "a surrogate without its other half is no text";
+  return "";
+}
+
+// ---- device.js ----
+// Device names for tabs. A reload keeps the name, because the keys of messages belong to one client id.
+//
+// A duplicated tab gets a copy of sessionStorage. So the name is there only between the end of a
+// page and its reload, never while a client uses it.
+
+/**
+ * Returns a device name that no other client has.
+ * @param {string} user
+ * @returns {string}
+ */
+function deviceName(user) {
+  const key = `imroute.device.${user}`;
+  const name = takeSavedName(key) ?? newDeviceName();
+  globalThis.addEventListener?.("pagehide", () => withStorage((storage) => storage.setItem(key, name)));
+  globalThis.addEventListener?.("pageshow", (e) => e.persisted && withStorage((storage) => storage.removeItem(key)));
+  return name;
+}
+
+/** @returns {string} */
+function newDeviceName() {
+  const random = crypto.getRandomValues(new BigUint64Array(1))[0];
+  return `web-${random.toString(36)}`;
+}
+
+/**
+ * @param {string} key
+ * @returns {string | undefined}
+ */
+function takeSavedName(key) {
+  return withStorage((storage) => {
+    const saved = storage.getItem(key) ?? "";
+    storage.removeItem(key);
+    // A tab that has left the page may have been duplicated since.
+    const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType("navigation"));
+    return navigation?.type === "reload" && /^web-\w{1,13}$/.test(saved) ? saved : undefined;
+  });
+}
+
+/**
+ * Runs f, unless there is no page or the browser denies it storage.
+ * @template T
+ * @param {(storage: Storage) => T} f
+ * @returns {T | undefined}
+ */
+function withStorage(f) {
+  try {
+    return globalThis.document ? f(sessionStorage) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+// ---- environment.js ----
+// What the client needs from its runtime.
+
+const browser = () => ({
+  WebSocket: globalThis.WebSocket,
+  now: () => performance.now(),
+  setTimeout: (f, ms) => globalThis.setTimeout(f, ms),
+  clearTimeout: (t) => globalThis.clearTimeout(t),
+  random: Math.random,
+  origin: globalThis.location?.origin,
+});
+
+/** @returns {{promise: Promise<any>, resolve(value?: any): void, reject(error: unknown): void}} */
+function withResolvers() {
+  const r = {};
+  r.promise = new Promise((resolve, reject) => Object.assign(r, { resolve, reject }));
+  return r;
+}
+
+const NO_WEBSOCKET =
+  "this runtime has no WebSocket: use Node.js 22 or later, start Node.js 20 with --experimental-websocket, " +
+  "or install the package ws and pass its class as environment: { WebSocket }";
+
+// ---- ids.js ----
+// Instances and message ids: how they are made, and remembered against repeats.
+
+/** The first n primes: SHA-256 takes its constants from their roots. */
+function primes(n) {
+  const out = [];
+  for (let k = 2; out.length < n; k++) if (out.every((p) => k % p !== 0)) out.push(k);
+  return out;
+}
+const fraction = (x) => ((x - Math.floor(x)) * 2 ** 32) | 0;
+let rounds; // constants of SHA-256, made when needed
+
+/** SHA-256. crypto.subtle is asynchronous, and exists in secure contexts only. */
+function sha256(bytes) {
+  rounds ??= primes(64).map((p) => fraction(Math.cbrt(p)));
+  const h = primes(8).map((p) => fraction(Math.sqrt(p)));
+  const padded = new Uint8Array((bytes.length + 9 + 63) & ~63);
+  padded.set(bytes);
+  padded[bytes.length] = 0x80;
+  const view = new DataView(padded.buffer);
+  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
+  view.setUint32(padded.length - 4, bytes.length << 3);
+  const w = new Int32Array(64);
+  const turn = (x, n) => (x >>> n) | (x << (32 - n));
+  for (let at = 0; at < padded.length; at += 64) {
+    for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + 4 * i);
+    for (let i = 16; i < 64; i++) {
+      const x = w[i - 15];
+      const y = w[i - 2];
+      w[i] = w[i - 16] + (turn(x, 7) ^ turn(x, 18) ^ (x >>> 3)) + w[i - 7] + (turn(y, 17) ^ turn(y, 19) ^ (y >>> 10));
+    }
+    let [a, b, c, d, e, f, g, k] = h;
+    for (let i = 0; i < 64; i++) {
+      const t1 = (k + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i] + w[i]) | 0;
+      const t2 = ((turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0;
+      [k, g, f, e, d, c, b, a] = [g, f, e, (d + t1) | 0, c, b, a, (t1 + t2) | 0];
+    }
+    [a, b, c, d, e, f, g, k].forEach((v, i) => (h[i] = (h[i] + v) | 0));
+  }
+  const out = new DataView(new ArrayBuffer(32));
+  h.forEach((v, i) => out.setInt32(4 * i, v));
+  return new Uint8Array(out.buffer);
+}
+
+/**
+ * The instance of a client's requests to a service, as in mesh/wire.CastSender. It derives from the
+ * secret instance of the login. So only an instance of the service that got the request can name it
+ * in an answer.
+ */
+function serviceInstance(secret, service) {
+  const name = encoder.encode(service);
+  const b = new Uint8Array(9 + name.length);
+  new DataView(b.buffer).setBigUint64(0, BigInt(secret));
+  b[8] = SERVICE;
+  b.set(name, 9);
+  const n = new DataView(sha256(b).buffer).getBigUint64(0);
+  return (n || 1n).toString();
+}
+
+/** Whether from is the client `to`, or a device of the user `to`. */
+const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
+
+const SEEN_IDS = 1024; // remembered for each sender
+const SEEN_SENDERS = 1024;
+
+/**
+ * A Map that forgets the entry that was set first when there are too many. A forgotten message id
+ * counts as new: losing a message is worse than repeating it.
+ */
+class Recent extends Map {
+  constructor(most) {
+    super();
+    this.most = most;
+  }
+  set(key, value) {
+    this.delete(key);
+    super.set(key, value);
+    if (this.size > this.most) this.delete(this.keys().next().value);
+    return this;
+  }
+}
+
+function randomID() {
+  const v = new BigUint64Array(1);
+  do crypto.getRandomValues(v);
+  while (v[0] === 0n);
+  return v[0].toString();
+}
+
+// ---- message.js ----
+// Received messages, requests and answers.
+
+/** A received payload, as text or bytes; with fields, a request or an answer. */
+class Content {
+  #text;
+  #bytes;
+  constructor(f, fields) {
+    Object.assign(this, fields);
+    if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    else this.#text = text(f.payload);
+  }
+  get text() {
+    return this.#text ?? decoder.decode(this.#bytes);
+  }
+  get bytes() {
+    return this.#bytes ?? encoder.encode(this.#text);
+  }
+}
+
+/** A received message. */
+class Message extends Content {
+  #ack;
+  #reply;
+  constructor(ack, reply, f, me) {
+    super(f);
+    this.from = f.from;
+    this.user = userOf(text(f.from));
+    this.mine = this.user === me;
+    this.replayed = f.replayed === true;
+    this.kind = text(f.kind) || "client";
+    this.to = text(f.to);
+    this.group = this.kind === "group" ? this.to : "";
+    this.instance = u64(f, "instance").toString();
+    this.id = u64(f, "id").toString();
+    this.epoch = u64(f, "epoch").toString();
+    this.wantsAck = f.ack === "client";
+    this.seq = numeral(f, "seq");
+    this.at = numeral(f, "at");
+    this.time = this.at ? new Date(Number(u64(f, "time"))) : null;
+    this.recalled = number(f.code) === codes.gone;
+    this.traceparent = text(f.traceparent);
+    this.refs = (Array.isArray(f.refs) ? f.refs : []).filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") }));
+    this.#ack = ack;
+    this.#reply = reply;
+    Object.freeze(this);
+  }
+  ack() {
+    if (this.wantsAck) this.#ack(this);
+  }
+  /** Answers a message that was sent with request. */
+  reply(payload) {
+    this.#reply(this, encodePayload(payload), 0);
+  }
+  /** Answers such a message with a failure. */
+  replyFault(code, text = "") {
+    const fault = new Fault(code, text);
+    this.#reply(this, encodePayload(fault.text), fault.code);
+  }
+}
+
+/**
+ * Takes the payload from an entry that was recalled after the node sent it.
+ * @param {import("./types.js").Frame} f
+ * @param {{seq: string, all?: boolean}[]} recalls
+ * @returns {import("./types.js").Frame}
+ */
+function withoutRecalled(f, recalls) {
+  const seq = u64(f, "seq");
+  const gone = recalls.some((r) => seq === BigInt(r.seq) || (r.all && seq < BigInt(r.seq)));
+  return gone ? { ...f, code: codes.gone, payload: undefined, payload_b64: undefined, refs: undefined } : f;
+}
+
+/**
+ * Returns a stored message as it is after its recall.
+ * @param {import("../imroute.js").Message} m
+ * @returns {import("../imroute.js").Message}
+ */
+function recalledCopy(m) {
+  if (m.recalled) return m;
+  const { from, kind, to, instance, id, epoch, seq, at, replayed } = m;
+  const f = { from, kind, to, instance, id, epoch, seq, at, replayed, time: m.time?.getTime(), code: codes.gone };
+  return new Message(() => {}, () => {}, f, m.mine ? m.user : "");
+}
+
+/**
+ * Whether two stored messages are the same one, in the same state.
+ * @param {import("../imroute.js").Message | null | undefined} a
+ * @param {import("../imroute.js").Message | null | undefined} b
+ * @returns {boolean}
+ */
+function sameMessage(a, b) {
+  return a?.at === b?.at && a?.instance === b?.instance && a?.id === b?.id && a?.from === b?.from && a?.recalled === b?.recalled;
+}
+
+// ---- reader.js ----
+// Keeps a view of the store current: one read at a time, and again after failures.
+
+const RETRY_MIN = 250;
+const RETRY_MAX = 5_000;
+
+/**
+ * A view has two sources. News changes it at once where the outcome is certain, and otherwise asks for
+ * a read. A read may return an older state than the news that came meanwhile, so that news is
+ * applied a second time. Applying news that a state already includes must do no harm.
+ *
+ * @typedef {object} View
+ * @property {() => Promise<() => void>} read reads what is due, and returns a function that installs it
+ * @property {(news: News) => void} apply
+ * @property {() => void} publish
+ */
+
+class Reader {
+  /** @type {Failure | null} why the last read failed */
+  error = null;
+  #view;
+  #env;
+  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
+  #wanted = null;
+  #running = false;
+  /** @type {News[] | null} */
+  #meanwhile = null;
+  #pause = RETRY_MIN;
+  /** @type {unknown} */
+  #timer = null;
+
+  /**
+   * @param {View} view
+   * @param {Environment} env
+   */
+  constructor(view, env) {
+    this.#view = view;
+    this.#env = env;
+  }
+
+  /** @param {News} news */
+  hear(news) {
+    this.#meanwhile?.push(news);
+    this.#view.apply(news);
+    this.#view.publish();
+  }
+
+  /**
+   * Asks for a read that begins after this call.
+   * @returns {Promise<Failure | null>} its outcome
+   */
+  want() {
+    const wanted = (this.#wanted ??= withResolvers());
+    if (!this.#running) this.#run();
+    return wanted.promise;
+  }
+
+  /** Cancels the next attempt after a failure. */
+  rest() {
+    if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  async #run() {
+    this.#running = true;
+    await null; // news that comes together shares a read
+    while (this.#wanted) {
+      const { resolve } = this.#wanted;
+      this.#wanted = null;
+      await this.#readOnce();
+      this.#view.publish();
+      resolve(this.error);
+    }
+    this.#running = false;
+  }
+
+  async #readOnce() {
+    this.rest();
+    /** @type {News[]} */
+    const meanwhile = [];
+    this.#meanwhile = meanwhile;
+    try {
+      const install = await this.#view.read();
+      install();
+      for (const news of meanwhile) this.#view.apply(news);
+      this.error = null;
+      this.#pause = RETRY_MIN;
+    } catch (err) {
+      this.#failed(err);
+    }
+    this.#meanwhile = null;
+  }
+
+  /** @param {unknown} err */
+  #failed(err) {
+    if (!(err instanceof ImrouteError)) return complain(err);
+    if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
+    if (err.class === "final") return; // news or the next login may ask again
+    this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
+    this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
+  }
+}
+
+// ---- snapshots.js ----
+// A value that changes, in the form that React's useSyncExternalStore expects.
+
+/**
+ * Whether two objects or arrays have identical members.
+ * @param {any} a
+ * @param {any} b
+ * @returns {boolean}
+ */
+function sameMembers(a, b) {
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
+}
+
+/**
+ * Returns former if next has the same elements, so that nothing is rendered again.
+ * @template T
+ * @param {readonly T[]} former
+ * @param {readonly T[]} next
+ * @returns {readonly T[]}
+ */
+function stableList(former, next) {
+  const same = former.length === next.length && former.every((element, i) => element === next[i]);
+  return same ? former : Object.freeze(next);
+}
+
+/** @template {object} T */
+class Snapshots {
+  /** @type {Set<{listener: () => void}>} one function may subscribe twice */
+  #subscriptions = new Set();
+  #snapshot;
+  #subscribersChanged;
+
+  /**
+   * @param {T} first
+   * @param {(any: boolean) => void} [subscribersChanged] learns whether there are any subscribers
+   */
+  constructor(first, subscribersChanged = () => {}) {
+    this.#snapshot = Object.freeze(first);
+    this.#subscribersChanged = subscribersChanged;
+  }
+
+  /** @param {() => void} listener */
+  subscribe = (listener) => {
+    if (typeof listener !== "function") throw new TypeError("subscribe: want a function");
+    const subscription = { listener };
+    this.#subscriptions.add(subscription);
+    this.#subscribersChanged(true);
+    return () => {
+      this.#subscriptions.delete(subscription);
+      // React's StrictMode subscribes again at once.
+      Promise.resolve().then(() => this.#subscribersChanged(this.#subscriptions.size > 0));
+    };
+  };
+
+  getSnapshot = () => this.#snapshot;
+
+  /** @param {T} next */
+  set(next) {
+    if (sameMembers(this.#snapshot, next)) return;
+    this.#snapshot = Object.freeze(next);
+    for (const s of [...this.#subscriptions]) {
+      if (this.#subscriptions.has(s)) tell(s.listener, undefined);
+    }
+  }
+}
+
+// ---- thread.js ----
+// The latest messages of one conversation, without gaps, kept current while somebody subscribes.
+
+const THREAD_PAGE = 30;
+const MAX_THREAD = 1000; // messages; beyond that, each new one drops the oldest
+const FULL_PAGE_BYTES = 512 << 10; // a page this large may have been cut short by the node
+
+/**
+ * @typedef {{messages: readonly Message[], more: boolean}} Range more: there may be earlier messages
+ *
+ * @typedef {object} ListEntry the conversation in the inbox
+ * @property {() => Summary | undefined} summary
+ * @property {() => Promise<Error | null>} refresh
+ */
+
+/** @type {Range} */
+const EMPTY = { messages: Object.freeze([]), more: false };
+
+class ThreadView {
+  open = false; // there are subscribers
+  #client;
+  #with;
+  #list;
+  /** @type {Snapshots<ThreadSnapshot>} */
+  #snapshots = new Snapshots({ ...EMPTY, unread: 0, seen: "", loading: true, error: null }, (any) => this.#setOpen(any));
+  #range = EMPTY;
+  #loaded = false;
+  /** @type {{seq: string, done: Promise<void>} | null} */
+  #marking = null;
+
+  // What the next read is for.
+  #stale = true;
+  #wantsNewer = false;
+  #wantsOlder = false;
+
+  /**
+   * @param {Client} client
+   * @param {Conversation} of
+   * @param {ListEntry} list
+   * @param {Environment} env
+   */
+  constructor(client, of, list, env) {
+    this.#client = client;
+    this.#with = Object.freeze(of);
+    this.#list = list;
+    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, env);
+    /** @type {Thread} */
+    this.api = Object.freeze({
+      with: this.#with,
+      subscribe: this.#snapshots.subscribe,
+      getSnapshot: this.#snapshots.getSnapshot,
+      loadMore: () => this.#loadMore(),
+      markRead: () => this.#markRead(),
+      send: this.#send.bind(this),
+      recall: (/** @type {string} */ seq) => client.recall(of, seq),
+    });
+  }
+
+  /** @param {boolean} open */
+  #setOpen(open) {
+    if (open === this.open) return;
+    this.open = open;
+    // A closed thread hears of no recalls, so it keeps no texts.
+    this.#range = EMPTY;
+    this.#loaded = false;
+    this.reader.error = null;
+    if (open) this.#reload();
+    if (open && !this.#list.summary()) this.#list.refresh();
+    this.publish();
+  }
+
+  async #loadMore() {
+    if (!this.open) throw new TypeError("loadMore: subscribe to the thread first");
+    this.#wantsOlder = true;
+    const error = await this.reader.want();
+    if (error) throw error;
+  }
+
+  /**
+   * @param {Payload} payload
+   * @param {SendOptions} [options]
+   */
+  async #send(payload, options) {
+    const result = await this.#client.send(this.#with.to, payload, { ...options, kind: this.#with.kind, keep: true });
+    if (this.open) await this.reader.want(); // the message is stored even if this read fails
+    return result;
+  }
+
+  async #markRead() {
+    const error = this.open ? null : await this.#list.refresh();
+    if (error) throw error;
+    const seq = this.#unreadUpTo();
+    if (!seq) return;
+    if (this.#marking?.seq === seq) return this.#marking.done;
+    const marking = { seq, done: this.#client.markRead(this.#with, seq) };
+    this.#marking = marking;
+    try {
+      await marking.done;
+    } finally {
+      if (this.#marking === marking) this.#marking = null;
+    }
+  }
+
+  /** @returns {string} the number to mark as read; "" if that would change no count */
+  #unreadUpTo() {
+    const summary = this.#list.summary();
+    const { messages } = this.#range;
+    const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
+    const read = summary?.read ?? "";
+    const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
+    return unread && isAfter(seq, read) ? seq : "";
+  }
+
+  #reload() {
+    this.#stale = true;
+    this.reader.want();
+  }
+
+  #readNewer() {
+    this.#wantsNewer = true;
+    this.reader.want();
+  }
+
+  /** @param {News} news */
+  #apply(news) {
+    if (news.kind === "message") this.#applyMessage(news.message);
+    else if (news.kind === "recalled") this.#applyRecall(news);
+    else if (news.kind === "sent" || news.kind === "conversation") this.#readNewer();
+    if (news.kind === "left") this.#range = EMPTY;
+    if (news.kind === "left" || news.kind === "stale") this.#reload();
+  }
+
+  /** @param {Message} m */
+  #applyMessage(m) {
+    const { messages, more } = this.#range;
+    const last = messages.at(-1);
+    if (last && !isAfter(m.seq, last.seq)) return;
+    if (!last || !isNext(m.seq, last.seq)) return this.#readNewer();
+    const full = messages.length >= MAX_THREAD;
+    this.#range = { messages: [...messages.slice(full ? 1 : 0), m], more: more || full };
+  }
+
+  /** @param {{seq: string, all?: boolean}} recall */
+  #applyRecall({ seq, all }) {
+    const { messages, more } = this.#range;
+    if (!all) {
+      this.#range = { messages: messages.map((m) => (m.seq === seq ? recalledCopy(m) : m)), more };
+      return;
+    }
+    const rest = messages.filter((m) => isAfter(m.seq, seq));
+    this.#range = { messages: rest, more: more && rest.length === messages.length };
+  }
+
+  /** @returns {Promise<() => void>} */
+  async #read() {
+    const [stale, newer, older] = [this.#stale, this.#wantsNewer, this.#wantsOlder];
+    this.#stale = this.#wantsNewer = this.#wantsOlder = false;
+    if (!this.open) return () => {};
+    try {
+      let range = this.#range;
+      if (stale || (newer && range.messages.length === 0)) range = await this.#readAgain(range);
+      else if (newer) range = await this.#withNewer(range);
+      if (older && range.more) range = await this.#withOlder(range);
+      return () => this.#install(range);
+    } catch (err) {
+      this.#stale = true;
+      if (/** @type {{reason?: string}} */ (err).reason === "forbidden") this.#range = EMPTY;
+      throw err;
+    }
+  }
+
+  /**
+   * Reads the latest messages, back to the first one of range.
+   * @param {Range} range
+   * @returns {Promise<Range>}
+   */
+  async #readAgain({ messages }) {
+    const first = messages[0]?.seq;
+    let range = await this.#withOlder(EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
+    while (first && range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, first)) {
+      range = await this.#withOlder(range);
+    }
+    return range;
+  }
+
+  /**
+   * @param {Range} range
+   * @returns {Promise<Range>}
+   */
+  async #withNewer(range) {
+    const page = await this.#client.history(this.#with, { after: range.messages.at(-1)?.seq, limit: THREAD_PAGE });
+    if (isFull(page, THREAD_PAGE)) return this.#readAgain(range);
+    const dropped = range.messages.length >= MAX_THREAD ? page.length : 0;
+    return { messages: [...range.messages.slice(dropped), ...page], more: range.more || dropped > 0 };
+  }
+
+  /**
+   * @param {Range} range
+   * @param {number} [limit]
+   * @returns {Promise<Range>}
+   */
+  async #withOlder({ messages }, limit = THREAD_PAGE) {
+    const page = await this.#client.history(this.#with, { before: messages[0]?.seq, limit });
+    return { messages: [...page, ...messages], more: isFull(page, limit) && page[0].seq !== "1" };
+  }
+
+  /** @param {Range} range */
+  #install({ messages, more }) {
+    // A thread that was closed during the read has missed news. If it is open again, another read follows.
+    if (!this.open || (this.#stale && !this.#loaded)) return;
+    const known = new Map(this.#range.messages.map((m) => [m.seq, m]));
+    const keep = (/** @type {Message} */ m) => (sameMessage(known.get(m.seq), m) && known.get(m.seq)) || m;
+    this.#range = { messages: messages.map(keep), more };
+    this.#loaded = true;
+  }
+
+  publish() {
+    const summary = this.open ? this.#list.summary() : undefined;
+    const { error } = this.reader;
+    this.#snapshots.set({
+      messages: stableList(this.#snapshots.getSnapshot().messages, this.#range.messages),
+      more: this.#range.more,
+      unread: summary?.unread ?? 0,
+      seen: summary?.seen ?? "",
+      loading: !this.#loaded && !error,
+      error,
+    });
+  }
+}
+
+/**
+ * Whether a page may have left messages out.
+ * @param {Message[]} page
+ * @param {number} limit
+ * @returns {boolean}
+ */
+function isFull(page, limit) {
+  return page.length >= limit || page.reduce((bytes, m) => bytes + m.bytes.length, 0) >= FULL_PAGE_BYTES;
+}
+
+// ---- inbox.js ----
+// The list of a user's conversations, kept current. Unread counts come from the cluster. Only a
+// message that directly follows the last known one is counted here, so none counts twice.
+
+const LIST_PAGE = 50;
+const MAX_UNREAD = 1000; // the cluster counts no further
+const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole list is read
+
+class InboxView {
+  #client;
+  #env;
+  #reader;
+  /** @type {Snapshots<InboxSnapshot>} */
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, more: false, error: null });
+  /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
+  #summaries = new Map();
+  /** @type {Map<string, ThreadView>} */
+  #threads = new Map();
+  #loaded = false;
+  #next = ""; // where the next page begins
+
+  // What the next read is for.
+  #stale = true;
+  #wantsMore = false;
+  /** @type {Map<string, Conversation>} */
+  #doubts = new Map();
+
+  /**
+   * @param {Client} client
+   * @param {Stored} stored
+   * @param {Environment} env
+   */
+  constructor(client, stored, env) {
+    this.#client = client;
+    this.#env = env;
+    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, env);
+    stored.follow((news) => this.#hear(news));
+    client.done.then(() => {
+      for (const reader of [this.#reader, ...[...this.#threads.values()].map((t) => t.reader)]) reader.rest();
+    });
+    this.#reader.want();
+  }
+
+  /** @type {Inbox} */
+  api = Object.freeze({
+    subscribe: this.#snapshots.subscribe,
+    getSnapshot: this.#snapshots.getSnapshot,
+    loadMore: () => this.#loadMore(),
+    thread: (/** @type {string | Conversation} */ conversation) => this.#thread(checkConversation(conversation)).api,
+  });
+
+  async #loadMore() {
+    this.#wantsMore = true;
+    const error = await this.#reader.want();
+    if (error) throw error;
+  }
+
+  /** @param {Conversation} of */
+  #thread(of) {
+    const key = keyOf(of);
+    let thread = this.#threads.get(key);
+    if (!thread) {
+      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
+      thread = new ThreadView(this.#client, of, list, this.#env);
+      this.#threads.set(key, thread);
+    }
+    return thread;
+  }
+
+  /** @param {News} news */
+  #hear(news) {
+    this.#reader.hear(news);
+    const concerned = news.with ? [this.#threads.get(keyOf(news.with))] : [...this.#threads.values()];
+    for (const thread of concerned) if (thread?.open) thread.reader.hear(news);
+  }
+
+  /** @param {Conversation} of is to be read again */
+  #doubt(of) {
+    this.#doubts.set(keyOf(of), of);
+    return this.#reader.want();
+  }
+
+  /** @param {News} news */
+  #apply(news) {
+    if (!news.with) {
+      this.#stale = true;
+      return void this.#reader.want();
+    }
+    const key = keyOf(news.with);
+    const summary = this.#summaries.get(key);
+    if (news.kind === "left" || (news.kind === "recalled" && news.erased)) this.#summaries.delete(key);
+    else if (news.kind === "message" && summary) this.#applyMessage(summary, news.message);
+    else if (news.kind !== "read" && news.kind !== "recalled") this.#doubt(news.with);
+    else if (summary && news.kind === "read") this.#applyMark(summary, news);
+    else if (summary) this.#applyRecall(summary, news);
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {Message} m
+   */
+  #applyMessage(summary, m) {
+    if (!isAfter(m.seq, summary.seq)) return;
+    if (!isNext(m.seq, summary.seq)) return void this.#doubt(summary.with);
+    const counts = !m.mine && !m.recalled && isAfter(m.seq, summary.read);
+    this.#update(summary, { last: m, seq: m.seq, at: m.at, unread: Math.min(summary.unread + Number(counts), MAX_UNREAD) });
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {{from: string, seq: string}} mark
+   */
+  #applyMark(summary, { from, seq }) {
+    if (userOf(from) !== this.#client.user) {
+      if (isAfter(seq, summary.seen)) this.#update(summary, { seen: seq });
+    } else if (isAfter(seq, summary.read)) {
+      const partly = isAfter(summary.seq, seq);
+      this.#update(summary, { read: seq, unread: partly ? summary.unread : 0 });
+      if (partly) this.#doubt(summary.with);
+    }
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {{seq: string, all?: boolean}} recall
+   */
+  #applyRecall(summary, { seq, all }) {
+    const { last } = summary;
+    if (last && all && !isAfter(last.seq, seq)) this.#update(summary, { last: null });
+    else if (last?.seq === seq) this.#update(summary, { last: recalledCopy(last) });
+    // The cluster's count may or may not have included the message.
+    if (all || isAfter(seq, summary.read)) this.#doubt(summary.with);
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {Partial<Summary>} changes
+   */
+  #update(summary, changes) {
+    this.#summaries.set(summary.key, Object.freeze({ ...summary, ...changes }));
+  }
+
+  /** @returns {Promise<() => void>} */
+  async #read() {
+    const whole = this.#stale || this.#doubts.size > MAX_SINGLE_READS;
+    const more = this.#wantsMore;
+    const open = [...this.#threads.values()].filter((t) => t.open).map((t) => t.api.with);
+    const doubts = whole ? open : [...this.#doubts.values()];
+    this.#stale = this.#wantsMore = false;
+    this.#doubts.clear();
+    try {
+      const list = whole ? await this.#readLoadedPages() : { conversations: [], next: this.#next };
+      if (more && list.next) await this.#readPage(list);
+      for (const only of doubts) {
+        if (list.conversations.some((c) => c.key === keyOf(only))) continue;
+        list.conversations.push(...(await this.#client.conversations({ only })).conversations);
+      }
+      return () => this.#install(list, whole ? [...this.#summaries.keys()] : doubts.map(keyOf));
+    } catch (err) {
+      this.#stale = true;
+      throw err;
+    }
+  }
+
+  async #readLoadedPages() {
+    const list = await this.#client.conversations({ limit: LIST_PAGE });
+    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list);
+    return list;
+  }
+
+  /** @param {{conversations: Summary[], next: string}} list gets its next page */
+  async #readPage(list) {
+    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE });
+    list.conversations.push(...page.conversations);
+    list.next = page.next;
+  }
+
+  /**
+   * @param {{conversations: Summary[], next: string}} list
+   * @param {string[]} replaced keys that go unless the list has them
+   */
+  #install({ conversations, next }, replaced) {
+    const fresh = conversations.map((c) => keepUnchanged(this.#summaries.get(c.key), c));
+    for (const key of replaced) this.#summaries.delete(key);
+    for (const c of fresh) this.#summaries.set(c.key, c);
+    this.#next = next;
+    this.#loaded = true;
+  }
+
+  #publish() {
+    const listed = [...this.#summaries.values()].filter((c) => !isAfter(this.#next, c.at));
+    listed.sort((a, b) => Number(isAfter(b.at, a.at)) - Number(isAfter(a.at, b.at)));
+    const { error } = this.#reader;
+    this.#snapshots.set({
+      conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
+      unread: listed.reduce((sum, c) => sum + c.unread, 0),
+      loading: !this.#loaded && !error,
+      more: this.#next !== "",
+      error,
+    });
+    for (const thread of this.#threads.values()) if (thread.open) thread.publish();
+  }
+}
+
+/**
+ * Returns former if fresh says the same, so that its row is not rendered again.
+ * @param {Summary | undefined} former
+ * @param {Summary} fresh
+ * @returns {Summary}
+ */
+function keepUnchanged(former, fresh) {
+  if (!former) return fresh;
+  const merged = { ...fresh, with: former.with, last: sameMessage(former.last, fresh.last) ? former.last : fresh.last };
+  return sameMembers(former, merged) ? former : Object.freeze(merged);
+}
+
+// ---- session.js ----
+// The state of one connection.
 
 /** Why a session ended. told: by the node. final, here: decided by this client. */
 const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
@@ -542,6 +1480,8 @@ class Session {
   epoch = 0n;
   instance = "0"; // of this client's messages, as recipients see it
   node = "";
+  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
+  exchanged = false; // the application has written a frame of its own making
   idle = DEFAULT_IDLE;
   maxPayload = MAX_PAYLOAD;
   clockAhead = -Infinity; // of the node's clock before ours
@@ -560,34 +1500,6 @@ class Session {
 }
 
 /**
- * Ticks once a second in a worker, whose timers browsers do not slow down. The worker is this file.
- */
-const TICKER = "imroute-ticker";
-if (typeof DedicatedWorkerGlobalScope !== "undefined" && self instanceof DedicatedWorkerGlobalScope && self.name === TICKER) {
-  setInterval(() => postMessage(0), 1000);
-}
-
-function startTicker(onTick) {
-  try {
-    const w = new Worker(import.meta.url, { type: "module", name: TICKER });
-    w.onmessage = onTick;
-    w.onerror = (e) => e.preventDefault(); // without the worker, the timers of the page must do
-    return () => w.terminate();
-  } catch {
-    return () => {};
-  }
-}
-
-const browser = () => ({
-  WebSocket: globalThis.WebSocket,
-  now: () => performance.now(),
-  setTimeout: (f, ms) => globalThis.setTimeout(f, ms),
-  clearTimeout: (t) => globalThis.clearTimeout(t),
-  random: Math.random,
-  origin: globalThis.location?.origin,
-});
-
-/**
  * Explains a connection that ended before any answer. Browsers hide why a WebSocket did not open.
  * @param {string} [origin] of this page, if the node may have refused it
  * @returns {string}
@@ -597,22 +1509,604 @@ function unanswered(origin) {
   return `no node answered there, or it refuses pages of origin ${origin}: is that in its --allowed-origins?`;
 }
 
-function positive(cfg, name, fallback, most = Number.MAX_SAFE_INTEGER) {
-  const v = cfg[name] ?? fallback;
-  if (!Number.isFinite(v) || v <= 0 || v > most) throw new RangeError(`${name} is ${v}: want a number above 0, at most ${most}`);
-  return v;
+function kicked(f) {
+  const code = number(f.code);
+  if (!code) throw new Malformed("kick without a code");
+  return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
 }
 
-// ---- the client ---------------------------------------------------------------------------------
+// ---- stored.js ----
+// Calls and news about stored conversations, and the client's position among their changes.
+
+const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
+
+/** @type {Record<string, "read" | "recalled" | "left">} */
+const CHANGE_KINDS = { mark: "read", recall: "recalled", leave: "left" };
+
+/**
+ * @typedef {{signal?: AbortSignal}} CallOptions
+ * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
+ *
+ * @typedef {object} Call
+ * @property {Frame} frame
+ * @property {Frame[]} parts
+ * @property {(answer: Answer) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {boolean} [repeated] a session ended after it had sent the frame
+ * @property {boolean} [aborted]
+ */
+
+class Stored {
+  #link;
+  /** @type {Sync | undefined} */
+  #sync;
+  #maxCalls;
+  #at; // of the last stored message
+  #void = 0n; // #at at the last reset that kept it
+  #synced = false; // a sync has succeeded
+  /** @type {Set<{with: Conversation, seq: string, all?: boolean}[]>} the recalls that came during each read in progress */
+  #reads = new Set();
+  /** @type {Call[]} without a result; the first one is on its way */
+  #calls = [];
+  /** @type {(news: News) => void} */
+  #follower = () => {};
+
+  /**
+   * @param {Link} link
+   * @param {Sync | undefined} sync
+   * @param {number} maxCalls
+   */
+  constructor(link, sync, maxCalls) {
+    this.#link = link;
+    this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
+    this.#maxCalls = maxCalls;
+    this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
+  }
+
+  get syncs() {
+    return this.#sync !== undefined;
+  }
+
+  /**
+   * Reports all news to follower, including this client's own changes, which nodes do not send back.
+   * A client without sync begins one.
+   * @param {(news: News) => void} follower
+   */
+  follow(follower) {
+    this.#follower = follower;
+    if (this.#sync) return;
+    this.#sync = { fromNow: true, onReset() {} };
+    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {Page} [page]
+   * @returns {Promise<Message[]>}
+   */
+  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
+    const of = checkConversation(conversation);
+    /** @type {Frame} */
+    const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
+    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
+    for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
+      if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
+    }
+    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
+  }
+
+  /**
+   * @param {ListPage} [page]
+   * @returns {Promise<ConversationList>}
+   */
+  async list({ before, limit, only, signal } = {}) {
+    /** @type {Frame} */
+    const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
+    if (before) frame.before = checkNumber("before", before);
+    if (only !== undefined) Object.assign(frame, checkConversation(only));
+    return this.#read(frame, signal, ({ parts, result }, message) => {
+      const conversations = parts.flatMap((f, i) => {
+        if (f.type !== "head") return [];
+        const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
+        return [summaryOf(f, entry ? message(entry, conversationOf(f)) : null)];
+      });
+      return { conversations, next: numeral(result, "before") };
+    });
+  }
+
+  /**
+   * Makes a call whose answer has messages. Those that are recalled meanwhile lose their text.
+   * @template T
+   * @param {Frame} frame
+   * @param {AbortSignal | undefined} signal
+   * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
+   * @returns {Promise<T>}
+   */
+  async #read(frame, signal, decode) {
+    /** @type {{with: Conversation, seq: string, all?: boolean}[]} */
+    const recalls = [];
+    this.#reads.add(recalls);
+    try {
+      return decode(await this.#call(frame, signal), (f, of) => {
+        const here = recalls.filter((r) => of && keyOf(r.with) === keyOf(of));
+        return this.#link.message(withoutRecalled(f, here));
+      });
+    } finally {
+      this.#reads.delete(recalls);
+    }
+  }
+
+  /**
+   * Sends a mark or recall frame.
+   * @param {"mark" | "recall"} type
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {CallOptions} [options]
+   */
+  async changeMessage(type, conversation, seq, { signal } = {}) {
+    await this.#call({ type, ...checkConversation(conversation), seq: checkNumber("seq", seq) }, signal);
+  }
+
+  /**
+   * Begins or ends a persistent membership.
+   * @param {"join" | "leave"} type
+   * @param {string} group
+   * @param {CallOptions} [options]
+   */
+  async changeMembership(type, group, { signal } = {}) {
+    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
+  }
+
+  /**
+   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
+   * ends is sent again.
+   * @param {Frame} frame
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<Answer>}
+   */
+  #call(frame, signal) {
+    return new Promise((resolve, reject) => {
+      checkSignal(signal);
+      this.#link.checkAlive();
+      if (this.#calls.length >= this.#maxCalls) {
+        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
+      }
+      const abort = () => this.#abort(call, signal?.reason);
+      /** @type {Call} */
+      const call = {
+        frame,
+        parts: [],
+        resolve(answer) {
+          signal?.removeEventListener("abort", abort);
+          resolve(answer);
+        },
+        reject(error) {
+          signal?.removeEventListener("abort", abort);
+          reject(error);
+        },
+      };
+      signal?.addEventListener("abort", abort);
+      this.#calls.push(call);
+      if (this.#calls.length === 1) this.#callNext();
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {unknown} cause
+   */
+  #abort(call, cause) {
+    const underWay = call === this.#calls[0] && this.#link.session() !== null;
+    call.aborted = true;
+    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
+    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
+  }
+
+  #callNext() {
+    const session = this.#link.session();
+    while (session?.revision === 0 && this.#calls[0]?.frame.type === "list") { // such a node would end the session
+      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to list conversations: upgrade the cluster`));
+    }
+    const call = this.#calls[0];
+    if (!call || !session) return;
+    call.parts = [];
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : call.frame, (result) => {
+      if (!result) return void (call.repeated = true); // the next session sends it again
+      this.#calls.shift();
+      this.#callNext(); // first, because the news may make the application call again
+      this.#answered(call, result);
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {Frame} result
+   */
+  #answered(call, result) {
+    const { frame, parts } = call;
+    const code = number(result.code);
+    const done = code === codes.ok || code === codes.joined || code === codes.left;
+    if (done) call.resolve({ result, parts });
+    else if (call.repeated && hidesFirstAttempt(frame, code)) call.reject(new ImrouteError(codes.unknown, inDoubt(code, text(result.text))));
+    else call.reject(new ImrouteError(code, text(result.text)));
+
+    if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
+    const kind = CHANGE_KINDS[frame.type];
+    const of = conversationOf(frame);
+    if (kind && done) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
+    else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
+  }
+
+  /** @returns {Frame} */
+  #syncFrame() {
+    /** @type {Frame} */
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
+    if (this.#sync?.onReset) frame.first = "1";
+    if (this.#at !== 0n) return frame;
+    if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
+    else if (this.#sync?.fromNow && this.#link.session()?.revision) frame.from_now = true;
+    return frame;
+  }
+
+  /** Asks a new session for all that was stored while there was none, before any other call. */
+  welcomed() {
+    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
+    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
+    this.#callNext();
+    this.#follower({ kind: "stale", with: null });
+  }
+
+  /**
+   * Notes the end of a sync. After one that failed, the node continues by itself.
+   * @param {bigint} at
+   */
+  #caughtUp(at) {
+    this.#synced = true;
+    if (this.#at === 0n) this.#at = at; // or the next login would bring all that the user has ever left
+  }
+
+  /** @param {ImrouteError} error why the client has ended */
+  end(error) {
+    for (const call of this.#calls.splice(0)) call.reject(error);
+  }
+
+  /**
+   * Notes the outcome of a message that this client wanted stored.
+   * @param {Frame} frame
+   * @param {number} code
+   */
+  sent(frame, code) {
+    if (code !== codes.stored && code !== codes.timeout && code !== codes.unknown) return;
+    this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
+  }
+
+  /** @param {Frame} f an entry, or a head, that belongs to the call on its way */
+  part(f) {
+    this.#calls[0]?.parts.push(f);
+  }
+
+  /** @param {Frame} f a stored message; they come in their order */
+  deliver(f) {
+    const at = u64(f, "at");
+    if (at <= this.#at) return;
+    this.#at = at;
+    const message = this.#link.message(f);
+    const to = message.kind === "group" || message.mine ? message.to : message.user;
+    this.#follower({ kind: "message", with: { kind: message.kind === "group" ? "group" : "client", to }, message });
+    this.#link.emit("message", message);
+  }
+
+  /**
+   * Handles the news that the position is void. One that stays is void at each login until a new
+   * message arrives, and is reported once.
+   * @param {Frame} f
+   */
+  reset(f) {
+    if (!this.#sync) return;
+    if (u64(f, "at") === 0n) this.#at = 0n;
+    else if (this.#void === this.#at) return;
+    this.#void = this.#at;
+    this.#follower({ kind: "stale", with: null });
+    if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
+    const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
+    this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
+  }
+
+  /** @param {Frame} f news about a conversation other than a message */
+  changed(f) {
+    if (!this.#sync) return;
+    const change = changeOf(f);
+    if (change.kind === "recalled") for (const recalls of this.#reads) recalls.push(change);
+    this.#follower(change);
+    if (this.#sync.onChange) tell(this.#sync.onChange, change);
+  }
+}
+
+/**
+ * @param {Frame} f a head, mark, recall or leave frame
+ * @returns {Change}
+ */
+function changeOf(f) {
+  const of = { with: conversationOf(f), seq: numeral(f, "seq") };
+  if (f.type === "head") {
+    return { kind: "conversation", ...of, read: numeral(f, "read"), seen: numeral(f, "seen"), unread: number(f.count), first: numeral(f, "first") };
+  }
+  const change = { kind: CHANGE_KINDS[f.type], ...of, from: text(f.client), at: numeral(f, "at") };
+  const deleted = f.type === "recall" && u64(f, "first") !== 0n;
+  return deleted ? { ...change, all: true, erased: number(f.code) === codes.gone } : change;
+}
+
+/**
+ * @param {Frame} head
+ * @param {Message | null} last
+ * @returns {Summary}
+ */
+function summaryOf(head, last) {
+  const of = Object.freeze(conversationOf(head));
+  const [seq, read, seen, at] = ["seq", "read", "seen", "at"].map((field) => numeral(head, field));
+  return Object.freeze({ key: keyOf(of), with: of, last, unread: number(head.count), seq, read, seen, at });
+}
+
+// ---- ticker.js ----
+// A clock for hidden pages. Browsers slow down their timers, but not those of a worker.
+
+const TICKER = "imroute-ticker";
+const TICKER_SOURCE = "setInterval(() => postMessage(0), 1000);";
+
+// This file serves as the worker where a Content-Security-Policy allows only the page's own files.
+if (!globalThis.document && globalThis.self?.name === TICKER) setInterval(() => postMessage(0), 1000);
+
+/**
+ * Returns the URL of this module if it is a file of its own at the page's origin. In a bundle, that
+ * URL is the whole application, which must not start again.
+ * @returns {string | undefined}
+ */
+function ownFile() {
+  try {
+    const { origin, pathname, href } = new URL(import.meta.url);
+    return origin === location.origin && /\/imroute\.m?js$/.test(pathname) ? href : undefined;
+  } catch {
+    return undefined; // some bundles have no import.meta
+  }
+}
+
+/**
+ * Calls onTick once per second. If no worker may run, the timers of the page must do.
+ * @param {() => void} onTick
+ * @returns {() => void} stops it
+ */
+function startTicker(onTick) {
+  const blob = URL.createObjectURL(new Blob([TICKER_SOURCE], { type: "text/javascript" }));
+  const file = ownFile();
+  // Only the path of a node is certain to be no bundle.
+  const urls = file?.endsWith("/v1/imroute.js") ? [file, blob] : [blob, file];
+  /** @type {Worker | undefined} */
+  let worker;
+  const tryNext = () => {
+    const url = urls.shift();
+    if (!url) return;
+    try {
+      worker = new Worker(url, { type: "module", name: TICKER });
+      worker.onmessage = onTick;
+      worker.onerror = (e) => {
+        e.preventDefault();
+        tryNext();
+      };
+    } catch {
+      tryNext();
+    }
+  };
+  tryNext();
+  return () => {
+    urls.length = 0;
+    worker?.terminate();
+    URL.revokeObjectURL(blob);
+  };
+}
+
+// ---- watches.js ----
+// Watches of who is online and who is in a group. They survive reconnects.
+
+class Watches {
+  #link; // see types.d.ts
+  #watches = new Set();
+  #watchQueue = []; // [frame, answered]: frames that wait until earlier ones have results
+  #watchAsks = 0; // frames without a result
+
+  constructor(link) {
+    this.#link = link;
+  }
+
+  async watch(ids, f) {
+    const list = [...new Set(typeof ids === "string" ? [ids] : ids)];
+    if (list.length === 0 || list.length > MAX_WATCHES) throw new ImrouteError(codes.bad_request, `watch: ${list.length} ids: want 1 to ${MAX_WATCHES}`);
+    for (const id of list) checkTo("client", id);
+    return this.#watch({ ids: new Set(list.sort()) }, f);
+  }
+
+  async watchFriends(f) {
+    return this.#watch({ list: "friends" }, f);
+  }
+
+  async #watch(w, f) {
+    if (typeof f !== "function") throw new TypeError("watch: want a function that gets the news");
+    this.#link.checkAlive();
+    w = { f, ids: new Set(), told: new Map(), begun: false, began: withResolvers(), ...w };
+    this.#watches.add(w);
+    if (this.#link.session()) this.#askWatch(w);
+    await w.began.promise;
+    return () => this.#unwatch(w, [...w.ids]);
+  }
+
+  async watchGroup(group, f) {
+    checkTo("group", group);
+    if (this.#watchOf(group)) throw new ImrouteError(codes.bad_request, "this client watches the group already");
+    return this.#watch({ group, told: new Set(), next: null }, f);
+  }
+
+  #watchOf(group) {
+    return [...this.#watches].find((w) => w.group === group);
+  }
+
+  /** Ends the watch of ids in all calls of watch. */
+  unwatch(ids) {
+    const list = typeof ids === "string" ? [ids] : [...ids];
+    for (const w of [...this.#watches]) {
+      const of = list.filter((id) => w.ids.has(id));
+      if (of.length > 0) this.#unwatch(w, of);
+    }
+  }
+
+  /** Sends the frames of a watch. The watch has begun when every frame has a result. */
+  #askWatch(w) {
+    const frames = w.group ? [{ kind: "group", to: w.group }] : w.list ? [{ to: w.list }] : watchFrames(w.ids);
+    let due = frames.length;
+    for (const frame of frames) {
+      this.#askSoon({ type: "watch", ...frame }, (f) => {
+        if (!this.#watches.has(w)) return;
+        const code = number(f.code);
+        if (code !== codes.ok) return this.#unwatchable(w, new ImrouteError(code, text(f.text)));
+        if (--due > 0 || w.begun || w.group) return; // the watch of a group begins with the members
+        w.begun = true;
+        w.began.resolve();
+      });
+    }
+  }
+
+  /**
+   * Handles a refusal: the pending call of watch rejects. Without one there is an "unwatched"
+   * event.
+   */
+  #unwatchable(w, error) {
+    const ids = [...w.ids];
+    this.#unwatch(w, ids, error);
+    if (w.begun) this.#link.emit("unwatched", { ids, friends: Boolean(w.list), group: w.group ?? "", error });
+  }
+
+  /**
+   * Queues a frame: a node accepts few of them without a result. answered gets the result, unless
+   * the session ends first.
+   */
+  #askSoon(frame, answered) {
+    this.#watchQueue.push([frame, answered]);
+    this.#askNext();
+  }
+
+  #askNext() {
+    const s = this.#link.session();
+    while (s && this.#link.session() === s && this.#watchAsks < WATCH_ASKS && this.#watchQueue.length > 0) {
+      const [frame, answered] = this.#watchQueue.shift();
+      this.#watchAsks++;
+      this.#link.ask(frame, (f) => {
+        if (!f) return;
+        this.#watchAsks--;
+        answered(f);
+        this.#askNext();
+      });
+    }
+  }
+
+  /** Repeats all watches on a new session. */
+  welcomed() {
+    this.#watchQueue = [];
+    this.#watchAsks = 0;
+    this.askAgain();
+  }
+
+  /**
+   * Removes ids from w, which ends without ids. Tells the node which ids nobody watches any more.
+   */
+  #unwatch(w, ids, why = new ImrouteError(codes.left, "ended before it began")) {
+    if (!this.#watches.has(w)) return;
+    for (const id of ids) {
+      w.ids.delete(id);
+      w.told.delete(id);
+    }
+    if (w.ids.size === 0) {
+      this.#watches.delete(w);
+      w.began.reject(why);
+    }
+    if (!this.#link.session() || this.#link.stopping()) return;
+    const left = [...this.#watches];
+    const tell = (frame) => this.#askSoon(frame, () => {});
+    if (w.group) return tell({ type: "unwatch", kind: "group", to: w.group });
+    const lists = left.some((o) => o.list);
+    if (w.list && !lists) {
+      tell({ type: "unwatch", to: w.list });
+      // That ended the watches of friends by name as well.
+      for (const frame of watchFrames(new Set(left.flatMap((o) => [...o.ids])))) tell({ type: "watch", ...frame });
+    } else if (!lists) { // otherwise a friend may be among the ids; the others stay watched until the session ends
+      for (const frame of watchFrames(ids.filter((id) => !left.some((o) => o.ids.has(id))))) tell({ type: "unwatch", ...frame });
+    }
+  }
+
+  saw(f) {
+    const since = Number(u64(f, "since"));
+    const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
+    for (const w of [...this.#watches]) {
+      if (this.#watches.has(w) && (w.list ? text(f.to) !== "" : w.ids.has(p.client))) this.#tell(w, p); // a listener may have ended w
+    }
+  }
+
+  /** Reports a state that adds something to the last one. The epochs of an id only rise. */
+  #tell(w, p) {
+    const last = w.told.get(p.client);
+    if (last && p.online) {
+      if (p.epoch < last.epoch || (p.epoch === last.epoch && !last.online)) return; // from a node that lags behind
+      if (last.online && p.epoch === last.epoch && p.node === last.node && (p.since === 0 || last.since !== 0)) return;
+    } else if (last) {
+      if (!last.online || (p.epoch !== 0n && p.epoch < last.epoch)) return;
+      if (last.epoch > p.epoch) p = { ...p, epoch: last.epoch };
+    }
+    w.told.set(p.client, p);
+    tell(w.f, Object.freeze({ ...p, epoch: p.epoch.toString(), since: p.since ? new Date(p.since) : null }));
+  }
+
+  /** Handles news about a group. A new list begins with seq 1, and counts once it is complete. */
+  sawMembers(f) {
+    const w = this.#watchOf(text(f.to));
+    if (!w) return;
+    if (number(f.code)) return this.#unwatchable(w, new ImrouteError(f.code, text(f.text))); // the node has ended the watch
+    if (u64(f, "seq") === 1n) w.next = new Set();
+    if (!w.next && !w.begun) return; // from an earlier watch
+    w.next ??= new Set(w.told);
+    for (const user of texts(f.ids)) w.next.add(user);
+    for (const user of texts(f.left)) w.next.delete(user);
+    if (number(f.count)) return;
+    const [now, told] = [w.next, w.told];
+    const news = { joined: [...now].filter((user) => !told.has(user)), left: [...told].filter((user) => !now.has(user)) };
+    [w.told, w.next] = [now, null];
+    if (!w.begun || news.joined.length + news.left.length > 0) tell(w.f, news);
+    w.begun = true;
+    w.began.resolve();
+  }
+
+  /** Asks for all watches again, over the same session. */
+  askAgain() {
+    for (const w of [...this.#watches]) this.#askWatch(w);
+  }
+
+  /** Ends all watches with the client. */
+  end(error) {
+    for (const w of this.#watches) w.began.reject(error);
+    this.#watches.clear();
+  }
+}
+
+// ---- client.js ----
+// The client: logins, reconnects, and all that survives them.
+
+const EVENTS = new Set(["message", "state", "left", "unwatched", "refused", "frame"]); // events that no frame type can replace
+const MISPLACED = new Set(["login", "welcome", "waiting", "send", "ack", "ping", "bye", "join", "watch", "unwatch", "sync", "fetch", "list", "renew"]); // from a node, after the login
 
 /** imroute.d.ts says what the public methods promise. */
-export class Client {
+class Client {
   #cfg;
   #env;
   #instance;
   #listeners = new Map();
   #lastClosed = null;
-  #state = { kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 };
+  #connection = new Snapshots({ kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 });
 
   // Logins.
   #book;
@@ -653,22 +2147,15 @@ export class Client {
   #services = new Map(); // the same, with a handler
   #late = new Recent(MAX_LATE); // ids that timed out here: a late result is ignored
 
-  // Presence.
-  #watches = new Set();
-  #watchQueue = []; // [frame, answered]: frames that wait until earlier ones have results
-  #watchAsks = 0; // frames without a result
-
   // Receiving.
   #epoch = 0n;
   #sender = "0"; // the instance that recipients see
   #seen = new Recent(SEEN_SENDERS); // by instance: message ids, and whether this client has acknowledged them
 
-  // Stored conversations.
-  #at; // of the last stored message
-  #void = 0n; // #at at the last reset that kept it
-  #synced = false; // a sync has succeeded
-  #pages = new Set(); // that `history` has not returned yet, with the recalls that came meanwhile
-  #calls = []; // frames about them without a result; the first one is on its way
+  // Parts with a job of their own.
+  #watches;
+  #stored;
+  #inbox = null;
 
   // Timers.
   #timer = null;
@@ -678,9 +2165,10 @@ export class Client {
   constructor(config) {
     const cfg = { ...config };
     this.#env = { ...browser(), ...cfg.environment };
-    if (typeof this.#env.WebSocket !== "function") throw new TypeError("environment.WebSocket is missing, and this runtime has no WebSocket");
-    if (typeof cfg.client !== "string") throw new TypeError("client: want a string");
-    if (badName(cfg.client)) throw new TypeError(`client: ${badName(cfg.client)}`);
+    if (typeof this.#env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
+    checkConfig(cfg);
+    if (cfg.autoDevice) cfg.client += `/${deviceName(cfg.client)}`;
+    if (badClient(cfg.client)) throw new TypeError("client: too long for autoDevice, which adds up to 18 bytes");
     const scheme = globalThis.location?.protocol === "https:" ? "wss" : "ws";
     const addrs = cfg.addrs ?? (globalThis.location?.host ? [globalThis.location.host] : []);
     if (addrs.length === 0) throw new TypeError("addrs is empty: name at least one node, as host:port or wss://host:port");
@@ -695,18 +2183,36 @@ export class Client {
       backoffMax: positive(cfg, "backoffMax", 5_000),
       queueBytes: positive(cfg, "queueBytes", 4 << 20),
       maxInFlight: positive(cfg, "maxInFlight", 4096),
-      sync: cfg.sync && { limit: checkLimit(cfg.sync.limit), onChange: cfg.sync.onChange ?? (() => {}), onReset: cfg.sync.onReset },
     };
-    this.#at = cfg.sync?.since ? BigInt(checkNumber("since", cfg.sync.since)) : 0n;
+    const link = {
+      id: cfg.client,
+      session: () => this.#cur,
+      stopping: () => this.#stopping,
+      checkAlive: () => this.#checkAlive(),
+      ask: (frame, answered) => this.#ask(frame, answered),
+      emit: (type, event) => this.#emit(type, event),
+      message: (f) => this.#message(f),
+    };
+    this.#watches = new Watches(link);
+    this.#stored = new Stored(link, cfg.sync, this.#cfg.maxInFlight);
     for (const g of cfg.groups ?? []) this.#want(this.#groups, checkTo("group", g));
+    if (this.#groups.size > MAX_GROUPS) throw new RangeError(`groups: a client may be in ${MAX_GROUPS} at most`);
     this.#instance = randomID();
   }
 
   get id() {
     return this.#cfg.client;
   }
+  get user() {
+    return userOf(this.id);
+  }
+  get inbox() {
+    this.#inbox ??= new InboxView(this, this.#stored, this.#env);
+    return this.#inbox.api;
+  }
+  connection = Object.freeze({ subscribe: this.#connection.subscribe, getSnapshot: this.#connection.getSnapshot });
   get state() {
-    return this.#state;
+    return this.#connection.getSnapshot();
   }
   get groups() {
     return [...this.#groups.keys()];
@@ -730,6 +2236,7 @@ export class Client {
    * are events too.
    */
   on(type, f) {
+    if (typeof f !== "function") throw new TypeError("on: want a function that gets the events");
     let set = this.#listeners.get(type);
     if (!set) this.#listeners.set(type, (set = new Set()));
     set.add(f);
@@ -740,16 +2247,19 @@ export class Client {
     return [...(this.#listeners.get(type) ?? [])].map((f) => tell(f, arg));
   }
 
-  connect({ signal } = {}) {
+  #checkAlive() {
+    if (this.#error) throw this.#error;
+  }
+
+  connect(options) {
+    const signal = options?.signal ?? undefined;
+    if (this.#error) return quietly(Promise.reject(this.#error));
+    if (signal && typeof signal.addEventListener !== "function") return Promise.reject(new ImrouteError(codes.bad_request, "signal: want an AbortSignal"));
     if (this.#up) return this.#up.promise;
     this.#up = withResolvers();
-    this.#up.promise.catch(() => {});
-    if (this.#error) {
-      this.#up.reject(this.#error);
-      return this.#up.promise;
-    }
+    quietly(this.#up.promise);
     const abandon = () => {
-      const last = this.#lastClosed ?? this.#state;
+      const last = this.#lastClosed ?? this.state;
       const why = last.code ? `; last: ${last.reason}${last.text ? ` (${last.text})` : ""}` : "";
       this.#stop(ending(codes.bye, `login did not succeed in time${why}`));
       this.#act();
@@ -772,8 +2282,9 @@ export class Client {
     return new Promise((resolve, reject) => {
       const { kind = "client", key, keep = key !== undefined, ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
-      const traced = traceparent && traceparent.length <= MAX_TRACE; // the node drops other invalid values
-      const more = { ...(keep && { keep, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (keep) checkConversation({ kind: kind === "user" ? "client" : kind, to });
+      const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
+      const more = { ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
       if (key !== undefined) {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
         more.instance = String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
@@ -786,9 +2297,9 @@ export class Client {
   #post({ kind = "client", to, ack = "owner", timeout = this.#cfg.timeout, signal, payload, more, ask, resolve, reject }) {
     checkTo(kind, to);
     if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
-    if (!(timeout > 0 && timeout <= MAX_TIMEOUT)) throw new ImrouteError(codes.bad_request, `timeout ${timeout}: want milliseconds above 0, at most ${MAX_TIMEOUT}`);
-    if (signal?.aborted) throw new ImrouteError(codes.unavailable, "aborted", { cause: signal.reason });
-    if (this.#error) throw this.#error;
+    checkTimeout(timeout);
+    checkSignal(signal);
+    this.#checkAlive();
     const { size, field, value } = payload;
     if (size > this.#maxPayload) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#maxPayload} at most`);
     const cost = size + byteLength(to) + COST;
@@ -821,7 +2332,7 @@ export class Client {
   }
 
   request(to, payload, options = {}) {
-    if (typeof to === "object" && to !== null) return this.exchange(to, payload);
+    if (typeof to?.type === "string") return this.exchange(to, payload);
     return new Promise((resolve, reject) => {
       const { kind = "client", timeout = this.#cfg.timeout, signal } = options;
       if (kind !== "client" && kind !== "service") throw new ImrouteError(codes.bad_request, `a request goes to a client or a service, not to ${JSON.stringify(kind)}`);
@@ -857,51 +2368,27 @@ export class Client {
     else ask.resolve(outcome);
   }
 
-  async watch(ids, f) {
-    const list = [...new Set(typeof ids === "string" ? [ids] : ids)];
-    if (list.length === 0 || list.length > MAX_WATCHES) throw new ImrouteError(codes.bad_request, `watch: ${list.length} ids: want 1 to ${MAX_WATCHES}`);
-    for (const id of list) checkTo("client", id);
-    return this.#watch({ ids: new Set(list.sort()) }, f);
+  watch(ids, f) {
+    return this.#watches.watch(ids, f);
   }
 
-  async watchFriends(f) {
-    return this.#watch({ list: "friends" }, f);
+  watchFriends(f) {
+    return this.#watches.watchFriends(f);
   }
 
-  async #watch(w, f) {
-    if (typeof f !== "function") throw new TypeError("watch: want a function that gets the news");
-    if (this.#error) throw this.#error;
-    w = { f, ids: new Set(), told: new Map(), begun: false, began: withResolvers(), ...w };
-    this.#watches.add(w);
-    if (this.#cur) this.#askWatch(w);
-    await w.began.promise;
-    return () => this.#unwatch(w, [...w.ids]);
+  watchGroup(group, f) {
+    return this.#watches.watchGroup(group, f);
   }
 
-  async watchGroup(group, f) {
-    checkTo("group", group);
-    if (this.#watchOf(group)) throw new ImrouteError(codes.bad_request, "this client watches the group already");
-    return this.#watch({ group, told: new Set(), next: null }, f);
-  }
-
-  #watchOf(group) {
-    return [...this.#watches].find((w) => w.group === group);
-  }
-
-  /** Ends the watch of ids in all calls of watch. */
   unwatch(ids) {
-    const list = typeof ids === "string" ? [ids] : [...ids];
-    for (const w of [...this.#watches]) {
-      const of = list.filter((id) => w.ids.has(id));
-      if (of.length > 0) this.#unwatch(w, of);
-    }
+    this.#watches.unwatch(ids);
   }
 
   async serve(name, handler, { capacity = SERVICE_LOAD } = {}) {
     checkTo("service", name);
     if (typeof handler !== "function") throw new TypeError("serve: want a function that answers");
     if (!Number.isInteger(capacity) || capacity < 1 || capacity > MAX_SERVICE_LOAD) throw new ImrouteError(codes.bad_request, `capacity ${capacity}: want 1 to ${MAX_SERVICE_LOAD}`);
-    if (this.#error) throw this.#error;
+    this.#checkAlive();
     if (this.#services.has(name)) throw new ImrouteError(codes.refused, `this client serves ${name} already`);
     const m = this.#want(this.#services, name, { handler, capacity, open: new Set() });
     await this.#joined(m);
@@ -910,7 +2397,7 @@ export class Client {
 
   async join(group) {
     checkTo("group", group);
-    if (this.#error) throw this.#error;
+    this.#checkAlive();
     if (!this.#groups.has(group) && this.#groups.size >= MAX_GROUPS) throw new ImrouteError(codes.refused, `a client may be in ${MAX_GROUPS} groups at most`);
     const m = this.#want(this.#groups, group);
     if (!m.member) await this.#joined(m);
@@ -918,55 +2405,51 @@ export class Client {
 
   async leave(group) {
     checkTo("group", group);
-    if (this.#error) throw this.#error;
+    this.#checkAlive();
     this.#unwant(this.#groups.get(group), new ImrouteError(codes.left, "left again before it was joined"));
     if (!this.#cur) return; // a client without a session is in no group
     const answer = withResolvers();
     this.#ask({ type: "leave", to: group }, answer.resolve);
-    await answer.promise;
+    const f = await answer.promise;
+    if (f && number(f.code) !== codes.left) throw new ImrouteError(number(f.code), text(f.text));
   }
 
-  async history(conversation, { before, after, limit, passedOn } = {}) {
-    const frame = { type: "fetch", ...checkConversation(conversation), limit: checkLimit(limit) };
-    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
-    for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) if (v) frame[field] = checkNumber(field, v);
-    const page = { with: passedOn ? null : frame, recalls: [] };
-    this.#pages.add(page);
-    try {
-      const entries = await this.#call(frame);
-      return entries.map((f) => this.#message(withoutRecalled(f, page.recalls)));
-    } finally {
-      this.#pages.delete(page);
-    }
+  conversations(page) {
+    return this.#stored.list(page);
   }
 
-  /** Notes that this user has read a conversation up to a message. */
-  async markRead(conversation, seq) {
-    await this.#call({ type: "mark", ...checkConversation(conversation), seq: checkNumber("seq", seq) });
+  history(conversation, page) {
+    return this.#stored.history(conversation, page);
   }
 
-  /** Deletes the payload of a message that this user sent. Its number stays. */
-  async recall(conversation, seq) {
-    await this.#call({ type: "recall", ...checkConversation(conversation), seq: checkNumber("seq", seq) });
+  markRead(conversation, seq, options) {
+    return this.#stored.changeMessage("mark", conversation, seq, options);
   }
 
-  /** Makes this user a member of a group until leaveForGood, on all devices. */
-  async joinForGood(group) {
-    await this.#call({ type: "join", kind: "group", to: checkTo("group", group), keep: true });
+  recall(conversation, seq, options) {
+    return this.#stored.changeMessage("recall", conversation, seq, options);
   }
 
-  async leaveForGood(group) {
-    await this.#call({ type: "leave", kind: "group", to: checkTo("group", group), keep: true });
+  joinForGood(group, options) {
+    return this.#stored.changeMembership("join", group, options);
   }
 
-  exchange(frame, { timeout = this.#cfg.timeout } = {}) {
+  leaveForGood(group, options) {
+    return this.#stored.changeMembership("leave", group, options);
+  }
+
+  exchange(frame, options) {
     return new Promise((resolve, reject) => {
-      if (this.#error) throw this.#error;
+      const timeout = options?.timeout ?? this.#cfg.timeout;
+      checkFrame(frame);
+      checkTimeout(timeout);
+      this.#checkAlive();
       if (!this.#cur) throw new ImrouteError(codes.connection_lost, "no session at the moment");
+      this.#cur.exchanged = true;
       const t = this.#env.setTimeout(() => {
         this.#asked.set(id, () => {}); // a late answer is ignored
         reject(new ImrouteError(codes.timeout, "no answer within the time-out"));
-      }, timeout);
+      }, Math.min(timeout, 2 ** 31 - 1));
       const id = this.#ask(frame, (f) => {
         this.#env.clearTimeout(t);
         if (!f) reject(new ImrouteError(codes.connection_lost, "the session ended before the answer"));
@@ -977,7 +2460,7 @@ export class Client {
 
   move(addr) {
     return new Promise((resolve, reject) => {
-      if (this.#error) throw this.#error;
+      this.#checkAlive();
       if (!this.#up) throw new ImrouteError(codes.bad_request, "connect first");
       const a = parseAddress(String(addr), secure(this.#cur?.addr ?? this.#book.configured[0]) ? "wss" : "ws");
       if (!a) throw new ImrouteError(codes.bad_request, `${JSON.stringify(addr)}: want host:port, ws://host:port or wss://host:port`);
@@ -1000,8 +2483,8 @@ export class Client {
    * @returns {Promise<void>}
    */
   async renew(token) {
-    if (typeof token !== "string" || token === "" || token.length > MAX_TOKEN) throw new ImrouteError(codes.bad_token, `token: want a string of 1 to ${MAX_TOKEN} characters`);
-    if (this.#error) throw this.#error;
+    if (typeof token !== "string" || token === "" || byteLength(token) > MAX_TOKEN) throw new ImrouteError(codes.bad_token, `token: want a string of 1 to ${MAX_TOKEN} bytes`);
+    this.#checkAlive();
     this.#cfg.token = token;
     const s = this.#cur;
     if (!s || s.tokenEnds === NEVER) return;
@@ -1014,10 +2497,12 @@ export class Client {
     s.token = token;
     this.#tokenLasts(s, f);
     // The permissions have changed: find out which watches they allow.
-    if (number(f.count)) for (const w of [...this.#watches]) this.#askWatch(w);
+    if (number(f.count)) this.#watches.askAgain();
   }
 
-  close({ timeout = 3_000 } = {}) {
+  close(options) {
+    const timeout = options?.timeout ?? 3_000;
+    if (typeof timeout !== "number" || !(timeout >= 0)) return Promise.reject(new ImrouteError(codes.bad_request, "timeout: want a number of milliseconds"));
     if (!this.#stopping) {
       this.#error ??= new ImrouteError(codes.bye, "the client was closed");
       this.#stopping = true;
@@ -1216,6 +2701,7 @@ export class Client {
     if (this.#cfg.tokenSource) {
       try {
         token = await this.#cfg.tokenSource({ signal: s.cancel.signal });
+        if (token && typeof token !== "string") throw new TypeError(`it returned a value of type ${typeof token}: want the token as a string`);
       } catch (err) {
         const known = err instanceof ImrouteError;
         return this.#end(s, ending(known ? err.code : codes.bad_token, `asking tokenSource: ${err?.message ?? err}`, { here: true, final: known && err.class === "final" }));
@@ -1243,10 +2729,14 @@ export class Client {
       if (s.avoid) login.node = s.avoid;
       s.groups = loginGroups(this.groups);
       if (s.groups.length) login.groups = s.groups;
-      if (this.#cfg.sync) login.keep = true;
+      if (this.#stored.syncs) login.keep = true;
       this.#write(s, login);
     };
     ws.onmessage = (e) => this.#heard(s, e.data);
+    // Node.js 20 reports no close after a failed dial, and the package ws throws without a listener.
+    ws.onerror = () => {
+      if (!s.up) this.#end(s, ending(codes.connection_lost, silence));
+    };
     ws.onclose = (e) => {
       // From 4000 on: the code of a kick that may have been lost.
       if (e.code >= 4000 && e.code < 5000) this.#end(s, ending(e.code - 4000, e.reason, { told: true }));
@@ -1330,6 +2820,7 @@ export class Client {
     }
     s.instance = u64(f, "instance").toString();
     s.node = text(f.node);
+    s.revision = number(f.revision);
     s.idle = Math.max(number(f.idle_ms) || DEFAULT_IDLE, MIN_IDLE);
     s.maxPayload = number(f.max_payload) || MAX_PAYLOAD;
     this.#book.welcomed(s.addr, text(f.addr));
@@ -1355,8 +2846,8 @@ export class Client {
     const newer = this.#cfg.tokenSource ? "" : this.#cfg.token;
     if (newer && newer !== s.token) this.renew(newer).catch(() => {}); // renew came during the login
     for (const m of this.#services.values()) this.#askJoin(m);
-    this.#watchAll();
-    this.#sync();
+    this.#watches.welcomed();
+    this.#stored.welcomed();
     this.#resendAll(s);
     this.#moving?.resolve(s.node);
     this.#moving = null;
@@ -1388,23 +2879,26 @@ export class Client {
       case "result":
         return this.#result(s, f);
       case "presence":
-        if (s === this.#cur) this.#saw(f); // the next session reports all states again
+        if (s === this.#cur) this.#watches.saw(f); // the next session reports all states again
         return;
       case "members":
-        if (s === this.#cur) this.#sawMembers(f); // the next session begins with a new list
+        if (s === this.#cur) this.#watches.sawMembers(f); // the next session begins with a new list
         return;
       case "leave":
-        if (f.kind === "group") return this.#changed(f); // the user has left for good, perhaps long ago
+        if (f.kind === "group") return this.#stored.changed(f); // the user has left for good, perhaps long ago
         if (s === this.#cur) this.#left((f.kind === "service" ? this.#services : this.#groups).get(text(f.to)), f);
         return;
       case "head":
+        if (!f.id) return this.#stored.changed(f);
+        if (s === this.#cur) this.#stored.part(f); // of a list
+        return;
       case "mark":
       case "recall":
-        return this.#changed(f);
+        return this.#stored.changed(f);
       case "reset":
-        return this.#reset(f);
+        return this.#stored.reset(f);
       case "entry":
-        if (s === this.#cur) this.#calls[0]?.messages.push(f);
+        if (s === this.#cur) this.#stored.part(f);
         return;
       case "pong":
         this.#hearClock(s, f);
@@ -1500,6 +2994,7 @@ export class Client {
   #classify(s, e) {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
+    if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
     if (e.code === codes.bad_token && !s.up && this.#plan.length > 0) return "retry-elsewhere"; // that node may lack a key
     if (e.code === codes.token_expired && !s.up && !this.#cfg.tokenSource) return "final"; // there is no other
     return codeClass(e.code);
@@ -1561,13 +3056,12 @@ export class Client {
       this.#unwant(m, this.#error);
       for (const r of m.open ?? []) r.cancel.abort(this.#error);
     }
-    for (const c of this.#calls.splice(0)) c.reject(this.#error);
+    this.#stored.end(this.#error);
     for (const a of [...this.#asks.values()]) this.#answerWith(a, new ImrouteError(codes.unknown, this.#error.message, { cause: this.#error }));
-    for (const w of this.#watches) w.began.reject(this.#error);
-    this.#watches.clear();
+    this.#watches.end(this.#error);
     this.#moving?.reject(this.#error);
     this.#up?.reject(this.#error);
-    if (this.#state.kind !== "closed" || this.#state.retrying) this.#report({ kind: "closed", code: this.#error.code, reason: this.#error.reason, text: this.#error.text, retrying: false, afterMs: 0 });
+    if (this.state.kind !== "closed" || this.state.retrying) this.#report({ kind: "closed", code: this.#error.code, reason: this.#error.reason, text: this.#error.text, retrying: false, afterMs: 0 });
     this.#done.resolve();
   }
 
@@ -1576,8 +3070,8 @@ export class Client {
   }
 
   #report(state) {
-    this.#state = Object.freeze(state);
-    this.#emit("state", state);
+    this.#connection.set(state);
+    this.#emit("state", Object.freeze(state));
   }
 
   // ---- sending ----------------------------------------------------------------------------------
@@ -1626,6 +3120,7 @@ export class Client {
     if (!this.#drop(p)) return;
     if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
     const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#env.now() - p.start };
+    if (p.frame.keep) this.#stored.sent(p.frame, code);
     if (p.ack === "none") return void this.#emit("refused", result);
     if (SENT.has(code)) return p.resolve(result);
     const err = new ImrouteError(code, said, cause === undefined ? undefined : { cause });
@@ -1731,214 +3226,6 @@ export class Client {
     if (!told) this.#emit("left", { group: "", service: "", [m.handler ? "service" : "group"]: m.name, error });
   }
 
-  // ---- presence ---------------------------------------------------------------------------------
-
-  /** Sends the frames of a watch. The watch has begun when every frame has a result. */
-  #askWatch(w) {
-    const frames = w.group ? [{ kind: "group", to: w.group }] : w.list ? [{ to: w.list }] : watchFrames(w.ids);
-    let due = frames.length;
-    for (const frame of frames) {
-      this.#askSoon({ type: "watch", ...frame }, (f) => {
-        if (!this.#watches.has(w)) return;
-        const code = number(f.code);
-        if (code !== codes.ok) return this.#unwatchable(w, new ImrouteError(code, text(f.text)));
-        if (--due > 0 || w.begun || w.group) return; // the watch of a group begins with the members
-        w.begun = true;
-        w.began.resolve();
-      });
-    }
-  }
-
-  /**
-   * Handles a refusal: the pending call of watch rejects. Without one there is an "unwatched"
-   * event.
-   */
-  #unwatchable(w, error) {
-    const ids = [...w.ids];
-    this.#unwatch(w, ids, error);
-    if (w.begun) this.#emit("unwatched", { ids, friends: Boolean(w.list), group: w.group ?? "", error });
-  }
-
-  /**
-   * Queues a frame: a node accepts few of them without a result. answered gets the result, unless
-   * the session ends first.
-   */
-  #askSoon(frame, answered) {
-    this.#watchQueue.push([frame, answered]);
-    this.#askNext();
-  }
-
-  #askNext() {
-    const s = this.#cur;
-    while (s && this.#cur === s && this.#watchAsks < WATCH_ASKS && this.#watchQueue.length > 0) {
-      const [frame, answered] = this.#watchQueue.shift();
-      this.#watchAsks++;
-      this.#ask(frame, (f) => {
-        if (!f) return;
-        this.#watchAsks--;
-        answered(f);
-        this.#askNext();
-      });
-    }
-  }
-
-  /** Repeats all watches on a new session. */
-  #watchAll() {
-    this.#watchQueue = [];
-    this.#watchAsks = 0;
-    for (const w of [...this.#watches]) this.#askWatch(w);
-  }
-
-  /**
-   * Removes ids from w, which ends without ids. Tells the node which ids nobody watches any more.
-   */
-  #unwatch(w, ids, why = new ImrouteError(codes.left, "ended before it began")) {
-    if (!this.#watches.has(w)) return;
-    for (const id of ids) {
-      w.ids.delete(id);
-      w.told.delete(id);
-    }
-    if (w.ids.size === 0) {
-      this.#watches.delete(w);
-      w.began.reject(why);
-    }
-    if (!this.#cur || this.#stopping) return;
-    const left = [...this.#watches];
-    const tell = (frame) => this.#askSoon(frame, () => {});
-    if (w.group) return tell({ type: "unwatch", kind: "group", to: w.group });
-    const lists = left.some((o) => o.list);
-    if (w.list && !lists) {
-      tell({ type: "unwatch", to: w.list });
-      // That ended the watches of friends by name as well.
-      for (const frame of watchFrames(new Set(left.flatMap((o) => [...o.ids])))) tell({ type: "watch", ...frame });
-    } else if (!lists) { // otherwise a friend may be among the ids; the others stay watched until the session ends
-      for (const frame of watchFrames(ids.filter((id) => !left.some((o) => o.ids.has(id))))) tell({ type: "unwatch", ...frame });
-    }
-  }
-
-  #saw(f) {
-    const since = Number(u64(f, "since"));
-    const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
-    for (const w of [...this.#watches]) {
-      if (this.#watches.has(w) && (w.list ? text(f.to) !== "" : w.ids.has(p.client))) this.#tell(w, p); // a listener may have ended w
-    }
-  }
-
-  /** Reports a state that adds something to the last one. The epochs of an id only rise. */
-  #tell(w, p) {
-    const last = w.told.get(p.client);
-    if (last && p.online) {
-      if (p.epoch < last.epoch || (p.epoch === last.epoch && !last.online)) return; // from a node that lags behind
-      if (last.online && p.epoch === last.epoch && p.node === last.node && (p.since === 0 || last.since !== 0)) return;
-    } else if (last) {
-      if (!last.online || (p.epoch !== 0n && p.epoch < last.epoch)) return;
-      if (last.epoch > p.epoch) p = { ...p, epoch: last.epoch };
-    }
-    w.told.set(p.client, p);
-    tell(w.f, Object.freeze({ ...p, epoch: p.epoch.toString(), since: p.since ? new Date(p.since) : null }));
-  }
-
-  /** Handles news about a group. A new list begins with seq 1, and counts once it is complete. */
-  #sawMembers(f) {
-    const w = this.#watchOf(text(f.to));
-    if (!w) return;
-    if (u64(f, "seq") === 1n) w.next = new Set();
-    if (!w.next && !w.begun) return; // from an earlier watch
-    w.next ??= new Set(w.told);
-    for (const user of texts(f.ids)) w.next.add(user);
-    for (const user of texts(f.left)) w.next.delete(user);
-    if (number(f.count)) return;
-    const [now, told] = [w.next, w.told];
-    const news = { joined: [...now].filter((user) => !told.has(user)), left: [...told].filter((user) => !now.has(user)) };
-    [w.told, w.next] = [now, null];
-    if (!w.begun || news.joined.length + news.left.length > 0) tell(w.f, news);
-    w.begun = true;
-    w.began.resolve();
-  }
-
-  // ---- stored conversations ---------------------------------------------------------------------
-
-  /**
-   * Queues a frame about stored conversations, and resolves with the entries that answer it. A
-   * node takes one sync or fetch at a time. A frame whose session ends is sent again.
-   */
-  #call(frame) {
-    return new Promise((resolve, reject) => {
-      if (this.#error) throw this.#error;
-      if (this.#calls.length >= this.#cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
-      this.#calls.push({ frame, messages: [], resolve, reject });
-      if (this.#calls.length === 1) this.#callNext();
-    });
-  }
-
-  #callNext() {
-    const call = this.#calls[0];
-    if (!call || !this.#cur) return;
-    call.messages = [];
-    this.#ask(call.frame, (f) => {
-      if (!f) return void (call.repeated = true); // the next session sends it again
-      this.#calls.shift();
-      const code = number(f.code);
-      if (code === codes.ok && call.frame.type === "sync") this.#caughtUp(u64(f, "at"));
-      if (code === codes.ok || code === codes.joined || code === codes.left) call.resolve(call.messages);
-      else if (call.repeated && hidesFirstAttempt(call.frame, code)) call.reject(new ImrouteError(codes.unknown, inDoubt(code, text(f.text))));
-      else call.reject(new ImrouteError(code, text(f.text)));
-      this.#callNext();
-    });
-  }
-
-  /** Asks a new session for all that was stored while there was none, before any other call. */
-  #sync() {
-    const ignore = () => {};
-    if (this.#calls[0]?.frame.type === "sync") this.#calls.shift(); // of the last session
-    if (this.#cfg.sync) {
-      const frame = { type: "sync", at: this.#at.toString(), limit: this.#cfg.sync.limit, keep: true };
-      if (this.#cfg.sync.onReset) frame.first = "1";
-      if (this.#synced && this.#at === 0n) frame.after = "1"; // the store was empty then, and the application may have own texts
-      this.#calls.unshift({ frame, resolve: ignore, reject: ignore });
-    }
-    this.#callNext();
-  }
-
-  /**
-   * Handles the news that the position is void. One that stays is void at each login until a new
-   * message arrives, and is reported once.
-   * @param {{at?: string}} f
-   */
-  #reset(f) {
-    if (!this.#cfg.sync) return;
-    if (u64(f, "at") === 0n) this.#at = 0n;
-    else if (this.#void === this.#at) return;
-    this.#void = this.#at;
-    if (this.#cfg.sync.onReset) return void tell(this.#cfg.sync.onReset, undefined);
-    const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
-    this.#emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
-  }
-
-  /**
-   * Notes the end of a sync. After one that failed, the node continues by itself.
-   * @param {bigint} at
-   */
-  #caughtUp(at) {
-    this.#synced = true;
-    if (this.#at === 0n) this.#at = at; // or the next login would bring all that the user has ever left
-  }
-
-  /** Reports news about a conversation other than a message. */
-  #changed(f) {
-    if (!this.#cfg.sync) return;
-    const of = { with: conversationOf(f), seq: numeral(f, "seq") };
-    const change =
-      f.type === "head"
-        ? { kind: "conversation", ...of, read: numeral(f, "read"), seen: numeral(f, "seen"), unread: number(f.count), first: numeral(f, "first") }
-        : { kind: { mark: "read", recall: "recalled", leave: "left" }[f.type], ...of, from: text(f.client), at: numeral(f, "at") };
-    if (f.type === "recall") {
-      if (u64(f, "first") !== 0n) Object.assign(change, { all: true, erased: number(f.code) === codes.gone });
-      for (const page of this.#pages) if (page.with?.kind === of.with.kind && page.with.to === of.with.to) page.recalls.push(change);
-    }
-    tell(this.#cfg.sync.onChange, change);
-  }
-
   // ---- services ---------------------------------------------------------------------------------
 
   /**
@@ -2024,12 +3311,7 @@ export class Client {
     if (!text(f.from) || !instance || !id || !epoch) throw new Malformed("deliver without from, instance, id or epoch");
     if (this.#stopping || epoch < this.#epoch) return;
     this.#epoch = epoch;
-    const at = u64(f, "at");
-    if (at !== 0n) { // stored messages come in their order
-      if (at <= this.#at) return;
-      this.#at = at;
-      return void this.#emit("message", this.#message(f));
-    }
+    if (u64(f, "at") !== 0n) return this.#stored.deliver(f);
     const seen = this.#seen.get(instance) ?? new Recent(SEEN_IDS);
     this.#seen.set(instance, seen);
     if (seen.has(id)) {
@@ -2051,7 +3333,7 @@ export class Client {
   }
 
   #message(f) {
-    return new Message((m) => this.#acknowledge(BigInt(m.instance), BigInt(m.id)), (...args) => this.#reply(...args), f);
+    return new Message((m) => this.#acknowledge(BigInt(m.instance), BigInt(m.id)), (...args) => this.#reply(...args), f, this.user);
   }
 
   #acknowledge(instance, id) {
@@ -2061,128 +3343,23 @@ export class Client {
   }
 }
 
-// ---- helpers ------------------------------------------------------------------------------------
-
-function kicked(f) {
-  const code = number(f.code);
-  if (!code) throw new Malformed("kick without a code");
-  return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
-}
-
-function checkTo(kind, to) {
-  if (!KINDS.has(kind)) throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: want ${[...KINDS].join(", ")}`);
-  if (typeof to !== "string") throw new ImrouteError(codes.bad_request, "recipient: want a string");
-  if (kind === "all" || kind === "others") {
-    if (to !== "") throw new ImrouteError(codes.bad_request, `recipient: must be empty, kind ${kind} means everybody`);
-    return to;
-  }
-  const wrong = badName(to) || (kind === "user" && to.includes("/") ? "a user's id has no '/'" : "");
-  if (wrong) throw new ImrouteError(codes.bad_request, `recipient: ${wrong}`);
-  return to;
-}
-
-/** The conversation that a frame or a ref names. */
-const conversationOf = (f) => ({ kind: text(f.kind) || "client", to: text(f.to) });
-
 /**
- * Takes the payload from an entry that was recalled after the node sent it.
- * @param {{seq?: string}} f
- * @param {{seq: string, all?: boolean}[]} recalls
- * @returns {object}
+ * Lets a promise reject without a report, because applications may start a client and go on.
+ * @param {Promise<void>} promise
+ * @returns {Promise<void>}
  */
-function withoutRecalled(f, recalls) {
-  const seq = u64(f, "seq");
-  const gone = recalls.some((r) => seq === BigInt(r.seq) || (r.all && seq < BigInt(r.seq)));
-  return gone ? { ...f, code: codes.gone, payload: undefined, payload_b64: undefined, refs: undefined } : f;
+function quietly(promise) {
+  promise.catch(() => {});
+  return promise;
 }
 
-/** A conversation as the application names it: by a user, or by {kind, to}. */
-function checkConversation(said) {
-  const { kind = "client", to } = typeof said === "string" ? { to: said } : said;
-  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a client or a group`);
-  return { kind, to: checkTo(kind, to) };
-}
+// ---- index.js ----
+// The imroute client for browsers and Node.js: one module without dependencies. imroute.d.ts has its
+// types and its documentation. It behaves like the Go SDK in node/client.
 
-/** A number of a stored message as the application names it. */
-function checkNumber(name, v) {
-  const s = String(v);
-  if (!/^[1-9]\d*$/.test(s) || BigInt(s) > MAX_U64) throw new ImrouteError(codes.bad_request, `${name} is ${s}: want the number of a stored message, as its seq or at`);
-  return s;
-}
-
-function checkRefs(refs) {
-  const out = refs.map((r) => ({ ...checkConversation(r), seq: checkNumber("seq", r.seq) }));
-  const bytes = out.reduce((n, r) => n + byteLength(r.to) + 10, 0);
-  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message passes on ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
-  return out;
-}
-
-function checkLimit(n) {
-  if (n !== undefined && !(Number.isInteger(n) && n > 0 && n <= MAX_STORED_PAGE)) throw new ImrouteError(codes.bad_request, `limit is ${n}: want 1 to ${MAX_STORED_PAGE} messages`);
-  return n;
-}
-
-/** What is wrong with an id or a name, or "". A node ends the session over a wrong one. */
-function badName(s) {
-  const bytes = byteLength(s);
-  if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";
-  if (/[\u0000-\u001f\u007f-\u009f]/.test(s)) return "control characters are not allowed";
-  if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
-  if (decoder.decode(encoder.encode(s)) !== s) return "a surrogate without its other half is no text";
-  return "";
-}
-
-/** Splits ids over frames that a node accepts. */
-function watchFrames(ids) {
-  const frames = [];
-  let bytes = Infinity;
-  for (const id of ids) {
-    const n = byteLength(id) + 3;
-    if (bytes + n > WATCH_BYTES || frames.at(-1).ids.length === WATCH_IDS) {
-      frames.push({ ids: [] });
-      bytes = 0;
-    }
-    frames.at(-1).ids.push(id);
-    bytes += n;
-  }
-  return frames;
-}
-
-function loginGroups(names) {
-  let bytes = 0;
-  const i = names.findIndex((n, i) => (bytes += byteLength(n) + 3) > LOGIN_GROUP_BYTES || i === LOGIN_GROUPS);
-  return i < 0 ? names : names.slice(0, i);
-}
-
-function randomID() {
-  const v = new BigUint64Array(1);
-  do crypto.getRandomValues(v);
-  while (v[0] === 0n);
-  return v[0].toString();
-}
-
-function withResolvers() {
-  const r = {};
-  r.promise = new Promise((resolve, reject) => Object.assign(r, { resolve, reject }));
-  return r;
-}
-
-/** Shows an exception of the application, which does not end the client. */
-function complain(err) {
-  if (typeof globalThis.reportError === "function") globalThis.reportError(err);
-  else console.error(err);
-}
-
-const isPromise = (r) => typeof r?.then === "function";
-
-/** Calls a function of the application, and shows what it throws. */
-function tell(f, news) {
-  try {
-    const r = f(news);
-    if (isPromise(r)) r.then(undefined, complain);
-    return r;
-  } catch (err) {
-    complain(err);
-    return FAILED;
-  }
-}
+export { Client };
+export { codeClass, codeName, codes };
+export { Fault, ImrouteError, faults };
+export { sha256 };
+export { PATH, PROTOCOL_VERSION, SUBPROTOCOL };
+export { Message };

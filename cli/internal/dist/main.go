@@ -1,5 +1,6 @@
 // Command dist builds what a release consists of: an archive for each target, a .deb and an .rpm
-// for each Linux target, and their checksums. "make dist" runs it in the root of the module.
+// for each Linux target, the npm package, and their checksums. "make dist" runs it in the root of
+// the module.
 package main
 
 import (
@@ -30,17 +31,25 @@ func main() {
 	log.SetFlags(0)
 	version := flag.String("version", "dev", "version of the release, as git describe prints it")
 	out := flag.String("out", "dist", "folder for the files")
+	npm := flag.Bool("npm", false, "write only the npm package")
 	flag.Parse()
-	if err := run(*version, *out, flag.Args()); err != nil {
+	if err := run(*version, *out, *npm, flag.Args()); err != nil {
 		log.Fatal("dist: ", err)
 	}
 }
 
 var validVersion = regexp.MustCompile(`^[0-9A-Za-z][-+.0-9A-Za-z]{0,63}$`)
 
-func run(version, out string, names []string) (err error) {
+func run(version, out string, onlyNPM bool, names []string) (err error) {
 	if !validVersion.MatchString(version) {
 		return fmt.Errorf("version %q: want at most 64 letters, digits, dots, hyphens and plus signs", version)
+	}
+	if onlyNPM {
+		name, err := writeNPM(".", version, out)
+		if err == nil {
+			fmt.Println(filepath.Join(out, name))
+		}
+		return err
 	}
 	targets, err := parseTargets(names)
 	if err != nil {
@@ -65,6 +74,11 @@ func run(version, out string, names []string) (err error) {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
 		}
 	}
+	name, err := writeNPM(".", version, r.out)
+	if err != nil {
+		return fmt.Errorf("npm package: %w", err)
+	}
+	r.files = append(r.files, name)
 	return r.writeChecksums()
 }
 

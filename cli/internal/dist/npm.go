@@ -1,0 +1,88 @@
+package main
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// npmFiles maps the files of the npm package to their sources, from the root of the module.
+var npmFiles = map[string]string{
+	"imroute.js":   "node/web/imroute.js",
+	"imroute.d.ts": "node/web/imroute.d.ts",
+	"README.md":    "node/web/sdk/README.md",
+}
+
+// writeNPM writes the JavaScript SDK into the folder out, as "npm pack" would, and returns the
+// file's name. root is the root of the module.
+func writeNPM(root, version, out string) (name string, err error) {
+	work, err := os.MkdirTemp("", "imroute-npm-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(work)
+	version = npmVersion(version)
+	files := map[string][]byte{}
+	if files["package.json"], err = npmManifest(version); err != nil {
+		return "", err
+	}
+	for file, source := range npmFiles {
+		if files[file], err = os.ReadFile(filepath.Join(root, source)); err != nil {
+			return "", err
+		}
+	}
+	stage := filepath.Join(work, "package")
+	for _, dir := range []string{stage, out} {
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return "", err
+		}
+	}
+	for file, content := range files {
+		if err := os.WriteFile(filepath.Join(stage, file), content, 0o644); err != nil {
+			return "", err
+		}
+	}
+	name = "imroute-" + version + ".tgz"
+	return name, writeArchive(filepath.Join(out, name), work, writeTar)
+}
+
+func npmManifest(version string) ([]byte, error) {
+	// A struct, because resolvers take the first condition that fits.
+	type conditions struct {
+		Types   string `json:"types"`
+		Default string `json:"default"`
+	}
+	return json.MarshalIndent(map[string]any{
+		"name":        "imroute",
+		"version":     version,
+		"description": "The imroute client for browsers and Node.js: messages, groups, presence and stored conversations",
+		"type":        "module",
+		"main":        "./imroute.js",
+		"types":       "./imroute.d.ts",
+		"exports":     map[string]any{".": conditions{"./imroute.d.ts", "./imroute.js"}, "./package.json": "./package.json"},
+		"engines":     map[string]string{"node": ">=20"},
+	}, "", "  ")
+}
+
+var digits = regexp.MustCompile(`^\d+$`)
+
+// npmVersion returns a semantic version. npm drops what follows a plus sign, so commits after a
+// release become a pre-release part: v1.2.3-4-gabc is 1.2.3-4.gabc.
+func npmVersion(version string) string {
+	release, rest := []string{"0", "0", "0"}, version
+	if m := described.FindStringSubmatch(version); m != nil {
+		rest = m[2] + m[3]
+		for i, number := range strings.Split(m[1], ".") {
+			release[i] = strings.TrimLeft(number[:len(number)-1], "0") + number[len(number)-1:]
+		}
+	}
+	parts := strings.FieldsFunc(rest, func(r rune) bool { return strings.ContainsRune("-+.", r) })
+	for i, part := range parts {
+		if len(part) > 1 && part[0] == '0' && digits.MatchString(part) {
+			parts[i] = "g" + part // a commit such as 0123456: numbers must not begin with 0
+		}
+	}
+	return strings.TrimSuffix(strings.Join(release, ".")+"-"+strings.Join(parts, "."), "-")
+}

@@ -1,0 +1,111 @@
+// The addresses of nodes, and the order in which logins try them.
+
+import { BALANCER_TRIES, MAX_LEARNED, PATH } from "./limits.js";
+
+/** Returns the WebSocket URL of an address, or undefined. */
+export function parseAddress(said, scheme, path) {
+  const bare = !said.includes("://");
+  let u;
+  try {
+    u = new URL(bare ? `${scheme}://${said}` : said);
+  } catch {
+    return undefined;
+  }
+  if (!["ws:", "wss:"].includes(u.protocol) || u.username || u.password || u.search || u.hash || !u.host) return undefined;
+  if (u.pathname === "/") u.pathname = bare && path ? path : PATH;
+  return u.href;
+}
+
+export const secure = (url) => url.startsWith("wss:");
+
+export class AddressBook {
+  learned = []; // newest first
+  /**
+   * What is known about the address of the latest session. stated: its node has named its own
+   * address. direct: this client dials nodes by their own addresses. shared: other nodes advertise
+   * the same address.
+   * @type {{addr: string, stated: boolean, direct: boolean, shared: boolean}}
+   */
+  way = { addr: "", stated: false, direct: false, shared: false };
+  constructor(said, scheme, random) {
+    this.random = random;
+    this.configured = [];
+    for (const s of said) {
+      const a = parseAddress(String(s), scheme);
+      if (!a) throw new TypeError(`addrs: ${JSON.stringify(s)}: want host:port, ws://host:port or wss://host:port`);
+      if (!this.configured.includes(a)) this.configured.push(a);
+    }
+  }
+  /**
+   * Stores the addresses that the node at `from` named. After wss: no ws: follows, because the next
+   * login carries a token.
+   */
+  learn(told, from) {
+    const u = new URL(from);
+    const out = [];
+    for (const s of told.slice(0, MAX_LEARNED)) {
+      const a = parseAddress(s, u.protocol.slice(0, -1), u.pathname);
+      if (a && !(secure(from) && !secure(a)) && !out.includes(a)) out.push(a);
+    }
+    this.way.shared ||= from === this.way.addr && out.includes(from);
+    this.way.direct ||= out.some((a) => a !== from && this.configured.includes(a));
+    const fresh = out.filter((a) => !this.configured.includes(a));
+    this.learned = [...fresh, ...this.learned.filter((a) => !fresh.includes(a))].slice(0, MAX_LEARNED);
+    return out;
+  }
+  all() {
+    return [...this.configured, ...this.learned];
+  }
+  /**
+   * Notes a session at `from`, whose node advertises `own`.
+   * @param {string} from
+   * @param {string} own
+   */
+  welcomed(from, own) {
+    const u = new URL(from);
+    const advertised = parseAddress(own, u.protocol.slice(0, -1), u.pathname);
+    const direct = (own !== "" && advertised === from) || !this.configured.includes(from);
+    this.way = { addr: from, stated: own !== "", direct, shared: false };
+  }
+  /**
+   * Whether the latest session probably went through a load balancer. A node that is known by
+   * another name looks the same, and costs a few refused logins.
+   * @returns {boolean}
+   */
+  get balanced() {
+    const { addr, stated, direct, shared } = this.way;
+    return shared || (addr !== "" && !direct && this.learned.length > 0 && (stated || this.configured.length === 1));
+  }
+  /**
+   * A round of logins that prefers the configured addresses. Those that nodes advertise may be out
+   * of reach, so each comes alone between several tries of the configured ones.
+   * @param {string[]} told
+   * @returns {string[]}
+   */
+  throughBalancer(told) {
+    const outer = [...this.shuffle(this.configured).filter((a) => a !== this.way.addr), this.way.addr];
+    const rounds = Math.max(1, Math.floor(BALANCER_TRIES / outer.length));
+    const tries = Array(rounds).fill(outer).flat();
+    const inner = [...new Set([...told, ...this.shuffle(this.learned)])].filter((a) => !outer.includes(a));
+    return [...tries, ...inner.flatMap((a) => [a, ...tries])];
+  }
+  /** In random order. Otherwise all clients of a dead node would go to the same next node. */
+  shuffle(all) {
+    const draws = all.map((a) => [a, this.random()]);
+    return draws.sort((x, y) => x[1] - y[1]).map(([a]) => a);
+  }
+  /**
+   * The order of one round of logins after a session at `from` ended. `from` comes first
+   * (retry-here) or last.
+   */
+  plan(from, cls, told) {
+    if (this.balanced) return this.throughBalancer(told);
+    let all = this.all();
+    const i = all.indexOf(from);
+    if (i >= 0) all = [...all.slice(i + 1), ...all.slice(0, i)];
+    all = this.shuffle(all);
+    const order = cls === "retry-here" ? [...all, ...told] : [...told, ...all];
+    const rest = [...new Set(order)].filter((a) => a !== from);
+    return cls === "retry-here" ? [from, ...rest] : [...rest, from];
+  }
+}

@@ -1,0 +1,121 @@
+// Checks of the application's arguments.
+
+import { codes } from "./codes.js";
+import { ImrouteError } from "./errors.js";
+import { MAX_U64, byteLength, decoder, encoder } from "./frames.js";
+import { KINDS, MAX_REFS, MAX_REFS_BYTES, MAX_STORED_PAGE, MAX_TENANT, MAX_TIMEOUT } from "./limits.js";
+
+export function positive(cfg, name, fallback, most = Number.MAX_SAFE_INTEGER) {
+  const v = cfg[name] ?? fallback;
+  if (!Number.isFinite(v) || v <= 0 || v > most) throw new RangeError(`${name} is ${v}: want a number above 0, at most ${most}`);
+  return v;
+}
+
+export function checkTo(kind, to) {
+  if (!KINDS.has(kind)) throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: want ${[...KINDS].join(", ")}`);
+  if (typeof to !== "string") throw new ImrouteError(codes.bad_request, "recipient: want a string");
+  if (kind === "all" || kind === "others") {
+    if (to !== "") throw new ImrouteError(codes.bad_request, `recipient: must be empty, kind ${kind} means everybody`);
+    return to;
+  }
+  const wrong = kind === "client" ? badClient(to) : badName(to) || (kind === "user" && to.includes("/") ? "a user's id has no '/'" : "");
+  if (wrong) throw new ImrouteError(codes.bad_request, `recipient: ${wrong}`);
+  return to;
+}
+
+/**
+ * A conversation as the application names it: by a user, or by {kind, to}.
+ * @returns {import("../imroute.js").Conversation}
+ */
+export function checkConversation(said) {
+  const { kind = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
+  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a client or a group`);
+  checkTo(kind, to);
+  if (kind === "client" && to.includes("/")) throw new ImrouteError(codes.bad_request, `${to} is a device, but conversations are between users: see Message.user`);
+  return { kind, to };
+}
+
+/** A number of a stored message as the application names it. */
+export function checkNumber(name, v) {
+  const s = String(v);
+  if (!/^[1-9]\d*$/.test(s) || BigInt(s) > MAX_U64) throw new ImrouteError(codes.bad_request, `${name} is ${s}: want the number of a stored message, as its seq or at`);
+  return s;
+}
+
+export function checkRefs(refs) {
+  if (!Array.isArray(refs)) throw new ImrouteError(codes.bad_request, "refs: want an array");
+  const out = refs.map((r) => ({ ...checkConversation(r), seq: checkNumber("seq", r?.seq) }));
+  const bytes = out.reduce((n, r) => n + byteLength(r.to) + 10, 0);
+  if (out.length > MAX_REFS || bytes > MAX_REFS_BYTES) throw new ImrouteError(codes.bad_request, `${out.length} refs: a message passes on ${MAX_REFS} at most, with names of ${MAX_REFS_BYTES} bytes together`);
+  return out;
+}
+
+export function checkLimit(n, most = MAX_STORED_PAGE) {
+  if (n !== undefined && !(Number.isInteger(n) && n > 0 && n <= most)) throw new ImrouteError(codes.bad_request, `limit is ${n}: want 1 to ${most}`);
+  return n;
+}
+
+/** @param {unknown} timeout */
+export function checkTimeout(timeout) {
+  if (typeof timeout === "number" && timeout > 0 && timeout <= MAX_TIMEOUT) return;
+  throw new ImrouteError(codes.bad_request, `timeout ${String(timeout)}: want a number of milliseconds above 0, at most ${MAX_TIMEOUT}`);
+}
+
+/**
+ * Throws if a call's signal is none, or has aborted.
+ * @param {AbortSignal | undefined} signal
+ */
+export function checkSignal(signal) {
+  if (!signal) return;
+  if (typeof signal.addEventListener !== "function") throw new ImrouteError(codes.bad_request, "signal: want an AbortSignal");
+  if (signal.aborted) throw new ImrouteError(codes.unavailable, "aborted", { cause: signal.reason });
+}
+
+/**
+ * Throws if a frame for exchange cannot be written, or can have no result.
+ * @param {{type?: unknown} | undefined} frame
+ */
+export function checkFrame(frame) {
+  if (typeof frame?.type !== "string" || ["login", "ack", "ping", "bye"].includes(frame.type)) {
+    throw new ImrouteError(codes.bad_request, "frame: want an object whose type gets a result");
+  }
+  JSON.stringify(frame);
+}
+
+/**
+ * Throws if no login can succeed with a configuration.
+ * @param {import("../imroute.js").Config} cfg
+ */
+export function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups }) {
+  if (typeof client !== "string") throw new TypeError("client: want a string");
+  if (badClient(client)) throw new TypeError(`client: ${badClient(client)}`);
+  if (autoDevice && client.includes("/")) throw new TypeError("client: with autoDevice, name only the user");
+  if (tenant && (typeof tenant !== "string" || badName(tenant) || /[:/]/.test(tenant) || byteLength(tenant) > MAX_TENANT)) {
+    throw new TypeError(`tenant: want at most ${MAX_TENANT} bytes, without ':', '/', '*' and control characters`);
+  }
+  if (token && typeof token !== "string") throw new TypeError("token: want a string; a function belongs in tokenSource");
+  if (tokenSource && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function");
+  for (const [name, list] of Object.entries({ addrs, groups })) {
+    if (typeof list === "string") throw new TypeError(`${name}: want an array of strings`);
+  }
+}
+
+/**
+ * What is wrong with a client id, or "".
+ * @param {string} id
+ * @returns {string}
+ */
+export function badClient(id) {
+  return badName(id) || (/^[^/]+(\/[^/]+)?$/.test(id) ? "" : "want USER or USER/DEVICE");
+}
+
+/** What is wrong with a name, or "". Older nodes end the session over a wrong one. */
+function badName(s) {
+  const bytes = byteLength(s);
+  if (bytes === 0 || bytes > 255) return "want 1 to 255 bytes";
+  // eslint-disable-next-line no-control-regex
+  if (/[\u0000-\u001f\u007f-\u009f]/.test(s)) return "control characters are not allowed";
+  if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
+  if (decoder.decode(encoder.encode(s)) !== s) return "a surrogate without its other half is no text";
+  return "";
+}

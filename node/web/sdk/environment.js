@@ -1,0 +1,21 @@
+// What the client needs from its runtime.
+
+export const browser = () => ({
+  WebSocket: globalThis.WebSocket,
+  now: () => performance.now(),
+  setTimeout: (f, ms) => globalThis.setTimeout(f, ms),
+  clearTimeout: (t) => globalThis.clearTimeout(t),
+  random: Math.random,
+  origin: globalThis.location?.origin,
+});
+
+/** @returns {{promise: Promise<any>, resolve(value?: any): void, reject(error: unknown): void}} */
+export function withResolvers() {
+  const r = {};
+  r.promise = new Promise((resolve, reject) => Object.assign(r, { resolve, reject }));
+  return r;
+}
+
+export const NO_WEBSOCKET =
+  "this runtime has no WebSocket: use Node.js 22 or later, start Node.js 20 with --experimental-websocket, " +
+  "or install the package ws and pass its class as environment: { WebSocket }";

@@ -1,0 +1,114 @@
+// Reads and writes the fields of JSON frames.
+
+import { codes } from "./codes.js";
+import { ImrouteError } from "./errors.js";
+import { LOGIN_GROUPS, LOGIN_GROUP_BYTES, WATCH_BYTES, WATCH_IDS } from "./limits.js";
+
+export const encoder = new TextEncoder();
+export const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+export const byteLength = (s) => encoder.encode(s).length;
+
+export class Malformed extends Error {}
+
+const DIGITS = /^\d{1,20}$/;
+export const MAX_U64 = (1n << 64n) - 1n;
+
+/** A 64-bit number: text, or an integer that JSON keeps exactly. Absent: 0. */
+export function u64(frame, field) {
+  const v = frame[field];
+  if (v === undefined || v === null) return 0n;
+  if (typeof v === "string" && DIGITS.test(v)) {
+    const n = BigInt(v);
+    if (n <= MAX_U64) return n;
+  } else if (Number.isSafeInteger(v) && v >= 0) {
+    return BigInt(v);
+  }
+  throw new Malformed(`${field}: not a 64-bit number`);
+}
+
+/** Such a number as a decimal string. Absent: "". */
+export const numeral = (frame, field) => (u64(frame, field) || "").toString();
+
+export const text = (v) => (typeof v === "string" ? v : "");
+export const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
+export const texts = (v) => (Array.isArray(v) ? v.filter((s) => typeof s === "string") : []);
+
+function toBase64(bytes) {
+  let s = "";
+  for (let i = 0; i < bytes.length; i += 0x8000) s += String.fromCharCode(...bytes.subarray(i, i + 0x8000));
+  return btoa(s);
+}
+
+export function fromBase64(s) {
+  let raw;
+  try {
+    raw = atob(s);
+  } catch {
+    throw new Malformed("payload_b64: not base64");
+  }
+  return Uint8Array.from(raw, (c) => c.charCodeAt(0));
+}
+
+/**
+ * Returns the frame field for a payload, as {size, field, value}. The cluster counts size in bytes.
+ */
+export function encodePayload(payload) {
+  if (typeof payload === "string") {
+    const wellFormed = /[\ud800-\udfff]/.test(payload) ? decoder.decode(encoder.encode(payload)) : payload; // U+FFFD for a lone surrogate
+    const size = byteLength(wellFormed);
+    // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
+    const escaped = size + JSON.stringify(wellFormed).length - 2 - wellFormed.length;
+    if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value: wellFormed };
+    return { size, field: "payload_b64", value: toBase64(encoder.encode(wellFormed)) };
+  }
+  let bytes;
+  if (ArrayBuffer.isView(payload)) bytes = new Uint8Array(payload.buffer, payload.byteOffset, payload.byteLength);
+  else if (payload instanceof ArrayBuffer) bytes = new Uint8Array(payload);
+  else if (payload === undefined) throw new TypeError('payload is missing: give a string or bytes, "" for an empty message');
+  else throw new ImrouteError(codes.bad_request, "payload: want a string or bytes");
+  return { size: bytes.length, field: "payload_b64", value: toBase64(bytes) };
+}
+
+/**
+ * The conversation that a frame or a ref names.
+ * @returns {import("../imroute.js").Conversation}
+ */
+export const conversationOf = (f) => ({ kind: text(f.kind) || "client", to: text(f.to) });
+
+/** @type {(conversation: {kind: string, to: string}) => string} */
+export const keyOf = ({ kind, to }) => `${kind} ${to}`;
+
+/** @type {(client: string) => string} */
+export const userOf = (client) => client.split("/")[0];
+
+/**
+ * Compares two numerals without converting them: they have no leading zeros.
+ * @type {(a: string, b: string) => boolean}
+ */
+export const isAfter = (a, b) => (a.length === b.length ? a > b : a.length > b.length);
+
+/** @type {(a: string, b: string) => boolean} */
+export const isNext = (a, b) => BigInt(a) === BigInt(b) + 1n;
+
+/** Splits ids over frames that a node accepts. */
+export function watchFrames(ids) {
+  const frames = [];
+  let bytes = Infinity;
+  for (const id of ids) {
+    const n = byteLength(id) + 3;
+    if (bytes + n > WATCH_BYTES || frames.at(-1).ids.length === WATCH_IDS) {
+      frames.push({ ids: [] });
+      bytes = 0;
+    }
+    frames.at(-1).ids.push(id);
+    bytes += n;
+  }
+  return frames;
+}
+
+export function loginGroups(names) {
+  let bytes = 0;
+  const i = names.findIndex((n, i) => (bytes += byteLength(n) + 3) > LOGIN_GROUP_BYTES || i === LOGIN_GROUPS);
+  return i < 0 ? names : names.slice(0, i);
+}

@@ -1,0 +1,90 @@
+// Instances and message ids: how they are made, and remembered against repeats.
+
+import { encoder } from "./frames.js";
+import { SERVICE } from "./limits.js";
+
+/** The first n primes: SHA-256 takes its constants from their roots. */
+function primes(n) {
+  const out = [];
+  for (let k = 2; out.length < n; k++) if (out.every((p) => k % p !== 0)) out.push(k);
+  return out;
+}
+const fraction = (x) => ((x - Math.floor(x)) * 2 ** 32) | 0;
+let rounds; // constants of SHA-256, made when needed
+
+/** SHA-256. crypto.subtle is asynchronous, and exists in secure contexts only. */
+export function sha256(bytes) {
+  rounds ??= primes(64).map((p) => fraction(Math.cbrt(p)));
+  const h = primes(8).map((p) => fraction(Math.sqrt(p)));
+  const padded = new Uint8Array((bytes.length + 9 + 63) & ~63);
+  padded.set(bytes);
+  padded[bytes.length] = 0x80;
+  const view = new DataView(padded.buffer);
+  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
+  view.setUint32(padded.length - 4, bytes.length << 3);
+  const w = new Int32Array(64);
+  const turn = (x, n) => (x >>> n) | (x << (32 - n));
+  for (let at = 0; at < padded.length; at += 64) {
+    for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + 4 * i);
+    for (let i = 16; i < 64; i++) {
+      const x = w[i - 15];
+      const y = w[i - 2];
+      w[i] = w[i - 16] + (turn(x, 7) ^ turn(x, 18) ^ (x >>> 3)) + w[i - 7] + (turn(y, 17) ^ turn(y, 19) ^ (y >>> 10));
+    }
+    let [a, b, c, d, e, f, g, k] = h;
+    for (let i = 0; i < 64; i++) {
+      const t1 = (k + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i] + w[i]) | 0;
+      const t2 = ((turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0;
+      [k, g, f, e, d, c, b, a] = [g, f, e, (d + t1) | 0, c, b, a, (t1 + t2) | 0];
+    }
+    [a, b, c, d, e, f, g, k].forEach((v, i) => (h[i] = (h[i] + v) | 0));
+  }
+  const out = new DataView(new ArrayBuffer(32));
+  h.forEach((v, i) => out.setInt32(4 * i, v));
+  return new Uint8Array(out.buffer);
+}
+
+/**
+ * The instance of a client's requests to a service, as in mesh/wire.CastSender. It derives from the
+ * secret instance of the login. So only an instance of the service that got the request can name it
+ * in an answer.
+ */
+export function serviceInstance(secret, service) {
+  const name = encoder.encode(service);
+  const b = new Uint8Array(9 + name.length);
+  new DataView(b.buffer).setBigUint64(0, BigInt(secret));
+  b[8] = SERVICE;
+  b.set(name, 9);
+  const n = new DataView(sha256(b).buffer).getBigUint64(0);
+  return (n || 1n).toString();
+}
+
+/** Whether from is the client `to`, or a device of the user `to`. */
+export const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
+
+export const SEEN_IDS = 1024; // remembered for each sender
+export const SEEN_SENDERS = 1024;
+
+/**
+ * A Map that forgets the entry that was set first when there are too many. A forgotten message id
+ * counts as new: losing a message is worse than repeating it.
+ */
+export class Recent extends Map {
+  constructor(most) {
+    super();
+    this.most = most;
+  }
+  set(key, value) {
+    this.delete(key);
+    super.set(key, value);
+    if (this.size > this.most) this.delete(this.keys().next().value);
+    return this;
+  }
+}
+
+export function randomID() {
+  const v = new BigUint64Array(1);
+  do crypto.getRandomValues(v);
+  while (v[0] === 0n);
+  return v[0].toString();
+}

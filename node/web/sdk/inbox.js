@@ -1,0 +1,225 @@
+// @ts-check
+// The list of a user's conversations, kept current. Unread counts come from the cluster. Only a
+// message that directly follows the last known one is counted here, so none counts twice.
+
+/** @import { Client, Conversation, Environment, Inbox, InboxSnapshot, Message, Summary } from "../imroute.js" */
+/** @import { Stored } from "./stored.js" */
+/** @import { News } from "./types.js" */
+import { checkConversation } from "./checks.js";
+import { isAfter, isNext, keyOf, userOf } from "./frames.js";
+import { recalledCopy, sameMessage } from "./message.js";
+import { Reader } from "./reader.js";
+import { Snapshots, sameMembers, stableList } from "./snapshots.js";
+import { ThreadView } from "./thread.js";
+
+const LIST_PAGE = 50;
+const MAX_UNREAD = 1000; // the cluster counts no further
+const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole list is read
+
+export class InboxView {
+  #client;
+  #env;
+  #reader;
+  /** @type {Snapshots<InboxSnapshot>} */
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, more: false, error: null });
+  /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
+  #summaries = new Map();
+  /** @type {Map<string, ThreadView>} */
+  #threads = new Map();
+  #loaded = false;
+  #next = ""; // where the next page begins
+
+  // What the next read is for.
+  #stale = true;
+  #wantsMore = false;
+  /** @type {Map<string, Conversation>} */
+  #doubts = new Map();
+
+  /**
+   * @param {Client} client
+   * @param {Stored} stored
+   * @param {Environment} env
+   */
+  constructor(client, stored, env) {
+    this.#client = client;
+    this.#env = env;
+    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, env);
+    stored.follow((news) => this.#hear(news));
+    client.done.then(() => {
+      for (const reader of [this.#reader, ...[...this.#threads.values()].map((t) => t.reader)]) reader.rest();
+    });
+    this.#reader.want();
+  }
+
+  /** @type {Inbox} */
+  api = Object.freeze({
+    subscribe: this.#snapshots.subscribe,
+    getSnapshot: this.#snapshots.getSnapshot,
+    loadMore: () => this.#loadMore(),
+    thread: (/** @type {string | Conversation} */ conversation) => this.#thread(checkConversation(conversation)).api,
+  });
+
+  async #loadMore() {
+    this.#wantsMore = true;
+    const error = await this.#reader.want();
+    if (error) throw error;
+  }
+
+  /** @param {Conversation} of */
+  #thread(of) {
+    const key = keyOf(of);
+    let thread = this.#threads.get(key);
+    if (!thread) {
+      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
+      thread = new ThreadView(this.#client, of, list, this.#env);
+      this.#threads.set(key, thread);
+    }
+    return thread;
+  }
+
+  /** @param {News} news */
+  #hear(news) {
+    this.#reader.hear(news);
+    const concerned = news.with ? [this.#threads.get(keyOf(news.with))] : [...this.#threads.values()];
+    for (const thread of concerned) if (thread?.open) thread.reader.hear(news);
+  }
+
+  /** @param {Conversation} of is to be read again */
+  #doubt(of) {
+    this.#doubts.set(keyOf(of), of);
+    return this.#reader.want();
+  }
+
+  /** @param {News} news */
+  #apply(news) {
+    if (!news.with) {
+      this.#stale = true;
+      return void this.#reader.want();
+    }
+    const key = keyOf(news.with);
+    const summary = this.#summaries.get(key);
+    if (news.kind === "left" || (news.kind === "recalled" && news.erased)) this.#summaries.delete(key);
+    else if (news.kind === "message" && summary) this.#applyMessage(summary, news.message);
+    else if (news.kind !== "read" && news.kind !== "recalled") this.#doubt(news.with);
+    else if (summary && news.kind === "read") this.#applyMark(summary, news);
+    else if (summary) this.#applyRecall(summary, news);
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {Message} m
+   */
+  #applyMessage(summary, m) {
+    if (!isAfter(m.seq, summary.seq)) return;
+    if (!isNext(m.seq, summary.seq)) return void this.#doubt(summary.with);
+    const counts = !m.mine && !m.recalled && isAfter(m.seq, summary.read);
+    this.#update(summary, { last: m, seq: m.seq, at: m.at, unread: Math.min(summary.unread + Number(counts), MAX_UNREAD) });
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {{from: string, seq: string}} mark
+   */
+  #applyMark(summary, { from, seq }) {
+    if (userOf(from) !== this.#client.user) {
+      if (isAfter(seq, summary.seen)) this.#update(summary, { seen: seq });
+    } else if (isAfter(seq, summary.read)) {
+      const partly = isAfter(summary.seq, seq);
+      this.#update(summary, { read: seq, unread: partly ? summary.unread : 0 });
+      if (partly) this.#doubt(summary.with);
+    }
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {{seq: string, all?: boolean}} recall
+   */
+  #applyRecall(summary, { seq, all }) {
+    const { last } = summary;
+    if (last && all && !isAfter(last.seq, seq)) this.#update(summary, { last: null });
+    else if (last?.seq === seq) this.#update(summary, { last: recalledCopy(last) });
+    // The cluster's count may or may not have included the message.
+    if (all || isAfter(seq, summary.read)) this.#doubt(summary.with);
+  }
+
+  /**
+   * @param {Summary} summary
+   * @param {Partial<Summary>} changes
+   */
+  #update(summary, changes) {
+    this.#summaries.set(summary.key, Object.freeze({ ...summary, ...changes }));
+  }
+
+  /** @returns {Promise<() => void>} */
+  async #read() {
+    const whole = this.#stale || this.#doubts.size > MAX_SINGLE_READS;
+    const more = this.#wantsMore;
+    const open = [...this.#threads.values()].filter((t) => t.open).map((t) => t.api.with);
+    const doubts = whole ? open : [...this.#doubts.values()];
+    this.#stale = this.#wantsMore = false;
+    this.#doubts.clear();
+    try {
+      const list = whole ? await this.#readLoadedPages() : { conversations: [], next: this.#next };
+      if (more && list.next) await this.#readPage(list);
+      for (const only of doubts) {
+        if (list.conversations.some((c) => c.key === keyOf(only))) continue;
+        list.conversations.push(...(await this.#client.conversations({ only })).conversations);
+      }
+      return () => this.#install(list, whole ? [...this.#summaries.keys()] : doubts.map(keyOf));
+    } catch (err) {
+      this.#stale = true;
+      throw err;
+    }
+  }
+
+  async #readLoadedPages() {
+    const list = await this.#client.conversations({ limit: LIST_PAGE });
+    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list);
+    return list;
+  }
+
+  /** @param {{conversations: Summary[], next: string}} list gets its next page */
+  async #readPage(list) {
+    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE });
+    list.conversations.push(...page.conversations);
+    list.next = page.next;
+  }
+
+  /**
+   * @param {{conversations: Summary[], next: string}} list
+   * @param {string[]} replaced keys that go unless the list has them
+   */
+  #install({ conversations, next }, replaced) {
+    const fresh = conversations.map((c) => keepUnchanged(this.#summaries.get(c.key), c));
+    for (const key of replaced) this.#summaries.delete(key);
+    for (const c of fresh) this.#summaries.set(c.key, c);
+    this.#next = next;
+    this.#loaded = true;
+  }
+
+  #publish() {
+    const listed = [...this.#summaries.values()].filter((c) => !isAfter(this.#next, c.at));
+    listed.sort((a, b) => Number(isAfter(b.at, a.at)) - Number(isAfter(a.at, b.at)));
+    const { error } = this.#reader;
+    this.#snapshots.set({
+      conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
+      unread: listed.reduce((sum, c) => sum + c.unread, 0),
+      loading: !this.#loaded && !error,
+      more: this.#next !== "",
+      error,
+    });
+    for (const thread of this.#threads.values()) if (thread.open) thread.publish();
+  }
+}
+
+/**
+ * Returns former if fresh says the same, so that its row is not rendered again.
+ * @param {Summary | undefined} former
+ * @param {Summary} fresh
+ * @returns {Summary}
+ */
+function keepUnchanged(former, fresh) {
+  if (!former) return fresh;
+  const merged = { ...fresh, with: former.with, last: sameMessage(former.last, fresh.last) ? former.last : fresh.last };
+  return sameMembers(former, merged) ? former : Object.freeze(merged);
+}

@@ -1,0 +1,107 @@
+// @ts-check
+// Keeps a view of the store current: one read at a time, and again after failures.
+
+/** @import { Environment, ImrouteError as Failure } from "../imroute.js" */
+/** @import { News } from "./types.js" */
+import { withResolvers } from "./environment.js";
+import { ImrouteError, complain } from "./errors.js";
+
+const RETRY_MIN = 250;
+const RETRY_MAX = 5_000;
+
+/**
+ * A view has two sources. News changes it at once where the outcome is certain, and otherwise asks for
+ * a read. A read may return an older state than the news that came meanwhile, so that news is
+ * applied a second time. Applying news that a state already includes must do no harm.
+ *
+ * @typedef {object} View
+ * @property {() => Promise<() => void>} read reads what is due, and returns a function that installs it
+ * @property {(news: News) => void} apply
+ * @property {() => void} publish
+ */
+
+export class Reader {
+  /** @type {Failure | null} why the last read failed */
+  error = null;
+  #view;
+  #env;
+  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
+  #wanted = null;
+  #running = false;
+  /** @type {News[] | null} */
+  #meanwhile = null;
+  #pause = RETRY_MIN;
+  /** @type {unknown} */
+  #timer = null;
+
+  /**
+   * @param {View} view
+   * @param {Environment} env
+   */
+  constructor(view, env) {
+    this.#view = view;
+    this.#env = env;
+  }
+
+  /** @param {News} news */
+  hear(news) {
+    this.#meanwhile?.push(news);
+    this.#view.apply(news);
+    this.#view.publish();
+  }
+
+  /**
+   * Asks for a read that begins after this call.
+   * @returns {Promise<Failure | null>} its outcome
+   */
+  want() {
+    const wanted = (this.#wanted ??= withResolvers());
+    if (!this.#running) this.#run();
+    return wanted.promise;
+  }
+
+  /** Cancels the next attempt after a failure. */
+  rest() {
+    if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+
+  async #run() {
+    this.#running = true;
+    await null; // news that comes together shares a read
+    while (this.#wanted) {
+      const { resolve } = this.#wanted;
+      this.#wanted = null;
+      await this.#readOnce();
+      this.#view.publish();
+      resolve(this.error);
+    }
+    this.#running = false;
+  }
+
+  async #readOnce() {
+    this.rest();
+    /** @type {News[]} */
+    const meanwhile = [];
+    this.#meanwhile = meanwhile;
+    try {
+      const install = await this.#view.read();
+      install();
+      for (const news of meanwhile) this.#view.apply(news);
+      this.error = null;
+      this.#pause = RETRY_MIN;
+    } catch (err) {
+      this.#failed(err);
+    }
+    this.#meanwhile = null;
+  }
+
+  /** @param {unknown} err */
+  #failed(err) {
+    if (!(err instanceof ImrouteError)) return complain(err);
+    if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
+    if (err.class === "final") return; // news or the next login may ask again
+    this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
+    this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
+  }
+}

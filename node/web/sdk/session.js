@@ -1,0 +1,86 @@
+// The state of one connection.
+
+import { Malformed, number, text, texts } from "./frames.js";
+import { DEFAULT_IDLE, MAX_PAYLOAD, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
+
+/** Why a session ended. told: by the node. final, here: decided by this client. */
+export const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
+
+const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
+
+/** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
+export function deadline(s, now, left) {
+  if (s.clockAhead === -Infinity) return left; // a node of an earlier version
+  return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
+}
+
+/**
+ * How long to wait before tokenSource is asked, for a token with this time left. The waits shrink
+ * towards its end, because many sources return their cached token until then.
+ * @param {number} left
+ * @returns {number}
+ */
+export function renewIn(left) {
+  if (left <= 0) return RENEW_OVERDUE;
+  return Math.max(left - Math.min(left / 3, RENEW_AHEAD), RENEW_AT_LEAST);
+}
+
+export class Session {
+  phase = "login"; // then arriving, current, superseded
+  ended = null;
+  ws = null;
+  up = false;
+  began = 0;
+  avoid = ""; // name of a node that must refuse this login, because it asked the client to go
+  token = ""; // in force
+  tokenEnds = NEVER; // stays so at a node that takes no renew frames
+  renewAt = NEVER; // when to ask tokenSource
+  since = 0;
+  heard = 0;
+  wrote = 0;
+  pinged = -1;
+  doubt = NEVER; // when it had been silent for too long
+  ahead = 0; // bytes written before the ping that may not have arrived
+  coming = 0; // bytes of a frame that the node has announced: the browser shows a frame when all of it has arrived
+  backlog = 0; // bytes that the browser had buffered at the last check
+  unheard = 0; // characters written since the node was heard
+  held = []; // frames that arrived in phase arriving
+  heldSize = 0;
+  groups = [];
+  epoch = 0n;
+  instance = "0"; // of this client's messages, as recipients see it
+  node = "";
+  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
+  exchanged = false; // the application has written a frame of its own making
+  idle = DEFAULT_IDLE;
+  maxPayload = MAX_PAYLOAD;
+  clockAhead = -Infinity; // of the node's clock before ours
+  clockHeard = 0;
+
+  constructor(addr, attempt, deadline) {
+    this.addr = addr;
+    this.attempt = attempt;
+    this.deadline = deadline;
+    this.patience = 0; // time-out of the login
+    this.cancel = new AbortController();
+  }
+  get open() {
+    return this.ws !== null && this.ws.readyState === 1 && this.ended === null;
+  }
+}
+
+/**
+ * Explains a connection that ended before any answer. Browsers hide why a WebSocket did not open.
+ * @param {string} [origin] of this page, if the node may have refused it
+ * @returns {string}
+ */
+export function unanswered(origin) {
+  if (!origin) return "no node answered there";
+  return `no node answered there, or it refuses pages of origin ${origin}: is that in its --allowed-origins?`;
+}
+
+export function kicked(f) {
+  const code = number(f.code);
+  if (!code) throw new Malformed("kick without a code");
+  return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
+}

@@ -1,0 +1,340 @@
+// @ts-check
+// Calls and news about stored conversations, and the client's position among their changes.
+
+/** @import { Change, Conversation, ConversationList, ListPage, Message, Page, Summary, Sync } from "../imroute.js" */
+/** @import { Frame, Link, News } from "./types.js" */
+import { checkConversation, checkLimit, checkNumber, checkSignal, checkTo } from "./checks.js";
+import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
+import { ImrouteError, tell } from "./errors.js";
+import { conversationOf, keyOf, number, numeral, text, u64 } from "./frames.js";
+import { MAX_LIST_PAGE } from "./limits.js";
+import { withoutRecalled } from "./message.js";
+
+const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
+
+/** @type {Record<string, "read" | "recalled" | "left">} */
+const CHANGE_KINDS = { mark: "read", recall: "recalled", leave: "left" };
+
+/**
+ * @typedef {{signal?: AbortSignal}} CallOptions
+ * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
+ *
+ * @typedef {object} Call
+ * @property {Frame} frame
+ * @property {Frame[]} parts
+ * @property {(answer: Answer) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {boolean} [repeated] a session ended after it had sent the frame
+ * @property {boolean} [aborted]
+ */
+
+export class Stored {
+  #link;
+  /** @type {Sync | undefined} */
+  #sync;
+  #maxCalls;
+  #at; // of the last stored message
+  #void = 0n; // #at at the last reset that kept it
+  #synced = false; // a sync has succeeded
+  /** @type {Set<{with: Conversation, seq: string, all?: boolean}[]>} the recalls that came during each read in progress */
+  #reads = new Set();
+  /** @type {Call[]} without a result; the first one is on its way */
+  #calls = [];
+  /** @type {(news: News) => void} */
+  #follower = () => {};
+
+  /**
+   * @param {Link} link
+   * @param {Sync | undefined} sync
+   * @param {number} maxCalls
+   */
+  constructor(link, sync, maxCalls) {
+    this.#link = link;
+    this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
+    this.#maxCalls = maxCalls;
+    this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
+  }
+
+  get syncs() {
+    return this.#sync !== undefined;
+  }
+
+  /**
+   * Reports all news to follower, including this client's own changes, which nodes do not send back.
+   * A client without sync begins one.
+   * @param {(news: News) => void} follower
+   */
+  follow(follower) {
+    this.#follower = follower;
+    if (this.#sync) return;
+    this.#sync = { fromNow: true, onReset() {} };
+    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {Page} [page]
+   * @returns {Promise<Message[]>}
+   */
+  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
+    const of = checkConversation(conversation);
+    /** @type {Frame} */
+    const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
+    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
+    for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
+      if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
+    }
+    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
+  }
+
+  /**
+   * @param {ListPage} [page]
+   * @returns {Promise<ConversationList>}
+   */
+  async list({ before, limit, only, signal } = {}) {
+    /** @type {Frame} */
+    const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
+    if (before) frame.before = checkNumber("before", before);
+    if (only !== undefined) Object.assign(frame, checkConversation(only));
+    return this.#read(frame, signal, ({ parts, result }, message) => {
+      const conversations = parts.flatMap((f, i) => {
+        if (f.type !== "head") return [];
+        const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
+        return [summaryOf(f, entry ? message(entry, conversationOf(f)) : null)];
+      });
+      return { conversations, next: numeral(result, "before") };
+    });
+  }
+
+  /**
+   * Makes a call whose answer has messages. Those that are recalled meanwhile lose their text.
+   * @template T
+   * @param {Frame} frame
+   * @param {AbortSignal | undefined} signal
+   * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
+   * @returns {Promise<T>}
+   */
+  async #read(frame, signal, decode) {
+    /** @type {{with: Conversation, seq: string, all?: boolean}[]} */
+    const recalls = [];
+    this.#reads.add(recalls);
+    try {
+      return decode(await this.#call(frame, signal), (f, of) => {
+        const here = recalls.filter((r) => of && keyOf(r.with) === keyOf(of));
+        return this.#link.message(withoutRecalled(f, here));
+      });
+    } finally {
+      this.#reads.delete(recalls);
+    }
+  }
+
+  /**
+   * Sends a mark or recall frame.
+   * @param {"mark" | "recall"} type
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {CallOptions} [options]
+   */
+  async changeMessage(type, conversation, seq, { signal } = {}) {
+    await this.#call({ type, ...checkConversation(conversation), seq: checkNumber("seq", seq) }, signal);
+  }
+
+  /**
+   * Begins or ends a persistent membership.
+   * @param {"join" | "leave"} type
+   * @param {string} group
+   * @param {CallOptions} [options]
+   */
+  async changeMembership(type, group, { signal } = {}) {
+    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
+  }
+
+  /**
+   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
+   * ends is sent again.
+   * @param {Frame} frame
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<Answer>}
+   */
+  #call(frame, signal) {
+    return new Promise((resolve, reject) => {
+      checkSignal(signal);
+      this.#link.checkAlive();
+      if (this.#calls.length >= this.#maxCalls) {
+        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
+      }
+      const abort = () => this.#abort(call, signal?.reason);
+      /** @type {Call} */
+      const call = {
+        frame,
+        parts: [],
+        resolve(answer) {
+          signal?.removeEventListener("abort", abort);
+          resolve(answer);
+        },
+        reject(error) {
+          signal?.removeEventListener("abort", abort);
+          reject(error);
+        },
+      };
+      signal?.addEventListener("abort", abort);
+      this.#calls.push(call);
+      if (this.#calls.length === 1) this.#callNext();
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {unknown} cause
+   */
+  #abort(call, cause) {
+    const underWay = call === this.#calls[0] && this.#link.session() !== null;
+    call.aborted = true;
+    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
+    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
+  }
+
+  #callNext() {
+    const session = this.#link.session();
+    while (session?.revision === 0 && this.#calls[0]?.frame.type === "list") { // such a node would end the session
+      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to list conversations: upgrade the cluster`));
+    }
+    const call = this.#calls[0];
+    if (!call || !session) return;
+    call.parts = [];
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : call.frame, (result) => {
+      if (!result) return void (call.repeated = true); // the next session sends it again
+      this.#calls.shift();
+      this.#callNext(); // first, because the news may make the application call again
+      this.#answered(call, result);
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {Frame} result
+   */
+  #answered(call, result) {
+    const { frame, parts } = call;
+    const code = number(result.code);
+    const done = code === codes.ok || code === codes.joined || code === codes.left;
+    if (done) call.resolve({ result, parts });
+    else if (call.repeated && hidesFirstAttempt(frame, code)) call.reject(new ImrouteError(codes.unknown, inDoubt(code, text(result.text))));
+    else call.reject(new ImrouteError(code, text(result.text)));
+
+    if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
+    const kind = CHANGE_KINDS[frame.type];
+    const of = conversationOf(frame);
+    if (kind && done) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
+    else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
+  }
+
+  /** @returns {Frame} */
+  #syncFrame() {
+    /** @type {Frame} */
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
+    if (this.#sync?.onReset) frame.first = "1";
+    if (this.#at !== 0n) return frame;
+    if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
+    else if (this.#sync?.fromNow && this.#link.session()?.revision) frame.from_now = true;
+    return frame;
+  }
+
+  /** Asks a new session for all that was stored while there was none, before any other call. */
+  welcomed() {
+    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
+    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
+    this.#callNext();
+    this.#follower({ kind: "stale", with: null });
+  }
+
+  /**
+   * Notes the end of a sync. After one that failed, the node continues by itself.
+   * @param {bigint} at
+   */
+  #caughtUp(at) {
+    this.#synced = true;
+    if (this.#at === 0n) this.#at = at; // or the next login would bring all that the user has ever left
+  }
+
+  /** @param {ImrouteError} error why the client has ended */
+  end(error) {
+    for (const call of this.#calls.splice(0)) call.reject(error);
+  }
+
+  /**
+   * Notes the outcome of a message that this client wanted stored.
+   * @param {Frame} frame
+   * @param {number} code
+   */
+  sent(frame, code) {
+    if (code !== codes.stored && code !== codes.timeout && code !== codes.unknown) return;
+    this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
+  }
+
+  /** @param {Frame} f an entry, or a head, that belongs to the call on its way */
+  part(f) {
+    this.#calls[0]?.parts.push(f);
+  }
+
+  /** @param {Frame} f a stored message; they come in their order */
+  deliver(f) {
+    const at = u64(f, "at");
+    if (at <= this.#at) return;
+    this.#at = at;
+    const message = this.#link.message(f);
+    const to = message.kind === "group" || message.mine ? message.to : message.user;
+    this.#follower({ kind: "message", with: { kind: message.kind === "group" ? "group" : "client", to }, message });
+    this.#link.emit("message", message);
+  }
+
+  /**
+   * Handles the news that the position is void. One that stays is void at each login until a new
+   * message arrives, and is reported once.
+   * @param {Frame} f
+   */
+  reset(f) {
+    if (!this.#sync) return;
+    if (u64(f, "at") === 0n) this.#at = 0n;
+    else if (this.#void === this.#at) return;
+    this.#void = this.#at;
+    this.#follower({ kind: "stale", with: null });
+    if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
+    const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
+    this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
+  }
+
+  /** @param {Frame} f news about a conversation other than a message */
+  changed(f) {
+    if (!this.#sync) return;
+    const change = changeOf(f);
+    if (change.kind === "recalled") for (const recalls of this.#reads) recalls.push(change);
+    this.#follower(change);
+    if (this.#sync.onChange) tell(this.#sync.onChange, change);
+  }
+}
+
+/**
+ * @param {Frame} f a head, mark, recall or leave frame
+ * @returns {Change}
+ */
+function changeOf(f) {
+  const of = { with: conversationOf(f), seq: numeral(f, "seq") };
+  if (f.type === "head") {
+    return { kind: "conversation", ...of, read: numeral(f, "read"), seen: numeral(f, "seen"), unread: number(f.count), first: numeral(f, "first") };
+  }
+  const change = { kind: CHANGE_KINDS[f.type], ...of, from: text(f.client), at: numeral(f, "at") };
+  const deleted = f.type === "recall" && u64(f, "first") !== 0n;
+  return deleted ? { ...change, all: true, erased: number(f.code) === codes.gone } : change;
+}
+
+/**
+ * @param {Frame} head
+ * @param {Message | null} last
+ * @returns {Summary}
+ */
+function summaryOf(head, last) {
+  const of = Object.freeze(conversationOf(head));
+  const [seq, read, seen, at] = ["seq", "read", "seen", "at"].map((field) => numeral(head, field));
+  return Object.freeze({ key: keyOf(of), with: of, last, unread: number(head.count), seq, read, seen, at });
+}
