@@ -3,21 +3,15 @@
 package node
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -25,29 +19,13 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/client"
+	"imroute/node/internal/proxytest"
 )
-
-// proxyPrograms says how to run the proxies of docs/proxies.md. DIR is the test's folder.
-var proxyPrograms = map[string]struct {
-	args   []string
-	around string // the configuration, with %s for the recipe
-}{
-	"nginx": {
-		[]string{"-e", "stderr", "-c", "DIR/proxy.conf"},
-		`daemon off; master_process off; pid DIR/pid; events {}
-		http { access_log off; client_body_temp_path DIR/t; proxy_temp_path DIR/t;
-		fastcgi_temp_path DIR/t; uwsgi_temp_path DIR/t; scgi_temp_path DIR/t; %s }`,
-	},
-	"haproxy": {[]string{"-db", "-f", "DIR/proxy.conf"}, "global\n    maxconn 1000\n%s"},
-}
-
-// insecure accepts the proxy's certificate, which the test has made up.
-var insecure = &tls.Config{InsecureSkipVerify: true}
 
 // proxied is three nodes behind a real proxy.
 type proxied struct {
 	*cluster
-	front string // host:port of the proxy
+	proxy proxytest.Proxy
 	nodes []*Node
 	cfgs  []Config // for a restart at the same addresses
 }
@@ -62,111 +40,41 @@ func freeAddr(t *testing.T) string {
 	return l.Addr().String()
 }
 
-func needProgram(t *testing.T, name string) string {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("long: needs " + name)
-	}
-	for _, path := range []string{name, "/usr/sbin/" + name} {
-		if found, err := exec.LookPath(path); err == nil {
-			return found
-		}
-	}
-	t.Skip("needs " + name)
-	return ""
-}
-
-// recipeOf returns the configuration that the manual prints for a proxy.
-func recipeOf(t *testing.T, proxy string) string {
-	t.Helper()
-	page, err := os.ReadFile("../docs/proxies.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(page), "```"+proxy+"\n")
-	recipe, _, _ := strings.Cut(rest, "```")
-	return recipe
-}
+func recipeOf(t *testing.T, proxy string) string { return proxytest.Recipe(t, "../docs", proxy) }
 
 // behind starts three nodes and a proxy. Only addresses and the folder of files differ from recipe.
 // advertise returns what the nodes advertise to WebSocket clients, given the proxy's address.
 func behind(t *testing.T, proxy, recipe string, advertise func(front string) string) *proxied {
-	program := needProgram(t, proxy)
-	p := &proxied{cluster: newCluster(t), front: freeAddr(t)}
+	proxytest.Need(t, proxy)
+	p := &proxied{cluster: newCluster(t), proxy: proxytest.Proxy{Name: proxy, Recipe: recipe, Front: freeAddr(t)}}
 	setUp := func(cfg *Config) {
 		cfg.Dev, cfg.ClientTLS.ByProxy, cfg.AdminTLS.NodeCert = false, true, true
-		cfg.ClientWS.Advertise = advertise(p.front)
+		cfg.ClientWS.Advertise = advertise(p.proxy.Front)
 		keepLease(cfg)
 	}
 	n1, n2, n3 := p.three(setUp)
 	p.nodes = []*Node{n1, n2, n3}
-	dir := t.TempDir()
-	changes := []string{"/etc/imroute", dir, "DIR", dir, "listen 443", "listen " + p.front, "bind :443", "bind " + p.front}
-	for i, n := range p.nodes {
-		at, printed := n.Bound(), fmt.Sprint("10.0.0.", i+1)
-		_, adminPort, _ := net.SplitHostPort(at.Admin)
-		changes = append(changes, printed+":7902 port 7903", at.ClientWS+" port "+adminPort, printed+":7902", at.ClientWS, printed+":7903", at.Admin)
+	p.proxy.CACert = n1.fsm.CACert()
+	for _, n := range p.nodes {
+		at := n.Bound()
+		p.proxy.Nodes = append(p.proxy.Nodes, at)
 		cfg := p.config(n.Name())
 		cfg.Mesh.Bind, cfg.ClientTCP.Bind, cfg.ClientWS.Bind, cfg.Admin.Bind = at.Mesh, at.ClientTCP, at.ClientWS, at.Admin
 		setUp(&cfg)
 		p.cfgs = append(p.cfgs, cfg)
 	}
-	local, how := strings.NewReplacer(changes...), proxyPrograms[proxy]
-	cert, key := serverCert(t, "example.com")
-	for name, content := range map[string][]byte{
-		"proxy.conf": []byte(local.Replace(fmt.Sprintf(how.around, recipe))), "example.com.pem": append(cert, key...), "ca.crt": n1.fsm.CACert(),
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	cmd := exec.Command(program)
-	for _, arg := range how.args {
-		cmd.Args = append(cmd.Args, local.Replace(arg))
-	}
-	ended := background(t, cmd)
-	p.until("the proxy", func() error {
-		select {
-		case <-ended:
-			t.Fatalf("%s has exited", proxy)
-		default:
-		}
-		_, _, err := p.get("/chat/v1/imroute.js", "")
-		return err
-	})
+	p.proxy.Start(t)
 	return p
-}
-
-// background runs a program until the test ends, and shows its errors if the test fails.
-func background(t *testing.T, cmd *exec.Cmd) (ended <-chan struct{}) {
-	t.Helper()
-	var log bytes.Buffer
-	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = cmd.Wait() // it is killed
-	}()
-	t.Cleanup(func() {
-		_ = cmd.Process.Signal(syscall.SIGKILL)
-		if <-done; t.Failed() {
-			t.Logf("%s:\n%s", cmd.Path, log.Bytes())
-		}
-	})
-	return done
 }
 
 // get returns the body of a page of the proxy, and its address after redirects.
 func (p *proxied) get(path, token string) (string, *url.URL, error) {
-	q, err := http.NewRequestWithContext(p.ctx, http.MethodGet, "https://"+p.front+path, nil)
+	q, err := http.NewRequestWithContext(p.ctx, http.MethodGet, "https://"+p.proxy.Front+path, nil)
 	if err != nil {
 		return "", nil, err
 	}
 	q.Header.Set("Authorization", "Bearer "+token)
-	a, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: insecure, DisableKeepAlives: true}}).Do(q)
+	a, err := (&http.Client{Transport: &http.Transport{TLSClientConfig: proxytest.Insecure, DisableKeepAlives: true}}).Do(q)
 	if err != nil {
 		return "", nil, err
 	}
@@ -178,8 +86,6 @@ func (p *proxied) get(path, token string) (string, *url.URL, error) {
 	return string(body), a.Request.URL, err
 }
 
-func (p *proxied) webSocket() string { return "wss://" + p.front + "/chat/v1/ws" }
-
 func (p *proxied) loginToken(id string) string {
 	token, err := p.nodes[0].ops.ClientToken(p.ctx, wire.ClientID{ID: id}, time.Hour, auth.Lists{})
 	if err != nil {
@@ -190,7 +96,7 @@ func (p *proxied) loginToken(id string) string {
 
 // connect logs a client in that knows only the proxy, and has the SDK's own timings.
 func (p *proxied) connect(id string, onMessage func(client.Message)) *user {
-	cfg := client.Config{Client: id, Addrs: []string{p.webSocket()}, TLS: insecure, Token: p.loginToken(id), OnMessage: onMessage}
+	cfg := client.Config{Client: id, Addrs: []string{p.proxy.WebSocket()}, TLS: proxytest.Insecure, Token: p.loginToken(id), OnMessage: onMessage}
 	u := new(user)
 	if err := p.dialErr(cfg, u); err != nil {
 		p.t.Fatal(err)
@@ -223,7 +129,7 @@ func TestProxyRecipes(t *testing.T) {
 			p.checkConsole(t)
 			p.checkAdminClient(t)
 
-			cfg := client.Config{Client: "bob", AssignFrom: []string{"https://" + p.front + "/chat"}, TLS: insecure, Token: p.loginToken("bob")}
+			cfg := client.Config{Client: "bob", AssignFrom: []string{"https://" + p.proxy.Front + "/chat"}, TLS: proxytest.Insecure, Token: p.loginToken("bob")}
 			cfg.Addrs = []string{"wss://" + freeAddr(t)} // chooses the transport; nothing listens there
 			bob := new(user)
 			if err := p.dialErr(cfg, bob); err != nil {
@@ -259,7 +165,7 @@ func (p *proxied) checkConsole(t *testing.T) {
 
 // checkAdminClient uses the client of imctl: for an event stream, and for an id with a slash.
 func (p *proxied) checkAdminClient(t *testing.T) {
-	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{"https://" + p.front + "/ops"}, Token: p.adminToken(), TLS: insecure})
+	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{"https://" + p.proxy.Front + "/ops"}, Token: p.adminToken(), TLS: proxytest.Insecure})
 	if err != nil {
 		t.Fatal(err)
 	}

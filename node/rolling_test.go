@@ -3,12 +3,7 @@
 package node
 
 import (
-	"bufio"
 	"fmt"
-	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,54 +11,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/proxytest"
 )
-
-// silentAddr accepts connections and never answers, as an inner address may look from outside.
-func silentAddr(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = l.Close() })
-	return l.Addr().String()
-}
-
-// pagesScript logs clients of the browser SDK in, and prints a line when all are online.
-const pagesScript = `import { Client } from "./imroute.mjs";
-const [addr, token, ...ids] = process.argv.slice(2);
-await Promise.all(ids.map((client) => new Client({ addrs: [addr], client, token }).connect()));
-console.log("online");`
-
-// openPages connects devices of one user with the browser SDK, until the test ends.
-func (p *proxied) openPages(t *testing.T, node, user string, count int) (ids []string) {
-	for i := range count {
-		ids = append(ids, fmt.Sprint(user, "/tab", i))
-	}
-	module, err := os.ReadFile("web/imroute.js")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	for name, content := range map[string][]byte{"imroute.mjs": module, "pages.mjs": []byte(pagesScript)} {
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	out, in, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer out.Close()
-	cmd := exec.Command(node, append([]string{"--experimental-websocket", "pages.mjs", p.webSocket(), p.loginToken(user)}, ids...)...)
-	cmd.Dir, cmd.Stdout, cmd.Env = dir, in, append(os.Environ(), "NODE_TLS_REJECT_UNAUTHORIZED=0")
-	background(t, cmd)
-	_ = in.Close() // the program has its own copy
-	_ = out.SetReadDeadline(time.Now().Add(patience))
-	if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
-		t.Fatalf("the pages did not log in: %v", err)
-	}
-	return ids
-}
 
 // outcomes counts the results of messages.
 type outcomes struct {
@@ -115,15 +64,19 @@ func sendSteadily(t *testing.T, from *user, to []string, sent *atomic.Int64, sto
 // TestRollingRestartBehindProxy: clients of both SDKs know only the proxy. Every node restarts under
 // load, and no message is answered offline.
 func TestRollingRestartBehindProxy(t *testing.T) {
-	node := needProgram(t, "node")
-	for proxy := range proxyPrograms {
+	proxytest.Need(t, "node")
+	for _, proxy := range proxytest.Names {
 		for mode, advertise := range map[string]func(string) string{
 			"same":  func(front string) string { return front },
-			"inner": func(string) string { return silentAddr(t) },
+			"inner": func(string) string { return proxytest.Silent(t).Addr().String() },
 		} {
 			t.Run(proxy+"/"+mode, func(t *testing.T) {
 				p := behind(t, proxy, recipeOf(t, proxy), advertise)
-				recipients := p.openPages(t, node, "ann", 6)
+				var recipients []string
+				for i := range 6 {
+					recipients = append(recipients, fmt.Sprint("ann/tab", i))
+				}
+				p.proxy.OpenPages(t, p.loginToken("ann"), recipients)
 				for i := range 6 {
 					recipients = append(recipients, fmt.Sprint("bot", i))
 					p.connect(fmt.Sprint("bot", i), func(client.Message) {})
