@@ -21,8 +21,10 @@ var (
 	namespace   = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 	projectName = regexp.MustCompile(`^[a-zA-Z0-9][-\w.]*$`)
 	hostName    = regexp.MustCompile(`^\w([-\w]{0,61}\w)?(\.\w([-\w]{0,61}\w)?)*$`)
-	imageName   = regexp.MustCompile(`^[\w$][-\w.:/@${}]*$`) // Compose and envsubst fill in ${NAME}
 	plainWord   = regexp.MustCompile(`^[-\w./]+$`)
+
+	// Compose and envsubst fill in ${NAME}. Helm and Ansible fill in {{ name }}.
+	imageName = regexp.MustCompile(`^([\w$]|\{\{[-\w .|$]+\}\})([-\w.:/@${}]|\{\{[-\w .|$]+\}\})*$`)
 )
 
 // dropFinalDots shortens names that were copied from DNS, such as "a.example.org.". The names in a

@@ -94,3 +94,11 @@ func TestMemoryLimitReachesGo(t *testing.T) {
 		t.Errorf("want GOMEMLIMIT a little below the limit:\n%s", file)
 	}
 }
+
+func TestImagePlaceholders(t *testing.T) {
+	for _, image := range []string{"${IMAGE}", "{{ .Values.image }}", "example.com/imroute:{{ version | trim }}"} {
+		if file := deployed(t, "kubernetes", "--image", image); !strings.Contains(file, `image: "`+image+`"`) {
+			t.Errorf("the file lacks %s", image)
+		}
+	}
+}
