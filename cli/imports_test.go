@@ -47,7 +47,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/clock":    {},
 		"imroute/node/trace":    {"imroute/node/clock", "imroute/node/reload"},
 		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/cork", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
-		"imroute/node/client":   {"imroute/node/cork", "imroute/node/recent", "imroute/node/work"},
+		"imroute/node/client":   {"imroute/node/internal/wsconn", "imroute/node/internal/jsonframe", "imroute/node/recent", "imroute/node/work"},
 		"imroute/node/webhook":  {"imroute/node/auth", "imroute/node/work"},
 		"imroute/node/admin":    {"imroute/node/admin", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/proxy"},
 		"imroute/node/auth":     {"imroute/node/reload"},
@@ -69,7 +69,9 @@ func TestImportRules(t *testing.T) {
 		"imroute/mesh/identity": {},
 		"imroute/mesh/wire":     {},
 
-		"imroute/node/internal/front":          {"imroute/node/cork", "imroute/node/guard", "imroute/node/internal/proxy"},
+		"imroute/node/internal/front":          {"imroute/node/guard", "imroute/node/internal/proxy", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe"},
+		"imroute/node/internal/wsconn":         {},
+		"imroute/node/internal/jsonframe":      {},
 		"imroute/node/history/postgres/pgtest": {"imroute/node/internal/pgrig"},
 
 		"imroute/node/history/postgres": {"imroute/node/history"},

@@ -30,29 +30,45 @@ type transport interface {
 func dial(ctx context.Context, cfg *Config, a address, heard *atomic.Int64, now func() int64) (transport, error) {
 	ctx, cancel := context.WithTimeout(ctx, cfg.DialTimeout)
 	defer cancel()
-	if a.webSocket() {
-		return dialWebSocket(ctx, cfg, a, heard, now)
-	}
 	conn, err := cfg.DialContext(ctx, "tcp", a.host)
 	if err != nil {
 		return nil, err
 	}
-	under := &heardConn{Conn: conn, heard: heard, now: now}
-	t := &tcpTransport{raw: conn, conn: under}
-	var from io.Reader = under
-	if lazy := wire.NewLazyConn(conn); lazy != nil && a.scheme != "tls" {
-		from = lazyConn{under, lazy}
+	stop := context.AfterFunc(ctx, func() { conn.Close() }) // ends the handshakes
+	t, err := handshake(&heardConn{Conn: conn, heard: heard, now: now}, cfg, a)
+	if !stop() {
+		err = ctx.Err()
 	}
-	if a.scheme == "tls" {
-		sec := tls.Client(t.conn, tlsConfig(cfg.TLS, a))
-		if err := sec.HandshakeContext(ctx); err != nil {
-			conn.Close()
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return t, nil
+}
+
+// stream is a connection after the handshake of TLS, if there is one.
+type stream struct {
+	raw  net.Conn // below TLS
+	conn net.Conn
+	from io.Reader // conn, or a wire.LazyReader for it
+}
+
+// handshake makes a transport of a new connection to a.
+func handshake(under *heardConn, cfg *Config, a address) (transport, error) {
+	s := stream{raw: under.Conn, conn: under, from: under}
+	if a.secure() {
+		secure := tls.Client(under, tlsConfig(cfg.TLS, a))
+		if err := secure.Handshake(); err != nil {
 			return nil, err
 		}
-		t.conn, from = sec, sec
+		s.conn, s.from = secure, secure
+	} else if lazy := wire.NewLazyConn(s.raw); lazy != nil {
+		s.from = lazyConn{under, lazy}
 	}
-	t.frames = wire.NewFrameReader(from, maxReceive)
-	return t, nil
+	if a.webSocket() {
+		return openWebSocket(s, a)
+	}
+	return &tcpTransport{raw: s.raw, conn: s.conn, frames: wire.NewFrameReader(s.from, maxReceive)}, nil
 }
 
 // httpClient returns an HTTP client without redirects, whose connections are opened by dial.
@@ -74,6 +90,9 @@ func tlsConfig(base *tls.Config, a address) *tls.Config {
 	}
 	if c.ServerName == "" {
 		c.ServerName, _, _ = net.SplitHostPort(a.host)
+	}
+	if a.webSocket() {
+		c.NextProtos = nil // HTTP/1.1: HTTP/2 has no upgrade
 	}
 	return c
 }

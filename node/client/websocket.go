@@ -1,99 +1,108 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
-
-	"github.com/coder/websocket"
+	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/cork"
+	"imroute/node/internal/jsonframe"
+	"imroute/node/internal/wsconn"
 )
 
 const subprotocol = "imroute.v1.json"
 
+// maxMessage bounds a received WebSocket message, in bytes.
+const maxMessage = wire.MaxHeader*2 + maxReceive*4/3
+
 // wsTransport speaks JSON text messages.
 type wsTransport struct {
-	conn  *websocket.Conn
-	cork  *cork.Conn // below TLS, so that records are gathered as well
-	frame wire.Frame // the last one read
-	json  []byte     // owned by write
+	raw  net.Conn // below TLS
+	conn *wsconn.Conn
+
+	// Owned by read.
+	frame   wire.Frame // the last one read
+	decoder jsonframe.Decoder
+
+	batch wsconn.Batch // owned by write
 }
 
-func dialWebSocket(ctx context.Context, cfg *Config, a address, heard *atomic.Int64, now func() int64) (transport, error) {
-	t := new(wsTransport)
-	conn, resp, err := websocket.Dial(ctx, a.String(), &websocket.DialOptions{
-		HTTPClient: httpClient(cfg, func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := cfg.DialContext(ctx, network, addr)
-			if err != nil {
-				return nil, err
-			}
-			t.cork = &cork.Conn{Conn: &heardConn{Conn: conn, heard: heard, now: now}}
-			return t.cork, nil
-		}),
-		Subprotocols: []string{subprotocol},
-	})
+// openWebSocket does the handshake on a stream to a.
+func openWebSocket(s stream, a address) (transport, error) {
+	early, err := wsconn.Request(s.conn, "http"+strings.TrimPrefix(a.String(), "ws"), subprotocol)
+	if refused, ok := errors.AsType[*wsconn.RefusedError](err); ok {
+		return nil, refusal(a, refused)
+	}
 	if err != nil {
-		if resp != nil {
-			text := fmt.Sprintf("%s answered %s: is this the WebSocket address of a node?", a, resp.Status)
-			if resp.StatusCode == http.StatusUpgradeRequired {
-				text = fmt.Sprintf("%s answered %s: a proxy in between must use HTTP/1.1 and forward the headers Upgrade and Connection", a, resp.Status)
-			}
-			if resp.StatusCode/100 == 5 || resp.StatusCode == http.StatusTooManyRequests { // a busy node, or a proxy
-				return nil, errors.New(text)
-			}
-			return nil, &foreignError{text}
-		}
 		return nil, err
 	}
-	if conn.Subprotocol() != subprotocol {
-		conn.CloseNow()
-		return nil, &foreignError{fmt.Sprintf("%s does not speak %s", a, subprotocol)}
+	return &wsTransport{raw: s.raw, conn: wsconn.NewClient(s.from, s.conn, early)}, nil
+}
+
+// refusal explains an HTTP answer that opened no WebSocket.
+func refusal(a address, r *wsconn.RefusedError) error {
+	text := fmt.Sprintf("%s answered %s: is this the WebSocket address of a node?", a, r.Status)
+	switch {
+	case r.OtherProtocol:
+		text = fmt.Sprintf("%s does not speak %s", a, subprotocol)
+	case r.StatusCode == http.StatusUpgradeRequired:
+		text = fmt.Sprintf("%s answered %s: a proxy in between must use HTTP/1.1 and forward the headers Upgrade and Connection", a, r.Status)
+	case r.StatusCode/100 == 5, r.StatusCode == http.StatusTooManyRequests: // a busy node, or a proxy
+		return errors.New(text)
 	}
-	conn.SetReadLimit(wire.MaxHeader*2 + maxReceive*4/3)
-	t.conn = conn
-	return t, nil
+	return &foreignError{text}
 }
 
 func (t *wsTransport) read() (*wire.Frame, error) {
-	typ, b, err := t.conn.Read(context.Background())
+	t.decoder.Release()
+	t.frame.Payload = nil // an idle connection keeps no large message alive
+	m, err := t.conn.Next()
 	if err != nil {
 		return nil, err
 	}
-	if typ != websocket.MessageText {
+	if !m.Text {
 		return nil, fmt.Errorf("%w: a binary message", wire.ErrMalformed)
 	}
-	return &t.frame, wire.UnmarshalFrameJSON(b, &t.frame)
+	if m.Whole == nil {
+		if m.Whole, err = t.readLarge(); err != nil {
+			return nil, err
+		}
+	}
+	return &t.frame, t.decoder.Decode(m.Whole, &t.frame)
+}
+
+// readLarge reads a message that is large or fragmented. Its memory grows with the bytes that arrive.
+func (t *wsTransport) readLarge() ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(t.conn, maxMessage+1))
+	if len(text) > maxMessage {
+		return nil, fmt.Errorf("%w: a message of more than %d bytes", wire.ErrTooLarge, maxMessage)
+	}
+	return text, err
 }
 
 // write sends one WebSocket message for each frame, with one system call.
 func (t *wsTransport) write(b []byte) (int, error) {
-	t.cork.Cork(nil)
+	size := 2*len(b) + 256 // enough for most frames; both buffers can grow
+	scratch := wire.GetBuffer(size)
+	defer scratch.Release()
+	t.batch.Begin(t.conn, size)
+	defer t.batch.Release()
 	var f wire.Frame
 	err := eachFrame(b, 0, func(body []byte) error {
 		if err := wire.DecodeFrame(body, &f); err != nil {
 			return err
 		}
-		var err error
-		if t.json, err = wire.AppendFrameJSON(t.json[:0], &f); err != nil {
-			return err
-		}
-		return t.conn.Write(context.Background(), websocket.MessageText, t.json)
+		text, err := jsonframe.Append(scratch.B[:0], &f)
+		t.batch.Add(text)
+		return err
 	})
-	if _, e := t.cork.Uncork(); err == nil {
-		err = e
-	}
-	if cap(t.json) > chunkBytes {
-		t.json = nil
+	if err == nil {
+		_, err = t.conn.Send(&t.batch)
 	}
 	return len(b), err // how much was written is not known: claim all, so that nothing is repeated
 }
 
-func (t *wsTransport) close() {
-	t.cork.Close() // first, because CloseNow waits for a write in progress
-	t.conn.CloseNow()
-}
+func (t *wsTransport) close() { t.raw.Close() }

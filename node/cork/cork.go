@@ -1,5 +1,5 @@
 // Package cork holds back what is written to a connection, so that several small writes become one
-// system call. The WebSocket library flushes after each message.
+// system call. Nodes and the SDK no longer need it; it stays for programs that import it.
 package cork
 
 import (

@@ -5,29 +5,20 @@ import (
 	"net"
 	"time"
 
-	"github.com/coder/websocket"
-
 	"imroute/node/internal/front"
 )
 
 // These helpers make connections without a listener, and reach their parts.
 
-type slimHijacker = front.Hijacker
-
 const announced = front.Announced
 
-var (
-	longAgo     = time.Unix(1, 0)
-	newCorkConn = front.NewHTTPConn
-)
+var longAgo = time.Unix(1, 0)
 
 func newTCPConn(raw net.Conn, conf *tls.Config) conn {
 	return streamConn(new(Config).fronts()[0], raw, conf)
 }
 
-func newWSConn(ws *websocket.Conn, raw *front.HTTPConn) conn {
-	return webSocketConn(new(Config).fronts()[1], front.NewWebSocket(ws, raw))
-}
+func newWSConn(ws *front.WebSocket) conn { return webSocketConn(new(Config).fronts()[1], ws) }
 
 func (c *conn) setWriteDeadline(t time.Time) { c.SetWriteDeadline(t) }
 

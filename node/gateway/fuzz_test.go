@@ -10,9 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/coder/websocket"
-
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 )
 
 // FuzzFirstFrameWS sends one WebSocket text message to a session, or raw bytes in place of
@@ -27,7 +26,6 @@ func FuzzFirstFrameWS(f *testing.F) {
 	f.Add([]byte("\xc1\xff\xff\xff\xff\xff\xff\xff\xff\xff"), true)
 	f.Fuzz(func(t *testing.T, b []byte, raw bool) {
 		in, out := net.Pipe()
-		cork := newCorkConn(out, out)
 		req := httptest.NewRequest(http.MethodGet, PathWS, nil)
 		for k, v := range map[string]string{
 			"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -35,8 +33,8 @@ func FuzzFirstFrameWS(f *testing.F) {
 		} {
 			req.Header.Set(k, v)
 		}
-		hj := &slimHijacker{ResponseWriter: &pipeWriter{ResponseRecorder: httptest.NewRecorder(), c: cork}}
-		ws, err := websocket.Accept(hj, req, &websocket.AcceptOptions{Subprotocols: []string{Subprotocol}})
+		w := &pipeWriter{ResponseRecorder: httptest.NewRecorder(), c: front.NewHTTPConn(out, out)}
+		ws, err := front.Upgrade(w, req, Subprotocol)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -47,7 +45,7 @@ func FuzzFirstFrameWS(f *testing.F) {
 			b = append(head, b...)
 		}
 		done := make(chan struct{})
-		fuzzSession(t, newWSConn(ws, cork), func() {
+		fuzzSession(t, newWSConn(ws), func() {
 			_ = in.SetDeadline(time.Now().Add(patience))
 			go func() {
 				defer close(done)

@@ -1,9 +1,8 @@
 package front
 
 import (
-	"sync"
-
 	"imroute/mesh/wire"
+	"imroute/node/internal/jsonframe"
 )
 
 // JSON is the Codec of the JSON form: one text message for each frame.
@@ -12,6 +11,10 @@ type JSON struct {
 	limit int        // bytes of one message
 	most  int        // bytes of one payload
 	room  *wire.Room // for messages that do not fit into the first buffer
+
+	// The last frame shares memory with these.
+	large   message
+	decoder jsonframe.Decoder
 }
 
 // NewJSON returns the codec for a new connection.
@@ -33,27 +36,23 @@ func (c *JSON) Limit(maxPayload int, room *wire.Room) {
 	c.limit, c.room, c.most = mostEscaped*maxPayload+maxJSONHeader, room, maxPayload
 }
 
-// Release has nothing to free: the codec holds no buffer between frames.
-func (*JSON) Release() {}
+func (c *JSON) Release() {
+	c.decoder.Release()
+	if c.large.buf != nil {
+		c.large.release(c.room)
+	}
+}
 
 // Size guesses that the payload is base64 or text with few escapes.
 func (*JSON) Size(f *wire.Frame) int { return wire.FrameSize(f) + len(f.Payload)/3 + 160 }
 
-func (*JSON) Append(dst []byte, f *wire.Frame) ([]byte, error) { return wire.AppendFrameJSON(dst, f) }
+func (*JSON) Append(dst []byte, f *wire.Frame) ([]byte, error) { return jsonframe.Append(dst, f) }
 
 func (*JSON) DeliverSize(m *wire.Forward) int { return wire.DeliverSize(m) + len(m.Payload)/3 + 160 }
 
-// frames are reused, because encoding would put a new one on the heap for each message.
-var frames = sync.Pool{New: func() any { return new(wire.Frame) }}
-
 func (*JSON) AppendDeliver(dst []byte, m *wire.Forward, epoch wire.Epoch) ([]byte, error) {
-	f := frames.Get().(*wire.Frame)
-	defer func() {
-		*f = wire.Frame{} // f shares memory with m
-		frames.Put(f)
-	}()
-	*f = wire.DeliverFrame(m, epoch)
-	return wire.AppendFrameJSON(dst, f)
+	f := wire.DeliverFrame(m, epoch)
+	return jsonframe.Append(dst, &f)
 }
 
 func (*JSON) SharedSize(f *wire.Shared, epoch wire.Epoch) int { return f.SizeJSON(epoch) }

@@ -33,40 +33,47 @@ type message struct {
 func (m *message) bytes() []byte { return m.buf.B[:m.size] }
 
 func (c *JSON) Next(f *wire.Frame) error {
-	r, text, err := c.ws.NextMessage()
-	if err != nil {
-		return err
+	c.Release()
+	m, err := c.ws.ws.Next()
+	text, whole := m.Whole, true
+	if err == nil && text == nil {
+		c.large = message{buf: wire.GetBuffer(1 << 10)}
+		whole, err = c.read(c.ws.ws, &c.large)
+		text = c.large.bytes()
 	}
-	m := message{buf: wire.GetBuffer(1 << 10)}
-	defer m.release(c.room) // f does not share the memory of m
-	whole, err := c.read(r, &m)
 	switch {
 	case err != nil:
 		return c.ws.readFailed(err)
-	case !text:
+	case !m.Text:
 		err = fmt.Errorf("%w: a binary message: frames are JSON text here", wire.ErrMalformed)
-	case m.size > c.limit && c.most == 0:
+	case len(text) > c.limit && c.most == 0:
 		err = fmt.Errorf("%w: a login of more than %d bytes", wire.ErrTooLarge, c.limit)
-	case m.size > c.limit:
+	case len(text) > c.limit:
 		err = fmt.Errorf("%w: a message of more than %d bytes, the limit of a payload is %d", wire.ErrTooLarge, c.limit, c.most)
 	case !whole:
 		err = wire.ErrNoRoom
 	default:
-		err = c.decode(m.bytes(), f)
+		err = c.decode(text, f)
 	}
 	if err == nil || c.most == 0 { // before the login, nothing is worth reading on for
 		return err
 	}
+	return c.skip(text, whole, f, err)
+}
+
+// skip reads a refused message to its end, and leaves its type and id in f. start is what has been
+// read already.
+func (c *JSON) skip(start []byte, whole bool, f *wire.Frame, why error) error {
 	var skim skimmer
-	_, _ = skim.Write(m.bytes())
+	_, _ = skim.Write(start)
+	c.Release()
 	if !whole {
-		m.release(c.room)
-		if _, err := io.Copy(&skim, r); err != nil {
+		if _, err := io.Copy(&skim, c.ws.ws); err != nil {
 			return c.ws.readFailed(err)
 		}
 	}
 	*f = wire.Frame{Type: skim.Type, ID: skim.ID}
-	return skipped{err}
+	return skipped{why}
 }
 
 // read reads a message up to its end, the limit, or the end of the room.
@@ -123,7 +130,7 @@ func (c *JSON) decode(text []byte, f *wire.Frame) error {
 			return fmt.Errorf("%w: %d bytes beside the payload, the limit is %d", wire.ErrTooLarge, skim.Header, maxJSONHeader)
 		}
 	}
-	if err := wire.UnmarshalFrameJSON(text, f); err != nil {
+	if err := c.decoder.Decode(text, f); err != nil {
 		return err
 	}
 	if n := len(f.Payload); n > c.most {

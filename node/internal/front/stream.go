@@ -96,11 +96,18 @@ func (s *Stream) Write(buf []byte, _ Frames) (int, error) {
 		more, err = s.nc.Write(buf[n:])
 		n += more
 	}
-	// What was written ends inside a frame. TLS refuses to continue even if nothing was written.
-	if err != nil && (n > 0 || !s.plain() || !errors.Is(err, os.ErrDeadlineExceeded)) {
-		s.torn = true
+	if err != nil {
+		s.writeFailed(n, err)
 	}
 	return n, err
+}
+
+// writeFailed notes a write that may have ended inside a frame. TLS refuses to continue even if
+// nothing was written.
+func (s *Stream) writeFailed(n int, err error) {
+	if n > 0 || !s.plain() || !errors.Is(err, os.ErrDeadlineExceeded) {
+		s.torn = true
+	}
 }
 
 func (s *Stream) Writable() bool { return !s.torn && (s.plain() || s.heard.Load()) }

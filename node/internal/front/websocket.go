@@ -1,62 +1,41 @@
 package front
 
 import (
-	"context"
 	"errors"
-	"io"
+	"fmt"
 	"net/http"
 	"os"
 	"sync/atomic"
 	"time"
 
-	"github.com/coder/websocket"
-
 	"imroute/mesh/wire"
-	"imroute/node/guard"
+	"imroute/node/internal/wsconn"
 )
 
 // WebSocket is the Transport that carries each frame in a text message of its own.
 type WebSocket struct {
-	ws       *websocket.Conn
-	raw      *HTTPConn
-	session  Session
+	Stream
+	ws       *wsconn.Conn
 	announce func(size int) []byte // makes the message that precedes a large frame; nil: none does
 	ended    atomic.Bool           // the client sent a close frame, or WebSocket itself failed
-	torn     bool                  // owned by the writer
+	batch    wsconn.Batch          // owned by the writer
 }
 
 // Upgrade answers a request that came over an HTTPConn with the WebSocket handshake. The caller
 // has checked the origin. After an error the request has been answered.
 func Upgrade(w http.ResponseWriter, r *http.Request, subprotocol string) (*WebSocket, error) {
-	var t *WebSocket
-	hj := &Hijacker{ResponseWriter: w}
-	ws, err := websocket.Accept(hj, r, &websocket.AcceptOptions{
-		Subprotocols: []string{subprotocol}, InsecureSkipVerify: true,
-		OnPingReceived: func(context.Context, []byte) bool {
-			t.session.AllowReply()
-			return true
-		},
-	})
+	nc, early, err := wsconn.Accept(w, r, subprotocol)
 	if err != nil {
 		return nil, err
 	}
-	t = NewWebSocket(ws, hj.raw)
-	return t, nil
-}
-
-// NewWebSocket wraps a WebSocket that was accepted on raw.
-func NewWebSocket(ws *websocket.Conn, raw *HTTPConn) *WebSocket {
-	ws.SetReadLimit(-1) // the codec has the limit: the library would not tell the client why
-	return &WebSocket{ws: ws, raw: raw}
-}
-
-// NextMessage waits for a message. Its reader must be read to the end before the next call.
-func (t *WebSocket) NextMessage() (r io.Reader, text bool, err error) {
-	kind, r, err := t.ws.Reader(context.Background()) // Interrupt ends it
-	if err != nil {
-		return nil, false, t.readFailed(err)
+	conn, ok := nc.(*HTTPConn)
+	if !ok {
+		_ = nc.Close()
+		return nil, fmt.Errorf("connection is a %T: not from this listener", nc)
 	}
-	return r, kind == websocket.MessageText, nil
+	t := &WebSocket{Stream: Stream{nc: conn.Conn, raw: conn.under}}
+	t.ws = wsconn.NewServer(t.Reader(), t.nc, early, func() { t.session.AllowReply() })
+	return t, nil
 }
 
 // readFailed notes an error of reading, and returns it as a codec reports it.
@@ -64,85 +43,59 @@ func (t *WebSocket) readFailed(err error) error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.ended.Store(true)
 	}
-	if websocket.CloseStatus(err) == websocket.StatusNormalClosure {
+	if closed, ok := errors.AsType[*wsconn.CloseError](err); ok && closed.Normal() {
 		return ErrBye
 	}
 	return err
 }
-
-func (t *WebSocket) Attach(session Session) {
-	t.session = session
-	guard.OnDismiss(t.raw.under, session.Dismiss)
-}
-
-func (t *WebSocket) Trust() { guard.Trust(t.raw.under) }
 
 // Announced is the size in bytes above which a frame is announced. A browser passes a frame to its
 // page only when all of it has arrived. Without the announcement, a page on a slow line would take
 // the node for dead.
 const Announced = 32 << 10
 
-// Write gathers the WebSocket frames and writes them with one system call.
+// announcementSize bounds the bytes of an announcement in a batch.
+const announcementSize = 64
+
+// Write writes all WebSocket messages with one system call.
 func (t *WebSocket) Write(buf []byte, frames Frames) (int, error) {
-	count := frames.Len()
-	room := wire.GetBuffer(len(buf) + 16*count + 64*(len(buf)/Announced))
-	defer room.Release()
-	t.raw.Cork(room.B[:0])
-	starts := make([]int, 0, 64) // of each frame among the corked bytes
-	done, held, err := 0, 0, error(nil)
-	for i := range count {
-		end := frames.End(i)
-		if err = t.writeMessage(buf[done:end]); err != nil {
-			break // the connection is closed
-		}
-		starts = append(starts, held)
-		done, held = end, t.raw.Held()
+	t.gather(buf, frames, 0)
+	n, err := t.ws.Send(&t.batch)
+	if err == nil {
+		return len(buf), nil
 	}
-	n, flushErr := t.raw.Uncork()
-	if flushErr == nil {
-		t.torn = t.torn || err != nil
-		return done, err
+	t.writeFailed(n, err)
+	if n == 0 {
+		return 0, err
 	}
-	if n > 0 || !errors.Is(flushErr, os.ErrDeadlineExceeded) || t.raw.tls {
-		t.torn = true
-	}
-	touched := 0
-	for i, start := range starts {
-		if start < n {
-			touched = frames.End(i)
-		}
-	}
-	return touched, flushErr
+	defer t.batch.Release()
+	return t.gather(buf, frames, n), err
 }
 
-// writeMessage writes one frame. An announcement counts as part of its frame.
-func (t *WebSocket) writeMessage(frame []byte) error {
-	if len(frame) > Announced && t.announce != nil {
-		if err := t.ws.Write(context.Background(), websocket.MessageText, t.announce(len(frame))); err != nil {
-			return err
+// gather fills the batch with frames, and returns where the last of them ends in buf. If limit is
+// not 0, it takes only those that begin in the first limit bytes of the batch. An announcement
+// counts as part of its frame.
+func (t *WebSocket) gather(buf []byte, frames Frames, limit int) (end int) {
+	count := frames.Len()
+	t.batch.Begin(t.ws, len(buf)+count*wsconn.Overhead+len(buf)/Announced*announcementSize)
+	for i := 0; i < count && (limit == 0 || t.batch.Len() < limit); i++ {
+		frame := buf[end:frames.End(i)]
+		if len(frame) > Announced && t.announce != nil {
+			t.batch.Add(t.announce(len(frame)))
 		}
+		t.batch.Add(frame)
+		end += len(frame)
 	}
-	return t.ws.Write(context.Background(), websocket.MessageText, frame)
+	return end
 }
 
 func (t *WebSocket) Writable() bool { return !t.torn && !t.ended.Load() }
-
-func (t *WebSocket) HungUp() bool { return hungUp(t.raw.under) }
-
-func (t *WebSocket) SetReadDeadline(by time.Time)  { _ = t.raw.SetReadDeadline(by) }
-func (t *WebSocket) SetWriteDeadline(by time.Time) { _ = t.raw.SetWriteDeadline(by) }
-func (t *WebSocket) Interrupt()                    { _ = t.raw.SetDeadline(longAgo) }
 
 // Linger does the closing handshake of WebSocket. The close code is 4000 plus ours: applications
 // may use that range.
 func (t *WebSocket) Linger(code wire.Code, most time.Duration) {
 	_ = t.raw.SetDeadline(time.Now().Add(most))
-	_ = t.ws.Close(websocket.StatusCode(4000+min(int(code), 999)), code.String())
+	if t.ws.WriteClose(4000+min(int(code), 999), code.String()) == nil {
+		t.ws.AwaitClose()
+	}
 }
-
-func (t *WebSocket) Close() {
-	_ = t.raw.under.Close()
-	_ = t.ws.CloseNow()
-}
-
-func (t *WebSocket) Remote() string { return t.raw.RemoteAddr().String() }
