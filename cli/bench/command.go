@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 
 func NewCmd(a *kit.App) *cobra.Command {
 	c := kit.Group("bench", "Measure a cluster under the load of many clients",
-		newSendCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a))
+		newSendCmd(a), newGroupCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a))
 	c.Long = `Bench is the load generator. It starts its own cluster on this machine, with temporary data, and
 drives it through the Go SDK. --addr names the client addresses of another cluster, one per node.
 The exit code is 1 if a login failed, or a message was lost, duplicated, reordered or damaged.
@@ -36,6 +37,7 @@ type runOptions struct {
 	transport string
 	pids      []int
 	tokens    bool
+	tls       bool
 	logLevel  string
 	warm      time.Duration
 	duration  time.Duration
@@ -57,6 +59,11 @@ func (o *runOptions) flags(c *cobra.Command) {
 	kit.OneOf(c, "transport", "tcp", "ws")
 }
 
+// tlsFlag adds --tls, for the runs whose clients keep the addresses of the Target.
+func (o *runOptions) tlsFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&o.tls, "tls", false, "clients of its own cluster connect with TLS; with --addr, write tls:// or wss:// instead")
+}
+
 func (o *runOptions) check(least int) error {
 	switch {
 	case o.transport != "tcp" && o.transport != "ws":
@@ -67,6 +74,8 @@ func (o *runOptions) check(least int) error {
 		return kit.Usage("", "--warm must be from 0 to 1h")
 	case len(o.Addrs) == 0 && len(o.pids) > 0:
 		return kit.Usage("", "--pids needs --addr")
+	case len(o.Addrs) > 0 && o.tls:
+		return kit.Usage("", "--tls is for its own cluster: begin each --addr with tls:// or wss:// instead")
 	case len(o.Addrs) == 0 && o.tokens:
 		return kit.Usage("", "--tokens needs --addr: its own cluster uses no tokens")
 	case len(o.Addrs) == 0 && o.nodes < least:
@@ -97,21 +106,43 @@ func (o *runOptions) drive(ctx context.Context, least int, run runFunc) (err err
 		}
 	} else {
 		o.phase("starting nodes")
-		if own, err = dev.StartCluster(ctx, o.App, o.nodes, o.portBase, o.logLevel); err != nil {
+		var nodeArgs []string
+		if o.tls {
+			path, trust, err := writeCertificate()
+			if err != nil {
+				return kit.Fail("bench", "", "cannot make a certificate: %w", err)
+			}
+			defer os.Remove(path)
+			nodeArgs = []string{"--client-cert", path, "--client-key", path}
+			t.Configure = func(cfg *client.Config) error {
+				cfg.TLS = trust
+				return nil
+			}
+		}
+		if own, err = dev.StartClusterWith(ctx, o.App, o.nodes, o.portBase, o.logLevel, nodeArgs); err != nil {
 			return err
 		}
 		defer func() { err = cmp.Or(err, own.Stop()) }()
 		t.Cluster = "own"
 		for _, n := range own.Nodes() {
-			addr := n.ClientTCP
-			if o.transport == "ws" {
-				addr = "ws://" + n.ClientWS
-			}
-			t.Addrs, t.PIDs = append(t.Addrs, addr), append(t.PIDs, n.PID)
+			t.Addrs, t.PIDs = append(t.Addrs, o.addressOf(n)), append(t.PIDs, n.PID)
 		}
 	}
 	r, err := run(ctx, t, own)
 	return o.report(r, err)
+}
+
+// addressOf returns where clients connect to a node of the run's own cluster.
+func (o *runOptions) addressOf(n *dev.Node) string {
+	switch {
+	case o.transport == "ws" && o.tls:
+		return "wss://" + n.ClientWS
+	case o.transport == "ws":
+		return "ws://" + n.ClientWS
+	case o.tls:
+		return "tls://" + n.ClientTCP
+	}
+	return n.ClientTCP
 }
 
 // phase tells a person at a terminal what the run is doing.

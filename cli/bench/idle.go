@@ -32,6 +32,7 @@ last login and the measurement.`,
 		},
 	}
 	o.flags(c)
+	o.tlsFlag(c)
 	c.Flags().IntVar(&clients, "clients", 10_000, "number of connections")
 	return c
 }

@@ -37,6 +37,7 @@ second, latency and CPU time.
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}
 	o.flags(c)
+	o.tlsFlag(c)
 	f := c.Flags()
 	f.IntVar(&o.load.Pairs, "pairs", 100, "number of senders, and of recipients")
 	f.IntVar(&o.load.Size, "size", 128, "payload size in bytes")

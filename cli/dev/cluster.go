@@ -13,7 +13,12 @@ type Cluster struct{ dev *dev }
 // StartCluster starts a cluster in development mode with temporary data. The context file does not
 // mention it.
 func StartCluster(ctx context.Context, a *kit.App, nodes, portBase int, logLevel string) (*Cluster, error) {
-	o := &options{App: a, nodes: nodes, portBase: portBase, noContext: true, logLevel: logLevel}
+	return StartClusterWith(ctx, a, nodes, portBase, logLevel, nil)
+}
+
+// StartClusterWith is StartCluster with further arguments for each "imctl node start".
+func StartClusterWith(ctx context.Context, a *kit.App, nodes, portBase int, logLevel string, nodeArgs []string) (*Cluster, error) {
+	o := &options{App: a, nodes: nodes, portBase: portBase, noContext: true, logLevel: logLevel, moreArgs: nodeArgs}
 	var log tail
 	d, err := o.prepare(&logMux{out: &log})
 	if err != nil {

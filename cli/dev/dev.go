@@ -28,6 +28,7 @@ type options struct {
 	restart    bool
 	noContext  bool
 	logLevel   string
+	moreArgs   []string // of each node
 }
 
 const (

@@ -85,6 +85,7 @@ func (d *dev) launch(n *Node) error {
 // nodeArgs are the arguments of a node.
 func (d *dev) nodeArgs(n *Node) []string {
 	a := append([]string{"node", "start", "--no-context", "--parent-pipe", "--log-level", d.logLevel}, d.placeArgs(n)...)
+	a = append(a, d.moreArgs...)
 	switch first := d.cluster.Nodes[0]; {
 	case n.old:
 		for _, o := range d.cluster.Nodes { // the ports of the others may be new

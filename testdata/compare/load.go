@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,11 +23,15 @@ type run struct {
 	tallies []*tally
 }
 
-// tally has the latencies that one goroutine saw during the measured time.
+// tally has the messages that one goroutine saw during the measured time.
 type tally struct {
-	mu   sync.Mutex
-	took []time.Duration
+	mu    sync.Mutex
+	count int
+	took  []time.Duration
 }
+
+// sampled is of how many latencies a tally keeps one. Keeping all would slow NATS's clients down.
+const sampled = 7
 
 func (r *run) newTally() *tally {
 	t := &tally{}
@@ -34,12 +39,14 @@ func (r *run) newTally() *tally {
 	return t
 }
 
-// count notes the arrival of a message that was sent, or due, so long after the run began.
+// count notes the arrival of a message that was sent so long after the run began.
 func (r *run) count(t *tally, sent time.Duration) {
 	now := time.Since(r.began)
 	if now >= warmUp && now < warmUp+*duration {
 		t.mu.Lock()
-		t.took = append(t.took, now-sent)
+		if t.count++; t.count%sampled == 1 {
+			t.took = append(t.took, now-sent)
+		}
 		t.mu.Unlock()
 	}
 }
@@ -50,11 +57,8 @@ func measureNATS(binary string, w work) (result, error) {
 	if err := r.servers.start(binary, w.ack == "stored"); err != nil {
 		return result{}, err
 	}
-	prepare := map[string]func(int) error{"none": r.publisher, "client": r.requester, "stored": r.writer}[w.ack]
-	for pair := range w.pairs {
-		if err := prepare(pair); err != nil {
-			return result{}, err
-		}
+	if err := r.prepare(); err != nil {
+		return result{}, err
 	}
 	r.began = time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), warmUp+*duration)
@@ -75,11 +79,26 @@ func measureNATS(binary string, w work) (result, error) {
 	return r.result()
 }
 
+// prepare connects all clients and adds their loops.
+func (r *run) prepare() error {
+	switch {
+	case r.members > 0:
+		return r.group()
+	case r.ack == "stored":
+		return r.writers()
+	case r.ack == "client":
+		return r.requesters()
+	}
+	return r.publishers()
+}
+
 func (r *run) result() (result, error) {
 	var all []time.Duration
+	count := 0
 	for _, t := range r.tallies {
 		t.mu.Lock()
 		all = append(all, t.took...)
+		count += t.count
 		t.mu.Unlock()
 	}
 	if len(all) == 0 {
@@ -87,7 +106,7 @@ func (r *run) result() (result, error) {
 	}
 	slices.Sort(all)
 	micros := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1e6 }
-	return result{Rate: float64(len(all)) / duration.Seconds(), P50: micros(50), P99: micros(99)}, nil
+	return result{Rate: float64(count) / duration.Seconds(), latency: latency{P50: micros(50), P99: micros(99)}}, nil
 }
 
 // connectPair subscribes a recipient at the second server. It returns a sender at the first, once
@@ -117,33 +136,67 @@ func (r *run) connectPair(subject string, handle nats.MsgHandler) (*nats.Conn, e
 	})
 }
 
-// publisher keeps up to a window of messages in flight, at the work's rate if it has one.
-func (r *run) publisher(pair int) error {
-	subject, tally := fmt.Sprint("pair.", pair), r.newTally()
-	inFlight := make(chan struct{}, r.window)
-	sender, err := r.connectPair(subject, func(m *nats.Msg) {
-		r.count(tally, time.Duration(binary.BigEndian.Uint64(m.Data)))
-		<-inFlight
-	})
-	r.loops = append(r.loops, func(ctx context.Context) error {
-		payload := make([]byte, r.size)
-		for n := pair; ctx.Err() == nil; n += r.pairs {
-			due := time.Since(r.began)
-			if r.rate > 0 {
-				due = time.Duration(n) * time.Second / time.Duration(r.rate)
-				time.Sleep(time.Until(r.began.Add(due)))
-			}
-			if !enter(ctx, inFlight) {
-				break
-			}
-			binary.BigEndian.PutUint64(payload, uint64(due))
-			if err := sender.Publish(subject, payload); err != nil {
-				return err
-			}
+// publishers keep up to a window of messages in flight for each pair.
+func (r *run) publishers() error {
+	var senders []func(context.Context) error
+	for pair := range r.pairs {
+		subject, tally := fmt.Sprint("pair.", pair), r.newTally()
+		inFlight := make(chan struct{}, r.window)
+		sender, err := r.connectPair(subject, func(m *nats.Msg) {
+			r.count(tally, sentAt(m))
+			<-inFlight
+		})
+		if err != nil {
+			return err
 		}
+		payload := make([]byte, r.size)
+		senders = append(senders, func(ctx context.Context) error {
+			if !enter(ctx, inFlight) {
+				return ctx.Err()
+			}
+			return sender.Publish(subject, r.stamp(payload))
+		})
+	}
+	if r.rate > 0 {
+		r.atRate(senders)
 		return nil
+	}
+	for _, send := range senders {
+		r.flatOut(send)
+	}
+	return nil
+}
+
+func (r *run) stamp(payload []byte) []byte {
+	binary.BigEndian.PutUint64(payload, uint64(time.Since(r.began)))
+	return payload
+}
+
+func sentAt(m *nats.Msg) time.Duration { return time.Duration(binary.BigEndian.Uint64(m.Data)) }
+
+func (r *run) flatOut(send func(context.Context) error) {
+	r.loops = append(r.loops, func(ctx context.Context) (err error) {
+		for err == nil && ctx.Err() == nil {
+			err = send(ctx)
+		}
+		return err
 	})
-	return err
+}
+
+// leastNap is the shortest pause at a fixed rate, as in "imctl bench".
+const leastNap = 200 * time.Microsecond
+
+// atRate adds one loop in which the senders take turns.
+func (r *run) atRate(senders []func(context.Context) error) {
+	n := 0
+	r.flatOut(func(ctx context.Context) error {
+		n++
+		due := time.Duration(n) * time.Second / time.Duration(r.rate)
+		if wait := due - time.Since(r.began); wait > 0 {
+			time.Sleep(max(wait, leastNap))
+		}
+		return senders[n%len(senders)](ctx)
+	})
 }
 
 // enter takes a place in the window. The first select spares most messages the dearer second one.
@@ -161,55 +214,78 @@ func enter(ctx context.Context, window chan<- struct{}) bool {
 	}
 }
 
-// roundTrips adds a loop for each place in the window. Each waits for one call at a time.
+// roundTrips adds a loop that waits for one call at a time.
 func (r *run) roundTrips(call func(ctx context.Context, payload []byte) error) {
-	for range r.window {
-		tally := r.newTally()
-		r.loops = append(r.loops, func(ctx context.Context) error {
-			payload := make([]byte, r.size)
-			for {
-				sent := time.Since(r.began)
-				if err := call(ctx, payload); err != nil {
-					return err
-				}
-				r.count(tally, sent)
-			}
-		})
-	}
-}
-
-func (r *run) requester(pair int) error {
-	subject := fmt.Sprint("pair.", pair)
-	sender, err := r.connectPair(subject, func(*nats.Msg) {})
-	r.roundTrips(func(ctx context.Context, payload []byte) error {
-		_, err := sender.RequestWithContext(ctx, subject, payload)
-		return err
-	})
-	return err
-}
-
-// writer appends to a stream with a replica on every server.
-func (r *run) writer(pair int) error {
-	conn, err := r.servers.connect(pair % serverCount)
-	if err != nil {
-		return err
-	}
-	js, err := jetstream.New(conn)
-	if err != nil {
-		return err
-	}
-	subject := fmt.Sprint("stored.", pair)
-	r.roundTrips(func(ctx context.Context, payload []byte) error {
-		_, err := js.Publish(ctx, subject, payload)
-		return err
-	})
-	return eventually(func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: "stored", Subjects: []string{"stored.*"}, Replicas: serverCount})
+	tally, payload := r.newTally(), make([]byte, r.size)
+	r.flatOut(func(ctx context.Context) error {
+		sent := time.Since(r.began)
+		err := call(ctx, payload)
 		if err == nil {
-			_, err = js.Publish(ctx, subject, nil)
+			r.count(tally, sent)
 		}
 		return err
 	})
+}
+
+func (r *run) requesters() error {
+	for pair := range r.pairs {
+		subject := fmt.Sprint("pair.", pair)
+		sender, err := r.connectPair(subject, func(*nats.Msg) {})
+		if err != nil {
+			return err
+		}
+		r.roundTrips(func(ctx context.Context, payload []byte) error {
+			_, err := sender.RequestWithContext(ctx, subject, payload)
+			return err
+		})
+	}
+	return nil
+}
+
+// The writers share storeConnections connections, and write to storeKeys keys in turn.
+const (
+	storeConnections = 16
+	storeKeys        = 100_000
+)
+
+// writers put values into a bucket with a replica on every server.
+func (r *run) writers() error {
+	var buckets []jetstream.KeyValue
+	for i := range storeConnections {
+		bucket, err := r.openBucket(i % serverCount)
+		if err != nil {
+			return err
+		}
+		buckets = append(buckets, bucket)
+	}
+	var puts atomic.Int64
+	for pair := range r.pairs {
+		r.roundTrips(func(ctx context.Context, payload []byte) error {
+			_, err := buckets[pair%len(buckets)].Put(ctx, fmt.Sprint("k", puts.Add(1)%storeKeys), payload)
+			return err
+		})
+	}
+	return nil
+}
+
+// openBucket returns once the bucket accepts writes through that server.
+func (r *run) openBucket(server int) (bucket jetstream.KeyValue, err error) {
+	conn, err := r.servers.connect(server)
+	if err != nil {
+		return nil, err
+	}
+	js, err := jetstream.New(conn)
+	if err != nil {
+		return nil, err
+	}
+	err = eventually(func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+		defer cancel()
+		bucket, err = js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: "stored", Replicas: serverCount})
+		if err == nil {
+			_, err = bucket.Put(ctx, "ready", nil)
+		}
+		return err
+	})
+	return bucket, err
 }

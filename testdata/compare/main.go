@@ -5,6 +5,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -17,53 +18,29 @@ import (
 	"time"
 )
 
-// work is one row of the comparison. Its fields are flags of "imctl bench send".
-type work struct {
-	ack                       string // none; client: NATS requests; stored: puts into JetStream
-	transport                 string
-	pairs, size, window, rate int
-}
-
-var works = []work{
-	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327},
-	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327},
-	{ack: "none", transport: "tcp", pairs: 100, size: 1024, window: 64},
-	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327, rate: 20_000},
-	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1},
-	{ack: "client", transport: "ws", pairs: 100, size: 128, window: 1},
-	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1},
-	{ack: "stored", transport: "tcp", pairs: 16, size: 300, window: 16},
-}
-
-func (w work) flags() string {
-	flags := fmt.Sprintf("--ack %s --transport %s --pairs %d --size %d --window %d", w.ack, w.transport, w.pairs, w.size, w.window)
-	if w.rate > 0 {
-		flags += fmt.Sprint(" --rate ", w.rate)
-	}
-	if w.ack == "stored" {
-		flags += " --mix"
-	}
-	return flags
-}
-
 // result has the names of "imctl bench send --output json".
 type result struct {
-	Rate float64 `json:"rate_per_s"`
-	P50  float64 `json:"p50_us"`
-	P99  float64 `json:"p99_us"`
+	Rate      float64 `json:"rate_per_s"`
+	ServerCPU float64 `json:"server_cpu_s_per_million"`
+	LoadCPU   float64 `json:"load_cpu_s_per_million"`
+	latency   `json:"send"`
 }
 
-// system measures a work on a new cluster.
-type system func(work) (result, error)
+// latency counts from the moment of sending, in microseconds. So the timers of the two load
+// generators do not enter the comparison.
+type latency struct {
+	P50 float64 `json:"sent_p50_us"`
+	P99 float64 `json:"sent_p99_us"`
+}
 
-const warmUp = time.Second
+const warmUp = 500 * time.Millisecond
 
 var (
 	imctl    = flag.String("imctl", "../../imctl", "the build to measure")
 	release  = flag.String("release", "", "compare with this imctl instead of NATS")
-	only     = flag.String("only", "", "measure only the rows whose flags match this regular expression")
+	only     = flag.String("only", "", "measure only the rows whose text matches this regular expression")
 	turns    = flag.Int("turns", 5, "runs of each side")
-	duration = flag.Duration("duration", 3*time.Second, "measured time of a run")
+	duration = flag.Duration("duration", 2*time.Second, "measured time of a run")
 )
 
 func main() {
@@ -82,7 +59,7 @@ func compare() error {
 	if *turns < 1 {
 		return fmt.Errorf("-turns is %d: want at least 1", *turns)
 	}
-	peer, peerName, err := choosePeer()
+	rows, peerName, err := chooseRows()
 	if err != nil {
 		return err
 	}
@@ -93,48 +70,69 @@ func compare() error {
 	fmt.Printf("Measured on %s: %s against %s. Servers and clients shared %d cores of %s. ",
 		time.Now().Format(time.DateOnly), name, peerName, runtime.NumCPU(), processor())
 	fmt.Printf("Each ratio is ours to the peer's, and the median of %d turns of %v.\n\n", *turns, *duration)
-	fmt.Println("| imctl bench send | messages/s | to the peer | p50 | p99 |\n| --- | --- | --- | --- | --- |")
-	for _, w := range works {
-		if !wanted.MatchString(w.flags()) {
+	fmt.Println("| imctl bench | peer | messages/s | to the peer | p50 | p99 | CPU µs: nodes + generator |")
+	fmt.Println("| --- | --- | --- | --- | --- | --- | --- |")
+	var failures []error
+	for _, r := range rows {
+		if !wanted.MatchString(r.name) {
 			continue
 		}
-		if err := row(w, imroute(*imctl), peer); err != nil {
-			return fmt.Errorf("%s: %w", w.flags(), err)
+		if err := r.measure(); err != nil { // the other rows are still of use
+			fmt.Printf("| %s | %s | failed | | | | |\n", r.name, r.peerName)
+			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
-func choosePeer() (peer system, name string, err error) {
+func chooseRows() (rows []row, peerName string, err error) {
 	if *release != "" {
-		name, err = firstLine(*release, "version")
-		return imroute(*release), name, err
+		peerName, err = firstLine(*release, "version")
+		return releaseRows(), peerName, err
 	}
 	server, err := firstLine("go", "tool", "-n", "nats-server")
 	if err != nil {
 		return nil, "", err
 	}
-	name, err = firstLine(server, "--version")
-	return func(w work) (result, error) { return measureNATS(server, w) }, name, err
+	peerName, err = firstLine(server, "--version")
+	return natsRows(server), peerName, err
 }
 
-func row(w work, ours, peer system) error {
-	var rates, rateRatios, p50s, p99s []float64
-	for range *turns {
-		a, err := ours(w)
+// measure prints the row. The sides take turns in going first, so that a drift favours neither.
+func (r row) measure() error {
+	if r.prepare != nil {
+		stop, err := r.prepare()
 		if err != nil {
 			return err
 		}
-		b, err := peer(w)
-		if err != nil {
-			return fmt.Errorf("the peer: %w", err)
-		}
-		rates = append(rates, a.Rate)
-		rateRatios = append(rateRatios, a.Rate/b.Rate)
-		p50s = append(p50s, a.P50/b.P50)
-		p99s = append(p99s, a.P99/b.P99)
+		defer stop()
 	}
-	fmt.Printf("| `%s` | %.0f | %.2f × | %.2f × | %.2f × |\n", w.flags(), median(rates), median(rateRatios), median(p50s), median(p99s))
+	var ours, peers []result
+	for turn := range 2 * *turns {
+		side, results, who := r.ours, &ours, "imroute"
+		if turn%4 == 1 || turn%4 == 2 {
+			side, results, who = r.peer, &peers, "the peer"
+		}
+		got, err := side()
+		if err != nil {
+			return fmt.Errorf("%s: %w", who, err)
+		}
+		*results = append(*results, got)
+	}
+	over := func(figure func(ours, peer result) float64) float64 {
+		var all []float64
+		for i := range ours {
+			all = append(all, figure(ours[i], peers[i]))
+		}
+		return median(all)
+	}
+	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f + %.2f |\n", r.name, r.peerName,
+		over(func(a, _ result) float64 { return a.Rate }),
+		over(func(a, b result) float64 { return a.Rate / b.Rate }),
+		over(func(a, b result) float64 { return a.P50 / b.P50 }),
+		over(func(a, b result) float64 { return a.P99 / b.P99 }),
+		over(func(a, _ result) float64 { return a.ServerCPU }),
+		over(func(a, _ result) float64 { return a.LoadCPU }))
 	return nil
 }
 
@@ -143,16 +141,15 @@ func median(values []float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-func imroute(binary string) system {
-	return func(w work) (r result, err error) {
-		args := fmt.Sprintf("bench send --output json --warm %v --duration %v %s", warmUp, *duration, w.flags())
-		out, err := output(binary, strings.Fields(args)...)
-		if err != nil {
-			return r, err
-		}
-		err = json.Unmarshal(out, &r)
+// bench runs "imctl bench" with these arguments, and with the times that all runs share.
+func bench(binary, args string) (r result, err error) {
+	args = fmt.Sprintf("bench %s --output json --warm %v --duration %v", args, warmUp, *duration)
+	out, err := output(binary, strings.Fields(args)...)
+	if err != nil {
 		return r, err
 	}
+	err = json.Unmarshal(out, &r)
+	return r, err
 }
 
 func output(program string, args ...string) ([]byte, error) {

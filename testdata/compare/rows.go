@@ -1,0 +1,84 @@
+package main
+
+import "fmt"
+
+// work is a load that both systems can carry. Its fields are flags of "imctl bench send", or with
+// members of "imctl bench group".
+type work struct {
+	ack                                string // none; client: NATS requests; stored: puts into JetStream
+	transport                          string
+	pairs, members, size, window, rate int
+}
+
+var works = []work{
+	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327},
+	{ack: "client", transport: "ws", pairs: 100, size: 128, window: 1},
+	{ack: "none", transport: "ws", members: 1000, size: 128, window: 32},
+	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327},
+	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1},
+	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1},
+	{ack: "none", transport: "tcp", pairs: 100, size: 1024, window: 64},
+	{ack: "none", transport: "tcp", pairs: 20, size: 16384, window: 32},
+	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327, rate: 20_000},
+	{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1},
+}
+
+// args returns the arguments of "imctl bench".
+func (w work) args() string {
+	args := fmt.Sprintf("send --ack %s --pairs %d", w.ack, w.pairs)
+	if w.members > 0 {
+		args = fmt.Sprint("group --members ", w.members)
+	}
+	args += fmt.Sprintf(" --transport %s --size %d --window %d", w.transport, w.size, w.window)
+	if w.rate > 0 {
+		args += fmt.Sprint(" --rate ", w.rate)
+	}
+	if w.ack == "stored" {
+		args += " --mix"
+	}
+	return args
+}
+
+// side measures one turn.
+type side func() (result, error)
+
+// row is one line of the comparison.
+type row struct {
+	name, peerName string
+	ours, peer     side
+	prepare        func() (stop func(), err error) // starts what all turns share; may be nil
+}
+
+// benchSide measures on a new cluster.
+func benchSide(binary, args string) side {
+	return func() (result, error) { return bench(binary, args) }
+}
+
+func benchRow(args, peerName string, peer side) row {
+	return row{name: "`" + args + "`", peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
+}
+
+// natsRows compare with NATS, and then imroute with itself under another load.
+func natsRows(server string) (rows []row) {
+	for _, w := range works {
+		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }))
+	}
+	return append(rows, besideStoreRow(), membersRow(""), membersRow(" --keep"))
+}
+
+// membersRow compares the deliveries per second of two sizes of a group. At 1 ×, ten times the
+// members cost ten times as much.
+func membersRow(flags string) row {
+	args := func(members int) string { return fmt.Sprintf("group --members %d --transport ws%s", members, flags) }
+	return benchRow(args(10_000), "1,000 members", benchSide(*imctl, args(1000)))
+}
+
+// releaseRows leave out groups, which not every release can measure.
+func releaseRows() (rows []row) {
+	for _, w := range works {
+		if w.members == 0 {
+			rows = append(rows, benchRow(w.args(), "the release", benchSide(*release, w.args())))
+		}
+	}
+	return rows
+}
