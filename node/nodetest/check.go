@@ -25,6 +25,13 @@ type Violation struct {
 
 func (v Violation) String() string { return v.Check + ": " + v.Text }
 
+func violations(check string, texts []string) (out []Violation) {
+	for _, text := range texts {
+		out = append(out, Violation{check, text})
+	}
+	return out
+}
+
 // checker looks for violations of one guarantee in docs/guarantees.md. A checker is a pure
 // function.
 type checker struct {

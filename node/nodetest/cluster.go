@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -73,6 +74,8 @@ type Options struct {
 	Env        []string // extra variables for every node, as "name=value"
 	Binary     string   // imctl to run; default Binary(t)
 	BySecret   bool     // the nodes find each other by a secret; see LoadOptions.Programs
+
+	prepare func(*Cluster, testing.TB) // starts what the nodes need beside them; may be nil
 }
 
 // Cluster is a group of running nodes. Only the test's own goroutine may call its methods,
@@ -89,6 +92,11 @@ type Cluster struct {
 	env     []string
 	history *History
 	dial    func(ctx context.Context, network, addr string) (net.Conn, error) // dials for clients; nil: a net.Dialer
+
+	backEnd *backEnd     // nil: none receives events
+	db      *database    // nil: the nodes store messages themselves
+	outages []*outage    // of db
+	changes atomic.Int64 // of the store that the readers do not see, at most
 }
 
 // startWait limits the time for a cluster or a node to start.
@@ -117,7 +125,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &Cluster{Timings: o.Timings, Seed: o.Seed, dir: dir, args: o.Args, env: o.Env, history: newHistory()}
+	c := &Cluster{Timings: o.Timings, Seed: o.Seed, dir: dir, args: slices.Clone(o.Args), env: o.Env, history: newHistory()}
 	t.Cleanup(func() { c.end(t) })
 
 	var inner []netip.AddrPort
@@ -144,6 +152,9 @@ func Start(t testing.TB, o Options) *Cluster {
 	}
 	if err != nil {
 		t.Fatal(err)
+	}
+	if o.prepare != nil {
+		o.prepare(c, t)
 	}
 	if o.BySecret {
 		args := c.bySecret(t)

@@ -101,20 +101,8 @@ func (s *story) play() {
 	s.note(func() { s.e.Finished = s.w.ctx.Err() == nil })
 }
 
-// repeat calls random nodes until one succeeds, and returns the number of failures. One call makes
-// up to so many changes.
 func (s *story) repeat(changes int64, call func(context.Context, *Node) error) (failures int) {
-	for ; s.w.ctx.Err() == nil; failures++ {
-		s.d.changes.Add(changes)
-		ctx, cancel := context.WithTimeout(s.w.ctx, 3*time.Second)
-		err := call(ctx, s.w.nodesFrom(s.random)[0])
-		cancel()
-		if err == nil {
-			break
-		}
-		s.w.rest(s.random, 100*time.Millisecond)
-	}
-	return failures
+	return s.w.repeat(s.random, changes, call)
 }
 
 func (s *story) setMember(member bool) {
@@ -207,16 +195,7 @@ func (s *story) ask(ctx context.Context, n *Node) {
 	}
 }
 
-func (s *story) config(id string) client.Config {
-	cfg := client.Config{
-		Client: id, DialContext: s.w.c.dial, DialTimeout: 500 * time.Millisecond, LoginTimeout: 3 * time.Second,
-		BackoffMin: 10 * time.Millisecond, BackoffMax: 200 * time.Millisecond,
-	}
-	for _, n := range s.w.nodesFrom(s.random) {
-		cfg.Addrs = append(cfg.Addrs, n.ClientTCP)
-	}
-	return cfg
-}
+func (s *story) config(id string) client.Config { return s.w.config(id, s.random) }
 
 // connect logs a device of the reader in.
 func (s *story) connect(device string, since uint64) (disconnect func()) {

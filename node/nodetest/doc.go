@@ -20,7 +20,9 @@
 //     acknowledgement. The workload also looks clients up and kicks them. A History records each
 //     operation with its real time.
 //   - Stored messages (LoadOptions.Writers): checkStored compares what their senders heard with the
-//     history at each node, and with what each device got.
+//     history at each node, and with what each device got. checkDeleted follows recalls and deleted
+//     users, checkRoom the quotas of tenants, checkWebhooks the events at a back end that fails, and
+//     checkOutage the faults of a real PostgreSQL.
 //   - Journals: each node's own record of its leases and deliveries (hidden imctl flag --journal).
 //   - Checkers: pure functions over Evidence, which is a history with the journals. Each checker
 //     has a test with a bad history.
@@ -30,7 +32,7 @@
 // checkers run everywhere.
 //
 // TestSimulation runs the same workload and checkers on whole nodes in one process. It uses
-// virtual time and an in-memory network, so one seed takes about a second (make sim).
+// virtual time and an in-memory network, so 30 s of faults take a few seconds (make sim).
 //
 // Some tests need root and are skipped without it: full disks (tmpfs), failing or slow disks
 // (strace), and a network in the kernel (Spaces, one namespace per node). Behaviour that can be

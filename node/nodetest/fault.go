@@ -29,6 +29,8 @@ type Fault struct {
 	// Bound returns the promised time in which all clients are reached again. 0: no promise, but
 	// the cluster must recover.
 	Bound func(ti Timings) time.Duration
+
+	once bool // a cluster can have this fault only once
 }
 
 // failover returns the time that Raft usually needs for an election. That is the old leader's
@@ -45,7 +47,8 @@ func servedLeader(ti Timings) time.Duration { return served(ti) + ti.failover() 
 
 // Faults returns all faults of the matrix.
 func Faults() []Fault {
-	all := slices.Concat(processFaults(), networkFaults(), memberFaults(), twoOfFive(), copyFaults(), programFaults(), storedFaults(), diskFaults(), spaceFaults())
+	all := slices.Concat(processFaults(), networkFaults(), memberFaults(), twoOfFive(), copyFaults(), programFaults(),
+		storedFaults(), postgresFaults(), webhookFaults(), diskFaults(), spaceFaults())
 	for i := range all {
 		if all[i].Orderly {
 			all[i].Options.Timings, all[i].Load.Timeout = CalmTimings(), 5*time.Second

@@ -49,10 +49,15 @@ func storedFaults() (all []Fault) {
 		slowDisk("another node's disk is slow", (*Cluster).reader),
 	} {
 		f.Name = "messages are stored: " + f.Name
-		f.Load.Writers, f.Load.Clients, f.Load.Pause = 3, 6, 60*time.Millisecond
+		f.Load = storedLoad()
+		f.Load.Quotas = f.Options.DiskBytes == 0
 		all = append(all, f)
 	}
 	return all
+}
+
+func storedLoad() LoadOptions {
+	return LoadOptions{Writers: 3, Quotas: true, Clients: 6, Pause: 60 * time.Millisecond}
 }
 
 // reader returns a node that does not write to the stored conversations.
@@ -81,9 +86,9 @@ func killed(name string, nodes int) Fault {
 func farBehind(name string, starts int) Fault {
 	f := one(name, (*Cluster).reader, nil, fromEnd(func(n *Node, t testing.TB) {
 		n.Kill(t)
-		before := len(n.c.history.snapshot().Stored)
+		before := len(n.c.history.stored())
 		n.c.Await(t, "the log to be replaced", startWait, func(context.Context) error {
-			if k := len(n.c.history.snapshot().Stored) - before; k < 700 { // several of them share an entry
+			if k := len(n.c.history.stored()) - before; k < 700 { // several of them share an entry
 				return fmt.Errorf("%d messages so far", k)
 			}
 			return nil

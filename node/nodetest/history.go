@@ -137,10 +137,21 @@ func (h *History) snapshot() Snapshot {
 	return s
 }
 
+// stored returns Snapshot.Stored without the cost of a snapshot.
+func (h *History) stored() []Stored {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.rest.Stored
+}
+
 func (h *History) note(change func(s *Snapshot, now time.Duration)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	change(&h.rest, h.now())
+}
+
+func (h *History) noteStored(m Stored) {
+	h.note(func(s *Snapshot, _ time.Duration) { s.Stored = append(s.Stored, m) })
 }
 
 func (h *History) process(node, what string) {

@@ -122,7 +122,7 @@ func (l *matrixLine) run(t *testing.T, f Fault, seed uint64, share time.Duration
 			l.late++
 			t.Logf("recovered after %v, promised within %v", took, l.bound)
 		}
-		if Now()-began > share {
+		if f.once || Now()-began > share {
 			break
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ type Node struct {
 
 	c      *Cluster
 	binary string
+	args   []string // of this node only
 	data   string
 	mesh   string
 	admin  *admin.Client
@@ -104,7 +106,7 @@ func (n *Node) begin(t testing.TB, args ...string) {
 		"--renew", ti.Renew.String(), "--quiet", ti.Quiet.String(), "--idle", ti.Idle.String(), "--journal", n.c.journal(n.identity()),
 		"--takeover-burst", "1000000", // the workload causes constant takeovers
 	}
-	all = append(append(all, args...), n.c.args...)
+	all = slices.Concat(all, args, n.c.args, n.args)
 	log, err := os.OpenFile(n.logFile(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		t.Fatal(err)

@@ -12,13 +12,16 @@ import (
 )
 
 // torment causes random faults until length has passed. One goroutine changes the network,
-// another one changes the nodes. Each has its own random source, so the choices of one do not
-// depend on the timing of the other.
+// another one the nodes, and a third the back end. Each has its own random source, so the choices
+// of one do not depend on the timing of the others.
 func (s *simulation) torment(length time.Duration) {
 	until := time.Now().Add(length)
 	var wg sync.WaitGroup
 	wg.Go(func() { s.tormentNetwork(rand.New(rand.NewPCG(s.seed, 2)), until) })
 	wg.Go(func() { s.tormentNodes(rand.New(rand.NewPCG(s.seed, 3)), until) })
+	if s.c.backEnd != nil {
+		wg.Go(func() { s.tormentBackEnd(rand.New(rand.NewPCG(s.seed, 4)), until) })
+	}
 	wg.Wait()
 }
 

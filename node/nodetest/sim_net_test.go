@@ -23,7 +23,7 @@ type simNet struct {
 
 	mu      sync.Mutex
 	random  *rand.Rand
-	up      []bool // by host
+	up      []bool // by host; the last one is that of the back end
 	port    uint16 // last port that was assigned automatically
 	sockets map[netip.AddrPort]*simSocket
 	doors   map[string]*simListener
@@ -34,7 +34,7 @@ type simNet struct {
 
 func newSimNet(hosts int, base time.Duration, random *rand.Rand) *simNet {
 	return &simNet{
-		paths: &Network{fronts: make([]*front, hosts), paths: map[[2]int]Path{}}, base: base, random: random, up: make([]bool, hosts),
+		paths: &Network{fronts: make([]*front, hosts), paths: map[[2]int]Path{}}, base: base, random: random, up: make([]bool, hosts+1),
 		port: 20_000, sockets: map[netip.AddrPort]*simSocket{}, doors: map[string]*simListener{}, streams: map[*simStream]int{},
 	}
 }

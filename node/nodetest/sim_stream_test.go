@@ -103,6 +103,26 @@ func (n *simNet) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	return client, nil
 }
 
+// dialFrom connects a node to a listener. The stream also breaks if the node's host is unplugged.
+func (n *simNet) dialFrom(host int) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := n.dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		stream := conn.(*simStream)
+		n.mu.Lock()
+		up := n.up[host]
+		n.streams[stream] = host
+		n.mu.Unlock()
+		if !up {
+			_ = stream.Close()
+			return nil, fmt.Errorf("dial %s: %w", addr, syscall.ENETUNREACH)
+		}
+		return stream, nil
+	}
+}
+
 // simStream is one end of a stream.
 type simStream struct {
 	net           *simNet

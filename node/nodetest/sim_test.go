@@ -140,8 +140,11 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			go tick(t.Context())
 			s = newSimulation(t, seed, now)
 			defer s.end()
+			if seed%2 == 1 { // a node without a back end takes other paths
+				s.addBackEnd()
+			}
 			s.begin()
-			w := s.c.Load(t, LoadOptions{Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2})
+			w := s.c.Load(t, LoadOptions{Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true})
 			s.torment(length)
 			s.note("faults are over")
 			s.awaitWhole()

@@ -36,6 +36,7 @@ type Stored struct {
 	From, To string // To is a user, or storedGroup
 	ID       wire.MessageID
 	Code     wire.Code
+	Why      string // the text of the result
 	Seq, At  uint64
 
 	Call, Return time.Duration
@@ -98,13 +99,20 @@ func (w *Workload) talk(t testing.TB, n int) {
 		})
 	}
 	w.c.awaitStored(t, wire.Stored, w.c.history.now())
+	if w.c.backEnd != nil {
+		s.senders.Go(w.sendNotices)
+	}
 	// A store of an earlier feature level cannot tell its own positions from others, and tells
 	// devices of no deletion.
-	if slices.ContainsFunc(w.c.history.snapshot().Stored, func(m Stored) bool { return m.At > newLife }) {
+	if slices.ContainsFunc(w.c.history.stored(), func(m Stored) bool { return m.At > newLife }) {
 		w.addDevice(&device{user: readers[0], name: "below", leaves: true, void: newLife})
 		w.addDevice(&device{user: readers[1], name: "ahead", leaves: true, void: 1 << 62})
 		w.deletions.running.Store(true)
 		w.wg.Go(w.deleteAndLeave)
+		if w.o.Quotas {
+			w.quotas.running.Store(true)
+			w.wg.Go(w.fillQuotas)
+		}
 	}
 }
 
@@ -133,24 +141,16 @@ func (w *Workload) write(name string, random *rand.Rand) {
 	for s.talking.Err() == nil && random.IntN(300) > 0 {
 		var results sync.WaitGroup
 		for range 1 + random.IntN(6) {
-			m := Stored{From: name, To: append(readers, storedGroup)[random.IntN(len(readers)+1)], Call: w.c.history.now()}
+			m := Stored{From: name, To: append(readers, storedGroup)[random.IntN(len(readers)+1)]}
 			timeout := time.Second
 			if random.IntN(3) > 0 {
 				timeout = time.Minute // the SDK repeats the message until it is stored
 			}
 			results.Add(1)
-			payload := []byte(strings.Repeat(name, random.IntN(1000)))
-			_, err := c.SendToAsync(address(m.To), payload, 0, timeout, func(r client.Result) {
+			w.c.store(c, m, strings.Repeat(name, random.IntN(1000)), timeout, func(m Stored) {
 				defer results.Done()
-				m.ID, m.Code, m.Seq, m.At = r.ID, r.Code, r.Seq, r.At
-				w.c.history.note(func(s *Snapshot, now time.Duration) {
-					m.Return = now
-					s.Stored = append(s.Stored, m)
-				})
-			}, client.Keep())
-			if err != nil {
-				results.Done()
-			}
+				w.c.history.noteStored(m)
+			})
 		}
 		results.Wait()
 		w.rest(random, 50*time.Millisecond)
@@ -230,7 +230,7 @@ func (w *Workload) dialDevice(d *device, random *rand.Rand) (*client.Client, err
 func (c *Cluster) awaitStored(t testing.TB, result wire.Code, since time.Duration) (took time.Duration) {
 	t.Helper()
 	c.Await(t, fmt.Sprintf("a message to be %v", result), recoverWait, func(context.Context) error {
-		all := c.history.snapshot().Stored
+		all := c.history.stored()
 		i := slices.IndexFunc(all, func(m Stored) bool { return m.Code == result && m.Call >= since })
 		if i < 0 {
 			return fmt.Errorf("none of %d", len(all))
@@ -251,9 +251,13 @@ func (w *Workload) readBack(t testing.TB) (wrong []Violation, operations int) {
 	if len(s.devices) == 0 {
 		return nil, 0
 	}
-	wrong = w.judgeDeletions(t)
-	sent := w.c.history.snapshot().Stored
-	e := StoredEvidence{Sent: sent, Joins: len(readers), Others: uint64(w.deletions.changes.Load()), Histories: map[string][]client.Message{}, Devices: map[string][]client.Message{}}
+	wrong = slices.Concat(w.judgeDeletions(t), w.judgeQuotas(t), w.judgeWebhooks(t))
+	sent := w.c.history.stored()
+	for _, o := range w.c.outages {
+		wrong = append(wrong, violations("database", checkOutage(o, sent))...)
+	}
+	others := w.deletions.changes.Load() + w.c.changes.Load()
+	e := StoredEvidence{Sent: sent, Joins: len(readers), Others: uint64(others), Histories: map[string][]client.Message{}, Devices: map[string][]client.Message{}}
 	for _, user := range readers {
 		for _, n := range w.c.Nodes {
 			if !n.Running() {
@@ -290,10 +294,7 @@ func (w *Workload) readBack(t testing.TB) (wrong []Violation, operations int) {
 		results[m.Code]++
 	}
 	t.Logf("messages to be stored: %v", results)
-	for _, text := range checkStored(&e) {
-		wrong = append(wrong, Violation{"stored", text})
-	}
-	return wrong, len(sent)
+	return append(wrong, violations("stored", checkStored(&e))...), len(sent)
 }
 
 // historyOf reads all conversations of a user through one node. Its copy may lag behind what
@@ -348,7 +349,7 @@ func (c *Cluster) Writer(t testing.TB) (writer *Node) {
 // loss of another disk could be one too many.
 func (n *Node) awaitCopy(t testing.TB) {
 	t.Helper()
-	if len(n.c.history.snapshot().Stored) == 0 {
+	if len(n.c.history.stored()) == 0 {
 		return
 	}
 	n.c.Await(t, n.Name+" to have all stored conversations", startWait, func(ctx context.Context) error {

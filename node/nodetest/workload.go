@@ -31,6 +31,7 @@ type LoadOptions struct {
 	AckDelay  time.Duration // time before a client acknowledges a message; default 0
 	Programs  int           // programs that hold ids; needs Options.BySecret; default none
 	Writers   int           // clients that send stored messages; default none
+	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
 }
 
 // Workload runs the clients of a Cluster. Only the test's own goroutine may call its methods.
@@ -46,6 +47,7 @@ type Workload struct {
 	programs      programs
 	conversations conversations
 	deletions     deletions
+	quotas        quotas
 }
 
 // dialWait limits one login. The client retries after a failure.

@@ -99,10 +99,18 @@ auth_file = users
 	return b
 }
 
+// Missing returns the reason why this machine cannot run a server, or "".
+func Missing() string {
+	if binaries() == "" {
+		return "no PostgreSQL here: `make tools` installs it"
+	}
+	return ""
+}
+
 func newServer(t testing.TB) *Server {
 	t.Helper()
-	if binaries() == "" {
-		t.Skip("no PostgreSQL here: `make tools` installs it")
+	if why := Missing(); why != "" {
+		t.Skip(why)
 	}
 	dir, err := os.MkdirTemp("", "imroute-postgres-") // t.TempDir is closed to other users
 	if err != nil {

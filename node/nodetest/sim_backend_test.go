@@ -1,0 +1,51 @@
+package nodetest
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"time"
+
+	"imroute/node"
+	"imroute/node/webhook"
+)
+
+// addBackEnd starts a back end on a host of its own. Call it before the nodes start.
+func (s *simulation) addBackEnd() {
+	host := len(s.nodes)
+	l, err := s.net.listen(host, netip.AddrPortFrom(simAddr(host), 80).String())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.net.plug(host)
+	s.c.backEnd = serveBackEnd(s.t, l)
+}
+
+func (n *simNode) webhook() node.Webhook {
+	b := n.s.c.backEnd
+	if b == nil {
+		return node.Webhook{}
+	}
+	return node.Webhook{URL: b.url, Secret: webhookSecret, Events: []string{webhook.Kept}, DialContext: n.s.net.dialFrom(n.i)}
+}
+
+func (s *simulation) tormentBackEnd(r *rand.Rand, until time.Time) {
+	b, host := s.c.backEnd, len(s.nodes)
+	faults := []struct {
+		name string
+		do   func()
+	}{
+		{"slow", func() { b.become(slow) }},
+		{"unavailable", func() { b.become(unavailable) }},
+		{"crashing", func() { b.become(crashing) }},
+		{"down", func() { s.net.unplug(host) }},
+	}
+	for s.passes(s.upTo(r, 3), until) {
+		f := faults[r.IntN(len(faults))]
+		s.note("back end: %s", f.name)
+		f.do()
+		s.passes(s.upTo(r, 3), until)
+		s.note("back end: works")
+		b.become(working)
+		s.net.plug(host)
+	}
+}
