@@ -114,9 +114,10 @@ func (c *cluster) served(bob *user, api *admin.Client) (texts string, errs []err
 func TestGoneAtOnce(t *testing.T) {
 	inBothStores(t, func(t *testing.T, c *cluster, store func(*Config)) {
 		c.three(store, keepLease)
-		alice := c.dial("alice", c.nodes()[0])
+		nodes := c.nodes()
+		alice := c.dial("alice", nodes[0])
 		for round := range 6 {
-			n := c.nodes()[round%3]
+			n := nodes[round%3]
 			bob, api := c.dial(fmt.Sprint("bob/", round), n), c.backEnd(n)
 			seq := alice.kept(client.ToClient("bob"), "secret").Seq
 			if texts, errs := c.served(bob, api); texts != "secretsecret" {
@@ -125,7 +126,8 @@ func TestGoneAtOnce(t *testing.T) {
 			if round < 3 {
 				c.must(alice.Recall(c.ctx, client.ToClient("bob"), seq))
 			} else {
-				_, err := api.ForgetUser(c.ctx, wire.ClientID{ID: "alice"})
+				// The node that carries out a deletion knows of it, so another one must do that.
+				_, err := nodes[(round+1)%3].ops.ForgetUser(c.ctx, wire.ClientID{ID: "alice"})
 				c.must(err)
 			}
 			if texts, errs := c.served(bob, api); texts != "" || errors.Join(errs...) != nil {
