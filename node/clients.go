@@ -40,6 +40,7 @@ func (c clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, w
 	}
 	a := &attached{life: l, member: l.routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
 	s.Attachment = a
+	c.n.keep.Opened(s)
 	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
 		c.n.keep.Expect(s, lastingGroups{a.member, c.n, s})
 	}

@@ -59,6 +59,7 @@ func (h ownerHost) Heard(nodes []wire.NodeLoad) { h.n.ops.Heard(nodes) }
 
 func (h ownerHost) Begin(l *own.Life) error {
 	topics := topic.New[*route.Member](l.Propose)
+	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
 	h.n.present.Store(&life{Life: l, routed: &route.Life{Owned: l, Topics: topics}})
 	if err := h.n.member.ResumeLeaving(); err != nil {

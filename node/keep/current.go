@@ -57,17 +57,24 @@ func (p *prover) init(k *Keeper) {
 // Read answers a question. The reply reflects every op that any node answered before the call. If
 // this node cannot prove that within some seconds, the error is wire.Unavailable.
 func (k *Keeper) Read(ctx context.Context, q history.Question) (history.Reply, error) {
+	r, _, err := k.readProven(ctx, q)
+	return r, err
+}
+
+// readProven is Read. It also returns the writer's last change at some moment during the call,
+// which the reply's state has. That is 0 before raftfsm.RevisionFeatureLevel.
+func (k *Keeper) readProven(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
 	deadline := clock.Now() + defaultTimeout // longer than an election
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
-		r, err := k.readOnce(ctx, q)
+		r, last, err := k.readOnce(ctx, q)
 		if err == nil {
-			return r, nil
+			return r, last, nil
 		}
 		if wrong := k.wrongStore(); wrong != nil {
-			return history.Reply{}, wrong
+			return history.Reply{}, 0, wrong
 		}
 		if clock.Now() > deadline || !clock.Sleep(ctx, wait) {
-			return history.Reply{}, notCurrent(err)
+			return history.Reply{}, 0, notCurrent(err)
 		}
 	}
 }
@@ -80,15 +87,16 @@ func notCurrent(cause error) *wire.Error {
 	return wire.Errorf(wire.Unavailable, "this node cannot read the current state of the stored conversations: %.500s", text)
 }
 
-func (k *Keeper) readOnce(ctx context.Context, q history.Question) (history.Reply, error) {
+func (k *Keeper) readOnce(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
 	var p proof
 	if k.wrongStore() == nil && k.stores() { // otherwise ask has the answer
 		p = k.prover.prove(ctx)
 	}
 	if p.err != nil {
-		return history.Reply{}, p.err
+		return history.Reply{}, 0, p.err
 	}
-	return k.ask(ctx, q, p.last, p.onlyWriter)
+	r, err := k.ask(ctx, q, p.last, p.onlyWriter)
+	return r, p.last, err
 }
 
 // prove waits for the next round.

@@ -23,6 +23,13 @@ import (
 //	room    one byte: 1 if the node's disk has room for more messages
 //	alive   nothing; from the writer, see lineSilence
 //
+// From feature level 8 on, a node says which changes it needs. All numbers have eight bytes:
+//
+//	want      interest · since · when; see want
+//	unwant    interest
+//	only      nothing; from now on, the writer may leave out other changes
+//	progress  at · confirmed · now; from the writer, see progress
+//
 // A connection that begins with one of the following frames is no line. It carries one backup:
 //
 //	backup   CBOR: careResult comes back, and then the backup
@@ -39,6 +46,11 @@ const (
 	frameRestore byte = 8
 
 	frameRefusal byte = 9
+
+	frameWant     byte = 10
+	frameUnwant   byte = 11
+	frameOnly     byte = 12
+	frameProgress byte = 13
 )
 
 // lineHello is the first frame of a node.

@@ -1,8 +1,9 @@
 // Package keep is a node's part in stored conversations. It brings messages to the node that writes
 // them, and gives clients what was stored. Package history has the store itself.
 //
-// Every node has one line to the writer. Ops go up, answers and all changes come down. So a client
-// hears only of messages that are stored, and in the same order everywhere. DESIGN.md says more.
+// Every node has one line to the writer. Ops go up; answers come down, and the changes that the
+// node needs. So a client hears only of messages that are stored, and in the same order everywhere.
+// DESIGN.md says more.
 package keep
 
 import (

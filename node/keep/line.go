@@ -27,6 +27,7 @@ type line struct {
 	all bool // the store was founded when this node had clients, who get the first change, too
 
 	heard atomic.Pointer[heard]
+	wants wants
 
 	mu    sync.Mutex
 	open  map[uint64]*request // without an answer
@@ -51,6 +52,7 @@ const openBytes = 64 << 20
 
 func (l *line) init(k *Keeper) {
 	l.k, l.open, l.next, l.news = k, map[uint64]*request{}, 1, make(chan struct{}, 1)
+	l.wants.news = l.news
 	context.AfterFunc(k.ctx, func() { // nobody waits for an answer that cannot come any more
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -171,6 +173,8 @@ func (l *line) connect() error {
 		return fmt.Errorf("node %s does not write", to)
 	}
 	l.k.begins(welcome.Position)
+	l.wants.restart(welcome.Position)
+	defer l.wants.restart(0)
 	l.mu.Lock()
 	l.peer, l.next = to, l.last+1
 	for ref := range l.open {
@@ -199,7 +203,7 @@ func (l *line) dial(to wire.NodeID) (net.Conn, error) {
 		return nil, errors.New("no voter is known")
 	case l.k.cfg.Self:
 		here, there := net.Pipe()
-		if !l.k.group.Go(func() { l.k.writer.serve(there) }) {
+		if !l.k.group.Go(func() { l.k.writer.serve(there, true) }) {
 			return nil, net.ErrClosed
 		}
 		return here, nil
@@ -221,6 +225,9 @@ func (l *line) send(ctx context.Context, conn net.Conn, out *bufio.Writer) error
 			if err := writeBlock(out, frameRoom, []byte{map[bool]byte{false: 1}[full]}); err != nil {
 				return err
 			}
+		}
+		if err := l.wants.flush(out); err != nil {
+			return err
 		}
 		for ref, r := l.unsent(); r != nil; ref, r = l.unsent() {
 			if err := writeOp(out, ref, &r.op); err != nil {
@@ -267,7 +274,8 @@ func (w watched) Read(b []byte) (int, error) {
 
 // read handles answers and changes until the connection ends.
 func (l *line) read(in *bufio.Reader) error {
-	var c live
+	changes := arrivals{wants: &l.wants, dispatch: l.k.dispatch, skip: l.k.skip}
+	defer changes.reached(never)
 	for {
 		kind, body, err := readAny(in)
 		if err != nil {
@@ -291,12 +299,17 @@ func (l *line) read(in *bufio.Reader) error {
 				return err
 			}
 		case frameChange:
-			c = live{}
-			if err := c.Share(body); err != nil {
+			if err := changes.change(body); err != nil {
 				return err
 			}
-			l.k.dispatch(&c)
+		case frameProgress:
+			if err := changes.progress(body); err != nil {
+				return err
+			}
 		case frameAlive:
+			if l.k.revised() {
+				l.wants.selectOnly()
+			}
 		default:
 			return fmt.Errorf("a frame of type %d", kind)
 		}

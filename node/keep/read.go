@@ -16,7 +16,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	removed, stop := r.watchRemovals()
 	defer stop()
 	known := r.k.position.Load()
-	reply, err := r.ask(since, limit)
+	reply, proven, err := r.ask(since, limit)
 	if err != nil {
 		r.reached(since, true)
 		return err
@@ -27,7 +27,7 @@ func (r *Reader) read(since history.At, limit int) error {
 		}
 	}
 	if r.whole == 0 { // only the first answer to a sync may leave out old messages
-		r.whole = history.At(cmp.Or(known, r.k.position.Load(), 1))
+		r.whole = history.At(cmp.Or(max(known, uint64(proven)), r.k.position.Load(), 1))
 	}
 	news := r.followOnly(reply.Members)
 	for _, span := range reply.Spans {
@@ -56,8 +56,8 @@ func (r *Reader) reached(at history.At, more bool) {
 	r.at, r.missed = at, r.missed || more
 }
 
-// ask asks what the device has missed.
-func (r *Reader) ask(since history.At, limit int) (history.Reply, error) {
+// ask asks what the device has missed. The results are those of readProven.
+func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, error) {
 	id := r.s.Client()
 	q := history.Question{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true, Device: true}
 	if r.fresh {
@@ -68,31 +68,31 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
-	reply, err := r.k.readSince(ctx, q)
+	reply, proven, err := r.k.readSince(ctx, q)
 	if err == nil {
-		return reply, nil
+		return reply, proven, nil
 	}
 	select {
 	case <-r.s.Fenced():
-		return reply, errEnded
+		return reply, 0, errEnded
 	default:
 	}
 	r.k.log.Write(slog.LevelWarn, "sync", "a client waits for the messages that it missed; trying again", "client", id.String(), "err", err)
-	return reply, err
+	return reply, 0, err
 }
 
-// readSince is Read for a question whose Since is a position that a client has saved. Reply.Void is
-// also set if the position is ahead of the store. The reply's At is then below Since.
-func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Reply, error) {
+// readSince is readProven for a question whose Since is a position that a client has saved.
+// Reply.Void is also set if the position is ahead of the store. The reply's At is then below Since.
+func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
 	if q.Since > 0 && !k.stores() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
 		if _, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Renew}); err != nil {
-			return history.Reply{}, errNoWriter
+			return history.Reply{}, 0, errNoWriter
 		}
 	}
-	r, err := k.Read(ctx, q)
+	r, proven, err := k.readProven(ctx, q)
 	r.Void = r.Void || r.At < q.Since
-	return r, err
+	return r, proven, err
 }
 
 // passReply queues the heads and changes of a reply, and returns the last change that it has dealt

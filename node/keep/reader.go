@@ -94,6 +94,7 @@ func (k *Keeper) reader(s Session, groups Groups) *Reader {
 	}
 	r := &Reader{k: k, s: s, groups: groups, turn: make(chan struct{}, 1)}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
+	k.line.wants.add(changesOf(user))
 	return r
 }
 
@@ -106,14 +107,16 @@ func (k *Keeper) Expect(s Session, groups Groups) {
 	r.synced.Store(true)
 }
 
-// Closed forgets a session that has ended.
+// Closed forgets a session that has ended. It must follow Opened.
 func (k *Keeper) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
+	k.line.wants.remove(inboxOf(user))
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range k.readers[user] {
 		if r.s == s {
 			k.formers.close(r)
+			k.line.wants.remove(changesOf(user))
 		}
 	}
 	rest := slices.DeleteFunc(slices.Clone(k.readers[user]), func(r *Reader) bool { return r.s == s })
@@ -140,6 +143,9 @@ func (k *Keeper) begins(at history.At) {
 		r.askAgain()
 	}
 }
+
+// skip notes that no change up to at concerns a session here.
+func (k *Keeper) skip(at history.At) { k.position.Store(uint64(at)) }
 
 // Regranted makes a session that uses sync read its user's groups from the store again, so that it
 // follows those that it may now join. Regranted does not block.

@@ -2,7 +2,6 @@ package keep
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,10 +28,11 @@ type writer struct {
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
 	slots   chan struct{}
-	waiting atomic.Int64  // the cost of the ops in queue
-	awaited atomic.Uint64 // senders of the last batch who have sent nothing since; see bit
-	enough  chan struct{} // gets a token when a pause may end early; capacity 1
-	lines   sync.Map      // has each *served as a key
+	waiting atomic.Int64           // the cost of the ops in queue
+	awaited atomic.Uint64          // senders of the last batch who have sent nothing since; see bit
+	enough  chan struct{}          // gets a token when a pause may end early; capacity 1
+	lines   sync.Map               // has each *served as a key
+	fanout  atomic.Pointer[fanout] // of the last term in which this node wrote
 
 	unopened atomic.Pointer[postgres.Failure] // why the last attempt to open the database failed
 
@@ -135,9 +135,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		}
 		<-w.slots
 		close(stored)
-		for s := range w.lines.Range {
-			work.Wake(s.(*served).news)
-		}
+		w.wakeLines()
 	}
 	if c := w.k.copy.Load(); c != nil && len(ops) > 0 {
 		c.Append(ops, func(answers []history.Answer, err error) {
@@ -196,7 +194,7 @@ func (w *writer) accept() {
 		if err != nil {
 			return
 		}
-		if !w.k.group.Go(func() { w.serve(conn) }) {
+		if !w.k.group.Go(func() { w.serve(conn, false) }) {
 			_ = conn.Close()
 		}
 	}
@@ -204,10 +202,12 @@ func (w *writer) accept() {
 
 // served is the writer's end of a line.
 type served struct {
-	w    *writer
-	conn net.Conn
-	ctx  context.Context
-	end  context.CancelCauseFunc
+	w      *writer
+	conn   net.Conn
+	ctx    context.Context
+	end    context.CancelCauseFunc
+	local  bool
+	outlet *outlet
 
 	out *bufio.Writer // owned by the goroutine that feeds
 
@@ -234,10 +234,11 @@ func (s *served) hasRoom(room bool) {
 // lineOps is how many ops of one line may wait. The node at its other end holds the others.
 const lineOps = 1 << 14
 
-func (w *writer) serve(conn net.Conn) {
+// serve serves a connection to its end. A local one comes from this node.
+func (w *writer) serve(conn net.Conn, local bool) {
 	defer conn.Close()
 	s := &served{
-		w: w, conn: conn, out: bufio.NewWriterSize(patient{conn}, 64<<10),
+		w: w, conn: conn, local: local, out: bufio.NewWriterSize(patient{conn}, 64<<10),
 		news: make(chan struct{}, 1), room: make(chan struct{}, lineOps),
 	}
 	s.ctx, s.end = context.WithCancelCause(w.k.ctx)
@@ -277,7 +278,9 @@ func (w *writer) serve(conn net.Conn) {
 	if sendFrame(s.out, frameHello, &welcome) != nil || !leads {
 		return
 	}
-	for _, f := range []func() error{func() error { return s.feed(c, welcome.Position) }, func() error { return s.watch(c, term) }} {
+	s.outlet = w.outlet(c, term, welcome.Position, s.news)
+	defer s.outlet.close()
+	for _, f := range []func() error{s.feed, func() error { return s.watch(c, term) }} {
 		if !w.k.group.Go(func() { s.end(f()) }) {
 			return
 		}
@@ -353,43 +356,6 @@ func (s *served) watch(c *home, term uint64) error {
 // clients ask for what they missed.
 const maxBehind = 100_000
 
-// feed writes all changes behind a position, and the answers. Those of a batch share one write.
-func (s *served) feed(c *home, at history.At) (err error) {
-	s.w.lines.Store(s, nil)
-	defer s.w.lines.Delete(s)
-	work.Wake(s.news) // an answer may be there already
-	alive := time.NewTicker(aliveEvery)
-	defer alive.Stop()
-	for err == nil {
-		if at >= c.Last() {
-			select {
-			case <-s.news:
-			case <-alive.C:
-			case <-s.ctx.Done():
-				return context.Cause(s.ctx)
-			}
-		}
-		s.mu.Lock()
-		answers := s.answers
-		s.answers = nil
-		s.mu.Unlock()
-		var changes []history.Change
-		if changes, err = c.Feed(s.ctx, at); err != nil {
-			return err
-		}
-		for i := range changes {
-			_, at = writeChange(s.out, &changes[i]), changes[i].At
-		}
-		for i := range answers {
-			_ = writeAnswer(s.out, &answers[i])
-		}
-		s.writeRefusals()
-		_ = writeBlock(s.out, frameAlive, nil)
-		err = cmp.Or(s.out.Flush(), s.w.k.cutOff()) // Flush also returns the errors of earlier writes
-	}
-	return err
-}
-
 // read takes ops until the line ends.
 func (s *served) read(in *bufio.Reader) error {
 	for {
@@ -399,6 +365,12 @@ func (s *served) read(in *bufio.Reader) error {
 		}
 		if kind == frameRoom && len(body) == 1 {
 			s.hasRoom(body[0] == 1)
+			continue
+		}
+		if kind == frameWant || kind == frameUnwant || kind == frameOnly {
+			if err := s.outlet.read(kind, body); err != nil {
+				return err
+			}
 			continue
 		}
 		ref, op, err := readOp(body)

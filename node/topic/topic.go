@@ -49,10 +49,11 @@ type key interface {
 // when that ends, its sessions are closed, and clients join again when they log in again. All
 // methods are safe for concurrent use.
 type Registry[M key] struct {
-	propose Propose
-	count   atomic.Int64 // memberships
-	groups  groups
-	shards  [shardCount]shard[M]
+	propose  Propose
+	occupied func(t wire.Topic, occupied bool) // see OnOccupied
+	count    atomic.Int64                      // memberships
+	groups   groups
+	shards   [shardCount]shard[M]
 }
 
 // groups counts the groups of each tenant that have members here, or had some a moment ago.
@@ -105,7 +106,7 @@ type joining[M key] struct {
 
 // New returns an empty registry. Its Run must run too.
 func New[M key](propose Propose) *Registry[M] {
-	r := &Registry[M]{propose: propose, groups: groups{of: map[string]int{}}}
+	r := &Registry[M]{propose: propose, occupied: func(wire.Topic, bool) {}, groups: groups{of: map[string]int{}}}
 	for i := range r.shards {
 		r.shards[i].groups = &r.groups
 		r.shards[i].topics = map[wire.Topic]*entry[M]{}
@@ -114,6 +115,11 @@ func New[M key](propose Propose) *Registry[M] {
 	}
 	return r
 }
+
+// OnOccupied makes the registry call f when a topic gets its first member, before that Join is
+// answered, and when it loses its last one. f must not block or call the registry. Call OnOccupied
+// before the first Join.
+func (r *Registry[M]) OnOccupied(f func(t wire.Topic, occupied bool)) { r.occupied = f }
 
 func (r *Registry[M]) shard(t wire.Topic) *shard[M] { return &r.shards[t.HashID()%shardCount] }
 
@@ -141,6 +147,9 @@ func (r *Registry[M]) Join(t wire.Topic, m M, answered func(*wire.Error)) (inOrd
 		e.members = append(e.members, m)
 		e.snapshot = nil
 		sh.tellLocked(t, m, true)
+		if len(e.members) == 1 {
+			r.occupied(t, true)
+		}
 		if !known {
 			sh.topics[t] = e
 			sh.groups.add(t, 1)
@@ -236,6 +245,9 @@ func (r *Registry[M]) removeLocked(t wire.Topic, e *entry[M], m M) bool {
 	e.snapshot = nil
 	r.count.Add(-1)
 	r.shard(t).tellLocked(t, m, false)
+	if last == 0 {
+		r.occupied(t, false)
+	}
 	return true
 }
 

@@ -1,0 +1,109 @@
+package keep
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/history"
+)
+
+// interest names a set of changes that a node can ask the writer for. It is a hash. Two sets that
+// share one only cost traffic, because dispatch goes by names.
+type interest uint64
+
+// inboxOf stands for the direct messages to a user. Every session needs them.
+func inboxOf(user wire.ClientID) interest { return interest(user.Hash()) }
+
+// changesOf stands for everything else that a user's readers get, except for what groups say.
+func changesOf(user wire.ClientID) interest { return ^inboxOf(user) }
+
+// messagesOf stands for the messages of a group.
+func messagesOf(group wire.Topic) interest { return interest(group.HashID()) }
+
+func groupOf(c *history.Change) wire.Topic {
+	return wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
+}
+
+// audience says which nodes need a change: all, or those with one of the interests.
+type audience struct {
+	all       bool
+	interests []interest
+}
+
+// audienceOf must cover every session that dispatch gives c to. It appends the interests to buf.
+func audienceOf(c *history.Change, buf []interest) audience {
+	from := wire.ClientID{Tenant: c.Tenant, ID: c.From}
+	to := wire.ClientID{Tenant: c.Tenant, ID: c.To.Name}
+	inGroup := c.To.Kind == wire.ToGroup
+	switch c.Kind {
+	case 0: // deleted since
+		return audience{}
+	case history.Send:
+		if inGroup {
+			return audience{interests: append(buf, messagesOf(groupOf(c)))}
+		}
+		return audience{interests: append(buf, changesOf(from), inboxOf(to))}
+	case history.Recall, history.Forget:
+		if inGroup { // former members need these too, and they are rare
+			return audience{all: true}
+		}
+	case history.Read, history.Join, history.Leave, history.Erase:
+	default:
+		return audience{all: true}
+	}
+	buf = append(buf, changesOf(from))
+	if !inGroup {
+		buf = append(buf, changesOf(to))
+	}
+	return audience{interests: buf}
+}
+
+// never is after every change.
+const never = history.At(math.MaxUint64)
+
+// want is the body of frameWant. The node needs the changes of an interest that come after since,
+// and that were not yet stored at the time when.
+type want struct {
+	interest interest
+	since    history.At
+	when     time.Duration // by the writer's clock; 0: only since counts
+}
+
+// progress is the body of frameProgress. The node has received all that it needs up to at, and
+// the next frames continue from there. That may be before changes that it has received already.
+type progress struct {
+	at        history.At
+	confirmed uint64        // further wants that the following frames take into account
+	now       time.Duration // by the writer's clock
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+// readNumbers reads a frame that consists of count numbers, three at most.
+func readNumbers(body []byte, count int) (numbers [3]uint64, err error) {
+	if len(body) != 8*count {
+		return numbers, fmt.Errorf("a frame of %d bytes, want %d", len(body), 8*count)
+	}
+	for i := range count {
+		numbers[i] = binary.BigEndian.Uint64(body[8*i:])
+	}
+	return numbers, nil
+}
+
+func readWant(body []byte) (want, error) {
+	n, err := readNumbers(body, 3)
+	return want{interest(n[0]), history.At(n[1]), time.Duration(n[2])}, err
+}
+
+func readProgress(body []byte) (progress, error) {
+	n, err := readNumbers(body, 3)
+	return progress{history.At(n[0]), n[1], time.Duration(n[2])}, err
+}
