@@ -18,14 +18,15 @@ func (t Type) hot() bool {
 // stored returns the fields of a message that stand in front of its payload, and whether there are
 // any.
 func (f *Frame) stored() (Frame, bool) {
-	return Frame{Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Trace: f.Trace}, f.Seq|f.At|f.Time != 0 || len(f.Refs) > 0 || f.Trace != ""
+	present := f.Seq|f.At|f.Time != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0
+	return Frame{Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Trace: f.Trace, Replayed: f.Replayed}, present
 }
 
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
 func FrameSize(f *Frame) int {
 	n := LengthBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
 	if _, more := f.stored(); more {
-		n += 40 + len(f.Trace)
+		n += 44 + len(f.Trace)
 		for _, r := range f.Refs {
 			n += 20 + len(r.To)
 		}
@@ -55,10 +56,10 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	if f.Type == TypeResult {
 		h.instance, h.code, h.from = 0, f.Code, f.Node
 		dst = h.append(dst)
-		if f.RetryMS != 0 || f.Text != "" || f.Count != 0 || f.Missed != 0 || len(f.MissedIDs) != 0 || f.Seq|f.At != 0 || f.TokenMS != 0 {
+		if f.RetryMS != 0 || f.Text != "" || f.Count != 0 || f.Missed != 0 || len(f.MissedIDs) != 0 || f.Seq|f.At|f.Before != 0 || f.TokenMS != 0 {
 			dst = appendFields(dst, resultFields{
 				RetryMS: f.RetryMS, Text: f.Text, Count: f.Count, Missed: f.Missed, MissedIDs: f.MissedIDs, Seq: f.Seq, At: f.At,
-				TokenMS: f.TokenMS,
+				Before: f.Before, TokenMS: f.TokenMS,
 			})
 		}
 		return setLength(dst, start)
@@ -83,6 +84,7 @@ type resultFields struct {
 	MissedIDs []string `cbor:"30,keyasint,omitempty"`
 	Seq       uint64   `cbor:"34,keyasint,omitempty"`
 	At        uint64   `cbor:"35,keyasint,omitempty"`
+	Before    uint64   `cbor:"39,keyasint,omitempty"`
 	TokenMS   uint32   `cbor:"47,keyasint,omitempty"`
 }
 

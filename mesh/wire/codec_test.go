@@ -99,7 +99,7 @@ func TestFieldsBeforePayload(t *testing.T) {
 	if err := DecodeFrame(append(appendFields(body, fields), "hi"...), &f); err != nil {
 		t.Fatal(err)
 	}
-	want := Frame{Type: TypeSend, To: "bob", ID: 1, Keep: 1, Seq: fields.Seq, At: fields.At, Time: fields.Time, Refs: fields.Refs, Trace: fields.Trace, Payload: []byte("hi")}
+	want := Frame{Type: TypeSend, To: "bob", ID: 1, Keep: 1, Seq: fields.Seq, At: fields.At, Time: fields.Time, Refs: fields.Refs, Trace: fields.Trace, Replayed: 1, Payload: []byte("hi")}
 	if diff := cmp.Diff(want, f); diff != "" {
 		t.Error(diff)
 	}

@@ -15,7 +15,7 @@ package wire
 //	Login:         C → S  login     S → C  waiting, any number of times, then welcome or kick
 //	Steady state:  C → S  send, ack, join, leave, watch, unwatch, renew, ping, bye
 //	               S → C  deliver, result, leave, presence, members, pong, goaway, kick
-//	Stored:        C → S  sync, fetch, mark, recall    S → C  head, entry, mark, recall, reset
+//	Stored:        C → S  sync, fetch, list, mark, recall    S → C  head, entry, mark, recall, reset
 //	Blocking:      C → S  block, unblock, blocked      S → C  blocked
 //
 // Every frame from the server is a sign of life, and so is every frame from the client. An idle
@@ -27,9 +27,9 @@ const (
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, instance, refs, traceparent] · payload
-	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time] · payload
+	TypeDeliver Type = 5 // S → C  from, instance, id, epoch, [and all that send may have, seq, at, time, replayed] · payload
 	TypeAck     Type = 6 // C → S  instance, id: of a deliver with ack client
-	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms]
+	TypeResult  Type = 7 // S → C  id, code, [node, text, count, missed, missed_ids, retry_ms, seq, at, token_ms, before]
 
 	TypePing   Type = 8  // C → S  [background or foreground]
 	TypePong   Type = 9  // S → C  [clock]; JSON: [count], the size of the large frame that follows
@@ -46,8 +46,8 @@ const (
 
 	// Stored conversations. kind and to name one as this client sees it: by the other user or
 	// group.
-	TypeSync   Type = 18 // C → S  id, [at, limit, keep, first]; head and deliver frames follow, then a result with at
-	TypeHead   Type = 19 // S → C  to, [kind, seq, read, seen, count, first]
+	TypeSync   Type = 18 // C → S  id, [at, limit, keep, first, from_now]; head and deliver frames follow, then a result with at
+	TypeHead   Type = 19 // S → C  to, [kind, seq, read, seen, count, first]; in a list also id, at
 	TypeFetch  Type = 20 // C → S  id, to, [kind, before, after, first, refs_of, limit]; entry frames and a result follow
 	TypeEntry  Type = 21 // S → C  re: id of the fetch, and all that deliver has
 	TypeMark   Type = 22 // C → S  to, seq, id, [kind]: read up to there.  S → C  to, client, seq, at, [kind]
@@ -68,6 +68,11 @@ const (
 	TypeBlock   Type = 27 // C → S  to, id; a result follows
 	TypeUnblock Type = 28 // C → S  to, id; a result follows
 	TypeBlocked Type = 29 // C → S  id; blocked frames and a result follow.  S → C  id, ids
+
+	// A page of the user's conversations, the latest first; with to, only that one. Each is a head,
+	// and then its last message as an entry. The result has the before of the next page, if there is
+	// one. Send this only after a welcome with revision.
+	TypeList Type = 30 // C → S  id, [before, limit, kind, to]
 )
 
 // Revision counts the additions of frame types that clients send. A welcome has it, because a node
@@ -145,7 +150,7 @@ type Frame struct {
 	Time   uint64 `cbor:"36,keyasint,omitempty"` // when a message was stored, in milliseconds since 1970
 	Refs   []Ref  `cbor:"37,keyasint,omitempty"` // stored messages that this one passes on
 	RefsOf uint64 `cbor:"38,keyasint,omitempty"` // fetch: the messages that this message passes on
-	Before uint64 `cbor:"39,keyasint,omitempty"` // fetch: messages with lower numbers
+	Before uint64 `cbor:"39,keyasint,omitempty"` // fetch: messages with lower numbers; list: conversations with a lower at
 	After  uint64 `cbor:"40,keyasint,omitempty"` // fetch: messages with higher numbers
 	Limit  uint32 `cbor:"41,keyasint,omitempty"` // most messages of each conversation
 	Read   uint64 `cbor:"42,keyasint,omitempty"` // the client's user has read up to here
@@ -159,6 +164,9 @@ type Frame struct {
 	Addr    string `cbor:"48,keyasint,omitempty"` // the address that the node advertises for this transport
 
 	Revision uint32 `cbor:"55,keyasint,omitempty"` // welcome: see Revision; older nodes leave it out
+
+	Replayed Flag `cbor:"60,keyasint,omitempty"` // deliver: read from the store to catch up; the head before it has counted it
+	FromNow  Flag `cbor:"61,keyasint,omitempty"` // sync without at: begin at the login, and replay nothing earlier
 
 	// A ping with one of these says whether the user sees the application from now on. A session
 	// begins in the foreground.

@@ -78,6 +78,8 @@ var jsonFields = [...]struct {
 	{"token_ms", func(f *Frame) any { return &f.TokenMS }},
 	{"addr", func(f *Frame) any { return &f.Addr }},
 	{"revision", func(f *Frame) any { return &f.Revision }},
+	{"replayed", func(f *Frame) any { return &f.Replayed }},
+	{"from_now", func(f *Frame) any { return &f.FromNow }},
 	{"background", func(f *Frame) any { return &f.Background }},
 	{"foreground", func(f *Frame) any { return &f.Foreground }},
 }

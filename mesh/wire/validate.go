@@ -62,6 +62,8 @@ var typeRules = [...]struct {
 	TypeBlock:   {"block", true, false, []requiredField{needTo, needID}},
 	TypeUnblock: {"unblock", true, false, []requiredField{needTo, needID}},
 	TypeBlocked: {"blocked", true, true, []requiredField{needID}},
+
+	TypeList: {"list", true, false, []requiredField{needID}},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -124,7 +126,7 @@ func (f *Frame) Validate(fromClient bool) error {
 	}
 	rules := &typeRules[f.Type]
 	if fromClient && !rules.client {
-		return fmt.Errorf("%s: only servers send this; clients send login, send, ack, join, leave, watch, unwatch, sync, fetch, mark, recall, block, unblock, blocked, renew, ping or bye", f.Type)
+		return fmt.Errorf("%s: only servers send this; clients send login, send, ack, join, leave, watch, unwatch, sync, fetch, list, mark, recall, block, unblock, blocked, renew, ping or bye", f.Type)
 	}
 	if !fromClient && !rules.server {
 		return fmt.Errorf("%s: only clients send this", f.Type)
@@ -238,7 +240,7 @@ func (f *Frame) address() error {
 		if kind == ToService && f.Keep != 0 {
 			return errors.New("keep is allowed only for groups")
 		}
-	case TypeHead, TypeFetch, TypeMark, TypeRecall:
+	case TypeHead, TypeFetch, TypeList, TypeMark, TypeRecall:
 		if kind != ToClient && kind != ToUser && kind != ToGroup {
 			return fmt.Errorf("kind is %s: want client or group", kind)
 		}

@@ -134,6 +134,12 @@ func TestFrameVectors(t *testing.T) {
 		{"block a user", Frame{Type: TypeBlock, To: "mallory", ID: 10}},
 		{"ask who is blocked", Frame{Type: TypeBlocked, ID: 11}},
 		{"these users are blocked", Frame{Type: TypeBlocked, ID: 11, IDs: []string{"eve", "mallory"}}},
+		{"list the conversations", Frame{Type: TypeList, ID: 13, Limit: 1}},
+		{"a conversation of the list", Frame{Type: TypeHead, ID: 13, To: "alice", Count: 3, Seq: 412, At: 90210, Read: 409}},
+		{"its last message", Frame{Type: TypeEntry, To: "bob", From: "alice/phone", Instance: 5501, ID: 7, Re: 13, Seq: 412, At: 90210, Time: 1700000000000, Payload: []byte("hi")}},
+		{"another page follows", Frame{Type: TypeResult, ID: 13, Code: OK, Before: 90210}},
+		{"sync, but replay nothing from before the login", Frame{Type: TypeSync, ID: 1, FromNow: 1}},
+		{"a replayed message", Frame{Type: TypeDeliver, To: "bob", From: "alice/phone", Instance: 5501, ID: 7, Epoch: 43, Seq: 412, At: 90210, Time: 1700000000000, Replayed: 1, Payload: []byte("hi")}},
 		{"unblock a user", Frame{Type: TypeUnblock, To: "mallory", ID: 12}},
 	} {
 		if err := v.f.Validate(true); err != nil {

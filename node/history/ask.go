@@ -20,6 +20,8 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 		r.Changes, err = s.allRules()
 	case q.Past:
 		err = s.past(&q, &r)
+	case q.List:
+		err = s.list(&q, &r)
 	case q.Tops:
 		r.Heads, err = s.tops(&q)
 	case q.Usage:

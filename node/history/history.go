@@ -157,6 +157,13 @@ type Question struct {
 	// Most bounds the heads in the reply, or the members of a group; 0: no limit. Limit must be 0.
 	Most int `cbor:"15,keyasint,omitempty"`
 
+	// List asks for a page of the user's conversations in the falling order of Head.At: Most of those
+	// below Until, or of all if that is 0. With With, the page has only that conversation.
+	// Reply.Changes has their last messages in the same order, and Reply.More says that another page
+	// follows. Direct conversations without a message are left out.
+	List  bool `cbor:"50,keyasint,omitempty"`
+	Until At   `cbor:"51,keyasint,omitempty"`
+
 	// Device asks for all that a device with the position Since must learn: see Answer. Begun is
 	// where a new device began, for which earlier leaves and deletions mean nothing.
 	Device bool `cbor:"20,keyasint,omitempty"`
@@ -222,6 +229,9 @@ type Head struct {
 	First Seq `cbor:"6,keyasint,omitempty"`
 	// Left says that the user left the group after Question.Since. Only To is set then.
 	Left bool `cbor:"7,keyasint,omitempty"`
+	// At orders a list: that of the last message, or without one of the last change of the membership.
+	// Only replies to Question.List have it.
+	At At `cbor:"20,keyasint,omitempty"`
 }
 
 // Limits of a Reply.

@@ -27,6 +27,7 @@ func suite(t *testing.T, s history.Store) {
 	t.Run("large", func(t *testing.T) { testLarge(as("olivia"), as("peggy")) })
 	t.Run("whole", func(t *testing.T) { testWhole(as("walter"), as("wendy")) })
 	t.Run("rules", func(t *testing.T) { testRules(as("rupert"), as("sybil")) })
+	t.Run("list", func(t *testing.T) { testList(as("lea/phone"), as("mia"), as("ned")) })
 	t.Run("feed", func(t *testing.T) { testFeed(t, s, as("quentin")) })
 	t.Run("pushed", func(t *testing.T) {
 		as("victor").say("trent", "hello")

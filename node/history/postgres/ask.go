@@ -63,6 +63,8 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 		})
 	case q.Past:
 		r, err = s.past(ctx, &q)
+	case q.List:
+		r, err = s.list(ctx, &q)
 	case q.Tops:
 		r, err = s.tops(ctx, &q)
 	case q.Usage:
@@ -83,7 +85,7 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 			r.Void, err = s.skipped(ctx, q.Since)
 		}
 	}
-	if err == nil && r.At < known && !r.More {
+	if err == nil && r.At < known && (!r.More || q.List) {
 		err = history.ErrBehind // the address names a server that only reads along
 	}
 	return r, err
