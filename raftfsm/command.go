@@ -40,6 +40,7 @@ const (
 	KindRotate       Kind = 22 // Secret: every member has to replace it. For CAKey: CACert, the CAs to trust, newest first
 	KindBlock        Kind = 23 // Blocks: the names are added to the list of each user
 	KindUnblock      Kind = 24 // Blocks: the names are removed; without names, all of that user
+	KindGroupRules   Kind = 25 // GroupRules: all changes are made, or none
 )
 
 var kindNames = []string{
@@ -48,7 +49,7 @@ var kindNames = []string{
 	KindTokenRevoke: "token-revoke", KindSetSettings: "set-settings", KindFeatureLevel: "feature-level", KindRecover: "recover", KindNodeRole: "node-role", KindNodeDown: "node-down",
 	KindKeyCreate: "key-create", KindKeyRevoke: "key-revoke", KindNodeKeys: "node-keys",
 	KindBan: "ban", KindUnban: "unban", KindBansEnd: "bans-end", KindRotate: "rotate",
-	KindBlock: "block", KindUnblock: "unblock",
+	KindBlock: "block", KindUnblock: "unblock", KindGroupRules: "group-rules",
 }
 
 func (k Kind) known() bool { return k >= KindInit && int(k) < len(kindNames) }
@@ -89,6 +90,7 @@ type Command struct {
 	Secret      Secret           `cbor:"29,keyasint,omitempty"`
 	Inherited   Inherited        `cbor:"30,keyasint,omitzero"`
 	Blocks      []BlockList      `cbor:"31,keyasint,omitempty"`
+	GroupRules  []GroupRule      `cbor:"32,keyasint,omitempty"`
 }
 
 // OpKind names an op of a batch. Numbers are append-only.
@@ -175,7 +177,7 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
-	case c.Kind == KindRecover && c.Seq != 0, c.Kind == KindBlock, c.Kind == KindUnblock:
+	case c.Kind == KindRecover && c.Seq != 0, c.Kind == KindBlock, c.Kind == KindUnblock, c.Kind == KindGroupRules:
 		return RevisionFeatureLevel
 	case c.Kind == KindSetSettings && c.Inherited != (Inherited{}):
 		return RevisionFeatureLevel
@@ -359,6 +361,8 @@ func (c *Command) checkFields() error {
 		return c.Ban.check()
 	case KindBlock, KindUnblock:
 		return c.checkBlocks()
+	case KindGroupRules:
+		return c.checkGroupRules()
 	case KindRotate:
 		if c.Secret < AdminToken || c.Secret > CAKey || (c.Secret == CAKey) != (len(c.CACert) > 0) || len(c.CACert) > maxCACert {
 			return fmt.Errorf("secret %d with CA certificates of %d bytes", c.Secret, len(c.CACert))

@@ -45,6 +45,7 @@ func sampleCommands() []*Command {
 		{Kind: KindBan, Ban: Ban{Client: wire.ClientID{Tenant: "t", ID: "u"}, EndsUnix: 7, Reason: "spam"}},
 		{Kind: KindUnban, Ban: Ban{Client: wire.ClientID{ID: "u/d"}}},
 		{Kind: KindBansEnd, ExpiresUnix: 7},
+		{Kind: KindGroupRules, GroupRules: []GroupRule{{Tenant: "t", Group: "g", User: "u", Flags: GroupMuted, Clear: GroupWriter}}},
 		{Kind: KindInit, ClusterID: 1, Level: 4, HashKey: 5},
 	}
 }

@@ -16,6 +16,8 @@ const (
 	HistoryFounded   EventKind = 8  // Settings.History was set
 	TopicChanged     EventKind = 9  // Topic: a node now holds it, or no longer does
 	BlocksChanged    EventKind = 10 // Route.Client: the user whose BlockList may have changed
+
+	GroupAccessChanged EventKind = 11 // Topic: the Tenant and Group of a GroupRule whose access may have changed
 )
 
 // Event is one change of the table. Index is the entry that made it. For Resync, it is the entry of

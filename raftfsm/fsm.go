@@ -57,7 +57,8 @@ type FSM struct {
 	failed  atomic.Pointer[error]
 	mark    atomic.Pointer[View] // the table at the last marked entry; see TakeMark
 
-	hasBlocks atomic.Bool // see HasBlocks
+	hasBlocks atomic.Bool                // see HasBlocks
+	groups    atomic.Pointer[GroupRules] // those of the table, for readers without a lock
 }
 
 // paddedLock fills a cache line, so that look-ups in different stripes do not slow each other down.
@@ -146,6 +147,7 @@ func (f *FSM) lockAll() {
 func (f *FSM) unlockAll() {
 	f.hash.Store(uint64(f.table.HashKey))
 	f.hasBlocks.Store(f.table.blocks.count > 0)
+	f.groups.Store(f.table.groups)
 	for i := range f.stripes {
 		f.stripes[i].Unlock()
 	}

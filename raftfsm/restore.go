@@ -192,6 +192,8 @@ func (sr *snapshotReader) readChunk(kind byte, payload []byte) error {
 		return readList(sr, payload, func(b Ban) { t.bans = append(t.bans, b) })
 	case chunkBlocks:
 		return readList(sr, payload, func(l BlockList) { t.setBlocked(l.User, l.Blocked) })
+	case chunkGroupRules:
+		return readList(sr, payload, func(r GroupRule) { t.groups = t.groups.with([]GroupRule{r}) })
 	default:
 		return damaged("chunk of unknown kind %d", kind)
 	}
@@ -250,7 +252,8 @@ func (sr *snapshotReader) readTrailer(payload []byte) error {
 	}
 	h, t := sr.header, sr.t
 	if end.Chunks != sr.chunks || end.Routes != sr.routes || end.Topics != sr.topics || h.Topics != sr.topics || h.Routes != sr.routes || h.Nodes != len(t.nodes) ||
-		h.Tokens != len(t.tokens) || h.Keys != len(t.keys) || h.Bans != len(t.bans) || h.Removed != len(t.removed) || h.Blocks != t.blocks.count {
+		h.Tokens != len(t.tokens) || h.Keys != len(t.keys) || h.Bans != len(t.bans) || h.Removed != len(t.removed) ||
+		h.Blocks != t.blocks.count || h.GroupRules != t.groups.Len() {
 		return damaged("it has %d routes, %d holders of topics and %d nodes, and claims %d, %d and %d",
 			sr.routes, sr.topics, len(t.nodes), h.Routes, h.Topics, h.Nodes)
 	}

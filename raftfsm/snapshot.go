@@ -13,9 +13,9 @@ import (
 )
 
 // A snapshot is: magic (8 bytes) · format version (2, big-endian) · chunks. The chunks are one
-// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks and one trailer.
-// Nothing may follow. Version 2 added topics. It is written only after TopicFeatureLevel is agreed, so that
-// older members can read the snapshots before.
+// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks, rules for groups and
+// one trailer. Nothing may follow. Version 2 added topics. It is written only after
+// TopicFeatureLevel is agreed, so that older members can read the snapshots before.
 //
 //	chunk: kind (1 byte) · length of the payload (4, big-endian) · payload · CRC-32C (4)
 //
@@ -36,6 +36,8 @@ const (
 	chunkKeys    = 8  // comes before the trailer, from KeyFeatureLevel on
 	chunkBans    = 9  // comes before the trailer, from TrustFeatureLevel on
 	chunkBlocks  = 10 // comes before the trailer, from RevisionFeatureLevel on
+
+	chunkGroupRules = 11 // comes before the trailer, from RevisionFeatureLevel on
 
 	routesChunk = 64 << 10  // a chunk of routes or topics is written once it has this many bytes
 	maxChunk    = 512 << 10 // the largest chunk is a node with the results of a full batch
@@ -62,6 +64,8 @@ type snapshotHeader struct {
 	Keys    int    `cbor:"8,keyasint,omitempty"`
 	Bans    int    `cbor:"9,keyasint,omitempty"`
 	Blocks  int    `cbor:"10,keyasint,omitempty"`
+
+	GroupRules int `cbor:"11,keyasint,omitempty"`
 }
 
 type snapshotNode struct {
@@ -141,7 +145,7 @@ func (v *View) WriteSnapshot(w io.Writer) error {
 	} else {
 		cw.begin(snapshotVersion)
 	}
-	cw.value(chunkHeader, snapshotHeader{v.meta, v.Index, len(v.members), len(v.tokens), len(v.removed), v.rows, v.holds, len(v.keys), len(v.bans), v.blocks.count})
+	cw.value(chunkHeader, snapshotHeader{v.meta, v.Index, len(v.members), len(v.tokens), len(v.removed), v.rows, v.holds, len(v.keys), len(v.bans), v.blocks.count, v.groups.Len()})
 	ordinals := make(map[wire.NodeID]uint32, len(v.members))
 	for i := range v.members {
 		m := &v.members[i]
@@ -156,6 +160,9 @@ func (v *View) WriteSnapshot(w io.Writer) error {
 	writeList(cw, chunkBans, v.bans)
 	for part := range SplitBlockLists(v.BlockLists()) {
 		cw.value(chunkBlocks, part)
+	}
+	for part := range SplitGroupRules(v.groups.All()) {
+		cw.value(chunkGroupRules, part)
 	}
 	cw.value(chunkTrailer, snapshotTrailer{cw.chunks + 1, routes, topics})
 	if cw.err != nil {

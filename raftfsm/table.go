@@ -17,6 +17,7 @@ type Table struct {
 	keys    map[string]APIKey
 	bans    bans
 	blocks  blocks
+	groups  *GroupRules
 
 	owners  owners
 	stripes [stripes]stripe
@@ -162,6 +163,8 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.block(c.Blocks)
 	case KindUnblock:
 		return t.unblock(c.Blocks)
+	case KindGroupRules:
+		return t.changeGroupRules(c.GroupRules)
 	case KindSetSettings:
 		var events []Event
 		if len(t.Settings.History) == 0 && len(c.Settings.History) > 0 {

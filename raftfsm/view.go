@@ -20,6 +20,7 @@ type View struct {
 	keys    []APIKey // by id
 	bans    bans
 	blocks  blocks
+	groups  *GroupRules
 	owners  []owner
 	counts  []int // rows by owner
 	rows    int   // without void rows
@@ -39,7 +40,7 @@ func (t *Table) Grab(index uint64) *View {
 	v := &View{
 		Index: index, meta: t.meta, rows: t.rows - t.owners.void,
 		owners: slices.Clone(t.owners.list), counts: slices.Clone(t.owners.rows), tokens: byKey(t.tokens), keys: byKey(t.keys), bans: t.bans,
-		blocks: t.blocks,
+		blocks: t.blocks, groups: t.groups,
 	}
 	for _, m := range byKey(t.nodes) {
 		v.members = append(v.members, *m)
@@ -121,6 +122,9 @@ func (v *View) Hash() uint64 {
 		add(v.bans)
 	}
 	for part := range SplitBlockLists(v.BlockLists()) {
+		add(part)
+	}
+	for part := range SplitGroupRules(v.groups.All()) {
 		add(part)
 	}
 	if v.holds > 0 { // likewise for topics

@@ -43,6 +43,8 @@ const (
 	CallApplied CallKind = 40 // node → node: answer once your table has applied this index
 	CallRecent  CallKind = 41 // node → node: what were your numbers during the last hour?
 
+	CallFenceGroups CallKind = 42 // node → node: take excluded users out of these groups
+
 	CallBackground CallKind = 45 // writer → owner: which of these sessions are in the background?
 )
 
