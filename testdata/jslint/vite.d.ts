@@ -1,0 +1,4 @@
+// What the app of the tutorial uses of Vite.
+interface ImportMeta {
+  readonly env: { readonly DEV: boolean };
+}
