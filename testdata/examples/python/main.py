@@ -7,7 +7,9 @@ Prints what the client receives, and reads one command per line:
   stay GROUP, quit GROUP             begin or end a persistent membership"""
 
 import asyncio
+import contextlib
 import sys
+import threading
 from pathlib import Path
 
 from client import Client, EndedError, Frame, Position
@@ -26,7 +28,7 @@ def show(frame: Frame) -> None:
             print(f"no longer in #{frame['to']}", flush=True)
 
 
-async def execute(client: Client, line: str) -> str:
+async def execute(client: Client, line: str) -> None:
     match line.split(" ", 2):
         case ["send" | "keep" as verb, to, text]:
             kind = "group" if to.startswith("#") else "client"
@@ -36,16 +38,18 @@ async def execute(client: Client, line: str) -> str:
         case ["leave" | "quit" as verb, group]:
             result = await client.leave(group, keep=verb == "quit")
         case _:
-            return "unknown command"
-    return f"result: {result['reason']}"
+            print("unknown command", flush=True)
+            return
+    print("result:", result["reason"], flush=True)
 
 
-async def read_commands(client: Client) -> None:
-    lines = asyncio.StreamReader(limit=32 << 20)
-    loop = asyncio.get_running_loop()
-    await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-    async for line in lines:
-        print(await execute(client, line.decode().rstrip("\r\n")), flush=True)
+def read_commands(client: Client, running: asyncio.Task[None]) -> None:
+    """Runs in a thread, because asyncio cannot read every kind of standard input."""
+    loop = running.get_loop()
+    with open(sys.stdin.fileno(), encoding="utf-8", errors="replace", closefd=False) as lines:
+        for line in lines:
+            asyncio.run_coroutine_threadsafe(execute(client, line.rstrip("\n")), loop).result()
+    loop.call_soon_threadsafe(running.cancel)
 
 
 async def main(client_id: str, token_file: str, position_file: str, *urls: str) -> None:
@@ -53,8 +57,10 @@ async def main(client_id: str, token_file: str, position_file: str, *urls: str) 
         return Path(token_file).read_text().strip()
 
     client = Client(list(urls), client_id, token, Position(Path(position_file)), show)
-    tasks = [asyncio.create_task(client.run()), asyncio.create_task(read_commands(client))]
-    await next(asyncio.as_completed(tasks))  # asyncio.run cancels the other task
+    running = asyncio.create_task(client.run())
+    threading.Thread(target=read_commands, args=(client, running), daemon=True).start()
+    with contextlib.suppress(asyncio.CancelledError):  # the end of the input, or Ctrl-C
+        await running
 
 
 if __name__ == "__main__":
