@@ -166,7 +166,9 @@ func (n *Node) makeParts() (err error) {
 	n.trace.Spans = trace.NewSpans(n.cfg.Spans, n.name, n.log)
 	n.router = n.newRouter()
 	n.presence = presence.New(n.ctx, presence.Config{
-		Table: n.fsm, Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged), Open: n.openMembers, Refresh: n.refresh, Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
+		Table: n.fsm, Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged, raftfsm.BlocksChanged),
+		Blocks: n.fsm, Open: n.openMembers, Refresh: n.refresh,
+		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
 	})
 	if n.mesh, err = mesh.New(mesh.Config{
 		Bind: n.cfg.Mesh.Bind, Listen: n.cfg.Host.ListenPacket, Identity: n.self.Identity(), ResetKey: n.dir.ResetKey(), Banished: n.banished,

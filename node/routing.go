@@ -29,6 +29,7 @@ func (n *Node) newRouter() *route.Router {
 		MaxBytes:    n.cfg.PendingMax,
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,
+		Blocks:      n.fsm.Blocks,
 	})
 }
 

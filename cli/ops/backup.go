@@ -18,9 +18,9 @@ import (
 func newBackupCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "backup FILE", Short: "Write all that outlives the nodes to a file", Args: kit.Args(1, "FILE"),
-		Long: `Backup writes the settings, the API keys, the bans, the lasting members of groups and the stored
-conversations as they are at this moment, while the cluster goes on. An existing FILE is replaced
-once the new backup is complete and on the disk.
+		Long: `Backup writes the settings, the API keys, the bans, the blocks, the lasting members of groups
+and the stored conversations as they are at this moment, while the cluster goes on. An existing
+FILE is replaced once the new backup is complete and on the disk.
 
 FILE contains all messages, and is not encrypted. It contains no credentials: only the hashes of API
 keys, and the public halves of login keys.
@@ -124,7 +124,7 @@ What was undone since the backup comes back: revoked API keys, lifted bans and f
 A damaged file changes nothing. Each node needs free disk space of three times the size of FILE.
 
 With --replace, the cluster need not be empty. Its stored conversations are lost, and those of FILE
-take their place. Its other API keys and bans stay. In the cluster that made the backup, --replace
+take their place. Its other API keys, bans and blocks stay. In the cluster that made the backup, --replace
 brings back only the conversations, with the rules of "store keep". Clients stay connected. They do
 not hear of messages that are gone.
 

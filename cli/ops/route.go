@@ -134,11 +134,18 @@ func newRouteStatsCmd(a *kit.App) *cobra.Command {
 func newRouteKickCmd(a *kit.App) *cobra.Command {
 	var reason string
 	c := kit.AboutClient(&cobra.Command{
-		Use: "kick CLIENT", Short: "Disconnect a client and tell it not to reconnect", ValidArgsFunction: a.CompleteClients(1),
+		Use: "kick CLIENT", Short: "Disconnect a client and tell it not to reconnect",
+		Long: `Kick closes the client's session. The id of a user, such as bob, also stands for all devices of
+that user, such as bob/phone. The client may log in again; "route ban" prevents that.`,
+		ValidArgsFunction: a.CompleteClients(1),
 	}, func(ctx context.Context, id wire.ClientID) error {
 		return kit.Show(ctx, a, func(c *admin.Client, ctx context.Context) (admin.KickResult, error) {
 			return c.Kick(ctx, id, reason)
 		}, func(r admin.KickResult) {
+			if r.Count > 1 {
+				a.Printf("%s was kicked: %d sessions were closed\n", id.String(), r.Count)
+				return
+			}
 			a.Printf("%s was kicked: it was on %s at epoch %d\n", id.String(), r.Node, r.Epoch)
 		})
 	})

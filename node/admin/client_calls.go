@@ -185,7 +185,7 @@ func (c *Client) CheckRoutes(ctx context.Context, fix bool) (CheckResult, error)
 
 // Clients.
 
-// Kick closes a client's session.
+// Kick closes a client's session. The id of a user stands for all devices of that user.
 func (c *Client) Kick(ctx context.Context, client wire.ClientID, reason string) (KickResult, error) {
 	in := KickRequest{Tenant: client.Tenant, Reason: reason}
 	return postOnce[KickResult](ctx, c, "/v1/routes/"+segment(client.ID)+"/kick", in)

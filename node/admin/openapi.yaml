@@ -229,6 +229,24 @@ components:
           minimum: 0
           type: integer
       type: object
+    BlockList:
+      additionalProperties: false
+      description: BlockList names the users whom one user blocks.
+      properties:
+        blocked:
+          description: sorted
+          items:
+            type: string
+          type: array
+        tenant:
+          type: string
+        user:
+          type: string
+      required:
+        - blocked
+        - tenant
+        - user
+      type: object
     Caller:
       additionalProperties: false
       description: Caller says what the token or API key of a call may do.
@@ -859,10 +877,14 @@ components:
       type: object
     KickResult:
       additionalProperties: false
-      description: KickResult names the session that was closed.
+      description: KickResult names the session that was closed. Of a user's sessions it names the one with the user's own id, or else the newest.
       properties:
         client:
           type: string
+        count:
+          description: sessions that were closed
+          minimum: 0
+          type: integer
         epoch:
           pattern: ^[0-9]+$
           type: string
@@ -2727,7 +2749,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Settings, keys, bans and stored conversations, as one stream
+      summary: Settings, keys, bans, blocks and stored conversations, as one stream
       x-scope: admin
     put:
       parameters:
@@ -4093,7 +4115,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Close a client's session
+      summary: Close the session of a device, or all sessions of a user
       x-scope: kick
   /v1/routes/check:
     post:
@@ -4651,6 +4673,138 @@ paths:
           $ref: '#/components/responses/Unavailable'
       summary: 'What becomes of the messages from and to a client, of its logins and their ends: one TraceStep a line, for some seconds. The last line, event end, says why the trace ends'
       x-scope: trace
+  /v1/users/{user}/blocks:
+    get:
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/BlockList'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: The users whom a user blocks
+      x-scope: kick
+  /v1/users/{user}/blocks/{with}:
+    delete:
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: with
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: End a block, if there is one
+      x-scope: kick
+    put:
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: with
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Make a user block another one, on every node
+      x-scope: kick
   /v1/users/{user}/conversations:
     get:
       parameters:

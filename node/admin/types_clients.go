@@ -97,12 +97,14 @@ type KickRequest struct {
 	Reason string `json:"reason"`
 }
 
-// KickResult names the session that was closed.
+// KickResult names the session that was closed. Of a user's sessions it names the one with the
+// user's own id, or else the newest.
 type KickResult struct {
 	Client string     `json:"client"`
 	Tenant string     `json:"tenant"`
 	Node   string     `json:"node"`
 	Epoch  wire.Epoch `json:"epoch,string"`
+	Count  uint32     `json:"count,omitzero"` // sessions that were closed
 }
 
 // BanRequest says for how long a client is banned, and why.

@@ -28,8 +28,9 @@ type watch struct {
 	told map[string]Presence // owned by the goroutine that called
 	wake chan struct{}       // capacity 1
 
-	changed []Presence // not reported yet; the last state of each id
-	err     error      // the cluster refused
+	changed   []Presence // not reported yet; the last state of each id
+	unblocked []string   // ids among changed whose offline state came from a block that has ended
+	err       error      // the cluster refused
 }
 
 // Watch reports to f which of ids are online: first the present state of each, then every change.
@@ -38,8 +39,9 @@ type watch struct {
 // survives reconnects.
 //
 // f runs on the caller's goroutine. The states of one id come in order: epochs never fall, and an
-// online state never follows the offline state of its epoch. If an id changes several times while f
-// runs, f gets the latest state only. All calls together may watch wire.MaxWatches ids.
+// online state never follows the offline state of its epoch, unless a block has ended. If an id
+// changes several times while f runs, f gets the latest state only.
+// All calls together may watch wire.MaxWatches ids.
 func (c *Client) Watch(ctx context.Context, ids []string, f func(Presence)) error {
 	for _, id := range ids {
 		if err := (wire.ClientID{ID: id}).Validate(); err != nil {
@@ -79,7 +81,12 @@ func (c *Client) watch(ctx context.Context, w *watch, f func(Presence)) error {
 		}
 		c.mu.Lock()
 		changed, err := w.changed, w.err
-		w.changed = nil
+		for _, id := range w.unblocked {
+			if !w.told[id].Online {
+				delete(w.told, id)
+			}
+		}
+		w.changed, w.unblocked = nil, nil
 		c.mu.Unlock()
 		for _, p := range changed {
 			if w.news(&p) {
@@ -191,6 +198,9 @@ func (c *Client) saw(s *session, f *wire.Frame) {
 	for w := range c.watches {
 		if _, named := slices.BinarySearch(w.ids, p.Client); !named && (f.To == "" || w.list == "") {
 			continue
+		}
+		if f.First != 0 && !slices.Contains(w.unblocked, p.Client) {
+			w.unblocked = append(w.unblocked, p.Client)
 		}
 		if i := slices.IndexFunc(w.changed, func(old Presence) bool { return old.Client == p.Client }); i >= 0 {
 			w.changed[i] = p

@@ -31,6 +31,7 @@ type session struct {
 	node       string
 	own        string // the address that the node advertises; older nodes name none
 	renews     bool   // the node takes renew frames
+	revision   uint32 // of the node, see wire.Revision
 	idle       time.Duration
 	maxPayload int
 	groups     []string // that the login named
@@ -200,6 +201,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 			s.hearClock(f)
 			s.epoch, s.node = f.Epoch, strings.Clone(f.Node)
 			s.own, s.renews = strings.Clone(f.Addr), f.TokenMS != 0
+			s.revision = f.Revision
 			s.tokenEnds = s.c.tokenEnd(f)
 			s.c.sender.Store(f.Instance)
 			s.idle = max(time.Duration(f.IdleMS)*time.Millisecond, minIdle)
@@ -229,6 +231,8 @@ func (s *session) handle(f *wire.Frame) *ending {
 		s.c.settle(s, f)
 	case wire.TypeMembers:
 		s.c.sawMembers(s, f)
+	case wire.TypeBlocked:
+		s.c.sawBlocked(s, f)
 	case wire.TypePresence:
 		s.c.saw(s, f)
 	case wire.TypeHead, wire.TypeMark, wire.TypeRecall:

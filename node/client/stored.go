@@ -158,6 +158,7 @@ type page struct {
 	id       uint64  // of the fetch
 	with     Address // zero: the messages are of several conversations
 	messages []Message
+	blocked  []string // the answer to a blocked frame
 }
 
 // Page says which messages of a conversation History returns.
@@ -174,24 +175,33 @@ type Page struct {
 // History returns stored messages of a conversation in their order. One History runs at a time;
 // others wait.
 func (c *Client) History(ctx context.Context, with Address, p Page) ([]Message, error) {
+	f := wire.Frame{
+		Type: wire.TypeFetch, Kind: with.kind, To: with.to, Before: p.Before, After: p.After, Limit: uint32(p.Limit), RefsOf: p.PassedOn,
+	}
+	if p.Forward {
+		f.First = 1
+	}
+	if p.PassedOn != 0 {
+		with = Address{}
+	}
+	got, err := c.fetch(ctx, f, with)
+	return got.messages, err
+}
+
+// fetch is ask for a frame that other frames answer before its result. One runs at a time.
+func (c *Client) fetch(ctx context.Context, f wire.Frame, with Address) (*page, error) {
+	got := &page{with: with}
 	select {
 	case c.fetching <- struct{}{}:
 		defer func() { <-c.fetching }()
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return got, context.Cause(ctx)
 	}
-	got := &page{}
-	if p.PassedOn == 0 {
-		got.with = with
-	}
-	err := c.ask(ctx, wire.Frame{
-		Type: wire.TypeFetch, Kind: with.kind, To: with.to, Before: p.Before, After: p.After, Limit: uint32(p.Limit), RefsOf: p.PassedOn,
-		First: map[bool]uint64{true: 1}[p.Forward],
-	}, got)
+	err := c.ask(ctx, f, got)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.page = nil
-	return got.messages, err
+	return got, err
 }
 
 // ask sends a frame as soon as there is a session, and returns when the cluster has answered. It
@@ -209,12 +219,17 @@ func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 			defer c.mu.Unlock()
 			return c.ended
 		}
+		if err := unknownAt(c.cur, f.Type); err != nil {
+			c.mu.Unlock()
+			return err
+		}
 		connected := c.cur != nil
 		if !connected {
 			answer <- nil
 		} else {
 			if into != nil {
-				into.id, into.messages, c.page = c.counter+1, nil, into
+				*into = page{id: c.counter + 1, with: into.with}
+				c.page = into
 			}
 			c.controlLocked(c.cur, f, func(r *wire.Frame) {
 				if r != nil {

@@ -38,6 +38,7 @@ func (s *Session) end(why *wire.Error) {
 	defer s.g.wg.Done()
 	s.Close(why.Code, why.Text)
 	<-s.fenced
+	s.blocking.end()
 	if s.phase != handshaking {
 		s.g.cfg.Backend.Closed(s)
 	}
@@ -146,6 +147,9 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		node.Watch(s, f)
 	case wire.TypeUnwatch:
 		node.Watch(s, f)
+	case wire.TypeBlock, wire.TypeUnblock, wire.TypeBlocked:
+		s.pace()
+		s.block(f)
 	case wire.TypeRenew:
 		s.renew(f)
 	case wire.TypeBye:

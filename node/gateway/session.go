@@ -49,6 +49,7 @@ type Session struct {
 	// Owned by the read goroutine.
 	meter    *meter        // set if tenant is
 	renewals *rate.Limiter // nil before the first renewal
+	blocking *blocking     // nil before the first frame about blocks
 
 	grants atomic.Pointer[auth.Grants] // written by the read goroutine
 
@@ -164,7 +165,7 @@ func (s *Session) Open(epoch wire.Epoch) {
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
 		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Addrs: s.g.alternatives(s.Transport()),
 	}
-	f.Addr = s.g.advertised(s.Transport())
+	f.Addr, f.Revision = s.g.advertised(s.Transport()), wire.Revision
 	if s.namedByToken {
 		f.Client = s.client.ID
 	}

@@ -29,7 +29,7 @@ const (
 	backupMagic   = "imrtbkup"
 	backupVersion = 1
 	backupStart   = len(backupMagic) + 2 + 4 + 4
-	maxHead       = 64 << 20 // more than the most keys and bans need
+	maxHead       = 1 << 30 // more than the most keys, bans and blocks need
 )
 
 // backupHead is what the routing table contributes to a backup. It has no secret, only hashes and
@@ -43,6 +43,8 @@ type backupHead struct {
 	APIKeys       []raftfsm.APIKey `cbor:"6,keyasint,omitempty"`
 	Bans          []raftfsm.Ban    `cbor:"7,keyasint,omitempty"`
 	Conversations int64            `cbor:"8,keyasint,omitempty"` // bytes behind the head
+
+	Blocks []raftfsm.BlockList `cbor:"9,keyasint,omitempty"` // from raftfsm.RevisionFeatureLevel on
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -108,6 +110,7 @@ func (o *Ops) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	h := backupHead{
 		Cluster: o.Table.ClusterID(), Generation: o.Table.Generation(), FeatureLevel: o.Table.FeatureLevel(), Settings: o.Table.Settings(),
 		LoginKeys: o.Table.LoginKeys(), APIKeys: o.Table.APIKeys(), Bans: o.Table.Bans(), Conversations: size,
+		Blocks: o.Table.Grab().BlockLists(),
 	}
 	// Login tokens outlive the cluster. Admin tokens do not.
 	h.Settings.Inherited = o.Member.Inherited()
@@ -214,6 +217,9 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 	if len(o.Table.Bans()) > 0 {
 		has = append(has, "bans")
 	}
+	if o.Table.HasBlocks() {
+		has = append(has, "blocks")
+	}
 	if h.Conversations > 0 && slices.ContainsFunc(o.Keeper.Nodes(ctx), func(c keep.Copy) bool { return c.Changes > 0 }) {
 		has = append(has, "stored conversations")
 	}
@@ -224,7 +230,7 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 		WithHint("restore into a new cluster, whose nodes start with empty data folders. To replace what this one has, or to repeat an interrupted restore, add --replace")
 }
 
-// restoreTable brings back settings, keys and bans. Every command may be repeated.
+// restoreTable brings back settings, keys, bans and blocks. Every command may be repeated.
 func (o *Ops) restoreTable(ctx context.Context, h *backupHead) error {
 	up := o.upNodes()
 	if h.Cluster != o.Table.ClusterID() {
@@ -241,6 +247,9 @@ func (o *Ops) restoreTable(ctx context.Context, h *backupHead) error {
 	}
 	for _, b := range h.Bans {
 		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
+	}
+	for part := range raftfsm.SplitBlockLists(h.Blocks) {
+		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBlock, Blocks: part})
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(64)

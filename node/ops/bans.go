@@ -25,11 +25,20 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 	if ttl > 0 {
 		b.EndsUnix = time.Now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 	}
-	if _, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b}); err != nil {
+	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
+	if err != nil {
 		return admin.Ban{}, err
 	}
+	deadline := clock.Now() + answerWait
+	if o.Table.FeatureLevel() >= raftfsm.RevisionFeatureLevel {
+		// The node that sends kept events must know. One that does not answer delays the call no
+		// longer than its sessions do.
+		wait, cancel := context.WithTimeout(ctx, answerWait)
+		defer cancel()
+		_ = o.everywhere(wait, r.Index)
+	}
 	out := banInfo(b)
-	for deadline := clock.Now() + answerWait; ; {
+	for {
 		out.Connected = nil
 		for _, d := range o.Table.Devices(client, nil) {
 			if _, banned := o.Table.Ban(d.Client); banned {

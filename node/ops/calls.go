@@ -92,6 +92,7 @@ func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallGroupMembers, wire.Answer(o.membersHere))
 	o.Mesh.Handle(wire.CallCloseGroup, wire.Answer(o.closeHere))
 	o.Mesh.Handle(wire.CallTrace, wire.Answer(o.traceHere))
+	o.Mesh.Handle(wire.CallApplied, wire.Answer(o.applied))
 }
 
 // answerWait is the time limit for answers of other nodes.

@@ -2,60 +2,49 @@ package ops
 
 import (
 	"context"
-	"fmt"
-	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/auth"
+	"imroute/raftfsm"
 )
 
+// kicksAtOnce bounds the sessions of one user that are closed at the same time.
+const kicksAtOnce = 32
+
+// Kick closes the session of a device, or those of all devices of a user.
 func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (admin.KickResult, error) {
-	at, err := o.Quorum.Locate(ctx, client)
-	if err != nil {
+	if err := o.Quorum.Refresh(ctx); err != nil {
 		return admin.KickResult{}, err
 	}
-	if !at.Found {
-		return admin.KickResult{}, o.notConnected(ctx, client)
-	}
-	if err := o.Owner.Kick(ctx, at.Route, reason); err != nil {
-		return admin.KickResult{}, err
-	}
-	return admin.KickResult{Client: client.ID, Tenant: client.Tenant, Node: o.Table.NameOf(at.Route.Node), Epoch: at.Route.Epoch}, nil
-}
-
-// maxHinted is how many devices a hint names.
-const maxHinted = 5
-
-// notConnected is the error for a client that is not connected. An id does not include the user's
-// devices, so the error names those that are connected.
-func (o *Ops) notConnected(ctx context.Context, client wire.ClientID) error {
-	none := admin.Errorf(admin.StatusNotFound, "%s is not connected anywhere", client)
-	if client.ID != client.User() {
-		return none
-	}
-	_ = o.Quorum.Refresh(ctx) // if this fails, the hint may be slightly out of date
-	devices := o.devices(client)
-	if len(devices) == 0 {
-		return none
-	}
-	var ids, kicks []string
-	for _, d := range devices[:min(len(devices), maxHinted)] {
-		ids = append(ids, d.Client)
-		cmd := "imctl route kick " + admin.ShellWord(d.Client)
-		if client.Tenant != "" {
-			cmd += " --tenant " + admin.ShellWord(client.Tenant)
+	var routes []raftfsm.Route
+	for _, d := range o.Table.Devices(wire.ClientID{Tenant: client.Tenant, ID: client.User()}, nil) {
+		if client.ID == client.User() || d.Client == client {
+			routes = append(routes, d.Route)
 		}
-		kicks = append(kicks, "`"+cmd+"`")
 	}
-	hint := "a device is kicked by its own id: " + strings.Join(kicks, ", ")
-	if more := len(devices) - len(kicks); more > 0 {
-		hint += fmt.Sprintf("; %d more: `imctl route list --prefix %s`", more, admin.ShellWord(client.ID+"/"))
+	if len(routes) == 0 {
+		return admin.KickResult{}, admin.Errorf(admin.StatusNotFound, "%s is not connected anywhere", client)
 	}
-	return admin.Errorf(admin.StatusNotFound, "%s itself is not connected, but its devices are: %s", client, strings.Join(ids, ", ")).
-		WithHint("%s", hint)
+	var all errgroup.Group
+	all.SetLimit(kicksAtOnce)
+	named := routes[0]
+	for _, r := range routes {
+		if r.Client == client || named.Client != client && r.Epoch > named.Epoch {
+			named = r
+		}
+		all.Go(func() error { return o.Owner.Kick(ctx, r, reason) })
+	}
+	if err := all.Wait(); err != nil {
+		return admin.KickResult{}, err
+	}
+	return admin.KickResult{
+		Client: client.ID, Tenant: client.Tenant, Node: o.Table.NameOf(named.Node), Epoch: named.Epoch, Count: uint32(len(routes)),
+	}, nil
 }
 
 // apiSender is the sender of a message whose caller names none.

@@ -161,12 +161,16 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 }
 
 // ForgetUser recalls the user's messages in groups, deletes the user's direct conversations, and
-// ends the lasting memberships. It takes the user's name from lists and marks. A repeated call finds what is left.
+// ends the lasting memberships and the user's blocks. It takes the user's name from lists and marks.
+// A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
 	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Written: true})
 	if err != nil {
 		return out, err
+	}
+	if err := o.forgetBlocks(ctx, user); err != nil {
+		return out, unfinished(err)
 	}
 	written := r.Members
 	for _, group := range written {
@@ -176,7 +180,7 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 		}
 		out.Recalled += n
 	}
-	if r, err = o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID}); err != nil {
+	if r, err = o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Tops: true}); err != nil {
 		return out, unfinished(err)
 	}
 	var ends []history.Op

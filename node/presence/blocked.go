@@ -29,6 +29,21 @@ func (s *sighting) hideLocked(w *Watcher, epoch wire.Epoch) {
 	s.hidden[w] = epoch
 }
 
+// revealLocked is the reverse of hideLocked.
+func (s *sighting) revealLocked(w *Watcher) {
+	if _, hidden := s.hidden[w]; !hidden {
+		return
+	}
+	delete(s.hidden, w)
+	if !s.online {
+		return
+	}
+	if s.unblocked == nil {
+		s.unblocked = map[*Watcher]struct{}{}
+	}
+	s.unblocked[w] = struct{}{}
+}
+
 // showLocked tells a watcher the state of an id if it differs from what the watcher has seen.
 // before is the state that watchers who are not blocked have.
 func (p *Presence) showLocked(w *Watcher, s *sighting, before state) {
@@ -39,7 +54,7 @@ func (p *Presence) showLocked(w *Watcher, s *sighting, before state) {
 		s.hideLocked(w, before.epoch)
 		news = before.online
 	case !hidden && wasHidden:
-		delete(s.hidden, w)
+		s.revealLocked(w)
 		news = s.online
 	case !hidden:
 		news = s.state != before

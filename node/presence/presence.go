@@ -99,6 +99,8 @@ type sighting struct {
 	by map[*Watcher]string // the list that the watch came from, or ""
 	// the watchers whom the user blocks, with the last epoch that they got
 	hidden map[*Watcher]wire.Epoch
+	// the watchers whose block has ended, until they have the state
+	unblocked map[*Watcher]struct{}
 }
 
 // state is the state of an id, as holders get it.
@@ -268,9 +270,13 @@ func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
 	} else if s.online {
 		f.Online, f.Node, f.Since = 1, p.cfg.NodeName(s.node), uint64(s.since)
 	}
+	if _, unblocked := s.unblocked[w]; unblocked && f.Online != 0 {
+		f.First = 1 // clients would drop an online state whose epoch they have seen offline
+	}
 	if !w.holder.Presence(&f) {
 		return false
 	}
+	delete(s.unblocked, w)
 	p.stats.Told.Add(1)
 	return true
 }

@@ -219,7 +219,7 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 	}
 	switch _, wasHidden := s.hidden[w]; {
 	case !p.hides(id, w):
-		delete(s.hidden, w)
+		s.revealLocked(w)
 	case !again:
 		s.hideLocked(w, 0) // as for an id that nobody here has seen online
 	case !wasHidden:
@@ -257,6 +257,7 @@ func (p *Presence) unwatch(w *Watcher, id wire.ClientID, list string) bool {
 		return false
 	}
 	delete(s.hidden, w)
+	delete(s.unblocked, w)
 	if delete(s.by, w); len(s.by) == 0 {
 		delete(sh.by, id)
 		p.stats.Watched.Add(-1)

@@ -46,7 +46,7 @@ var endpoints = map[string]endpoint{
 	"GET /v1/overview":           {summary: "The cluster with the reports of all nodes, at most a second old", out: admin.Overview{}},
 	"GET /v1/cluster":            {summary: "The cluster as a whole", out: admin.ClusterStatus{}},
 	"GET /v1/cluster/settings":   {summary: "The agreed settings", out: admin.Settings{}},
-	"GET /v1/cluster/backup":     {summary: "Settings, keys, bans and stored conversations, as one stream", content: "application/octet-stream"},
+	"GET /v1/cluster/backup":     {summary: "Settings, keys, bans, blocks and stored conversations, as one stream", content: "application/octet-stream"},
 	"PUT /v1/cluster/backup":     {summary: "Bring the backup in the body into an empty cluster; with replace, into any", query: []string{"replace:boolean"}, upload: true, out: done{}},
 	"PUT /v1/cluster/settings":   {summary: "Change settings", in: admin.SettingsChange{}, out: admin.Settings{}, example: `{"target_voters":3}`},
 	"POST /v1/cluster/upgrade":   {summary: "Raise the feature level to what every node knows", out: admin.UpgradeResult{}},
@@ -72,7 +72,7 @@ var endpoints = map[string]endpoint{
 	"POST /v1/routes/check":         {summary: "Compare the nodes' sessions with the table", in: admin.CheckRequest{}, out: admin.CheckResult{}},
 	"GET /v1/routes/{client}":       {summary: "Who owns a client; one called stats or watch is asked for with GET /v1/route", out: admin.Route{}, query: []string{"tenant", "consistency", "all_nodes:boolean"}, once: 404},
 	"GET /v1/route":                 {summary: "Who owns a client, whatever it is called", out: admin.Route{}, query: []string{"!client", "tenant", "consistency", "all_nodes:boolean"}, with: "client=stats", once: 404},
-	"POST /v1/routes/{client}/kick": {summary: "Close a client's session", in: admin.KickRequest{}, out: admin.KickResult{}},
+	"POST /v1/routes/{client}/kick": {summary: "Close the session of a device, or all sessions of a user", in: admin.KickRequest{}, out: admin.KickResult{}},
 	"GET /v1/bans":                  {summary: "The bans of one tenant, or of all", out: []admin.Ban{}, query: []string{"tenant"}},
 	"PUT /v1/bans/{client}":         {summary: "Disconnect a client or user and refuse their logins", in: admin.BanRequest{}, out: admin.Ban{}},
 	"DELETE /v1/bans/{client}":      {summary: "Lift a ban", query: []string{"tenant"}, out: done{}},
@@ -89,6 +89,10 @@ var endpoints = map[string]endpoint{
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}":   {summary: "Recall a message that the user has sent", query: []string{"tenant"}, out: done{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Note that the user has read everything up to a message", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/history":                             {summary: "Delete what is stored of a user; may be repeated", query: []string{"tenant"}, out: admin.UserForgotten{}},
+
+	"GET /v1/users/{user}/blocks":           {summary: "The users whom a user blocks", query: []string{"tenant"}, out: admin.BlockList{}},
+	"PUT /v1/users/{user}/blocks/{with}":    {summary: "Make a user block another one, on every node", query: []string{"tenant"}, out: done{}},
+	"DELETE /v1/users/{user}/blocks/{with}": {summary: "End a block, if there is one", query: []string{"tenant"}, out: done{}},
 
 	"GET /v1/store":           {summary: "The copies of the stored conversations", out: admin.StoreStatus{}},
 	"POST /v1/store/verify":   {summary: "Read all copies of the stored conversations completely, and compare them", out: admin.StoreCheck{}},

@@ -82,6 +82,10 @@ func table() []route {
 		{method: put, path: conversationPath + "/{seq}/read", query: "tenant", scope: history, action: "message.read", handle: ofMessage(Backend.MarkRead)},
 		{method: del, path: "/v1/users/{user}/history", query: "tenant", scope: history, action: "history.delete", handle: ofUser(forgetUser)},
 
+		{method: get, path: "/v1/users/{user}/blocks", query: "tenant", scope: kicks, handle: ofBlocks(listBlocked)},
+		{method: put, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.block", handle: setBlocked(true)},
+		{method: del, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.unblock", handle: setBlocked(false)},
+
 		{method: get, path: "/v1/store", scope: reads, handle: ask(Backend.StoreStatus)},
 		{method: post, path: "/v1/store/verify", action: "store.verify", long: true, handle: noBody(verifyStore)},
 		{method: get, path: "/v1/store/rules", handle: ask(Backend.StoreRules)},

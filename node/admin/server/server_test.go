@@ -76,6 +76,8 @@ func TestAudit(t *testing.T) {
 		{func() error { _, err := c.TakeSnapshot(ctx); return err }, map[string]any{"action": "raft.snapshot"}},
 		{func() error { _, err := c.Kick(ctx, alice, "why"); return err }, map[string]any{"action": "route.kick", "client": "alice", "reason": "why"}},
 		{func() error { _, err := c.Ban(ctx, alice, time.Hour, "why"); return err }, map[string]any{"action": "client.ban", "client": "alice", "reason": "why", "ttl_seconds": 3600.0}},
+		{func() error { return c.Block(ctx, alice, "bob") }, map[string]any{"action": "user.block", "user": "alice", "with": "bob"}},
+		{func() error { return c.Unblock(ctx, alice, "bob") }, map[string]any{"action": "user.unblock", "user": "alice", "with": "bob"}},
 		{func() error { return c.Unban(ctx, alice) }, map[string]any{"action": "client.unban", "client": "alice"}},
 		{func() error { _, err := c.CloseGroup(ctx, "acme", "a/b", "why"); return err }, map[string]any{"action": "group.close", "group": "a/b", "tenant": "acme", "reason": "why"}},
 		{func() error {
