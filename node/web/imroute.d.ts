@@ -661,6 +661,16 @@ export class Client {
   joinForGood(group: string, options?: CallOptions): Promise<void>;
   leaveForGood(group: string, options?: CallOptions): Promise<void>;
   /**
+   * Makes this user block another user, with all devices of both. Resolves once that holds on every
+   * node. From then on this user gets no direct message of the other one, who sees this user as
+   * away. A user may block 1,000 others; beyond that the call rejects with `refused`.
+   */
+  block(user: string, options?: CallOptions): Promise<void>;
+  /** Ends a block, if there is one. Messages that were sent meanwhile never arrive. */
+  unblock(user: string, options?: CallOptions): Promise<void>;
+  /** The users whom this user blocks, sorted. */
+  blocked(options?: CallOptions): Promise<string[]>;
+  /**
    * Sends a frame of any type and resolves with its result frame. The frame is not repeated after a
    * reconnect: `exchange` rejects with `connection_lost`.
    */

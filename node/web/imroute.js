@@ -242,7 +242,7 @@ function codeClass(code) {
  * @returns {boolean}
  */
 function hidesFirstAttempt(frame, code) {
-  if (frame.type === "fetch" || frame.type === "list" || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
+  if (["fetch", "list", "blocked"].includes(frame.type) || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall") return code !== codes.gone && code !== codes.forbidden;
   // Results such as offline describe the recipient, and stay true.
@@ -1523,6 +1523,9 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
 /** @type {Record<string, "read" | "recalled" | "left">} */
 const CHANGE_KINDS = { mark: "read", recall: "recalled", leave: "left" };
 
+/** @type {Record<string, string>} frames over which a node without a revision would end the session */
+const LATER_CALLS = { list: "list conversations", block: "block users", unblock: "block users", blocked: "block users" };
+
 /**
  * @typedef {{signal?: AbortSignal}} CallOptions
  * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
@@ -1658,6 +1661,25 @@ class Stored {
   }
 
   /**
+   * Begins or ends a block.
+   * @param {"block" | "unblock"} type
+   * @param {string} user
+   * @param {CallOptions} [options]
+   */
+  async changeBlock(type, user, { signal } = {}) {
+    await this.#call({ type, to: checkTo("user", user) }, signal);
+  }
+
+  /**
+   * @param {CallOptions} [options]
+   * @returns {Promise<string[]>}
+   */
+  async blocked({ signal } = {}) {
+    const { parts } = await this.#call({ type: "blocked" }, signal);
+    return parts.flatMap((f) => texts(f.ids));
+  }
+
+  /**
    * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
    * ends is sent again.
    * @param {Frame} frame
@@ -1704,8 +1726,9 @@ class Stored {
 
   #callNext() {
     const session = this.#link.session();
-    while (session?.revision === 0 && this.#calls[0]?.frame.type === "list") { // such a node would end the session
-      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to list conversations: upgrade the cluster`));
+    while (session?.revision === 0 && this.#calls[0]?.frame.type in LATER_CALLS) {
+      const what = LATER_CALLS[this.#calls[0].frame.type];
+      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to ${what}: upgrade the cluster`));
     }
     const call = this.#calls[0];
     if (!call || !session) return;
@@ -1780,7 +1803,7 @@ class Stored {
     this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
   }
 
-  /** @param {Frame} f an entry, or a head, that belongs to the call on its way */
+  /** @param {Frame} f an entry, head or blocked frame that belongs to the call on its way */
   part(f) {
     this.#calls[0]?.parts.push(f);
   }
@@ -2044,7 +2067,9 @@ class Watches {
     const since = Number(u64(f, "since"));
     const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
     for (const w of [...this.#watches]) {
-      if (this.#watches.has(w) && (w.list ? text(f.to) !== "" : w.ids.has(p.client))) this.#tell(w, p); // a listener may have ended w
+      if (!this.#watches.has(w) || !(w.list ? text(f.to) !== "" : w.ids.has(p.client))) continue; // a listener may have ended w
+      if (f.first && !w.told.get(p.client)?.online) w.told.delete(p.client); // a block has ended
+      this.#tell(w, p);
     }
   }
 
@@ -2436,6 +2461,18 @@ class Client {
 
   leaveForGood(group, options) {
     return this.#stored.changeMembership("leave", group, options);
+  }
+
+  block(user, options) {
+    return this.#stored.changeBlock("block", user, options);
+  }
+
+  unblock(user, options) {
+    return this.#stored.changeBlock("unblock", user, options);
+  }
+
+  blocked(options) {
+    return this.#stored.blocked(options);
   }
 
   exchange(frame, options) {
@@ -2898,6 +2935,7 @@ class Client {
       case "reset":
         return this.#stored.reset(f);
       case "entry":
+      case "blocked":
         if (s === this.#cur) this.#stored.part(f);
         return;
       case "pong":

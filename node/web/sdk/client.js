@@ -364,6 +364,18 @@ export class Client {
     return this.#stored.changeMembership("leave", group, options);
   }
 
+  block(user, options) {
+    return this.#stored.changeBlock("block", user, options);
+  }
+
+  unblock(user, options) {
+    return this.#stored.changeBlock("unblock", user, options);
+  }
+
+  blocked(options) {
+    return this.#stored.blocked(options);
+  }
+
   exchange(frame, options) {
     return new Promise((resolve, reject) => {
       const timeout = options?.timeout ?? this.#cfg.timeout;
@@ -824,6 +836,7 @@ export class Client {
       case "reset":
         return this.#stored.reset(f);
       case "entry":
+      case "blocked":
         if (s === this.#cur) this.#stored.part(f);
         return;
       case "pong":

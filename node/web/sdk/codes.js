@@ -74,7 +74,7 @@ export function codeClass(code) {
  * @returns {boolean}
  */
 export function hidesFirstAttempt(frame, code) {
-  if (frame.type === "fetch" || frame.type === "list" || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
+  if (["fetch", "list", "blocked"].includes(frame.type) || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall") return code !== codes.gone && code !== codes.forbidden;
   // Results such as offline describe the recipient, and stay true.

@@ -6,7 +6,7 @@
 import { checkConversation, checkLimit, checkNumber, checkSignal, checkTo } from "./checks.js";
 import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { ImrouteError, tell } from "./errors.js";
-import { conversationOf, keyOf, number, numeral, text, u64 } from "./frames.js";
+import { conversationOf, keyOf, number, numeral, text, texts, u64 } from "./frames.js";
 import { MAX_LIST_PAGE } from "./limits.js";
 import { withoutRecalled } from "./message.js";
 
@@ -14,6 +14,9 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
 
 /** @type {Record<string, "read" | "recalled" | "left">} */
 const CHANGE_KINDS = { mark: "read", recall: "recalled", leave: "left" };
+
+/** @type {Record<string, string>} frames over which a node without a revision would end the session */
+const LATER_CALLS = { list: "list conversations", block: "block users", unblock: "block users", blocked: "block users" };
 
 /**
  * @typedef {{signal?: AbortSignal}} CallOptions
@@ -150,6 +153,25 @@ export class Stored {
   }
 
   /**
+   * Begins or ends a block.
+   * @param {"block" | "unblock"} type
+   * @param {string} user
+   * @param {CallOptions} [options]
+   */
+  async changeBlock(type, user, { signal } = {}) {
+    await this.#call({ type, to: checkTo("user", user) }, signal);
+  }
+
+  /**
+   * @param {CallOptions} [options]
+   * @returns {Promise<string[]>}
+   */
+  async blocked({ signal } = {}) {
+    const { parts } = await this.#call({ type: "blocked" }, signal);
+    return parts.flatMap((f) => texts(f.ids));
+  }
+
+  /**
    * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
    * ends is sent again.
    * @param {Frame} frame
@@ -196,8 +218,9 @@ export class Stored {
 
   #callNext() {
     const session = this.#link.session();
-    while (session?.revision === 0 && this.#calls[0]?.frame.type === "list") { // such a node would end the session
-      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to list conversations: upgrade the cluster`));
+    while (session?.revision === 0 && this.#calls[0]?.frame.type in LATER_CALLS) {
+      const what = LATER_CALLS[this.#calls[0].frame.type];
+      this.#calls.shift()?.reject(new ImrouteError(codes.refused, `node ${session.node} is too old to ${what}: upgrade the cluster`));
     }
     const call = this.#calls[0];
     if (!call || !session) return;
@@ -272,7 +295,7 @@ export class Stored {
     this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
   }
 
-  /** @param {Frame} f an entry, or a head, that belongs to the call on its way */
+  /** @param {Frame} f an entry, head or blocked frame that belongs to the call on its way */
   part(f) {
     this.#calls[0]?.parts.push(f);
   }

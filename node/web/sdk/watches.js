@@ -144,7 +144,9 @@ export class Watches {
     const since = Number(u64(f, "since"));
     const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
     for (const w of [...this.#watches]) {
-      if (this.#watches.has(w) && (w.list ? text(f.to) !== "" : w.ids.has(p.client))) this.#tell(w, p); // a listener may have ended w
+      if (!this.#watches.has(w) || !(w.list ? text(f.to) !== "" : w.ids.has(p.client))) continue; // a listener may have ended w
+      if (f.first && !w.told.get(p.client)?.online) w.told.delete(p.client); // a block has ended
+      this.#tell(w, p);
     }
   }
 
