@@ -48,7 +48,7 @@ func (s *State) past(q *Question, r *Reply) error {
 		if q.Limit == 0 {
 			continue
 		}
-		if missed, err = s.missedOf(q, conv, of, missed); err != nil {
+		if missed, err = s.missedOf(q, conv, of, r, missed); err != nil {
 			return err
 		}
 	}
@@ -130,18 +130,64 @@ func (s *State) addDeletion(q *Question, conv hash, of *reach, r *Reply) error {
 	return err
 }
 
+// mostInReply is more changes than fit into a reply.
+const mostInReply = MaxReply/100 + 2
+
 // missedOf adds the recalls of a conversation after q.Since, and the messages of its spans. It
-// reads only the index.
-func (s *State) missedOf(q *Question, conv hash, of *reach, list []At) (_ []At, err error) {
-	in, begin, user := key(rowIndex, []hash{conv}), of.begin(), hashOfUser(q.Tenant, q.User)
-	for k, v := range s.rows(in, after(in), true, &err) {
+// reads only the index. If there are more than fit, it adds the first ones and ends r there.
+func (s *State) missedOf(q *Question, conv hash, of *reach, r *Reply, list []At) ([]At, error) {
+	user := hashOfUser(q.Tenant, q.User)
+	from, err := s.placeBefore(conv, q.Since, of.begin())
+	if err != nil {
+		return nil, err
+	}
+	found := 0
+	for k, v := range s.rows(indexAfter(conv, from), after(key(rowIndex, []hash{conv})), false, &err) {
 		seq, at := Seq(number(k, 1)), At(number(k, 0))
-		if at <= q.Since || seq <= begin {
+		if at > r.At {
 			break
 		}
-		if Kind(v[0]) == Recall && !hiddenFrom(v, user) || Kind(v[0]) == Send && of.inSpan(seq) {
-			list = append(list, at)
+		missed := Kind(v[0]) == Recall && !hiddenFrom(v, user) || Kind(v[0]) == Send && of.inSpan(seq)
+		if at <= q.Since || !missed {
+			continue
 		}
+		if found++; found > mostInReply {
+			r.At, r.More = list[len(list)-1], true
+			break
+		}
+		list = append(list, at)
 	}
 	return list, err
+}
+
+// indexAfter returns a key of the index that follows all rows at a message's place.
+func indexAfter(conv hash, seq Seq) []byte {
+	return key(rowIndex, []hash{conv}, uint64(seq), math.MaxUint64)
+}
+
+// placeBefore returns a place, at least low, after which the index has all rows with changes after
+// since, and few others. A device reads a long span in many replies, so no reply may walk through
+// all the rest of it.
+func (s *State) placeBefore(conv hash, since At, low Seq) (_ Seq, err error) {
+	const nearby = 200 // rows; most devices have missed fewer
+	in, high, walked := key(rowIndex, []hash{conv}), low, 0
+	for k := range s.rows(indexAfter(conv, low), after(in), true, &err) {
+		high = Seq(number(k, 1))
+		if At(number(k, 0)) <= since {
+			return high - 1, nil
+		}
+		if walked++; walked == nearby {
+			break
+		}
+	}
+	for walked == nearby && high-low > 1 && err == nil {
+		middle := low + (high-low)/2
+		var k []byte // no row counts as zeros
+		if k, _, err = s.row(in, indexAfter(conv, middle), true); At(number(k, 0)) <= since {
+			low = middle
+		} else {
+			high = middle
+		}
+	}
+	return low, err
 }

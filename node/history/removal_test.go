@@ -263,6 +263,39 @@ func TestLongPast(t *testing.T) {
 	})
 }
 
+// TestHugePast: a device continues anywhere in a membership that fills several replies, after which
+// the group has said much more.
+func TestHugePast(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: stores 26,000 messages")
+	}
+	g := openGroup(t, t.TempDir())
+	defer g.Close()
+	alice, bob := &user{t: t, s: g, name: "alice"}, &user{t: t, s: g, name: "bob"}
+	alice.do(history.Op{Kind: history.Upgrade})
+	var said []history.Answer
+	say := func(thousands int) {
+		for range thousands {
+			ops := make([]history.Op, 1000)
+			for i := range ops {
+				ops[i] = history.Op{Kind: history.Send, To: to("#g"), Sender: 1, ID: uint64(len(said) + i + 1), Payload: []byte("x")}
+			}
+			said = append(said, alice.do(ops...)...)
+		}
+	}
+	bob.do(history.Op{Kind: history.Join, To: to("#g")})
+	say(25)
+	span := len(said)
+	bob.do(history.Op{Kind: history.Leave, To: to("#g")})
+	say(1)
+	for _, has := range []int{1, 777, span - 11_000, span - 1, span} {
+		device := newCache(bob)
+		device.at = said[has-1].At
+		device.sync(1)
+		bob.want("texts and leaves", fmt.Sprint(len(device.texts), device.leaves), fmt.Sprint(span-has, 1))
+	}
+}
+
 // TestEraseLeavesNoMarks: only the changes that tell the devices still name the user.
 func TestEraseLeavesNoMarks(t *testing.T) {
 	inUpgradedStores(t, func(t *testing.T, s history.Store) {
