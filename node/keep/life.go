@@ -1,10 +1,18 @@
 package keep
 
-import "imroute/node/history"
+import (
+	"imroute/node/history"
+	"imroute/node/history/postgres"
+)
+
+// storeWithLives is what both stores can do. history.Store is released, so it cannot get the method.
+type storeWithLives interface{ Life() history.Life }
+
+var _, _ storeWithLives = (*history.Group)(nil), (*postgres.Store)(nil)
 
 // life returns the present life of the store.
 func (c *home) life() history.Life {
-	if store, ok := c.Store.(interface{ Life() history.Life }); ok {
+	if store, ok := c.Store.(storeWithLives); ok {
 		return store.Life()
 	}
 	return history.Life{}

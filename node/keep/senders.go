@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/node/history"
+	"imroute/node/history/postgres"
 )
 
 // keptPerRound bounds the senders that one round looks at in vain. A store that keeps its messages
@@ -15,6 +16,8 @@ const keptPerRound = 100_000
 type senderSearch interface {
 	IdleSenders(ctx context.Context, now time.Time, from uint64) (history.IdleSenders, error)
 }
+
+var _, _ senderSearch = (*history.Group)(nil), (*postgres.Store)(nil)
 
 // retireSenders deletes the rows of senders whose last message is gone. Each round continues where
 // the one before stopped.
