@@ -71,6 +71,10 @@ damaged, or if a node did not answer. A node with a damaged copy stops, and its 
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.Timeout = admin.LongCall // whatever --timeout says
 			v, err := kit.Shown(cmd.Context(), a, (*admin.Client).VerifyStore, func(v admin.StoreCheck) {
+				if v.Agree && len(v.Nodes) == 0 {
+					a.Printf("no message was ever stored in this cluster, so there is nothing to verify\n")
+					return
+				}
 				t := kit.NewTable("NODE", "ROWS", "CHECKSUM", "ERROR")
 				for _, n := range v.Nodes {
 					t.Row(n.Name, n.Rows, n.Checksum, n.Error)

@@ -129,13 +129,16 @@ func (k *Keeper) Nodes(ctx context.Context) []Copy {
 	return k.askAll(ctx, careRequest{})
 }
 
-// Verify reads all copies completely, and compares them as they were at one moment.
+// Verify reads all copies completely, and compares them as they were at one moment. There are
+// no copies before the first message.
 func (k *Keeper) Verify(ctx context.Context) ([]Copy, error) {
 	switch {
 	case k.InDatabase():
 		return nil, errDatabase
+	case k.wrongStore() != nil:
+		return nil, k.wrongStore()
 	case !k.stores():
-		return nil, errEmpty
+		return nil, nil
 	}
 	a, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Check})
 	if why := (*wire.Error)(nil); errors.As(err, &why) && why.Code == wire.Timeout {
@@ -181,7 +184,6 @@ func plain(err error) error {
 func (k *Keeper) InDatabase() bool { return k.cfg.Database != "" }
 
 var (
-	errEmpty    = wire.Errorf(wire.Refused, "no message was ever stored in this cluster")
 	errNoWriter = wire.Errorf(wire.Unavailable, "no node writes to the stored conversations: start enough nodes to have a majority of the copies")
 	errDatabase = wire.Errorf(wire.Refused, "the conversations are in a database: use its own tools, for example pg_dump")
 )

@@ -68,7 +68,7 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 
 func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
 	copies, err := o.Keeper.Verify(ctx)
-	out := admin.StoreCheck{Agree: err == nil}
+	out := admin.StoreCheck{Agree: err == nil, Nodes: []admin.StoreCheckNode{}}
 	for _, c := range copies {
 		if c.Err == nil && !c.Copy {
 			continue
