@@ -144,6 +144,7 @@ func TestRecover(t *testing.T) {
 
 	t.Log("lost members do not block anything: other nodes join, even under their names")
 	c.state(n3, n1.ID(), raftfsm.Down)
+	c.complains(n3, "gave it up, it cannot return with its data: remove it with `imctl node remove n1`")
 	old2 := c.dir["n2"]
 	delete(c.dir, "n2")
 	n4, n2new := c.join("n4", n3), c.join("n2", n3)
