@@ -42,5 +42,10 @@ func checkOutage(o *outage, sent []Stored) (out []string) {
 	case sent[first].Return-o.Over > resumeWithin:
 		out = append(out, fmt.Sprintf("storing resumed only after %v", sent[first].Return-o.Over))
 	}
+	for _, m := range sent { // those that were waiting must not be forgotten
+		if m.Call < o.Over && m.Return-o.Over > resumeWithin {
+			return append(out, fmt.Sprintf("%v from %s got its result only %v after the outage: %s %s", m.ID, m.From, m.Return-o.Over, m.Code, m.Why))
+		}
+	}
 	return out
 }

@@ -27,6 +27,7 @@ func TestCheckOutage(t *testing.T) {
 		"health is ok":         {func(o *outage, _ []Stored) { o.Health = "" }, "the health"},
 		"nothing is logged":    {func(o *outage, _ []Stored) { o.Log = "ready" }, "the log"},
 		"storing resumes late": {func(_ *outage, sent []Stored) { sent[2].Return = 94 * time.Second }, "only after 34s"},
+		"a message is stuck":   {func(_ *outage, sent []Stored) { sent[0].Code, sent[0].Return = wire.Timeout, 90*time.Second }, "30s after the outage"},
 		"it never resumes":     {func(_ *outage, sent []Stored) { sent[2].Code = wire.Timeout }, "never resumed"},
 	} {
 		o, sent := good()
