@@ -38,7 +38,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 
 func (c clients) Stored(s *gateway.Session, f *wire.Frame) {
 	a := s.Attachment.(*attached)
-	reads := f.Type == wire.TypeSync || f.Type == wire.TypeFetch
+	reads := f.Type == wire.TypeSync || f.Type == wire.TypeFetch || f.Type == wire.TypeList
 	if !reads && c.awaitLease(s, a, defaultTimeout) <= 0 {
 		s.Ended(f.ID, wire.Outcome{Code: errNoLease.Code, Text: errNoLease.Text})
 		return

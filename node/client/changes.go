@@ -132,11 +132,11 @@ func (q *changes) receiveReturns(m *Message) {
 
 // recall takes recalled texts out of a page that History has not returned yet.
 func (p *page) recall(m *Mark) {
-	if p.with.IsGroup() != m.With.IsGroup() || p.with.to != m.With.to {
-		return
-	}
 	for i := range p.messages {
-		if e := &p.messages[i]; e.Seq == m.Seq || m.All && e.Seq < m.Seq {
+		e := &p.messages[i]
+		with := p.conversationOf(e)
+		same := with.IsGroup() == m.With.IsGroup() && with.to == m.With.to
+		if same && (e.Seq == m.Seq || m.All && e.Seq < m.Seq) {
 			e.Payload, e.Refs, e.Recalled = nil, nil, true
 		}
 	}

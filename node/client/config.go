@@ -113,6 +113,9 @@ type Sync struct {
 	// Since is the At of the last message that the application has handled, in an earlier run. 0:
 	// the messages of all conversations, up to Limit of each.
 	Since uint64
+	// FromNow makes a Since of 0 begin at the first login, or shortly before, so that old messages are
+	// not replayed. Client.Conversations and Client.History have them. Older nodes ignore it.
+	FromNow bool
 	// Limit is how many missed messages of each conversation come by themselves. Default 100. See
 	// Conversation.First and Client.History for the others.
 	Limit int

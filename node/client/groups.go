@@ -112,6 +112,9 @@ func (c *Client) dropGroupLocked(group string, err error) {
 // Leave ends a membership and returns when the node knows. Leaving another group is no error.
 // With Config.Sync, Leave does not end a lasting membership: use LeaveForGood.
 func (c *Client) Leave(ctx context.Context, group string) error {
+	if err := wire.ToGroup.ValidateTo(group); err != nil {
+		return wire.Errorf(wire.BadRequest, "group: %v", err)
+	}
 	answer := make(chan error, 1)
 	c.mu.Lock()
 	if c.ended != nil {
@@ -119,11 +122,17 @@ func (c *Client) Leave(ctx context.Context, group string) error {
 		return c.ended
 	}
 	c.dropGroupLocked(group, &wire.Error{Code: wire.Left, Text: "left again before it was joined"})
-	if c.cur == nil || wire.ToGroup.ValidateTo(group) != nil {
+	if c.cur == nil {
 		c.mu.Unlock()
 		return nil // a Client without a session is in no group
 	}
-	c.controlLocked(c.cur, wire.Frame{Type: wire.TypeLeave, To: group}, func(*wire.Frame) { answer <- nil })
+	c.controlLocked(c.cur, wire.Frame{Type: wire.TypeLeave, To: group}, func(r *wire.Frame) {
+		if r != nil && r.Code != wire.Left {
+			answer <- errorOf(r)
+			return
+		}
+		answer <- nil
+	})
 	c.mu.Unlock()
 	return c.answered(ctx, answer)
 }

@@ -102,6 +102,11 @@ func (c *Client) sawMembers(s *session, f *wire.Frame) {
 	if w == nil || c.cur != s {
 		return // the next session begins with a new list
 	}
+	if f.Code != wire.None { // the node has ended the watch
+		w.err = fmt.Errorf("watch: %w", errorOf(f))
+		work.Wake(w.wake)
+		return
+	}
 	if f.Seq == 1 {
 		w.next = map[string]struct{}{}
 	}

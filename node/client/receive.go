@@ -28,6 +28,9 @@ type Message struct {
 	Time     time.Time // when the cluster got it
 	Refs     []Ref     // messages that this one passes on: see Page.PassedOn
 	Recalled bool      // the payload is gone
+	// Replayed says that the message came by catching up, and not as it was sent. The Unread of its
+	// Conversation includes it already. Older nodes mark none.
+	Replayed bool
 
 	c   *Client // set if the sender wants an acknowledgement
 	via *Client // for Reply

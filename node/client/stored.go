@@ -87,6 +87,8 @@ func (c *Client) syncLocked(s *session) {
 	}
 	if f.At == 0 && c.synced.Load() { // the store was empty then, and the application may have own texts
 		f.After = 1
+	} else if c.cfg.Sync.FromNow {
+		f.FromNow = 1
 	}
 	c.controlLocked(s, f, func(r *wire.Frame) {
 		if r != nil && r.Code == wire.OK { // after a failure the node continues by itself
@@ -116,7 +118,11 @@ func (s *session) news(f *wire.Frame) {
 	var change Change
 	switch f.Type {
 	case wire.TypeHead:
-		change.Conversation = &Conversation{With: conversationWith(f), Last: f.Seq, Read: f.Read, Seen: f.Seen, Unread: int(f.Count), First: f.First}
+		if f.ID != 0 {
+			c.listed(s, f)
+			return
+		}
+		change.Conversation = conversationOf(f)
 	case wire.TypeMark:
 		change.Read = markOf(f)
 	case wire.TypeRecall:
@@ -140,7 +146,7 @@ func (s *session) news(f *wire.Frame) {
 func (s *session) message(f *wire.Frame) Message {
 	m := Message{
 		via: s.c, From: s.name(f.From), ID: wire.MessageID{Instance: f.Instance, Counter: f.ID}, Epoch: f.Epoch, Payload: s.keep(f.Payload), Kind: f.Kind,
-		Seq: f.Seq, At: f.At, Recalled: f.Code == wire.Gone, Refs: f.Refs, Trace: f.Trace,
+		Seq: f.Seq, At: f.At, Recalled: f.Code == wire.Gone, Refs: f.Refs, Trace: f.Trace, Replayed: f.Replayed != 0,
 	}
 	if f.Time != 0 {
 		m.Time = time.UnixMilli(int64(f.Time))
@@ -159,6 +165,10 @@ type page struct {
 	with     Address // zero: the messages are of several conversations
 	messages []Message
 	blocked  []string // the answer to a blocked frame
+
+	// The answer to a list frame. Its last messages are in messages.
+	summaries []Summary
+	next      uint64
 }
 
 // Page says which messages of a conversation History returns.
@@ -175,6 +185,9 @@ type Page struct {
 // History returns stored messages of a conversation in their order. One History runs at a time;
 // others wait.
 func (c *Client) History(ctx context.Context, with Address, p Page) ([]Message, error) {
+	if p.Limit < 0 {
+		return nil, wire.Errorf(wire.BadRequest, "limit is %d: must not be negative", p.Limit)
+	}
 	f := wire.Frame{
 		Type: wire.TypeFetch, Kind: with.kind, To: with.to, Before: p.Before, After: p.After, Limit: uint32(p.Limit), RefsOf: p.PassedOn,
 	}
@@ -246,6 +259,9 @@ func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 				unanswered = unanswered || connected
 			case r.Code == wire.Overloaded:
 			case r.Code == wire.OK || r.Code == wire.Joined || r.Code == wire.Left:
+				if into != nil {
+					into.next = r.Before
+				}
 				return nil
 			case unanswered && doubts(&f, r.Code):
 				return inDoubt(errorOf(r))

@@ -37,7 +37,7 @@ func (s *Session) reject(f *wire.Frame, err error) *wire.Error {
 func getsResult(t wire.Type) bool {
 	switch t {
 	case wire.TypeSend, wire.TypeJoin, wire.TypeLeave, wire.TypeWatch, wire.TypeUnwatch,
-		wire.TypeSync, wire.TypeFetch, wire.TypeMark, wire.TypeRecall, wire.TypeRenew,
+		wire.TypeSync, wire.TypeFetch, wire.TypeList, wire.TypeMark, wire.TypeRecall, wire.TypeRenew,
 		wire.TypeBlock, wire.TypeUnblock, wire.TypeBlocked:
 		return true
 	}

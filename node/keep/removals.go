@@ -107,6 +107,8 @@ func (r *Reader) tryStored(c *history.Change, since *removals, fetch uint64) (wi
 	f := frameOf(c, user)
 	if fetch != 0 {
 		f.Type, f.Re = wire.TypeEntry, fetch
+	} else if c.Kind == history.Send {
+		f.Replayed = 1
 	} else if removes(c) && len(r.watches) > 1 { // a fetch may have an older reply
 		r.noteRemovalLocked(c)
 	}

@@ -146,14 +146,17 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	}
 	r := k.reader(s, groups)
 	if !r.busy.CompareAndSwap(false, true) {
-		s.Answer(id, wire.Outcome{Code: wire.Overloaded, Text: "one sync or fetch at a time: wait for its result"})
+		s.Answer(id, wire.Outcome{Code: wire.Overloaded, Text: "one sync, list or fetch at a time: wait for its result"})
 		return
 	}
 	f = f.Clone()
 	if !k.group.Go(func() {
-		if f.Type == wire.TypeSync {
+		switch f.Type {
+		case wire.TypeSync:
 			r.sync(f)
-		} else {
+		case wire.TypeList:
+			r.list(f)
+		default:
 			r.fetch(f)
 		}
 	}) {

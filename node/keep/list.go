@@ -1,0 +1,87 @@
+package keep
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"imroute/mesh/wire"
+	"imroute/node/history"
+)
+
+// Sizes of a page of conversations.
+const (
+	usualListed = 50
+	maxListed   = 100
+)
+
+// list gives the client a page of its user's conversations.
+func (r *Reader) list(f *wire.Frame) {
+	next, err := r.passList(f)
+	switch {
+	case err == nil:
+		r.busy.Store(false) // first, because the client may ask again as soon as it has the result
+		r.queue(&wire.Frame{Type: wire.TypeResult, ID: f.ID, Code: wire.OK, Before: uint64(next)})
+	case !errors.Is(err, errEnded):
+		r.result(f.ID, 0, err)
+	}
+}
+
+// passList returns where the next page begins, or 0 after the last one.
+func (r *Reader) passList(f *wire.Frame) (next history.At, err error) {
+	if f.Limit > maxListed {
+		return 0, wire.Errorf(wire.BadRequest, "limit is %d: a page has at most %d conversations", f.Limit, maxListed)
+	}
+	if !r.k.revised() { // an older writer would answer another question
+		if r.k.cfg.Life() == nil {
+			return 0, errStarting
+		}
+		return 0, wire.Errorf(wire.Refused, "this cluster does not list conversations yet: once all nodes run this version, `imctl cluster upgrade`")
+	}
+	q := history.Question{
+		Tenant: r.s.Client().Tenant, User: r.s.Client().User(),
+		List: true, Until: history.At(f.Before), Most: cmp.Or(int(f.Limit), usualListed),
+	}
+	if f.To != "" {
+		q.With = history.AddressOf(f.Kind, f.To)
+	}
+	removed, stop := r.watchRemovals()
+	defer stop()
+	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
+	defer cancel()
+	reply, err := r.k.Read(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	messages := reply.Changes
+	for i := range reply.Heads {
+		h := &reply.Heads[i]
+		var last *history.Change
+		if len(messages) > 0 && messages[0].At == h.At {
+			last, messages = &messages[0], messages[1:]
+		}
+		if err := r.passListed(f.ID, h, last, removed); err != nil {
+			return 0, err
+		}
+		if reply.More {
+			next = h.At
+		}
+	}
+	return next, nil
+}
+
+// passListed queues one conversation of a list, if the client may read it. last may be nil.
+func (r *Reader) passListed(id uint64, h *history.Head, last *history.Change, removed *removals) error {
+	if !r.may(h.To) {
+		return nil
+	}
+	head := headFrame(h)
+	head.ID, head.At = id, uint64(h.At)
+	if r.queue(head) != wire.None {
+		return errEnded
+	}
+	if last == nil {
+		return nil
+	}
+	return r.queueStored(last, removed, id)
+}
