@@ -22,6 +22,9 @@ func (m *Mesh) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.
 		return nil, err
 	}
 	_, st, err := p.openStream(ctx, kindBytes)
+	if errors.Is(err, errNoStream) {
+		return nil, err
+	}
 	if err != nil {
 		return nil, m.callFailed(ctx, to, false, err)
 	}
@@ -32,6 +35,24 @@ func (m *Mesh) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.
 		return nil, m.callFailed(ctx, to, true, err)
 	}
 	return newStreamConn(st, m.self, to), nil
+}
+
+// streamWait is how long a new stream waits for one that has just ended to give its place back.
+const streamWait = 2 * time.Second
+
+var errNoStream = wire.Errorf(wire.Overloaded,
+	"all streams of this connection are in use: a guest may hold 1,000 ids, and a guest or a pair of nodes may have 1,000 streams")
+
+// openSoon opens a stream on a connection whose streams may stay open for long. Without a limit on
+// the wait, one stream too many would hang.
+func openSoon(ctx context.Context, conn *quic.Conn) (*quic.Stream, error) {
+	soon, cancel := context.WithTimeout(ctx, streamWait)
+	defer cancel()
+	st, err := conn.OpenStreamSync(soon)
+	if err != nil && soon.Err() != nil && ctx.Err() == nil {
+		return nil, errNoStream
+	}
+	return st, err
 }
 
 // onDemand is a connection that this node dials when it needs one.

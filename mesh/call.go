@@ -104,7 +104,7 @@ func (p *peer) openStream(ctx context.Context, kind connKind) (*link, *quic.Stre
 		if err != nil {
 			return nil, nil, err
 		}
-		st, err := l.conn.OpenStreamSync(ctx)
+		st, err := openSoon(ctx, l.conn)
 		return l, st, err
 	}
 	for {

@@ -242,7 +242,7 @@ func (g *Guest) OpenStream(ctx context.Context, req []byte, bulk bool) (net.Conn
 	if conn == nil {
 		return nil, ErrClosed // not open yet
 	}
-	st, err := conn.OpenStreamSync(ctx)
+	st, err := openSoon(ctx, conn)
 	if err == nil {
 		err = askBytes(ctx, st, req)
 	}

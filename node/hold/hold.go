@@ -212,7 +212,11 @@ func (p *Program) hold(ctx context.Context, id string, h Handler, ifFree bool) (
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { // once for each attempt to log in
 			lost, lose := context.WithCancel(context.Background())
 			held.ctx = lost
-			return p.cfg.Connect(ctx, lose)
+			conn, err := p.cfg.Connect(ctx, lose)
+			if isFull(err) {
+				cancel(err) // another attempt would meet the same limit
+			}
+			return conn, err
 		},
 	}
 	if cfg.OnMessage == nil {
@@ -220,6 +224,9 @@ func (p *Program) hold(ctx context.Context, id string, h Handler, ifFree bool) (
 	}
 	var err error
 	if held.Client, err = client.Dial(ctx, cfg); err != nil {
+		if cause := context.Cause(ctx); isFull(cause) {
+			err = cause
+		}
 		return nil, fmt.Errorf("holding %q: %w", id, err)
 	}
 	held.epoch = held.State().Epoch
@@ -236,6 +243,12 @@ func (p *Program) hold(ctx context.Context, id string, h Handler, ifFree bool) (
 		}
 	})
 	return held, nil
+}
+
+// isFull reports whether a guest has no room for another id.
+func isFull(err error) bool {
+	refused, ok := errors.AsType[*wire.Error](err)
+	return ok && refused.Code == wire.Overloaded
 }
 
 // ReleaseAll gives up all ids.
