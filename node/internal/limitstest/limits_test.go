@@ -5,89 +5,221 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
+	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"imroute/node"
-	"imroute/node/client"
 )
 
 const (
+	root       = "../../.."
 	farAbove   = 200       // times the limit
-	mostSize   = 8 << 20   // where that would be more
-	mostMemory = 100 << 20 // allocated by test and node together for one refusal
+	mostSize   = 32 << 20  // where that would be more
+	mostMemory = 150 << 20 // allocated by test and node together for one refusal
 	patience   = 2 * time.Minute
 )
 
-// stated returns the first number of a row of the page on limits.
-func stated(t *testing.T, row string) int {
+// trials has a test for each row of docs/limits.md, by the row's first cell.
+var trials = merge(httpTrials, clientTrials, clusterTrials, fileTrials)
+
+type trial func(t *testing.T, r *rig)
+
+func merge(parts ...map[string]trial) map[string]trial {
+	all := map[string]trial{}
+	for _, part := range parts {
+		maps.Copy(all, part)
+	}
+	return all
+}
+
+// elsewhere names the tests of limits that need a clock or a store of their own, or more
+// connections than one process may have.
+var elsewhere = map[string]string{
+	"how long the key of a deleted message is remembered": "node/history TestIdleSendersAreRetired",
+	"members that a watcher of a group sees":              "node/presence TestVeryLargeGroup",
+	"sessions of a node":                                  "node/gateway TestMaxSessions",
+
+	"messages that the embedded store reads in each step of its search for a retry's original; " +
+		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
+}
+
+// page returns the second cell of each row of the page on limits, by the first.
+func page(t *testing.T) map[string]string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/limits.md")
+	text, err := os.ReadFile(root + "/docs/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(row) + ` \| (\d+(?:,\d{3})*)`).FindSubmatch(page)
-	if m == nil {
-		t.Fatalf("docs/limits.md has no row %q", row)
+	rows := map[string]string{}
+	for _, m := range regexp.MustCompile(`(?m)^\| (.+?) \| (.+) \|$`).FindAllStringSubmatch(string(text), -1) {
+		if m[1] != "what" && m[1] != "---" {
+			rows[m[1]] = m[2]
+		}
 	}
-	n, err := strconv.Atoi(strings.ReplaceAll(string(m[1]), ",", ""))
+	return rows
+}
+
+// TestLimits tries one row at a time, because it measures the memory of the whole process.
+func TestLimits(t *testing.T) {
+	rows := page(t)
+	shared := start(t, nil)
+	for _, row := range slices.Sorted(maps.Keys(rows)) {
+		t.Run(row, func(t *testing.T) {
+			if try := trials[row]; try != nil {
+				try(t, &rig{Node: shared, stated: numbers(rows[row])})
+				return
+			}
+			if !testExists(t, elsewhere[row]) {
+				t.Error("no test tries this limit")
+			}
+		})
+	}
+	for _, row := range slices.Concat(slices.Collect(maps.Keys(trials)), slices.Collect(maps.Keys(elsewhere))) {
+		if rows[row] == "" {
+			t.Errorf("docs/limits.md has no row %q", row)
+		}
+	}
+}
+
+// testExists looks for a test, given as "folder TestName".
+func testExists(t *testing.T, test string) bool {
+	folder, name, _ := strings.Cut(test, " ")
+	files, _ := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
+	return slices.ContainsFunc(files, func(file string) bool {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(string(source), "func "+name+"(")
+	})
+}
+
+// numbers returns the numbers in a cell. Sizes are in bytes.
+func numbers(cell string) (all []int) {
+	units := map[string]int{"": 1, " KiB": 1 << 10, " MiB": 1 << 20}
+	for _, m := range regexp.MustCompile(`\b(\d+(?:,\d{3})*)( [KM]iB)?`).FindAllStringSubmatch(cell, -1) {
+		n, _ := strconv.Atoi(strings.ReplaceAll(m[1], ",", ""))
+		all = append(all, n*units[m[2]])
+	}
+	return all
+}
+
+// rig is what a trial works with.
+type rig struct {
+	*node.Node
+	stated []int // the numbers of the row
+}
+
+// start runs a node until the test ends. change may be nil.
+func start(t *testing.T, change func(*node.Config)) *node.Node {
+	t.Helper()
+	cfg := config(t)
+	if change != nil {
+		change(&cfg)
+	}
+	n, err := node.Start(t.Context(), cfg, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { stop(t, n) })
 	return n
 }
 
-type rig struct{ *node.Node }
-
-func start(t *testing.T) rig {
-	t.Helper()
+func config(t *testing.T) node.Config {
 	free := node.Bind{Bind: "127.0.0.1:0"}
-	n, err := node.Start(t.Context(), node.Config{
-		Name: "n1", Data: t.TempDir(), Bootstrap: true, Dev: true, MinFreeDisk: 1, Mesh: free, ClientTCP: free, Admin: free,
+	return node.Config{
+		Name: "n1", Data: t.TempDir(), Bootstrap: true, Dev: true, MinFreeDisk: 1,
+		Mesh: free, ClientTCP: free, ClientWS: free, Admin: free,
 		Timings: node.Timings{Heartbeat: 100 * time.Millisecond, Election: 100 * time.Millisecond, Lease: 20 * time.Second, Quiet: 30 * time.Second},
-	}, nil)
-	if err != nil {
-		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		if err := n.Close(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	return rig{n}
 }
 
-// call fails if the API refuses the request for its form or size. That somebody is offline, or a
-// message gone, is no refusal.
-func (r rig) call(ctx context.Context, method, path, body string) error {
-	q, err := http.NewRequestWithContext(ctx, method, "http://"+r.Addrs().Admin+path, strings.NewReader(body))
-	if err != nil {
-		return err
+func stop(t *testing.T, n *node.Node) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	if err := n.Close(ctx); err != nil {
+		t.Error(err)
 	}
-	a, err := http.DefaultClient.Do(q)
-	if err != nil {
-		return err
-	}
-	defer a.Body.Close()
-	text, err := io.ReadAll(a.Body)
-	if a.StatusCode != http.StatusOK && a.StatusCode != http.StatusNotFound || strings.Contains(string(text), `"bad_request"`) {
-		return fmt.Errorf("%s: %.200s", a.Status, text)
-	}
-	return err
 }
+
+// attempt tries something of size n, or adds item number n.
+type attempt func(ctx context.Context, n int) error
+
+func (try attempt) run(t *testing.T, n int) error {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	return try(ctx, n)
+}
+
+// refused expects an error, and not after a wait or with much memory.
+func (try attempt) refused(t *testing.T, n int) {
+	t.Helper()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err := try.run(t, n)
+	runtime.ReadMemStats(&after)
+	if err == nil || errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("%d is not refused: %v", n, err)
+	}
+	if used := after.TotalAlloc - before.TotalAlloc; used > mostMemory {
+		t.Errorf("refusing %d took %d bytes", n, used)
+	}
+	t.Logf("%d: %.200v", n, err)
+}
+
+// size tries a size at the limit, just above and far above.
+func size(t *testing.T, limit int, try attempt) {
+	t.Helper()
+	if err := try.run(t, limit); err != nil {
+		t.Errorf("at the limit of %d: %v", limit, err)
+	}
+	try.refused(t, limit+1)
+	try.refused(t, min(limit*farAbove, mostSize))
+}
+
+// fill adds items with the numbers below limit, several at a time.
+func fill(t *testing.T, limit int, add attempt) {
+	t.Helper()
+	if testing.Short() && limit >= 1000 {
+		t.Skip("long: thousands of calls")
+	}
+	var calls errgroup.Group
+	calls.SetLimit(8)
+	for i := range limit {
+		calls.Go(func() error { return add.run(t, i) })
+	}
+	if err := calls.Wait(); err != nil {
+		t.Fatalf("below the limit of %d: %v", limit, err)
+	}
+}
+
+// count adds items up to the limit, and expects further ones to be refused.
+func count(t *testing.T, limit int, add attempt) {
+	t.Helper()
+	fill(t, limit, add)
+	add.refused(t, limit)
+	for i := limit + 1; i < limit+farAbove; i++ {
+		if err := add.run(t, i); err == nil || errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("number %d with a limit of %d: %v", i+1, limit, err)
+		}
+	}
+}
+
+func name(i int) string { return fmt.Sprint("u", i) }
 
 func names(n int) (all []string) {
 	for i := range n {
-		all = append(all, fmt.Sprint("u", i))
+		all = append(all, name(i))
 	}
 	return all
 }
@@ -95,95 +227,3 @@ func names(n int) (all []string) {
 func list(n int) string { return `["` + strings.Join(names(n), `","`) + `"]` }
 
 func text(n int) string { return `"` + strings.Repeat("x", n) + `"` }
-
-func TestHTTPLimits(t *testing.T) {
-	r := start(t)
-	const message = "POST /v1/messages"
-	for _, c := range []struct {
-		row, call, body string
-		value           func(n int) string
-	}{
-		{"bytes of a payload", message, `{"to":"a","payload":"%s"}`, func(n int) string { return strings.Repeat(`\u0001`, min(n, 2<<20)) }},
-		{"bytes of a stored payload", message, `{"to":"a","keep":true,"timeout_ms":60000,"payload":%s}`, text},
-		{"bytes of an id", message, `{"payload":"","to":%s}`, text},
-		{"bytes of a group's name", message, `{"payload":"","kind":"group","to":%s}`, text},
-		{"bytes of a tenant's name", message, `{"payload":"","to":"a","tenant":%s}`, text},
-		{"milliseconds of a time-out", message, `{"payload":"","to":"a","timeout_ms":%s}`, strconv.Itoa},
-		{"stored messages that one message forwards", message, `{"payload":"","to":"a","keep":true,"refs":[%s]}`, func(n int) string {
-			return strings.TrimSuffix(strings.Repeat(`{"kind":"user","with":"a","seq":"1"},`, n), ",")
-		}},
-		{"recipients of one call", "POST /v1/messages/many", `{"payload":"","to":%s}`, list},
-		{"clients in one question for presence", "POST /v1/presence", `{"clients":%s}`, list},
-		{"bytes of a body", "POST /v1/presence", `{"clients":["a"]%s}`, func(n int) string { return strings.Repeat(" ", n-len(`{"clients":["a"]}`)) }},
-		{"rows of a page", "GET /v1/routes?limit=%s", "", strconv.Itoa},
-		{"messages of a conversation in one sync or page", "GET /v1/users/a/conversations/user/api?limit=%s", "", strconv.Itoa},
-		{"bytes of a ban's reason", "PUT /v1/bans/b", `{"reason":%s}`, text},
-		{"bytes of a kick's reason", "POST /v1/routes/b/kick", `{"reason":%s}`, text},
-		{"bytes of an API key's name", "POST /v1/api-keys", `{"scopes":["send"],"name":%s}`, text},
-	} {
-		t.Run(c.row, func(t *testing.T) {
-			try := func(n int) error {
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
-				defer cancel()
-				fill := strings.NewReplacer("%s", c.value(n))
-				method, path, _ := strings.Cut(fill.Replace(c.call), " ")
-				return r.call(ctx, method, path, fill.Replace(c.body))
-			}
-			limit := stated(t, c.row)
-			if err := try(limit); err != nil {
-				t.Errorf("at the limit of %d: %v", limit, err)
-			}
-			for _, n := range []int{limit + 1, min(limit*farAbove, mostSize)} {
-				var before, after runtime.MemStats
-				runtime.ReadMemStats(&before)
-				err := try(n)
-				runtime.ReadMemStats(&after)
-				if err == nil || errors.Is(err, context.DeadlineExceeded) {
-					t.Errorf("%d is not refused: %v", n, err)
-				}
-				if used := after.TotalAlloc - before.TotalAlloc; used > mostMemory {
-					t.Errorf("refusing %d took %d bytes", n, used)
-				}
-			}
-		})
-	}
-}
-
-// TestClientLimits fills what a client may have, and asks for one more.
-func TestClientLimits(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long: thousands of joins and logins")
-	}
-	r := start(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
-	t.Cleanup(cancel)
-	dial := func(id string) (*client.Client, error) {
-		c, err := client.Dial(ctx, client.Config{Addrs: []string{r.Addrs().ClientTCP}, Client: id})
-		if err == nil {
-			t.Cleanup(func() { _ = c.Close(ctx) })
-		}
-		return c, err
-	}
-	ann, err := dial("ann")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for row, add := range map[string]func(name string) error{
-		"groups of a session": func(name string) error { return ann.Join(ctx, name) },
-		"persistent groups of a user": func(name string) error {
-			return r.call(ctx, "PUT", "/v1/groups/"+name+"/members/bob", "")
-		},
-		"API keys": func(string) error { return r.call(ctx, "POST", "/v1/api-keys", `{"scopes":["send"]}`) },
-		"devices of a user": func(name string) error {
-			_, err := dial("eve/" + name)
-			return err
-		},
-	} {
-		limit := stated(t, row)
-		for i, name := range names(limit + 1) {
-			if err := add(name); (err == nil) != (i < limit) || ctx.Err() != nil {
-				t.Fatalf("%s, number %d with a limit of %d: %v", row, i+1, limit, err)
-			}
-		}
-	}
-}
