@@ -29,6 +29,11 @@ const (
 	StatusTimeout      Status = "timeout"       // 504: the outcome is not known
 	StatusUnreachable  Status = "unreachable"   // made by Client: no node answered
 	StatusOtherCluster Status = "other_cluster" // made by Client: see ClientConfig.Cluster
+
+	// 410: the store never had that position of the feed, or was wiped, restored or recovered since
+	StatusPositionVoid Status = "position_void"
+	// 410: retention has deleted changes after that position of the feed
+	StatusPositionExpired Status = "position_expired"
 )
 
 // Error is an error of the API, the same on both sides of the wire.
@@ -115,6 +120,9 @@ var statuses = map[Status]struct {
 	StatusInternal:     {http.StatusInternalServerError, wire.Internal},
 	StatusUnavailable:  {http.StatusServiceUnavailable, wire.Unavailable},
 	StatusTimeout:      {http.StatusGatewayTimeout, wire.Timeout},
+
+	StatusPositionVoid:    {http.StatusGone, wire.Gone},
+	StatusPositionExpired: {http.StatusGone, wire.Gone},
 }
 
 // HTTP returns the HTTP status that goes with s; 0: s never goes over the wire.
@@ -126,7 +134,7 @@ func (s Status) Code() wire.Code { return statuses[s].code }
 // statusOfHTTP reads the answers of other programs, such as a proxy.
 func statusOfHTTP(code int) Status {
 	for s, usual := range statuses {
-		if usual.http == code {
+		if usual.http == code && code != http.StatusGone { // a proxy knows no positions
 			return s
 		}
 	}

@@ -18,6 +18,8 @@ func (s *State) Ask(q Question, known At) (r Reply, err error) {
 	case q.Rules:
 		r.Life = s.now().life.From
 		r.Changes, err = s.allRules()
+	case q.Feed:
+		err = s.feed(&q, &r)
 	case q.Past:
 		err = s.past(&q, &r)
 	case q.List:

@@ -176,6 +176,11 @@ type Question struct {
 	Former bool `cbor:"23,keyasint,omitempty"`
 	// Usage asks what each tenant has stored, and for the quotas.
 	Usage bool `cbor:"24,keyasint,omitempty"`
+
+	// Feed asks for up to Limit changes after Since, in all conversations of Tenant or of AllTenants.
+	// Reply.At is where to continue. Clients must not set it.
+	Feed       bool `cbor:"60,keyasint,omitempty"`
+	AllTenants bool `cbor:"61,keyasint,omitempty"`
 	// Tops asks only for To and Seq of the user's heads, and counts messages that are withheld from
 	// the user. It serves to delete a user's data: clients must not set it.
 	Tops bool `cbor:"40,keyasint,omitempty"`
@@ -195,6 +200,8 @@ type Reply struct {
 	Members []string // users, or groups
 	// Void says that Since is no number of this store: it is from a life that the store lacks.
 	Void bool `cbor:",omitempty"`
+	// Expired says that the feed cannot continue at Since: all changes up to this one are deleted.
+	Expired At `cbor:",omitempty"`
 
 	Spans     []Span     `cbor:",omitempty"`
 	Deletions []Deletion `cbor:",omitempty"`

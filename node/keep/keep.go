@@ -70,13 +70,14 @@ type Keeper struct {
 	writer   writer
 	prover   prover
 	formers  formers
-	position atomic.Uint64 // the last change that the sessions here have got
-	told     atomic.Uint64 // the last change in a reply of the writer; no later reply lacks it
-	full     atomic.Bool   // this node's copy has no room
-	wanted   history.At    // owned by keepCopy: a position that the copy did not have, see tend
-	isMember bool          // likewise: NoteMember was called
-	keptUp   atomic.Int64  // when the copy last reached wanted, by clock.Now
-	asks     chan struct{} // questions in progress
+	feeder   atomic.Pointer[feeder] // nil: this node posts no changes
+	position atomic.Uint64          // the last change that the sessions here have got
+	told     atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
+	full     atomic.Bool            // this node's copy has no room
+	wanted   history.At             // owned by keepCopy: a position that the copy did not have, see tend
+	isMember bool                   // likewise: NoteMember was called
+	keptUp   atomic.Int64           // when the copy last reached wanted, by clock.Now
+	asks     chan struct{}          // questions in progress
 
 	nextSender uint64 // owned by keepRoom, see retireSenders
 
@@ -96,6 +97,8 @@ func New(ctx context.Context, cfg Config) *Keeper {
 	k.prover.init(k)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleCare)))
+	cfg.Mesh.Handle(wire.CallBackground, wire.Answer(k.handleBackground))
+	cfg.Webhook.Recheck(k.stillDue)
 	return k
 }
 

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -37,6 +40,8 @@ type pusher struct {
 	connected func(user wire.ClientID) bool
 	deliver   func([]webhook.Event) bool
 	silenced  func(user wire.ClientID, from string) bool // nil: nobody is
+	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
+	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
 
 	at     history.At               // the last change that follow has handled
 	doubts map[wire.ClientID]*doubt // of users who are connected, or were a moment ago
@@ -51,9 +56,11 @@ type doubt struct {
 	seen        time.Duration // when the user last had a route
 }
 
-// keepPushing calls push while this node writes, if a back end wants to hear of messages.
+// keepPushing calls push while this node writes, if a back end wants to hear of messages or
+// changes.
 func (k *Keeper) keepPushing() {
-	for k.cfg.Webhook.Wants(webhook.Kept) && clock.Sleep(k.ctx, time.Second) {
+	wanted := k.cfg.Webhook.Wants(webhook.Kept) || k.cfg.Webhook.Wants(webhook.Change)
+	for wanted && clock.Sleep(k.ctx, time.Second) {
 		c := k.copy.Load()
 		if c == nil {
 			continue
@@ -71,33 +78,48 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 		return err
 	}
 	noted, err := c.Pushed(ctx, time.Now().Add(-firstPush))
+	leads := func() bool {
+		l := c.Leadership()
+		return l.Leading && l.Term == term
+	}
+	var changes *feeder
+	if err == nil && k.cfg.Webhook.Wants(webhook.Change) {
+		var stop func()
+		if changes, stop, err = k.startFeeder(ctx, c, noted, leads); err == nil {
+			defer stop()
+		}
+	}
 	p := pusher{
 		store: c.Store, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		silenced:  k.silenced,
-		at:        noted, doubts: map[wire.ClientID]*doubt{},
+		silenced:  k.silenced, hidden: k.inBackground,
+		at: noted, doubts: map[wire.ClientID]*doubt{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
 	var sent history.At
 	var settled func() bool
 	var now time.Duration // stands still while routes cannot end, because no node leads their table
 	for reviewed := clock.Now(); err == nil; err = errors.Join(err, ctx.Err()) {
-		switch l := c.Leadership(); {
-		case !l.Leading || l.Term != term:
+		switch {
+		case !leads():
 			return history.ErrNotWriter
 		case clock.Now()-reviewed >= reviewTick:
 			if _, led := k.cfg.Routing.Leader(); led {
 				now += reviewTick
 			}
 			var done history.At
-			if done, err = p.review(ctx, now); settled == nil && done > noted {
+			done, err = p.review(ctx, now)
+			if done = changes.limit(done); settled == nil && done > noted {
 				sent, settled = done, k.cfg.Webhook.Settled()
 			}
-			if err == nil && settled != nil && settled() {
+			if err == nil && settled != nil && settled() && ctx.Err() == nil { // see stillDue
 				noted, settled = sent, nil
 				err = k.writer.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(noted)})
 			}
 			reviewed = clock.Now()
+		case !k.cfg.Webhook.Wants(webhook.Kept):
+			p.at = c.Last()
+			clock.Sleep(ctx, pushTick)
 		case p.at < c.Last():
 			err = p.follow(ctx, now)
 		default:
@@ -126,6 +148,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 		return err
 	}
 	away := map[wire.ClientID][]*history.Change{}
+	fresh := map[wire.ClientID][]*history.Change{} // of connected users who were in no doubt
 	for i := range some {
 		m := &some[i]
 		users, err := p.recipients(ctx, m)
@@ -138,12 +161,21 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 			case name == history.UserOf(m.From):
 			case d != nil:
 				d.last = m.At
-			case name != "" && p.connected(user):
-				p.doubts[user] = &doubt{since: m.At - 1, last: m.At, next: m.At, due: now + p.unnoticed, seen: now}
+			case fresh[user] != nil, name != "" && p.connected(user):
+				fresh[user] = append(fresh[user], m)
 			default:
 				away[user] = append(away[user], m)
 			}
 		}
+	}
+	hidden := p.hiddenOf(ctx, maps.Keys(fresh))
+	for user, messages := range fresh {
+		if hidden[user] {
+			away[user] = append(away[user], messages...)
+			continue
+		}
+		first, last := messages[0].At, messages[len(messages)-1].At
+		p.doubts[user] = &doubt{since: first - 1, last: last, next: first, due: now + p.unnoticed, seen: now}
 	}
 	for user, messages := range away {
 		if err := p.tell(ctx, user, messages); err != nil {
@@ -152,6 +184,13 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	}
 	p.at = some[len(some)-1].At
 	return p.flush()
+}
+
+func (p *pusher) hiddenOf(ctx context.Context, users iter.Seq[wire.ClientID]) map[wire.ClientID]bool {
+	if p.hidden == nil {
+		return nil
+	}
+	return p.hidden(ctx, slices.Collect(users))
 }
 
 // recipients returns the users who get a change if it is a message. One empty name stands for all
@@ -170,12 +209,13 @@ func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, e
 	return r.Members, err
 }
 
-// review ends the doubts about users who have stayed long enough, or have left. No message up to
-// done needs an event any more.
+// review ends the doubts about users who have stayed long enough, or have left or gone to the
+// background. No message up to done needs an event any more.
 func (p *pusher) review(ctx context.Context, now time.Duration) (done history.At, err error) {
 	done = p.at
+	hidden := p.hiddenOf(ctx, maps.Keys(p.doubts))
 	for user, d := range p.doubts {
-		if p.connected(user) {
+		if p.connected(user) && !hidden[user] {
 			if d.seen = now; now >= d.due {
 				d.since, d.next, d.due = d.next, d.last, now+p.unnoticed
 			}

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,9 @@ type Asker struct {
 	*target
 	timeout time.Duration // of one question, with the wait for a free slot
 	slots   chan struct{} // one for each request at once; others wait
+
+	maxAnswer   int // bytes
+	emptyAnswer bool
 }
 
 // Denied is an answer 4xx: the back end understood the question and refuses. Text is its reason for
@@ -73,7 +77,7 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 		return err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(a.maxAnswer)+1))
 	switch {
 	case err != nil:
 		return fmt.Errorf("reading the answer: %w", err)
@@ -83,8 +87,10 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 		return &Denied{Status: resp.StatusCode, Text: denial(body)}
 	case resp.StatusCode/100 != 2:
 		return fmt.Errorf("it answered %s", resp.Status)
-	case len(body) > maxAnswer:
-		return fmt.Errorf("its answer is longer than %d bytes", maxAnswer)
+	case len(body) > a.maxAnswer:
+		return fmt.Errorf("its answer is longer than %d bytes", a.maxAnswer)
+	case a.emptyAnswer && len(bytes.TrimSpace(body)) == 0:
+		return nil
 	}
 	if err := wire.EachMember(body, read); err != nil {
 		return fmt.Errorf("its answer is not what was asked for: %w", err)

@@ -124,6 +124,15 @@ func (s *Sender) backoff(try int) time.Duration {
 
 // try sends one request, counts its outcome, and fits the size of batches to the back end's speed.
 func (s *Sender) try(events []Event) attempt {
+	events, err := s.due(events)
+	switch {
+	case errors.Is(err, ErrGivenUp), err != nil && s.ctx.Err() != nil:
+		return attempt{verdict: closed}
+	case err != nil:
+		return attempt{verdict: down, err: fmt.Errorf("checking whether messages were recalled: %w", err)}
+	case len(events) == 0:
+		return attempt{}
+	}
 	began := time.Now()
 	a := s.request(events)
 	size := s.batch.Load()

@@ -1,8 +1,9 @@
 // Package webhook tells a back end over HTTP what happens to clients: connected, disconnected,
-// undeliverable, kept.
+// undeliverable, kept. On request it also posts every stored change.
 //
 // Promised:
 //   - Kept events survive the end of a node: see package keep.
+//   - Change events survive it, too. They arrive in order, and none is dropped.
 //   - The events of one client from one Sender arrive in order.
 //   - A queued event is sent until the back end answers 2xx, as long as the process lives. It may
 //     therefore arrive twice, with the same ID.
@@ -28,6 +29,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin"
 )
 
 // Kinds of events.
@@ -37,12 +39,17 @@ const (
 	Undeliverable = "undeliverable" // a message to Client was not delivered; Reason is its result
 	// A message was stored for Client, who has no connection. Without Client: for a large group.
 	Kept = "kept"
+	// Something has changed in a stored conversation. Only back ends that name this kind get it.
+	Change = "change"
 )
 
 // NodeLost is the reason for sessions whose node died. The leader reports them.
 const NodeLost = "node_lost"
 
-var kinds = []string{Connected, Disconnected, Undeliverable, Kept}
+var (
+	usualKinds = []string{Connected, Disconnected, Undeliverable, Kept}
+	kinds      = []string{Connected, Disconnected, Undeliverable, Kept, Change}
+)
 
 // Event is one thing that happened.
 type Event struct {
@@ -67,6 +74,9 @@ type Event struct {
 	Truncated bool `json:"truncated,omitempty"`
 	// Messages that the user has not read, for the badge.
 	Unread int `json:"unread,omitempty"`
+
+	// Of Change only: as the HTTP API's feed has it.
+	Change *admin.Change `json:"change,omitempty"`
 }
 
 // Session makes an event of a session.

@@ -16,13 +16,22 @@ type Options struct {
 	PlainHTTP bool
 	// DialContext opens the connections to the back end. Default: a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
+
+	// The following fields are for an Asker.
+	Timeout     time.Duration // of one question; default 3 s
+	AtOnce      int           // requests; default 64
+	MaxAnswer   int           // bytes; default 512 KiB
+	EmptyAnswer bool          // an answer 2xx without a body counts as {}
 }
 
 // NewAsker is the function NewAsker with these options.
 func (o Options) NewAsker(url, secret string) (*Asker, error) {
-	const atOnce = 64
+	atOnce := cmp.Or(o.AtOnce, 64)
 	to, err := o.newTarget(url, secret, atOnce)
-	return &Asker{to, 3 * time.Second, make(chan struct{}, atOnce)}, err
+	return &Asker{
+		target: to, timeout: cmp.Or(o.Timeout, 3*time.Second), slots: make(chan struct{}, atOnce),
+		maxAnswer: cmp.Or(o.MaxAnswer, maxAnswer), emptyAnswer: o.EmptyAnswer,
+	}, err
 }
 
 // NewFriends is the function NewFriends with these options.

@@ -109,6 +109,7 @@ type Stats struct {
 	Lost      uint64 // dropped: the process ended first
 	Failures  uint64 // failed requests that are repeated
 	Failing   bool   // the last request failed
+	Stuck     bool   // the back end does not accept the next Change
 }
 
 // Dropped returns how many events never arrived.
@@ -132,6 +133,9 @@ type Sender struct {
 	batch atomic.Int32 // events in one request; fewer than maxBatch while the back end is slow
 	aside aside
 
+	recheck atomic.Pointer[func(context.Context, []Event) ([]Event, error)]
+	stuck   atomic.Bool // see Stats
+
 	queued                                       atomic.Int64
 	delivered, overflow, refused, lost, failures atomic.Uint64
 	failing                                      atomic.Bool
@@ -139,8 +143,8 @@ type Sender struct {
 	eventLines                                   *rate.Limiter  // of log lines about single events
 }
 
-// New checks the URL and the secret, as NewAsker does, and the kinds of events. No kind means all.
-// A request is sent when there is an event.
+// New checks the URL and the secret, as NewAsker does, and the kinds of events. No kind means all
+// but Change. A request is sent when there is an event.
 func New(url, secret string, events []string, log *slog.Logger) (*Sender, error) {
 	return Options{}.New(url, secret, events, log)
 }
@@ -153,7 +157,7 @@ func (o Options) New(url, secret string, events []string, log *slog.Logger) (*Se
 		}
 	}
 	if len(events) == 0 {
-		events = kinds
+		events = usualKinds
 	}
 	to, err := o.newTarget(url, secret, shards)
 	if err != nil {
@@ -261,5 +265,6 @@ func (s *Sender) Stats() Stats {
 	return Stats{
 		Queued: int(s.queued.Load()), Delivered: s.delivered.Load(), Overflow: s.overflow.Load(),
 		Refused: s.refused.Load(), Lost: s.lost.Load(), Failures: s.failures.Load(), Failing: s.failing.Load(),
+		Stuck: s.stuck.Load(),
 	}
 }

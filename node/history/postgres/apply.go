@@ -229,6 +229,9 @@ func (b *batch) own(q *pgx.Batch, o *history.Op) {
 	case history.Expire:
 		if history.At(o.Seq) <= b.Before {
 			q.Queue("delete from imroute.change where at <= $1", num(o.Seq))
+			if b.Remembers {
+				q.Queue(noteExpired, num(o.Seq))
+			}
 		}
 	case history.Quota:
 		setQuota(q, o)

@@ -61,6 +61,8 @@ func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (
 		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 			b.Queue("select scope, rules from imroute.rule order by scope").Query(into(&r.Changes, ruleOf))
 		})
+	case q.Feed:
+		r, err = s.feed(ctx, &q, known)
 	case q.Past:
 		r, err = s.past(ctx, &q)
 	case q.List:

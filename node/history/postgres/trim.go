@@ -115,6 +115,11 @@ func (s *Store) Trim(ops []history.Op) (done bool, err error) {
 			_, err = conn.Exec(ctx, "rollback") // needs neither disk nor standby
 			return err
 		}
+		if expired := expiredBy(ops, last); expired > 0 && found >= version2 { // the feed has a hole from now on
+			if _, err := conn.Exec(ctx, noteExpired, expired); err != nil {
+				return err
+			}
+		}
 		s.reached(0, nil, true)
 		_, err = conn.Exec(ctx, "commit")
 		return err
@@ -126,7 +131,6 @@ func (s *Store) Trim(ops []history.Op) (done bool, err error) {
 // with a last change and a version.
 func trimStatements(ops []history.Op, last history.At, version int) *pgx.Batch {
 	var messages, users ranges
-	var expired int64
 	for i := range ops {
 		o := &ops[i]
 		erases := o.Kind == history.Erase && version >= version2
@@ -136,13 +140,10 @@ func trimStatements(ops []history.Op, last history.At, version int) *pgx.Batch {
 		if o.Kind == history.Forget || erases && o.To.Kind == wire.ToClient {
 			messages.add(o)
 		}
-		if o.Kind == history.Expire && history.At(o.Seq) <= last {
-			expired = max(expired, num(o.Seq))
-		}
 	}
 	q := &pgx.Batch{}
 	q.Queue(byIndex)
-	q.Queue(trim, messages.conversations, messages.upto, expired, trimRows, trimBytes)
+	q.Queue(trim, messages.conversations, messages.upto, expiredBy(ops, last), trimRows, trimBytes)
 	if len(users.users) > 0 {
 		q.Queue(trimMarks, users.conversations, users.users, users.upto, trimRows)
 		q.Queue(trimNames, users.conversations, users.users, users.upto, trimRows)

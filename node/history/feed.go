@@ -1,0 +1,44 @@
+package history
+
+// FillFeed answers a question with Feed. some are the changes that follow both q.Since and expired,
+// as Store.Feed returns them. last is the last change of the store, and every change up to expired
+// has been deleted for its age.
+func (r *Reply) FillFeed(q *Question, some []Change, expired, last At) {
+	r.At = last
+	if q.Since > 0 && q.Since < expired {
+		r.Expired = expired
+		return
+	}
+	size := 0
+	for i := range some {
+		c := &some[i]
+		r.At = c.At
+		if c.Kind == 0 || c.Withheld || !q.AllTenants && c.Tenant != q.Tenant {
+			continue
+		}
+		r.Changes = append(r.Changes, *c)
+		size += c.weight()
+		if len(r.Changes) >= q.Limit || size >= MaxReply {
+			break
+		}
+	}
+	r.More = r.At < last
+}
+
+// feed answers a question with Feed.
+func (s *State) feed(q *Question, r *Reply) (err error) {
+	if r.Void, err = s.skipped(q.Since); err != nil {
+		return err
+	}
+	some, err := s.Feed(max(q.Since, s.now().first))
+	if err != nil {
+		return err
+	}
+	// An Expire may have come meanwhile. It changes this row with the others, and progress later.
+	row, err := s.get([]byte{rowProgress})
+	r.FillFeed(q, some, At(number(row, progressFirst)), r.At)
+	return err
+}
+
+// progressFirst is the place of progress.first in its row, counted from the end.
+const progressFirst = 2

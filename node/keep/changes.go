@@ -1,0 +1,99 @@
+package keep
+
+import (
+	"context"
+	"encoding/base64"
+	"math"
+	"unicode/utf8"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/history"
+)
+
+// feedSteps bounds the replies that one page may take while other tenants' changes fill them.
+const feedSteps = 16
+
+// Changes returns a page of the feed. It reflects every op that was answered before the call, and
+// needs raftfsm.RevisionFeatureLevel.
+func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.ChangePage, err error) {
+	if q.Now {
+		r, err := k.Read(ctx, history.Question{Feed: true, Since: math.MaxInt64})
+		return admin.ChangePage{Next: uint64(r.At)}, err
+	}
+	ask := history.Question{Feed: true, Since: history.At(q.Since), Limit: q.Limit, AllTenants: q.Tenant == nil}
+	if q.Tenant != nil {
+		ask.Tenant = *q.Tenant
+	}
+	for range feedSteps {
+		r, _, err := k.readSince(ctx, ask)
+		switch {
+		case err != nil:
+			return page, err
+		case r.Void:
+			return page, admin.Errorf(admin.StatusPositionVoid, "position %d is void: the store was wiped, restored or recovered, or never had it", q.Since).
+				WithHint("what you have may differ from the store: start again with since=0, or with since=now")
+		case r.Expired != 0:
+			return page, admin.Errorf(admin.StatusPositionExpired, "retention has passed position %d: all changes up to %d are deleted", q.Since, r.Expired).
+				WithHint("since=0 continues with the oldest change that is left")
+		}
+		page = admin.ChangePage{Changes: describeAll(r.Changes), Next: uint64(r.At), More: r.More}
+		if len(page.Changes) > 0 || !r.More {
+			break
+		}
+		ask.Since = r.At
+	}
+	return page, nil
+}
+
+// changeTypes names the changes that the feed has.
+var changeTypes = map[history.Kind]string{
+	history.Send: admin.ChangeMessage, history.Recall: admin.ChangeRecall, history.Read: admin.ChangeRead,
+	history.Join: admin.ChangeJoin, history.Leave: admin.ChangeLeave, history.Forget: admin.ChangeDelete, history.Erase: admin.ChangeErase,
+}
+
+func describeAll(changes []history.Change) (out []admin.Change) {
+	for i := range changes {
+		if c := &changes[i]; changeTypes[c.Kind] != "" {
+			out = append(out, describe(c))
+		}
+	}
+	return out
+}
+
+// describe returns a change as back ends see it.
+func describe(c *history.Change) admin.Change {
+	out := admin.Change{
+		At: uint64(c.At), Type: changeTypes[c.Kind], Time: c.Time.UTC(), Tenant: c.Tenant,
+		Kind: kindForBackEnds(c.To.Kind), To: c.To.Name, From: c.From, Seq: uint64(c.Seq),
+	}
+	if c.Kind == history.Forget { // nobody made it
+		out.From = history.UserOf(c.From)
+		if c.To.Kind == wire.ToGroup {
+			out.From = ""
+		}
+	}
+	if c.Kind != history.Send {
+		return out
+	}
+	out.ID = wire.MessageID{Instance: c.Sender, Counter: c.ID}.String()
+	switch {
+	case c.Gone:
+		out.Recalled = true
+	case utf8.Valid(c.Payload):
+		out.Payload = new(string(c.Payload))
+	default:
+		out.PayloadB64 = new(base64.StdEncoding.EncodeToString(c.Payload))
+	}
+	for _, r := range c.Refs {
+		out.Refs = append(out.Refs, admin.MessageRef{Kind: kindForBackEnds(r.Kind), With: r.To, Seq: r.Seq})
+	}
+	return out
+}
+
+func kindForBackEnds(k wire.Kind) wire.Kind {
+	if k == wire.ToClient {
+		return wire.ToUser
+	}
+	return k
+}

@@ -1,0 +1,49 @@
+package keep
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/history"
+	"imroute/node/webhook"
+)
+
+// stillDue returns the events without those of kind kept that must no longer be sent: the message
+// was recalled or deleted, or a ban or block has come. The webhook asks before each attempt, and may
+// do so long after this node has stopped writing.
+func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []webhook.Event, err error) {
+	if k.ctx.Err() != nil {
+		return nil, webhook.ErrGivenUp // the next writer repeats the events
+	}
+	p := k.prover.prove(ctx)
+	if p.err != nil {
+		return nil, p.err
+	}
+	intact := map[string]bool{} // by message id; the members of a group share the answer
+	for _, e := range events {
+		if _, known := intact[e.Message]; !known {
+			if intact[e.Message], err = k.intact(ctx, &e, p.last); err != nil {
+				return nil, err
+			}
+		}
+		if intact[e.Message] && !k.silenced(wire.ClientID{Tenant: e.Tenant, ID: e.Client}, e.From) {
+			due = append(due, e)
+		}
+	}
+	return due, nil
+}
+
+// intact tells whether the message of an event still has its payload after the change last.
+func (k *Keeper) intact(ctx context.Context, e *webhook.Event, last history.At) (bool, error) {
+	with := history.Address{Name: e.Client}
+	if e.Group != "" {
+		with = history.Address{Kind: wire.ToGroup, Name: e.Group}
+	}
+	seq := history.Seq(e.Seq)
+	q := history.Question{
+		Tenant: e.Tenant, User: history.UserOf(e.From), With: with,
+		Former: true, Forward: true, After: seq - 1, Before: seq + 1, Limit: 1,
+	}
+	r, err := k.ask(ctx, q, last, false)
+	return len(r.Changes) == 1 && r.Changes[0].Seq == seq && !r.Changes[0].Gone, err
+}
