@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/hook"
 	"imroute/node/member"
 	"imroute/node/presence"
 	"imroute/node/route"
@@ -79,6 +80,7 @@ type attached struct {
 
 	member  *route.Member
 	watcher *presence.Watcher // nil until the client watches another client
+	queue   *hook.Queue       // nil until a frame waits for a hook
 }
 
 func (c clients) Send(s *gateway.Session, f *wire.Frame) {
@@ -128,11 +130,7 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 		}
 	}
 	if f.Keep != 0 {
-		id := wire.MessageID{Instance: a.sender, Counter: f.ID}
-		if key := f.Instance; key != 0 && key != s.ID().Instance && key != a.sender {
-			id = wire.MessageID{Instance: wire.Sender(s.Client(), key), Counter: 1}
-		}
-		c.n.keep.Send(c.n.router.Follow(s, a.m, true), a.m, id, f.Refs, timeout)
+		c.n.keep.Send(c.n.router.Follow(s, a.m, true), a.m, storedID(s, a.sender, f), f.Refs, timeout)
 		return
 	}
 	var from route.Sender = s
@@ -143,6 +141,14 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 		a.m.Instance = s.ID().Instance // see wire.CastSender
 	}
 	c.n.router.Send(from, &a.order, a.m, timeout)
+}
+
+// storedID returns the id of a message with keep. sender is the instance in the session's messages.
+func storedID(s *gateway.Session, sender uint64, f *wire.Frame) wire.MessageID {
+	if key := f.Instance; key != 0 && key != s.ID().Instance && key != sender {
+		return wire.MessageID{Instance: wire.Sender(s.Client(), key), Counter: 1}
+	}
+	return wire.MessageID{Instance: sender, Counter: f.ID}
 }
 
 func (c clients) Watch(s *gateway.Session, f *wire.Frame) { c.watcher(s).Watch(f) }

@@ -105,6 +105,7 @@ type Config struct {
 	TakeoverEvery time.Duration // then one in this time; default 2 s
 
 	Webhook      Webhook
+	Hooks        Hooks  // decide on messages and joins of clients; default: none
 	AssignPolicy string // min-clients (default), round-robin or hash
 	Limits       Limits // limits of clients and tenants; default: none
 

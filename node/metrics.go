@@ -29,7 +29,7 @@ func codeOf(err error) wire.Code {
 // openMetrics makes the node's values readable.
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = observe.New(observe.Parts{
-		Ops: n.ops, Presence: n.presence, Backends: n.backends, Lead: n.lead, Registrations: &n.metrics.registrations,
+		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
 		AdminRefused: func() uint64 {
 			if n.admin == nil {
 				return 0

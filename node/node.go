@@ -23,6 +23,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/guard"
 	"imroute/node/hold"
+	"imroute/node/internal/hook"
 	"imroute/node/keep"
 	"imroute/node/lead"
 	"imroute/node/member"
@@ -81,6 +82,7 @@ type Node struct {
 	failed   atomic.Bool       // fatal has logged a cause
 	picker   *assign.Picker    // fixed by New
 	backends *backend.Backends // fixed by New
+	hooks    *hook.Hooks       // fixed by New; nil: the node has none
 	files    *reload.Files     // fixed by New
 
 	ready     chan struct{}
@@ -109,6 +111,10 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
 	n.files = reload.New(log)
 	if n.backends, err = backend.New(cfg.Webhook, n.Name, log); err != nil {
+		return nil, err
+	}
+	n.hooks, err = hook.New(hook.Config{Hooks: cfg.Hooks, Webhook: cfg.Webhook, MaxPayload: cfg.MaxPayload, Node: n.Name, Log: log})
+	if err != nil {
 		return nil, err
 	}
 	if n.cfg.Friends == nil {
@@ -374,6 +380,7 @@ func (n *Node) shutdown(why error) {
 			n.endErr = errors.Join(append(errs, fmt.Errorf("the node's goroutines did not end within %v", closeWait))...)
 			return
 		}
+		n.hooks.Close()
 		errs = append(errs, n.backends.Close(ctx)) // after the last event, in the remaining time
 		if n.quorum != nil {
 			errs = append(errs, n.keep.Close())

@@ -61,6 +61,7 @@ func (n *Node) problems() (out []string) {
 	for _, p := range append(n.files.Problems(), n.loginProblems()...) {
 		out = append(out, "node "+n.name+": "+p)
 	}
+	out = append(out, n.hooks.Problems()...)
 	return append(append(out, n.member.Problems()...), n.backends.Problems()...)
 }
 

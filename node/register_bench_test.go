@@ -17,7 +17,7 @@ import (
 
 // benchCluster has three nodes in this process, over real sockets and real disks, with the default
 // timings.
-func benchCluster(b *testing.B) (c *cluster, nodes []*Node) {
+func benchCluster(b *testing.B, change ...func(*Config)) (c *cluster, nodes []*Node) {
 	b.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	c = &cluster{t: b, ctx: ctx, dir: map[string]string{}, up: map[string]*Node{}}
@@ -25,7 +25,7 @@ func benchCluster(b *testing.B) (c *cluster, nodes []*Node) {
 		c.closeAll()
 		cancel()
 	})
-	n1, n2, n3 := c.three(func(cfg *Config) { cfg.Timings = Timings{} })
+	n1, n2, n3 := c.three(append(change, func(cfg *Config) { cfg.Timings = Timings{} })...)
 	nodes = []*Node{n1, n2, n3}
 	c.leader(nodes...)
 	for _, n := range nodes {

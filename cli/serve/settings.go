@@ -132,7 +132,8 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.Webhook.LoginURL, "login-webhook", "", "ask this URL at each login what the client may do: POST {\"login\":{\"client\",\"tenant\",\"user\",\"node\"}}, signed with --webhook-secret. The answer is {\"send\":[…],\"join\":[…]} with patterns as in tokens (both must allow an action), or a 4xx status to refuse the login")
 	f.StringVar(&s.Webhook.FriendsURL, "friends-webhook", "", "ask this URL for a client's friends when it watches them: POST {\"friends_of\":{\"client\",\"tenant\",\"user\"}}, signed with --webhook-secret. The answer is {\"friends\":[ids…]}, or 404 for none")
 	f.DurationVar(&s.Webhook.FriendsTTL, "friends-ttl", 0, "how long an answer of --friends-webhook is valid (default 30s)")
-	f.StringSliceVar(&s.Webhook.Events, "webhook-events", nil, "events to send: connected, disconnected, undeliverable, kept (default: all)")
+	f.StringSliceVar(&s.Webhook.Events, "webhook-events", nil, "events to send: connected, disconnected, undeliverable, kept, change (default: all but change)")
+	s.hookFlags(f)
 
 	f.StringVar(&s.Journal, "journal", "", "write every delivery to this file, for tests")
 	f.IntVar(&s.StoreLog, "store-log", 0, "bytes of the log of stored conversations between two snapshots, for tests")

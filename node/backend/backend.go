@@ -22,10 +22,12 @@ import (
 type Config struct {
 	URL    string   // receives events: https, or http on loopback; empty: none
 	Secret string   // signs every request; at least 16 characters
-	Events []string // connected, disconnected, undeliverable; empty: all
+	Events []string // connected, disconnected, undeliverable, kept, change; empty: all but change
 
 	// Back ends that are asked, with the same Secret. Empty: none.
 	LoginURL   string        // decides what a client may send to and join
+	MessageURL string        // decides on each message of a client; see Hooks
+	JoinURL    string        // decides on each join of a client; see Hooks
 	FriendsURL string        // names a client's friends; see Friends
 	FriendsTTL time.Duration // how long an answer about friends is valid; default 30 s
 
@@ -64,8 +66,8 @@ func New(cfg Config, node func() string, log *slog.Logger) (*Backends, error) {
 		return nil, fmt.Errorf("friends-ttl is %v: want 1ns to 24h", cfg.FriendsTTL)
 	case cfg.URL == "" && len(cfg.Events) > 0:
 		return nil, errors.New("webhook-events without --webhook URL")
-	case cfg.Secret != "" && cfg.URL == "" && cfg.LoginURL == "" && cfg.FriendsURL == "":
-		return nil, errors.New("webhook: a secret without --webhook, --login-webhook or --friends-webhook URL")
+	case cfg.Secret != "" && cfg.URL+cfg.LoginURL+cfg.FriendsURL+cfg.MessageURL+cfg.JoinURL == "":
+		return nil, errors.New("webhook: a secret without --webhook, --login-webhook, --message-webhook, --join-webhook or --friends-webhook URL")
 	}
 	if cfg.LoginURL != "" {
 		if b.login, err = options.NewAsker(cfg.LoginURL, cfg.Secret); err != nil {
@@ -171,6 +173,9 @@ func (b *Backends) Problems() (out []string) {
 	}
 	st := b.Events()
 	check("webhook", b.events.Took(), st.Failing, fmt.Sprintf("%d events wait", st.Queued))
+	if st.Stuck {
+		out = append(out, fmt.Sprintf("the webhook does not accept a change from node %s, and all later changes wait: check the back end. The log of the node has the error", b.node()))
+	}
 	if b.dropped.Swap(st.Dropped()) != st.Dropped() {
 		b.droppedUntil.Store(int64(clock.Now() + webhook.Lately))
 	}

@@ -7,16 +7,18 @@ import (
 	"imroute/node/admin/metrics"
 	"imroute/node/backend"
 	"imroute/node/clock"
+	"imroute/node/internal/hook"
 	"imroute/node/lead"
 	"imroute/node/ops"
 	"imroute/node/presence"
 )
 
-// Parts are what is observed. Every field is required.
+// Parts are what is observed. Every field but Hooks is required.
 type Parts struct {
 	*ops.Ops
 	Presence *presence.Presence
 	Backends *backend.Backends
+	Hooks    *hook.Hooks // nil: the node has none
 	Lead     *lead.Leader
 
 	Registrations *wire.CodeCounts
@@ -28,6 +30,7 @@ func New(p Parts) (*metrics.Metrics, error) {
 	m := metrics.New(func(v *metrics.Values) {
 		p.clients(v)
 		p.messages(v)
+		p.hooks(v)
 		p.cluster(v)
 		p.history(v)
 	})

@@ -1,0 +1,53 @@
+package backend
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Hooks let a back end decide on the messages and joins of clients before they take effect. The
+// back end is a function here, or a webhook: see Config.MessageURL and Config.JoinURL. Give all
+// nodes the same hooks. The HTTP API and programs that hold ids are not subject to them.
+//
+// The functions run on many goroutines at once, also for one client. They return nil to allow, and
+// a Refusal to refuse. Any other error, a panic, or no return before ctx ends is a failure.
+type Hooks struct {
+	// BeforeMessage may replace m.Payload. A message that its sender repeats comes again with the
+	// same ID.
+	BeforeMessage func(ctx context.Context, m *PendingMessage) error
+	// BeforeJoin also decides on the groups that a client names when it logs in again.
+	BeforeJoin func(ctx context.Context, j PendingJoin) error
+
+	// Kinds names the kinds of recipients whose messages go to the hook: client, user, group,
+	// prefix, all, others, service. Empty: every kind. Either of client and user selects both,
+	// because both reach a user.
+	Kinds []string
+
+	Timeout   time.Duration // of one decision; default 2 s
+	OnFailure string        // "refuse" (default) or "allow"
+}
+
+// PendingMessage is a message that no recipient has seen yet.
+type PendingMessage struct {
+	ID      wire.MessageID // as recipients will see it
+	From    wire.ClientID
+	Kind    wire.Kind
+	To      string
+	Keep    bool       // the message is to be stored
+	Refs    []wire.Ref // stored messages that it forwards; do not change them
+	Payload []byte     // the hook may keep it, and must not change it after it has returned
+}
+
+// PendingJoin is a client's wish to join a group.
+type PendingJoin struct {
+	Client wire.ClientID
+	Group  string
+	Keep   bool // the membership is to be persistent
+}
+
+// Refusal is the error with which a hook refuses. The client gets the code forbidden and this text.
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }

@@ -1,0 +1,194 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/backend"
+	"imroute/node/gateway"
+	"imroute/node/internal/hook"
+)
+
+// Types for Config.Hooks.
+type (
+	Hooks          = backend.Hooks
+	PendingMessage = backend.PendingMessage
+	PendingJoin    = backend.PendingJoin
+	Refusal        = backend.Refusal
+)
+
+// hooked is the gateway's backend on a node with hooks. A node without any has no such layer, so
+// hooks cost it nothing.
+//
+// While a frame of a session waits for a hook, all later frames that reach the backend wait after
+// it. The methods of clients then run on the goroutine of the session's queue, one at a time. So
+// they check permissions after the hook has answered.
+type hooked struct{ clients }
+
+// gatewayBackend returns the node as its gateway sees it.
+func (n *Node) gatewayBackend() gateway.Backend {
+	if n.hooks == nil {
+		return clients{n}
+	}
+	return hooked{clients{n}}
+}
+
+// trusted tells whether a session belongs to a program of the cluster, which is a back end itself.
+func trusted(s *gateway.Session) bool {
+	_, program := s.Program()
+	return program
+}
+
+// queue returns the queue of a session, or nil.
+func (h hooked) queue(s *gateway.Session) *hook.Queue {
+	if a, ok := s.Attachment.(*attached); ok {
+		return a.queue
+	}
+	return nil
+}
+
+// enqueue appends a step to the queue of a session. It returns false if there is no room.
+func (h hooked) enqueue(s *gateway.Session, step *hook.Step) bool {
+	q := h.queue(s)
+	if q == nil {
+		q = h.n.hooks.NewQueue()
+		s.Attachment.(*attached).queue = q
+	}
+	run := step.Run
+	step.Run = func() {
+		if h.mayStillAct(s) {
+			run()
+		}
+	}
+	return q.Add(step)
+}
+
+// mayStillAct tells whether waiting frames of a session may take effect. A client may send and hang
+// up, but its frames must not follow those of its next session.
+func (h hooked) mayStillAct(s *gateway.Session) bool {
+	switch s.CloseCode() {
+	case wire.None:
+		return true
+	case wire.Bye, wire.ConnectionLost:
+		now, found := h.n.fsm.Lookup(s.Client())
+		_, banned := h.n.fsm.Ban(s.Client())
+		return !banned && (!found || now.Epoch <= s.Epoch())
+	}
+	return false
+}
+
+// inTurn carries out a frame that is no message, once ask has returned and earlier frames are done.
+// ask may be nil.
+func (h hooked) inTurn(s *gateway.Session, bytes int, ask func(context.Context), run func()) {
+	if ask == nil && h.queue(s).Idle() {
+		run()
+		return
+	}
+	if !h.enqueue(s, &hook.Step{Bytes: bytes, Urgent: true, Ask: ask, Run: run}) {
+		s.Close(wire.Overloaded, "too many frames wait for the back end's decision")
+	}
+}
+
+// askJoin returns the hook's refusal of a join, or an earlier one of the node.
+func (h hooked) askJoin(ctx context.Context, s *gateway.Session, group string, keep bool) *wire.Error {
+	if may, decided, by := s.Grants().Join(wire.TopicGroup, group); decided && !may {
+		return wire.Errorf(wire.Forbidden, "%s does not let this client join group %q", by, group)
+	}
+	return h.n.hooks.Join(ctx, PendingJoin{Client: s.Client(), Group: group, Keep: keep})
+}
+
+// joinInTurn calls join if the hook allows it, and refuse otherwise.
+func (h hooked) joinInTurn(s *gateway.Session, group string, keep bool, join func(), refuse func(*wire.Error)) {
+	var why *wire.Error
+	var ask func(context.Context)
+	if h.n.hooks.WantsJoins() && !trusted(s) {
+		ask = func(ctx context.Context) { why = h.askJoin(ctx, s, group, keep) }
+	}
+	h.inTurn(s, len(group), ask, func() {
+		if why != nil {
+			refuse(why)
+			return
+		}
+		join()
+	})
+}
+
+func (h hooked) Join(s *gateway.Session, group string, id uint64) {
+	h.joinInTurn(s, group, false, func() { h.clients.Join(s, group, id) }, joined(s, id))
+}
+
+func (h hooked) Stored(s *gateway.Session, f *wire.Frame) {
+	f = f.Clone()
+	run := func() { h.clients.Stored(s, f) }
+	if f.Type != wire.TypeJoin {
+		h.inTurn(s, wire.FrameSize(f), nil, run)
+		return
+	}
+	h.joinInTurn(s, f.To, true, run, func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) })
+}
+
+func (h hooked) Leave(s *gateway.Session, group string, id uint64) {
+	h.inTurn(s, len(group), nil, func() { h.clients.Leave(s, group, id) })
+}
+
+func (h hooked) Serve(s *gateway.Session, service string, limit int, id uint64) {
+	h.inTurn(s, len(service), nil, func() { h.clients.Serve(s, service, limit, id) })
+}
+
+func (h hooked) Unserve(s *gateway.Session, service string, id uint64) {
+	h.inTurn(s, len(service), nil, func() { h.clients.Unserve(s, service, id) })
+}
+
+func (h hooked) Watch(s *gateway.Session, f *wire.Frame) {
+	f = f.Clone()
+	h.inTurn(s, wire.FrameSize(f), nil, func() { h.clients.Watch(s, f) })
+}
+
+func (h hooked) Regranted(s *gateway.Session) {
+	h.queue(s).Between(func() { h.clients.Regranted(s) })
+}
+
+// Login asks about the groups that the login names. If the hook fails, so does the login: the client
+// then tries again, whereas it would forget a group that was refused.
+func (h hooked) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
+	if len(f.Groups) == 0 || !h.n.hooks.WantsJoins() || trusted(s) {
+		return h.clients.Login(ctx, s, f, waiting)
+	}
+	named := f.Groups
+	refusals := make([]*wire.Error, len(named))
+	var wg sync.WaitGroup
+	for i, group := range named {
+		wg.Go(func() { refusals[i] = h.askJoin(ctx, s, group, false) })
+	}
+	wg.Wait()
+	login := *f
+	login.Groups = nil
+	for i, why := range refusals {
+		if why == nil {
+			login.Groups = append(login.Groups, named[i])
+		} else if why.Code != wire.Forbidden {
+			h.n.metrics.registrations.Add(wire.Busy)
+			return 0, &wire.Error{Code: wire.Busy, Text: why.Text}
+		}
+	}
+	epoch, err := h.clients.Login(ctx, s, &login, waiting)
+	for i, why := range refusals {
+		if err == nil && why != nil {
+			s.Left(named[i], why.Code, why.Text)
+		}
+	}
+	return epoch, err
+}
+
+func (h hooked) Closed(s *gateway.Session) {
+	if q := h.queue(s); q != nil {
+		var grace time.Duration
+		if h.mayStillAct(s) {
+			grace = min(2*h.n.hooks.Timeout(), closeWait/2)
+		}
+		q.Close(grace)
+	}
+	h.clients.Closed(s)
+}

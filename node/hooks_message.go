@@ -1,0 +1,111 @@
+package node
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/internal/hook"
+	"imroute/node/route"
+)
+
+func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
+	wanted := h.n.hooks.WantsMessage(f.Kind) && !trusted(s)
+	if !wanted && h.queue(s).Idle() {
+		h.clients.Send(s, f)
+		return
+	}
+	m := &waitingMessage{hooked: h, s: s, f: f.Clone()}
+	m.f.Trace = strings.Clone(f.Trace)
+	m.startClock()
+	step := &hook.Step{Bytes: len(f.Payload) + wire.RefBytes(f.Refs), Run: m.send}
+	if wanted {
+		step.Ask = m.ask
+	}
+	if !h.enqueue(s, step) {
+		h.n.router.Refuse(s, m.forward(), wire.Errorf(wire.Overloaded, "too many messages wait for the back end's decision"))
+	}
+}
+
+// waitingMessage is a message in the queue of its session.
+type waitingMessage struct {
+	hooked
+	s   *gateway.Session
+	f   *wire.Frame
+	why *wire.Error // nil: the message may go
+}
+
+func clockMS() int64 { return int64(clock.Now() / time.Millisecond) }
+
+// startClock turns the time-out into a deadline, so that the wait counts.
+func (m *waitingMessage) startClock() {
+	now := clockMS()
+	left, in := wire.TimeLeft(m.f.TimeoutMS, now)
+	if !in {
+		return
+	}
+	if left == 0 {
+		left = uint32(defaultTimeout.Milliseconds())
+	}
+	m.f.TimeoutMS = wire.Deadline(min(left, uint32(route.MaxTimeout.Milliseconds())), now)
+}
+
+var errTooLate = wire.Errorf(wire.Timeout, "the message was not sent: its time-out passed while the back end decided")
+
+func (m *waitingMessage) late() bool {
+	_, in := wire.TimeLeft(m.f.TimeoutMS, clockMS())
+	return !in
+}
+
+func (m *waitingMessage) forward() *wire.Forward {
+	from := m.s.Client()
+	return &wire.Forward{
+		Tenant: from.Tenant, From: from.ID, Kind: m.f.Kind, To: m.f.To,
+		Instance: wire.Sender(from, m.s.ID().Instance), Counter: m.f.ID, Ack: m.f.Ack, Trace: m.f.Trace,
+	}
+}
+
+// id returns the id that recipients will see.
+func (m *waitingMessage) id() wire.MessageID {
+	f, sender := m.f, wire.Sender(m.s.Client(), m.s.ID().Instance)
+	switch {
+	case f.Keep != 0:
+		return storedID(m.s, sender, f)
+	case f.Kind == wire.ToService:
+		sender = m.s.ID().Instance
+	}
+	return wire.MessageID{Instance: wire.CastSender(sender, f.Kind, f.To), Counter: f.ID}
+}
+
+func (m *waitingMessage) ask(ctx context.Context) {
+	f := m.f
+	if m.late() {
+		m.why = errTooLate
+		return
+	}
+	if f.Re == 0 && (f.Kind != wire.ToClient || m.s.Grants() != nil) { // the back end is spared what the token forbids
+		if m.why = m.n.rules().Send(m.s.Grants(), f.Kind, f.To); m.why != nil {
+			return
+		}
+	}
+	f.Payload, m.why = m.n.hooks.Message(ctx, PendingMessage{
+		ID: m.id(), From: m.s.Client(), Kind: f.Kind, To: f.To, Keep: f.Keep != 0, Refs: f.Refs, Payload: f.Payload,
+	})
+}
+
+func (m *waitingMessage) send() {
+	switch {
+	case m.why == errTooLate, m.why == nil && m.late():
+		m.n.router.Refuse(m.s, m.forward(), errTooLate)
+	case m.why == nil:
+		m.clients.Send(m.s, m.f)
+	case m.f.Keep == 0:
+		m.n.router.Refuse(m.s, m.forward(), m.why)
+	default:
+		refused := m.forward()
+		m.n.keep.Refuse(m.n.router.Follow(m.s, refused, true), refused, m.id(), m.why)
+	}
+}
