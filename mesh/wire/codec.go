@@ -15,17 +15,21 @@ func (t Type) hot() bool {
 	return t == TypeSend || t == TypeDeliver || t == TypeAck || t == TypeResult || t == TypeEntry
 }
 
-// stored returns the fields of a message that stand in front of its payload, and whether there are
-// any.
-func (f *Frame) stored() (Frame, bool) {
-	present := f.Seq|f.At|f.Time != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0
-	return Frame{Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Trace: f.Trace, Replayed: f.Replayed}, present
+// stored returns the fields of a message that stand in front of its payload.
+func (f *Frame) stored() Frame {
+	return Frame{Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Trace: f.Trace, Replayed: f.Replayed}
+}
+
+// hasStored reports whether stored has any field. Most messages have none, and a Frame is too large
+// to be built for nothing.
+func (f *Frame) hasStored() bool {
+	return f.Seq|f.At|f.Time != 0 || len(f.Refs) > 0 || f.Trace != "" || f.Replayed != 0
 }
 
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
 func FrameSize(f *Frame) int {
 	n := LengthBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
-	if _, more := f.stored(); more {
+	if f.hasStored() {
 		n += 44 + len(f.Trace)
 		for _, r := range f.Refs {
 			n += 20 + len(r.To)
@@ -66,10 +70,9 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	}
 	h.to, h.from, h.kind, h.ack, h.epoch, h.timeoutMS = f.To, f.From, f.Kind, f.Ack, uint64(f.Epoch), f.TimeoutMS
 	h.re, h.reInstance, h.fault, h.keep, h.code = f.Re, f.ReInstance, f.Fault, f.Keep != 0, f.Code
-	fields, more := f.stored()
-	h.more = more
-	if dst = h.append(dst); more {
-		dst = appendFields(dst, fields)
+	h.more = f.hasStored()
+	if dst = h.append(dst); h.more {
+		dst = appendFields(dst, f.stored())
 	}
 	return setLength(append(dst, f.Payload...), start)
 }
@@ -142,7 +145,7 @@ func decodeFrame(body []byte, f *Frame) error {
 		if payload, err = unmarshalFirst(payload, f); err != nil {
 			return fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
-		*f, _ = f.stored() // the map may set nothing else
+		*f = f.stored() // the map may set nothing else
 		f.Type = h.typ
 	}
 	if h.keep {

@@ -121,15 +121,8 @@ func (q *inbox) wait(stop <-chan struct{}) {
 // take waits for a message and returns the oldest. It returns false when the inbox has ended or
 // done is closed.
 func (q *inbox) take(done <-chan struct{}) (m Message, ok bool) {
-	q.mu.Lock()
-	for q.first == nil && !q.ended {
-		q.mu.Unlock()
-		select {
-		case <-q.ready:
-		case <-done:
-			return m, false
-		}
-		q.mu.Lock()
+	if !q.lockWhenReady(done) {
+		return m, false
 	}
 	full := q.bytes >= q.limit
 	if b := q.first; b != nil {
@@ -137,9 +130,7 @@ func (q *inbox) take(done <-chan struct{}) (m Message, ok bool) {
 		b.m[b.from] = Message{}
 		q.bytes -= len(m.Payload) + messageCost
 		if b.from++; b.from == b.to {
-			if q.first = b.next; q.first == nil {
-				q.last = nil
-			}
+			q.unlinkFirstLocked()
 			b.next, b.from, b.to = nil, 0, 0
 			blocks.Put(b)
 		}
@@ -154,6 +145,75 @@ func (q *inbox) take(done <-chan struct{}) (m Message, ok bool) {
 		work.Wake(q.ready) // for the next taker
 	}
 	return m, ok
+}
+
+// each calls handle for every message, in order, until the inbox has ended and is empty or done is
+// closed. It takes a block at a time, which spares most messages the lock. Their bytes count until
+// the whole block is handled.
+func (q *inbox) each(done <-chan struct{}, handle func(*Message)) {
+	for b := q.takeBlock(done); b != nil; b = q.takeBlock(done) {
+		bytes := 0
+		for i := b.from; i < b.to; i++ {
+			select {
+			case <-done:
+				return
+			default:
+			}
+			bytes += len(b.m[i].Payload) + messageCost
+			handle(&b.m[i])
+		}
+		clear(b.m[b.from:b.to])
+		b.next, b.from, b.to = nil, 0, 0
+		blocks.Put(b)
+		q.handled(bytes)
+	}
+}
+
+// takeBlock waits for messages and removes the oldest block. It returns nil when the inbox has ended
+// or done is closed.
+func (q *inbox) takeBlock(done <-chan struct{}) *block {
+	if !q.lockWhenReady(done) {
+		return nil
+	}
+	defer q.mu.Unlock()
+	b := q.first
+	if b != nil {
+		q.unlinkFirstLocked()
+	}
+	return b
+}
+
+// handled gives the room of messages back.
+func (q *inbox) handled(bytes int) {
+	q.mu.Lock()
+	full := q.bytes >= q.limit
+	q.bytes -= bytes
+	q.mu.Unlock()
+	if full {
+		work.Wake(q.room)
+	}
+}
+
+// lockWhenReady takes the lock once there is a message or the inbox has ended. If done is closed
+// first, it returns false without the lock.
+func (q *inbox) lockWhenReady(done <-chan struct{}) bool {
+	q.mu.Lock()
+	for q.first == nil && !q.ended {
+		q.mu.Unlock()
+		select {
+		case <-q.ready:
+		case <-done:
+			return false
+		}
+		q.mu.Lock()
+	}
+	return true
+}
+
+func (q *inbox) unlinkFirstLocked() {
+	if q.first = q.first.next; q.first == nil {
+		q.last = nil
+	}
 }
 
 func (q *inbox) end() {

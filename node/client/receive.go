@@ -72,18 +72,13 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 
 // dispatch calls OnMessage until the inbox has ended and is empty, or Close is called.
 func (c *Client) dispatch() {
-	for m, ok := c.in.take(c.closing); ok; m, ok = c.in.take(c.closing) {
-		select {
-		case <-c.closing:
-			return
-		default:
+	c.in.each(c.closing, func(m *Message) {
+		c.cfg.OnMessage(*m)
+		c.changes.wasHandled(m)
+		if m.c != nil && !c.cfg.ManualAck {
+			c.acknowledge(m.ID)
 		}
-		c.cfg.OnMessage(m)
-		c.changes.wasHandled(&m)
-		if !c.cfg.ManualAck {
-			m.Ack()
-		}
-	}
+	})
 }
 
 func (c *Client) acknowledge(id wire.MessageID) {

@@ -54,27 +54,34 @@ type sendOptions struct {
 	trace   string
 }
 
-// message makes the frame of a message. It refuses mistakes for which a node would end the session.
-func (c *Client) message(to Address, payload []byte, o *sendOptions, opts []SendOption) (wire.Frame, error) {
+// with returns o after opts. Options put their copy on the heap, so most messages avoid this call.
+func (o sendOptions) with(opts []SendOption) sendOptions {
 	for _, opt := range opts {
-		opt(o)
+		opt(&o)
+	}
+	return o
+}
+
+// message makes f, which is zero, the frame of a message. It refuses mistakes for which a node would
+// end the session.
+func (c *Client) message(f *wire.Frame, to Address, payload []byte, o *sendOptions, opts []SendOption) error {
+	if len(opts) > 0 {
+		*o = o.with(opts)
 	}
 	o.timeout = cmp.Or(o.timeout, c.cfg.Timeout)
 	if o.keep != 0 {
 		o.ack = wire.AckOwner // the result says that the message is stored
 	}
-	f := wire.Frame{
-		Type: wire.TypeSend, Kind: to.kind, To: to.to, Ack: o.ack, Trace: o.trace, Payload: payload,
-		Keep: o.keep, Instance: o.key, Refs: o.refs,
-	}
+	f.Type, f.Kind, f.To, f.Payload = wire.TypeSend, to.kind, to.to, payload
+	f.Ack, f.Trace, f.Keep, f.Instance, f.Refs = o.ack, o.trace, o.keep, o.key, o.refs
 	if len(opts) > 0 || o.ack > wire.AckClient { // few messages need the check, which allocates memory
-		checked := f
+		checked := *f
 		checked.ID = 1
 		if err := checked.Validate(true); err != nil {
-			return f, wire.Errorf(wire.BadRequest, "%v", err)
+			return wire.Errorf(wire.BadRequest, "%v", err)
 		}
 	}
-	return f, nil
+	return nil
 }
 
 // WithAck sets what Send waits for. Default wire.AckOwner.
@@ -107,8 +114,8 @@ func (c *Client) Send(ctx context.Context, to string, payload []byte, opts ...Se
 // SendTo is Send to any address.
 func (c *Client) SendTo(ctx context.Context, to Address, payload []byte, opts ...SendOption) (Result, error) {
 	o := sendOptions{ack: wire.AckOwner}
-	f, err := c.message(to, payload, &o, opts)
-	if err != nil {
+	var f wire.Frame
+	if err := c.message(&f, to, payload, &o, opts); err != nil {
 		return Result{Code: wire.BadRequest}, err
 	}
 	result := make(chan Result, 1)
@@ -177,8 +184,8 @@ func (c *Client) SendToAsync(
 	to Address, payload []byte, ack wire.AckMode, timeout time.Duration, done func(Result), opts ...SendOption,
 ) (wire.MessageID, error) {
 	o := sendOptions{ack: ack, timeout: timeout}
-	f, err := c.message(to, payload, &o, opts)
-	if err != nil {
+	var f wire.Frame
+	if err := c.message(&f, to, payload, &o, opts); err != nil {
 		return wire.MessageID{}, err
 	}
 	if done == nil {

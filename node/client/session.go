@@ -39,6 +39,7 @@ type session struct {
 
 	// Owned by the session's goroutine.
 	names    map[string]string // ids of senders: a repeated one needs no allocation
+	latest   [2]string         // of names: most often the sender and the group of the next message
 	slab     []byte            // small payloads share it
 	slabSize int
 
@@ -340,6 +341,17 @@ func (s *session) resumed() {
 
 // name returns a copy of from. The same sender gets the same copy.
 func (s *session) name(from string) string {
+	for _, n := range s.latest {
+		if n == from {
+			return n
+		}
+	}
+	n := s.lookUp(from)
+	s.latest = [...]string{n, s.latest[0]}
+	return n
+}
+
+func (s *session) lookUp(from string) string {
 	if n, ok := s.names[from]; ok {
 		return n
 	}
