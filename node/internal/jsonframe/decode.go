@@ -2,12 +2,12 @@ package jsonframe
 
 import (
 	"bytes"
-	"encoding/base64"
 	"math"
 	"strings"
 	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/segmentio/asm/base64"
 
 	"imroute/mesh/wire"
 )
@@ -17,8 +17,8 @@ type Decoder struct {
 	payload *wire.Buffer // of the last frame, if that had to be converted
 }
 
-// Decode has the results of wire.UnmarshalFrameJSON. But as with wire.DecodeFrame, a send, deliver,
-// ack or result may share memory with text. It is valid until the next call of Decode or Release.
+// Decode has the results of wire.UnmarshalFrameJSON. But as with wire.DecodeFrame, a frequent frame
+// may share memory with text. It is valid until the next call of Decode or Release.
 func (d *Decoder) Decode(text []byte, f *wire.Frame) error {
 	d.Release()
 	if d.frequent(text, f) {
@@ -152,8 +152,12 @@ func (s *scanner) field(name string, f *wire.Frame) {
 		f.Re = s.id()
 	case "re_instance":
 		f.ReInstance = s.quotedNumber()
+	case "clock":
+		f.Clock = uint32(s.number(math.MaxUint32))
 	case "keep":
 		f.Keep = s.yes()
+	case "replayed":
+		f.Replayed = s.yes()
 	case "seq":
 		f.Seq = s.quotedNumber()
 	case "at":
@@ -180,6 +184,10 @@ func frequentType(name string) wire.Type {
 		return wire.TypeAck
 	case "result":
 		return wire.TypeResult
+	case "ping":
+		return wire.TypePing
+	case "pong":
+		return wire.TypePong
 	}
 	return 0
 }

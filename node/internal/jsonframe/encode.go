@@ -1,5 +1,5 @@
 // Package jsonframe is the fast path of the JSON form, for the frames that travel once for each
-// message: send, deliver, ack and result.
+// message (send, deliver, ack and result) and for the heartbeats of idle connections.
 //
 // Package wire defines the form. This package gives the same results without allocating, and leaves
 // every other frame and every error to wire. Fuzz tests compare the two.
@@ -7,11 +7,13 @@ package jsonframe
 
 import (
 	"encoding/base64"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
+	vector "github.com/segmentio/asm/base64"
 
 	"imroute/mesh/wire"
 )
@@ -44,6 +46,7 @@ func Append(dst []byte, f *wire.Frame) ([]byte, error) {
 	b = appendNumber(b, `,"count":`, f.Count)
 	b = appendDecimal(b, `,"re":"`, f.Re)
 	b = appendDecimal(b, `,"re_instance":"`, f.ReInstance)
+	b = appendNumber(b, `,"clock":`, f.Clock)
 	if f.Keep != 0 {
 		b = append(b, `,"keep":true`...)
 	}
@@ -51,6 +54,9 @@ func Append(dst []byte, f *wire.Frame) ([]byte, error) {
 	b = appendDecimal(b, `,"at":"`, f.At)
 	b = appendDecimal(b, `,"time":"`, f.Time)
 	b = appendText(b, `,"traceparent":`, f.Trace)
+	if f.Replayed != 0 {
+		b = append(b, `,"replayed":true`...)
+	}
 	return append(appendPayload(b, f.Payload), '}'), nil
 }
 
@@ -65,6 +71,10 @@ func opening(t wire.Type) string {
 		return `{"type":"ack"`
 	case wire.TypeResult:
 		return `{"type":"result"`
+	case wire.TypePing:
+		return `{"type":"ping"`
+	case wire.TypePong:
+		return `{"type":"pong"`
 	}
 	return ""
 }
@@ -78,10 +88,10 @@ var zeroFrame frameBytes
 // so that a field which is added to Frame later counts as rare and cannot be lost.
 func hasRareFields(f *wire.Frame) bool {
 	rest := *f
-	rest.Type, rest.Kind, rest.Ack, rest.Code, rest.Keep = 0, 0, 0, 0, 0
+	rest.Type, rest.Kind, rest.Ack, rest.Code, rest.Keep, rest.Replayed = 0, 0, 0, 0, 0, 0
 	rest.To, rest.From, rest.Node, rest.Trace = "", "", "", ""
 	rest.ID, rest.Instance, rest.Epoch, rest.Re, rest.ReInstance = 0, 0, 0, 0, 0
-	rest.TimeoutMS, rest.Count, rest.Seq, rest.At, rest.Time = 0, 0, 0, 0, 0
+	rest.TimeoutMS, rest.Count, rest.Clock, rest.Seq, rest.At, rest.Time = 0, 0, 0, 0, 0, 0
 	rest.Payload = nil
 	return *(*frameBytes)(unsafe.Pointer(&rest)) != zeroFrame
 }
@@ -116,6 +126,10 @@ func appendQuoted(b, text []byte) []byte {
 	return b
 }
 
+// vectorFrom is the size of a payload from which on vector instructions encode base64 faster. Their
+// start costs as much as a few hundred bytes.
+const vectorFrom = 384
+
 func appendPayload(b, payload []byte) []byte {
 	if len(payload) == 0 {
 		return b
@@ -124,7 +138,13 @@ func appendPayload(b, payload []byte) []byte {
 		return appendQuoted(append(b, `,"payload":`...), payload)
 	}
 	b = append(b, `,"payload_b64":"`...)
-	return append(base64.StdEncoding.AppendEncode(b, payload), '"')
+	if len(payload) < vectorFrom {
+		return append(base64.StdEncoding.AppendEncode(b, payload), '"')
+	}
+	start, size := len(b), base64.StdEncoding.EncodedLen(len(payload))
+	b = slices.Grow(b, size+len(`"}`))[:start+size]
+	vector.StdEncoding.Encode(b[start:], payload)
+	return append(b, '"')
 }
 
 // isText reports whether a payload is UTF-8 which escapes do not more than double.

@@ -21,6 +21,8 @@ var usual = []wire.Frame{
 	{Type: wire.TypeDeliver, From: "alice", ID: 7, Instance: 2, Epoch: 3, Re: 8, ReInstance: 9, Ack: wire.AckClient},
 	{Type: wire.TypeAck, ID: 7, Instance: 12345678901234567890},
 	{Type: wire.TypeResult, ID: 7, Code: wire.Delivered, Node: "n2", Count: 1000},
+	{Type: wire.TypePing},
+	{Type: wire.TypePong, Clock: 123456},
 }
 
 func sameEncoding(t *testing.T, f *wire.Frame) []byte {
@@ -107,6 +109,22 @@ func TestEveryByte(t *testing.T) {
 	}
 }
 
+// TestBase64: the vector instructions work on 32 bytes at once, and leave the rest to other code.
+func TestBase64(t *testing.T) {
+	var payload []byte
+	for size := range vectorFrom + 100 {
+		payload = append(payload, byte(255-size*7))
+		sameDecoding(t, sameEncoding(t, &wire.Frame{Type: wire.TypeSend, Payload: payload}))
+	}
+	for c := range 256 {
+		for _, at := range []int{0, 15, 31, 32, 70, 98, 99} {
+			word := []byte(strings.Repeat("A", 100))
+			word[at] = byte(c)
+			sameDecoding(t, fmt.Appendf(nil, `{"type":"send","payload_b64":"%s"}`, word))
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	for _, frame := range usual {
 		text, _ := wire.AppendFrameJSON(nil, &frame)
@@ -115,7 +133,7 @@ func FuzzDecode(f *testing.F) {
 	for _, members := range []string{
 		`"id":"18446744073709551615"`, `"id":"18446744073709551616"`, `"id":"000000000000000000001"`, `"id":""`,
 		`"id":01`, `"id":1e3`, `"id":9007199254740992`, `"instance":7`, `"code":65536`, `"timeout_ms":4294967296`,
-		`"id":"1","id":null`, `"keep":true,"keep":false`, `"ack":"maybe"`, `"kind":""`, `"type":"ping"`,
+		`"id":"1","id":null`, `"keep":true,"keep":false`, `"ack":"maybe"`, `"kind":""`, `"type":"bye"`,
 		`"payload":"\ud800"`, `"payload":"\ud83d\ude00\/"`, `"payload":"a\`, `"payload":{"a":1}`,
 		`"payload":"","payload_b64":""`, `"payload_b64":"AA=="`, `"payload_b64":"AB=="`, `"payload_b64":"AA"`,
 		`"payload_b64":"AA==AAAA"`, `"payload_b64":"\/\/\/\/"`, "\"payload_b64\":\"AA\n\n\n\nAA\"", `"id":"1"}`, ``,
