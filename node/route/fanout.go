@@ -2,6 +2,7 @@ package route
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -14,8 +15,8 @@ import (
 // fanout delivers messages to many sessions on this node. Messages are queued, so the lane's reader
 // never waits.
 //
-// Messages to one address keep their order. Addresses take turns, one message each, on a few
-// goroutines that exist only while there is work.
+// Messages to one address keep their order. Addresses take turns on a few goroutines that exist
+// only while there is work.
 type fanout struct {
 	r       *Router
 	workers int
@@ -49,6 +50,11 @@ const (
 	fanoutQueueBytes = 16 << 20 // of one address
 	fanoutCost       = 512      // bytes that a message takes in addition to its payload
 	fanoutYield      = 64       // number of sessions after which other goroutines may run
+
+	// Messages that a group delivers in one turn, and their bytes. A session gets them together, so
+	// they share one write.
+	fanoutTurn      = 32
+	fanoutTurnBytes = 48 << 10
 )
 
 func (f *fanout) open(r *Router) {
@@ -173,22 +179,22 @@ func (r *Router) FanoutBytes() int {
 	return f.bytes
 }
 
-// work delivers one message of each queue in turn until no queue is ready.
+// work gives each queue a turn until no queue is ready.
 func (f *fanout) work() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	var room [fanoutTurn]*fanoutMessage
 	for len(f.ready) > 0 {
 		q := f.ready[0]
 		f.ready[0] = nil
 		f.ready = f.ready[1:]
-		m := q.messages[0]
-		q.messages[0] = nil
-		q.messages = q.messages[1:]
+		turn, bytes := q.takeTurn(room[:0])
 		f.mu.Unlock()
-		f.deliver(m)
+		f.deliver(turn)
+		clear(room[:])
 		f.mu.Lock()
-		f.bytes -= m.bytes
-		q.bytes -= m.bytes
+		f.bytes -= bytes
+		q.bytes -= bytes
 		if len(q.messages) > 0 {
 			f.ready = append(f.ready, q)
 		} else {
@@ -199,36 +205,71 @@ func (f *fanout) work() {
 	f.running--
 }
 
-// deliver gives one message to every session in its address.
-func (f *fanout) deliver(m *fanoutMessage) {
-	if d := m.cast.Deadline; !d.IsZero() && !time.Now().Before(d) {
-		m.answer()
+// takeTurn moves the oldest messages to turn: at least one, and more if they have the same
+// recipients.
+func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes int) {
+	first := q.messages[0]
+	for _, m := range q.messages {
+		alike := q.address.kind == wire.ToGroup && m.life == first.life
+		if m != first && (!alike || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
+			break
+		}
+		turn, bytes = append(turn, m), bytes+m.bytes
+	}
+	clear(q.messages[:len(turn)])
+	q.messages = q.messages[len(turn):]
+	return turn, bytes
+}
+
+// deliver gives the messages of a turn to every session in their address.
+func (f *fanout) deliver(turn []*fanoutMessage) {
+	now := time.Now()
+	turn = slices.DeleteFunc(turn, func(m *fanoutMessage) bool {
+		overdue := !m.cast.Deadline.IsZero() && !now.Before(m.cast.Deadline)
+		if overdue {
+			m.answer()
+		}
+		return overdue
+	})
+	if len(turn) == 0 {
 		return
 	}
 	n := 0
-	m.recipients(func(s Session) bool {
-		if m.reply != nil {
-			m.expect()
+	turn[0].recipients(func(s Session) bool {
+		reached := uint64(0)
+		for _, m := range turn {
+			if m.giveTo(s) {
+				reached++
+			}
 		}
-		code := s.DeliverCast(m.cast)
-		switch {
-		case code == wire.None:
-			f.r.stats.FanoutReached.Add(1)
-		case m.reply == nil:
-		case code == wire.NotOwner: // the client is logging in or has just left: it missed nothing
-			m.receipt(wire.Outcome{Code: code})
-		default:
-			m.Receipt(s.Client(), 0, code)
-		}
+		f.r.stats.FanoutReached.Add(reached)
 		if n++; n%fanoutYield == 0 {
 			runtime.Gosched() // otherwise thousands of sessions would wait to write
 		}
 		return true
 	})
-	m.cast = nil // the receipts keep m, and its bytes are not reserved any more
-	if m.reply != nil {
-		m.given()
+	for _, m := range turn {
+		m.cast = nil // the receipts keep m, and its bytes are not reserved any more
+		if m.reply != nil {
+			m.given()
+		}
 	}
+}
+
+// giveTo reports whether s took the message.
+func (m *fanoutMessage) giveTo(s Session) bool {
+	if m.reply != nil {
+		m.expect()
+	}
+	code := s.DeliverCast(m.cast)
+	switch {
+	case code == wire.None, m.reply == nil:
+	case code == wire.NotOwner: // the client is logging in or has just left: it missed nothing
+		m.receipt(wire.Outcome{Code: code})
+	default:
+		m.Receipt(s.Client(), 0, code)
+	}
+	return code == wire.None
 }
 
 // given notes that every session got the message.

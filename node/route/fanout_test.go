@@ -40,6 +40,35 @@ func toLobby(counter uint64, timeout time.Duration) *wire.Forward {
 	}
 }
 
+// TestTurns: a turn is bounded, keeps the order, and joins only messages with the same recipients.
+func TestTurns(t *testing.T) {
+	for _, c := range []struct {
+		kind  wire.Kind
+		bytes int
+		want  []int
+	}{
+		{wire.ToGroup, fanoutCost, []int{fanoutTurn, 1}},
+		{wire.ToGroup, fanoutTurnBytes / 2, []int{2, 2, 1}},
+		{wire.ToGroup, 2 * fanoutTurnBytes, []int{1, 1}},
+		{wire.ToOthers, fanoutCost, []int{1, 1}},
+	} {
+		q := fanoutQueue{address: address{kind: c.kind}}
+		for _, size := range c.want {
+			for range size {
+				q.messages = append(q.messages, &fanoutMessage{bytes: c.bytes})
+			}
+		}
+		rest := slices.Clone(q.messages)
+		for _, size := range c.want {
+			turn, bytes := q.takeTurn(nil)
+			if !slices.Equal(turn, rest[:size]) || bytes != size*c.bytes {
+				t.Fatalf("%+v: a turn of %d messages and %d bytes", c, len(turn), bytes)
+			}
+			rest = rest[size:]
+		}
+	}
+}
+
 // TestFanoutAnswers: a node answers once. The answer has the number of reached sessions and the
 // names of the others.
 func TestFanoutAnswers(t *testing.T) {
