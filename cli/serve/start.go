@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -122,7 +123,10 @@ func (o *startOptions) run(ctx context.Context) error {
 	relaxTimers()
 	o.leaveLoopback(log)
 	ctx, cancel := context.WithCancelCause(ctx)
+	var freeing sync.WaitGroup
+	defer freeing.Wait()
 	defer cancel(nil)
+	freeing.Go(func() { freeAfterCrowds(ctx) })
 	if o.parentPipe {
 		go func() { // ends with the input, or with the process
 			_, _ = io.Copy(io.Discard, o.IO.In) // only the end matters
