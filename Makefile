@@ -5,7 +5,7 @@ GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 20s
 
-.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare
+.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -149,6 +149,13 @@ module: ## rename the Go module before publishing: make module MODULE=example.or
 
 compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
+
+RELEASE ?= c7b7aa7
+compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
+	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
+	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
 
 figures: build ## measure this machine, also against NATS, and write docs/figures.md; about ten minutes
 	@{ echo "# Figures"; echo; echo "\`make figures\` writes this page. [Performance](performance.md) explains it."; \
