@@ -169,7 +169,8 @@ func (c *Client) Route(ctx context.Context, client wire.ClientID, consistency st
 // Routes reads one page of the table of the node that answers. A cursor is valid at every node.
 // Limit 0 is DefaultPage.
 func (c *Client) Routes(ctx context.Context, q RouteListQuery) (RoutePage, error) {
-	return get[RoutePage](ctx, c, "/v1/routes", "tenant", q.Tenant, "node", q.Node, "prefix", q.Prefix, "cursor", q.Cursor, "limit", q.Limit)
+	return get[RoutePage](ctx, c, "/v1/routes", "tenant", q.Tenant, "node", q.Node, "prefix", q.Prefix, "cursor", q.Cursor, "limit", q.Limit,
+		"since", q.Since)
 }
 
 // RouteStats counts the table of the node that answers.

@@ -587,6 +587,11 @@ components:
         uptime_seconds:
           minimum: 0
           type: integer
+        webhooks:
+          description: those that it has
+          items:
+            $ref: '#/components/schemas/Webhook'
+          type: array
       required:
         - boot
         - clients
@@ -1416,6 +1421,69 @@ components:
         - from
         - size
       type: object
+    Recent:
+      additionalProperties: false
+      description: Recent has the figures of the last hour, for all nodes together. The nodes keep them in memory and copy them from each other, so they are lost only when all nodes stop together.
+      properties:
+        at:
+          description: end of the hour
+          format: date-time
+          type: string
+        errors:
+          description: nodes that did not answer; their last steps may be missing
+          items:
+            $ref: '#/components/schemas/NodeError'
+          type: array
+        step_seconds:
+          minimum: 0
+          type: integer
+        steps:
+          description: oldest first; a step in which no node ran is left out
+          items:
+            $ref: '#/components/schemas/RecentStep'
+          type: array
+      required:
+        - at
+        - errors
+        - step_seconds
+        - steps
+      type: object
+    RecentStep:
+      additionalProperties: false
+      description: RecentStep is what happened during one step of Recent.
+      properties:
+        at:
+          description: end of the step
+          format: date-time
+          type: string
+        clients:
+          description: logged in at that time
+          minimum: 0
+          type: integer
+        failures:
+          description: messages that were refused, or whose outcome is unknown; offline is no failure
+          minimum: 0
+          type: integer
+        messages:
+          description: sent by clients and through this API
+          minimum: 0
+          type: integer
+        p50_us:
+          description: 'Median time until a message was stored, or a direct message with an ack was delivered. It is estimated from buckets that double in size. 0: there was no such message.'
+          minimum: 0
+          type: integer
+        p99_us:
+          description: likewise the 99th percentile
+          minimum: 0
+          type: integer
+      required:
+        - at
+        - clients
+        - failures
+        - messages
+        - p50_us
+        - p99_us
+      type: object
     RotateRequest:
       additionalProperties: false
       description: RotateRequest names a secret that every node has to replace.
@@ -1532,6 +1600,9 @@ components:
         node:
           type: string
         session:
+          type: string
+        since:
+          description: start of the session; only in a list with since, and if the owner answered
           type: string
         tenant:
           type: string
@@ -2306,6 +2377,48 @@ components:
         - os
         - protocol_version
         - version
+      type: object
+    Webhook:
+      additionalProperties: false
+      description: Webhook is the state of one back end, as one node sees it.
+      properties:
+        delivered:
+          description: events
+          pattern: ^[0-9]+$
+          type: string
+        dropped:
+          description: events that never arrived
+          pattern: ^[0-9]+$
+          type: string
+        failing:
+          type: boolean
+        failures:
+          description: requests without a usable answer since the node started
+          pattern: ^[0-9]+$
+          type: string
+        kind:
+          description: events, login, friends, message or join
+          type: string
+        queued:
+          description: events that wait
+          minimum: 0
+          type: integer
+        took_ms:
+          description: 'of the last request; 0: there was none in the last five minutes'
+          minimum: 0
+          type: integer
+        url:
+          description: 'without its query; empty: a function of a Go program'
+          type: string
+      required:
+        - delivered
+        - dropped
+        - failing
+        - failures
+        - kind
+        - queued
+        - took_ms
+        - url
       type: object
   securitySchemes:
     bearer:
@@ -3913,6 +4026,37 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Compare the tables of all nodes
       x-scope: admin
+  /v1/recent:
+    get:
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Recent'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Clients, messages, delivery time and failures of the last hour
+      x-scope: read
   /v1/route:
     get:
       parameters:
@@ -3991,6 +4135,10 @@ paths:
           name: limit
           schema:
             type: integer
+        - in: query
+          name: since
+          schema:
+            type: boolean
       responses:
         "200":
           content:

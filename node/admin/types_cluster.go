@@ -88,6 +88,8 @@ type Detail struct {
 	Links    []Link   `json:"links"`           // to PeersUp
 	Problems []string `json:"problems"`        // that only this node knows, each with its remedy
 	Hints    []string `json:"hints,omitempty"` // advice about its settings
+
+	Webhooks []Webhook `json:"webhooks,omitempty"` // those that it has
 }
 
 // Link is the connection of a node to another one, as the first one sees it.

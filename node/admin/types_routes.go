@@ -69,6 +69,8 @@ type RouteRow struct {
 	Incarnation wire.Incarnation `json:"incarnation,string"`
 	Session     string           `json:"session"`
 	Epoch       wire.Epoch       `json:"epoch,string"`
+	// start of the session; only in a list with since, and if the owner answered
+	Since *time.Time `json:"since,omitzero"`
 }
 
 // RouteListQuery asks for a page of the table.
@@ -78,6 +80,7 @@ type RouteListQuery struct {
 	Prefix string  // of the client id
 	Cursor string  // RoutePage.Next of the page before; empty: the first page
 	Limit  int     // 1 to MaxPage
+	Since  bool    // ask the owners when the sessions began
 }
 
 // RoutePage is a part of the table. A row that stays in the table is on exactly one page. A row

@@ -93,6 +93,7 @@ func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallCloseGroup, wire.Answer(o.closeHere))
 	o.Mesh.Handle(wire.CallTrace, wire.Answer(o.traceHere))
 	o.Mesh.Handle(wire.CallApplied, wire.Answer(o.applied))
+	o.Mesh.Handle(wire.CallRecent, wire.Answer(o.recentHere))
 }
 
 // answerWait is the time limit for answers of other nodes.

@@ -52,6 +52,7 @@ const apiSender = "api"
 
 func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, error) {
 	started := time.Now()
+	o.recent.sent.Add(1)
 	f := wire.Forward{
 		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
 		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace,

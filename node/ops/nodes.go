@@ -286,6 +286,9 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 	if o.Hints != nil {
 		d.Hints = o.Hints()
 	}
+	if o.Webhooks != nil {
+		d.Webhooks = o.Webhooks()
+	}
 	links := map[wire.NodeID]mesh.PeerInfo{}
 	for _, p := range o.Mesh.Peers() {
 		links[p.ID] = p

@@ -20,6 +20,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/hour"
 	"imroute/node/keep"
 	"imroute/node/member"
 	"imroute/node/own"
@@ -59,6 +60,7 @@ type Config struct {
 	FreeDisk func() (uint64, error)
 	Problems func() []string                       // of this node, each with a remedy
 	Hints    func() []string                       // advice that does not degrade the health; may be nil
+	Webhooks func() []admin.Webhook                // of this node; may be nil
 	Topics   func() *topic.Registry[*route.Member] // with members here; nil: the node is not up
 
 	Timings     member.Timings
@@ -82,6 +84,7 @@ type Ops struct {
 	online    *presence.Counter
 	rebalance rebalance
 	overview  overview
+	recent    recent
 	heard     atomic.Pointer[report]
 }
 
@@ -93,10 +96,11 @@ type report struct {
 
 var _ server.Backend = (*Ops)(nil)
 
-// New returns an Ops. Rebalance moves clients only while Run runs.
+// New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
 func New(cfg Config) *Ops {
 	o := &Ops{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
 	o.heard.Store(&report{})
+	o.recent.source = hour.Source(wire.NewID())
 	return o
 }
 

@@ -107,8 +107,12 @@ func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) 
 	}, nil
 }
 
-// Run moves clients away from this node during each rebalance, until ctx ends.
+// Run moves clients away from this node during each rebalance, and keeps the figures of the last
+// hour, until ctx ends.
 func (o *Ops) Run(ctx context.Context) {
+	var figures work.Group
+	defer figures.Wait()
+	figures.Go(func() { o.keepRecent(ctx) })
 	for {
 		select {
 		case <-o.rebalance.wake:

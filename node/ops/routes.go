@@ -126,7 +126,7 @@ func (o *Ops) view(_ context.Context, _ wire.NodeID, q *viewCall) (*admin.RouteV
 	return v, nil
 }
 
-func (o *Ops) Routes(_ context.Context, q admin.RouteListQuery) (admin.RoutePage, error) {
+func (o *Ops) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePage, error) {
 	if err := o.caughtUp(); err != nil {
 		return admin.RoutePage{}, err
 	}
@@ -150,7 +150,22 @@ func (o *Ops) Routes(_ context.Context, q admin.RouteListQuery) (admin.RoutePage
 	for _, r := range rows {
 		page.Routes = append(page.Routes, o.row(r))
 	}
+	if q.Since {
+		o.addSince(ctx, rows, page.Routes)
+	}
 	return page, nil
+}
+
+// addSince asks the owners of routes when the sessions began.
+func (o *Ops) addSince(ctx context.Context, routes []raftfsm.Route, rows []admin.RouteRow) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	now := time.Now()
+	for i, age := range o.Owner.Ages(ctx, routes) {
+		if age > 0 {
+			rows[i].Since = new(now.Add(-age).UTC().Truncate(time.Millisecond))
+		}
+	}
 }
 
 // stale tells how old this node's table may be. The result is nil with a lease, because the leader

@@ -21,6 +21,7 @@ import (
 	"imroute/node/trace"
 	"imroute/node/work"
 	"imroute/raftfsm"
+	"imroute/raftfsm/store"
 )
 
 // Config has the settings of a Router. Every field is required.
@@ -123,6 +124,9 @@ type Stats struct {
 	Refusals wire.CodeCounts // refusals to other nodes
 	// Took is the time from a message to one client to its outcome, if its sender wanted to know.
 	Took Durations
+
+	Stored    store.Durations // until a message of a sender here was stored
+	NotStored atomic.Uint64   // messages that were to be stored, and had another outcome
 
 	FanoutArrived atomic.Uint64 // messages to many that this node took
 	FanoutReached atomic.Uint64 // sessions that took one

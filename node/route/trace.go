@@ -2,12 +2,17 @@ package route
 
 import (
 	"imroute/mesh/wire"
+	"imroute/node/clock"
 	"imroute/node/trace"
 )
 
 // Follow begins to trace a message if an operator wants that. It returns the Sender that must get
-// the outcome. Send calls Follow itself. A stored message does not pass Send.
+// the outcome. Send calls Follow itself. A stored message does not pass Send, so Follow also
+// counts its outcome.
 func (r *Router) Follow(s Sender, m *wire.Forward, stored bool) Sender {
+	if stored {
+		s = &storing{s, &r.stats, clock.Now()}
+	}
 	s = r.followAgain(s, m)
 	if !m.Traced {
 		return s

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -108,6 +109,10 @@ func TestBrowserConsole(t *testing.T) {
 	// A client whose id looks like markup is found by its beginning, and has a page.
 	p.click(`nav a[href="#clients"]`)
 	p.sees("#online-list", hostile)
+	if since := p.text("#online-list td:nth-child(3)"); !regexp.MustCompile(`\d\d:\d\d:\d\d$`).MatchString(since) {
+		t.Errorf("a client that came before the page was opened is connected since %q", since)
+	}
+	p.pictures("online")
 	p.do(chromedp.SendKeys(chromedp.CSS("#client"), "<img"))
 	p.sees("#online-note", "1")
 	p.click("#online-list a")
@@ -125,7 +130,7 @@ func TestBrowserConsole(t *testing.T) {
 	p.sees("#ask", "It may log in again at once")
 	p.pictures("ask")
 	p.click("#ask-yes")
-	p.sees("#said", "bob was kicked from n2.")
+	p.sees("#said", "bob was kicked from 2 sessions.")
 	p.click("#ban")
 	p.sees("#ask", "every login is refused")
 	p.pictures("ban")
@@ -222,8 +227,8 @@ func thousandMove(t *testing.T, p *tab, c *nodetest.Cluster) {
 	connect(t, c.Nodes[0], "user-last")
 	p.sees("#online-list", "user-last")
 	most := 0
-	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 500 {
-		t.Errorf("the page had %d elements, want at most 500", most)
+	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 800 {
+		t.Errorf("the page had %d elements, want at most 800", most)
 	}
 
 	p.click(`nav a[href="#cluster"]`)

@@ -60,6 +60,13 @@ func TestBrowserConsoleKeys(t *testing.T) {
 		return p.eval(`["#nav", "#nodes", "#nodes button", "#online", "#one-acts"].filter((s) => !document.querySelector(s)?.checkVisibility()).join(" ")`)
 	}
 
+	hasTabs := func(want string) {
+		t.Helper()
+		if got := strings.Join(strings.Fields(p.text("#nav")), " "); got != want {
+			t.Errorf("the tabs are %q, want %q", got, want)
+		}
+	}
+
 	logIn("wrong")
 	p.sees("#refused", "No member of this cluster has made that token")
 	p.pictures("refused")
@@ -68,6 +75,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if got := hidden(); got != "#online #one-acts" {
 		t.Errorf("an operator does not see %s", got)
 	}
+	hasTabs("Cluster Clients Groups Bans API keys Back end Send")
 	p.click("#leave")
 
 	reader := newKey(nil, "read")
@@ -77,6 +85,11 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	if got := hidden(); got != "#nodes button #online #one-acts" {
 		t.Errorf("a key that may only read does not see %s", got)
 	}
+	hasTabs("Cluster Clients Back end")
+	if got := p.eval(`[...document.querySelectorAll("#node-heads, #nodes tr")].map((tr) => tr.children.length).join()`); got != "10,10" {
+		t.Errorf("without the right to drain, head and row have %s cells", got)
+	}
+	p.pictures("reader")
 	if _, err := operator.RevokeAPIKey(t.Context(), reader.ID); err != nil {
 		t.Fatal(err)
 	}
@@ -87,9 +100,17 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	p.do(chromedp.SendKeys(chromedp.CSS("#client"), "ann\r"))
 	p.sees("#one-state", "Offline")
 	p.sees("#one-facts", acme)
-	if got := hidden(); got != "#nav #nodes #nodes button #online" {
+	if got := hidden(); got != "#nodes #nodes button #online" {
 		t.Errorf("a key for the clients of a tenant does not see %s", got)
 	}
+	hasTabs("Clients Bans")
+	if p.eval(`String(document.querySelector("#talks").checkVisibility())`) != "false" {
+		t.Error("a key without the scope history sees conversations")
+	}
+	p.click("#leave")
+
+	logIn(newKey(&acme, "history").Key)
+	p.sees("#talks-note", "none is stored")
 	p.click("#leave")
 
 	logIn(newKey(nil, "trace").Key)
@@ -101,5 +122,10 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	p.click("#leave")
 
 	logIn(newKey(nil, "send").Key)
-	p.sees("#refused", "its scopes are send")
+	p.sees("#send", "Send a test message")
+	hasTabs("Send")
+	p.click("#leave")
+
+	logIn(newKey(nil, "metrics").Key)
+	p.sees("#refused", "its scopes are metrics")
 }

@@ -6,6 +6,7 @@ import (
 	"embed"
 	"encoding/hex"
 	"encoding/json"
+	"io/fs"
 	"net/http"
 	"net/url"
 	"slices"
@@ -83,8 +84,9 @@ func Console() http.Handler {
 		page(w, r)
 	})
 	mux.Handle("GET /console/console.css", static("text/css; charset=utf-8", "shared.css", "console/console.css"))
-	for _, name := range []string{"console", "cluster", "clients", "page"} {
-		mux.Handle("GET /console/"+name+".js", static("text/javascript; charset=utf-8", "console/"+name+".js"))
+	scripts, _ := fs.Glob(files, "console/*.js") // only a wrong pattern fails
+	for _, name := range scripts {
+		mux.Handle("GET /"+name, static("text/javascript; charset=utf-8", name))
 	}
 	return mux
 }

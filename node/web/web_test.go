@@ -3,6 +3,7 @@ package web
 import (
 	"bytes"
 	"encoding/json"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -80,7 +81,11 @@ func TestDemo(t *testing.T) {
 
 // TestPageKeepsToItself: the page loads nothing from elsewhere, and never turns text into markup.
 func TestPageKeepsToItself(t *testing.T) {
-	for _, name := range []string{"shared.css", "demo/chat.html", "demo/chat.css", "demo/chat.js", "imroute.js", "console/console.html", "console/console.css", "console/console.js", "console/cluster.js", "console/clients.js", "console/page.js"} {
+	console, err := fs.Glob(files, "console/*")
+	if err != nil || len(console) == 0 {
+		t.Fatal(console, err)
+	}
+	for _, name := range append(console, "shared.css", "demo/chat.html", "demo/chat.css", "demo/chat.js", "imroute.js") {
 		b, err := files.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -18,6 +19,9 @@ type Friends struct {
 	asker *Asker
 	ttl   time.Duration // how long an answer is reused
 	max   int           // bytes of lists
+
+	failing  atomic.Bool
+	failures atomic.Uint64
 
 	mu    sync.Mutex
 	lists map[wire.ClientID]friendList
@@ -52,9 +56,14 @@ func (f *Friends) Friends(ctx context.Context, client wire.ClientID) ([]string, 
 		}
 		return nil
 	})
-	var denied *Denied
+	denied, _ := errors.AsType[*Denied](err)
+	failed := denied == nil && (err != nil || friends == nil)
+	f.failing.Store(failed)
+	if failed {
+		f.failures.Add(1)
+	}
 	switch {
-	case errors.As(err, &denied) && denied.Status == http.StatusNotFound:
+	case denied != nil && denied.Status == http.StatusNotFound:
 		friends = []string{}
 	case denied != nil:
 		return nil, fmt.Errorf("it refuses: %w", denied)
@@ -66,6 +75,12 @@ func (f *Friends) Friends(ctx context.Context, client wire.ClientID) ([]string, 
 	ids := friends[:min(len(friends), wire.MaxWatches)]
 	f.keep(client, ids)
 	return ids, nil
+}
+
+// State returns how long the last request took, as Asker.Took does, whether it had no usable
+// answer, and how many requests had none.
+func (f *Friends) State() (took time.Duration, failing bool, failures uint64) {
+	return f.asker.Took(), f.failing.Load(), f.failures.Load()
 }
 
 func (f *Friends) kept(of wire.ClientID) ([]string, bool) {

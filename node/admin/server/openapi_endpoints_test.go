@@ -43,6 +43,7 @@ var endpoints = map[string]endpoint{
 	"POST /v1/nodes/{node}/demote":  {summary: "Make a node a non-voter", out: admin.Node{}},
 	"DELETE /v1/nodes/{node}":       {summary: "Take a dead node out of the cluster", query: []string{"force:boolean"}, out: done{}},
 
+	"GET /v1/recent":             {summary: "Clients, messages, delivery time and failures of the last hour", out: admin.Recent{}},
 	"GET /v1/overview":           {summary: "The cluster with the reports of all nodes, at most a second old", out: admin.Overview{}},
 	"GET /v1/cluster":            {summary: "The cluster as a whole", out: admin.ClusterStatus{}},
 	"GET /v1/cluster/settings":   {summary: "The agreed settings", out: admin.Settings{}},
@@ -62,7 +63,7 @@ var endpoints = map[string]endpoint{
 	"POST /v1/raft/verify":   {summary: "Compare the tables of all nodes", out: admin.VerifyResult{}},
 	"POST /v1/raft/snapshot": {summary: "Write a snapshot on this node", out: admin.SnapshotResult{}},
 
-	"GET /v1/routes":       {summary: "One page of the table", out: admin.RoutePage{}, query: []string{"node", "tenant", "prefix", "cursor", "limit:integer"}},
+	"GET /v1/routes":       {summary: "One page of the table", out: admin.RoutePage{}, query: []string{"node", "tenant", "prefix", "cursor", "limit:integer", "since:boolean"}},
 	"GET /v1/routes/stats": {summary: "Count the table", out: admin.RouteStats{}},
 	"GET /v1/routes/watch": {summary: "Follow the table: one JSON object a line; the last one, event end, says why it ends, say that the API key was revoked or has expired", content: "application/x-ndjson", statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"tenant", "client", "prefix"}},
 	"GET /v1/trace": {

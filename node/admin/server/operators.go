@@ -156,11 +156,12 @@ func getRoute(r *request) (any, error) {
 
 func listRoutes(r *request) (any, error) {
 	limit, err := r.limit()
-	if err := cmp.Or(err, checkPrefix(r.q.Get("prefix"))); err != nil {
+	since, errSince := r.flag("since")
+	if err := cmp.Or(err, errSince, checkPrefix(r.q.Get("prefix"))); err != nil {
 		return nil, err
 	}
 	return r.s.cfg.Backend.Routes(r.ctx, admin.RouteListQuery{
-		Node: r.q.Get("node"), Tenant: r.optionalTenant(), Prefix: r.q.Get("prefix"), Cursor: r.q.Get("cursor"), Limit: limit,
+		Node: r.q.Get("node"), Tenant: r.optionalTenant(), Prefix: r.q.Get("prefix"), Cursor: r.q.Get("cursor"), Limit: limit, Since: since,
 	})
 }
 

@@ -91,7 +91,7 @@ func TestEveryCall(t *testing.T) {
 	group := wire.Topic{Tenant: "acme", Kind: wire.TopicGroup, Name: "lobby/1"}
 	keep := admin.StoreRule{Tenant: "acme", Group: "lobby/1", AgeSeconds: 60, Count: 7, Bytes: 8}
 	large := strings.Repeat("backup", 1<<20) // more than any JSON body
-	list := admin.RouteListQuery{Node: "n1", Tenant: ptr(""), Prefix: "a/b&c", Cursor: "x=/+", Limit: 7}
+	list := admin.RouteListQuery{Node: "n1", Tenant: ptr(""), Prefix: "a/b&c", Cursor: "x=/+", Limit: 7, Since: true}
 
 	for _, tt := range []struct {
 		name string

@@ -37,6 +37,7 @@ func table() []route {
 		{method: del, path: "/v1/nodes/{node}", query: "force", action: "node.remove", handle: noBody(removeNode)},
 
 		{method: get, path: "/v1/overview", scope: reads, handle: ask(Backend.Overview)},
+		{method: get, path: "/v1/recent", scope: reads, handle: noBody(recent)},
 		{method: get, path: "/v1/cluster", scope: reads, handle: ask(Backend.ClusterStatus)},
 		{method: get, path: "/v1/cluster/settings", scope: reads, handle: ask(Backend.Settings)},
 		{method: put, path: "/v1/cluster/settings", action: "cluster.settings", handle: body(putSettings)},
@@ -55,7 +56,7 @@ func table() []route {
 		{method: post, path: "/v1/raft/verify", action: "raft.verify", handle: noBody(raftVerify)},
 		{method: post, path: "/v1/raft/snapshot", action: "raft.snapshot", handle: ask(Backend.TakeSnapshot)},
 
-		{method: get, path: "/v1/routes", query: "node tenant prefix cursor limit", scope: reads, handle: noBody(listRoutes)},
+		{method: get, path: "/v1/routes", query: "node tenant prefix cursor limit since", scope: reads, handle: noBody(listRoutes)},
 		{method: get, path: "/v1/routes/stats", scope: reads, handle: ask(Backend.RouteStats)},
 		{method: get, path: "/v1/routes/watch", query: "tenant client prefix", scope: reads, stream: (*Server).watch},
 		{method: get, path: "/v1/trace", query: "client tenant seconds", scope: wire.ScopeTrace, action: "trace", stream: (*Server).trace},

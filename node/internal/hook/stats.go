@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/webhook"
 	"imroute/raftfsm/store"
@@ -56,6 +57,27 @@ func (h *Hooks) Stats() Stats {
 		Messages: h.message.stats.results(), Joins: joins, Waiting: h.waiting.Load(),
 		Took: map[string]store.Histogram{"message": h.message.stats.took.Read(), "join": h.join.stats.took.Read()},
 	}
+}
+
+// States describes the hooks that exist. h may be nil.
+func (h *Hooks) States() (all []backend.State) {
+	if h == nil {
+		return nil
+	}
+	add := func(d *decider) {
+		s := backend.State{Kind: d.name, Failing: d.stats.failing.Load(), Failures: d.stats.failed.Load()}
+		if clock.Now()-time.Duration(d.stats.last.Load()) <= webhook.Lately {
+			s.Took = time.Duration(d.stats.lasted.Load())
+		}
+		all = append(all, s)
+	}
+	if h.cfg.hasMessage() {
+		add(&h.message)
+	}
+	if h.cfg.hasJoin() {
+		add(&h.join)
+	}
+	return all
 }
 
 // Problems lists what an operator must know. h may be nil.

@@ -1,13 +1,16 @@
 // The clients view, which follows who logs in, moves and leaves; and the page of one client.
 
-import { $, Refusal, ask, bytes, call, cells, change, clock, element, facts, listen, moment, query, say, show, span, write } from "./page.js";
+import { $, Refusal, address, ask, bytes, call, cells, change, clock, element, facts, listen, moment, query, say, show, span, write } from "./page.js";
 
 // ---- who is online ------------------------------------------------------------------------------
 
 const most = 50; // rows, however many clients there are
 const drawEvery = 250; // milliseconds: a thousand events in between cost one drawing
 
-export const link = (client, tenant) => "#" + new URLSearchParams({ client, ...(tenant && { tenant }) });
+export const link = (client, tenant) => address({ client, tenant });
+
+/** The time of day, with the date unless that is today. */
+const when = (date) => (new Date(date).toDateString() === new Date().toDateString() ? clock(date) : moment(date));
 
 /** The clients that match a prefix. Those that changed last come first. */
 class Online {
@@ -34,17 +37,18 @@ class Online {
     }
   }
 
-  row({ client, tenant = "", node }, now) {
+  /** A row of a list says when its session began. One of an event has just begun. */
+  row({ client, tenant = "", node, since }) {
     const key = `${tenant}\0${client}`;
     const old = this.rows.get(key);
-    const moved = old && old.node !== node;
-    return { key, client, tenant, node, since: moved ? `${clock(Date.now())}, from ${old.node}` : now ? clock(Date.now()) : old?.since };
+    const from = old && old.node !== node ? old.node : old?.from;
+    return { key, client, tenant, node, from, since: since ?? old?.since };
   }
 
   async hear(ev) {
     if (ev.event === "resync" || ev.event === "node") return this.load();
     if (ev.event !== "set" && ev.event !== "gone") return;
-    const row = this.row(ev, true);
+    const row = this.row({ ...ev, since: Date.now() });
     this.changed = this.rows.delete(row.key) || ev.event === "set" || this.changed;
     if (ev.event === "set") this.rows.set(row.key, row);
     if (this.rows.size > most) {
@@ -54,8 +58,9 @@ class Online {
   }
 
   async load() {
-    const page = await call(query("/v1/routes", { ...this.filter, limit: most }));
-    this.rows = new Map(page.routes.map((r) => this.row(r)).map((r) => [r.key, r]));
+    const page = await call(query("/v1/routes", { ...this.filter, limit: most, since: true }));
+    const rows = page.routes.map((r) => this.row(r)).sort((a, b) => new Date(a.since ?? 0) - new Date(b.since ?? 0));
+    this.rows = new Map(rows.map((r) => [r.key, r]));
     this.more = page.next !== "";
     this.changed = true;
   }
@@ -70,7 +75,8 @@ class Online {
     write($("online-note"), rows.length === 0 ? "nobody" : this.more ? `${rows.length} of many; those that changed last come first` : rows.length);
     show($("online-list"), "tr", rows, (r) => r.key, (tr, r) => {
       const a = tr.querySelector("a") ?? element("a", r.client, { href: link(r.client, r.tenant), title: r.client });
-      cells(tr, [a, r.node, r.since ?? "earlier"]);
+      const since = r.since ? when(r.since) : "unknown";
+      cells(tr, [a, r.node, r.from ? `${since}, from ${r.from}` : since]);
     });
   }
 }
@@ -123,7 +129,7 @@ export async function refreshOne(who, may) {
     ["Epoch", found.node && found.epoch],
     ["Banned", ban && `${ban.ends ? `until ${moment(ban.ends)}` : "until somebody lifts the ban"}${ban.reason ? `: ${ban.reason}` : ""}`, "bad"],
   ]);
-  $("kick").disabled = found.node === "";
+  $("kick").disabled = found.node === "" && !found.devices?.length;
   $("ban").hidden = Boolean(ban);
   $("unban").hidden = !ban;
   const devices = found.devices ?? [];
@@ -143,9 +149,11 @@ function stateOf(found) {
 
 $("kick").addEventListener("click", () => {
   const { client, tenant } = one;
+  const what = client.includes("/") ? "This device is disconnected" : "All devices of this user are disconnected";
+  const done = (k) => (k.count > 1 ? `${client} was kicked from ${k.count} sessions.` : `${client} was kicked from ${k.node}.`);
   ask(
-    { title: `Kick ${client}?`, text: "Its connection is closed. It may log in again at once; a ban prevents that.", button: "Kick", why: true },
-    ({ reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, (k) => `${client} was kicked from ${k.node}.`),
+    { title: `Kick ${client}?`, text: `${what}. It may log in again at once; a ban prevents that.`, button: "Kick", why: true },
+    ({ reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
   );
 });
 

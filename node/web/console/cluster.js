@@ -34,7 +34,7 @@ function draw(mayDrain) {
   facts($("figures"), [
     ["Health", words[c.health] ?? c.health, c.health],
     ["Clients", number(sum((n) => n.clients))],
-    ["Messages a second", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
+    ["Messages per second", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
     ["Nodes up", `${c.nodes_up} of ${nodes.length || c.nodes_up + c.nodes_down}`],
     ["More may fail", c.may_fail],
     ["Leader", c.leader || "none"],
@@ -50,8 +50,8 @@ function draw(mayDrain) {
     li.lastChild.append(...withCode(remedy ?? ""));
   });
 
-  const heads = ["Node", "State", "Role", "Clients", "Messages/s", "Lease", "Free disk", "Disk write", "Up for", "Version", ""];
-  cells($("node-heads"), heads, [], "th");
+  const heads = ["Node", "State", "Role", "Clients", "Messages/s", "Lease", "Free disk", "Disk write", "Up for", "Version"];
+  cells($("node-heads"), mayDrain ? [...heads, ""] : heads, [], "th");
   show($("nodes"), "tr", nodes, (n) => n.id, (tr, n) => {
     const d = n.detail;
     const r = rates.get(n.id);
@@ -73,7 +73,7 @@ function draw(mayDrain) {
 }
 
 function drainCell(id) {
-  const td = element("td");
+  const td = element("td", "", { className: "act" });
   td.append(element("button", "", { type: "button", className: "quiet" }));
   td.firstChild.addEventListener("click", () => {
     const n = latest().nodes.find((n) => n.id === id);

@@ -3,6 +3,12 @@
 import { $, Refusal, call, clock, element, remember, token, withCode, write } from "./page.js";
 import { endTrace, follow, link, refreshOne, unfollow } from "./clients.js";
 import { forget, others, refresh, when } from "./cluster.js";
+import { refreshBans, refreshKeys } from "./access.js";
+import { refreshBackend } from "./backend.js";
+import { forgetCharts, refreshCharts } from "./charts.js";
+import { refreshGroup, refreshGroups } from "./groups.js";
+import { refreshConversation, refreshUser } from "./users.js";
+import "./send.js";
 
 const every = 2_000; // milliseconds between two refreshes of a visible page
 
@@ -12,11 +18,32 @@ let timer = 0;
 
 const may = (scope) => caller.scopes.includes("admin") || caller.scopes.includes(scope);
 
-/** The view that the address names, if the caller may see it. */
+// Each view is a main element. Any of its scopes lets a key see it. A view without a link of its own
+// belongs to a tab. refresh gets the parameters of the address, and a check that they still apply,
+// and the promise of the overview.
+const aboutClients = ["read", "presence", "kick", "trace", "history"];
+const views = {
+  cluster: { scopes: ["read"], refresh: refreshCharts },
+  clients: { scopes: aboutClients },
+  groups: { scopes: ["groups"], refresh: refreshGroups },
+  bans: { scopes: ["kick"], refresh: refreshBans },
+  keys: { scopes: ["admin"], refresh: refreshKeys },
+  backend: { scopes: ["read"], refresh: refreshBackend },
+  send: { scopes: ["send"] },
+  one: { scopes: aboutClients, tab: "clients", refresh: (who, current) => Promise.all([refreshOne(who, may), refreshUser(who, current, may)]) },
+  conversation: { scopes: ["history"], tab: "clients", refresh: refreshConversation },
+  group: { scopes: ["groups"], tab: "groups", refresh: refreshGroup },
+};
+
+const mayView = (view) => Object.hasOwn(views, view) && views[view].scopes.some(may);
+const tabs = () => Object.keys(views).filter((view) => !views[view].tab && mayView(view));
+
+/** The view that the address names, if the caller may see it, with its parameters. */
 function chosen() {
-  const h = new URLSearchParams(location.hash.slice(1));
-  if (h.get("client")) return { view: "one", client: h.get("client"), tenant: caller.tenant ?? h.get("tenant") ?? "" };
-  return { view: !may("read") || h.has("clients") ? "clients" : "cluster" };
+  const params = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  params.tenant = caller.tenant ?? params.tenant ?? "";
+  const named = [params.client && params.with && "conversation", params.client && "one", params.group && "group"];
+  return { view: named.find(mayView) ?? tabs().find((view) => view in params) ?? tabs()[0], params };
 }
 
 let shown = { view: "door" };
@@ -25,9 +52,15 @@ function turnTo(next) {
   unfollow();
   endTrace();
   shown = next;
-  for (const view of ["door", "cluster", "clients", "one"]) $(view).hidden = view !== next.view;
-  for (const a of $("nav").children) a.toggleAttribute("aria-current", a.hash === (next.view === "cluster" ? "#cluster" : "#clients"));
+  for (const main of document.querySelectorAll("main")) main.hidden = main.id !== next.view;
+  if (views[next.view]?.tab || next.view === "groups") empty($(next.view)); // it may show another client or group
+  for (const a of $("nav").children) a.toggleAttribute("aria-current", a.hash === `#${views[next.view]?.tab ?? next.view}`);
   show();
+}
+
+/** Removes what the cluster has told from a part of the page. */
+function empty(part) {
+  for (const list of part.querySelectorAll("tbody, dl, small, #problem-list, #charts, #node-heads")) list.replaceChildren();
 }
 
 function show() {
@@ -41,7 +74,8 @@ async function tick() {
   if (!caller || document.hidden) return;
   const before = shown;
   try {
-    await Promise.all([may("read") ? refresh(may("admin")) : call("/v1/caller"), before.view === "one" && refreshOne(before, may)]);
+    const overview = may("read") ? refresh(may("admin")) : call("/v1/caller");
+    await Promise.all([overview, views[before.view].refresh?.(before.params, () => before === shown, overview)]);
     goneSince = 0;
     banner();
   } catch (err) {
@@ -85,11 +119,14 @@ async function enter() {
     timer = setTimeout(enter, every);
     return;
   }
-  if (!["read", "presence", "kick", "trace"].some(may)) return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. The console needs read, presence, kick or trace.`);
+  if (tabs().length === 0) {
+    return leave(`This key may do nothing here: its scopes are ${caller.scopes.join(", ")}. The console needs read, presence, kick, trace, history, groups or send.`);
+  }
   banner();
-  $("nav").hidden = !may("read");
+  $("nav").hidden = false;
+  for (const a of $("nav").children) a.hidden = !mayView(a.hash.slice(1));
   $("leave").hidden = !token();
-  $("tenant").hidden = caller.tenant !== undefined;
+  for (const part of document.querySelectorAll(".tenant")) part.hidden = caller.tenant !== undefined;
   turnTo(chosen());
 }
 
@@ -97,8 +134,9 @@ function leave(why = "") {
   caller = null;
   remember("");
   forget();
-  // The next key may see less.
-  for (const list of document.querySelectorAll("tbody, dl, #problem-list")) list.replaceChildren();
+  forgetCharts();
+  empty(document); // the next key may see less
+  for (const form of document.forms) form.reset();
   banner();
   $("nav").hidden = $("leave").hidden = true;
   write($("caller"), "");

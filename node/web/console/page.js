@@ -1,6 +1,39 @@
 // What all views share: elements, numbers, calls of the admin API, and questions before changes.
 
+/** @type {(id: string) => HTMLElement} */
 export const $ = (id) => document.getElementById(id);
+
+/** @type {(id: string) => HTMLInputElement} */
+export const field = $;
+
+/** The address of a view. Empty parameters are left out. */
+export const address = (params) => `#${new URLSearchParams(Object.entries(params).filter(([, v]) => v))}`;
+
+/** The link of a row. It is made once, so that it survives a refresh while it is being clicked. */
+export const rowLink = (row, text, href) => row.querySelector("a") ?? element("a", text, { href });
+
+/** Likewise the button of a row. */
+export function rowButton(row, text, clicked) {
+  let button = row.querySelector("button");
+  if (!button) {
+    button = element("button", text, { type: "button", className: "quiet" });
+    button.addEventListener("click", clicked);
+  }
+  return button;
+}
+
+/**
+ * Shows the links NAME-first and NAME-next below a list. The parameter cursor of the address says
+ * which page is shown; next is its value for the following page, or empty.
+ */
+export function pages(name, params, cursor, next) {
+  Object.assign($(`${name}-first`), { hidden: !params[cursor], href: address({ ...params, [cursor]: "" }) });
+  Object.assign($(`${name}-next`), { hidden: !next, href: address({ ...params, [cursor]: next }) });
+}
+
+/** Names the nodes whose part is missing from an answer, after a note. */
+export const withSilent = (note, errors = []) =>
+  [note, errors.length > 0 && `without ${errors.map((e) => e.node).join(", ")}: ${errors[0].error}`].filter(Boolean).join("; ");
 
 /** Sets a text only if it changed, so that a selection survives. */
 export function write(e, text) {

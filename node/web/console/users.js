@@ -1,0 +1,92 @@
+// @ts-check
+// What is stored of a user: conversations with their messages, and the users whom that user blocks.
+
+import { $, address, bytes, call, cells, moment, number, pages, query, rowLink, show, write } from "./page.js";
+
+/**
+ * @typedef {Record<string, string>} Params those of the address
+ * @typedef {{kind: string, with: string, unread: number}} Conversation
+ * @typedef {{seq: string, time: string, from: string, payload?: string, payload_b64?: string, recalled: boolean}} Message
+ */
+
+const MOST = 50; // rows
+const MOST_CHARACTERS = 2000; // of a message
+const MOST_UNREAD = 1000; // the store counts no further
+
+/** @param {string} client */
+const userOf = (client) => client.split("/")[0];
+
+/** @param {string} client */
+const userPath = (client) => `/v1/users/${encodeURIComponent(userOf(client))}`;
+
+/**
+ * Fills the parts of a client's page that belong to its user. Each may fail alone.
+ * @param {Params} params
+ * @param {() => boolean} current
+ * @param {(scope: string) => boolean} may
+ */
+export async function refreshUser({ client, tenant }, current, may) {
+  $("talks").hidden = !may("history");
+  const [talks, blocks] = await Promise.allSettled([
+    may("history") && call(query(`${userPath(client)}/conversations`, { tenant })),
+    may("kick") && call(query(`${userPath(client)}/blocks`, { tenant })),
+  ]);
+  if (!current()) return;
+  if (talks.status === "rejected") write($("talks-note"), talks.reason.message);
+  else if (talks.value) drawConversations(userOf(client), tenant, talks.value.conversations);
+
+  /** @type {string[]} */
+  const blocked = (blocks.status === "fulfilled" && blocks.value?.blocked) || [];
+  $("blocks").hidden = blocked.length === 0;
+  write($("blocks-note"), blocked.length > MOST ? `${MOST} of ${number(blocked.length)}` : blocked.length);
+  show($("block-list"), "tr", blocked.slice(0, MOST), String, (/** @type {HTMLElement} */ tr, /** @type {string} */ other) => {
+    cells(tr, [rowLink(tr, other, address({ client: other, tenant }))]);
+  });
+}
+
+/**
+ * @param {string} user
+ * @param {string} tenant
+ * @param {Conversation[]} all
+ */
+function drawConversations(user, tenant, all) {
+  const some = all.toSorted((a, b) => b.unread - a.unread || a.with.localeCompare(b.with)).slice(0, MOST);
+  write($("talks-note"), all.length > MOST ? `the ${MOST} of ${number(all.length)} with the most unread messages` : all.length || "none is stored");
+  const keyOf = (/** @type {Conversation} */ c) => `${c.kind} ${c.with}`;
+  show($("talk-list"), "tr", some, keyOf, (/** @type {HTMLElement} */ tr, /** @type {Conversation} */ c) => {
+    const link = rowLink(tr, c.with, address({ client: user, tenant, kind: c.kind, with: c.with }));
+    cells(tr, [link, c.kind === "group" ? "group" : "direct", number(c.unread) + (c.unread >= MOST_UNREAD ? "+" : "")]);
+  });
+}
+
+/**
+ * Shows one page of a conversation as its user sees it, the latest message first.
+ * @param {Params} params
+ * @param {() => boolean} current
+ */
+export async function refreshConversation(params, current) {
+  const { client, tenant, before } = params;
+  const kind = params.kind === "group" ? "group" : "user";
+  write($("conversation-user"), userOf(client));
+  $("conversation-user").setAttribute("href", address({ client: userOf(client), tenant }));
+  write($("conversation-with"), `${kind === "group" ? "in" : "with"} ${params.with}`);
+  const path = `${userPath(client)}/conversations/${kind}/${encodeURIComponent(params.with)}`;
+  /** @type {{messages: Message[]}} */
+  const { messages } = await call(query(path, { tenant, before, limit: MOST }));
+  if (!current()) return;
+  write($("conversation-note"), messages.length === 0 ? `no ${before ? "earlier " : ""}messages` : "the latest first");
+  show($("message-list"), "tr", messages.toReversed(), (/** @type {Message} */ m) => m.seq, (/** @type {HTMLElement} */ tr, /** @type {Message} */ m) => {
+    tr.dataset.kind = m.payload === undefined ? "note" : "";
+    cells(tr, [m.seq, moment(m.time), m.from, textOf(m)], ["No.", "Time", "From", "Text"]);
+  });
+  // A page of large messages is shorter, so only the first message shows that no other one is left.
+  const first = messages[0]?.seq;
+  pages("messages", params, "before", first === "1" ? "" : first);
+}
+
+/** @param {Message} m */
+function textOf({ recalled, payload = "", payload_b64: binary }) {
+  if (recalled) return "recalled";
+  if (binary !== undefined) return `${bytes(atob(binary).length)} that are no text`;
+  return payload.length > MOST_CHARACTERS ? `${payload.slice(0, MOST_CHARACTERS)}…` : payload;
+}
