@@ -141,9 +141,10 @@ func median(values []float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-// bench runs "imctl bench" with these arguments, and with the times that all runs share.
+// bench runs "imctl bench" with these arguments, and with the usual times unless they name others.
 func bench(binary, args string) (r result, err error) {
-	args = fmt.Sprintf("bench %s --output json --warm %v --duration %v", args, warmUp, *duration)
+	command, flags, _ := strings.Cut(args, " ")
+	args = fmt.Sprintf("bench %s --output json --warm %v --duration %v %s", command, warmUp, *duration, flags)
 	out, err := output(binary, strings.Fields(args)...)
 	if err != nil {
 		return r, err

@@ -34,7 +34,7 @@ func (w work) args() string {
 		args += fmt.Sprint(" --rate ", w.rate)
 	}
 	if w.ack == "stored" {
-		args += " --mix"
+		args += " --mix --warm 1.5s" // the first message founds the store
 	}
 	return args
 }
