@@ -68,6 +68,7 @@ func TestFrameVectors(t *testing.T) {
 		{"result: offline", Frame{Type: TypeResult, ID: 255, Code: Offline}},
 		{"result: overloaded, with a text", Frame{Type: TypeResult, ID: 256, Code: Overloaded, Text: "the lane to n2 is full"}},
 		{"ping", Frame{Type: TypePing}},
+		{"ping of a device that goes to the background", Frame{Type: TypePing, Background: 1}},
 		{"pong", Frame{Type: TypePong}},
 		{"kicked: replaced", Frame{Type: TypeKick, Code: Replaced}},
 		{"kicked: busy, come back later", Frame{Type: TypeKick, Code: Busy, RetryMS: 1500, Addrs: []string{"10.0.0.2:7001"}}},

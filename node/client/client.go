@@ -54,6 +54,7 @@ type Client struct {
 	watches     map[*watch]struct{}
 	rooms       map[string]*roomWatch // by group
 	page        *page                 // that History reads; nil: none
+	background  bool                  // see SetInBackground
 	asking      bool                  // results are awaited, and the loop knows: see askLocked
 	askingSince int64
 	room        chan struct{} // closed when room is freed; nil: no goroutine waits
@@ -249,6 +250,9 @@ func (c *Client) activate(s *session) {
 	}
 	for _, service := range c.services {
 		c.serveLocked(s, service)
+	}
+	if c.background {
+		c.tellBackgroundLocked(s)
 	}
 	c.watchAllLocked(s)
 	c.joinAllLocked(s) // before messages to these groups

@@ -125,6 +125,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	case wire.TypeAck:
 		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
 	case wire.TypePing:
+		s.noteBackground(f)
 		*f = wire.Frame{Type: wire.TypePong, Clock: clockField()} // a new frame would be garbage of idle sessions
 		s.control(f)
 	case wire.TypeJoin:

@@ -55,10 +55,11 @@ type Session struct {
 
 	registering sync.WaitGroup // the read goroutine waits here until Backend.Login has returned
 
-	muted     atomic.Bool  // closed by this node: frames that were read ahead are dropped
-	crowded   atomic.Bool  // many answers wait to be written
-	heard     atomic.Int64 // when the last frame arrived, on the coarse clock
-	openBytes atomic.Int64 // bytes of this client's messages that wait for their outcome
+	muted      atomic.Bool  // closed by this node: frames that were read ahead are dropped
+	crowded    atomic.Bool  // many answers wait to be written
+	background atomic.Bool  // see InBackground
+	heard      atomic.Int64 // when the last frame arrived, on the coarse clock
+	openBytes  atomic.Int64 // bytes of this client's messages that wait for their outcome
 
 	fenced chan struct{} // closed by the last writer: see Fenced
 

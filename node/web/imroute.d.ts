@@ -689,6 +689,12 @@ export class Client {
    */
   renew(token: string): Promise<void>;
   /**
+   * Says whether the application is out of its user's sight, for example `document.hidden`. Messages
+   * still arrive. But if all connected devices of a user are in the background, the back end gets the
+   * event `kept` and can wake the phone. The setting survives reconnects; older nodes ignore it.
+   */
+  setInBackground(background: boolean): void;
+  /**
    * Writes the queued messages, says bye, and resolves when the client has ended. Pending calls
    * reject.
    */

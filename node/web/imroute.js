@@ -2147,6 +2147,7 @@ class Client {
   #next = null;
   #cur = null;
   #moving = null; // {resolve, reject}
+  #inBackground = false;
 
   // The end.
   #stopping = false;
@@ -2537,6 +2538,14 @@ class Client {
     if (number(f.count)) this.#watches.askAgain();
   }
 
+  /** @param {boolean} background */
+  setInBackground(background) {
+    if (typeof background !== "boolean") throw new TypeError("setInBackground: want true or false");
+    if (background === this.#inBackground) return;
+    this.#inBackground = background;
+    if (this.#cur) this.#write(this.#cur, background ? { type: "ping", background } : { type: "ping", foreground: true });
+  }
+
   close(options) {
     const timeout = options?.timeout ?? 3_000;
     if (typeof timeout !== "number" || !(timeout >= 0)) return Promise.reject(new ImrouteError(codes.bad_request, "timeout: want a number of milliseconds"));
@@ -2878,6 +2887,7 @@ class Client {
     this.#cur = s;
     this.#maxPayload = s.maxPayload;
     this.#sender = s.instance;
+    if (this.#inBackground) this.#write(s, { type: "ping", background: true });
     this.#joinAll(s);
     this.#tokenLasts(s, f);
     const newer = this.#cfg.tokenSource ? "" : this.#cfg.token;

@@ -116,6 +116,18 @@ const closed = (c) => c.states.findLast((s) => s.kind === "closed");
 const deliver = (id, more) => ({ type: "deliver", from: "bob", instance: "9", id: String(id), epoch: "7", payload: `m${id}`, ...more });
 
 const tests = {
+  async "a device in the background says so in each session"(m, w) {
+    const c = await w.up(m);
+    c.setInBackground(true);
+    equal(w.last.take("ping"), { type: "ping", background: true });
+    w.last.drop();
+    await w.clock.advance(1_000);
+    w.last.accept().welcome({ epoch: "8" });
+    equal(w.last.take("ping"), { type: "ping", background: true });
+    c.setInBackground(false);
+    equal(w.last.take("ping"), { type: "ping", foreground: true });
+  },
+
   async "a deletion names its range, and takes the texts from a page on its way"(m, w) {
     const changes = [];
     const c = await w.up(m, { sync: { onChange: (change) => changes.push(change) } });
