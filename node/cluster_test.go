@@ -138,9 +138,8 @@ func TestClusterRoutes(t *testing.T) {
 		t.Errorf("kick of nobody: %v", err)
 	}
 	c.dial("gus/phone", n2)
-	var e *admin.Error
-	if _, err := n1.ops.Kick(c.ctx, wire.ClientID{ID: "gus"}, ""); !admin.IsNotFound(err) || !errors.As(err, &e) || !strings.Contains(e.Hint, "`imctl route kick gus/phone`") {
-		t.Errorf("kick of a user with one device: %v", err)
+	if k, err := n1.ops.Kick(c.ctx, wire.ClientID{ID: "gus"}, ""); err != nil || k.Node != "n2" || k.Count != 1 {
+		t.Errorf("kick of a user with one device: %+v, %v", k, err)
 	}
 
 	t.Log("the route of a client ends with its session")

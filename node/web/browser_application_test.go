@@ -83,7 +83,7 @@ func TestBrowserConsoleApplication(t *testing.T) {
 	p.pictures("user")
 	p.click("#talk-list a")
 	p.sees("#message-list", markup)
-	p.sees("#message-list", "2 B that are no text")
+	p.sees("#message-list", "2 B of binary data")
 	p.pictures("conversation")
 
 	p.click(`nav a[href="#bans"]`)

@@ -127,7 +127,7 @@ func TestBrowserConsole(t *testing.T) {
 	p.sees("#device-list", "bob/phone")
 	p.pictures("client")
 	p.click("#kick")
-	p.sees("#ask", "It may log in again at once")
+	p.sees("#ask", "Only a ban prevents the next login")
 	p.pictures("ask")
 	p.click("#ask-yes")
 	p.sees("#said", "bob was kicked from 2 sessions.")

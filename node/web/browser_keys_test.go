@@ -110,6 +110,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	p.click("#leave")
 
 	logIn(newKey(&acme, "history").Key)
+	p.sees("#caller", "history")
 	p.sees("#talks-note", "none is stored")
 	p.click("#leave")
 
@@ -122,7 +123,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	p.click("#leave")
 
 	logIn(newKey(nil, "send").Key)
-	p.sees("#send", "Send a test message")
+	p.sees("#caller", "send")
 	hasTabs("Send")
 	p.click("#leave")
 

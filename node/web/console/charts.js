@@ -15,6 +15,7 @@ import { $, Refusal, call, clock, element, number, show, withSilent, write } fro
  */
 
 const HOUR = 3_600_000; // milliseconds
+const SHORTEST = 300_000; // milliseconds that a chart covers in a cluster that has just started
 const WIDTH = 360; // of the drawing, which is stretched to its box
 const HEIGHT = 100;
 
@@ -69,6 +70,15 @@ export async function refreshCharts(_, current) {
   draw();
 }
 
+/**
+ * The milliseconds that the charts cover.
+ * @param {Recent} all
+ */
+function lengthOf({ at, steps }) {
+  const known = Date.parse(at) - Date.parse(steps[0]?.at ?? at);
+  return Math.min(HOUR, Math.max(SHORTEST, Math.ceil(known / 60_000) * 60_000));
+}
+
 function draw() {
   const all = recent;
   if (!all) return;
@@ -92,7 +102,7 @@ function build(figure, chart) {
   );
   svg.addEventListener("pointermove", (e) => {
     const box = svg.getBoundingClientRect();
-    pointed = recent && Date.parse(recent.at) - ((box.right - e.clientX) / box.width) * HOUR;
+    pointed = recent && Date.parse(recent.at) - ((box.right - e.clientX) / box.width) * lengthOf(recent);
     draw();
   });
   svg.addEventListener("pointerleave", () => {
@@ -122,12 +132,13 @@ function svgElement(tag, attributes) {
  * @param {Chart} chart
  * @param {Recent} all
  */
-function fill(figure, chart, { at, step_seconds: seconds, steps }) {
-  const end = Date.parse(at);
+function fill(figure, chart, all) {
+  const { step_seconds: seconds, steps } = all;
+  const [end, length] = [Date.parse(all.at), lengthOf(all)];
   const times = steps.map((s) => Date.parse(s.at));
   const series = chart.series.map((valueOf) => steps.map((s) => valueOf(s, seconds)));
   const top = roundUp(Math.max(0, ...series.flat().map((v) => v ?? 0)));
-  const x = (/** @type {number} */ i) => (WIDTH - ((end - times[i]) / HOUR) * WIDTH).toFixed(1);
+  const x = (/** @type {number} */ i) => (WIDTH - ((end - times[i]) / length) * WIDTH).toFixed(1);
 
   figure.querySelectorAll(".series").forEach((path, n) => {
     const parts = series[n].map((v, i, values) => {
@@ -147,8 +158,8 @@ function fill(figure, chart, { at, step_seconds: seconds, steps }) {
   figure.querySelector(".cursor")?.setAttribute("d", target !== null && chosen >= 0 ? `M${x(chosen)} 0V${HEIGHT}` : "");
   text(".value", values.length === 0 ? "–" : (chart.label?.(values) ?? values[0]));
   text(".when", chosen < 0 ? "" : clock(times[chosen]));
-  text(".top", top ? chart.format(top) : "0");
-  text(".from", clock(end - HOUR).slice(0, 5));
+  text(".top", top ? chart.format(top) : "");
+  text(".from", clock(end - length).slice(0, 5));
   text(".until", clock(end).slice(0, 5));
 }
 

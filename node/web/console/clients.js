@@ -119,7 +119,7 @@ export async function refreshOne(who, may) {
   const ban = bans.find((b) => b.client === who.client || b.client === user);
   banned = ban?.client ?? "";
   write($("one-state"), stateOf(found));
-  $("one-state").dataset.online = found.node ? "yes" : "no";
+  $("one-state").dataset.online = found.node || found.devices?.length ? "yes" : "no";
   facts($("one-facts"), [
     ["Node", found.node],
     ["Since", found.since && `${moment(found.since)}, for ${span((Date.now() - new Date(found.since)) / 1000)}`],
@@ -152,7 +152,7 @@ $("kick").addEventListener("click", () => {
   const what = client.includes("/") ? "This device is disconnected" : "All devices of this user are disconnected";
   const done = (k) => (k.count > 1 ? `${client} was kicked from ${k.count} sessions.` : `${client} was kicked from ${k.node}.`);
   ask(
-    { title: `Kick ${client}?`, text: `${what}. It may log in again at once; a ban prevents that.`, button: "Kick", why: true },
+    { title: `Kick ${client}?`, text: `${what}. Only a ban prevents the next login.`, button: "Kick", why: true },
     ({ reason }) => change(`/v1/routes/${encodeURIComponent(client)}/kick`, { method: "POST", body: { tenant, reason } }, done),
   );
 });

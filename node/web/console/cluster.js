@@ -34,7 +34,7 @@ function draw(mayDrain) {
   facts($("figures"), [
     ["Health", words[c.health] ?? c.health, c.health],
     ["Clients", number(sum((n) => n.clients))],
-    ["Messages per second", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
+    ["Messages/s", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
     ["Nodes up", `${c.nodes_up} of ${nodes.length || c.nodes_up + c.nodes_down}`],
     ["More may fail", c.may_fail],
     ["Leader", c.leader || "none"],

@@ -87,6 +87,6 @@ export async function refreshConversation(params, current) {
 /** @param {Message} m */
 function textOf({ recalled, payload = "", payload_b64: binary }) {
   if (recalled) return "recalled";
-  if (binary !== undefined) return `${bytes(atob(binary).length)} that are no text`;
+  if (binary !== undefined) return `${bytes(atob(binary).length)} of binary data`;
   return payload.length > MOST_CHARACTERS ? `${payload.slice(0, MOST_CHARACTERS)}…` : payload;
 }
