@@ -141,7 +141,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		} else {
 			node.Leave(s, f.To, f.ID)
 		}
-	case wire.TypeSync, wire.TypeFetch:
+	case wire.TypeSync, wire.TypeFetch, wire.TypeList:
 		s.pace()
 		node.Stored(s, f)
 	case wire.TypeWatch:

@@ -144,6 +144,10 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 		k.Do(op, defaultTimeout, answer)
 		return
 	}
+	if f.Type != wire.TypeSync && f.Kind != wire.ToGroup && history.UserOf(f.To) != f.To {
+		s.Answer(id, wire.Outcome{Code: wire.BadRequest, Text: "to names a device, but conversations are between users"})
+		return
+	}
 	r := k.reader(s, groups)
 	if !r.busy.CompareAndSwap(false, true) {
 		s.Answer(id, wire.Outcome{Code: wire.Overloaded, Text: "one sync, list or fetch at a time: wait for its result"})
