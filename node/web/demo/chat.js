@@ -2,13 +2,13 @@
 // cluster, so the page needs no storage of its own.
 
 import { Client, codes } from "/v1/imroute.js";
-import { Conversations } from "./conversations.js";
+import { Talk, showList, titleOf } from "./conversations.js";
 import { $, clear, element, note } from "./log.js";
 import { Room } from "./room.js";
 
 let nodes = []; // the last list from the cluster
 let client = null;
-let conversations = null;
+let talk = null; // the open conversation
 let room = null; // the people of the open conversation
 let here = { node: "", addr: "" }; // where this client is connected
 let lost = ""; // the node whose connection was lost
@@ -77,7 +77,7 @@ function showState(s) {
     }
     showStatus("moving", s.code === codes.protocol_error ? s.text : lost ? `${lost} was lost, looking for another node…` : "connecting…");
   } else {
-    showStatus("closed", s.code === codes.replaced ? "somebody else came in with your name" : `closed: ${s.text || s.reason}`);
+    showStatus("closed", `closed: ${s.text || s.reason}`);
     $("text").disabled = true;
   }
   loadNodes();
@@ -85,25 +85,43 @@ function showState(s) {
 
 // ---- conversations ------------------------------------------------------------------------------
 
+const list = () => client && showList(client.inbox, talk?.thread.with, open);
+
 /** Shows a conversation that the user has chosen. */
-function opened(c) {
-  room?.leave();
-  room = new Room(client, c.with, () => here, (node) => nodes.find((n) => n.name === node)?.addr ?? "");
-  $("title").textContent = c.name;
-  $("quit").hidden = c.with.kind !== "group";
-  document.title = `${client.id} in ${c.name} – imroute chat`;
+function open(conversation) {
+  const thread = client.inbox.thread(conversation);
+  if (thread === talk?.thread) return;
+  close();
+  talk = new Talk(thread, (user) => room.nodeOf(user), () => {
+    client.leave(conversation.to).catch(() => {}); // the page has also joined the room itself
+    close();
+  });
+  room = new Room(client, conversation, () => here, (node) => nodes.find((n) => n.name === node)?.addr ?? "");
+  $("title").textContent = titleOf(conversation);
+  $("quit").hidden = conversation.kind !== "group";
+  document.title = `${client.user} in ${titleOf(conversation)} – imroute chat`;
   $("text").disabled = false;
   $("text").focus();
+  list();
+}
+
+/** Empties the page of the open conversation. */
+function close() {
+  talk?.close();
+  room?.leave();
+  talk = room = null;
+  clear();
+  $("title").textContent = "";
+  $("quit").hidden = $("text").disabled = true;
 }
 
 /** Opens the conversation with a user, or enters the room of a name that begins with "#". */
 async function goTo(name) {
-  const group = name.startsWith("#") && `room:${name.slice(1)}`;
+  const only = name.startsWith("#") ? { kind: "group", to: `room:${name.slice(1)}` } : { kind: "client", to: name };
   try {
-    const member = conversations.all.has(`group ${group}`);
     // A full store refuses each join, also that of a member.
-    if (group) await client.joinForGood(group).catch((err) => (member && err.reason === "full") || Promise.reject(err));
-    await conversations.choose(conversations.get(group ? { kind: "group", to: group } : { kind: "client", to: name }));
+    if (only.kind === "group" && (await client.conversations({ only })).conversations.length === 0) await client.joinForGood(only.to);
+    open(only);
   } catch (err) {
     note(`${name} cannot be opened: ${err.message}`, "bad");
   }
@@ -111,24 +129,19 @@ async function goTo(name) {
 
 async function enter(name, addrs) {
   here = { node: "", addr: "" };
-  clear();
-  const c = new Client({ client: name, addrs, background: true, sync: { limit: 10, onChange: (news) => conversations.changed(news) } });
-  client = c;
-  conversations = new Conversations(c, opened, closed);
-  c.on("state", showState);
-  c.on("message", (m) => {
-    if (!m.seq) return room?.hear(m);
-    room?.silent(m.from);
-    conversations.heard(m, room?.nodeOf(m.from));
-  });
-  await c.connect({ signal: AbortSignal.timeout(20_000) });
+  close();
+  client = new Client({ client: name, autoDevice: true, addrs, background: true });
+  client.inbox.subscribe(list);
+  client.on("state", showState);
+  client.on("message", (m) => (m.seq ? room?.silent(m.user) : room?.hear(m)));
+  await client.connect({ signal: AbortSignal.timeout(20_000) });
 }
 
 /** With now, the page goes away and cannot wait. */
 async function leave(now) {
   const c = client;
-  room?.leave();
-  room = client = null;
+  close();
+  client = null;
   if (now) c?.abandon();
   else await c?.close();
 }
@@ -156,7 +169,6 @@ $("enter").addEventListener("submit", async (e) => {
     history.replaceState({ entered: true }, "", `#${new URLSearchParams({ name, room: where })}`);
     $("door").hidden = true;
     $("chat").hidden = false;
-    $("text").disabled = true; // until a conversation is open
     showNodes();
     goTo(`#${where}`);
   } catch (err) {
@@ -174,7 +186,7 @@ $("say").addEventListener("submit", (e) => {
   if (!text || !room) return;
   $("text").value = "";
   room.typed = 0;
-  conversations.say(text);
+  talk.say(client.user, text);
 });
 
 $("text").addEventListener("input", () => {
@@ -187,17 +199,10 @@ $("find").addEventListener("submit", (e) => {
   $("whom").value = "";
 });
 
-$("conversations").addEventListener("click", (e) => {
-  const c = conversations.all.get(e.target.closest("button")?.dataset.key);
-  if (c && c !== conversations.open) conversations.choose(c);
-});
-
-$("log").addEventListener("click", (e) => {
-  if (e.target.matches(".recall")) conversations.recall(e.target.closest("li").dataset.seq);
-});
-$("older").addEventListener("click", () => conversations.older());
+$("more").addEventListener("click", () => client.inbox.loadMore().catch((err) => note(`No more can be shown: ${err.message}`, "bad")));
+$("older").addEventListener("click", () => talk?.older());
 $("log").addEventListener("scroll", () => {
-  if ($("log").scrollTop < 50) conversations.older();
+  if ($("log").scrollTop < 50) talk?.older();
 });
 
 $("node").addEventListener("change", async () => {
@@ -211,22 +216,8 @@ $("node").addEventListener("change", async () => {
 $("node").addEventListener("focus", loadNodes);
 $("first-node").addEventListener("focus", loadNodes);
 
-/** Empties the page of a conversation that the user has left, here or on another device. */
-function closed() {
-  room?.leave();
-  room = null;
-  $("title").textContent = "";
-  $("quit").hidden = $("text").disabled = true;
-}
-
-$("quit").addEventListener("click", async () => {
-  const c = conversations.open;
-  try {
-    await client.leaveForGood(c.with.to);
-    conversations.forget(c);
-  } catch (err) {
-    note(`You are still in this room: ${err.message}`, "bad");
-  }
+$("quit").addEventListener("click", () => {
+  client.leaveForGood(talk.thread.with.to).catch((err) => note(`You are still in this room: ${err.message}`, "bad"));
 });
 
 $("leave").addEventListener("click", async () => {
@@ -247,7 +238,7 @@ addEventListener("pageshow", (e) => {
 addEventListener("visibilitychange", () => {
   if (document.visibilityState !== "visible") return;
   loadNodes();
-  conversations?.read();
+  talk?.show();
 });
 
 loadNodes().then(fromHash);

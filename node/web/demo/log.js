@@ -1,9 +1,10 @@
 // The lines of the open conversation, and what else the page is made of. Text is shown as text,
 // never as markup.
 
-const MAX_LINES = 500;
+const MAX_NOTES = 500; // lines other than stored messages, which the SDK bounds
 const MAX_TEXT = 4_000;
 
+/** @type {(id: string) => any} */
 export const $ = (id) => document.getElementById(id);
 
 export function element(tag, cls, text) {
@@ -35,10 +36,8 @@ export function add(line, next = null) {
   const log = $("log");
   const atEnd = log.scrollHeight - log.scrollTop - log.clientHeight < 80;
   log.insertBefore(line, next);
-  if (next === null && log.childElementCount > MAX_LINES) {
-    log.children[1].remove();
-    $("older").hidden = false;
-  }
+  const notes = log.querySelectorAll(":scope > li:not([data-seq])");
+  if (notes.length > MAX_NOTES) notes[1].remove();
   if (atEnd) log.scrollTop = log.scrollHeight;
 }
 
@@ -65,7 +64,7 @@ export function message({ from, text, time = new Date(), tag = "", mine = false 
 
 /** The lines of stored messages, or of one of them. */
 export const stored = () => [...$("log").querySelectorAll("[data-seq]")];
-export const lineOf = (seq) => $("log").querySelector(`[data-seq="${seq}"]`);
+const lineOf = (seq) => $("log").querySelector(`[data-seq="${seq}"]`);
 
 /** Moves a line to where its number belongs. It replaces an earlier line of the same message. */
 export function place(line, seq) {

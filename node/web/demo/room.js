@@ -20,7 +20,7 @@ export class Room {
 
   /** where returns the node and addr of this client, and addrOf that of a node. */
   constructor(client, { kind, to }, where, addrOf) {
-    Object.assign(this, { client, me: client.id, group: to, where, addrOf });
+    Object.assign(this, { client, me: client.user, group: to, where, addrOf });
     // "": no signals.
     this.name = kind === "group" && to.startsWith("room:") ? to.slice("room:".length) : "";
     this.timer = setInterval(() => this.showTyping(), 500);
@@ -80,7 +80,7 @@ export class Room {
 
   /** Takes a message that is not stored. */
   hear(m) {
-    if (m.from === this.me) return; // messages to a group also reach their sender
+    if (m.mine) return; // messages to a group also reach their sender
     let f;
     try {
       f = JSON.parse(m.text);
@@ -90,15 +90,15 @@ export class Room {
     if (typeof f?.room !== "string" || typeof f.type !== "string") return this.said(m, m.text);
     if (f.room !== this.name) return;
     if (f.type === "say") this.said(m, String(f.text ?? ""));
-    const p = f.type === "typing" && this.people.get(m.from);
+    const p = f.type === "typing" && this.people.get(m.user);
     if (p) p.typing = Date.now() + TYPING_SHOWN;
     this.showTyping();
   }
 
   /** Shows text that is not stored: it is gone when the conversation is opened again. */
   said(m, text) {
-    this.silent(m.from);
-    add(message({ from: m.from, text, tag: m.group === this.group ? this.nodeOf(m.from) : "not stored" }));
+    this.silent(m.user);
+    add(message({ from: m.user, text, tag: m.group === this.group ? this.nodeOf(m.user) : "not stored" }));
   }
 
   nodeOf(name) {
