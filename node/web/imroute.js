@@ -825,6 +825,7 @@ class Reader {
   /** @type {Failure | null} why the last read failed */
   error = null;
   #view;
+  #client;
   #env;
   /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
   #wanted = null;
@@ -837,10 +838,12 @@ class Reader {
 
   /**
    * @param {View} view
+   * @param {Client} client
    * @param {Environment} env
    */
-  constructor(view, env) {
+  constructor(view, client, env) {
     this.#view = view;
+    this.#client = client;
     this.#env = env;
   }
 
@@ -901,7 +904,7 @@ class Reader {
   #failed(err) {
     if (!(err instanceof ImrouteError)) return complain(err);
     if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
-    if (err.class === "final") return; // news or the next login may ask again
+    if (err.class === "final" || this.#client.error) return; // news or the next login may ask again
     this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
     this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
   }
@@ -1019,7 +1022,7 @@ class ThreadView {
     this.#client = client;
     this.#with = Object.freeze(of);
     this.#list = list;
-    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, env);
+    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,
@@ -1249,7 +1252,7 @@ class InboxView {
   constructor(client, stored, env) {
     this.#client = client;
     this.#env = env;
-    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, env);
+    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
     stored.follow((news) => this.#hear(news));
     client.done.then(() => {
       for (const reader of [this.#reader, ...[...this.#threads.values()].map((t) => t.reader)]) reader.rest();
@@ -1776,6 +1779,11 @@ class Stored {
     this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
     if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
     this.#callNext();
+    this.readAgain();
+  }
+
+  /** Tells the follower that any conversation may have changed. */
+  readAgain() {
     this.#follower({ kind: "stale", with: null });
   }
 
@@ -1829,7 +1837,7 @@ class Stored {
     if (u64(f, "at") === 0n) this.#at = 0n;
     else if (this.#void === this.#at) return;
     this.#void = this.#at;
-    this.#follower({ kind: "stale", with: null });
+    this.readAgain();
     if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
     const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
     this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
@@ -2534,8 +2542,10 @@ class Client {
     }
     s.token = token;
     this.#tokenLasts(s, f);
-    // The permissions have changed: find out which watches they allow.
-    if (number(f.count)) this.#watches.askAgain();
+    if (!number(f.count)) return;
+    // The permissions have changed: find out which watches and conversations they allow.
+    this.#watches.askAgain();
+    this.#stored.readAgain();
   }
 
   /** @param {boolean} background */

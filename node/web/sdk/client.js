@@ -435,8 +435,10 @@ export class Client {
     }
     s.token = token;
     this.#tokenLasts(s, f);
-    // The permissions have changed: find out which watches they allow.
-    if (number(f.count)) this.#watches.askAgain();
+    if (!number(f.count)) return;
+    // The permissions have changed: find out which watches and conversations they allow.
+    this.#watches.askAgain();
+    this.#stored.readAgain();
   }
 
   /** @param {boolean} background */

@@ -43,7 +43,7 @@ export class InboxView {
   constructor(client, stored, env) {
     this.#client = client;
     this.#env = env;
-    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, env);
+    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
     stored.follow((news) => this.#hear(news));
     client.done.then(() => {
       for (const reader of [this.#reader, ...[...this.#threads.values()].map((t) => t.reader)]) reader.rest();

@@ -1,7 +1,7 @@
 // @ts-check
 // Keeps a view of the store current: one read at a time, and again after failures.
 
-/** @import { Environment, ImrouteError as Failure } from "../imroute.js" */
+/** @import { Client, Environment, ImrouteError as Failure } from "../imroute.js" */
 /** @import { News } from "./types.js" */
 import { withResolvers } from "./environment.js";
 import { ImrouteError, complain } from "./errors.js";
@@ -24,6 +24,7 @@ export class Reader {
   /** @type {Failure | null} why the last read failed */
   error = null;
   #view;
+  #client;
   #env;
   /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
   #wanted = null;
@@ -36,10 +37,12 @@ export class Reader {
 
   /**
    * @param {View} view
+   * @param {Client} client
    * @param {Environment} env
    */
-  constructor(view, env) {
+  constructor(view, client, env) {
     this.#view = view;
+    this.#client = client;
     this.#env = env;
   }
 
@@ -100,7 +103,7 @@ export class Reader {
   #failed(err) {
     if (!(err instanceof ImrouteError)) return complain(err);
     if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
-    if (err.class === "final") return; // news or the next login may ask again
+    if (err.class === "final" || this.#client.error) return; // news or the next login may ask again
     this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
     this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
   }

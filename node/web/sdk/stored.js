@@ -268,6 +268,11 @@ export class Stored {
     this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
     if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
     this.#callNext();
+    this.readAgain();
+  }
+
+  /** Tells the follower that any conversation may have changed. */
+  readAgain() {
     this.#follower({ kind: "stale", with: null });
   }
 
@@ -321,7 +326,7 @@ export class Stored {
     if (u64(f, "at") === 0n) this.#at = 0n;
     else if (this.#void === this.#at) return;
     this.#void = this.#at;
-    this.#follower({ kind: "stale", with: null });
+    this.readAgain();
     if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
     const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
     this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });

@@ -50,7 +50,7 @@ export class ThreadView {
     this.#client = client;
     this.#with = Object.freeze(of);
     this.#list = list;
-    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, env);
+    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestNPMVersion(t *testing.T) {
+	for described, want := range map[string]string{
+		"v1.2.3":                   "1.2.3",
+		"1.2":                      "1.2.0",
+		"v2026.01.00":              "2026.1.0",
+		"v1.2.3-rc.1":              "1.2.3-rc.1",
+		"v1.2.3-14-g0123abc-dirty": "1.2.3-14.g0123abc.dirty",
+		"b6daa84":                  "0.0.0-b6daa84",
+		"0123456":                  "0.0.0-g0123456",
+		"v1.2.3+build..7":          "0.0.0-v1.2.3.build.7",
+		"dev":                      "0.0.0-dev",
+	} {
+		if got := npmVersion(described); got != want {
+			t.Errorf("%s: got %s, want %s", described, got, want)
+		}
+	}
+}
+
+// npmApp dials a server that is no node, so that it gets as far as an error of the SDK.
+const npmApp = `import { Client } from "imroute";
+/** @param {any} [environment] */
+export function dial(environment) {
+  const client = new Client({ client: "ann", autoDevice: true, addrs: ["ADDR"], dialTimeout: 60000, environment });
+  client.on("state", (s) => {
+    if (s.kind !== "closed" || !s.retrying) return;
+    console.log(client.user, s.reason, client.inbox.getSnapshot().conversations.length);
+    client.close();
+  });
+  client.connect().catch(() => {});
+}
+`
+
+// TestNPMPackage installs the package, and uses it as Node.js, esbuild and TypeScript do.
+func TestNPMPackage(t *testing.T) {
+	needs(t, "npm", "node")
+	tools, err := filepath.Abs("../../../testdata/jslint/node_modules")
+	if _, missing := os.Stat(tools); err != nil || missing != nil {
+		t.Skip("esbuild, tsc and ws are not installed: make tools")
+	}
+	noNode := httptest.NewServer(http.NotFoundHandler())
+	defer noNode.Close()
+	dir := t.TempDir()
+	name, err := writeNPM("../../..", "v1.2.3-4-g0123abc", dir)
+	if err != nil || name != "imroute-1.2.3-4.g0123abc.tgz" {
+		t.Fatal(name, err)
+	}
+	for file, text := range map[string]string{
+		"package.json": `{"type":"module"}`,
+		"app.js":       strings.Replace(npmApp, "ADDR", noNode.Listener.Addr().String(), 1),
+		"own.js":       `import { dial } from "./app.js"; dial();`,
+		"ws.js":        `import { dial } from "./app.js"; import ws from "` + tools + `/ws/index.js"; dial({ WebSocket: ws });`,
+		"none.js":      `import { dial } from "./app.js"; try { dial({ WebSocket: undefined }); } catch (err) { console.log(err.message); }`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(t, dir, nil, "npm", "install", "--offline", "--no-audit", "--no-fund", "--cache", t.TempDir(), "./"+name)
+	hasFiles(t, filepath.Join(dir, "node_modules", "imroute"), "README.md")
+	must(t, dir, nil, tools+"/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--module", "nodenext", "app.js")
+	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--minify", "--outfile=bundle.js", "own.js")
+	const dialed = "ann connection_lost 0"
+	for command, want := range map[string]string{
+		"node --experimental-websocket own.js":    dialed,
+		"node --experimental-websocket bundle.js": dialed,
+		"node ws.js":   dialed,
+		"node none.js": "start Node.js 20 with --experimental-websocket",
+	} {
+		if got := must(t, dir, nil, strings.Fields(command)...); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", command, got, want)
+		}
+	}
+}

@@ -1,0 +1,165 @@
+// @ts-check
+// Orders of frames that a real node produces only by chance, and the promises of stores to React.
+
+import assert from "node:assert/strict";
+import { setImmediate as settle } from "node:timers/promises";
+import { Client, codes } from "imroute";
+
+/** A connection whose node the test plays. */
+class Socket {
+  /** @type {Socket} */
+  static last;
+  readyState = 1;
+  bufferedAmount = 0;
+  /** @type {any[]} */
+  sent = [];
+  onopen = () => {};
+  /** @type {(event: {data: string}) => void} */
+  onmessage = () => {};
+  constructor() {
+    Socket.last = this;
+  }
+  /** @param {string} text */
+  send(text) {
+    this.sent.push(JSON.parse(text));
+  }
+  close() {}
+  /** @param {object[]} frames */
+  async say(...frames) {
+    for (const f of frames) this.onmessage({ data: JSON.stringify(f) });
+    await settle();
+  }
+  /**
+   * Answers the oldest frame of a type.
+   * @param {string} type
+   * @param {object[]} parts
+   */
+  answer(type, parts = [], code = codes.ok) {
+    const i = this.sent.findIndex((f) => f.type === type);
+    assert.ok(i >= 0, `no ${type} was sent`);
+    const [{ id }] = this.sent.splice(i, 1);
+    return this.say(...parts.map((f) => ({ id, ...f })), { type: "result", id, code });
+  }
+}
+
+/** @param {number} revision */
+async function start(revision = 1) {
+  const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket } });
+  const { inbox } = client;
+  client.connect();
+  await settle();
+  const node = Socket.last;
+  node.onopen();
+  await node.say({ type: "welcome", epoch: "7", instance: "5", node: "n1", revision });
+  assert.equal(node.sent.find((f) => f.type === "sync").from_now, revision ? true : undefined);
+  await node.answer("sync");
+  return { client, inbox, node };
+}
+
+/** @type {(type: string, seq: number, more?: object) => object} */
+const fromBob = (type, seq, more) => ({ type, from: "bob", to: "ann", instance: "9", id: `${seq}`, epoch: "7", seq: `${seq}`, at: `${seq}`, payload: `m${seq}`, ...more });
+/** @type {(seq: number, unread: number) => object[]} */
+const listed = (seq, unread) => [{ type: "head", to: "bob", seq: `${seq}`, at: `${seq}`, count: unread }, fromBob("entry", seq)];
+
+/** Starts with three unread messages of bob in the list. */
+async function loaded() {
+  const world = await start();
+  while (world.node.sent.some((f) => f.type === "list")) await world.node.answer("list", listed(3, 3));
+  return world;
+}
+
+async function messagesCountOnce() {
+  const { inbox, node } = await loaded();
+  await node.say(fromBob("deliver", 2, { replayed: true }), fromBob("deliver", 3, { replayed: true }));
+  assert.equal(inbox.getSnapshot().unread, 3);
+  await node.say({ type: "head", to: "bob", seq: "3", count: 3 });
+  await node.say(fromBob("deliver", 4)); // overtakes the answer, which is older
+  await node.answer("list", listed(3, 3));
+  assert.deepEqual([inbox.getSnapshot().unread, inbox.getSnapshot().conversations[0].last?.text], [4, "m4"]);
+}
+
+async function anOlderPageBringsNoTextBack() {
+  const { inbox, node } = await loaded();
+  const thread = inbox.thread("bob");
+  const shown = new Set();
+  thread.subscribe(() => thread.getSnapshot().messages.forEach((m) => shown.add(m.text)));
+  await settle();
+  await node.say(fromBob("deliver", 4), { type: "recall", to: "bob", client: "bob", seq: "2", at: "5" });
+  await node.answer("fetch", [1, 2, 3].map((seq) => fromBob("entry", seq)));
+  assert.deepEqual([...shown], ["m1", "", "m3", "m4"]);
+}
+
+async function snapshotsAreStable() {
+  const { client, inbox, node } = await loaded();
+  const { subscribe, getSnapshot, markRead } = inbox.thread("bob");
+  assert.equal(inbox.thread({ kind: "client", to: "bob" }).subscribe, subscribe);
+  let calls = 0;
+  const stop = subscribe(() => {});
+  await settle();
+  await node.answer("fetch", [fromBob("entry", 3)]);
+  const [list, thread] = [inbox.getSnapshot(), getSnapshot()];
+  stop(); // as StrictMode does
+  subscribe(() => calls++);
+  await node.say({ type: "head", to: "bob", seq: "3", count: 3 });
+  await node.answer("list", listed(3, 3));
+  await node.answer("fetch");
+  assert.ok(inbox.getSnapshot() === list && getSnapshot() === thread && calls === 0 && Object.isFrozen(thread.messages));
+  assert.equal(client.connection.getSnapshot(), client.state);
+
+  const marks = [markRead(), markRead()];
+  await settle();
+  await node.answer("mark");
+  await Promise.all(marks);
+}
+
+async function aFailedReadIsRepeated() {
+  const { inbox, node } = await loaded();
+  await node.say({ type: "head", to: "bob", seq: "4", count: 4 });
+  await node.answer("list", [], codes.unavailable);
+  assert.deepEqual([inbox.getSnapshot().error?.reason, inbox.getSnapshot().unread], ["unavailable", 3]);
+  while (!node.sent.some((f) => f.type === "list")) await settle();
+  await node.answer("list", listed(4, 4));
+  assert.deepEqual([inbox.getSnapshot().error, inbox.getSnapshot().unread], [null, 4]);
+}
+
+async function anOlderNodeGetsNoList() {
+  const { inbox, node } = await start(0);
+  assert.deepEqual([inbox.getSnapshot().error?.reason, node.sent.map((f) => f.type)], ["refused", ["login"]]);
+}
+
+/** Go's compiler refuses these. */
+async function wrongTypesRejectTheCall() {
+  const { client, node } = await start(0);
+  const c = /** @type {any} */ (client);
+  const calls = [
+    c.send("bob", "x", { timeout: "5000" }),
+    c.send("bob", "x", { signal: {} }),
+    c.send("bob", "x", { keep: true, refs: [null] }),
+    c.send(7, "x"),
+    c.send("bob", { text: "x" }),
+    c.request({ kind: "client", to: "bob" }, "x"),
+    c.history(undefined),
+    c.history("bob", { before: NaN }),
+    c.markRead("bob", 1.5),
+    c.markRead("bob", "1", null),
+    c.markRead("bob", "1", { signal: AbortSignal.abort() }),
+    c.watch(undefined, () => {}),
+    c.exchange({ type: "bye" }),
+    c.exchange({ type: "mark", seq: 1n }),
+    c.close({ timeout: "soon" }),
+  ];
+  for (const call of calls) await assert.rejects(call);
+  assert.deepEqual([client.state.kind, node.sent.length], ["connected", 1]);
+
+  const unknown = assert.rejects(client.exchange({ type: "later" }));
+  await node.say({ type: "kick", code: codes.protocol_error });
+  await unknown;
+  assert.equal(client.error, null);
+  await client.close();
+  await assert.rejects(client.connect(), { reason: "bye" });
+}
+
+for (const test of [messagesCountOnce, anOlderPageBringsNoTextBack, snapshotsAreStable, aFailedReadIsRepeated, anOlderNodeGetsNoList, wrongTypesRejectTheCall]) {
+  await test();
+}
+console.log('"ok"');
