@@ -152,20 +152,28 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 			r, err := kit.Shown(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.SendResult, error) {
 				return c.Send(ctx, q)
 			}, func(r admin.SendResult) {
+				if r.Code == wire.Stored {
+					a.Printf("%s  number %d  id %s\n", r.Result, r.Seq, r.ID)
+					return
+				}
 				a.Printf("%s  %d reached%s  id %s\n", r.Result, r.Count, kit.MissedText(int(r.Missed), r.MissedIDs), r.ID)
 			})
 			switch {
-			case err != nil || r.Code == wire.Delivered || r.Code == wire.Accepted:
+			case err != nil || r.Code == wire.Delivered || r.Code == wire.Accepted || r.Code == wire.Stored:
 				return err
 			case r.Code == wire.Offline:
 				return kit.CodeError(r.Code, "", "nobody is in "+q.To)
 			}
-			return kit.CodeError(r.Code, "", "")
+			return kit.CodeError(r.Code, r.Text, "")
 		},
 	}
 	c.Flags().StringVar(&q.Tenant, "tenant", "", "tenant of the group")
 	c.Flags().StringVar(&q.From, "from", "", "sender of the message (default \"api\")")
 	c.Flags().StringVar(&q.Ack, "ack", "owner", "when a member counts as reached: owner (written to the connection), client (acknowledged by the client) or none (not counted)")
+	c.Flags().BoolVar(&q.Keep, "keep", false, "store the message, so that persistent members who are away get it later")
+	c.Flags().StringVar(&q.Key, "key", "", "a name for this message, such as order-17, so that it is stored only once; implies --keep")
+	c.MarkFlagsMutuallyExclusive("keep", "ack")
+	c.MarkFlagsMutuallyExclusive("key", "ack")
 	return c
 }
 

@@ -214,7 +214,9 @@ func (c *Client) Bans(ctx context.Context, tenant *string) ([]Ban, error) {
 // a second attempt at another node delivers nothing twice. If the context has no deadline, Send
 // adds one after the message's own time-out.
 func (c *Client) Send(ctx context.Context, m SendRequest) (SendResult, error) {
-	nameMessage(&m.ID)
+	if m.Key == "" {
+		nameMessage(&m.ID)
+	}
 	if _, ok := ctx.Deadline(); !ok {
 		wait := DefaultSendTimeout
 		if m.TimeoutMS != 0 {

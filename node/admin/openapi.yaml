@@ -18,6 +18,12 @@ components:
           schema:
             $ref: '#/components/schemas/ErrorBody'
       description: Forbidden
+    Gone:
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/ErrorBody'
+      description: Gone
     Internal:
       content:
         application/json:
@@ -267,6 +273,80 @@ components:
         - key
         - name
         - scopes
+      type: object
+    Change:
+      additionalProperties: false
+      description: Change is something that happened in a stored conversation.
+      properties:
+        at:
+          description: number among all changes; it rises, with gaps
+          pattern: ^[0-9]+$
+          type: string
+        from:
+          description: 'the client or user that made the change; of a delete: a user of a direct conversation'
+          type: string
+        id:
+          description: of a message, as recipients see it
+          type: string
+        kind:
+          description: user or group
+          type: string
+        payload:
+          description: text
+          type: string
+        payload_b64:
+          description: in place of payload, if that is no text
+          type: string
+        recalled:
+          description: the message has been recalled since, and has no payload
+          type: boolean
+        refs:
+          description: messages that this one forwards
+          items:
+            $ref: '#/components/schemas/MessageRef'
+          type: array
+        seq:
+          description: number of the message in its conversation
+          pattern: ^[0-9]+$
+          type: string
+        tenant:
+          type: string
+        time:
+          format: date-time
+          type: string
+        to:
+          description: the other user, or the group
+          type: string
+        type:
+          description: message, recall, read, join, leave, delete (all messages up to seq), or erase (the user in from was deleted, and with them the messages of a direct conversation up to seq). Ignore other types.
+          type: string
+      required:
+        - at
+        - kind
+        - tenant
+        - time
+        - to
+        - type
+      type: object
+    ChangePage:
+      additionalProperties: false
+      description: ChangePage is a part of the feed of stored changes, in their order.
+      properties:
+        changes:
+          items:
+            $ref: '#/components/schemas/Change'
+          type: array
+        more:
+          description: the next request need not wait; this page may be empty nevertheless
+          type: boolean
+        next:
+          description: name it as since in the next request, once the changes are dealt with
+          pattern: ^[0-9]+$
+          type: string
+      required:
+        - changes
+        - more
+        - next
       type: object
     CheckRequest:
       additionalProperties: false
@@ -1746,6 +1826,9 @@ components:
         keep:
           description: Store the message for a user or group. Recipients who are away get it later. The result is stored, and "ack" has no effect.
           type: boolean
+        key:
+          description: Any text that names this message of the sender "from", such as order-17, in place of "id". It implies "keep". A message with the same key is not stored again, and gets the first result.
+          type: string
         kind:
           description: 'The kind of "to": client (default), user, group, prefix or service. The kinds all and others need no "to". The kind others leaves out the client that "from" names. One instance of a service gets the message, and answers to the client that "from" names.'
           type: string
@@ -1786,7 +1869,7 @@ components:
           minimum: 0
           type: integer
         id:
-          description: of the message
+          description: The id that recipients see. After a result that invites a retry, such as timeout, a message without "key" has the id to repeat it with instead.
           type: string
         missed:
           description: 'of a message to many: recipients not reached'
@@ -2766,6 +2849,56 @@ paths:
           $ref: '#/components/responses/Overloaded'
       summary: What the caller's token or API key may do
       x-scope: any
+  /v1/changes:
+    get:
+      parameters:
+        - in: query
+          name: since
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+        - in: query
+          name: wait
+          schema:
+            type: number
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/ChangePage'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "410":
+          $ref: '#/components/responses/Gone'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: 'The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, up to 60 seconds pass until there is one'
+      x-scope: history
   /v1/client-tokens:
     post:
       requestBody:

@@ -45,6 +45,9 @@ type SendRequest struct {
 	// answered out_of_order. A sender without an order takes new digits for each message. Default:
 	// a new id.
 	ID string `json:"id,omitempty"`
+	// Any text that names this message of the sender "from", such as order-17, in place of "id". It
+	// implies "keep". A message with the same key is not stored again, and gets the first result.
+	Key string `json:"key,omitempty"`
 	// Store the message for a user or group. Recipients who are away get it later. The result is
 	// stored, and "ack" has no effect.
 	Keep bool `json:"keep,omitzero"`
@@ -57,15 +60,17 @@ type SendRequest struct {
 type SendResult struct {
 	// delivered, offline, unavailable, timeout, unknown, accepted, stored or the name of another
 	// code. For a service, delivered means that an instance took the request.
-	Result    string    `json:"result"`
-	Code      wire.Code `json:"code"`   // the same as a number
-	Owner     string    `json:"owner"`  // name of the recipient's node, if a single node answered
-	Count     uint32    `json:"count"`  // of a message to many: recipients reached
-	RTTUS     uint32    `json:"rtt_us"` // duration in microseconds
-	ID        string    `json:"id"`     // of the message
-	Missed    uint32    `json:"missed"` // of a message to many: recipients not reached
-	MissedIDs []string  `json:"missed_ids,omitempty"`
-	Text      string    `json:"text,omitempty"` // why the message was refused
+	Result string    `json:"result"`
+	Code   wire.Code `json:"code"`   // the same as a number
+	Owner  string    `json:"owner"`  // name of the recipient's node, if a single node answered
+	Count  uint32    `json:"count"`  // of a message to many: recipients reached
+	RTTUS  uint32    `json:"rtt_us"` // duration in microseconds
+	// The id that recipients see. After a result that invites a retry, such as timeout, a message
+	// without "key" has the id to repeat it with instead.
+	ID        string   `json:"id"`
+	Missed    uint32   `json:"missed"` // of a message to many: recipients not reached
+	MissedIDs []string `json:"missed_ids,omitempty"`
+	Text      string   `json:"text,omitempty"` // why the message was refused
 	// of a stored message: its number in the conversation
 	Seq uint64 `json:"seq,omitzero,string"`
 	// of a stored message: its number among all changes

@@ -64,11 +64,12 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	}
 	// The API's message ids must differ from those of every client. No client id has two slashes.
 	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + "//api"}, m.ID.Instance)
+	id := wire.MessageID{Instance: f.Instance, Counter: f.Counter} // as recipients see it
 	end := make(outcome, 1)
 	if m.Keep {
-		id := wire.MessageID{Instance: f.Instance, Counter: f.Counter}
 		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, id, m.Refs, m.Timeout)
 	} else {
+		id.Instance = wire.CastSender(f.Instance, f.Kind, f.To)
 		o.Router.Send(end, nil, &f, m.Timeout)
 	}
 	out := wire.Outcome{Code: wire.Accepted}
@@ -87,8 +88,11 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	if m.Keep && (out.Code == wire.BadRequest || out.Code == wire.Refused) {
 		return admin.SendResult{}, wire.Errorf(out.Code, "%s", out.Text)
 	}
+	if out.Code.Class() != wire.Final && !m.Keyed {
+		id = m.ID // callers repeat the message with the id of its result
+	}
 	return admin.SendResult{
-		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: m.ID.String(),
+		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: id.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
 		RTTUS: uint32(time.Since(started).Microseconds()),
 	}, nil

@@ -201,10 +201,15 @@ func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 		})
 	}
 	wg.Wait()
+	repeatable := false // the caller then needs the id that it may send again
 	for _, one := range out.Results {
 		if one.Code == wire.Delivered {
 			out.Delivered++
 		}
+		repeatable = repeatable || one.ID == out.ID
+	}
+	if !repeatable {
+		out.ID = out.Results[0].ID
 	}
 	r.note("delivered", out.Delivered)
 	return out, nil

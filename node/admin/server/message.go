@@ -2,7 +2,9 @@ package server
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base64"
+	"encoding/binary"
 	"time"
 
 	"imroute/mesh/wire"
@@ -39,12 +41,13 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 			return m, err
 		}
 	}
-	m.From, m.Keep = q.From, q.Keep
+	m.From, m.Keyed = q.From, q.Key != ""
+	m.Keep = q.Keep || m.Keyed
 	for _, ref := range q.Refs {
 		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them
 			return m, refused
 		}
-		if !q.Keep {
+		if !m.Keep {
 			return m, badRequest(`field "refs" needs "keep"`)
 		}
 		if ref.Kind == wire.ToUser {
@@ -65,13 +68,21 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 	if m.Timeout > admin.MaxSendTimeout {
 		return m, badRequest("field %q is %d: at most %d", "timeout_ms", q.TimeoutMS, admin.MaxSendTimeout.Milliseconds())
 	}
+	if m.Keyed {
+		if q.ID != "" {
+			return m, badRequest(`fields "key" and "id" are both given`).WithHint("give one of them")
+		}
+		sum := sha256.Sum256([]byte(q.Key)) // as in the SDKs
+		m.ID = wire.MessageID{Instance: binary.BigEndian.Uint64(sum[:]) | 1, Counter: 1}
+		return m, nil
+	}
 	if q.ID == "" {
 		m.ID = wire.MessageID{Instance: wire.NewID(), Counter: 1}
 		return m, nil
 	}
 	if m.ID, err = wire.ParseMessageID(q.ID); err != nil || m.ID.Instance == 0 || m.ID.Counter == 0 {
 		return m, badRequest("field %q is %q: want sixteen hex digits, a dot and a number, neither of them zero", "id", q.ID).
-			WithHint("for example 00000000000000a7.1: keep the digits and raise the number with each message; the same id again is the same message, and a lower number is answered out_of_order")
+			WithHint("for example 00000000000000a7.1: keep the digits and raise the number with each message; the same id again is the same message, and a lower number is answered out_of_order. A stored message can have any text as its key instead")
 	}
 	return m, nil
 }

@@ -23,6 +23,7 @@ type endpoint struct {
 	line     any      // zero value of the type of each line, if the answer is a stream
 	upload   bool     // the body is a file
 	once     int      // another status that has the body of 200
+	gone     bool     // status 410 is possible, too
 }
 
 var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 504}
@@ -95,6 +96,11 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/blocks/{with}":    {summary: "Make a user block another one, on every node", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/blocks/{with}": {summary: "End a block, if there is one", query: []string{"tenant"}, out: done{}},
 
+	"GET /v1/changes": {
+		summary: "The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, up to 60 seconds pass until there is one",
+		query:   []string{"since", "limit:integer", "wait:number", "tenant"}, out: admin.ChangePage{}, gone: true,
+	},
+
 	"GET /v1/store":           {summary: "The copies of the stored conversations", out: admin.StoreStatus{}},
 	"POST /v1/store/verify":   {summary: "Read all copies of the stored conversations completely, and compare them", out: admin.StoreCheck{}},
 	"GET /v1/store/quotas":    {summary: "What each tenant has stored, and may store", out: admin.StoreQuotas{}},
@@ -131,6 +137,9 @@ func undescribed(rt *route) bool {
 func (e *endpoint) codes() []int {
 	if e.statuses != nil {
 		return e.statuses
+	}
+	if e.gone {
+		return append([]int{410}, backendStatuses...)
 	}
 	return backendStatuses
 }

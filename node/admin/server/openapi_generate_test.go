@@ -143,7 +143,7 @@ func (g *generator) object(t reflect.Type, required []string) map[string]any {
 }
 
 var statusWords = map[int]string{
-	400: "BadRequest", 401: "Unauthorized", 403: "Forbidden", 404: "NotFound", 409: "Conflict", 413: "TooLarge", 429: "Overloaded", 500: "Internal", 503: "Unavailable", 504: "Timeout",
+	400: "BadRequest", 401: "Unauthorized", 403: "Forbidden", 404: "NotFound", 409: "Conflict", 410: "Gone", 413: "TooLarge", 429: "Overloaded", 500: "Internal", 503: "Unavailable", 504: "Timeout",
 }
 
 func jsonContent(schema any) map[string]any {

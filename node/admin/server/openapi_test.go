@@ -285,6 +285,12 @@ func (d *document) checkRoute(t *testing.T, s *Server, b *fake, rt *route, op ma
 			b.mu.Unlock()
 			check(ask(e.with, e.example))
 		}
+		if e.gone {
+			b.mu.Lock()
+			b.err = admin.Errorf(admin.StatusPositionVoid, "for a test")
+			b.mu.Unlock()
+			check(ask(e.with, e.example))
+		}
 		b.mu.Lock()
 		b.err = nil
 		b.mu.Unlock()

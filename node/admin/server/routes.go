@@ -87,6 +87,8 @@ func table() []route {
 		{method: put, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.block", handle: setBlocked(true)},
 		{method: del, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.unblock", handle: setBlocked(false)},
 
+		{method: get, path: "/v1/changes", query: "since limit wait tenant", scope: history, long: true, handle: noBody(changes)},
+
 		{method: get, path: "/v1/store", scope: reads, handle: ask(Backend.StoreStatus)},
 		{method: post, path: "/v1/store/verify", action: "store.verify", long: true, handle: noBody(verifyStore)},
 		{method: get, path: "/v1/store/rules", handle: ask(Backend.StoreRules)},

@@ -45,9 +45,13 @@ func merge(parts ...map[string]trial) map[string]trial {
 // elsewhere names the tests of limits that need a clock or a store of their own, or more
 // connections than one process may have.
 var elsewhere = map[string]string{
-	"how long the key of a deleted message is remembered": "node/history TestIdleSendersAreRetired",
-	"members that a watcher of a group sees":              "node/presence TestVeryLargeGroup",
-	"sessions of a node":                                  "node/gateway TestMaxSessions",
+	"how long the key of a deleted message is remembered":  "node/history TestIdleSendersAreRetired",
+	"members that a watcher of a group sees":               "node/presence TestVeryLargeGroup",
+	"sessions of a node":                                   "node/gateway TestMaxSessions",
+	"frames of a session that wait for a [hook](hooks.md)": "node/internal/hook TestQueueLimits",
+	"calls of a hook at once":                              "node/internal/hook TestFunctionMisbehaves",
+	"bytes of the answer to a message or join hook":        "node/internal/hook TestAnswers",
+	"seconds that a request waits for a change":            "node/admin/server TestChangeCalls",
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",

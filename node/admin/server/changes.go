@@ -1,0 +1,106 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"strconv"
+	"time"
+
+	"imroute/node/admin"
+)
+
+// changeBackend is a Backend that has a feed of stored changes.
+type changeBackend interface {
+	// Changes does not wait. The page includes everything that was stored before the call.
+	Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error)
+}
+
+// A request that waits asks again and again, because a node gets only the changes that concern its
+// clients. The pause doubles from the first to the last.
+const (
+	firstChangePoll = 10 * time.Millisecond
+	lastChangePoll  = 160 * time.Millisecond
+)
+
+func changes(r *request) (any, error) {
+	b, ok := r.s.cfg.Backend.(changeBackend)
+	if !ok {
+		return nil, admin.Errorf(admin.StatusNotFound, "this server has no feed of changes")
+	}
+	q, err := r.changeQuery()
+	if err != nil {
+		return nil, err
+	}
+	page, err := b.Changes(r.ctx, q)
+	if err != nil || len(page.Changes) > 0 || q.Wait == 0 {
+		return page, err
+	}
+	select {
+	case r.s.watches <- struct{}{}:
+		defer func() { <-r.s.watches }()
+	default:
+		return nil, admin.Errorf(admin.StatusOverloaded, "too many streams and requests wait at this node").WithHint("try again in a moment")
+	}
+	return r.awaitChanges(b, q, page)
+}
+
+// awaitChanges continues after an empty page, and returns the last empty one if no change comes.
+func (r *request) awaitChanges(b changeBackend, q admin.ChangeQuery, page admin.ChangePage) (admin.ChangePage, error) {
+	ctx, cancel := context.WithTimeout(r.ctx, q.Wait)
+	defer cancel()
+	for pause := firstChangePoll; len(page.Changes) == 0; pause = min(2*pause, lastChangePoll) {
+		if page.More {
+			pause = firstChangePoll
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return page, nil
+		case <-r.s.closing:
+			return page, nil
+		}
+		q.Since, q.Now = page.Next, false
+		next, err := b.Changes(ctx, q)
+		switch {
+		case r.who.key != nil && !r.who.holds():
+			return page, errKeyGone
+		case err != nil && ctx.Err() != nil:
+			return page, nil
+		case err != nil:
+			return page, err
+		}
+		page = next
+	}
+	return page, nil
+}
+
+func (r *request) changeQuery() (q admin.ChangeQuery, err error) {
+	q.Tenant = r.optionalTenant()
+	if r.who.key != nil && r.who.key.OneTenant {
+		q.Tenant = &r.in
+	}
+	var errSince, errLimit, errWait error
+	if q.Now = r.q.Get("since") == "now"; !q.Now {
+		q.Since, errSince = r.number("since", 0, 0, math.MaxUint64)
+	}
+	q.Limit, errLimit = r.limit()
+	q.Wait, errWait = r.changeWait()
+	return q, cmp.Or(errSince, errLimit, errWait, checkTenant(r.in))
+}
+
+// changeWait reads the parameter "wait": seconds, or a duration with its unit.
+func (r *request) changeWait() (time.Duration, error) {
+	if !r.q.Has("wait") {
+		return 0, nil
+	}
+	text := r.q.Get("wait")
+	if _, err := strconv.ParseFloat(text, 64); err == nil {
+		text += "s"
+	}
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait < 0 || wait > admin.MaxChangeWait {
+		return 0, badRequest("parameter %q is %.40q: want 0 to %.0f seconds", "wait", r.q.Get("wait"), admin.MaxChangeWait.Seconds())
+	}
+	return wait, nil
+}

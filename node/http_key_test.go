@@ -1,0 +1,57 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+)
+
+// TestHTTPKeyAndID: a key names one message, and each result has the id that recipients see.
+func TestHTTPKeyAndID(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1", keepLease)
+	api, bob := feedClient(t, n), c.dial("bob", n)
+	if err := bob.Join(c.ctx, "lobby"); err != nil {
+		t.Fatal(err)
+	}
+	send := func(q admin.SendRequest, text string) admin.SendResult {
+		t.Helper()
+		q.Payload, q.TimeoutMS = &text, 50_000
+		r, err := api.Send(c.ctx, q)
+		if err != nil || r.Code != wire.Delivered && r.Code != wire.Stored {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		return r
+	}
+	for i, q := range []admin.SendRequest{
+		{To: "bob"},
+		{To: "bob", ID: "00000000000000a7.1"},
+		{To: "bob", Kind: "user", Keep: true},
+		{To: "lobby", Kind: "group"},
+		{To: "lobby", Kind: "group", Keep: true},
+		{Kind: "all"},
+		{To: "bob", Key: "order-1"},
+		{To: "bob", Key: "order-1", From: "shop"},
+	} {
+		r := send(q, fmt.Sprint(i))
+		if m := bob.hears(fmt.Sprint(i)); m.ID.String() != r.ID {
+			t.Errorf("%+v: the result has id %s, and the message %s", q, r.ID, m.ID)
+		}
+		if q.Key == "" {
+			continue
+		}
+		if again := send(q, "again"); again.Seq != r.Seq || again.ID != r.ID || r.Seq == 0 {
+			t.Errorf("first %+v, then %+v", r, again)
+		}
+	}
+	many, err := api.SendMany(c.ctx, admin.SendManyRequest{To: []string{"bob", "eve"}, Payload: new("many"), TimeoutMS: 50_000})
+	if m := bob.hears("many"); err != nil || many.ID != m.ID.String() || many.Results[0].ID != many.ID {
+		t.Errorf("%+v, %v; the message has id %s", many, err, m.ID)
+	}
+	_, err = api.Send(c.ctx, admin.SendRequest{To: "bob", Payload: new(""), Key: "a", ID: "00000000000000a7.2"})
+	if !admin.IsBadRequest(err) {
+		t.Errorf("key and id: %v", err)
+	}
+}
