@@ -1,6 +1,9 @@
 package lane
 
-import "time"
+import (
+	"runtime"
+	"time"
+)
 
 const (
 	// scratchBytes is the size up to which pieces are copied into one write.
@@ -145,6 +148,7 @@ func (a *attachment) gather() (first piece, mid []byte, last piece, ok bool) {
 		s.mu.Unlock()
 		select {
 		case <-s.wake:
+			runtime.Gosched() // other senders may add their records to the same packet
 		case <-a.timer.C:
 			a.timerFired()
 		case <-a.done:
