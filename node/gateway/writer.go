@@ -31,12 +31,22 @@ func (s *Session) deliverableLocked() bool {
 
 func (s *Session) writeLoop() {
 	defer s.g.wg.Done()
+	growStack()
 	runtime.Gosched() // other goroutines may add frames to the same write
 	for {
 		if s.writeControl(); !s.writeDeliver() {
 			return
 		}
 	}
+}
+
+// growStack gives a new writer the stack that a write needs. The runtime would otherwise do that
+// right above the system call, where it has many more frames to move.
+//
+//go:noinline
+func growStack() {
+	var room [1536]byte
+	runtime.KeepAlive(&room)
 }
 
 // writeControl writes one chunk of control frames, if there is one. Control frames go first, so
@@ -195,7 +205,7 @@ func (s *Session) allowWriteLocked(left time.Duration) {
 	}
 }
 
-// allowPong lets the library answer a ping. The deadline of the last write may be over.
+// allowPong lets the transport answer a ping. The deadline of the last write may be over.
 func (s *Session) allowPong() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
