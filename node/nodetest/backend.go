@@ -20,7 +20,7 @@ const (
 	textAccepted = "accepted"
 	textRefused  = "refused"  // always answered with 400
 	textStumbles = "stumbles" // answered with 500 during stumbleFor
-	textFails    = "fails"    // always answered with 500
+	textFails    = "fails"    // answered with 500 until failsUntil
 )
 
 const (
@@ -46,10 +46,11 @@ const (
 type backEnd struct {
 	url string
 
-	mu        sync.Mutex
-	condition condition
-	firstSeen map[string]time.Time // by text
-	evidence  webhookEvidence
+	mu         sync.Mutex
+	condition  condition
+	firstSeen  map[string]time.Time // by text
+	evidence   webhookEvidence
+	failsUntil time.Time
 }
 
 // serveBackEnd serves on l until the test ends.
@@ -72,6 +73,9 @@ func (b *backEnd) note(change func()) {
 }
 
 func (b *backEnd) become(c condition) { b.note(func() { b.condition = c }) }
+
+// failFor lets the events of textFails fail from now on. A node drops them after some minutes.
+func (b *backEnd) failFor(d time.Duration) { b.note(func() { b.failsUntil = time.Now().Add(d) }) }
 
 // snapshot returns the evidence so far. Later entries are appended and do not change it.
 func (b *backEnd) snapshot() (e webhookEvidence) {
@@ -113,7 +117,9 @@ func (b *backEnd) take(events []webhook.Event) (status int) {
 		case textRefused:
 			return http.StatusBadRequest
 		case textFails:
-			return http.StatusInternalServerError
+			if time.Now().Before(b.failsUntil) {
+				return http.StatusInternalServerError
+			}
 		case textStumbles:
 			if b.firstSeen[e.Text].IsZero() {
 				b.firstSeen[e.Text] = time.Now()

@@ -21,8 +21,7 @@ func (e *webhookEvidence) missing() (out []storedText) {
 		arrived[v.Text] = true
 	}
 	for _, m := range e.Sent {
-		kind := treatment(m.Text)
-		if m.Code == wire.Stored && !arrived[m.Text] && kind != textRefused && kind != textFails {
+		if m.Code == wire.Stored && !arrived[m.Text] && treatment(m.Text) != textRefused {
 			out = append(out, m)
 		}
 	}

@@ -13,8 +13,7 @@ import (
 func webhookFaults() []Fault {
 	all := []Fault{
 		{Name: "the back end is slow, and more events wait than it takes in time", Do: slowBackEnd},
-		writerDiesMeanwhile("the back end is down, the writer is killed", unavailable),
-		writerDiesMeanwhile("the back end crashes, the writer is killed", crashing),
+		one("the back end crashes and is down, the writer is killed", (*Cluster).Writer, servedLeader, killWithEvents, (*Node).comeBack),
 	}
 	for i := range all {
 		f := &all[i]
@@ -54,16 +53,21 @@ func slowBackEnd(t testing.TB, c *Cluster) time.Duration {
 	return Now()
 }
 
-// writerDiesMeanwhile kills the writer while it holds events that the back end does not take. The
-// next writer must send them.
-func writerDiesMeanwhile(name string, meanwhile condition) Fault {
-	return one(name, (*Cluster).Writer, servedLeader, func(n *Node, t testing.TB) time.Duration {
-		n.c.backEnd.become(meanwhile)
-		n.c.backlog(t, 10)
-		n.c.Wait(3 * time.Second) // a writer notes its progress once per second
-		since := Now()
-		n.Kill(t)
-		n.c.backEnd.become(working)
-		return since
-	}, (*Node).comeBack)
+// killWithEvents kills the writer while it holds events that the back end does not take. The next
+// writer must send them.
+func killWithEvents(n *Node, t testing.TB) time.Duration {
+	c := n.c
+	c.backEnd.become(crashing) // the writer sets these events aside, and goes on
+	c.backlog(t, 10)
+	// The writer notes its progress only up to messages that surely reached the connected readers.
+	// Until then, the next writer would repeat the events in any case.
+	unnoticed := c.Timings.Idle + 4*c.Timings.Lease
+	c.Wait(2 * unnoticed)
+	c.backEnd.become(unavailable) // the writer waits with these
+	c.backlog(t, 10)
+	c.Wait(2 * time.Second)
+	since := Now()
+	n.Kill(t)
+	c.backEnd.become(working)
+	return since
 }

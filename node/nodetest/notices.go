@@ -26,23 +26,21 @@ func (w *Workload) sendNotices() {
 			continue
 		}
 		for talking.Err() == nil && random.IntN(30) > 0 {
-			w.c.notify(c, random, 1+random.IntN(3), func() string { return w.noticeKind(random) })
+			w.c.notify(c, random, 1+random.IntN(3), func() string { return noticeKind(random) })
 			w.rest(random, 500*time.Millisecond)
 		}
 		closeNow(c)
 	}
 }
 
-// noticeKind chooses how the back end treats an event. An event that always fails stays open for
-// minutes, and each new writer begins again before it. That would hide an event that a writer
-// skips, so only some seeds have one.
-func (w *Workload) noticeKind(random *rand.Rand) string {
+// noticeKind chooses how the back end treats an event.
+func noticeKind(random *rand.Rand) string {
 	switch k := random.IntN(100); {
 	case k < 10:
 		return textRefused
 	case k < 15:
 		return textStumbles
-	case k < 18 && w.c.Seed%5 == 0:
+	case k < 20:
 		return textFails
 	}
 	return textAccepted
@@ -87,6 +85,7 @@ func (w *Workload) judgeWebhooks(t testing.TB) []Violation {
 		return nil
 	}
 	b.become(working)
+	b.failFor(0)
 	_ = b.awaitEvents(recoverWait) // the checker names what is missing
 	e := b.snapshot()
 	t.Logf("messages to users who are away: %d, and their events: %d", len(e.Sent), len(e.Accepted))

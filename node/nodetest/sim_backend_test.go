@@ -18,6 +18,11 @@ func (s *simulation) addBackEnd() {
 	}
 	s.net.plug(host)
 	s.c.backEnd = serveBackEnd(s.t, l)
+	// Events that keep failing must survive every change of the writer. Each new writer begins again
+	// before them, which would hide other events that a writer skips. So only some seeds have them.
+	if s.seed%5 < 2 {
+		s.c.backEnd.failFor(time.Minute)
+	}
 }
 
 func (n *simNode) webhook() node.Webhook {
