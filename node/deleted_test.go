@@ -116,7 +116,7 @@ func TestGoneAtOnce(t *testing.T) {
 		c.three(store, keepLease)
 		nodes := c.nodes()
 		alice := c.dial("alice", nodes[0])
-		for round := range 6 {
+		for round := range 12 {
 			n := nodes[round%3]
 			bob, api := c.dial(fmt.Sprint("bob/", round), n), c.backEnd(n)
 			seq := alice.kept(client.ToClient("bob"), "secret").Seq
