@@ -53,14 +53,8 @@ func (h hooked) queue(s *gateway.Session) *hook.Queue {
 func (h hooked) enqueue(s *gateway.Session, step *hook.Step) bool {
 	q := h.queue(s)
 	if q == nil {
-		q = h.n.hooks.NewQueue()
+		q = h.n.hooks.NewQueue(func() bool { return h.mayStillAct(s) })
 		s.Attachment.(*attached).queue = q
-	}
-	run := step.Run
-	step.Run = func() {
-		if h.mayStillAct(s) {
-			run()
-		}
 	}
 	return q.Add(step)
 }
@@ -79,15 +73,21 @@ func (h hooked) mayStillAct(s *gateway.Session) bool {
 	return false
 }
 
-// inTurn carries out a frame that is no message, once ask has returned and earlier frames are done.
-// ask may be nil.
-func (h hooked) inTurn(s *gateway.Session, bytes int, ask func(context.Context), run func()) {
-	if ask == nil && h.queue(s).Idle() {
-		run()
+// dropped returns the Drop of a frame. The frame counts against its tenant until it has an outcome.
+func dropped(s *gateway.Session, id uint64) func() {
+	return func() { s.Ended(id, wire.Outcome{Code: wire.Unknown, Text: "the session has ended"}) }
+}
+
+// inTurn carries out a frame that is no message, once earlier frames are done.
+func (h hooked) inTurn(s *gateway.Session, id uint64, step *hook.Step) {
+	if step.Ask == nil && h.queue(s).Idle() {
+		step.Run()
 		return
 	}
-	if !h.enqueue(s, &hook.Step{Bytes: bytes, Urgent: true, Ask: ask, Run: run}) {
+	step.Urgent, step.Drop = true, dropped(s, id)
+	if !h.enqueue(s, step) {
 		s.Close(wire.Overloaded, "too many frames wait for the back end's decision")
+		step.Drop()
 	}
 }
 
@@ -99,51 +99,54 @@ func (h hooked) askJoin(ctx context.Context, s *gateway.Session, group string, k
 	return h.n.hooks.Join(ctx, PendingJoin{Client: s.Client(), Group: group, Keep: keep})
 }
 
-// joinInTurn calls join if the hook allows it, and refuse otherwise.
-func (h hooked) joinInTurn(s *gateway.Session, group string, keep bool, join func(), refuse func(*wire.Error)) {
-	var why *wire.Error
-	var ask func(context.Context)
-	if h.n.hooks.WantsJoins() && !trusted(s) {
-		ask = func(ctx context.Context) { why = h.askJoin(ctx, s, group, keep) }
+// joinStep returns a step that calls join if the hook allows it, and refuse otherwise.
+func (h hooked) joinStep(s *gateway.Session, group string, keep bool, join func(), refuse func(*wire.Error)) *hook.Step {
+	if !h.n.hooks.WantsJoins() || trusted(s) {
+		return &hook.Step{Run: join}
 	}
-	h.inTurn(s, len(group), ask, func() {
-		if why != nil {
-			refuse(why)
-			return
-		}
-		join()
-	})
+	var why *wire.Error
+	return &hook.Step{
+		Ask: func(ctx context.Context) { why = h.askJoin(ctx, s, group, keep) },
+		Run: func() {
+			if why != nil {
+				refuse(why)
+				return
+			}
+			join()
+		},
+	}
 }
 
 func (h hooked) Join(s *gateway.Session, group string, id uint64) {
-	h.joinInTurn(s, group, false, func() { h.clients.Join(s, group, id) }, joined(s, id))
+	h.inTurn(s, id, h.joinStep(s, group, false, func() { h.clients.Join(s, group, id) }, joined(s, id)))
 }
 
 func (h hooked) Stored(s *gateway.Session, f *wire.Frame) {
 	f = f.Clone()
-	run := func() { h.clients.Stored(s, f) }
-	if f.Type != wire.TypeJoin {
-		h.inTurn(s, wire.FrameSize(f), nil, run)
-		return
+	step := &hook.Step{Run: func() { h.clients.Stored(s, f) }}
+	if f.Type == wire.TypeJoin {
+		refuse := func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) }
+		step = h.joinStep(s, f.To, true, step.Run, refuse)
 	}
-	h.joinInTurn(s, f.To, true, run, func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) })
+	step.Bytes = wire.FrameSize(f)
+	h.inTurn(s, f.ID, step)
 }
 
 func (h hooked) Leave(s *gateway.Session, group string, id uint64) {
-	h.inTurn(s, len(group), nil, func() { h.clients.Leave(s, group, id) })
+	h.inTurn(s, id, &hook.Step{Run: func() { h.clients.Leave(s, group, id) }})
 }
 
 func (h hooked) Serve(s *gateway.Session, service string, limit int, id uint64) {
-	h.inTurn(s, len(service), nil, func() { h.clients.Serve(s, service, limit, id) })
+	h.inTurn(s, id, &hook.Step{Run: func() { h.clients.Serve(s, service, limit, id) }})
 }
 
 func (h hooked) Unserve(s *gateway.Session, service string, id uint64) {
-	h.inTurn(s, len(service), nil, func() { h.clients.Unserve(s, service, id) })
+	h.inTurn(s, id, &hook.Step{Run: func() { h.clients.Unserve(s, service, id) }})
 }
 
 func (h hooked) Watch(s *gateway.Session, f *wire.Frame) {
 	f = f.Clone()
-	h.inTurn(s, wire.FrameSize(f), nil, func() { h.clients.Watch(s, f) })
+	h.inTurn(s, f.ID, &hook.Step{Bytes: wire.FrameSize(f), Run: func() { h.clients.Watch(s, f) }})
 }
 
 func (h hooked) Regranted(s *gateway.Session) {

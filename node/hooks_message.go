@@ -21,7 +21,7 @@ func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
 	m := &waitingMessage{hooked: h, s: s, f: f.Clone()}
 	m.f.Trace = strings.Clone(f.Trace)
 	m.startClock()
-	step := &hook.Step{Bytes: len(f.Payload) + wire.RefBytes(f.Refs), Run: m.send}
+	step := &hook.Step{Bytes: wire.FrameSize(f) + wire.RefBytes(f.Refs), Run: m.send, Drop: dropped(s, f.ID)}
 	if wanted {
 		step.Ask = m.ask
 	}

@@ -159,6 +159,39 @@ func TestSlowHook(t *testing.T) {
 	bob.hears("slow")
 }
 
+// TestKickDropsWaitingMessages: what waits for the hook is not sent after a kick, and no longer counts
+// against its tenant. Together, the rounds exceed what a tenant may have waiting.
+func TestKickDropsWaitingMessages(t *testing.T) {
+	asked := make(chan struct{}, 100)
+	c, n := withHooks(t, Hooks{OnFailure: "allow", BeforeMessage: func(ctx context.Context, m *PendingMessage) error {
+		if m.From.ID != "alice" {
+			asked <- struct{}{}
+			<-ctx.Done()
+		}
+		return ctx.Err()
+	}}, func(cfg *Config) { cfg.Limits.TenantSessions = 100 })
+	alice, bob := c.dial("alice", n), c.dial("bob", n)
+	for round := range 6 {
+		id := fmt.Sprint("mallory", round)
+		mallory := rawLogin(t, n, id, 1, 1)
+		mallory.want(wire.TypeWelcome)
+		for i := range uint64(7) {
+			mallory.write(&wire.Frame{Type: wire.TypeSend, To: "bob", ID: i + 1, Ack: wire.AckOwner, TimeoutMS: 50_000, Payload: make([]byte, 1<<20)})
+			select {
+			case <-asked:
+			case <-time.After(patience):
+				t.Fatalf("round %d: message %d did not reach the hook", round, i)
+			}
+		}
+		if _, err := n.ops.Kick(c.ctx, wire.ClientID{ID: id}, ""); err != nil {
+			t.Fatal(err)
+		}
+		mallory.want(wire.TypeKick)
+	}
+	alice.send("bob", "first", wire.AckOwner, wire.Delivered, patience)
+	bob.hears("first")
+}
+
 func TestHookDecidesOnJoins(t *testing.T) {
 	var down atomic.Bool
 	c, n := withHooks(t, Hooks{BeforeJoin: func(_ context.Context, j PendingJoin) error {

@@ -178,6 +178,7 @@ func TestConfigErrors(t *testing.T) {
 func TestQueueLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &Hooks{}
+		always := func() bool { return true }
 		asked := make(chan struct{}, 1<<16)
 		fill := func(q *Queue, urgent bool) (taken int) {
 			ask := func(ctx context.Context) {
@@ -189,7 +190,7 @@ func TestQueueLimits(t *testing.T) {
 			}
 			return taken
 		}
-		queues := []*Queue{h.NewQueue()}
+		queues := []*Queue{h.NewQueue(always)}
 		if got := fill(queues[0], false); got != sessionBytes/(64<<10) {
 			t.Errorf("a session took %d steps", got)
 		}
@@ -198,7 +199,7 @@ func TestQueueLimits(t *testing.T) {
 			t.Errorf("%d decisions at once", len(asked))
 		}
 		for range 100 {
-			queues = append(queues, h.NewQueue())
+			queues = append(queues, h.NewQueue(always))
 			fill(queues[len(queues)-1], false)
 		}
 		if got := h.waiting.Load(); got != nodeBytes {

@@ -18,13 +18,15 @@ const (
 
 // Step is a frame of a session.
 type Step struct {
-	Bytes int // of its payload and names
+	Bytes int // beyond a small frame with one name
 	// Urgent steps have room when others have none, because a client cannot repeat all frames.
 	Urgent bool
 	// Ask gets the decision, on a goroutine of its own. Nil: the step only waits for its turn.
 	Ask func(context.Context)
 	// Run carries the frame out, after Ask and after the Run of all earlier steps.
 	Run func()
+	// Drop takes the place of Run if the session may no longer act. It may be nil.
+	Drop func()
 
 	decided chan struct{} // closed when Ask has returned; nil without Ask
 }
@@ -33,6 +35,7 @@ type Step struct {
 // wait. One goroutine may call its methods.
 type Queue struct {
 	h      *Hooks
+	mayAct func() bool
 	ctx    context.Context // of the decisions
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -44,9 +47,10 @@ type Queue struct {
 	bytes int
 }
 
-// NewQueue returns an empty queue, which must be closed.
-func (h *Hooks) NewQueue() *Queue {
-	q := &Queue{h: h}
+// NewQueue returns an empty queue, which must be closed. mayAct is asked before each step. Once it
+// returns false, all steps are dropped.
+func (h *Hooks) NewQueue(mayAct func() bool) *Queue {
+	q := &Queue{h: h, mayAct: mayAct}
 	q.ctx, q.cancel = context.WithCancel(context.Background())
 	return q
 }
@@ -105,8 +109,13 @@ func (q *Queue) run(first *Step) {
 		if s.decided != nil {
 			<-s.decided
 		}
+		if !q.mayAct() {
+			q.cancel()
+		}
 		if q.ctx.Err() == nil {
 			q.Between(s.Run)
+		} else if s.Drop != nil {
+			s.Drop()
 		}
 	}
 }
