@@ -1,8 +1,12 @@
 package web_test
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"testing"
+
+	"github.com/coder/websocket"
 
 	"imroute/node/nodetest"
 )
@@ -26,5 +30,33 @@ func TestInboxRaces(t *testing.T) {
 	needsNode(t)
 	if got := startScript(t, "races.mjs").ask(nil); got != "ok" {
 		t.Fatal(got)
+	}
+}
+
+// TestListLimit asks a node itself, because the SDKs refuse such a limit first.
+func TestListLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: starts a node")
+	}
+	c := nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: nodetest.DefaultTimings()})
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	conn, _, err := websocket.Dial(ctx, "ws://"+c.Nodes[0].ClientWS+"/v1/ws", &websocket.DialOptions{Subprotocols: []string{"imroute.v1.json"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.CloseNow()
+	for _, step := range []struct{ frame, want string }{
+		{`{"type":"login","client":"ann","instance":"1","attempt":"1","version":1}`, "welcome"},
+		{`{"type":"list","id":"1","limit":101}`, "at most 100 conversations"},
+		{`{"type":"list","id":"2","limit":4000000000}`, "at most 100 conversations"},
+		{`{"type":"list","id":"3","limit":100}`, `"reason":"ok"`},
+	} {
+		if err := conn.Write(ctx, websocket.MessageText, []byte(step.frame)); err != nil {
+			t.Fatal(err)
+		}
+		if _, got, err := conn.Read(ctx); err != nil || !strings.Contains(string(got), step.want) {
+			t.Fatalf("%s: got %s, %v; want %s", step.frame, got, err, step.want)
+		}
 	}
 }

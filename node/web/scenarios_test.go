@@ -98,5 +98,9 @@ var scenarios = []struct {
 		{Who: "bob", Do: "history", To: "ann", want: "ann: missed"}, // it waits for the end of the sync
 		{Who: "ann", Do: "send", To: "bob", Text: "live", Keep: true, want: "stored 2"},
 		{Who: "bob", Do: "receive", want: "ann: live"},
+		{Who: "bob/new", Do: "connect", Sync: true, FromNow: true},
+		{Who: "bob/new", Do: "list", want: "ann (2) ann: live"},
+		{Who: "ann", Do: "send", To: "bob", Text: "later", Keep: true, want: "stored 3"},
+		{Who: "bob/new", Do: "receive", want: "ann: later"},
 	}},
 }

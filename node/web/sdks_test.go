@@ -26,6 +26,7 @@ type call struct {
 	Seq      uint64
 	Limit    int
 	Sync     bool // of connect
+	FromNow  bool // likewise
 	want     string
 }
 
@@ -125,7 +126,7 @@ func goSDK(t *testing.T, n *nodetest.Node, tenant string) sdk {
 		}
 		cfg := client.Config{Addrs: []string{n.ClientTCP}, Tenant: tenant, Client: c.Who, Timeout: patience}
 		if c.Sync {
-			cfg.Sync = &client.Sync{}
+			cfg.Sync = &client.Sync{FromNow: c.FromNow}
 		}
 		dialed, err := client.Dial(ctx, cfg)
 		if err == nil {

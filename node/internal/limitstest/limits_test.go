@@ -47,6 +47,7 @@ func merge(parts ...map[string]trial) map[string]trial {
 var elsewhere = map[string]string{
 	"how long the key of a deleted message is remembered":  "node/history TestIdleSendersAreRetired",
 	"members that a watcher of a group sees":               "node/presence TestVeryLargeGroup",
+	"conversations in a page of the list":                  "node/web TestListLimit",
 	"sessions of a node":                                   "node/gateway TestMaxSessions",
 	"frames of a session that wait for a [hook](hooks.md)": "node/internal/hook TestQueueLimits",
 	"calls of a hook at once":                              "node/internal/hook TestFunctionMisbehaves",

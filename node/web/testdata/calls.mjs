@@ -5,7 +5,7 @@
 import { createInterface } from "node:readline";
 import { Client, ImrouteError } from "imroute";
 
-/** @typedef {{Who: string, Do: string, Kind: any, To: string, Text: string, Keep: boolean, Key: string, Seq: number, Limit: number, Sync: boolean}} Call */
+/** @typedef {{Who: string, Do: string, Kind: any, To: string, Text: string, Keep: boolean, Key: string, Seq: number, Limit: number, Sync: boolean, FromNow: boolean}} Call */
 
 const [addr, tenant] = process.argv.slice(2);
 /** @type {Map<string, {client: Client, messages: ReadableStreamDefaultReader<Message>}>} */
@@ -19,7 +19,7 @@ function describe(m) {
 
 /** @param {Call} c */
 async function connect(c) {
-  const client = new Client({ addrs: [addr], tenant, client: c.Who, timeout: 180_000, sync: c.Sync ? {} : undefined });
+  const client = new Client({ addrs: [addr], tenant, client: c.Who, timeout: 180_000, sync: c.Sync ? { fromNow: c.FromNow } : undefined });
   const messages = new ReadableStream({ start: (queue) => client.on("message", (m) => queue.enqueue(m)) }).getReader();
   users.set(c.Who, { client, messages });
   await client.connect();
