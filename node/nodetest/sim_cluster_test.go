@@ -57,16 +57,20 @@ type simNode struct {
 func simTimings() Timings { return FastTimings() }
 
 func newSimulation(t *testing.T, seed uint64, now func() time.Duration) *simulation {
+	return newSimulationOf(t, 3, seed, now)
+}
+
+func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Duration) *simulation {
 	random := rand.New(rand.NewPCG(seed, 1))
 	base := 20*time.Microsecond + time.Duration(random.Int64N(int64(2*time.Millisecond)))
 	h := newHistory()
 	h.now = now
 	s := &simulation{
-		t: t, seed: seed, ctx: t.Context(), net: newSimNet(3, base, random),
+		t: t, seed: seed, ctx: t.Context(), net: newSimNet(nodes, base, random),
 		c: &Cluster{Timings: simTimings(), Seed: seed, dir: simDir(t), history: h},
 	}
 	s.c.dial, s.c.Net = s.net.dial, s.net.paths
-	for i := range 3 {
+	for i := range nodes {
 		n := &simNode{s: s, i: i, name: fmt.Sprintf("n%d", i+1), log: &tailLog{}}
 		shown := &Node{Name: n.name, Index: i, c: s.c, ClientTCP: n.addr(7901), ClientWS: n.addr(7902), AdminAddr: n.addr(7903), inProcess: n.running}
 		var err error

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -24,6 +25,7 @@ type simNet struct {
 	mu      sync.Mutex
 	random  *rand.Rand
 	up      []bool // by host; the last one is that of the back end
+	sent    []sent // by host
 	port    uint16 // last port that was assigned automatically
 	sockets map[netip.AddrPort]*simSocket
 	doors   map[string]*simListener
@@ -32,9 +34,20 @@ type simNet struct {
 	timer   *time.Timer
 }
 
+// sent counts datagrams.
+type sent struct{ packets, bytes int }
+
+// traffic returns what each host has sent so far.
+func (n *simNet) traffic() []sent {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.sent)
+}
+
 func newSimNet(hosts int, base time.Duration, random *rand.Rand) *simNet {
 	return &simNet{
 		paths: &Network{fronts: make([]*front, hosts), paths: map[[2]int]Path{}}, base: base, random: random, up: make([]bool, hosts+1),
+		sent: make([]sent, hosts+1),
 		port: 20_000, sockets: map[netip.AddrPort]*simSocket{}, doors: map[string]*simListener{}, streams: map[*simStream]int{},
 	}
 }
@@ -98,6 +111,8 @@ func (n *simNet) socket(host int, bind string) (net.PacketConn, error) {
 func (n *simNet) send(from *simSocket, to netip.AddrPort, b []byte) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.sent[from.host].packets++
+	n.sent[from.host].bytes += len(b)
 	target := hostOf(to.Addr())
 	if target < 0 || target >= len(n.up) || !n.up[from.host] || !n.up[target] || len(n.late) >= maxLate {
 		return

@@ -1,0 +1,186 @@
+package nodetest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/raftfsm"
+	"imroute/testdata/seed"
+)
+
+// TestLargeCluster starts many nodes at once in virtual time, with the timings of an ordinary node.
+// It kills the leader, which also writes the stored conversations unless they have a leader of their
+// own; then that one is killed next. Clients must be served again within the promised time, no other
+// node may lose its incarnation, and all checkers must agree. The log has the figures for the manual.
+//
+// Processors are infinitely fast in virtual time, so this shows protocols and counts, and no rates.
+//
+//	IMROUTE_SIM_NODES=100   number of nodes (make sim); default 8
+func TestLargeCluster(t *testing.T) {
+	if testing.Short() || raceEnabled {
+		t.Skip("long: a simulated cluster with more nodes than voters; the race detector may crash in virtual time")
+	}
+	now := virtualClock(t)
+	size := int(envFloat(t, "IMROUTE_SIM_NODES", 8))
+	if size <= raftfsm.DefaultVoters+1 || size > maxSimNodes {
+		t.Fatalf("IMROUTE_SIM_NODES is %d: want %d to %d", size, raftfsm.DefaultVoters+2, maxSimNodes)
+	}
+	var s *simulation
+	var e Evidence
+	var lost []Violation
+	synctest.Test(t, func(t *testing.T) {
+		s = newSimulationOf(t, size, seed.Of(t), now)
+		s.c.Timings, s.net.base = DefaultTimings(), 250*time.Microsecond
+		defer s.end()
+		defer s.logIfFailed()
+		s.beginLarge()
+		t.Logf("%d nodes are ready after %v", size, s.since().Round(time.Millisecond))
+		s.logIdleCosts()
+
+		w := s.c.Load(t, LoadOptions{Pause: time.Second, Clients: 2 * size, Lookers: 3, Couriers: 3, Writers: 4, Calm: true})
+		s.failOver(w, "leader", s.leader())
+		s.failOver(w, "writer", s.writer())
+		s.c.AwaitAgreement(t, startWait)
+		lost, _ = w.readBack(t)
+		w.stop()
+		var err error
+		if e, err = s.evidence(); err != nil {
+			t.Error(err)
+		}
+	})
+	for _, v := range append(Check(&e), lost...) {
+		t.Errorf("violation: %s", v)
+	}
+	for _, v := range s.wrong {
+		t.Error(v)
+	}
+}
+
+// maxSimNodes is how many hosts simAddr has addresses for.
+const maxSimNodes = 250
+
+// beginLarge founds the cluster, and lets all other nodes join in the same moment.
+func (s *simulation) beginLarge() {
+	first := s.nodes[0]
+	if err := first.start(func(c *node.Config) { c.Bootstrap = true }); err != nil {
+		s.t.Fatal(err)
+	}
+	first.awaitReady()
+	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 3600, Uses: uint32(len(s.nodes))})
+	if err != nil {
+		s.t.Fatal("token:", err)
+	}
+	var joining sync.WaitGroup
+	for _, n := range s.nodes[1:] {
+		joining.Go(func() {
+			if err := n.start(func(c *node.Config) { c.Token, c.Join = token.Token, []string{first.addr(7900)} }); err != nil {
+				s.t.Error(err)
+			}
+		})
+	}
+	joining.Wait()
+	if s.t.Failed() {
+		s.t.FailNow()
+	}
+	for _, n := range s.nodes {
+		n.awaitReady()
+	}
+	s.c.AwaitVoters(s.t, raftfsm.DefaultVoters)
+}
+
+// logIdleCosts reports what the cluster does without clients.
+func (s *simulation) logIdleCosts() {
+	const watch = 2 * time.Second
+	s.c.Wait(3 * time.Second) // connections probe for their packet size at first
+	before := s.net.traffic()
+	s.c.Wait(watch)
+	after := s.net.traffic()
+	var leader sent
+	var others []sent
+	leads := s.leader()
+	for i, n := range s.nodes {
+		one := sent{(after[i].packets - before[i].packets) / int(watch.Seconds()), (after[i].bytes - before[i].bytes) / int(watch.Seconds())}
+		if n == leads {
+			leader = one
+		} else {
+			others = append(others, one)
+		}
+	}
+	slices.SortFunc(others, func(a, b sent) int { return a.packets - b.packets })
+	usual := others[len(others)/2]
+	s.t.Logf("idle, per second: the leader sends %d packets with %d KiB, another node %d with %d KiB",
+		leader.packets, leader.bytes>>10, usual.packets, usual.bytes>>10)
+
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	s.t.Logf("idle, per node: %d goroutines, %d KiB of heap and stacks",
+		runtime.NumGoroutine()/len(s.nodes), int(m.HeapInuse+m.StackInuse)>>10/len(s.nodes))
+}
+
+// writer returns the node that writes the stored conversations.
+func (s *simulation) writer() (writes *simNode) {
+	s.c.Await(s.t, "a writer", startWait, func(ctx context.Context) error {
+		status, err := s.c.running(s.t).admin.StoreStatus(ctx)
+		for _, n := range s.nodes {
+			if n.name == status.Writer {
+				writes = n
+				return nil
+			}
+		}
+		return fmt.Errorf("no node writes (%v)", err)
+	})
+	return writes
+}
+
+// failOver kills a node, waits until all clients are served, and starts the node again.
+func (s *simulation) failOver(w *Workload, role string, victim *simNode) {
+	if victim == nil {
+		s.t.Fatalf("there is no %s", role)
+	}
+	before, since := s.incarnations(), s.c.history.now()
+	victim.crash()
+	took := w.AwaitServed(s.t, since, recoverWait)
+	s.t.Logf("the %s is killed: all clients are served again after %v", role, took.Round(time.Millisecond))
+	if promised := servedLeader(s.c.Timings); took > promised {
+		s.t.Errorf("promised within %v", promised)
+	}
+	if err := victim.ensure(); err != nil {
+		s.t.Fatal(err)
+	}
+	victim.awaitReady()
+	for name, now := range s.incarnations() {
+		if name != victim.name && now != before[name] {
+			s.t.Errorf("%s has lost its clients, although only %s was killed", name, victim.name)
+		}
+	}
+}
+
+func (s *simulation) incarnations() map[string]uint64 {
+	all := map[string]uint64{}
+	s.c.Await(s.t, "the list of nodes", startWait, func(ctx context.Context) error {
+		nodes, err := s.c.running(s.t).admin.Nodes(ctx)
+		for _, n := range nodes {
+			all[n.Name] = uint64(n.Incarnation)
+		}
+		return err
+	})
+	return all
+}
+
+func (s *simulation) logIfFailed() {
+	if s.t.Failed() && os.Getenv("IMROUTE_SIM_LOG") != "" {
+		for _, n := range s.nodes {
+			s.t.Logf("--- log of %s, its end ---\n%s", n.name, n.log.tail())
+		}
+	}
+}
