@@ -5,7 +5,7 @@ GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 FUZZTIME ?= 20s
 
-.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim tools tools-conda tools-python lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim sim-large tools tools-conda tools-python lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -104,6 +104,11 @@ sim: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
 sim: export IMROUTE_SIM_MINUTES ?= $(if $(IMROUTE_SIM_SEEDS)$(IMROUTE_SIM_SEED),,5)
 sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
 	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
+
+sim-large: export CGO_ENABLED = 0
+sim-large: export IMROUTE_SIM_NODES ?= 100
+sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
+	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
 
 DEBIAN_TOOLS = strace nftables iproute2 chromium fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base
 # Of Prometheus only the programs are taken, because the package also starts a service.

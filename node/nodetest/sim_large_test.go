@@ -24,7 +24,7 @@ import (
 //
 // Processors are infinitely fast in virtual time, so this shows protocols and counts, and no rates.
 //
-//	IMROUTE_SIM_NODES=100   number of nodes (make sim); default 8
+//	IMROUTE_SIM_NODES=100   number of nodes (make sim-large); default 8
 func TestLargeCluster(t *testing.T) {
 	if testing.Short() || raceEnabled {
 		t.Skip("long: a simulated cluster with more nodes than voters; the race detector may crash in virtual time")
