@@ -10,7 +10,11 @@ import (
 // TestStatusHTTP: each HTTP status leads back to its Status.
 func TestStatusHTTP(t *testing.T) {
 	for s := range statuses {
-		if back := statusOfHTTP(s.HTTP()); back != s {
+		want := s
+		if s == StatusPositionVoid || s == StatusPositionExpired { // only a node's own answer says that
+			want = StatusBadRequest
+		}
+		if back := statusOfHTTP(s.HTTP()); back != want {
 			t.Errorf("%s → %d → %s", s, s.HTTP(), back)
 		}
 	}

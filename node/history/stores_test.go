@@ -203,6 +203,9 @@ func sameAnswers(t *testing.T, upgrade bool) {
 			s.Append(slices.Clone(ops), func(a []history.Answer, _ error) { got <- a })
 			return <-got
 		}, g, p)
+		if upgrade && round >= 10 && round%10 == 1 {
+			same(t, seed, round, "the feed", func(s history.Store) any { return wholeFeed(t, s) }, g, p)
+		}
 		for range 10 {
 			q := question(random, uint64(g.Last()))
 			if upgrade && round >= 10 {
@@ -257,6 +260,20 @@ func same(t *testing.T, seed uint64, round int, what any, get func(history.Store
 	if x, y := show(a), show(b); x != y {
 		t.Fatalf("seed %d, round %d: %+v\nis answered\n%s\nand\n%s", seed, round, what, x, y)
 	}
+}
+
+// wholeFeed reads the feed to its end. The stores may end their pages at different places.
+func wholeFeed(t *testing.T, s history.Store) (all []history.Change) {
+	t.Helper()
+	for r := (history.Reply{More: true}); r.More; {
+		var err error
+		r, err = s.Ask(t.Context(), history.Question{Feed: true, AllTenants: true, Since: r.At, Limit: 50}, 0)
+		if err != nil || r.Void || r.Expired != 0 {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		all = append(all, r.Changes...)
+	}
+	return all
 }
 
 // everything returns all changes.
