@@ -22,6 +22,8 @@ type Options struct {
 	AtOnce      int           // requests; default 64
 	MaxAnswer   int           // bytes; default 512 KiB
 	EmptyAnswer bool          // an answer 2xx without a body counts as {}
+	// Idempotent sends a question again if the back end has closed an idle connection just then.
+	Idempotent bool
 }
 
 // NewAsker is the function NewAsker with these options.

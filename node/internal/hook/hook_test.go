@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -113,6 +114,27 @@ func TestAnswers(t *testing.T) {
 			if why == nil && (c.code != wire.None || string(got) != c.want) || why != nil && (why.Code != c.code || !strings.Contains(why.Text, c.want)) {
 				t.Errorf("%d %.40s, on failure %s: got %.40q, %v", c.status, c.answer, onFailure, got, why)
 			}
+		}
+	}
+}
+
+// TestIdleConnectionCloses: many servers close idle connections after some seconds. A request that
+// crosses such a close must not cost a message.
+func TestIdleConnectionCloses(t *testing.T) {
+	var requests atomic.Int32
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if requests.Add(1) == 2 {
+			panic(http.ErrAbortHandler)
+		}
+	}))
+	defer s.Close()
+	cfg := config(backend.Hooks{Timeout: maxTimeout})
+	cfg.Webhook = backend.Config{MessageURL: s.URL, Secret: secret}
+	h := open(t, cfg)
+	for range 2 {
+		if _, why := h.Message(t.Context(), message("hi")); why != nil {
+			t.Fatal(why)
 		}
 	}
 }

@@ -46,7 +46,7 @@ func (h *Hooks) useWebhooks() error {
 	to := h.cfg.Webhook
 	options := webhook.Options{
 		PlainHTTP: to.PlainHTTP, DialContext: to.DialContext, Timeout: h.cfg.Timeout, AtOnce: atOnce,
-		MaxAnswer: mostEscaped*h.cfg.MaxPayload + wire.MaxHeader, EmptyAnswer: true,
+		MaxAnswer: mostEscaped*h.cfg.MaxPayload + wire.MaxHeader, EmptyAnswer: true, Idempotent: true,
 	}
 	if to.MessageURL != "" {
 		asker, err := options.NewAsker(to.MessageURL, to.Secret)
