@@ -45,7 +45,11 @@ func (c clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, w
 	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
 		c.n.keep.Expect(s, lastingGroups{a.member, c.n, s})
 	}
-	refused := c.joinAtLogin(ctx, s, a, f.Groups)
+	refused, err := c.joinAtLogin(ctx, s, a, f.Groups)
+	if err != nil {
+		c.n.metrics.registrations.Add(codeOf(err))
+		return 0, err
+	}
 	epoch, err := l.Hold(ctx, s, f.IfFree != 0, waiting)
 	c.n.metrics.registrations.Add(codeOf(err))
 	if err == nil {
@@ -110,6 +114,7 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 	if timeout == 0 {
 		timeout = defaultTimeout
 	}
+	deadline := now + timeout
 	if !c.owns(a, now) {
 		if timeout = c.awaitLease(s, a, timeout); timeout <= 0 {
 			c.n.router.Refuse(s, a.m, errNoLease)
@@ -119,6 +124,12 @@ func (c clients) send(s *gateway.Session, a *attached, f *wire.Frame) {
 	answers := f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient && a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
 	if (f.Kind != wire.ToClient || s.Grants() != nil) && !answers { // an instance may always answer
 		if why := c.n.rules().Send(s.Grants(), f.Kind, f.To); why != nil {
+			c.n.router.Refuse(s, a.m, why)
+			return
+		}
+	}
+	if f.Kind == wire.ToGroup {
+		if why := c.maySendToGroup(s, a, f.To, deadline); why != nil {
 			c.n.router.Refuse(s, a.m, why)
 			return
 		}

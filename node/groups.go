@@ -14,8 +14,9 @@ import (
 
 // joinAtLogin makes a session a member of the groups that its login named. The caller registers the
 // session next. The cluster then has agreed to the memberships before it answers the registration.
-// After the welcome, the caller tells the client with refused which groups it is not in.
-func (c clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *attached, groups []string) (refused func()) {
+// After the welcome, the caller tells the client with refused which groups it is not in. An error
+// means that the members of a private group cannot be read, so the client has to try again.
+func (c clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *attached, groups []string) (refused func(), err error) {
 	var mu sync.Mutex
 	failed := map[string]*wire.Error{}
 	var late []chan struct{} // of joins that may be answered only after the registration
@@ -29,10 +30,17 @@ func (c clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *attache
 			}
 			close(answered)
 		}
-		if why := c.n.mayJoin(s, g); why != nil {
+		why := c.n.enterGroup(ctx, s, g, func(bool) {
+			if !a.member.Join(groupOf(s, g), tell) {
+				late = append(late, answered)
+			}
+		})
+		switch {
+		case why == nil:
+		case why.Code == wire.Unavailable:
+			return nil, &wire.Error{Code: wire.Busy, Text: why.Text}
+		default:
 			tell(why)
-		} else if !a.member.Join(groupOf(s, g), tell) {
-			late = append(late, answered)
 		}
 	}
 	for _, answered := range late {
@@ -47,7 +55,7 @@ func (c clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *attache
 		for g, why := range failed {
 			s.Left(g, why.Code, why.Text)
 		}
-	}
+	}, nil
 }
 
 // openMembers asks another node for a stream about the members of groups. It is an Opening without
@@ -90,11 +98,13 @@ func joined(s *gateway.Session, id uint64) func(*wire.Error) {
 }
 
 func (c clients) Join(s *gateway.Session, group string, id uint64) {
-	if why := c.n.mayJoin(s, group); why != nil {
+	why := c.n.enterGroup(c.n.ctx, s, group, func(bool) {
+		s.Attachment.(*attached).member.Join(groupOf(s, group), joined(s, id))
+	})
+	if why != nil {
 		joined(s, id)(why)
-		return
+		closeIfUndecided(s, why)
 	}
-	s.Attachment.(*attached).member.Join(groupOf(s, group), joined(s, id))
 }
 
 func (c clients) Leave(s *gateway.Session, group string, id uint64) {
@@ -123,7 +133,7 @@ func (n *Node) rules() auth.Rules {
 	return auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil}
 }
 
-// mayJoin returns an error if the session may not join a group.
+// mayJoin returns an error if the session's token or a limit forbids a join. See also enterGroup.
 func (n *Node) mayJoin(s *gateway.Session, group string) *wire.Error {
 	if why := n.knowsTopics(); why != nil {
 		return why

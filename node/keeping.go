@@ -43,6 +43,10 @@ func (c clients) Stored(s *gateway.Session, f *wire.Frame) {
 		s.Ended(f.ID, wire.Outcome{Code: errNoLease.Code, Text: errNoLease.Text})
 		return
 	}
+	if f.Type == wire.TypeJoin || f.Type == wire.TypeLeave {
+		c.changeMembership(s, a, f)
+		return
+	}
 	c.n.keep.Handle(s, lastingGroups{a.member, c.n, s}, f)
 }
 

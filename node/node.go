@@ -23,6 +23,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/guard"
 	"imroute/node/hold"
+	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
 	"imroute/node/keep"
 	"imroute/node/lead"
@@ -70,6 +71,7 @@ type Node struct {
 	journal  *own.Journal // nil: none is kept
 	program  *hold.Program
 	keep     *keep.Keeper
+	access   *access.Guard
 	audit    *audit.Log
 	trace    trace.Log
 	// noteGuests writes down that guests hold ids, so that a restart waits for them.
@@ -173,7 +175,7 @@ func (n *Node) makeParts() (err error) {
 	n.router = n.newRouter()
 	n.presence = presence.New(n.ctx, presence.Config{
 		Table: n.fsm, Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged, raftfsm.BlocksChanged),
-		Blocks: n.fsm, Open: n.openMembers, Refresh: n.refresh,
+		Blocks: n.fsm, Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
 		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
 	})
 	if n.mesh, err = mesh.New(mesh.Config{
@@ -214,6 +216,7 @@ func (n *Node) makeParts() (err error) {
 		Self: n.id, Mesh: n.mesh, Raft: n.store, Table: n.fsm, ReadTimeout: n.cfg.Timings.Lease,
 	})
 	n.keep = n.newKeeper()
+	n.access = n.newAccess()
 	n.member = n.newMember()
 	n.own = n.newOwner()
 	n.lead = n.newLeader()
@@ -261,7 +264,7 @@ func (n *Node) run() {
 		}
 	})
 	for _, run := range []func(context.Context){
-		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.files.Run, n.program.Run,
+		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.runAccess, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })
 	}

@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -139,4 +140,32 @@ func TestGroupRuleLimits(t *testing.T) {
 	fill(tableForGroups(), MaxGroupRuleBytes/(wire.MaxTenant+wire.MaxTopicName+groupRuleCost), func(i int) GroupRule {
 		return GroupRule{Tenant: tenant, Group: fmt.Sprintf("%0*d", wire.MaxTopicName, i), Flags: GroupPrivate}
 	})
+}
+
+var frozenGroupRules = []GroupRule{
+	{Tenant: AllTenants, Flags: GroupPrivate},
+	{Tenant: "acme", Group: "größe", Flags: GroupOpen | GroupAnnouncements},
+	{Tenant: "acme", Group: "größe", User: "ann", Flags: GroupWriter},
+	{Tenant: "acme", Group: "größe", User: "bob", Flags: GroupMuted},
+}
+
+func TestFrozenGroupRules(t *testing.T) {
+	read := func(name string) []byte {
+		b, err := os.ReadFile("../testdata/formats/3/groups/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+	table, _, err := readSnapshot(bytes.NewReader(read("snapshot")), 0, MaxFeatureLevel)
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry, err := decode(read("entry"), MaxFeatureLevel)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(frozenGroupRules, slices.Collect(table.groups.All())) + cmp.Diff(frozenGroupRules, entry.GroupRules); diff != "" {
+		t.Error(diff)
+	}
 }

@@ -12,8 +12,10 @@ import (
 )
 
 func newGroupCmd(a *kit.App) *cobra.Command {
-	return kit.Group("group", "Show groups, change their members, send to groups, close them",
+	c := kit.Group("group", "Show groups, change their members, send to groups, close them",
 		newGroupListCmd(a), newGroupMembersCmd(a), newGroupMemberCmd(a, true), newGroupMemberCmd(a, false), newGroupSendCmd(a), newGroupCloseCmd(a))
+	c.AddCommand(groupAccessCmds(a)...)
+	return c
 }
 
 func newServiceCmd(a *kit.App) *cobra.Command {

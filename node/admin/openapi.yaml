@@ -755,6 +755,19 @@ components:
       required:
         - error
       type: object
+    GroupChange:
+      additionalProperties: false
+      description: GroupChange changes the settings of a group. Those that are left out stay as they are.
+      properties:
+        access:
+          description: open, members or default
+          type: string
+        announcements:
+          description: 'true: only the writers and back ends may send'
+          type: boolean
+        tenant:
+          type: string
+      type: object
     GroupCloseRequest:
       additionalProperties: false
       description: GroupCloseRequest has the text for the members of a closed group.
@@ -785,6 +798,36 @@ components:
         - errors
         - group
         - tenant
+      type: object
+    GroupDefault:
+      additionalProperties: false
+      description: GroupDefault is the access to a tenant's groups that have no setting of their own.
+      properties:
+        access:
+          description: open or members; "default" removes the setting
+          type: string
+        tenant:
+          description: 'empty: the default tenant; "*": each tenant that has no default of its own'
+          type: string
+      required:
+        - access
+        - tenant
+      type: object
+    GroupDefaults:
+      additionalProperties: false
+      description: GroupDefaults has the access to groups that have no setting of their own.
+      properties:
+        access:
+          description: 'for the cluster: open or members'
+          type: string
+        tenants:
+          description: those with a default of their own, by name
+          items:
+            $ref: '#/components/schemas/GroupDefault'
+          type: array
+      required:
+        - access
+        - tenants
       type: object
     GroupMember:
       additionalProperties: false
@@ -873,6 +916,41 @@ components:
         - members
         - nodes
         - tenant
+      type: object
+    GroupSettings:
+      additionalProperties: false
+      description: GroupSettings says who has access to a group, and who may write there.
+      properties:
+        access:
+          description: open or members
+          type: string
+        announcements:
+          description: only the writers and back ends may send
+          type: boolean
+        group:
+          type: string
+        inherited:
+          description: the access is the default of the tenant or the cluster
+          type: boolean
+        muted:
+          description: users who may not send, by name
+          items:
+            type: string
+          type: array
+        tenant:
+          type: string
+        writers:
+          description: users who may send announcements, by name
+          items:
+            type: string
+          type: array
+      required:
+        - access
+        - announcements
+        - group
+        - inherited
+        - muted
+        - writers
       type: object
     Health:
       additionalProperties: false
@@ -3237,6 +3315,72 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Raise the feature level to what every node knows
       x-scope: admin
+  /v1/group-defaults:
+    get:
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GroupDefaults'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: The access to groups that have no setting of their own
+      x-scope: admin
+    put:
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/GroupDefault'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Make the groups of a tenant or of the cluster private by default
+      x-scope: admin
   /v1/groups:
     get:
       parameters:
@@ -3281,6 +3425,88 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: One page of a tenant's groups
       x-scope: groups
+  /v1/groups/{group}:
+    get:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GroupSettings'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Who has access to a group, and who may write there
+      x-scope: groups
+    put:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/GroupChange'
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/GroupSettings'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Make a group private, or for announcements; returns once that holds on all nodes
+      x-scope: history
   /v1/groups/{group}/close:
     post:
       parameters:
@@ -3466,6 +3692,188 @@ paths:
         "504":
           $ref: '#/components/responses/Timeout'
       summary: Make a user a lasting member of a group, online or not
+      x-scope: history
+  /v1/groups/{group}/muted/{user}:
+    delete:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Let a muted user send again
+      x-scope: history
+    put:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Stop a user from sending to a group
+      x-scope: history
+  /v1/groups/{group}/writers/{user}:
+    delete:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Stop a user from sending announcements
+      x-scope: history
+    put:
+      parameters:
+        - in: path
+          name: group
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Let a user send to a group that is for announcements
       x-scope: history
   /v1/messages:
     post:

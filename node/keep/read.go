@@ -16,6 +16,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	removed, stop := r.watchRemovals()
 	defer stop()
 	known := r.k.position.Load()
+	exclusions := r.exclusionsSoFar()
 	reply, proven, err := r.ask(since, limit)
 	if err != nil {
 		r.reached(since, true)
@@ -29,7 +30,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	if r.whole == 0 { // only the first answer to a sync may leave out old messages
 		r.whole = history.At(cmp.Or(max(known, uint64(proven)), r.k.position.Load(), 1))
 	}
-	news := r.followOnly(reply.Members)
+	news := r.followReply(&reply, exclusions)
 	for _, span := range reply.Spans {
 		news = r.followFormer(span.Group, span.Until) || news
 	}
@@ -117,7 +118,7 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals) (passed hist
 	}
 	for i := range reply.Changes {
 		c := &reply.Changes[i]
-		if !madeBy(c, r.s) && (c.Kind == history.Leave || r.may(c.To)) {
+		if !madeBy(c, r.s) && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 			if err := r.queueStored(c, removed, 0); err != nil {
 				return passed, err
 			}

@@ -72,6 +72,8 @@ type Reader struct {
 	syncs   int         // so far; changed only with the turn
 	watches []*removals // of the questions in progress
 
+	exclusions int // so far, see Keeper.Exclude; guarded by mu
+
 	// Guarded by formers.mu.
 	former map[wire.Topic]struct{}
 	closed bool
@@ -162,6 +164,10 @@ func (k *Keeper) Regranted(s Session) {
 func (r *Reader) askAgain() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.askAgainLocked()
+}
+
+func (r *Reader) askAgainLocked() {
 	r.missed = true
 	if !r.behind && r.synced.Load() {
 		r.fallBehindLocked()

@@ -169,6 +169,8 @@ func (w *writer) refuse(r written) bool {
 	switch {
 	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
 		r.done(history.Answer{}, context.Cause(r.line))
+	case w.k.joinsPrivateGroup(&r.op):
+		r.done(history.Answer{Code: wire.Forbidden}, nil)
 	case w.full.Load() > 0 && (r.op.Kind == history.Send || r.op.Kind == history.Join) && !w.repeats(&r.op):
 		r.done(history.Answer{Code: wire.Full}, nil)
 	default:

@@ -65,6 +65,10 @@ func mutations() []mutation {
 			why: "clients repeat a stored message only if its answer is lost",
 		},
 		{
+			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group", standIn: [2]string{"./node", "TestRemovalFromOpenGroup|TestPrivateGroup"},
+			why: "only the simulation has private groups",
+		},
+		{
 			name: "line-overtakes", rule: "no message overtakes an earlier one that failed", standIn: [2]string{"./node/keep", "TestNoOvertaking"},
 			why: "the store would have to fail between two batches",
 		},

@@ -44,7 +44,8 @@ type backupHead struct {
 	Bans          []raftfsm.Ban    `cbor:"7,keyasint,omitempty"`
 	Conversations int64            `cbor:"8,keyasint,omitempty"` // bytes behind the head
 
-	Blocks []raftfsm.BlockList `cbor:"9,keyasint,omitempty"` // from raftfsm.RevisionFeatureLevel on
+	Blocks     []raftfsm.BlockList `cbor:"9,keyasint,omitempty"`  // from raftfsm.RevisionFeatureLevel on
+	GroupRules []raftfsm.GroupRule `cbor:"10,keyasint,omitempty"` // likewise
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -110,7 +111,7 @@ func (o *Ops) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	h := backupHead{
 		Cluster: o.Table.ClusterID(), Generation: o.Table.Generation(), FeatureLevel: o.Table.FeatureLevel(), Settings: o.Table.Settings(),
 		LoginKeys: o.Table.LoginKeys(), APIKeys: o.Table.APIKeys(), Bans: o.Table.Bans(), Conversations: size,
-		Blocks: o.Table.Grab().BlockLists(),
+		Blocks: o.Table.Grab().BlockLists(), GroupRules: slices.Collect(o.Table.GroupRules().All()),
 	}
 	// Login tokens outlive the cluster. Admin tokens do not.
 	h.Settings.Inherited = o.Member.Inherited()
@@ -141,7 +142,7 @@ func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error
 		}
 	}
 	if replace && h.Cluster == o.Table.ClusterID() { // this cluster still has its keys and bans
-		return nil
+		return o.fenceRestore(ctx)
 	}
 	// The caller may go now. Half a restored table would help nobody.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreWait)
@@ -150,7 +151,7 @@ func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error
 		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
 			WithHint("run the command again, with --replace")
 	}
-	return nil
+	return o.fenceRestore(ctx)
 }
 
 // restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
@@ -220,6 +221,9 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 	if o.Table.HasBlocks() {
 		has = append(has, "blocks")
 	}
+	if o.Table.GroupRules().Len() > 0 {
+		has = append(has, "rules for groups")
+	}
 	if h.Conversations > 0 && slices.ContainsFunc(o.Keeper.Nodes(ctx), func(c keep.Copy) bool { return c.Changes > 0 }) {
 		has = append(has, "stored conversations")
 	}
@@ -230,8 +234,13 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 		WithHint("restore into a new cluster, whose nodes start with empty data folders. To replace what this one has, or to repeat an interrupted restore, add --replace")
 }
 
-// restoreTable brings back settings, keys, bans and blocks. Every command may be repeated.
+// restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be
+// repeated.
 func (o *Ops) restoreTable(ctx context.Context, h *backupHead) error {
+	// First, so that private groups are open for as short a time as possible.
+	if err := o.proposeGroupRules(ctx, h.GroupRules...); err != nil {
+		return err
+	}
 	up := o.upNodes()
 	if h.Cluster != o.Table.ClusterID() {
 		if err := o.newGeneration(ctx, h); err != nil {

@@ -129,17 +129,18 @@ func (o *Ops) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64
 
 func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, member bool) error {
 	op := history.Op{Kind: history.Leave, Tenant: group.Tenant, From: user, To: history.Address{Kind: wire.ToGroup, Name: group.Name}}
-	if member {
-		op.Kind = history.Join
-		// Concurrent calls can exceed the limit a little. Sessions have room for that.
-		r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
-		if err != nil {
-			return err
-		}
-		if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
-			return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
-				WithHint("remove the user from another group first")
-		}
+	if !member {
+		return o.removeMember(ctx, group, op)
+	}
+	op.Kind = history.Join
+	// Concurrent calls can exceed the limit a little. Sessions have room for that.
+	r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
+	if err != nil {
+		return err
+	}
+	if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
+		return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
+			WithHint("remove the user from another group first")
 	}
 	return o.store(ctx, op)
 }

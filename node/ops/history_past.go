@@ -37,6 +37,10 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []history.Op, 
 	for _, group := range slices.Compact(groups) {
 		erases = append(erases, history.Op{Kind: history.Erase, Tenant: user.Tenant, From: user.ID, To: history.AddressOf(wire.ToGroup, group)})
 	}
+	// Before the erases, which make the spans useless to a repeated call.
+	if err := o.forgetInGroups(ctx, user, erases); err != nil {
+		return err
+	}
 	return o.store(ctx, erases...)
 }
 

@@ -20,6 +20,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/access"
 	"imroute/node/internal/hour"
 	"imroute/node/keep"
 	"imroute/node/member"
@@ -52,6 +53,7 @@ type Config struct {
 	Member  *member.Member
 	Secrets *member.Self // with the node's certificate
 	Keeper  *keep.Keeper
+	Access  *access.Guard
 	Steps   *trace.Log // of traced messages on this node
 
 	// TakesClients is false if the node is full, short of disk, draining or about to end.

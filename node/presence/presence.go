@@ -41,6 +41,9 @@ type Config struct {
 	Ages func(ctx context.Context, of []raftfsm.Route) []time.Duration
 	// Open opens a stream to an incarnation of a node, which calls Tell there.
 	Open func(ctx context.Context, to raftfsm.Holder) (net.Conn, error)
+	// Enter calls enter if a holder has access to a group, and otherwise returns why not. It may
+	// wait. Expel finds every watch that Enter has let in. Nil: all groups are open.
+	Enter func(h Holder, group string, enter func()) *wire.Error
 	// NodeName returns a node's name for people.
 	NodeName func(wire.NodeID) string
 	// Friends returns the clients that a client sees when it watches its friends. Nil: clients

@@ -64,6 +64,19 @@ func (w *Watcher) watchGroup(name string, stop bool) (wire.Code, string) {
 		}
 		text = p.refresh()
 	}
+	if stop || p.cfg.Enter == nil {
+		return w.setWatch(t, stop, text)
+	}
+	var code wire.Code
+	if why := p.cfg.Enter(w.holder, name, func() { code, text = w.setWatch(t, false, text) }); why != nil {
+		return why.Code, why.Text
+	}
+	return code, text
+}
+
+// setWatch starts or ends a watch that is allowed. text is that of the answer if all goes well.
+func (w *Watcher) setWatch(t wire.Topic, stop bool, text string) (wire.Code, string) {
+	p := w.p
 	p.rooms.mu.Lock()
 	defer p.rooms.mu.Unlock()
 	r := p.rooms.by[t]

@@ -92,6 +92,15 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Note that the user has read everything up to a message", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/history":                             {summary: "Delete what is stored of a user; may be repeated", query: []string{"tenant"}, out: admin.UserForgotten{}},
 
+	"GET /v1/groups/{group}":                   {summary: "Who has access to a group, and who may write there", query: []string{"tenant"}, out: admin.GroupSettings{}},
+	"PUT /v1/groups/{group}":                   {summary: "Make a group private, or for announcements; returns once that holds on all nodes", in: admin.GroupChange{}, out: admin.GroupSettings{}, example: `{"access":"members"}`},
+	"PUT /v1/groups/{group}/muted/{user}":      {summary: "Stop a user from sending to a group", query: []string{"tenant"}, out: done{}},
+	"DELETE /v1/groups/{group}/muted/{user}":   {summary: "Let a muted user send again", query: []string{"tenant"}, out: done{}},
+	"PUT /v1/groups/{group}/writers/{user}":    {summary: "Let a user send to a group that is for announcements", query: []string{"tenant"}, out: done{}},
+	"DELETE /v1/groups/{group}/writers/{user}": {summary: "Stop a user from sending announcements", query: []string{"tenant"}, out: done{}},
+	"GET /v1/group-defaults":                   {summary: "The access to groups that have no setting of their own", out: admin.GroupDefaults{}},
+	"PUT /v1/group-defaults":                   {summary: "Make the groups of a tenant or of the cluster private by default", in: admin.GroupDefault{}, out: done{}, example: `{"tenant":"*","access":"members"}`},
+
 	"GET /v1/users/{user}/blocks":           {summary: "The users whom a user blocks", query: []string{"tenant"}, out: admin.BlockList{}},
 	"PUT /v1/users/{user}/blocks/{with}":    {summary: "Make a user block another one, on every node", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/blocks/{with}": {summary: "End a block, if there is one", query: []string{"tenant"}, out: done{}},

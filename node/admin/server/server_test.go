@@ -78,6 +78,12 @@ func TestAudit(t *testing.T) {
 		{func() error { _, err := c.Ban(ctx, alice, time.Hour, "why"); return err }, map[string]any{"action": "client.ban", "client": "alice", "reason": "why", "ttl_seconds": 3600.0}},
 		{func() error { return c.Block(ctx, alice, "bob") }, map[string]any{"action": "user.block", "user": "alice", "with": "bob"}},
 		{func() error { return c.Unblock(ctx, alice, "bob") }, map[string]any{"action": "user.unblock", "user": "alice", "with": "bob"}},
+		{func() error { _, err := c.SetGroup(ctx, "g", admin.GroupChange{Access: "members"}); return err }, map[string]any{"action": "group.set", "group": "g", "access": "members"}},
+		{func() error { return c.SetMuted(ctx, "", "g", "bob", true) }, map[string]any{"action": "group.mute", "group": "g", "user": "bob"}},
+		{func() error { return c.SetMuted(ctx, "", "g", "bob", false) }, map[string]any{"action": "group.unmute", "group": "g", "user": "bob"}},
+		{func() error { return c.SetWriter(ctx, "", "g", "bob", true) }, map[string]any{"action": "group.add-writer", "group": "g", "user": "bob"}},
+		{func() error { return c.SetWriter(ctx, "", "g", "bob", false) }, map[string]any{"action": "group.remove-writer", "group": "g", "user": "bob"}},
+		{func() error { return c.SetGroupDefault(ctx, "*", "members") }, map[string]any{"action": "group.default", "tenant": "*", "access": "members"}},
 		{func() error { return c.Unban(ctx, alice) }, map[string]any{"action": "client.unban", "client": "alice"}},
 		{func() error { _, err := c.CloseGroup(ctx, "acme", "a/b", "why"); return err }, map[string]any{"action": "group.close", "group": "a/b", "tenant": "acme", "reason": "why"}},
 		{func() error {

@@ -56,6 +56,9 @@ var elsewhere = map[string]string{
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
+
+	"muted users and writers of a [group](groups.md)":          "raftfsm TestGroupRuleLimits",
+	"settings of all groups, muted users and writers together": "raftfsm TestGroupRuleLimits",
 }
 
 // page returns the second cell of each row of the page on limits, by the first.

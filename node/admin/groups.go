@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+)
+
+// Values for the access to a group.
+const (
+	AccessOpen    = "open"    // every client may join, send and watch
+	AccessMembers = "members" // only persistent members may; the group is private
+	AccessDefault = "default" // removes the setting, so that the tenant's or the cluster's applies
+)
+
+// GroupSettings says who has access to a group, and who may write there.
+type GroupSettings struct {
+	Group         string   `json:"group"`
+	Tenant        string   `json:"tenant,omitempty"`
+	Access        string   `json:"access"`        // open or members
+	Inherited     bool     `json:"inherited"`     // the access is the default of the tenant or the cluster
+	Announcements bool     `json:"announcements"` // only the writers and back ends may send
+	Muted         []string `json:"muted"`         // users who may not send, by name
+	Writers       []string `json:"writers"`       // users who may send announcements, by name
+}
+
+// GroupChange changes the settings of a group. Those that are left out stay as they are.
+type GroupChange struct {
+	Tenant        string `json:"tenant,omitempty"`
+	Access        string `json:"access,omitempty"`        // open, members or default
+	Announcements *bool  `json:"announcements,omitempty"` // true: only the writers and back ends may send
+}
+
+// GroupDefaults has the access to groups that have no setting of their own.
+type GroupDefaults struct {
+	Access  string         `json:"access"`  // for the cluster: open or members
+	Tenants []GroupDefault `json:"tenants"` // those with a default of their own, by name
+}
+
+// GroupDefault is the access to a tenant's groups that have no setting of their own.
+type GroupDefault struct {
+	// empty: the default tenant; "*": each tenant that has no default of its own
+	Tenant *string `json:"tenant"`
+	Access string  `json:"access"` // open or members; "default" removes the setting
+}
+
+const groupDefaultsPath = "/v1/group-defaults"
+
+// Group returns the settings of a group. A group that nobody has set up has the defaults.
+func (c *Client) Group(ctx context.Context, tenant, group string) (GroupSettings, error) {
+	return get[GroupSettings](ctx, c, withQuery("/v1/groups/"+segment(group), "tenant", tenant))
+}
+
+// SetGroup changes the settings of a group, and returns them once they hold on all nodes. After an
+// error they may hold on some nodes only: repeat the call.
+func (c *Client) SetGroup(ctx context.Context, group string, change GroupChange) (settings GroupSettings, err error) {
+	err = c.do(ctx, call{method: http.MethodPut, path: "/v1/groups/" + segment(group), in: change, out: &settings})
+	return settings, err
+}
+
+// SetMuted stops all devices of a user from sending to a group, or lets them send again. A mute
+// outlasts the membership. SetMuted returns like SetGroup.
+func (c *Client) SetMuted(ctx context.Context, tenant, group, user string, muted bool) error {
+	return c.setListed(ctx, "muted", tenant, group, user, muted)
+}
+
+// SetWriter lets a user send to a group that is for announcements, or ends that. It does not make
+// the user a member. SetWriter returns like SetGroup.
+func (c *Client) SetWriter(ctx context.Context, tenant, group, user string, writer bool) error {
+	return c.setListed(ctx, "writers", tenant, group, user, writer)
+}
+
+func (c *Client) setListed(ctx context.Context, list, tenant, group, user string, listed bool) error {
+	method := http.MethodDelete
+	if listed {
+		method = http.MethodPut
+	}
+	path := "/v1/groups/" + segment(group) + "/" + list + "/" + segment(user)
+	return c.do(ctx, call{method: method, path: withQuery(path, "tenant", tenant)})
+}
+
+// GroupDefaults returns the access to groups that have no setting of their own.
+func (c *Client) GroupDefaults(ctx context.Context) (GroupDefaults, error) {
+	return get[GroupDefaults](ctx, c, groupDefaultsPath)
+}
+
+// SetGroupDefault sets the access to the groups of a tenant, or of EveryTenant, that have no
+// setting of their own. It returns like SetGroup.
+func (c *Client) SetGroupDefault(ctx context.Context, tenant, access string) error {
+	return c.do(ctx, call{method: http.MethodPut, path: groupDefaultsPath, in: GroupDefault{Tenant: &tenant, Access: access}})
+}

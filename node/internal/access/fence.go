@@ -1,0 +1,251 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/raftfsm"
+)
+
+// Scope says whom a fence concerns:
+//
+//   - With User, that user has been removed from Group, whether it is private or open.
+//   - Without User, whoever is not a member must leave Group, if it is private.
+//   - Without Group, the same holds for all groups of Tenant, which may be raftfsm.AllTenants.
+type Scope struct {
+	Tenant string `cbor:"1,keyasint,omitempty"`
+	Group  string `cbor:"2,keyasint,omitempty"`
+	User   string `cbor:"3,keyasint,omitempty"`
+}
+
+func (s Scope) topic() wire.Topic {
+	return wire.Topic{Tenant: s.Tenant, Kind: wire.TopicGroup, Name: s.Group}
+}
+
+// Covers reports whether a topic is a group in the scope.
+func (s Scope) Covers(t wire.Topic) bool {
+	tenant := s.Tenant == t.Tenant || s.Tenant == raftfsm.AllTenants
+	return t.Kind == wire.TopicGroup && tenant && (s.Group == "" || s.Group == t.Name)
+}
+
+// Host has the sessions of this node.
+type Host interface {
+	// Groups returns the groups that sessions are in, or watch. They may repeat.
+	Groups() []wire.Topic
+	// Users returns the users whose sessions are in a group, or watch it. Names may repeat.
+	Users(group wire.Topic) []string
+	// Expel takes the sessions of users out of a group, and tells them why. In a private group it
+	// also ends their watches.
+	Expel(group wire.Topic, users map[string]bool, why *wire.Error)
+	// Flush returns once the store has answered everything that sessions have asked it to store.
+	Flush(ctx context.Context) error
+}
+
+// FenceRequest asks a node to enforce what was agreed.
+type FenceRequest struct {
+	Index uint64 `cbor:"1,keyasint"`           // of the routing table, which must have applied it
+	Scope *Scope `cbor:"2,keyasint,omitempty"` // nil: nobody has to leave, as after a mute
+}
+
+// Times of a fence.
+const (
+	askAgain = 100 * time.Millisecond
+	// A call to a process that is gone stays open until its connection ends.
+	firstTry = 2 * time.Second
+)
+
+// Fence returns nil once every node enforces the rules and the removals that were acknowledged
+// before the call. A node either says so, or its incarnation ends, after which it delivers and
+// sends nothing. Otherwise Fence waits until ctx ends, and the error names the nodes.
+func (g *Guard) Fence(ctx context.Context, scope *Scope) error {
+	if err := g.cfg.Prove(ctx); err != nil {
+		return err
+	}
+	// An incarnation that begins later has the rules, and asks the store after the removal.
+	q := &FenceRequest{Index: g.cfg.Table.Applied(), Scope: scope}
+	nodes := g.cfg.Table.Nodes()
+	errs := make([]error, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		if node.State != raftfsm.Down {
+			wg.Go(func() { errs[i] = g.fenceNode(ctx, node, q) })
+		}
+	}
+	wg.Wait()
+	var silent []string
+	for i, err := range errs {
+		if err != nil {
+			silent = append(silent, fmt.Sprintf("node %s: %v", nodes[i].Name, err))
+		}
+	}
+	if len(silent) > 0 {
+		return errors.New(strings.Join(silent, "; "))
+	}
+	return nil
+}
+
+var errEnded = errors.New("the incarnation has ended")
+
+func (g *Guard) fenceNode(ctx context.Context, node raftfsm.Node, q *FenceRequest) error {
+	ctx, end := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer end(nil)
+	watching.Go(func() {
+		if g.cfg.Table.WaitIncarnationEnd(ctx, node.ID, node.Incarnation) == nil {
+			end(errEnded)
+		}
+	})
+	for wait := firstTry; ; wait = min(2*wait, time.Minute) {
+		try, cancel := context.WithTimeout(ctx, wait)
+		err := g.cfg.Ask(try, node.ID, q)
+		cancel()
+		if err != nil && clock.Sleep(ctx, askAgain) {
+			continue
+		}
+		if errors.Is(context.Cause(ctx), errEnded) {
+			return nil
+		}
+		return err
+	}
+}
+
+// HandleFence answers a FenceRequest.
+func (g *Guard) HandleFence(ctx context.Context, _ wire.NodeID, q *FenceRequest) (*struct{}, error) {
+	err := error(errEnding)
+	g.tasks.Run(func() { err = g.fenceHere(ctx, q) }) // the store must not close meanwhile
+	return &struct{}{}, err
+}
+
+var errEnding = wire.Errorf(wire.Unavailable, "this node is about to end")
+
+func (g *Guard) fenceHere(ctx context.Context, q *FenceRequest) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(g.ctx, cancel)()
+	if err := g.cfg.Table.WaitApplied(ctx, q.Index); err != nil {
+		return err
+	}
+	if q.Scope != nil {
+		if err := g.enforce(ctx, *q.Scope); err != nil {
+			return err
+		}
+	}
+	return g.cfg.Host.Flush(ctx)
+}
+
+// enforce takes the excluded users of a scope out of their groups on this node.
+func (g *Guard) enforce(ctx context.Context, scope Scope) error {
+	g.mu.Lock()
+	g.proofs.revoke(scope)
+	g.mu.Unlock()
+	groups := []wire.Topic{scope.topic()}
+	switch {
+	case scope.User != "":
+		why := wire.Errorf(wire.Left, "the user is no longer a member of this group")
+		g.cfg.Host.Expel(scope.topic(), map[string]bool{scope.User: true}, why)
+		return nil
+	case scope.Group == "":
+		groups = g.cfg.Host.Groups()
+	}
+	var seats []Seat
+	seen := map[wire.Topic]bool{}
+	for _, group := range groups {
+		if !seen[group] && scope.Covers(group) && g.Private(group) {
+			seen[group] = true
+			seats = append(seats, g.seatsIn(group)...)
+		}
+	}
+	return g.expelOutsiders(ctx, seats)
+}
+
+func (g *Guard) seatsIn(group wire.Topic) (seats []Seat) {
+	seen := map[string]bool{}
+	for _, user := range g.cfg.Host.Users(group) {
+		if !seen[user] {
+			seen[user] = true
+			seats = append(seats, Seat{group, user})
+		}
+	}
+	return seats
+}
+
+// asksAtOnce bounds the questions of one fence. They share their proofs that the store is current.
+const asksAtOnce = 48
+
+// expelOutsiders asks the store about each seat. It expels those it has found also after an error.
+func (g *Guard) expelOutsiders(ctx context.Context, seats []Seat) error {
+	outside := make([]bool, len(seats))
+	asking, ctx := errgroup.WithContext(ctx)
+	asking.SetLimit(asksAtOnce)
+	for i, s := range seats {
+		asking.Go(func() error {
+			if err := context.Cause(ctx); err != nil {
+				return err
+			}
+			member, err := g.cfg.IsMember(ctx, s)
+			outside[i] = err == nil && !member
+			return err
+		})
+	}
+	err := asking.Wait()
+	outsiders := map[wire.Topic]map[string]bool{}
+	for i, s := range seats {
+		if !outside[i] {
+			continue
+		}
+		if outsiders[s.Group] == nil {
+			outsiders[s.Group] = map[string]bool{}
+		}
+		outsiders[s.Group][s.User] = true
+	}
+	for group, users := range outsiders {
+		g.cfg.Host.Expel(group, users, notMember(group))
+	}
+	return err
+}
+
+// catchUpAfter leaves the work to the fence of the call that changed the rule, if that comes.
+const catchUpAfter = 2 * time.Second
+
+// Run enforces each change of access until the context of New ends. So the change takes effect
+// also if the call that made it has failed. events has raftfsm.GroupAccessChanged, and Run closes
+// it. Run waits for the removals in progress.
+func (g *Guard) Run(events *raftfsm.Subscription) {
+	defer g.tasks.Wait()
+	defer events.Close()
+	ctx := g.ctx
+	pending := map[Scope]bool{}
+	var due <-chan time.Time
+	for {
+		select {
+		case e := <-events.C:
+			scope := Scope{Tenant: e.Topic.Tenant, Group: e.Topic.Name}
+			if e.Kind == raftfsm.Resync {
+				scope = Scope{Tenant: raftfsm.AllTenants}
+			}
+			pending[scope] = true
+		case <-due:
+			due = nil
+			for scope := range pending {
+				if g.enforce(ctx, scope) != nil {
+					break // the store does not answer
+				}
+				delete(pending, scope)
+			}
+		case <-ctx.Done():
+			return
+		}
+		if due == nil && len(pending) > 0 {
+			due = time.After(catchUpAfter)
+		}
+	}
+}

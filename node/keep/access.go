@@ -1,0 +1,77 @@
+package keep
+
+import (
+	"context"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/history"
+)
+
+// IsMember reports whether a user is a persistent member of a group. The answer reflects every op
+// that any node answered before the call.
+func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (bool, error) {
+	if !k.stores() { // the first member may have founded the store a moment ago
+		if err := k.cfg.Quorum.Refresh(ctx); err != nil {
+			return false, err
+		}
+	}
+	r, err := k.Read(ctx, history.Question{Tenant: group.Tenant, User: user, With: history.AddressOf(wire.ToGroup, group.Name)})
+	return len(r.Heads) > 0, err
+}
+
+// Exclude stops the sessions of a user from following a group. What they have read of the store so
+// far, and the changes that are on their way here, may still show the user as a member. So they
+// follow the group again only if a new read says so. Exclude does not block.
+func (k *Keeper) Exclude(group wire.Topic, user string) {
+	for _, r := range k.readersOf(wire.ClientID{Tenant: group.Tenant, ID: user}) {
+		r.mu.Lock()
+		r.exclusions++
+		if r.groups.Lasting(group) {
+			r.groups.Unfollow(group)
+		}
+		r.askAgainLocked()
+		r.mu.Unlock()
+	}
+}
+
+// Flush returns once the ops that this node has taken so far are answered.
+func (k *Keeper) Flush(ctx context.Context) error {
+	k.line.mu.Lock()
+	idle := len(k.line.open) == 0
+	k.line.mu.Unlock()
+	if idle {
+		return nil
+	}
+	_, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Pushed}) // it changes nothing
+	return err
+}
+
+// exclusionsSoFar is for a read to note before it asks the store.
+func (r *Reader) exclusionsSoFar() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.exclusions
+}
+
+// followReply makes the session follow the groups of a reply, and returns true if that changed
+// anything. It also returns true, and follows nothing, if there was an exclusion since the question.
+func (r *Reader) followReply(reply *history.Reply, exclusions int) (news bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.exclusions != exclusions || r.followOnly(reply.Members)
+}
+
+// withheld reports whether a change of a reply is a message of a private group that the user has
+// left. A device does not get those any more, even if it missed them while the user was a member.
+func (r *Reader) withheld(reply *history.Reply, c *history.Change) bool {
+	return c.Kind == history.Send && c.To.Kind == wire.ToGroup &&
+		r.k.cfg.Table.GroupRules().Private(c.Tenant, c.To.Name) && !slices.Contains(reply.Members, c.To.Name)
+}
+
+// joinsPrivateGroup reports whether a client makes itself a member of a private group. Its node
+// refuses that, but the op may have waited on a node that was cut off when the group became private.
+// The ops of back ends have no Sender.
+func (k *Keeper) joinsPrivateGroup(op *history.Op) bool {
+	return op.Kind == history.Join && op.Sender != 0 && k.cfg.Table.GroupRules().Private(op.Tenant, op.To.Name)
+}

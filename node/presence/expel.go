@@ -1,0 +1,44 @@
+package presence
+
+import (
+	"maps"
+	"slices"
+
+	"imroute/mesh/wire"
+)
+
+// WatchedGroups returns the groups that holders here watch, in no order.
+func (p *Presence) WatchedGroups() []wire.Topic {
+	p.rooms.mu.Lock()
+	defer p.rooms.mu.Unlock()
+	return slices.Collect(maps.Keys(p.rooms.by))
+}
+
+// Watchers returns the user of each holder here that watches a group.
+func (p *Presence) Watchers(group wire.Topic) (users []string) {
+	p.rooms.mu.Lock()
+	defer p.rooms.mu.Unlock()
+	if r := p.rooms.by[group]; r != nil {
+		for w := range r.watchers {
+			users = append(users, w.holder.Client().User())
+		}
+	}
+	return users
+}
+
+// Expel ends the watches that some users have of a group. Their holders get an empty list with the
+// reason, if they have room.
+func (p *Presence) Expel(group wire.Topic, users map[string]bool, text string) {
+	p.rooms.mu.Lock()
+	defer p.rooms.mu.Unlock()
+	r := p.rooms.by[group]
+	if r == nil {
+		return
+	}
+	for w := range r.watchers {
+		if users[w.holder.Client().User()] {
+			p.leaveLocked(w, group)
+			w.holder.Presence(&wire.Frame{Type: wire.TypeMembers, To: group.Name, Seq: 1, Code: wire.Forbidden, Text: text})
+		}
+	}
+}
