@@ -49,6 +49,8 @@ var elsewhere = map[string]string{
 	"members that a watcher of a group sees":               "node/presence TestVeryLargeGroup",
 	"conversations in a page of the list":                  "node/web TestListLimit",
 	"sessions of a node":                                   "node/gateway TestMaxSessions",
+	"users that a user blocks":                             "node TestFullBlockListSurvivesRestartAndRestore",
+	"blocks of all users together":                         "raftfsm TestLimitsOfBlocks",
 	"frames of a session that wait for a [hook](hooks.md)": "node/internal/hook TestQueueLimits",
 	"calls of a hook at once":                              "node/internal/hook TestFunctionMisbehaves",
 	"bytes of the answer to a message or join hook":        "node/internal/hook TestAnswers",
