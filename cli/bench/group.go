@@ -19,7 +19,7 @@ type groupCommand struct {
 	runOptions
 	members, size, window int
 	rate                  float64
-	keep                  bool
+	keep, private         bool
 }
 
 const (
@@ -38,8 +38,8 @@ output is that of "bench send", with the members under PAIRS. All counts, rates 
 delivery: one message to 1,000 members counts 1,000 times.
 
 The sender stays at most --window messages ahead of the slowest member. With --keep, the members join
-permanently and each message is stored before it is delivered. A cluster at --addr retains that group
-and its messages.`,
+permanently and each message is stored before it is delivered. With --private, the admin API adds them
+to a group for members only. In both cases a cluster at --addr retains the group.`,
 		Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.validate(); err != nil { // before a cluster is started for nothing
@@ -56,6 +56,7 @@ and its messages.`,
 	f.IntVar(&o.window, "window", 0, "messages in flight (default: 32768 shared among the members and at least 32, fewer for large messages)")
 	f.Float64Var(&o.rate, "rate", 0, "messages per second to the group (0: as fast as possible)")
 	f.BoolVar(&o.keep, "keep", false, "store the messages")
+	f.BoolVar(&o.private, "private", false, "use a group for members only; with --addr, the admin API is that of the current context")
 	return c
 }
 
@@ -79,7 +80,7 @@ func (o *groupCommand) load() SendOptions {
 	return load
 }
 
-func (o *groupCommand) run(ctx context.Context, t Target, _ *dev.Cluster) (Result, error) {
+func (o *groupCommand) run(ctx context.Context, t Target, own *dev.Cluster) (Result, error) {
 	r := Result{Name: "imroute-group", Pairs: o.members, Size: o.size, Cluster: t.Cluster}
 	ack := wire.AckNone
 	var opts []client.SendOption
@@ -91,6 +92,11 @@ func (o *groupCommand) run(ctx context.Context, t Target, _ *dev.Cluster) (Resul
 	defer sender.close()
 	t.Phase("joining")
 	group := members.prefix
+	if o.private {
+		if err := o.makePrivate(ctx, own, group, members, sender); err != nil {
+			return r, err
+		}
+	}
 	if err := o.connect(ctx, t, m, members, sender); err != nil {
 		return r, err
 	}
