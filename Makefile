@@ -23,7 +23,7 @@ test: ## every package and the main stories; needs only Go
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156). Tests of
 # real processes mostly wait, so both runs share the time.
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model ./node/internal/upgradetest)
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
 # A node gives its clients some seconds to move. Beside the other tests they may not get the processor.
 ALONE = TestRollingRestartBehindProxy
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
@@ -65,7 +65,8 @@ $(JS_TOOLS): testdata/jslint/package-lock.json
 
 lint-js: $(JS_TOOLS) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then echo "skipped: ESLint and tsc, because npm is not installed"; else set -x; \
-		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web && $(JS_TOOLS)/.bin/tsc --project testdata/jslint; fi
+		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web testdata/examples && \
+		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json; fi
 
 sdk: ## join node/web/sdk into node/web/imroute.js
 	$(GO) run ./node/internal/bundle
