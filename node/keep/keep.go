@@ -241,7 +241,7 @@ func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, 
 		return history.Reply{}, wire.Errorf(wire.Unavailable, "no node writes to the stored conversations at the moment")
 	}
 	var r history.Reply
-	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallHistory, &askRequest{q, known}, &r)
+	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallHistory, &askRequest{Question: q, Known: known}, &r)
 	for told := k.told.Load(); told < uint64(r.At) && !k.told.CompareAndSwap(told, uint64(r.At)); {
 		told = k.told.Load()
 	}
@@ -252,9 +252,14 @@ func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, 
 type askRequest struct {
 	Question history.Question `cbor:"1,keyasint"`
 	Known    history.At       `cbor:"2,keyasint,omitempty"`
+	// When replaces the question: see positionAt. It needs raftfsm.RevisionFeatureLevel.
+	When time.Duration `cbor:"9,keyasint,omitempty"`
 }
 
 func (k *Keeper) handleAsk(ctx context.Context, _ wire.NodeID, q *askRequest) (*history.Reply, error) {
+	if q.When != 0 {
+		return &history.Reply{At: k.writer.storedAt(q.When)}, nil
+	}
 	c := k.copy.Load()
 	if c == nil {
 		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")

@@ -19,8 +19,9 @@ import (
 type wants struct {
 	news chan struct{} // of the line; gets a token when something must be sent
 
-	mu     sync.Mutex
-	needed map[interest]need
+	mu         sync.Mutex
+	needed     map[interest]need
+	connection uint64 // rises with each restart
 
 	// The following fields belong to the present connection.
 	selective bool          // the writer is told of the interests; before, it sends everything
@@ -117,6 +118,7 @@ func (w *wants) restart(at history.At) {
 	defer w.mu.Unlock()
 	w.selective, w.unsent, w.open = false, nil, nil
 	w.limit, w.seen, w.stamp = never, at, 0
+	w.connection++
 }
 
 // selectOnly names all interests to the writer, which then sends no other changes. It may be
