@@ -17,7 +17,7 @@ import (
 	"imroute/testdata/seed"
 )
 
-// TestLargeCluster starts many nodes at once in virtual time, with the timings of an ordinary node.
+// TestLargeCluster starts many nodes in virtual time, with the timings of an ordinary node.
 // It kills the leader, which also writes the stored conversations unless they have a leader of their
 // own; then that one is killed next. Clients must be served again within the promised time, no other
 // node may lose its incarnation, and all checkers must agree. The log has the figures for the manual.
@@ -68,7 +68,11 @@ func TestLargeCluster(t *testing.T) {
 // maxSimNodes is how many hosts simAddr has addresses for.
 const maxSimNodes = 250
 
-// beginLarge founds the cluster, and lets all other nodes join in the same moment.
+// joinsAtOnce is the size of a wave of new nodes. A member admits only a few joins at a time, and the
+// others pause before they try again, which would outlast the deadline of simNode.start.
+const joinsAtOnce = 8
+
+// beginLarge founds the cluster, and lets all other nodes join.
 func (s *simulation) beginLarge() {
 	first := s.nodes[0]
 	if err := first.start(func(c *node.Config) { c.Bootstrap = true }); err != nil {
@@ -79,17 +83,20 @@ func (s *simulation) beginLarge() {
 	if err != nil {
 		s.t.Fatal("token:", err)
 	}
-	var joining sync.WaitGroup
-	for _, n := range s.nodes[1:] {
-		joining.Go(func() {
-			if err := n.start(func(c *node.Config) { c.Token, c.Join = token.Token, []string{first.addr(7900)} }); err != nil {
-				s.t.Error(err)
-			}
-		})
-	}
-	joining.Wait()
-	if s.t.Failed() {
-		s.t.FailNow()
+	join := func(c *node.Config) { c.Token, c.Join = token.Token, []string{first.addr(7900)} }
+	for wave := range slices.Chunk(s.nodes[1:], joinsAtOnce) {
+		var joining sync.WaitGroup
+		for _, n := range wave {
+			joining.Go(func() {
+				if err := n.start(join); err != nil {
+					s.t.Error(err)
+				}
+			})
+		}
+		joining.Wait()
+		if s.t.Failed() {
+			s.t.FailNow()
+		}
 	}
 	for _, n := range s.nodes {
 		n.awaitReady()
