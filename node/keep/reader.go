@@ -55,7 +55,7 @@ type Reader struct {
 	groups Groups
 	busy   atomic.Bool   // a sync, list or fetch is in progress
 	turn   chan struct{} // held by the goroutine that catches up; capacity 1
-	began  history.At    // the node's position at the login, or at the session's first read
+	began  moment        // the login, or the session's first read
 	synced atomic.Bool   // the client used sync, and not only fetch
 
 	// Owned by the goroutine that has the turn.
@@ -95,7 +95,7 @@ func (k *Keeper) reader(s Session, groups Groups) *Reader {
 			return r
 		}
 	}
-	r := &Reader{k: k, s: s, groups: groups, turn: make(chan struct{}, 1), began: history.At(k.position.Load())}
+	r := &Reader{k: k, s: s, groups: groups, turn: make(chan struct{}, 1), began: k.now()}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
 	k.line.wants.add(changesOf(user))
 	return r
@@ -268,7 +268,7 @@ func (r *Reader) sync(f *wire.Frame) {
 	r.turn <- struct{}{}
 	defer func() { <-r.turn }()
 	if f.FromNow != 0 && f.At == 0 {
-		f.At = uint64(r.began)
+		f.At = uint64(r.k.positionAt(r.began))
 	}
 	r.mu.Lock()
 	r.at, r.behind, r.later, r.size, r.missed = history.At(f.At), true, nil, 0, true
