@@ -226,7 +226,7 @@ func TestBackEnds(t *testing.T) {
 	id := wire.MessageID{Instance: 77, Counter: 5}
 	for _, n := range []*Node{n1, n2, n3} {
 		m := server.Message{From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("once"), Ack: wire.AckOwner, Timeout: patience, ID: id}
-		if r, err := n.ops.Send(c.ctx, m); err != nil || r.Code != wire.Delivered {
+		if r, err := n.ops.Send(c.ctx, m); err != nil || r.Code != wire.Delivered || r.ID != id.String() {
 			t.Errorf("%s: %+v %v", n.Name(), r, err)
 		}
 	}

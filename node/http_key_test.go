@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 )
 
 // TestHTTPKeyAndID: a key names one message, and each result has the id that recipients see.
+// A caller's own id comes back beside it.
 func TestHTTPKeyAndID(t *testing.T) {
 	c := newCluster(t)
 	n := c.found("n1", keepLease)
@@ -36,8 +38,8 @@ func TestHTTPKeyAndID(t *testing.T) {
 		{To: "bob", Key: "order-1", From: "shop"},
 	} {
 		r := send(q, fmt.Sprint(i))
-		if m := bob.hears(fmt.Sprint(i)); m.ID.String() != r.ID {
-			t.Errorf("%+v: the result has id %s, and the message %s", q, r.ID, m.ID)
+		if m := bob.hears(fmt.Sprint(i)); m.ID.String() != r.SeenID || r.ID != cmp.Or(q.ID, r.SeenID) {
+			t.Errorf("%+v: the result is %+v, and the message has id %s", q, r, m.ID)
 		}
 		if q.Key == "" {
 			continue

@@ -214,8 +214,9 @@ func (c *Client) Bans(ctx context.Context, tenant *string) ([]Ban, error) {
 // a second attempt at another node delivers nothing twice. If the context has no deadline, Send
 // adds one after the message's own time-out.
 func (c *Client) Send(ctx context.Context, m SendRequest) (SendResult, error) {
-	if m.Key == "" {
-		nameMessage(&m.ID)
+	unnamed := m.Key == "" && m.ID == ""
+	if unnamed {
+		m.ID = newMessageID()
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		wait := DefaultSendTimeout
@@ -226,20 +227,27 @@ func (c *Client) Send(ctx context.Context, m SendRequest) (SendResult, error) {
 		ctx, cancel = context.WithTimeout(ctx, wait*time.Duration(len(c.bases))+5*time.Second)
 		defer cancel()
 	}
-	return post[SendResult](ctx, c, "/v1/messages", m)
+	r, err := post[SendResult](ctx, c, "/v1/messages", m)
+	if unnamed {
+		r = r.WithSeenID()
+	}
+	return r, err
 }
 
 // SendMany sends one message to several clients and waits for every outcome.
 func (c *Client) SendMany(ctx context.Context, m SendManyRequest) (SendManyResult, error) {
-	nameMessage(&m.ID)
-	return post[SendManyResult](ctx, c, "/v1/messages/many", m)
+	unnamed := m.ID == ""
+	if unnamed {
+		m.ID = newMessageID()
+	}
+	r, err := post[SendManyResult](ctx, c, "/v1/messages/many", m)
+	if unnamed {
+		r = r.WithSeenID()
+	}
+	return r, err
 }
 
-func nameMessage(id *string) {
-	if *id == "" {
-		*id = wire.MessageID{Instance: wire.NewID(), Counter: 1}.String()
-	}
-}
+func newMessageID() string { return wire.MessageID{Instance: wire.NewID(), Counter: 1}.String() }
 
 // Presence asks whether a client is online.
 func (c *Client) Presence(ctx context.Context, client wire.ClientID) (Presence, error) {

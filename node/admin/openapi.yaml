@@ -1947,7 +1947,7 @@ components:
           minimum: 0
           type: integer
         id:
-          description: The id that recipients see. After a result that invites a retry, such as timeout, a message without "key" has the id to repeat it with instead.
+          description: The id that recipients see. A request with an "id" gets that id back instead. If the result invites a retry, a request with neither "id" nor "key" gets an id to repeat it with.
           type: string
         missed:
           description: 'of a message to many: recipients not reached'
@@ -1967,6 +1967,9 @@ components:
           description: duration in microseconds
           minimum: 0
           type: integer
+        seen_id:
+          description: always the id that recipients see
+          type: string
         seq:
           description: 'of a stored message: its number in the conversation'
           pattern: ^[0-9]+$

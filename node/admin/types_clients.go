@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -65,10 +67,11 @@ type SendResult struct {
 	Owner  string    `json:"owner"`  // name of the recipient's node, if a single node answered
 	Count  uint32    `json:"count"`  // of a message to many: recipients reached
 	RTTUS  uint32    `json:"rtt_us"` // duration in microseconds
-	// The id that recipients see. After a result that invites a retry, such as timeout, a message
-	// without "key" has the id to repeat it with instead.
+	// The id that recipients see. A request with an "id" gets that id back instead. If the result
+	// invites a retry, a request with neither "id" nor "key" gets an id to repeat it with.
 	ID        string   `json:"id"`
-	Missed    uint32   `json:"missed"` // of a message to many: recipients not reached
+	SeenID    string   `json:"seen_id,omitempty"` // always the id that recipients see
+	Missed    uint32   `json:"missed"`            // of a message to many: recipients not reached
 	MissedIDs []string `json:"missed_ids,omitempty"`
 	Text      string   `json:"text,omitempty"` // why the message was refused
 	// of a stored message: its number in the conversation
@@ -94,6 +97,28 @@ type SendManyResult struct {
 	ID        string       `json:"id"`
 	Delivered uint32       `json:"delivered"` // recipients with that result
 	Results   []SendResult `json:"results"`
+}
+
+// WithSeenID returns the result for a caller who gave the message no id: ID is SeenID, unless the
+// caller needs ID for a retry. Client and server call it.
+func (r SendResult) WithSeenID() SendResult {
+	if r.SeenID != "" && r.Code.Class() == wire.Final {
+		r.ID = r.SeenID
+	}
+	return r
+}
+
+// WithSeenID does the same as SendResult.WithSeenID, unless one of the results invites a retry.
+func (r SendManyResult) WithSeenID() SendManyResult {
+	if slices.ContainsFunc(r.Results, func(one SendResult) bool { return one.Code.Class() != wire.Final }) {
+		return r
+	}
+	r.Results = slices.Clone(r.Results)
+	for i, one := range r.Results {
+		r.Results[i] = one.WithSeenID()
+		r.ID = cmp.Or(one.SeenID, r.ID)
+	}
+	return r
 }
 
 // KickRequest has the text for a kicked client.

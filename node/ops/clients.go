@@ -88,11 +88,8 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	if m.Keep && (out.Code == wire.BadRequest || out.Code == wire.Refused) {
 		return admin.SendResult{}, wire.Errorf(out.Code, "%s", out.Text)
 	}
-	if out.Code.Class() != wire.Final && !m.Keyed {
-		id = m.ID // callers repeat the message with the id of its result
-	}
 	return admin.SendResult{
-		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: id.String(),
+		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: m.ID.String(), SeenID: id.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
 		RTTUS: uint32(time.Since(started).Microseconds()),
 	}, nil

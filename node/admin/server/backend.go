@@ -189,7 +189,6 @@ type Message struct {
 	Ack     wire.AckMode
 	Timeout time.Duration  // more than 0, at most admin.MaxSendTimeout
 	ID      wire.MessageID // never zero: the server makes one if the caller gave none
-	Keyed   bool           // ID comes from the caller's key
 	Keep    bool           // store the message
 	Refs    []wire.Ref     // stored messages that it passes on
 	Trace   string         // the caller's trace context, a W3C traceparent; empty: none

@@ -165,10 +165,17 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
 	defer cancel()
 	res, err := r.s.cfg.Backend.Send(ctx, m)
-	if err == nil {
-		r.note("outcome", res.Result)
+	if err != nil {
+		return nil, err
 	}
-	return res, err
+	r.note("outcome", res.Result)
+	switch {
+	case q.Key != "":
+		res.ID = cmp.Or(res.SeenID, res.ID)
+	case q.ID == "":
+		res = res.WithSeenID()
+	}
+	return res, nil
 }
 
 // sendWorkers is the number of recipients of one call that are served at the same time.
@@ -201,15 +208,13 @@ func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 		})
 	}
 	wg.Wait()
-	repeatable := false // the caller then needs the id that it may send again
 	for _, one := range out.Results {
 		if one.Code == wire.Delivered {
 			out.Delivered++
 		}
-		repeatable = repeatable || one.ID == out.ID
 	}
-	if !repeatable {
-		out.ID = out.Results[0].ID
+	if q.ID == "" {
+		out = out.WithSeenID()
 	}
 	r.note("delivered", out.Delivered)
 	return out, nil

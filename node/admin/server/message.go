@@ -41,8 +41,8 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 			return m, err
 		}
 	}
-	m.From, m.Keyed = q.From, q.Key != ""
-	m.Keep = q.Keep || m.Keyed
+	m.From = q.From
+	m.Keep = q.Keep || q.Key != ""
 	for _, ref := range q.Refs {
 		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them
 			return m, refused
@@ -68,7 +68,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 	if m.Timeout > admin.MaxSendTimeout {
 		return m, badRequest("field %q is %d: at most %d", "timeout_ms", q.TimeoutMS, admin.MaxSendTimeout.Milliseconds())
 	}
-	if m.Keyed {
+	if q.Key != "" {
 		if q.ID != "" {
 			return m, badRequest(`fields "key" and "id" are both given`).WithHint("give one of them")
 		}
