@@ -66,7 +66,7 @@ func mutations() []mutation {
 		},
 		{
 			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group", standIn: [2]string{"./node", "TestRemovalFromOpenGroup|TestPrivateGroup"},
-			why: "only the simulation has private groups",
+			why: "the workloads of real processes have no private groups",
 		},
 		{
 			name: "line-overtakes", rule: "no message overtakes an earlier one that failed", standIn: [2]string{"./node/keep", "TestNoOvertaking"},

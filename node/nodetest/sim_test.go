@@ -145,6 +145,7 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			}
 			s.begin()
 			w := s.c.Load(t, LoadOptions{Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true})
+			rooms := usePrivateRooms(w)
 			s.torment(length)
 			s.note("faults are over")
 			s.awaitWhole()
@@ -152,6 +153,7 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			s.agree()
 			lost, _ = w.readBack(t)
 			w.stop()
+			lost = append(lost, rooms.judge(t)...)
 			var err error
 			if e, err = s.evidence(); err != nil {
 				t.Error(err)
