@@ -119,7 +119,6 @@ tools: tools-conda tools-python ## install the programs that the long tests use,
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
 	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
 	@$(MAKE) --no-print-directory $(JS_TOOLS)
-	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
 	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
 	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
 	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
