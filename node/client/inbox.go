@@ -2,6 +2,7 @@ package client
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 	"imroute/node/work"
@@ -10,16 +11,18 @@ import (
 // messageCost is counted for each buffered message on top of its payload.
 const messageCost = 128
 
+func (m *Message) cost() int64 { return int64(len(m.Payload)) + messageCost }
+
 // inbox holds the messages that the application has not taken yet. It passes them on in blocks, so
 // that messages are rarely copied and an empty inbox needs no memory.
 type inbox struct {
-	limit int           // bytes
+	limit int64         // bytes
 	ready chan struct{} // capacity 1: there may be messages
 	room  chan struct{} // capacity 1: there may be room again
+	bytes atomic.Int64  // of the messages that the application has not taken
 
 	mu          sync.Mutex
 	first, last *block // no block is empty
-	bytes       int
 	ended       bool   // no more messages come
 	at          uint64 // the last stored message
 	void        uint64 // the position at the last reset that kept it
@@ -36,7 +39,7 @@ type block struct {
 var blocks = sync.Pool{New: func() any { return new(block) }}
 
 func newInbox(limit int) *inbox {
-	return &inbox{limit: limit, seen: newDedupe(), ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}
+	return &inbox{limit: int64(limit), seen: newDedupe(), ready: make(chan struct{}, 1), room: make(chan struct{}, 1)}
 }
 
 // admit reports whether a message is new, and otherwise whether it was acknowledged.
@@ -92,8 +95,7 @@ func (q *inbox) put(m *Message) (room bool) {
 	}
 	b.m[b.to] = *m
 	b.to++
-	q.bytes += len(m.Payload) + messageCost
-	room = q.bytes < q.limit
+	room = q.bytes.Add(m.cost()) < q.limit
 	q.mu.Unlock()
 	if empty {
 		work.Wake(q.ready) // a taker that leaves messages signals the next one
@@ -103,13 +105,7 @@ func (q *inbox) put(m *Message) (room bool) {
 
 // wait returns once there is room or stop is closed.
 func (q *inbox) wait(stop <-chan struct{}) {
-	for {
-		q.mu.Lock()
-		ok := q.bytes < q.limit
-		q.mu.Unlock()
-		if ok {
-			return
-		}
+	for q.bytes.Load() >= q.limit {
 		select {
 		case <-q.room:
 		case <-stop:
@@ -124,23 +120,18 @@ func (q *inbox) take(done <-chan struct{}) (m Message, ok bool) {
 	if !q.lockWhenReady(done) {
 		return m, false
 	}
-	full := q.bytes >= q.limit
 	if b := q.first; b != nil {
 		m, ok = b.m[b.from], true
 		b.m[b.from] = Message{}
-		q.bytes -= len(m.Payload) + messageCost
+		q.taken(&m)
 		if b.from++; b.from == b.to {
 			q.unlinkFirstLocked()
 			b.next, b.from, b.to = nil, 0, 0
 			blocks.Put(b)
 		}
 	}
-	full = full && q.bytes < q.limit
 	more := q.first != nil || q.ended
 	q.mu.Unlock()
-	if full {
-		work.Wake(q.room)
-	}
 	if more {
 		work.Wake(q.ready) // for the next taker
 	}
@@ -148,24 +139,21 @@ func (q *inbox) take(done <-chan struct{}) (m Message, ok bool) {
 }
 
 // each calls handle for every message, in order, until the inbox has ended and is empty or done is
-// closed. It takes a block at a time, which spares most messages the lock. Their bytes count until
-// the whole block is handled.
+// closed. It takes a block at a time, which spares most messages the lock.
 func (q *inbox) each(done <-chan struct{}, handle func(*Message)) {
 	for b := q.takeBlock(done); b != nil; b = q.takeBlock(done) {
-		bytes := 0
 		for i := b.from; i < b.to; i++ {
 			select {
 			case <-done:
 				return
 			default:
 			}
-			bytes += len(b.m[i].Payload) + messageCost
+			q.taken(&b.m[i]) // first: handle may wait for a result, which a full inbox would hold up
 			handle(&b.m[i])
+			b.m[i] = Message{}
 		}
-		clear(b.m[b.from:b.to])
 		b.next, b.from, b.to = nil, 0, 0
 		blocks.Put(b)
-		q.handled(bytes)
 	}
 }
 
@@ -183,13 +171,11 @@ func (q *inbox) takeBlock(done <-chan struct{}) *block {
 	return b
 }
 
-// handled gives the room of messages back.
-func (q *inbox) handled(bytes int) {
-	q.mu.Lock()
-	full := q.bytes >= q.limit
-	q.bytes -= bytes
-	q.mu.Unlock()
-	if full {
+// taken gives the room of a message back.
+func (q *inbox) taken(m *Message) {
+	cost := m.cost()
+	left := q.bytes.Add(-cost)
+	if left < q.limit && left+cost >= q.limit {
 		work.Wake(q.room)
 	}
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -74,8 +75,8 @@ func TestInboxTakers(t *testing.T) {
 			seen[id] = true
 		}
 	}
-	if len(seen) != messages || q.bytes != 0 || q.first != nil || q.last != nil {
-		t.Errorf("%d messages came, %d bytes are left", len(seen), q.bytes)
+	if len(seen) != messages || q.bytes.Load() != 0 || q.first != nil || q.last != nil {
+		t.Errorf("%d messages came, %d bytes are left", len(seen), q.bytes.Load())
 	}
 }
 
@@ -123,4 +124,23 @@ func TestInboxOneEach(t *testing.T) {
 	}
 	q.end() // ends the takers that are left without a message
 	wg.Wait()
+}
+
+// OnMessage may send and wait for the result. The session reads that only if there is room.
+func TestHandledMessageTakesNoRoom(t *testing.T) {
+	const limit = 1000
+	q := newInbox(limit)
+	q.put(&Message{})
+	if q.put(&Message{Payload: make([]byte, limit)}) {
+		t.Fatal("the inbox is not full")
+	}
+	q.end()
+	var held []int64
+	q.each(nil, func(*Message) { held = append(held, q.bytes.Load()) })
+	if want := []int64{limit + messageCost, 0}; !slices.Equal(held, want) {
+		t.Errorf("bytes in the inbox during each call: %v, want %v", held, want)
+	}
+	if len(q.room) == 0 {
+		t.Error("the session was not told of the room")
+	}
 }
