@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -90,6 +91,27 @@ func TestPingAfterSilence(t *testing.T) {
 	s.mu.Unlock()
 	reader := c.ws.CloseRead(t.Context())
 	if err := c.ws.Ping(reader); err != nil {
+		t.Error(err)
+	}
+}
+
+// A ping may arrive together with a frame whose answer starts a writer. That writer has set no
+// deadline yet.
+func TestPingBeforeWriterRuns(t *testing.T) {
+	r := newRig(t, nil)
+	c := r.dialWS()
+	s := r.login(c, "bob")
+	eventually(t, "the end of the writer", func() bool { return r.writers() == 0 })
+	s.mu.Lock()
+	s.writeBy = longAgo
+	s.conn.setWriteDeadline(longAgo)
+	s.writing = true // wakeLocked, without the goroutine
+	s.g.wg.Add(1)
+	s.mu.Unlock()
+	defer s.writeLoop()
+	ctx, cancel := context.WithTimeout(c.ws.CloseRead(t.Context()), patience)
+	defer cancel()
+	if err := c.ws.Ping(ctx); err != nil {
 		t.Error(err)
 	}
 }

@@ -70,6 +70,7 @@ type Session struct {
 	epoch       wire.Epoch
 	closing     bool
 	writing     bool // a writer goroutine exists; stays true once closing
+	sending     bool // the writer has set the deadline for a write, which has not ended
 	held        bool // a Held will start the writer
 	welcomed    bool // the writer has written welcome
 	parked      bool // deliver frames wait for the lease

@@ -65,10 +65,12 @@ func (s *Session) writeControl() {
 		return
 	}
 	c := s.ctl.take() // not nil: only this goroutine takes
+	s.sending = true
 	s.allowWriteLocked(left)
 	s.mu.Unlock()
 	_, err := s.conn.write(c)
 	s.mu.Lock()
+	s.sending = false
 	s.ctl.cost -= c.cost()
 	s.crowdedLocked()
 	s.mu.Unlock()
@@ -117,6 +119,7 @@ func (s *Session) writeDeliver() bool {
 		}
 	}
 	epoch := s.epoch
+	s.sending = true
 	s.allowWriteLocked(left) // under the lock, so that it cannot undo the interrupt of Close
 	s.mu.Unlock()
 	tell(notes)
@@ -153,6 +156,7 @@ func (s *Session) written(c *chunk, touched int, err error) {
 			notes = s.resolveLocked(it.p, owner, notes)
 		}
 	}
+	s.sending = false
 	s.dlv.cost -= c.cost()
 	s.giveBackLocked()
 	s.mu.Unlock()
@@ -209,7 +213,7 @@ func (s *Session) allowWriteLocked(left time.Duration) {
 func (s *Session) allowPong() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.closing && !s.writing { // a write in progress has a deadline, which pings must not extend
+	if !s.closing && !s.sending { // a write in progress has a deadline, which pings must not extend
 		s.allowWriteLocked(0)
 	}
 }
