@@ -79,6 +79,7 @@ func TestViolationsGet1002(t *testing.T) {
 		"nested message":     slices.Concat(frame(ws.OpText, false, "a"), frame(ws.OpText, true, "b")),
 		"half a status":      frame(ws.OpClose, true, "\x03"),
 		"status 1005":        frame(ws.OpClose, true, "\x03\xed"),
+		"reason not UTF-8":   frame(ws.OpClose, true, "\x03\xe8\xff"),
 		"status 5000":        frame(ws.OpClose, true, "\x13\x88"),
 	} {
 		messages, replies, err := serve(bytes.NewReader(stream), nil)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
 
 	"github.com/gobwas/ws"
 )
@@ -174,6 +175,8 @@ func (c *Conn) closed(payload []byte) error {
 		code = ws.StatusNoStatusRcvd
 	case !sendable(code):
 		return c.violated(fmt.Errorf("close frame with status %d", code))
+	case !utf8.ValidString(reason):
+		return c.violated(errors.New("close frame whose reason is not UTF-8"))
 	}
 	c.failed = &CloseError{Code: code, Reason: reason}
 	c.beforeReply()
