@@ -46,7 +46,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
 		"imroute/node/trace":    {"imroute/node/clock", "imroute/node/reload"},
-		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/cork", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
+		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
 		"imroute/node/client":   {"imroute/node/internal/wsconn", "imroute/node/internal/jsonframe", "imroute/node/recent", "imroute/node/work"},
 		"imroute/node/webhook":  {"imroute/node/admin", "imroute/node/auth", "imroute/node/work"},
 		"imroute/node/admin":    {"imroute/node/admin", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/proxy"},

@@ -28,7 +28,7 @@ func (b *addressBook) assign(ctx context.Context, cfg *Config) error {
 	if len(b.configured) > 0 && b.configured[0].webSocket() {
 		transport = "ws"
 	}
-	client := httpClient(cfg, cfg.DialContext)
+	client := httpClient(cfg)
 	var errs []error
 	for _, from := range cfg.AssignFrom {
 		base, _ := parseAssignFrom(from) // checked by validate

@@ -71,14 +71,14 @@ func handshake(under *heardConn, cfg *Config, a address) (transport, error) {
 	return &tcpTransport{raw: s.raw, conn: s.conn, frames: wire.NewFrameReader(s.from, maxReceive)}, nil
 }
 
-// httpClient returns an HTTP client without redirects, whose connections are opened by dial.
-func httpClient(cfg *Config, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *http.Client {
+// httpClient returns an HTTP client without redirects, whose connections cfg.DialContext opens.
+func httpClient(cfg *Config) *http.Client {
 	secure := cfg.TLS.Clone()
 	if secure != nil {
-		secure.NextProtos = nil // HTTP/1.1: HTTP/2 has no upgrade
+		secure.NextProtos = nil // this transport speaks only HTTP/1.1
 	}
 	return &http.Client{
-		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, TLSClientConfig: secure},
+		Transport:     &http.Transport{DialContext: cfg.DialContext, DisableKeepAlives: true, TLSClientConfig: secure},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

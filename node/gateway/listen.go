@@ -118,7 +118,7 @@ func (l *pacedListener) Accept() (net.Conn, error) {
 	return l.Listener.Accept()
 }
 
-// wsListener accepts connections that can be corked, with TLS inside.
+// wsListener accepts connections for the HTTP server, with TLS inside.
 type wsListener struct{ pacedListener }
 
 func (l *wsListener) Accept() (net.Conn, error) {
