@@ -127,7 +127,11 @@ func (l leaver) Ended(id uint64, o wire.Outcome) {
 	}
 	scope := &access.Scope{Tenant: l.group.Tenant, Group: l.group.Name, User: l.Client().User()}
 	fence := func(ctx context.Context) error { return l.n.access.Fence(ctx, scope) }
-	l.n.access.Start(fence, func(err error) {
+	start := l.n.access.Start
+	if o.At == 0 { // the store has named no change
+		start = l.n.access.Repeat
+	}
+	start(fence, func(err error) {
 		if err != nil {
 			o = wire.Outcome{Code: wire.Timeout, Text: "other devices of the user may still be in the group: leave again"}
 		}

@@ -59,6 +59,7 @@ type Guard struct {
 
 	tasks    work.Group
 	removals chan struct{} // one for each that is in progress
+	repeats  chan struct{} // likewise
 
 	// mu is held for reading from a decision until the session has entered. So a fence that has
 	// taken it for writing finds every session that was admitted by what the fence revokes.
@@ -68,7 +69,7 @@ type Guard struct {
 
 // New returns a Guard whose work ends with ctx. Its Run must run too.
 func New(ctx context.Context, cfg Config) *Guard {
-	return &Guard{cfg: cfg, ctx: ctx, removals: make(chan struct{}, maxRemovals)}
+	return &Guard{cfg: cfg, ctx: ctx, removals: make(chan struct{}, maxRemovals), repeats: make(chan struct{}, maxRepeats)}
 }
 
 // Private reports whether only persistent members have access to a group.

@@ -10,6 +10,7 @@ import (
 // Limits of the removals in progress on a node.
 const (
 	maxRemovals = 4096
+	maxRepeats  = 256
 	removalWait = 30 * time.Second // longer than a lease and an election
 )
 
@@ -17,8 +18,18 @@ const (
 // also if nobody waits for it any more: nothing else takes out the sessions that do not use sync.
 // Start does not block.
 func (g *Guard) Start(removal func(context.Context) error, done func(error)) {
+	g.start(g.removals, removal, done)
+}
+
+// Repeat is Start for a client's leave that may have ended no membership. Any client can send any
+// number of those, so they have a limit of their own, and never keep a removal from its fence.
+func (g *Guard) Repeat(removal func(context.Context) error, done func(error)) {
+	g.start(g.repeats, removal, done)
+}
+
+func (g *Guard) start(slots chan struct{}, removal func(context.Context) error, done func(error)) {
 	select {
-	case g.removals <- struct{}{}:
+	case slots <- struct{}{}:
 	default:
 		done(wire.Errorf(wire.Overloaded, "too many removals from groups are in progress on this node"))
 		return
@@ -27,11 +38,11 @@ func (g *Guard) Start(removal func(context.Context) error, done func(error)) {
 		ctx, cancel := context.WithTimeout(g.ctx, removalWait)
 		defer cancel()
 		err := removal(ctx)
-		<-g.removals
+		<-slots
 		done(err)
 	})
 	if !started {
-		<-g.removals
+		<-slots
 		done(errEnding)
 	}
 }
