@@ -1,13 +1,17 @@
 package node
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/client"
 	"imroute/node/internal/access"
+	"imroute/node/webhook"
 )
 
 // holdFences makes the fences of a node wait until release is called.
@@ -66,4 +70,33 @@ func TestLeavesOfAnOutsiderStopNoRemoval(t *testing.T) {
 	c.must(<-results, <-results)
 	c.lockedOut(ann, board.Name)
 	c.lockedOut(bob, board.Name)
+}
+
+// TestRemovalEndsRetriedEvents: a member of a private group is removed while the back end fails.
+func TestRemovalEndsRetriedEvents(t *testing.T) {
+	long(t)
+	c := newCluster(t)
+	hook, events := newPickyHook(t, webhook.Kept)
+	n := c.found("n1", events, keepLease)
+	c.addMembers(n, board, "ann", "bob")
+	c.setAccess(n, board, admin.AccessMembers)
+	ann, to := c.dial("ann", n), client.ToGroup(board.Name)
+	ann.kept(to, "secret")
+	hook.has(c, &hook.offered, webhook.Kept, "bob secret")
+	c.must(n.ops.SetMember(c.ctx, board, "bob", false))
+	ann.kept(client.ToClient("bob"), "bye")
+	// Requests that began before the removal must be over.
+	c.until("an attempt after the removal", func() error {
+		hook.mu.Lock()
+		defer hook.mu.Unlock()
+		if !slices.ContainsFunc(hook.offered, func(e webhook.Event) bool { return e.Text == "bye" }) {
+			return errors.New("none yet")
+		}
+		return nil
+	})
+	hook.accept(true)
+	c.addMembers(n, board, "eve")
+	hook.has(c, &hook.accepted, webhook.Kept, "bob bye")
+	ann.kept(to, "welcome")
+	hook.has(c, &hook.accepted, webhook.Kept, "bob bye", "eve welcome")
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // stillDue returns the events without those of kind kept that must no longer be sent: the message
-// was recalled or deleted, or a ban or block has come. The webhook asks before each attempt, and may
-// do so long after this node has stopped writing.
+// was recalled or deleted, a ban or block has come, or the user has left a private group. The webhook
+// asks before each attempt, and may do so long after this node has stopped writing.
 func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []webhook.Event, err error) {
 	if k.ctx.Err() != nil {
 		return nil, webhook.ErrGivenUp // the next writer repeats the events
@@ -26,11 +26,29 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 				return nil, err
 			}
 		}
-		if intact[e.Message] && !k.silenced(wire.ClientID{Tenant: e.Tenant, ID: e.Client}, e.From) {
+		if !intact[e.Message] || k.silenced(wire.ClientID{Tenant: e.Tenant, ID: e.Client}, e.From) {
+			continue
+		}
+		excluded, err := k.excluded(ctx, &e, p.last)
+		if err != nil {
+			return nil, err
+		}
+		if !excluded {
 			due = append(due, e)
 		}
 	}
 	return due, nil
+}
+
+// excluded tells whether an event is for a user who is not in its private group after the change
+// last. The event of a large group names no user.
+func (k *Keeper) excluded(ctx context.Context, e *webhook.Event, last history.At) (bool, error) {
+	if e.Group == "" || e.Client == "" || !k.cfg.Table.GroupRules().Private(e.Tenant, e.Group) {
+		return false, nil
+	}
+	q := history.Question{Tenant: e.Tenant, User: e.Client, With: history.AddressOf(wire.ToGroup, e.Group)}
+	r, err := k.ask(ctx, q, last, false)
+	return len(r.Heads) == 0, err
 }
 
 // intact tells whether the message of an event still has its payload after the change last.
