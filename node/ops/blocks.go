@@ -16,12 +16,10 @@ func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, 
 	if blocked && other == apiSender {
 		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
 	}
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-		if err := o.Quorum.Refresh(ctx); err != nil {
-			return err
-		}
-	}
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
+	switch revised, err := o.revised(ctx); {
+	case err != nil:
+		return err
+	case !revised:
 		return wire.Errorf(wire.Refused, "this cluster does not know blocking yet: once all nodes run this version, run `imctl cluster upgrade`")
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user, Blocked: []string{other}}}}

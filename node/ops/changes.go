@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"imroute/node/admin"
-	"imroute/raftfsm"
 )
 
 // Changes returns a page of the feed of stored changes. It does not wait for one.
@@ -12,14 +11,8 @@ func (o *Ops) Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePag
 	if err := o.caughtUp(); err != nil {
 		return admin.ChangePage{}, err
 	}
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-		if err := o.fresh(ctx, "whether this cluster has a feed of changes"); err != nil {
-			return admin.ChangePage{}, err
-		}
-	}
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-		return admin.ChangePage{}, admin.Errorf(admin.StatusConflict, "this cluster has no feed of changes yet").
-			WithHint("once all nodes run this version, `imctl cluster upgrade`")
+	if err := o.needRevision(ctx, "feed of changes"); err != nil {
+		return admin.ChangePage{}, err
 	}
 	return o.Keeper.Changes(ctx, q)
 }

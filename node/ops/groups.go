@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -111,10 +110,8 @@ func withAccess(r raftfsm.GroupRule, value string) raftfsm.GroupRule {
 }
 
 func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
-	if has, err := o.hasGroupRules(ctx); !has {
-		old := admin.Errorf(admin.StatusConflict, "this cluster has no private groups and mutes yet").
-			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
-		return cmp.Or(err, error(old))
+	if err := o.needRevision(ctx, "private groups and mutes"); err != nil {
+		return err
 	}
 	if err := o.proposeGroupRules(ctx, rule); err != nil {
 		return err
@@ -123,15 +120,6 @@ func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
 		return o.fence(ctx, nil)
 	}
 	return o.fence(ctx, &access.Scope{Tenant: rule.Tenant, Group: rule.Group})
-}
-
-// hasGroupRules reports whether all nodes know rules for groups, and fences.
-func (o *Ops) hasGroupRules(ctx context.Context) (bool, error) {
-	var err error
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-		err = o.fresh(ctx, "whether the cluster has private groups")
-	}
-	return o.Table.FeatureLevel() >= raftfsm.RevisionFeatureLevel, err
 }
 
 func (o *Ops) proposeGroupRules(ctx context.Context, rules ...raftfsm.GroupRule) error {
@@ -184,7 +172,7 @@ func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave history.
 
 // fenceRemoval follows the end of a persistent membership. Nodes of earlier releases know no fence.
 func (o *Ops) fenceRemoval(ctx context.Context, group wire.Topic, user string) error {
-	if has, err := o.hasGroupRules(ctx); !has {
+	if revised, err := o.revised(ctx); !revised {
 		return unfenced(err)
 	}
 	if err := o.Quorum.Refresh(ctx); err != nil {

@@ -6,7 +6,6 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/history"
-	"imroute/raftfsm"
 )
 
 // StoreQuotas lists what each tenant has stored, and may store.
@@ -65,9 +64,5 @@ func (o *Ops) hasQuotas(ctx context.Context) error {
 	if err := o.fresh(ctx, "whether the cluster has quotas"); err != nil {
 		return err
 	}
-	if o.Table.FeatureLevel() < raftfsm.RevisionFeatureLevel {
-		return admin.Errorf(admin.StatusConflict, "this cluster has no quotas yet").
-			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
-	}
-	return nil
+	return o.needRevision(ctx, "quotas")
 }
