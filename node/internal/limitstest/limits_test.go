@@ -48,6 +48,7 @@ var elsewhere = map[string]string{
 	"how long the key of a deleted message is remembered":  "node/history TestIdleSendersAreRetired",
 	"members that a watcher of a group sees":               "node/presence TestVeryLargeGroup",
 	"conversations in a page of the list":                  "node/web TestListLimit",
+	"removals of members in progress at a node":            "node TestLeavesOfAnOutsiderStopNoRemoval",
 	"sessions of a node":                                   "node/gateway TestMaxSessions",
 	"users that a user blocks":                             "node TestFullBlockListSurvivesRestartAndRestore",
 	"blocks of all users together":                         "raftfsm TestLimitsOfBlocks",
@@ -184,7 +185,6 @@ func (try attempt) refused(t *testing.T, n int) {
 	if used := after.TotalAlloc - before.TotalAlloc; used > mostMemory {
 		t.Errorf("refusing %d took %d bytes", n, used)
 	}
-	t.Logf("%d: %.200v", n, err)
 }
 
 // size tries a size at the limit, just above and far above.
