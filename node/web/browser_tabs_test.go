@@ -10,14 +10,13 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"imroute/node/nodetest"
 	"imroute/node/web"
 )
 
 // TestBrowserTabs opens the chat page twice under one name. Both tabs stay, and show the same counts.
 func TestBrowserTabs(t *testing.T) {
 	browser := startBrowser(t)
-	c := nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: nodetest.PatientTimings()})
+	c := startAlone(t)
 	open := func(name string) *tab {
 		p := openTab(t, browser, name, fmt.Sprintf("http://%s/#name=%s&room=tea", c.Nodes[0].ClientWS, name))
 		p.enter()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -36,7 +37,7 @@ type sdk func(call) string
 // TestBothSDKs runs each scenario with the Go SDK and with the JavaScript SDK, in tenants of their own.
 func TestBothSDKs(t *testing.T) {
 	needsNode(t)
-	c := nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: nodetest.PatientTimings()})
+	c := startAlone(t)
 	for language, start := range map[string]func(*testing.T, *nodetest.Node, string) sdk{"go": goSDK, "js": jsSDK} {
 		for i, s := range scenarios {
 			t.Run(language+"/"+s.name, func(t *testing.T) {
@@ -49,6 +50,14 @@ func TestBothSDKs(t *testing.T) {
 			})
 		}
 	}
+}
+
+// startAlone starts one node that keeps its lease on a busy machine. Its elections are short, because
+// the first stored message waits for one.
+func startAlone(t *testing.T) *nodetest.Cluster {
+	timings := nodetest.PatientTimings()
+	timings.Heartbeat, timings.Election = 200*time.Millisecond, 200*time.Millisecond
+	return nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: timings})
 }
 
 func needsNode(t *testing.T) {

@@ -11,6 +11,7 @@ let client = null;
 let talk = null; // the open conversation
 let room = null; // the people of the open conversation
 let here = { node: "", addr: "" }; // where this client is connected
+let reopening; // the timer of the next attempt to open a conversation
 let lost = ""; // the node whose connection was lost
 
 // ---- the connection -----------------------------------------------------------------------------
@@ -107,6 +108,7 @@ function open(conversation) {
 
 /** Empties the page of the open conversation. */
 function close() {
+  clearTimeout(reopening);
   talk?.close();
   room?.leave();
   talk = room = null;
@@ -117,6 +119,7 @@ function close() {
 
 /** Opens the conversation with a user, or enters the room of a name that begins with "#". */
 async function goTo(name) {
+  clearTimeout(reopening);
   const only = name.startsWith("#") ? { kind: "group", to: `room:${name.slice(1)}` } : { kind: "client", to: name };
   try {
     // A full store refuses each join, also that of a member.
@@ -124,6 +127,7 @@ async function goTo(name) {
     open(only);
   } catch (err) {
     note(`${name} cannot be opened: ${err.message}`, "bad");
+    if (err.class === "retry-here" && err.reason !== "full") reopening = setTimeout(goTo, 2000, name);
   }
 }
 
