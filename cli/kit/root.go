@@ -2,6 +2,7 @@ package kit
 
 import (
 	"context"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -77,12 +78,18 @@ func Execute(root *cobra.Command, args []string, a *App) int {
 	return f.Exit
 }
 
+// exclusiveFlags finds the flags that were given in cobra's error for MarkFlagsMutuallyExclusive.
+var exclusiveFlags = regexp.MustCompile(`^if any flags in the group .* none of the others can be; \[(.*)\] were all set$`)
+
 // explain rewrites errors of cobra.
 func (a *App) explain(root *cobra.Command, args []string, err error) error {
 	if rest, ok := strings.CutPrefix(err.Error(), "required flag(s) "); ok {
 		name, _, _ := strings.Cut(strings.TrimPrefix(rest, `"`), `"`)
 		cmd, _, _ := root.Find(args)
 		return Usage("usage: "+cmd.UseLine(), "--%s is missing", name)
+	}
+	if given := exclusiveFlags.FindStringSubmatch(err.Error()); given != nil {
+		return Usage("leave one out", "--%s cannot be used together", strings.ReplaceAll(given[1], " ", " and --"))
 	}
 	return err
 }

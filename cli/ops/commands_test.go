@@ -103,6 +103,7 @@ func answers() map[string]any {
 		}},
 		"PUT /v1/users/bob/conversations/user/alice/7/read": map[string]string{},
 		"DELETE /v1/users/bob/conversations/group/lobby/7":  map[string]string{},
+		"GET /v1/users/bob/conversations/group/lobby":       admin.MessagePage{},
 		"GET /v1/users/bob/conversations/user/nobody":       admin.MessagePage{},
 		"DELETE /v1/users/bob/history":                      admin.UserForgotten{User: "bob", Direct: 1, Groups: 2, Recalled: 30},
 		"GET /v1/store": admin.StoreStatus{Writer: "n1", Nodes: []admin.StoreNode{
@@ -265,6 +266,9 @@ func TestExitCodes(t *testing.T) {
 		{"cluster restore testdata", kit.ExitError, "", "testdata is a folder"},
 		{"cluster restore commands_test.go --replace", kit.ExitError, "", "had 412 changes, will be lost for good"},
 		{"historie bob", kit.ExitError, "", `did you mean "imctl history"?`},
+		{"group send board hi --keep --ack none", kit.ExitError, "", "--ack and --keep cannot be used together"},
+		{"history bob --with alice --before 3 --after 1", kit.ExitError, "", "--after and --before cannot be used together"},
+		{"group send board hi --key=", kit.ExitError, "", "--key is empty"},
 		{"group add lobby", kit.ExitError, "", "USER is missing"},
 		{"group add lobby bob/phone", kit.ExitError, "", "names a device"},
 		{"node remove n1 --yes", kit.ExitError, "", "n1 is alive (up)\nhint: let the node leave with \"imctl node leave n1\", or add --force"},
@@ -428,5 +432,24 @@ func TestPages(t *testing.T) {
 	}
 	if err := eachPage(0, func(string, int) (int, string, error) { return 1, "same", nil }); err == nil {
 		t.Error("a list that does not advance caused no error")
+	}
+}
+
+// TestRemoveOfNoMember: the removal runs whatever the question before it yields.
+func TestRemoveOfNoMember(t *testing.T) {
+	api := clitest.NewAPI(t, map[string]any{"DELETE /v1/groups/board/members/anne": map[string]string{}})
+	for _, c := range []struct {
+		status int
+		reason admin.Status
+		want   string
+	}{
+		{404, admin.StatusNotFound, "anne was not a member of board"},
+		{500, admin.StatusInternal, "anne is no longer a member of board"},
+	} {
+		api.Refuse("GET /v1/users/anne/conversations/group/board", c.status, c.reason, "no", "")
+		code, out, errs := newWorld(t).Run("group", "remove", "board", "anne", "--addr", api.Addr())
+		if code != kit.ExitOK || !strings.HasPrefix(out, c.want) {
+			t.Errorf("after %d: exit code %d, %q, %q", c.status, code, out, errs)
+		}
 	}
 }

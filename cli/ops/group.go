@@ -150,6 +150,9 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 			if _, err := wire.ParseAckMode(q.Ack); err != nil {
 				return kit.Usage("", "--%w", err)
 			}
+			if q.Key == "" && cmd.Flags().Changed("key") {
+				return kit.Usage("name the message, or use --keep to store it without a key", "--key is empty")
+			}
 			q.To, q.Payload, q.TimeoutMS = args[0], &args[1], uint32(a.Timeout.Milliseconds())
 			r, err := kit.Shown(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (admin.SendResult, error) {
 				return c.Send(ctx, q)

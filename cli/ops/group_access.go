@@ -25,7 +25,8 @@ func groupAccessCmds(a *kit.App) []*cobra.Command {
 		}),
 		newGroupUserCmd(a, groupUserChange{
 			use: "add-writer", short: "Let a user send to a group that is for announcements", done: "%s is a writer of %s\n", key: "writer", set: writer, to: true,
-			long: `In a private group, a writer must also be a member: see "group add". "group remove" ends both.`,
+			long: `In a private group, a writer must also be a member: see "group add". "group remove" also ends
+the right to write.`,
 		}),
 		newGroupUserCmd(a, groupUserChange{
 			use: "remove-writer", short: "Stop a user from sending announcements to a group", done: "%s is not a writer of %s\n", key: "writer", set: writer,

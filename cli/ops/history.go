@@ -170,7 +170,8 @@ func newGroupMemberCmd(a *kit.App, add bool) *cobra.Command {
 	var tenant string
 	c := &cobra.Command{
 		Use: "remove GROUP USER", Aliases: []string{"rm"}, Short: "End a lasting membership",
-		Long: `Remove ends the membership of a user on all devices, whoever began it.`,
+		Long: `Remove ends the membership of a user on all devices, whoever began it. It says so if the user was
+no member, which is not an error.`,
 	}
 	change, done := (*admin.Client).RemoveMember, "%s is no longer a member of %s\n"
 	if add {
@@ -183,10 +184,31 @@ get the stored messages that they missed. "group members --lasting" lists them.`
 	}
 	c.Args = kit.Args(2, "GROUP", "USER")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
+		group, user := args[0], wire.ClientID{Tenant: tenant, ID: args[1]}
+		stranger := false
 		return kit.Show(cmd.Context(), a, func(c *admin.Client, ctx context.Context) (map[string]any, error) {
-			return map[string]any{"group": args[0], "user": args[1], "tenant": tenant, "member": add}, change(c, ctx, args[0], wire.ClientID{Tenant: tenant, ID: args[1]})
-		}, func(map[string]any) { a.Printf(done, args[1], args[0]) })
+			stranger = !add && isNoMember(ctx, c, group, user, a.Timeout/4)
+			return map[string]any{"group": group, "user": user.ID, "tenant": tenant, "member": add}, change(c, ctx, group, user)
+		}, func(map[string]any) {
+			if stranger {
+				a.Printf("%s was not a member of %s\n", user.ID, group)
+				a.Printf("hint: check both names and --tenant; \"group members --lasting\" lists the members\n")
+				return
+			}
+			a.Printf(done, user.ID, group)
+		})
 	}
 	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the group")
 	return c
+}
+
+// isNoMember tells whether a user is known not to be a lasting member. The answer only chooses a
+// text, so a failure must not keep the removal from running. It asks for the user's conversation,
+// because that needs the same scope as a removal, and is quick in a group of any size.
+func isNoMember(ctx context.Context, c *admin.Client, group string, user wire.ClientID, wait time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	of := admin.ConversationRef{Tenant: user.Tenant, User: user.ID, Kind: wire.ToGroup, With: group}
+	_, err := c.Messages(ctx, of, admin.MessageQuery{Limit: 1})
+	return admin.IsNotFound(err)
 }

@@ -79,7 +79,12 @@ Send logs in with the id of --as, which ends a running "client connect" with the
 The exit code is 0 if at least one recipient was reached (with --ack none: if the message was
 accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the cluster is unavailable, and 1 otherwise.`,
 		Args: kit.Args(1, "TEXT"),
-		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd.Context(), args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.key == "" && cmd.Flags().Changed("key") { // no error: scripts pass it for "no key"
+				a.Note("--key is empty and has no effect: a repeat of this command sends the message again")
+			}
+			return o.run(cmd.Context(), args[0])
+		},
 	}
 	o.Flags(c)
 	c.Flags().StringVar(&o.to, "to", "", "client id of the recipient; a user id stands for all devices of the user")
