@@ -86,6 +86,9 @@ func TestBrowserConsoleApplication(t *testing.T) {
 	p.sees("#message-list", "2 B of binary data")
 	p.pictures("conversation")
 
+	p.eval(`location.hash = "#group=.."`)
+	p.sees("body", `cannot ask for the name ".."`)
+
 	p.click(`nav a[href="#bans"]`)
 	p.sees("#ban-list", markup)
 	p.pictures("bans")

@@ -180,6 +180,9 @@ export interface Conversation {
   to: string;
 }
 
+/** How a call names a conversation. A string is the other user, and `user` means the same as `client`. */
+export type ConversationName = string | Conversation | { kind: "user"; to: string };
+
 /** A stored message: its conversation, and its number there. */
 export interface Ref extends Conversation {
   seq: string;
@@ -230,7 +233,7 @@ export interface ListPage extends CallOptions {
   /** 1 to 100. Default 50. */
   limit?: number;
   /** Only this conversation, or none if the user is not in it. */
-  only?: string | Conversation;
+  only?: ConversationName;
 }
 
 export interface ConversationList {
@@ -289,7 +292,7 @@ export interface Inbox extends Store<InboxSnapshot> {
   /** Adds the next 50 conversations. */
   readonly loadMore: () => Promise<void>;
   /** Returns the same object for the same conversation, so a component may call it while it renders. */
-  readonly thread: (conversation: string | Conversation) => Thread;
+  readonly thread: (conversation: ConversationName) => Thread;
 }
 
 export interface ThreadSnapshot extends Loading {
@@ -646,14 +649,14 @@ export class Client {
    * of a user, or `{ kind: "group", to: "lobby" }`. All calls about stored conversations wait
    * for a connection and survive reconnects.
    */
-  history(conversation: string | Conversation, page?: Page): Promise<Message[]>;
+  history(conversation: ConversationName, page?: Page): Promise<Message[]>;
   /**
    * Notes that this user has read a conversation up to message seq. All devices of this user hear
    * of it, and the other user of a direct conversation.
    */
-  markRead(conversation: string | Conversation, seq: string, options?: CallOptions): Promise<void>;
+  markRead(conversation: ConversationName, seq: string, options?: CallOptions): Promise<void>;
   /** Deletes the payload of a message that this user sent. Its number stays. */
-  recall(conversation: string | Conversation, seq: string, options?: CallOptions): Promise<void>;
+  recall(conversation: ConversationName, seq: string, options?: CallOptions): Promise<void>;
   /**
    * Makes this user a member of a group until `leaveForGood`, on all devices. With `sync`, members
    * also get what was said while they were away.

@@ -452,11 +452,34 @@ function checkTo(kind, to) {
  * @returns {import("../imroute.js").Conversation}
  */
 function checkConversation(said) {
-  const { kind = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
-  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a client or a group`);
+  const { kind: named = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
+  const kind = named === "user" ? "client" : named;
+  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a user or a group`);
   checkTo(kind, to);
   if (kind === "client" && to.includes("/")) throw new ImrouteError(codes.bad_request, `${to} is a device, but conversations are between users: see Message.user`);
   return { kind, to };
+}
+
+const KNOWN_OPTIONS = {
+  send: ["kind", "ack", "keep", "key", "refs", "traceparent", "timeout", "signal"],
+  request: ["kind", "timeout", "signal"],
+};
+const MAX_WARNINGS = 100;
+/** @type {Set<string>} */
+const warnedOptions = new Set();
+
+/**
+ * Warns once of each unknown option. It does not throw, because programs that pass one must keep working.
+ * @param {keyof typeof KNOWN_OPTIONS} call
+ * @param {object} options
+ */
+function warnOfUnknownOptions(call, options) {
+  const known = KNOWN_OPTIONS[call];
+  for (const name of Object.keys(options)) {
+    if (known.includes(name) || warnedOptions.has(`${call} ${name}`) || warnedOptions.size >= MAX_WARNINGS) continue;
+    warnedOptions.add(`${call} ${name}`);
+    console.warn(`imroute: ${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
+  }
 }
 
 /** A number of a stored message as the application names it. */
@@ -1265,7 +1288,7 @@ class InboxView {
     subscribe: this.#snapshots.subscribe,
     getSnapshot: this.#snapshots.getSnapshot,
     loadMore: () => this.#loadMore(),
-    thread: (/** @type {string | Conversation} */ conversation) => this.#thread(checkConversation(conversation)).api,
+    thread: (/** @type {import("../imroute.js").ConversationName} */ conversation) => this.#thread(checkConversation(conversation)).api,
   });
 
   async #loadMore() {
@@ -2315,8 +2338,9 @@ class Client {
   send(to, payload, options = {}) {
     return new Promise((resolve, reject) => {
       const { kind = "client", key, keep = key !== undefined, ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
+      warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
-      if (keep) checkConversation({ kind: kind === "user" ? "client" : kind, to });
+      if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
       if (key !== undefined) {
@@ -2369,6 +2393,7 @@ class Client {
     if (typeof to?.type === "string") return this.exchange(to, payload);
     return new Promise((resolve, reject) => {
       const { kind = "client", timeout = this.#cfg.timeout, signal } = options;
+      warnOfUnknownOptions("request", options);
       if (kind !== "client" && kind !== "service") throw new ImrouteError(codes.bad_request, `a request goes to a client or a service, not to ${JSON.stringify(kind)}`);
       if (this.#asks.size >= this.#cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
       const start = this.#env.now();

@@ -91,7 +91,10 @@ func (s *story) sendsAndAcknowledges() {
 		s.bob.expect("result: delivered")
 	}
 	s.bob.enter("send carol hello", "result: offline")
-	s.bob.enter("send car*l hello", "result: bad_request")
+	s.bob.typeIn("send car*l hello")
+	if line := s.bob.nextLine(); !strings.HasPrefix(line, "result: bad_request (") || !strings.Contains(line, "'*'") {
+		s.bob.t.Fatalf("the client prints %q, want the refusal with its text", line)
+	}
 }
 
 func (s *story) usesGroups() {

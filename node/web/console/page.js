@@ -126,6 +126,9 @@ export class Refusal extends Error {
 export async function open(path, { method = "GET", body, signal } = {}) {
   const headers = token() ? { Authorization: `Bearer ${token()}` } : {};
   const [escaped] = path.split("?");
+  const dots = escaped.split("/").find((name) => name === "." || name === "..");
+  // A browser resolves these in a path, however they are escaped, and would ask for something else.
+  if (dots) throw new Refusal(400, { message: `a browser cannot ask for the name "${dots}"`, hint: "use `imctl` for it" });
   if (escaped.includes("%2F")) headers["Imroute-Path"] = escaped; // a proxy may decode the path
   // Relative to the page, which a proxy may serve under a prefix.
   const r = await fetch(`.${path}`, { method, headers, signal, body: body && JSON.stringify(body) });

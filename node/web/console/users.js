@@ -78,6 +78,7 @@ export async function refreshConversation(params, current) {
   show($("message-list"), "tr", messages.toReversed(), (/** @type {Message} */ m) => m.seq, (/** @type {HTMLElement} */ tr, /** @type {Message} */ m) => {
     tr.dataset.kind = m.payload === undefined ? "note" : "";
     cells(tr, [m.seq, moment(m.time), m.from, textOf(m)], ["No.", "Time", "From", "Text"]);
+    tr.children[2].setAttribute("title", m.from); // a long name is cut short
   });
   // A page of large messages is shorter, so only the first message shows that no other one is left.
   const first = messages[0]?.seq;

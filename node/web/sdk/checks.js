@@ -28,11 +28,34 @@ export function checkTo(kind, to) {
  * @returns {import("../imroute.js").Conversation}
  */
 export function checkConversation(said) {
-  const { kind = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
-  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a client or a group`);
+  const { kind: named = "client", to } = typeof said === "string" ? { to: said } : (said ?? {});
+  const kind = named === "user" ? "client" : named;
+  if (kind !== "client" && kind !== "group") throw new ImrouteError(codes.bad_request, `kind ${JSON.stringify(kind)}: a stored conversation is with a user or a group`);
   checkTo(kind, to);
   if (kind === "client" && to.includes("/")) throw new ImrouteError(codes.bad_request, `${to} is a device, but conversations are between users: see Message.user`);
   return { kind, to };
+}
+
+const KNOWN_OPTIONS = {
+  send: ["kind", "ack", "keep", "key", "refs", "traceparent", "timeout", "signal"],
+  request: ["kind", "timeout", "signal"],
+};
+const MAX_WARNINGS = 100;
+/** @type {Set<string>} */
+const warnedOptions = new Set();
+
+/**
+ * Warns once of each unknown option. It does not throw, because programs that pass one must keep working.
+ * @param {keyof typeof KNOWN_OPTIONS} call
+ * @param {object} options
+ */
+export function warnOfUnknownOptions(call, options) {
+  const known = KNOWN_OPTIONS[call];
+  for (const name of Object.keys(options)) {
+    if (known.includes(name) || warnedOptions.has(`${call} ${name}`) || warnedOptions.size >= MAX_WARNINGS) continue;
+    warnedOptions.add(`${call} ${name}`);
+    console.warn(`imroute: ${call} ignores the unknown option ${JSON.stringify(name)}; the known options are ${known.join(", ")}`);
+  }
 }
 
 /** A number of a stored message as the application names it. */

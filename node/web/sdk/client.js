@@ -1,7 +1,7 @@
 // The client: logins, reconnects, and all that survives them.
 
 import { AddressBook, parseAddress, secure } from "./addresses.js";
-import { badClient, checkConfig, checkConversation, checkFrame, checkRefs, checkSignal, checkTimeout, checkTo, positive } from "./checks.js";
+import { badClient, checkConfig, checkConversation, checkFrame, checkRefs, checkSignal, checkTimeout, checkTo, positive, warnOfUnknownOptions } from "./checks.js";
 import { SENT, codeClass, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { deviceName } from "./device.js";
 import { NO_WEBSOCKET, browser, withResolvers } from "./environment.js";
@@ -208,8 +208,9 @@ export class Client {
   send(to, payload, options = {}) {
     return new Promise((resolve, reject) => {
       const { kind = "client", key, keep = key !== undefined, ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
+      warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
-      if (keep) checkConversation({ kind: kind === "user" ? "client" : kind, to });
+      if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
       if (key !== undefined) {
@@ -262,6 +263,7 @@ export class Client {
     if (typeof to?.type === "string") return this.exchange(to, payload);
     return new Promise((resolve, reject) => {
       const { kind = "client", timeout = this.#cfg.timeout, signal } = options;
+      warnOfUnknownOptions("request", options);
       if (kind !== "client" && kind !== "service") throw new ImrouteError(codes.bad_request, `a request goes to a client or a service, not to ${JSON.stringify(kind)}`);
       if (this.#asks.size >= this.#cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
       const start = this.#env.now();

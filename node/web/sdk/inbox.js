@@ -56,7 +56,7 @@ export class InboxView {
     subscribe: this.#snapshots.subscribe,
     getSnapshot: this.#snapshots.getSnapshot,
     loadMore: () => this.#loadMore(),
-    thread: (/** @type {string | Conversation} */ conversation) => this.#thread(checkConversation(conversation)).api,
+    thread: (/** @type {import("../imroute.js").ConversationName} */ conversation) => this.#thread(checkConversation(conversation)).api,
   });
 
   async #loadMore() {

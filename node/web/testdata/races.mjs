@@ -159,7 +159,33 @@ async function wrongTypesRejectTheCall() {
   await assert.rejects(client.connect(), { reason: "bye" });
 }
 
-for (const test of [messagesCountOnce, anOlderPageBringsNoTextBack, snapshotsAreStable, aFailedReadIsRepeated, anOlderNodeGetsNoList, wrongTypesRejectTheCall]) {
+async function aUserIsAClient() {
+  const { client, inbox } = await loaded();
+  assert.equal(inbox.thread({ kind: "user", to: "bob" }), inbox.thread({ kind: "client", to: "bob" }));
+  assert.throws(() => inbox.thread({ kind: "user", to: "bob/phone" }), /is a device/);
+  await client.close();
+}
+
+async function unknownOptionsWarnOnce() {
+  const { client, node } = await loaded();
+  const { warn } = console;
+  /** @type {string[]} */
+  const warnings = [];
+  console.warn = (text) => warnings.push(text);
+  for (const options of [{ kind: "group" }, { kep: true }, { kep: true }, { group: true }]) {
+    const sent = client.send("board", "x", /** @type {any} */ (options));
+    await settle();
+    await node.answer("send", [], codes.delivered);
+    await sent;
+  }
+  console.warn = warn;
+  assert.equal(warnings.length, 2);
+  assert.match(warnings[0], /"kep".* kind, ack, keep/);
+  assert.match(warnings[1], /"group"/);
+  await client.close();
+}
+
+for (const test of [aUserIsAClient, unknownOptionsWarnOnce, messagesCountOnce, anOlderPageBringsNoTextBack, snapshotsAreStable, aFailedReadIsRepeated, anOlderNodeGetsNoList, wrongTypesRejectTheCall]) {
   await test();
 }
 console.log('"ok"');

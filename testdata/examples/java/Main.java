@@ -83,6 +83,7 @@ public final class Main {
     } else {
       return "unknown command";
     }
-    return "result: " + result.text("reason");
+    String why = result.text("text").isEmpty() ? "" : " (" + result.text("text") + ")";
+    return "result: " + result.text("reason") + why;
   }
 }

@@ -40,7 +40,8 @@ async def execute(client: Client, line: str) -> None:
         case _:
             print("unknown command", flush=True)
             return
-    print("result:", result["reason"], flush=True)
+    why = f" ({result['text']})" if result.get("text") else ""
+    print(f"result: {result['reason']}{why}", flush=True)
 
 
 def read_commands(client: Client, running: asyncio.Task[None]) -> None:
