@@ -49,7 +49,7 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
-	wire.BadRequest: "another message has this id: take a new id for each message",
+	wire.BadRequest: "this sender has used this key or id for another message: each message needs its own, across all conversations",
 	wire.Full:       "the store has no room, or this tenant has reached its quota",
 	wire.Gone:       "the message, or one that it passes on, was recalled, deleted or never stored",
 	wire.OutOfOrder: "a message with a higher id was stored first, and this one was not stored or has been deleted",

@@ -78,9 +78,27 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(a.maxAnswer)+1))
-	switch {
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("reading the answer: %w", err)
+	}
+	err = a.readAnswer(resp, body, read)
+	if _, denied := errors.AsType[*Denied](err); err == nil || denied {
+		return err
+	}
+	return unusable{err}
+}
+
+// unusable is the error for an answer that came, but neither allows nor denies.
+type unusable struct{ error }
+
+func (u unusable) Unwrap() error { return u.error }
+
+// Answered tells this error from those of a back end that is silent.
+func (unusable) Answered() {}
+
+// readAnswer is the part of Ask that follows a complete answer.
+func (a *Asker) readAnswer(resp *http.Response, body []byte, read func(name string, value json.RawMessage) error) error {
+	switch {
 	case slices.Contains([]int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}, resp.StatusCode):
 		return fmt.Errorf("it answered %s", resp.Status)
 	case resp.StatusCode/100 == 4:

@@ -82,7 +82,9 @@ func (r *request) changeQuery() (q admin.ChangeQuery, err error) {
 	}
 	var errSince, errLimit, errWait error
 	if q.Now = r.q.Get("since") == "now"; !q.Now {
-		q.Since, errSince = r.number("since", 0, 0, math.MaxUint64)
+		if q.Since, errSince = r.number("since", 0, 0, math.MaxUint64); errSince != nil {
+			errSince = badRequest(`parameter "since" is %.40q: want the "next" of an earlier answer, 0 or now`, r.q.Get("since"))
+		}
 	}
 	q.Limit, errLimit = r.limit()
 	q.Wait, errWait = r.changeWait()

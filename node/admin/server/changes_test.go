@@ -44,6 +44,9 @@ func TestChangeCalls(t *testing.T) {
 			t.Errorf("%s: %d %s", query, code, out)
 		}
 	}
+	if _, out, _ := raw(t, s, "GET", "/v1/changes?since=abc", ""); !strings.Contains(out, "0 or now") {
+		t.Errorf("the error does not name every form of since: %s", out)
+	}
 	if code, out, _ := raw(t, s, "GET", "/v1/changes?since=99&wait=0.05", ""); code != 200 || out != `{"changes":[],"next":"99","more":false}`+"\n" {
 		t.Errorf("after the wait: %d %s", code, out)
 	}

@@ -37,7 +37,11 @@ func (r *request) body(v any) error {
 	// seem to have gone.
 	_ = http.NewResponseController(r.w).SetReadDeadline(time.Time{})
 	r.raw = raw
-	return decodeBody(raw, v)
+	err = decodeBody(raw, v)
+	if e, ok := errors.AsType[*admin.Error](err); ok && e.Hint == noFields && r.rt.query != "" {
+		return e.WithHint("%s; the query takes %s", noFields, strings.Join(strings.Fields(r.rt.query), ", "))
+	}
+	return err
 }
 
 // readQuery reads the parameters after "?" into r.q. It refuses parameters that the route does not
@@ -52,11 +56,7 @@ func (r *request) readQuery() (err error) {
 	allowed := strings.Fields(r.rt.query)
 	for name, values := range r.q {
 		if !slices.Contains(allowed, name) {
-			e := badRequest("parameter %q is not known here", name)
-			if len(allowed) > 0 {
-				_ = e.WithHint("known are %s", strings.Join(allowed, ", "))
-			}
-			return e
+			return badRequest("parameter %q is not known here", name).WithHint("%s", r.rt.queryHint())
 		}
 		if len(values) > 1 {
 			return badRequest("parameter %q is given twice", name)
@@ -64,6 +64,17 @@ func (r *request) readQuery() (err error) {
 	}
 	r.in, err = r.tenant(r.q.Get("tenant"))
 	return err
+}
+
+// queryHint says what the route takes in place of an unknown parameter.
+func (rt *route) queryHint() string {
+	switch {
+	case rt.query != "":
+		return "known are " + strings.Join(strings.Fields(rt.query), ", ")
+	case rt.method == http.MethodPut || rt.method == http.MethodPost:
+		return `this call takes no parameters: give its fields in the JSON body, as in {"tenant":"acme"}`
+	}
+	return "this call takes no parameters"
 }
 
 func (r *request) flag(name string) (bool, error) {

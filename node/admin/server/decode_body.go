@@ -74,6 +74,8 @@ func syntaxError(e *jsontext.SyntacticError) *admin.Error {
 
 func fieldName(p jsontext.Pointer) string { return strings.Join(slices.Collect(p.Tokens()), "/") }
 
+const noFields = "no fields are known here"
+
 // known lists the fields of a request.
 func known(v any) string {
 	var names []string
@@ -82,7 +84,7 @@ func known(v any) string {
 		names = append(names, name)
 	}
 	if names == nil {
-		return "no fields are known here"
+		return noFields
 	}
 	return "known are " + strings.Join(names, ", ")
 }
@@ -112,4 +114,14 @@ func fieldWants(t reflect.Type) string {
 		return fieldWants(t.Elem())
 	}
 	return ""
+}
+
+// hasKey tells whether a valid body has a text in its field "key". A SendRequest cannot tell an
+// empty key from none.
+func hasKey(raw []byte) bool {
+	raw = reload.UTF8(raw)
+	var body struct {
+		Key *string `json:"key"`
+	}
+	return bytes.Contains(raw, []byte(`"key"`)) && json.Unmarshal(raw, &body) == nil && body.Key != nil
 }

@@ -49,6 +49,10 @@ func TestGroupAccessCalls(t *testing.T) {
 	for _, bad := range []struct{ path, body, names string }{
 		{"/v1/groups/g", `{}`, "access"},
 		{"/v1/groups/g", `{"access":"private"}`, "members"},
+		{"/v1/groups/g?tenant=acme", `{"access":"open"}`, "in the JSON body"},
+		{"/v1/group-defaults?tenant=acme", `{"access":"open"}`, "in the JSON body"},
+		{"/v1/store/quotas?tenant=acme", `{}`, "in the JSON body"},
+		{"/v1/groups/g/muted/bob", `{"tenant":"acme"}`, "the query takes tenant"},
 		{"/v1/groups/a*", `{"access":"open"}`, "group"},
 		{"/v1/groups/g/muted/bob%2Fphone", ``, "device"},
 		{"/v1/group-defaults", `{"access":"members"}`, "tenant"},

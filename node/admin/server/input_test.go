@@ -93,6 +93,8 @@ func TestBadInput(t *testing.T) {
 		{"POST", "/v1/client-tokens", `{"client":"a","send":"x"}`, 400, `field "send": want a list of texts, not text`},
 		{"PUT", "/v1/cluster/settings", `{"target_voters":3,"target_voters":5}`, 400, `given twice`},
 		{"GET", "/v1/routes/a", `null {}`, 400, `after top-level value`},
+		{"POST", "/v1/messages", `{"to":"a","payload":"","key":""}`, 400, `field "key" is empty`},
+		{"POST", "/v1/messages", `{"to":"a","payload":"","keep":true,"key":""}`, 400, `field "key" is empty`},
 		{"POST", "/v1/messages?to=a", `{}`, 400, `parameter "to" is not known here`},
 		{"POST", "/v1/messages", `{"to":"a","payload":"","id":"7"}`, 400, `out_of_order`},
 		// Routes.
@@ -160,5 +162,14 @@ func TestBadInput(t *testing.T) {
 	if n := b.count(); n != 0 {
 		name, args := b.last()
 		t.Errorf("%d bad requests reached the backend, the last was %s %v", n, name, args)
+	}
+}
+
+func TestNoKeyIsNoEmptyKey(t *testing.T) {
+	s, _ := pair(t, filled(&fake{}))
+	for _, body := range []string{`{"to":"key","payload":"key"}`, `{"to":"a","payload":{"key":""}}`, `{"to":"a","payload":"","key":null}`} {
+		if code, out, _ := raw(t, s, "POST", "/v1/messages", body); code != 200 {
+			t.Errorf("%s: %d %s", body, code, out)
+		}
 	}
 }

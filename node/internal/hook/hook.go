@@ -203,6 +203,9 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	if h.cfg.OnFailure == "allow" {
 		return false, nil
 	}
+	if _, ok := errors.AsType[badAnswer](err); ok {
+		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log says why", d.name)
+	}
 	return false, wire.Errorf(d.failure, "the back end must allow each %s, and does not answer: try again later", d.name)
 }
 

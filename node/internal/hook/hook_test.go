@@ -88,6 +88,7 @@ func TestAnswers(t *testing.T) {
 	}{
 		{204, "", wire.None, "hi"},
 		{200, "", wire.None, "hi"},
+		{201, "", wire.None, "hi"},
 		{200, `{}`, wire.None, "hi"},
 		{200, `{"payload":null}`, wire.None, "hi"},
 		{200, `{"payload":""}`, wire.None, ""},
@@ -101,7 +102,10 @@ func TestAnswers(t *testing.T) {
 		{200, `{"error":"no"}`, wire.Unavailable, ""},
 		{200, `{"payload":7}`, wire.Unavailable, ""},
 		{200, `{"payload":"a","payload_b64":"YQ=="}`, wire.Unavailable, ""},
-		{200, `<html>`, wire.Unavailable, ""},
+		{200, `<html>`, wire.Unavailable, "not usable"},
+		{200, `OK`, wire.Unavailable, "not usable"},
+		{200, `{"allow":false}`, wire.Unavailable, "not usable"},
+		{500, ``, wire.Unavailable, "not usable"},
 		{429, ``, wire.Unavailable, ""},
 		{502, ``, wire.Unavailable, ""},
 	} {
