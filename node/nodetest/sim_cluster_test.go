@@ -341,7 +341,7 @@ func (s *simulation) awaitWhole() {
 			}
 		}
 		if voters != len(s.nodes) {
-			return fmt.Errorf("%d voters", voters)
+			return fmt.Errorf("%d voters: %+v", voters, p.Peers)
 		}
 		return nil
 	})
@@ -385,7 +385,11 @@ type tailLog struct {
 
 const tailLines = 300
 
+// Write leaves out the audit of successful calls, which the workload makes all the time.
 func (l *tailLog) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("msg=audit")) && bytes.Contains(b, []byte("result=ok")) {
+		return len(b), nil
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.lines) >= 2*tailLines {
