@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -349,6 +350,39 @@ func TestFailStopSaysDown(t *testing.T) {
 	bob.sees("its new session", connectedElsewhere(failing))
 	alice.send("bob", "you are back", wire.AckOwner, wire.Delivered, patience)
 	bob.hears("you are back")
+}
+
+// A drain that is cancelled just before a leaving node removes itself gives that node its vote back.
+func TestLeaveCancelledAtTheEnd(t *testing.T) {
+	c := newCluster(t)
+	n1, _, n3 := c.three()
+	votes := func() bool {
+		ids, err := n3.store.Voters()
+		return err == nil && slices.Contains(ids, n3.ID())
+	}
+	cancelled := make(chan struct{})
+	cancel := sync.OnceFunc(func() {
+		defer close(cancelled)
+		if _, err := n3.ops.DrainNode(c.ctx, "n3", true); err != nil {
+			t.Error(err)
+		}
+	})
+	n3.member.Needed = func() bool { // the last question before the removal
+		if !votes() {
+			cancel()
+		}
+		return false
+	}
+	if _, err := n3.ops.LeaveNode(c.ctx, "n3"); err != nil {
+		t.Fatal(err)
+	}
+	<-cancelled
+	c.until("n3 votes again", func() error {
+		if node, _ := n1.fsm.Node(n3.ID()); !votes() {
+			return fmt.Errorf("its role is %v", node.Role)
+		}
+		return nil
+	})
 }
 
 // A node that is restarted while it leaves continues to leave, unless an operator took it back.

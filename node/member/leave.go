@@ -50,6 +50,7 @@ func (m *Member) ResumeLeaving() error {
 		return err
 	}
 	if was == datadir.DrainAgreed && !m.drains() {
+		m.log.Info(errStays.Error(), "hint", promoteHint)
 		m.leave.asked.Store(false)
 		return dir.SetLeaving(datadir.Stays)
 	}
@@ -60,6 +61,9 @@ func (m *Member) ResumeLeaving() error {
 
 // errStays ends a leave whose drain was cancelled.
 var errStays = errors.New("the drain was cancelled, so this node stays")
+
+// promoteHint is for a leave that a restart interrupted: the node has forgotten its former role.
+const promoteHint = "if this node has lost its vote, run `imctl node promote`"
 
 // leaveWhenAsked leaves when an operator asks for it.
 func (m *Member) leaveWhenAsked(ctx context.Context) {
@@ -80,7 +84,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 		}
 		m.leave.final.Store(false)
 		if errors.Is(err, errStays) {
-			m.log.Info(err.Error(), "hint", "if this node has lost its vote, run `imctl node promote`")
+			m.log.Info(err.Error(), "hint", promoteHint)
 		} else {
 			m.log.Error("leaving failed; ask again", "err", err)
 		}
@@ -93,7 +97,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 }
 
 // leaveCluster empties this node, hands leadership over and removes the node from the cluster. It
-// returns errStays if the drain is cancelled while the others still need the node.
+// returns errStays if the drain is cancelled before that.
 func (m *Member) leaveCluster(ctx context.Context) error {
 	m.log.Info("leaving the cluster")
 	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: m.self.ID}); err != nil {
@@ -122,12 +126,15 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: raftfsm.RoleNonVoter}); err != nil {
 		return fmt.Errorf("becoming a non-voter: %w", err)
 	}
+	stay := func() error {
+		return cmp.Or(m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: was.Role}), errStays)
+	}
 	if m.Needed() {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
 	for m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil {
 		if !m.drains() {
-			return cmp.Or(m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: was.Role}), errStays)
+			return stay()
 		}
 		if !clock.Sleep(ctx, 50*time.Millisecond) {
 			return context.Cause(ctx)
@@ -137,7 +144,11 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	// left. A client may have logged in since the first CloseAll, if this node's table was behind.
 	m.leave.final.Store(true)
 	m.Clients.CloseAll(wire.Draining)
-	if err := m.removeSelf(ctx); err != nil {
+	err := m.removeSelf(ctx)
+	if why, ok := errors.AsType[*wire.Error](err); ok && why.Code == wire.Refused {
+		return stay() // the table removes only a node that drains
+	}
+	if err != nil {
 		return fmt.Errorf("leaving: %w", err)
 	}
 	return nil
