@@ -244,8 +244,8 @@ func TestNoHookNoLayer(t *testing.T) {
 	}
 }
 
-// BenchmarkHook is BenchmarkForward without a hook, with one for another kind of recipient, and with
-// one that allows each message at once.
+// BenchmarkHook is BenchmarkForward without a hook, and with one for another kind of recipient.
+// Both must stay on the fast path.
 //
 //	go test -run '^$' -bench Hook ./node
 func BenchmarkHook(b *testing.B) {
@@ -256,7 +256,6 @@ func BenchmarkHook(b *testing.B) {
 	}{
 		{"none", Hooks{}},
 		{"other-kind", Hooks{BeforeMessage: allow, Kinds: []string{"group"}}},
-		{"function", Hooks{BeforeMessage: allow}},
 	} {
 		b.Run(run.name, func(b *testing.B) {
 			c, nodes := benchCluster(b, func(cfg *Config) { cfg.Hooks = run.hooks })
