@@ -89,7 +89,7 @@ func (a *App) explain(root *cobra.Command, args []string, err error) error {
 		return Usage("usage: "+cmd.UseLine(), "--%s is missing", name)
 	}
 	if given := exclusiveFlags.FindStringSubmatch(err.Error()); given != nil {
-		return Usage("leave one out", "--%s cannot be used together", strings.ReplaceAll(given[1], " ", " and --"))
+		return Usage("give only one of these flags: "+given[1], "--%s cannot be used together", strings.ReplaceAll(given[1], " ", " and --"))
 	}
 	return err
 }
