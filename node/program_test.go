@@ -328,6 +328,7 @@ func (c *cluster) sharing() (nodes []*Node, join []string) {
 	if c.t.Failed() {
 		c.t.FailNow()
 	}
+	c.voters(len(nodes), nodes...) // a node is ready before it votes
 	return nodes, join
 }
 
