@@ -41,12 +41,25 @@ func checkVersion(found int) error {
 // migrateLocked brings the tables to the newest version, in one transaction. The caller holds
 // s.writing.
 func (s *Store) migrateLocked() error {
-	err := s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
-		err := s.migrate(ctx, conn)
-		if err != nil && !conn.Conn().IsClosed() {
-			_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
+	// Most Upgrades find nothing to do. They must not get the time of a migration.
+	var found int
+	err := s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		if found, _, err = readProgress(ctx, conn); err == nil {
+			_, err = conn.Exec(ctx, "rollback")
 		}
 		return err
+	})
+	if err != nil || found >= version {
+		return err
+	}
+	err = s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
+		return s.whileReachable(ctx, func(ctx context.Context) error {
+			err := s.migrate(ctx, conn)
+			if err != nil && !conn.Conn().IsClosed() {
+				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
+			}
+			return err
+		})
 	})
 	if s.ctx.Err() == nil {
 		s.health.wrote(err)

@@ -1,0 +1,120 @@
+package postgres_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"imroute/node/history"
+	"imroute/node/history/postgres"
+	"imroute/node/internal/pgrig"
+)
+
+// beginUpgrade appends an Upgrade in the background, and returns a function that waits for its result.
+func beginUpgrade(t *testing.T, s *postgres.Store) func() error {
+	result := make(chan error, 1)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.Append([]history.Op{{Kind: history.Upgrade}}, func(_ []history.Answer, err error) { result <- err })
+	}()
+	t.Cleanup(func() { <-ended }) // the end of the test's context ends the Append
+	return func() error {
+		t.Helper()
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(time.Minute):
+			t.Fatal("the upgrade hangs")
+			return nil
+		}
+	}
+}
+
+func wantUnreachable(t *testing.T, s *postgres.Store, err error) {
+	t.Helper()
+	if f, ok := errors.AsType[*postgres.Failure](err); !ok || !f.Unreachable {
+		t.Errorf("the upgrade ended with %v", err)
+	}
+	if f := s.Trouble(); f == nil || !f.Unreachable {
+		t.Errorf("the trouble is %v", f)
+	}
+}
+
+// TestSilenceBeforeUpgrade: each new writer and each change of a quota appends an Upgrade. With current
+// tables it gets no more time than any other write.
+func TestSilenceBeforeUpgrade(t *testing.T) {
+	way := start(t).Network()
+	t.Parallel()
+	s := open(t, way.URL("imroute")+"?connect_timeout=3600")
+	do(t, s, history.Op{Kind: history.Upgrade})
+	way.Silence(true)
+	wantUnreachable(t, s, beginUpgrade(t, s)())
+	way.Silence(false)
+	persist(t, s, 1)
+}
+
+// holdMigrations makes each migration wait until the returned function is called.
+func holdMigrations(server *pgrig.Server) (release func()) {
+	server.Exec(`create table public.hold as select true as held;
+		grant usage on schema public to public;
+		grant select on public.hold to public;
+		create function public.wait() returns event_trigger language plpgsql as $$
+		begin
+			while exists (select 1 from public.hold) loop perform pg_sleep(0.05); end loop;
+		end $$;
+		create event trigger hold on ddl_command_start execute function public.wait()`)
+	return func() { server.Exec("delete from public.hold") }
+}
+
+// awaitMigration waits until a migration has been held for a time, such as "2 seconds".
+func awaitMigration(t *testing.T, server *pgrig.Server, interval string) {
+	t.Helper()
+	query := "select count(*) from pg_stat_activity where wait_event = 'PgSleep' and xact_start <= now() - interval '" + interval + "'"
+	eventually(t, "a migration that waits", func() error {
+		if server.Value(query) == "0" {
+			return errors.New("there is none")
+		}
+		return nil
+	})
+}
+
+// TestSilenceDuringMigration: a migration may take an hour, but not on a server that has fallen silent.
+func TestSilenceDuringMigration(t *testing.T) {
+	server := start(t)
+	t.Parallel()
+	way := server.Network()
+	// The second host answers, which says nothing about the connection to the first.
+	s := open(t, "postgres://imroute@"+way.Addr+","+server.Network().Addr+"/postgres")
+	release := holdMigrations(server)
+	result := beginUpgrade(t, s)
+	awaitMigration(t, server, "0 seconds")
+	way.Silence(true)
+	if f, ok := errors.AsType[*postgres.Failure](result()); !ok || !f.Unreachable {
+		t.Errorf("the upgrade ended with %v", f)
+	}
+	way.Silence(false)
+	release()
+	eventually(t, "the next upgrade", func() error { return beginUpgrade(t, s)() })
+	persist(t, s, 1)
+}
+
+// TestSlowMigration: a server that answers gets the time it needs, also if it refuses more connections.
+func TestSlowMigration(t *testing.T) {
+	server := start(t)
+	t.Parallel()
+	server.AddPoorUser()
+	s := open(t, server.Network().URL("poor")+"?connect_timeout=60")
+	release := holdMigrations(server)
+	result := beginUpgrade(t, s)
+	awaitMigration(t, server, "2 seconds")
+	server.Exec("alter role poor connection limit 1")
+	awaitMigration(t, server, "4 seconds")
+	release()
+	if err := result(); err != nil {
+		t.Fatal(err)
+	}
+	if got := server.Value("select version from imroute.progress"); got != "2" {
+		t.Errorf("the tables have version %s", got)
+	}
+}

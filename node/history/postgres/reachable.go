@@ -1,0 +1,68 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// whileReachable runs f, which may use the connection for writing for much longer than silence. No
+// probe passes through that connection meanwhile, and a busy server looks like a silent one on it.
+// So the context of f ends as soon as the server does not answer a new connection.
+func (s *Store) whileReachable(ctx context.Context, f func(context.Context) error) error {
+	server := s.presentServer()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var lost error
+	var checker sync.WaitGroup
+	checker.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(probeEvery):
+			}
+			if err := reach(ctx, server); err != nil && ctx.Err() == nil {
+				lost = err
+				stop()
+			}
+		}
+	})
+	err := f(ctx)
+	stop()
+	checker.Wait()
+	if err != nil && lost != nil {
+		return lost
+	}
+	return err
+}
+
+// presentServer returns a configuration that leads only to the host which is in use.
+func (s *Store) presentServer() *pgconn.Config {
+	c := &s.writer.Config().ConnConfig.Config // a copy
+	s.link.order(c)
+	c.Fallbacks = slices.DeleteFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool {
+		return f.Host != c.Host || f.Port != c.Port
+	})
+	c.ValidateConnect = nil // behind PgBouncer, its query could wait for a free connection
+	return c
+}
+
+// reach returns an error if a server does not answer. A refusal is an answer, too.
+func reach(ctx context.Context, server *pgconn.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, server.ConnectTimeout)
+	defer cancel()
+	conn, err := pgconn.ConnectConfig(ctx, server)
+	if _, refused := errors.AsType[*pgconn.PgError](err); refused {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	_ = conn.Close(ctx)
+	return nil
+}
