@@ -3,6 +3,7 @@ package nodetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +40,7 @@ func postgresFaults() []Fault {
 			f.Options.prepare = (*Cluster).addDatabase
 		}
 		f.Name, f.Load, f.Skip = "PostgreSQL: "+f.Name, storedLoad(), pgrig.Missing
+		f.Heal = awaitNoTrouble
 		f.Options.Timings = CalmTimings() // a chance election would do the work of the handover
 	}
 	return all
@@ -112,6 +114,25 @@ func primaryFallsSilent(_ testing.TB, c *Cluster) time.Duration {
 	c.db.ways[0].Silence(true)
 	c.db.standby.Promote()
 	return c.noteOutage(&outage{Over: Now()})
+}
+
+// awaitNoTrouble waits until every node has noticed the end of an outage, which takes it up to one
+// probe longer than storing does. A node that has not would take the next outage for the same one,
+// and log nothing.
+func awaitNoTrouble(t testing.TB, c *Cluster) {
+	t.Helper()
+	c.Await(t, "all nodes to report that the database works", recoverWait, func(ctx context.Context) error {
+		s, err := c.running(t).admin.StoreStatus(ctx)
+		if err != nil {
+			return err
+		}
+		for _, n := range s.Nodes {
+			if n.Error != "" {
+				return fmt.Errorf("%s: %s", n.Name, n.Error)
+			}
+		}
+		return nil
+	})
 }
 
 func (c *Cluster) noteOutage(o *outage) (over time.Duration) {
