@@ -97,8 +97,8 @@ bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
 
 faults: export GOFLAGS += -tags=pebblegozstd
-faults: ## run all faults on real processes, and the test of a split LAN; about 40 minutes
-	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),38) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
+faults: ## run all faults on real processes, and the test of a split LAN; about an hour
+	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
 
 sim: export CGO_ENABLED = 0
 sim: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)

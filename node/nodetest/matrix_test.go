@@ -28,14 +28,15 @@ type matrixLine struct {
 // TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
 // It writes FAULTS.md:
 //
-//	IMROUTE_FAULTS=1 go test -race -timeout 30m -run TestFaultMatrix -v ./node/nodetest
+//	IMROUTE_FAULTS=1 go test -race -timeout 2h -run TestFaultMatrix -v ./node/nodetest
 //
-// No run starts after IMROUTE_FAULTS_MINUTES (default 20). IMROUTE_FAULTS_ONLY selects faults by a
-// part of their name. IMROUTE_SEED seeds the first run. A run repeats its fault for some seconds,
-// or for less if the time would not be enough for every fault.
+// The first round runs every fault, however long that takes. Further runs start until
+// IMROUTE_FAULTS_MINUTES (default 20) have passed. IMROUTE_FAULTS_ONLY selects faults by a part of
+// their name. IMROUTE_SEED seeds the first run. A run repeats its fault for some seconds, or for less
+// if the time would not be enough for every fault.
 func TestFaultMatrix(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" {
-		t.Skip("make faults runs it, in about 40 minutes")
+		t.Skip("make faults runs it, in about an hour")
 	}
 	minutes := 20.0
 	if v := os.Getenv("IMROUTE_FAULTS_MINUTES"); v != "" {
@@ -45,7 +46,8 @@ func TestFaultMatrix(t *testing.T) {
 		}
 	}
 	until := Now() + time.Duration(minutes*float64(time.Minute))
-	seeds := rand.New(rand.NewPCG(seed.Of(t), 3))
+	next := seed.Of(t)
+	seeds := rand.New(rand.NewPCG(next, 3))
 	only := os.Getenv("IMROUTE_FAULTS_ONLY")
 	var lines []*matrixLine
 	var faults []Fault
@@ -55,17 +57,20 @@ func TestFaultMatrix(t *testing.T) {
 			lines = append(lines, &matrixLine{name: f.Name})
 		}
 	}
-	for round := 1; Now() < until && len(faults) > 0; round++ {
+	if len(faults) == 0 {
+		t.Fatalf("IMROUTE_FAULTS_ONLY: no fault has %q in its name", only)
+	}
+	ran := func(l *matrixLine) bool { return l.runs > 0 }
+	for round := 1; round == 1 || Now() < until && slices.ContainsFunc(lines, ran); round++ {
 		began := Now()
 		for i, f := range faults {
-			if Now() >= until {
+			if round > 1 && Now() >= until {
 				break
 			}
-			// The runs left in this round share the remaining time, so that the first round
-			// reaches every fault.
+			// The runs left in this round share the remaining time.
 			share := min((until-Now())/time.Duration(len(faults)-i)-overhead, repeatFor)
-			seed := seeds.Uint64()>>32 + 1
-			t.Run(fmt.Sprintf("%d/%s", round, f.Name), func(t *testing.T) { lines[i].run(t, f, seed, share) })
+			t.Run(fmt.Sprintf("%d/%s", round, f.Name), func(t *testing.T) { lines[i].run(t, f, next, share) })
+			next = seeds.Uint64()>>32 + 1
 		}
 		t.Logf("round %d took %v", round, (Now() - began).Round(time.Second))
 	}
@@ -76,12 +81,14 @@ func TestFaultMatrix(t *testing.T) {
 	for _, l := range lines {
 		switch {
 		case l.skipped != "":
+			t.Logf("NOT RUN: %s: %s", l.name, l.skipped)
 			table.row(l.name, "skipped: "+l.skipped, "", "", "", "", "")
 		case l.runs > 0:
 			l.write(&table)
 		}
 	}
-	table.publish(t, only == "")
+	leftOut := func(l *matrixLine) bool { return l.runs == 0 && l.skipped == "" } // by -run or -skip
+	table.publish(t, only == "" && !slices.ContainsFunc(lines, leftOut))
 }
 
 const (
