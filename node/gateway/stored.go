@@ -31,13 +31,37 @@ func (s *Session) Queue(f *wire.Frame) wire.Code {
 func (s *Session) QueueShared(f *wire.Shared) wire.Code {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	code := s.queueSharedLocked(f)
+	if code == wire.None {
+		s.wakeLocked()
+	}
+	return code
+}
+
+// GatherShared is QueueShared that starts no write, so that further frames can share it. If
+// mustFlush is set, the caller must call Flush soon. That call also covers later frames.
+func (s *Session) GatherShared(f *wire.Shared) (code wire.Code, mustFlush bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first := s.dlv.empty() // whoever queued an earlier frame sees to the write
+	code = s.queueSharedLocked(f)
+	return code, first && code == wire.None
+}
+
+// Flush starts to write what GatherShared has queued. It does not block.
+func (s *Session) Flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.wakeLocked()
+}
+
+func (s *Session) queueSharedLocked(f *wire.Shared) wire.Code {
 	size := s.conn.SharedSize(f, s.epoch)
 	if code := s.mayQueueLocked(size); code != wire.None {
 		return code
 	}
 	s.dlv.addShared(f, size, nil, 0)
 	s.noteFrameLocked(f.Frame(), nil)
-	s.wakeLocked()
 	return wire.None
 }
 

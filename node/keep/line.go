@@ -29,6 +29,8 @@ type line struct {
 	heard atomic.Pointer[heard]
 	wants wants
 
+	gathered gathering // owned by the goroutine in run
+
 	mu    sync.Mutex
 	open  map[uint64]*request // without an answer
 	last  uint64              // number of the latest request
@@ -52,7 +54,7 @@ const openBytes = 64 << 20
 
 func (l *line) init(k *Keeper) {
 	l.k, l.open, l.next, l.news = k, map[uint64]*request{}, 1, make(chan struct{}, 1)
-	l.wants.news = l.news
+	l.wants.news, l.gathered.give = l.news, k.give
 	context.AfterFunc(k.ctx, func() { // nobody waits for an answer that cannot come any more
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -157,7 +159,8 @@ func (l *line) connect() error {
 	defer end()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	in, out := bufio.NewReaderSize(watched{conn}, 64<<10), bufio.NewWriterSize(patient{conn}, 64<<10)
+	in := bufio.NewReaderSize(flushing{watched{conn}, &l.gathered}, 64<<10)
+	out := bufio.NewWriterSize(patient{conn}, 64<<10)
 	var welcome lineWelcome
 	if err = sendFrame(out, frameHello, &lineHello{history.At(l.k.position.Load()), l.all}); err == nil {
 		err = readFrame(in, frameHello, &welcome)
@@ -276,6 +279,7 @@ func (w watched) Read(b []byte) (int, error) {
 func (l *line) read(in *bufio.Reader) error {
 	changes := arrivals{wants: &l.wants, dispatch: l.k.dispatch, skip: l.k.skip}
 	defer changes.reached(never)
+	defer l.gathered.flush()
 	for {
 		kind, body, err := readAny(in)
 		if err != nil {

@@ -118,7 +118,7 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals) (passed hist
 	}
 	for i := range reply.Changes {
 		c := &reply.Changes[i]
-		if !madeBy(c, r.s) && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
+		if c.Sender != r.sender && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 			if err := r.queueStored(c, removed, 0); err != nil {
 				return passed, err
 			}

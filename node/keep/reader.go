@@ -30,6 +30,7 @@ type Groups interface {
 type live struct {
 	history.Change
 	shared *wire.Shared // see encoded
+	gather *gathering   // of a group's message that it has taken; otherwise nil
 }
 
 // encoded encodes a message for all its recipients here, before the first one gets it. Most
@@ -41,9 +42,8 @@ func (l *live) encoded() *live {
 	return l
 }
 
-// madeBy tells whether this run of a client's program made a change. It has the result then.
-func madeBy(c *history.Change, s Session) bool { return c.Sender == senderOf(s) }
-
+// senderOf is the Sender of the changes that this run of a client's program makes. It gets their
+// results instead of the changes.
 func senderOf(s Session) uint64 { return wire.Sender(s.Client(), s.ID().Instance) }
 
 // Reader is a session that reads stored conversations. After a sync it gets every change of its
@@ -52,6 +52,7 @@ func senderOf(s Session) uint64 { return wire.Sender(s.Client(), s.ID().Instance
 type Reader struct {
 	k      *Keeper
 	s      Session
+	sender uint64 // see senderOf
 	groups Groups
 	busy   atomic.Bool   // a sync, list or fetch is in progress
 	turn   chan struct{} // held by the goroutine that catches up; capacity 1
@@ -95,7 +96,7 @@ func (k *Keeper) reader(s Session, groups Groups) *Reader {
 			return r
 		}
 	}
-	r := &Reader{k: k, s: s, groups: groups, turn: make(chan struct{}, 1), began: k.now()}
+	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.now()}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
 	k.line.wants.add(changesOf(user))
 	return r
@@ -196,7 +197,7 @@ func (r *Reader) offer(c *live) {
 		}
 	case len(r.later) < maxLater && r.size+len(c.Payload) <= maxLaterBytes && c.Kind != history.Join:
 		kept := *c
-		kept.Payload = slices.Clone(c.Payload)
+		kept.Payload, kept.gather = slices.Clone(c.Payload), nil
 		r.later, r.size = append(r.later, &kept), r.size+len(c.Payload)
 	default: // a group's changes come only to its members; the session joins with the next read
 		r.later, r.size, r.missed = nil, 0, true
@@ -207,9 +208,9 @@ func (r *Reader) offer(c *live) {
 func (r *Reader) pass(c *live) (code wire.Code) {
 	r.follow(&c.Change)
 	switch {
-	case madeBy(&c.Change, r.s):
+	case c.Sender == r.sender:
 	case c.shared != nil:
-		code = r.s.QueueShared(c.shared)
+		code = c.gather.queue(r.s, c.shared)
 	default:
 		code = r.s.Queue(frameOf(&c.Change, r.s.Client().User()))
 	}

@@ -204,7 +204,9 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *live) {
+	k.line.gathered.before(c)
 	if uint64(c.At) != k.position.Load()+1 {
+		k.line.gathered.endRun()
 		k.begins(c.At) // a restore changes memberships without Join or Leave changes
 	}
 	k.position.Store(uint64(c.At))                            // first, so that a new reader asks the store for this change
@@ -217,14 +219,16 @@ func (k *Keeper) dispatch(c *live) {
 			return
 		}
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
-		for _, m := range l.Topics.Members(group) {
-			k.give(c, m.Session)
+		if c.Kind == history.Send {
+			k.line.gathered.add(c, l.Topics.Members(group))
+			return
 		}
-		if c.Kind != history.Send {
-			for _, r := range k.formers.concerned(group, &c.Change) {
-				if r.may(c.To) { // a renewed token may have taken the group away
-					r.offer(c)
-				}
+		for _, m := range l.Topics.Members(group) {
+			k.give(m.Session, c)
+		}
+		for _, r := range k.formers.concerned(group, &c.Change) {
+			if r.may(c.To) { // a renewed token may have taken the group away
+				r.offer(c)
 			}
 		}
 		return
@@ -244,33 +248,46 @@ func (k *Keeper) dispatch(c *live) {
 			continue
 		}
 		// Clients that do not use sync. The table here may not have a login of a moment ago.
-		k.give(c, l.Current(id))
+		k.give(l.Current(id), c)
 		for _, d := range k.cfg.Table.Devices(id, nil) {
 			if h := l.Current(d.Client); d.Client != id {
-				k.give(c, h)
+				k.give(h, c)
 			}
 		}
 	}
 }
 
-// give passes a change to a session. One that does not use sync gets messages only while it has
+// give passes changes to a session. One that does not use sync gets messages only while it has
 // room.
-func (k *Keeper) give(c *live, h own.Holder) {
+func (k *Keeper) give(h own.Holder, changes ...*live) {
 	s, ok := h.(Session)
 	if !ok {
 		return
 	}
-	for _, r := range k.readersOf(wire.ClientID{Tenant: h.Client().Tenant, ID: h.Client().User()}) {
-		if r.s == s && r.synced.Load() {
+	if r := k.syncedReader(s); r != nil {
+		for _, c := range changes {
 			if c.To.Kind == wire.ToGroup {
 				r.offer(c.encoded())
 			}
-			return
+		}
+		return
+	}
+	sender := senderOf(s)
+	for _, c := range changes {
+		if c.Kind == history.Send && c.Sender != sender {
+			_ = c.gather.queue(s, c.encoded().shared) // a client that wants to miss nothing uses sync
 		}
 	}
-	if c.Kind == history.Send && !madeBy(&c.Change, s) {
-		_ = s.QueueShared(c.encoded().shared) // a client that wants to miss nothing uses sync
+}
+
+// syncedReader returns the Reader of a session that uses sync, or nil.
+func (k *Keeper) syncedReader(s Session) *Reader {
+	for _, r := range k.readersOf(wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}) {
+		if r.s == s && r.synced.Load() {
+			return r
+		}
 	}
+	return nil
 }
 
 func (k *Keeper) readersOf(user wire.ClientID) []*Reader {

@@ -1,0 +1,107 @@
+package keep
+
+import (
+	"io"
+
+	"imroute/mesh/wire"
+	"imroute/node/history"
+	"imroute/node/own"
+	"imroute/node/route"
+)
+
+// gathering delays group messages while more changes are at hand, so that a member gets several in
+// one write. Otherwise a large group keeps all processors busy with one write for each message and
+// member, and the line falls behind. Each session still gets its changes in the order of at.
+//
+// The goroutine that reads the line owns it.
+type gathering struct {
+	give func(own.Holder, ...*live)
+
+	// A run is messages to one group with no other change in between. Each member is visited once for
+	// all of them, because the members of a large group do not fit the processor's cache.
+	run     []*live
+	members []*route.Member
+
+	waiting         []gatherer // have frames that nobody writes yet
+	messages, bytes int        // since the last flush
+}
+
+// gatherer is a Session that can queue a frame now and write it later. *gateway.Session implements it.
+type gatherer interface {
+	GatherShared(f *wire.Shared) (code wire.Code, mustFlush bool)
+	Flush()
+}
+
+// Limits of the messages between two flushes. Their bytes are a small part of a session's queue.
+const (
+	gatherMessages = 32
+	gatherBytes    = 48 << 10
+)
+
+// before ends the run unless c continues it. Call it before anybody gets c.
+func (g *gathering) before(c *live) {
+	if len(g.run) == 0 {
+		return
+	}
+	if first := g.run[0]; c.Kind != history.Send || c.To != first.To || c.Tenant != first.Tenant {
+		g.endRun()
+	}
+}
+
+// add takes a message for the present members of its group. It does not keep c.
+func (g *gathering) add(c *live, members []*route.Member) {
+	if len(members) == 0 {
+		return
+	}
+	if g.messages == gatherMessages || g.bytes+len(c.Payload) > gatherBytes {
+		g.flush()
+	}
+	kept := *c.encoded()
+	kept.Payload, kept.gather = kept.shared.Frame().Payload, g
+	g.run, g.members = append(g.run, &kept), members
+	g.messages++
+	g.bytes += len(c.Payload)
+}
+
+// endRun puts the run into the queues of its members.
+func (g *gathering) endRun() {
+	for _, m := range g.members {
+		g.give(m.Session, g.run...)
+	}
+	clear(g.run)
+	g.run, g.members = g.run[:0], nil
+}
+
+// queue is s.QueueShared, but the write waits for flush. With a nil g it does not wait.
+func (g *gathering) queue(s Session, f *wire.Shared) wire.Code {
+	later, can := s.(gatherer)
+	if g == nil || !can {
+		return s.QueueShared(f)
+	}
+	code, mustFlush := later.GatherShared(f)
+	if mustFlush {
+		g.waiting = append(g.waiting, later)
+	}
+	return code
+}
+
+// flush lets the sessions write all that was added.
+func (g *gathering) flush() {
+	g.endRun()
+	for _, s := range g.waiting {
+		s.Flush()
+	}
+	clear(g.waiting)
+	g.waiting, g.messages, g.bytes = g.waiting[:0], 0, 0
+}
+
+// flushing is a reader that flushes before each read, so that no message waits for the network.
+type flushing struct {
+	io.Reader
+	gathered *gathering
+}
+
+func (f flushing) Read(b []byte) (int, error) {
+	f.gathered.flush()
+	return f.Reader.Read(b)
+}
