@@ -33,7 +33,9 @@ type State struct {
 	cache *pebble.Cache
 	heads heads
 	// senders has those that stored messages lately. It saves 3 of the 11 µs that a message takes.
-	senders recent.Map[uint64, Latest] // owned by the goroutine that applies
+	senders recent.Map[uint64, Latest] // owned by the goroutine that applies, like the next two
+	usages  recent.Map[string, Usage]  // the rows of the tenants that did
+	counted bool                       // the state is known to have rowUpgraded
 
 	mu sync.RWMutex // held by the goroutine that applies when it changes progress
 	progress
@@ -117,6 +119,7 @@ const (
 func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
 	s := &State{fs: guard(cfg), cache: c, senders: recent.Map[uint64, Latest]{Limit: 1 << 16}}
+	s.usages.Limit = 1 << 10
 	o := &pebble.Options{
 		FS: s.fs, Cache: c, DisableWAL: true, FormatMajorVersion: pebbleFormat,
 		MemTableSize: memTableBytes, Logger: logger{cfg, &rate.Sometimes{Interval: time.Minute}},
@@ -286,6 +289,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 	}
 	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
+	s.noteUsage(&b.tally)
 	if len(b.gone) > 0 || b.first > s.first {
 		s.freed.Store(false)
 	}

@@ -42,10 +42,29 @@ func (b *batch) usageOf(tenant string) (*Usage, error) {
 	if u := b.tally.usage[tenant]; u != nil {
 		return u, nil
 	}
-	v, err := b.s.get(usageKey(tenant))
-	u := decodeUsage(tenant, v)
+	u, err := b.s.usage(tenant)
 	b.tally.before[tenant], b.tally.usage[tenant] = u, &u
 	return &u, err
+}
+
+// usage reads the row of a tenant. Only the goroutine that applies may call it.
+func (s *State) usage(tenant string) (Usage, error) {
+	if u, ok := s.usages.Get(tenant); ok {
+		return u, nil
+	}
+	v, err := s.get(usageKey(tenant))
+	return decodeUsage(tenant, v), err
+}
+
+// noteUsage remembers the rows of a batch that was committed, so that the next one need not read them.
+func (s *State) noteUsage(t *tally) {
+	s.counted = s.counted || t.counts
+	for tenant, u := range t.usage {
+		if u.Messages == 0 && u.Quota == 0 { // it has no row
+			u.Bytes = 0
+		}
+		s.usages.Put(tenant, *u)
+	}
 }
 
 // count adds messages and the bytes of their payloads to a tenant. Negative numbers subtract.
@@ -62,12 +81,7 @@ func (b *batch) loadUsage() error {
 		return nil
 	}
 	b.tally = tally{counts: true, before: map[string]Usage{}, usage: map[string]*Usage{}, deleted: map[At]deleted{}}
-	upgraded, err := b.s.get([]byte{rowUpgraded})
-	if err == nil && upgraded == nil {
-		b.set([]byte{rowUpgraded}, numbers(uint64(b.Time.UnixMilli())))
-		err = b.countAll()
-	}
-	if err != nil {
+	if err := b.countOnce(); err != nil {
 		return err
 	}
 	var rows []Usage
@@ -80,6 +94,19 @@ func (b *batch) loadUsage() error {
 	}
 	b.Limit(rows)
 	return nil
+}
+
+// countOnce calls countAll unless an earlier batch has.
+func (b *batch) countOnce() error {
+	if b.s.counted {
+		return nil
+	}
+	upgraded, err := b.s.get([]byte{rowUpgraded})
+	if err != nil || upgraded != nil {
+		return err
+	}
+	b.set([]byte{rowUpgraded}, numbers(uint64(b.Time.UnixMilli())))
+	return b.countAll()
 }
 
 // countAll reads the whole index, and one message of each conversation for the name of its tenant.

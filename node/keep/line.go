@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -223,6 +224,7 @@ func (l *line) send(ctx context.Context, conn net.Conn, out *bufio.Writer) error
 		case <-ctx.Done():
 			return nil
 		}
+		runtime.Gosched() // other sessions may add ops to the same packet
 		if now := l.k.full.Load(); now != full {
 			full = now
 			if err := writeBlock(out, frameRoom, []byte{map[bool]byte{false: 1}[full]}); err != nil {

@@ -28,7 +28,7 @@ type writer struct {
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
 	slots   chan struct{}
-	waiting atomic.Int64           // the cost of the ops in queue
+	waiting atomic.Int64           // the weight of the ops in queue
 	awaited atomic.Uint64          // senders of the last batch who have sent nothing since; see bit
 	enough  chan struct{}          // gets a token when a pause may end early; capacity 1
 	lines   sync.Map               // has each *served as a key
@@ -64,9 +64,12 @@ const (
 // answer gain nothing from that. So a third of the pause is enough if all senders are back by then,
 // and no pause follows a single op. DESIGN.md has the figures.
 const (
-	largeBatch = 48 << 10 // see cost: about 100 messages of 300 bytes
+	largeBatch = 48 << 10 // see weight: about 160 messages of 300 bytes, or 110 of 700
 	maxPause   = 10 * time.Millisecond
 )
+
+// weight is an op's part of a large batch. Most of the work does not depend on the op's size.
+func weight(op *history.Op) int64 { return int64(200 + (len(op.Payload)+wire.RefBytes(op.Refs))/3) }
 
 func (w *writer) init(k *Keeper) {
 	w.enough = make(chan struct{}, 1)
@@ -115,7 +118,7 @@ func await[T any](w *writer, c <-chan T, untilBack bool) bool {
 func (w *writer) store(batch []written) <-chan struct{} {
 	w.slots <- struct{}{}
 	for i := range batch {
-		w.waiting.Add(-int64(cost(&batch[i].op)))
+		w.waiting.Add(-weight(&batch[i].op))
 	}
 	batch = w.deferDeletions(slices.DeleteFunc(batch, w.refuse))
 	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
@@ -158,7 +161,7 @@ func (w *writer) add(r written) error {
 	}
 	from := bit(&r.op)
 	allBack := w.awaited.And(^from) == from
-	if w.waiting.Add(int64(cost(&r.op))) >= largeBatch || allBack {
+	if w.waiting.Add(weight(&r.op)) >= largeBatch || allBack {
 		work.Wake(w.enough)
 	}
 	return nil

@@ -126,7 +126,7 @@ func TestPauses(t *testing.T) {
 	for want, ops := range map[string][]op{
 		"1 at 0s, 2 at 4ms, 2 at 12ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 2, 1}, {10, 3, 1}},
 		"1 at 0s, 2 at 4ms, 3 at 18ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 2, 1}, {10, 4, 1}, {15, 5, 1}},
-		"1 at 0s, 2 at 4ms, 2 at 14ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 4, 1}, {14, 5, largeBatch}},
+		"1 at 0s, 2 at 4ms, 2 at 14ms": {{0, 1, 1}, {1, 2, 1}, {3, 3, 1}, {9, 4, 1}, {14, 5, 3 * largeBatch}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var k Keeper
