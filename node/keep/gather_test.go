@@ -1,0 +1,103 @@
+package keep
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/gateway"
+	"imroute/node/history"
+	"imroute/node/own"
+	"imroute/node/route"
+)
+
+var _ gatherer = (*gateway.Session)(nil)
+
+// writingSession notes the positions of the messages in each of its writes.
+type writingSession struct {
+	route.Session
+	queued []uint64
+	writes []string
+}
+
+func (s *writingSession) GatherShared(f *wire.Shared) (wire.Code, bool) {
+	s.queued = append(s.queued, f.Frame().At)
+	return wire.None, len(s.queued) == 1
+}
+
+func (s *writingSession) Flush() {
+	s.writes, s.queued = append(s.writes, fmt.Sprint(s.queued)), nil
+}
+
+// keptSession makes a writingSession a Session.
+type keptSession struct {
+	Session
+	gatherer
+}
+
+func newGathering() *gathering {
+	return &gathering{give: func(h own.Holder, changes ...*live) {
+		for _, c := range changes {
+			c.gather.queue(keptSession{gatherer: h.(gatherer)}, c.shared)
+		}
+	}}
+}
+
+func gatherOne(g *gathering, at history.At, group string, payload []byte, sessions ...*writingSession) {
+	op := history.Op{Kind: history.Send, From: "alice", To: history.AddressOf(wire.ToGroup, group), Payload: payload}
+	c := &live{Change: history.Change{At: at, Op: op}}
+	var members []*route.Member
+	for _, s := range sessions {
+		members = append(members, &route.Member{Session: s})
+	}
+	g.before(c)
+	g.add(c, members)
+}
+
+// TestGatheredInOrder: messages of several groups share a write, which begins before the line waits.
+func TestGatheredInOrder(t *testing.T) {
+	g, both, one := newGathering(), &writingSession{}, &writingSession{}
+	gatherOne(g, 1, "a", nil, both, one)
+	gatherOne(g, 2, "a", nil, both, one)
+	gatherOne(g, 3, "b", nil, both)
+	gatherOne(g, 4, "empty", nil)
+	gatherOne(g, 5, "a", nil, both, one)
+	g.before(change(6, history.Send, "alice", "a", 1))
+	if !slices.Equal(one.queued, []uint64{1, 2, 5}) {
+		t.Errorf("before a direct message, the queue has %v", one.queued)
+	}
+	if _, err := (flushing{strings.NewReader("x"), g}).Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if got := fmt.Sprint(both.writes, one.writes); got != "[[1 2 3 5]] [[1 2 5]]" {
+		t.Errorf("writes: %s", got)
+	}
+}
+
+// TestGatheringIsBounded: a line that never waits must not fill the sessions' queues.
+func TestGatheringIsBounded(t *testing.T) {
+	for size, writes := range map[int]int{1: 2, gatherBytes / 4: gatherMessages / 2, 2 * gatherBytes: 2 * gatherMessages} {
+		g, s := newGathering(), &writingSession{}
+		for at := range history.At(2 * gatherMessages) {
+			gatherOne(g, at+1, "a", make([]byte, size), s)
+		}
+		if g.flush(); len(s.writes) != writes {
+			t.Errorf("messages of %d bytes take %d writes, want %d", size, len(s.writes), writes)
+		}
+	}
+}
+
+// TestGatheringCopiesPayload: the line reuses its buffer, and a reader that is behind keeps the change.
+func TestGatheringCopiesPayload(t *testing.T) {
+	r := &Reader{s: &notingSession{}, behind: true}
+	g := &gathering{give: func(_ own.Holder, changes ...*live) { r.offer(changes[0]) }}
+	buffer := []byte("text")
+	gatherOne(g, 1, "a", buffer, &writingSession{})
+	clear(buffer)
+	g.flush()
+	if kept := r.later[0]; string(kept.Payload) != "text" || kept.gather != nil {
+		t.Errorf("the reader keeps %q, with the gathering %p", kept.Payload, kept.gather)
+	}
+}
