@@ -86,3 +86,7 @@ func (g lastingGroups) Follow(t wire.Topic) {
 	}
 	g.Member.Follow(t, answered)
 }
+
+// StorePosition returns the number of the last change in this node's own copy of the stored
+// conversations, or 0 if it has none. It is cheap enough to poll. Call it after Open.
+func (n *Node) StorePosition() uint64 { return uint64(n.keep.Copied()) }

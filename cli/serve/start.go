@@ -123,10 +123,10 @@ func (o *startOptions) run(ctx context.Context) error {
 	relaxTimers()
 	o.leaveLoopback(log)
 	ctx, cancel := context.WithCancelCause(ctx)
-	var freeing sync.WaitGroup
-	defer freeing.Wait()
+	var tuning sync.WaitGroup
+	defer tuning.Wait()
 	defer cancel(nil)
-	freeing.Go(func() { freeAfterCrowds(ctx) })
+	tuning.Go(func() { freeAfterCrowds(ctx) })
 	if o.parentPipe {
 		go func() { // ends with the input, or with the process
 			_, _ = io.Copy(io.Discard, o.IO.In) // only the end matters
@@ -146,6 +146,7 @@ func (o *startOptions) run(ctx context.Context) error {
 	if err := rememberBinds(o.settings, n.Bound()); err != nil {
 		log.Warn("cannot remember this node's addresses; it may listen at others the next time", "err", err)
 	}
+	tuning.Go(func() { followStore(ctx, n) })
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }() // ends after Close at the latest
 

@@ -187,3 +187,11 @@ var (
 	errNoWriter = wire.Errorf(wire.Unavailable, "no node writes to the stored conversations: start enough nodes to have a majority of the copies")
 	errDatabase = wire.Errorf(wire.Refused, "the conversations are in a database: use its own tools, for example pg_dump")
 )
+
+// Copied returns the last change in this node's copy. It is 0 without one, and with a database.
+func (k *Keeper) Copied() history.At {
+	if c := k.copy.Load(); c != nil && c.group != nil {
+		return c.Last()
+	}
+	return 0
+}
