@@ -32,6 +32,7 @@ type simNet struct {
 	streams map[*simStream]int // value: the target host
 	late    packets
 	timer   *time.Timer
+	wakeAt  time.Time // of timer
 }
 
 // sent counts datagrams.
@@ -142,15 +143,21 @@ func (n *simNet) deliverLocked() {
 	for _, p := range due {
 		p.send(p.b)
 	}
-	if n.timer == nil {
-		n.timer = time.AfterFunc(next, func() {
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			n.deliverLocked()
-		})
-	} else if len(n.late) > 0 {
-		n.timer.Reset(next)
+	// Resetting a running timer makes the runtime visit all timers, even if the time stays the same.
+	// With 100 nodes, that would be most of the work.
+	if len(n.late) == 0 || n.late[0].at.Equal(n.wakeAt) {
+		return
 	}
+	n.wakeAt = n.late[0].at
+	if n.timer != nil {
+		n.timer.Reset(next)
+		return
+	}
+	n.timer = time.AfterFunc(next, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.deliverLocked()
+	})
 }
 
 type datagram struct {
