@@ -43,17 +43,22 @@ func checkVersion(found int) error {
 func (s *Store) migrateLocked() error {
 	// Most Upgrades find nothing to do. They must not get the time of a migration.
 	var found int
+	patience := s.patience
 	err := s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
 		if found, _, err = readProgress(ctx, conn); err == nil {
 			_, err = conn.Exec(ctx, "rollback")
 		}
 		return err
 	})
-	if err != nil || found >= version {
+	if err != nil {
 		return err
 	}
+	s.patience = patience // a quick read says nothing about the time that a commit takes
+	if found >= version {
+		return nil
+	}
 	err = s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
-		return s.whileReachable(ctx, func(ctx context.Context) error {
+		return s.whileReachable(ctx, conn.Conn().PgConn().Conn().RemoteAddr(), func(ctx context.Context) error {
 			err := s.migrate(ctx, conn)
 			if err != nil && !conn.Conn().IsClosed() {
 				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it

@@ -118,3 +118,16 @@ func TestSlowMigration(t *testing.T) {
 		t.Errorf("the tables have version %s", got)
 	}
 }
+
+// TestUpgradeWithSlowCommits: the quick look at the version must not undo the patience that slow commits have earned.
+func TestUpgradeWithSlowCommits(t *testing.T) {
+	server := start(t)
+	t.Parallel()
+	s := open(t, server.URL("imroute"))
+	do(t, s, history.Op{Kind: history.Upgrade})
+	server.Exec(`create function public.slow() returns trigger language plpgsql as $$
+		begin perform pg_sleep(3.2); return null; end $$;
+		create constraint trigger slow after update on imroute.progress
+		deferrable initially deferred for each row execute function public.slow()`)
+	eventually(t, "an upgrade", func() error { return beginUpgrade(t, s)() })
+}

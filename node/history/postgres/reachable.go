@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -12,9 +13,9 @@ import (
 
 // whileReachable runs f, which may use the connection for writing for much longer than silence. No
 // probe passes through that connection meanwhile, and a busy server looks like a silent one on it.
-// So the context of f ends as soon as the server does not answer a new connection.
-func (s *Store) whileReachable(ctx context.Context, f func(context.Context) error) error {
-	server := s.presentServer()
+// So the context of f ends as soon as the server at addr does not answer a new connection.
+func (s *Store) whileReachable(ctx context.Context, addr net.Addr, f func(context.Context) error) error {
+	server := s.presentServer(addr)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	var lost error
@@ -41,13 +42,19 @@ func (s *Store) whileReachable(ctx context.Context, f func(context.Context) erro
 	return err
 }
 
-// presentServer returns a configuration that leads only to the host which is in use.
-func (s *Store) presentServer() *pgconn.Config {
+// presentServer returns a configuration that leads only to the address which is in use. The name of
+// its host may have others, or may not resolve for a moment.
+func (s *Store) presentServer(addr net.Addr) *pgconn.Config {
 	c := &s.writer.Config().ConnConfig.Config // a copy
 	s.link.order(c)
 	c.Fallbacks = slices.DeleteFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool {
 		return f.Host != c.Host || f.Port != c.Port
 	})
+	dial := c.DialFunc
+	c.LookupFunc = func(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
+	c.DialFunc = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dial(ctx, addr.Network(), addr.String())
+	}
 	c.ValidateConnect = nil // behind PgBouncer, its query could wait for a free connection
 	return c
 }
