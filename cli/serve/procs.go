@@ -5,6 +5,8 @@ import (
 	"os"
 	"runtime"
 	"time"
+
+	"imroute/node"
 )
 
 // Go runs as many goroutines at once as there are cores, and lets each run for up to 10 ms. On two
@@ -39,7 +41,7 @@ func (l *storeLoad) busy(position uint64) bool {
 // followStore raises GOMAXPROCS on a small machine while n's store is busy, until ctx ends. It does
 // nothing if the operator has set GOMAXPROCS.
 func followStore(ctx context.Context, n server) {
-	store, has := n.(interface{ StorePosition() uint64 })
+	store, has := n.(*node.Node)
 	if !has || runtime.NumCPU() > fewCores || os.Getenv("GOMAXPROCS") != "" {
 		return
 	}

@@ -35,7 +35,7 @@ type Pacer struct {
 // Next returns when the next call may pass. It reports whether the processor proved to be busy.
 func (p *Pacer) Next() (short bool) {
 	if p.procs == 0 {
-		p.procs = float64(runtime.GOMAXPROCS(0))
+		p.procs = float64(min(runtime.GOMAXPROCS(0), runtime.NumCPU()))
 		p.rate, p.tokens = p.procs*first, p.atLeast()
 	}
 	if p.tokens--; p.tokens >= 0 {

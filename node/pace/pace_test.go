@@ -32,7 +32,7 @@ func rateOf(t *testing.T, p *Pacer, took time.Duration, n int) float64 {
 // least rate, whatever it was before, and no slower for naps that take much too long; and it comes
 // to an end.
 func TestPacer(t *testing.T) {
-	procs := float64(runtime.GOMAXPROCS(0))
+	procs := float64(min(runtime.GOMAXPROCS(0), runtime.NumCPU()))
 	floor, most := procs*least, procs*most
 	var p Pacer
 	rateOf(t, &p, nap, int(most))
