@@ -54,17 +54,24 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 	}
 	s.mu.Lock()
 	code, notes := s.deliverLocked(m, waiter{to, m.Ref}, expires, coarse)
+	if code == wire.None {
+		s.wakeOrHoldLocked(cork)
+	}
+	s.mu.Unlock()
+	tell(notes)
+	return code
+}
+
+// wakeOrHoldLocked starts a writer, or leaves that to a cork.
+func (s *Session) wakeOrHoldLocked(cork *own.Cork) {
 	switch {
-	case code != wire.None || s.writing || s.held:
+	case s.writing || s.held:
 	case cork == nil:
 		s.wakeLocked()
 	default:
 		s.held = true
 		cork.Add(s)
 	}
-	s.mu.Unlock()
-	tell(notes)
-	return code
 }
 
 // Uncork lets the writer start that a cork held back.

@@ -1,6 +1,9 @@
 package gateway
 
-import "imroute/mesh/wire"
+import (
+	"imroute/mesh/wire"
+	"imroute/node/own"
+)
 
 // Queue puts a frame behind the messages that wait to be written, so that the client gets both in
 // order. It takes nothing from the reserve, which is for new messages. It returns Overloaded if
@@ -28,40 +31,19 @@ func (s *Session) Queue(f *wire.Frame) wire.Code {
 }
 
 // QueueShared is Queue for a frame that many sessions share.
-func (s *Session) QueueShared(f *wire.Shared) wire.Code {
+func (s *Session) QueueShared(f *wire.Shared) wire.Code { return s.QueueCorked(f, nil) }
+
+// QueueCorked is QueueShared with a cork, as Deliver takes one.
+func (s *Session) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	code := s.queueSharedLocked(f)
-	if code == wire.None {
-		s.wakeLocked()
-	}
-	return code
-}
-
-// GatherShared is QueueShared that starts no write, so that further frames can share it. If
-// mustFlush is set, the caller must call Flush soon. That call also covers later frames.
-func (s *Session) GatherShared(f *wire.Shared) (code wire.Code, mustFlush bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	first := s.dlv.empty() // whoever queued an earlier frame sees to the write
-	code = s.queueSharedLocked(f)
-	return code, first && code == wire.None
-}
-
-// Flush starts to write what GatherShared has queued. It does not block.
-func (s *Session) Flush() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.wakeLocked()
-}
-
-func (s *Session) queueSharedLocked(f *wire.Shared) wire.Code {
 	size := s.conn.SharedSize(f, s.epoch)
 	if code := s.mayQueueLocked(size); code != wire.None {
 		return code
 	}
 	s.dlv.addShared(f, size, nil, 0)
 	s.noteFrameLocked(f.Frame(), nil)
+	s.wakeOrHoldLocked(cork)
 	return wire.None
 }
 

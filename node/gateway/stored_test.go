@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node/own"
 )
 
 // stored is a stored message with a payload of n bytes.
@@ -144,19 +145,19 @@ func TestNoLostWakeUp(t *testing.T) {
 	})
 }
 
-// TestGatherShared: one Flush writes all frames that were gathered before it.
-func TestGatherShared(t *testing.T) {
+// TestQueueCorked: the release of a cork writes all frames that were queued with it.
+func TestQueueCorked(t *testing.T) {
 	r := newRig(t, func(*Config, *fakeNode) {})
 	c := r.dial()
 	s := r.login(c, "bob")
+	var cork own.Cork
 	for round := range uint64(3) {
 		for n := range uint64(4) {
-			code, mustFlush := s.GatherShared(wire.NewShared(stored(4*round+n+1, 10)))
-			if code != wire.None || n == 0 && !mustFlush {
-				t.Fatalf("frame %d: %s, and mustFlush is %v", n, code, mustFlush)
+			if code := s.QueueCorked(wire.NewShared(stored(4*round+n+1, 10)), &cork); code != wire.None {
+				t.Fatalf("frame %d: %s", n, code)
 			}
 		}
-		s.Flush()
+		cork.Release()
 		for n := range uint64(4) {
 			if f := expect(t, c, wire.TypeDeliver); f.At != 4*round+n+1 {
 				t.Fatalf("got %d in round %d, want frame %d", f.At, round, n)

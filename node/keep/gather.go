@@ -22,14 +22,13 @@ type gathering struct {
 	run     []*live
 	members []*route.Member
 
-	waiting         []gatherer // have frames that nobody writes yet
-	messages, bytes int        // since the last flush
+	cork            own.Cork
+	messages, bytes int // since the last flush
 }
 
 // gatherer is a Session that can queue a frame now and write it later. *gateway.Session implements it.
 type gatherer interface {
-	GatherShared(f *wire.Shared) (code wire.Code, mustFlush bool)
-	Flush()
+	QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code
 }
 
 // Limits of the messages between two flushes. Their bytes are a small part of a session's queue.
@@ -78,21 +77,14 @@ func (g *gathering) queue(s Session, f *wire.Shared) wire.Code {
 	if g == nil || !can {
 		return s.QueueShared(f)
 	}
-	code, mustFlush := later.GatherShared(f)
-	if mustFlush {
-		g.waiting = append(g.waiting, later)
-	}
-	return code
+	return later.QueueCorked(f, &g.cork)
 }
 
 // flush lets the sessions write all that was added.
 func (g *gathering) flush() {
 	g.endRun()
-	for _, s := range g.waiting {
-		s.Flush()
-	}
-	clear(g.waiting)
-	g.waiting, g.messages, g.bytes = g.waiting[:0], 0, 0
+	g.cork.Release()
+	g.messages, g.bytes = 0, 0
 }
 
 // flushing is a reader that flushes before each read, so that no message waits for the network.

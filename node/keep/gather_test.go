@@ -22,12 +22,15 @@ type writingSession struct {
 	writes []string
 }
 
-func (s *writingSession) GatherShared(f *wire.Shared) (wire.Code, bool) {
+func (s *writingSession) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
+	if len(s.queued) == 0 {
+		cork.Add(s)
+	}
 	s.queued = append(s.queued, f.Frame().At)
-	return wire.None, len(s.queued) == 1
+	return wire.None
 }
 
-func (s *writingSession) Flush() {
+func (s *writingSession) Uncork() {
 	s.writes, s.queued = append(s.writes, fmt.Sprint(s.queued)), nil
 }
 
