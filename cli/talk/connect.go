@@ -30,7 +30,8 @@ acknowledges a message after printing it, and reconnects by itself when its node
 
 With --missed it first prints stored messages, up to 100 of each conversation, and then also shows
 who reads and recalls messages: the events conversation, read and recalled. To continue where an
-earlier run ended, name the last "at" of its JSON output with --since.`,
+earlier run ended, name the last "at" of its JSON output with --since. If the store was wiped since,
+or restored from a backup that lacks that position, the event reset comes, and all messages follow again.`,
 		Args: kit.Args(0),
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}
@@ -85,7 +86,7 @@ func (o *connectOptions) run(ctx context.Context) error {
 	cfg.Groups, cfg.ManualAck = o.groups, true
 	cfg.OnState, cfg.OnLeft = o.showState, o.showLeft
 	if o.missed || o.read || o.sync.Since != 0 {
-		o.sync.OnChange = o.showChange
+		o.sync.OnChange, o.sync.OnReset = o.showChange, o.showReset
 		cfg.Sync = &o.sync
 	}
 	return o.Session(ctx, cfg, o.receive)
@@ -169,6 +170,10 @@ func (o *connectOptions) showChange(c client.Change) {
 	case c.Left != nil:
 		o.showLeft(c.Left.With.Name(), wire.Errorf(wire.Left, "the lasting membership has ended"))
 	}
+}
+
+func (o *connectOptions) showReset() {
+	o.Event(connectEvent{Event: "reset"}, "* the store was wiped or restored, so this position is void: starting afresh\n")
 }
 
 func (o *connectOptions) showLeft(group string, why *wire.Error) {
