@@ -1,6 +1,7 @@
 package talk
 
 import (
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -40,6 +41,19 @@ func TestWhatAnswersALogin(t *testing.T) {
 	api := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(api.Close)
 	admin := strings.TrimPrefix(api.URL, "http://")
+	// An HTTP server answers a login only if the frame's random bytes include the end of a line.
+	web := func(answersLogin bool) string {
+		return listenWith(t, func(c net.Conn) {
+			defer c.Close()
+			first := make([]byte, 4096)
+			_, _ = c.Read(first) // without bytes, it counts as a login
+			if !answersLogin && !strings.HasPrefix(string(first), "GET ") {
+				_, _ = io.Copy(io.Discard, c) // until the client disconnects
+				return
+			}
+			_, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n")
+		})
+	}
 	mute := listenWith(t, func(c net.Conn) { _ = c.Close() })
 	silent := listenWith(t, func(c net.Conn) {
 		_, _ = c.Read(make([]byte, 1))
@@ -65,7 +79,9 @@ func TestWhatAnswersALogin(t *testing.T) {
 		want       []string
 		under      time.Duration
 	}{
-		{"admin", admin, "3m", kit.ExitError, []string{admin, "HTTP", "node list"}, time.Minute},
+		{"admin", admin, "3m", kit.ExitError, []string{admin, "node list"}, time.Minute},
+		{"web-waits", web(false), "3m", kit.ExitError, []string{"HTTP", "node list"}, time.Minute},
+		{"web-answers", web(true), "3m", kit.ExitError, []string{"does not speak the client protocol", "node list"}, time.Minute},
 		{"ws-admin", "ws://" + admin, "3m", kit.ExitError, []string{"answered 404", "is this the WebSocket address of a node?"}, time.Minute},
 		{"tls-admin", "tls://" + admin, "3m", kit.ExitError, []string{"does not speak TLS"}, time.Minute},
 		{"ws-tcp", "ws://" + busy, "3m", kit.ExitError, []string{"does not speak WebSocket"}, time.Minute},
