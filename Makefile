@@ -162,8 +162,8 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
 	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
 
-figures: build ## measure this machine, also against NATS, and write docs/figures.md; about ten minutes
-	@{ echo "# Figures"; echo; echo "\`make figures\` writes this page. [Performance](performance.md) explains it."; \
-	echo; echo "## Compared with NATS"; echo; $(GO) run -C testdata/compare . $(ARGS) || exit 1; \
-	for args in "send --local" "login" "idle --clients 15000" "failover --clients 15000"; do \
+IDLE = idle --clients 15000
+figures: build ## measure this machine, and write docs/figures.md; about two minutes
+	@{ echo "# Figures"; echo; echo "\`make figures\` writes this page. [Performance](performance.md) explains it, and compares with NATS."; \
+	for args in "send --local" "login" "$(IDLE)" "$(IDLE) --transport ws" "$(IDLE) --transport ws --tls" "failover --clients 15000"; do \
 		echo; echo "## imctl bench $$args"; echo; echo '```'; ./imctl bench $$args 2>&1 || exit 1; echo '```'; done; } > docs/figures.md
