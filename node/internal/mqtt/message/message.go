@@ -1,0 +1,124 @@
+// Package message has the application message of MQTT as it travels between nodes and lies in the
+// store, and the subscription that receives it. It knows no packets and no cluster.
+package message
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+)
+
+// Message is one published message. It never changes once it is handed on, so all subscribers of a
+// node share one. The tenant travels beside it.
+type Message struct {
+	Topic  string
+	From   string // client id of the publisher
+	QoS    uint8
+	Retain bool
+
+	// Expires is when the message expires, in milliseconds since 1970. 0: never.
+	Expires int64
+
+	// At is the message's position in the store, if the store has matched it against the persistent
+	// sessions. 0: the message is live only.
+	At uint64
+
+	// Properties are the MQTT 5 properties that reach subscribers unchanged, encoded as in a packet
+	// but without their total length: payload format, content type, response topic, correlation data
+	// and user properties.
+	Properties []byte
+
+	Payload []byte
+}
+
+// Expired reports whether the message may no longer be delivered.
+func (m *Message) Expired(now time.Time) bool { return m.Expires != 0 && now.UnixMilli() >= m.Expires }
+
+// Bits of the first byte of an encoded message. The other bits are zero, and left for later formats.
+const (
+	qosBits   = 0b011
+	retainBit = 0b100
+)
+
+// headerSize bounds the bytes of an encoded message that are no text and no payload.
+const headerSize = 1 + 5*binary.MaxVarintLen64
+
+// Size is an upper bound for the bytes that Append appends.
+func (m *Message) Size() int {
+	return headerSize + len(m.Topic) + len(m.From) + len(m.Properties) + len(m.Payload)
+}
+
+// Append encodes m after dst: a byte with QoS and retain flag, Expires and At as uvarints, Topic,
+// From and Properties each after its length, and the payload. Disks hold this format.
+func (m *Message) Append(dst []byte) []byte {
+	flags := m.QoS
+	if m.Retain {
+		flags |= retainBit
+	}
+	dst = append(dst, flags)
+	dst = binary.AppendUvarint(dst, uint64(m.Expires))
+	dst = binary.AppendUvarint(dst, m.At)
+	dst = appendSized(dst, m.Topic)
+	dst = appendSized(dst, m.From)
+	dst = appendSized(dst, m.Properties)
+	return append(dst, m.Payload...)
+}
+
+func appendSized[T string | []byte](dst []byte, field T) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(field)))
+	return append(dst, field...)
+}
+
+// ErrMalformed is the error of Decode.
+var ErrMalformed = errors.New("malformed MQTT message")
+
+// Decode reads the result of Append. Properties and Payload share memory with b.
+func Decode(b []byte) (*Message, error) {
+	if len(b) == 0 || b[0]&^(qosBits|retainBit) != 0 || b[0]&qosBits > 2 {
+		return nil, ErrMalformed
+	}
+	m := &Message{QoS: b[0] & qosBits, Retain: b[0]&retainBit != 0}
+	d := decoder{rest: b[1:]}
+	m.Expires = int64(d.number())
+	m.At = d.number()
+	m.Topic = string(d.sized())
+	m.From = string(d.sized())
+	m.Properties = d.sized()
+	if d.failed {
+		return nil, ErrMalformed
+	}
+	if len(d.rest) > 0 {
+		m.Payload = d.rest
+	}
+	return m, nil
+}
+
+// decoder reads fields, and remembers whether one was cut short.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+func (d *decoder) number() uint64 {
+	v, n := binary.Uvarint(d.rest)
+	if n <= 0 {
+		d.failed = true
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return v
+}
+
+func (d *decoder) sized() []byte {
+	n := d.number()
+	if n > uint64(len(d.rest)) {
+		d.failed = true
+		return nil
+	}
+	if n == 0 {
+		return nil
+	}
+	field := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return field
+}
