@@ -1,0 +1,97 @@
+package packet
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+const sharePrefix = "$share/"
+
+// ValidString reports whether s may be sent as an MQTT string: UTF-8 without U+0000, of at most
+// MaxString bytes.
+func ValidString(s string) bool {
+	return len(s) <= MaxString && utf8.ValidString(s) && strings.IndexByte(s, 0) < 0
+}
+
+// HasWildcard reports whether s contains + or #.
+func HasWildcard(s string) bool {
+	return strings.IndexByte(s, '+') >= 0 || strings.IndexByte(s, '#') >= 0
+}
+
+// CheckTopic returns an *Error unless name is a topic name.
+func CheckTopic(name string) error {
+	if !ValidString(name) {
+		return Errorf(MalformedPacket, "a topic name must be UTF-8 without U+0000, of at most %d bytes", MaxString)
+	}
+	return checkTopicSyntax(name)
+}
+
+func checkTopicSyntax(name string) error {
+	if name == "" {
+		return Errorf(ProtocolError, "the topic name is empty")
+	}
+	if HasWildcard(name) {
+		return Errorf(ProtocolError, "the topic name %.64q has a wildcard", name)
+	}
+	return nil
+}
+
+// CheckFilter returns an *Error unless filter is a topic filter or "$share/NAME/FILTER".
+func CheckFilter(filter string) error {
+	if !ValidString(filter) {
+		return Errorf(MalformedPacket, "a topic filter must be UTF-8 without U+0000, of at most %d bytes", MaxString)
+	}
+	share, rest, shared := SplitShare(filter)
+	if shared && (share == "" || HasWildcard(share) || rest == "") {
+		return Errorf(ProtocolError, "%.64q is not $share/NAME/FILTER with a name free of wildcards", filter)
+	}
+	if rest == "" {
+		return Errorf(ProtocolError, "the topic filter is empty")
+	}
+	for more := true; more; {
+		var level string
+		level, rest, more = strings.Cut(rest, "/")
+		if len(level) > 1 && HasWildcard(level) {
+			return Errorf(ProtocolError, "a wildcard in %.64q is not a whole level", filter)
+		}
+		if level == "#" && more {
+			return Errorf(ProtocolError, "# is not the last level of %.64q", filter)
+		}
+	}
+	return nil
+}
+
+// SplitShare splits "$share/NAME/FILTER". Any other filter is returned as it is.
+func SplitShare(s string) (name, filter string, shared bool) {
+	rest, shared := strings.CutPrefix(s, sharePrefix)
+	if !shared {
+		return "", s, false
+	}
+	name, filter, _ = strings.Cut(rest, "/")
+	return name, filter, true
+}
+
+// Match reports whether a valid filter, without its $share prefix, matches a topic name. A filter
+// that starts with a wildcard matches no name that starts with $.
+func Match(filter, topic string) bool {
+	if strings.HasPrefix(topic, "$") && !strings.HasPrefix(filter, "$") {
+		return false
+	}
+	for {
+		want, filterRest, filterGoesOn := strings.Cut(filter, "/")
+		if want == "#" {
+			return true
+		}
+		level, topicRest, topicGoesOn := strings.Cut(topic, "/")
+		if want != "+" && want != level {
+			return false
+		}
+		if !topicGoesOn {
+			return !filterGoesOn || filterRest == "#"
+		}
+		if !filterGoesOn {
+			return false
+		}
+		filter, topic = filterRest, topicRest
+	}
+}
