@@ -21,6 +21,14 @@ func (p *Properties) Append(dst []byte) []byte {
 	return putUser(dst, p.User)
 }
 
+// Forwarded returns the encoded properties that reach subscribers unchanged, which are all but the
+// expiry. It returns nil if there are none.
+func (p *Properties) Forwarded() []byte {
+	unchanged := *p
+	unchanged.MessageExpiry = Optional[uint32]{}
+	return unchanged.Append(nil)
+}
+
 // ParseProperties decodes what Properties.Append wrote. CorrelationData points into b.
 func ParseProperties(b []byte) (Properties, error) {
 	var p Properties
@@ -60,6 +68,10 @@ type Publish struct {
 	Properties      Properties
 	TopicAlias      uint16   // 0 if absent
 	SubscriptionIDs []uint32 // only from a server
+
+	// Forwarded is a result of Properties.Forwarded, which is sent as it is, before Properties. The
+	// two may have only user properties in common. Decoding leaves it nil.
+	Forwarded []byte
 }
 
 // The flags of a PUBLISH.
@@ -93,6 +105,7 @@ func (p *Publish) AppendHead(dst []byte, v Version) []byte {
 
 func (p *Publish) appendProperties(dst []byte) []byte {
 	dst, mark := reserve(dst)
+	dst = append(dst, p.Forwarded...)
 	dst = p.Properties.Append(dst)
 	dst = putUint16(dst, propTopicAlias, present(p.TopicAlias))
 	for _, id := range p.SubscriptionIDs {
