@@ -26,10 +26,7 @@ func (t *Table) batch(l locks, index uint64, c *Command) (Result, []Event) {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		if op.Kind.ofTopic() {
-			n := topicStripe(t.HashKey, op.Topic)
-			l.lock(n)
-			r.Ops[i] = t.hold(op.Topic, m.owner, op.Kind == Join)
-			l.unlock(n)
+			r.Ops[i] = t.holdTopic(l, op.Topic, m.owner, op.Kind == Join)
 			events = append(events, Event{Kind: TopicChanged, Topic: op.Topic})
 			continue
 		}

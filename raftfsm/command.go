@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"slices"
 	"unicode/utf8"
 
 	"imroute/mesh/wire"
@@ -151,7 +152,11 @@ const (
 	// RevisionFeatureLevel covers the rows, entries and frames that format 3 adds.
 	RevisionFeatureLevel uint32 = 8
 
-	MaxFeatureLevel uint32 = 8 // the highest this program can read
+	// FilterFeatureLevel covers what MQTT needs: filters and shares, the extension of messages
+	// between nodes, a node's MQTT address, and the sessions, retained messages and wills in the store.
+	FilterFeatureLevel uint32 = 9
+
+	MaxFeatureLevel uint32 = 9 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster
@@ -177,6 +182,8 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
+	case c.Addrs.MQTT != "", slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Topic.Kind >= wire.TopicFilter }):
+		return FilterFeatureLevel
 	case c.Kind == KindRecover && c.Seq != 0, c.Kind == KindBlock, c.Kind == KindUnblock, c.Kind == KindGroupRules:
 		return RevisionFeatureLevel
 	case c.Kind == KindSetSettings && c.Inherited != (Inherited{}):
@@ -268,7 +275,7 @@ func (c *Command) readable(known uint32) error {
 		if op.Kind < Register || op.Kind > Leave {
 			return fmt.Errorf("%w: op kind %d", ErrTooNew, op.Kind)
 		}
-		if op.Topic.Kind > wire.TopicService {
+		if op.Topic.Kind > wire.TopicShare {
 			return fmt.Errorf("%w: topic kind %d", ErrTooNew, op.Topic.Kind)
 		}
 	}
@@ -294,7 +301,7 @@ func (c *Command) check(featureLevel, known uint32) error {
 	for i := range c.Ops {
 		err := c.Ops[i].Client.Validate
 		if c.Ops[i].Kind.ofTopic() {
-			err = c.Ops[i].Topic.Validate
+			err = asGroup(c.Ops[i].Topic).Validate
 		}
 		if err := err(); err != nil {
 			return fmt.Errorf("batch: op %d: %w", i, err)
@@ -409,7 +416,7 @@ func (c *Command) checkBatch() error {
 	for i := range c.Ops {
 		op := &c.Ops[i]
 		if op.Kind.ofTopic() {
-			if op.Client != (wire.ClientID{}) || !op.Topic.Kind.Known() || len(op.Topic.Name) == 0 || len(op.Topic.Name) > wire.MaxTopicName ||
+			if op.Client != (wire.ClientID{}) || !knownKind(op.Topic.Kind) || len(op.Topic.Name) == 0 || len(op.Topic.Name) > wire.MaxTopicName ||
 				len(op.Topic.Tenant) > wire.MaxTenant {
 				return fmt.Errorf("op %d: %s of a name of %d and a tenant of %d bytes: want 1 to %d and at most %d, and no client",
 					i, op.Kind, len(op.Topic.Name), len(op.Topic.Tenant), wire.MaxTopicName, wire.MaxTenant)
@@ -443,7 +450,7 @@ func CheckName(s string) error {
 }
 
 func checkAddrs(a wire.Addrs, version string) error {
-	for _, s := range []string{a.Mesh, a.ClientTCP, a.ClientWS, a.Admin} {
+	for _, s := range []string{a.Mesh, a.ClientTCP, a.ClientWS, a.Admin, a.MQTT} {
 		if len(s) > maxAddr || !utf8.ValidString(s) {
 			return fmt.Errorf("address %q: at most %d bytes of UTF-8", s, maxAddr)
 		}

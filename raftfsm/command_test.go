@@ -102,7 +102,7 @@ func TestDecodeTooNew(t *testing.T) {
 		{Kind: KindSetSettings, Settings: SettingsChange{Duplicate: new(DuplicatePolicy(9))}},
 		{Kind: KindInit, ClusterID: 1, Level: MaxFeatureLevel + 1},
 		{Kind: KindBatch, Node: 1, Incarnation: 1, Seq: 1, Ops: []Op{{Kind: 9, Client: wire.ClientID{ID: "a"}}}},
-		{Kind: KindBatch, Node: 1, Incarnation: 1, Seq: 1, Ops: []Op{{Kind: Join, Topic: wire.Topic{Kind: 3, Name: "a"}}}},
+		{Kind: KindBatch, Node: 1, Incarnation: 1, Seq: 1, Ops: []Op{{Kind: Join, Topic: wire.Topic{Kind: wire.TopicShare + 1, Name: "a"}}}},
 	} {
 		b, err := Encode(c)
 		if err != nil {

@@ -59,6 +59,7 @@ type FSM struct {
 
 	hasBlocks atomic.Bool                // see HasBlocks
 	groups    atomic.Pointer[GroupRules] // those of the table, for readers without a lock
+	filters   atomic.Pointer[Filters]    // likewise
 }
 
 // paddedLock fills a cache line, so that look-ups in different stripes do not slow each other down.
@@ -148,6 +149,7 @@ func (f *FSM) unlockAll() {
 	f.hash.Store(uint64(f.table.HashKey))
 	f.hasBlocks.Store(f.table.blocks.count > 0)
 	f.groups.Store(f.table.groups)
+	f.filters.Store(f.table.filters.lists)
 	for i := range f.stripes {
 		f.stripes[i].Unlock()
 	}

@@ -238,6 +238,7 @@ func (t *Table) end(m *member) []Event {
 		return nil
 	}
 	t.owners.end(m.owner)
+	t.filters.end(m.owner)
 	return []Event{{Kind: IncarnationEnded, Route: Route{Node: m.ID, Incarnation: m.Incarnation}}}
 }
 

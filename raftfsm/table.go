@@ -26,6 +26,7 @@ type Table struct {
 	sweep   sweep
 
 	topics      topics
+	filters     filters
 	maxHoldings int // MaxHoldings, except in tests
 }
 

@@ -44,10 +44,10 @@ func (sr *snapshotReader) readTopics(b []byte) error {
 		}
 		kind, tenant, name, holders := wire.TopicKind(b[0]), int(b[1]), int(b[2]), int(b[3])
 		size := packedTopic + tenant + name + 4*holders
-		if !kind.Known() || name == 0 || tenant > wire.MaxTenant || holders == 0 || len(b) < size {
+		if !knownKind(kind) || name == 0 || tenant > wire.MaxTenant || holders == 0 || len(b) < size {
 			return damaged("chunk %d: malformed topic", sr.chunks)
 		}
-		// The strings share memory with the buffer. hold does not keep them.
+		// The strings share memory with the buffer. holdTopic does not keep them.
 		topic := wire.Topic{Kind: kind, Tenant: text(b[packedTopic:][:tenant]), Name: text(b[packedTopic+tenant:][:name])}
 		list := b[packedTopic+tenant+name : size]
 		b = b[size:]
@@ -57,7 +57,7 @@ func (sr *snapshotReader) readTopics(b []byte) error {
 				return damaged("chunk %d: %s is held by a node that is down or none", sr.chunks, topic)
 			}
 			before := t.topics.holdings
-			if t.hold(topic, sr.members[node].owner, true); t.topics.holdings == before {
+			if t.holdTopic(noLocks{}, topic, sr.members[node].owner, true); t.topics.holdings == before {
 				return damaged("chunk %d: a holder of %s is there twice, or there are too many", sr.chunks, topic)
 			}
 			sr.topics++

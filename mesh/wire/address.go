@@ -19,18 +19,33 @@ const (
 	ToUser   Kind = 5 // all devices of the user To, and the client with exactly this id
 
 	ToService Kind = 6 // the least busy instance of a service
+
+	// Only between nodes, from feature level 9 on. Clients cannot name these kinds, so they are not
+	// Known. To is a topic, and may be longer than other names.
+	ToTopic Kind = 7 // all subscribers of a topic that is no group
+	ToShare Kind = 8 // one member of the shared subscription Forward.Share
 )
 
 var kindNames = []string{ToClient: "client", ToGroup: "group", ToAll: "all", ToOthers: "others", ToPrefix: "prefix", ToUser: "user", ToService: "service"}
 
-func (k Kind) String() string { return Name(kindNames, k, "kind") }
+func (k Kind) String() string {
+	switch k {
+	case ToTopic:
+		return "topic"
+	case ToShare:
+		return "share"
+	}
+	return Name(kindNames, k, "kind")
+}
 
 // Known reports whether this version knows the kind.
 func (k Kind) Known() bool { return int(k) < len(kindNames) }
 
 // Cast reports whether a message of this kind goes to whole nodes. Each of these nodes passes the
 // message on to its own sessions.
-func (k Kind) Cast() bool { return k == ToGroup || k == ToAll || k == ToOthers || k == ToPrefix }
+func (k Kind) Cast() bool {
+	return k == ToGroup || k == ToAll || k == ToOthers || k == ToPrefix || k == ToTopic
+}
 
 // MarshalText makes Kind a word in JSON.
 func (k Kind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }

@@ -221,6 +221,6 @@ func (f *Frame) Clone() *Frame {
 		}
 	}
 	g.Refs = slices.Clone(f.Refs) // from CBOR, which shares no memory
-	g.Payload = slices.Clone(f.Payload)
+	g.Payload, g.Props = slices.Clone(f.Payload), slices.Clone(f.Props)
 	return &g
 }

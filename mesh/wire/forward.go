@@ -40,6 +40,11 @@ type Forward struct {
 
 	Payload []byte
 
+	// Props has what the sender's protocol knows beyond these fields, in that protocol's encoding.
+	// Share names the topic of kind share that a message of kind ToShare is for. See Extended.
+	Props []byte
+	Share string
+
 	// Trace is the trace context of the sender: a W3C traceparent, or empty. It has memory of its
 	// own.
 	Trace string
@@ -75,13 +80,18 @@ type Status struct {
 
 // NamesFit reports whether the header has room for the names of m. AppendForward leaves out longer
 // names.
-func (m *Forward) NamesFit() bool { return max(len(m.To), len(m.From), len(m.Tenant)) <= maxName }
+func (m *Forward) NamesFit() bool {
+	return max(len(m.To)-len(m.longTo()), len(m.From), len(m.Tenant), len(m.Share)) <= maxName
+}
 
 // ForwardSize is an upper bound for the bytes that AppendForward appends.
 func ForwardSize(m *Forward) int {
 	n := fixedHeader + maxNumbers + len(m.To) + len(m.From) + len(m.Tenant) + len(m.Payload)
 	if m.Trace != "" {
 		n += 8 + len(m.Trace)
+	}
+	if m.Extended() {
+		n += extensionSize(m)
 	}
 	return n
 }
@@ -93,11 +103,14 @@ func AppendForward(dst []byte, m *Forward) []byte {
 		typ: typeForward, ack: m.Ack, kind: m.Kind, again: m.Again != 0, timeoutMS: m.LeftMS, fault: m.Fault, id: m.Counter,
 		instance: m.Instance, epoch: uint64(m.Epoch), re: m.Re, reInstance: m.ReInstance,
 		incarnation: uint64(m.Incarnation), ref: m.Ref, to: m.To, from: m.From, tenant: m.Tenant,
-		more: m.Trace != "",
+		more: m.Trace != "", keep: m.Extended(),
 	}
 	if dst = h.append(dst); h.more {
 		trace := name(m.Trace)
 		dst = append(append(dst, byte(len(trace))), trace...)
+	}
+	if h.keep {
+		dst = appendExtension(dst, m)
 	}
 	return append(dst, m.Payload...)
 }
@@ -123,6 +136,17 @@ func DecodeForward(body []byte, m *Forward) error {
 			payload = nil
 		}
 	}
+	if h.keep {
+		var e extension
+		if payload, err = e.parse(payload); err != nil {
+			*m = Forward{}
+			return err
+		}
+		m.Share, m.Props = text(e.share), e.props
+		if e.to != nil && (h.kind == ToTopic || h.kind == ToShare) {
+			h.to = text(e.to)
+		}
+	}
 	m.Tenant, m.To, m.From, m.Payload = h.tenant, h.to, h.from, payload
 	m.Incarnation, m.Epoch, m.Instance, m.Counter = Incarnation(h.incarnation), Epoch(h.epoch), h.instance, h.id
 	m.Ack, m.Ref, m.LeftMS, m.Kind = h.ack, h.ref, h.timeoutMS, h.kind
@@ -139,7 +163,7 @@ func (m *Forward) Clone() Forward {
 	names := strings.Join([]string{m.Tenant, m.To, m.From}, "") // one allocation; + may share memory
 	c.Tenant, names = names[:len(m.Tenant)], names[len(m.Tenant):]
 	c.To, c.From = names[:len(m.To)], names[len(m.To):]
-	c.Payload = slices.Clone(m.Payload)
+	c.Payload, c.Props, c.Share = slices.Clone(m.Payload), slices.Clone(m.Props), strings.Clone(m.Share)
 	return c
 }
 

@@ -174,4 +174,5 @@ type Frame struct {
 	Foreground Flag `cbor:"66,keyasint,omitempty"`
 
 	Payload []byte `cbor:"-"`
+	Props   []byte `cbor:"-"` // see Forward.Props; no form of this package has them
 }

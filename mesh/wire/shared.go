@@ -17,6 +17,9 @@ type Shared struct {
 
 	once               sync.Once
 	jsonHead, jsonTail []byte // before and behind the epoch
+
+	memoOnce sync.Once
+	memo     any
 }
 
 // NewShared makes a deliver frame of f. It copies f and ignores the epoch.
@@ -25,17 +28,25 @@ func NewShared(f *Frame) *Shared {
 		Type: TypeDeliver, From: f.From, To: f.To, ID: f.ID, Instance: f.Instance, Ack: f.Ack, Kind: f.Kind,
 		Payload: f.Payload, Epoch: math.MaxUint64, Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Code: f.Code, Trace: f.Trace,
 	}
-	s := &Shared{tcp: AppendFrame(make([]byte, 0, FrameSize(&g)), &g), epoch: LengthBytes + fixedHeader}
+	s := &Shared{tcp: AppendFrame(make([]byte, 0, FrameSize(&g)+len(f.Props)), &g), epoch: LengthBytes + fixedHeader}
 	if f.Instance != 0 {
 		s.epoch += 8
 	}
 	_ = DecodeFrame(s.tcp[LengthBytes:], &s.frame) // AppendFrame wrote it
 	s.frame.Epoch = 0
+	s.extend(f)
 	return s
 }
 
 // Frame returns the frame without epoch. The caller must not change it.
 func (s *Shared) Frame() *Frame { return &s.frame }
+
+// Memo returns the frame in the form of another protocol. Only the first call runs convert, so all
+// callers must pass the same function.
+func (s *Shared) Memo(convert func(*Frame) any) any {
+	s.memoOnce.Do(func() { s.memo = convert(&s.frame) })
+	return s.memo
+}
 
 // Size is the number of bytes that Append appends.
 func (s *Shared) Size() int { return len(s.tcp) }

@@ -11,9 +11,21 @@ type TopicKind uint8
 const (
 	TopicGroup   TopicKind = 1
 	TopicService TopicKind = 2
+
+	// Subscriptions, from feature level 9 on. Clients cannot name these kinds, so they are not
+	// Known. The name of a filter is its shape, AfterShape and its text. The name of a share is that
+	// of its filter, BeforeShare and its own.
+	TopicFilter TopicKind = 3 // all members get the messages to the topics that match
+	TopicShare  TopicKind = 4 // one member gets each of them
 )
 
-var topicKindNames = []string{TopicGroup: "group", TopicService: "service"}
+// Separators in the names of filters and shares.
+const (
+	AfterShape  = ":"
+	BeforeShare = "*"
+)
+
+var topicKindNames = []string{TopicGroup: "group", TopicService: "service", TopicFilter: "filter", TopicShare: "share"}
 
 func (k TopicKind) String() string { return Name(topicKindNames, k, "topic_kind") }
 
@@ -25,13 +37,13 @@ func (k TopicKind) MarshalText() ([]byte, error) { return []byte(k.String()), ni
 
 // UnmarshalText reads what MarshalText wrote.
 func (k *TopicKind) UnmarshalText(b []byte) (err error) {
-	*k, err = ParseTopicKind(string(b))
+	*k, err = ParseName[TopicKind](topicKindNames, string(b), "topic kind")
 	return err
 }
 
 // ParseTopicKind reads "group" or "service".
 func ParseTopicKind(s string) (TopicKind, error) {
-	return ParseName[TopicKind](topicKindNames, s, "topic kind")
+	return ParseName[TopicKind](topicKindNames[:TopicFilter], s, "topic kind")
 }
 
 // MaxTopicName is the longest name of a group or service, in bytes.

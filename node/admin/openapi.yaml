@@ -1150,6 +1150,9 @@ components:
           type: boolean
         mesh:
           type: string
+        mqtt:
+          description: in the table from feature level 9 on
+          type: string
         name:
           type: string
         role:
@@ -1248,6 +1251,9 @@ components:
         leader:
           type: boolean
         mesh:
+          type: string
+        mqtt:
+          description: in the table from feature level 9 on
           type: string
         name:
           type: string

@@ -75,6 +75,7 @@ type Cast struct {
 func NewCast(m *wire.Forward, ref uint64, receipt Receipt) *Cast {
 	f := wire.Frame{
 		From: m.From, To: m.To, Kind: m.Kind, Instance: m.Instance, ID: m.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace,
+		Props: m.Props,
 	}
 	c := &Cast{Frame: wire.NewShared(&f), Ack: m.Ack, Receipt: receipt, Ref: ref}
 	if m.LeftMS > 0 {

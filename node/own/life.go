@@ -157,8 +157,12 @@ func (o *Owner) comeUp(ctx context.Context) (wire.Incarnation, error) {
 	if err != nil {
 		return 0, o.fail(fmt.Errorf("raising the boot counter: %w", err))
 	}
+	addrs := o.cfg.Host.Addrs()
+	if o.cfg.Table.FeatureLevel() < raftfsm.FilterFeatureLevel {
+		addrs.MQTT = "" // older members would drop it, and their tables would differ
+	}
 	r, err := o.cfg.Quorum.Propose(ctx, &raftfsm.Command{
-		Kind: raftfsm.KindNodeUp, Node: o.cfg.Node, Boot: boot, Addrs: o.cfg.Host.Addrs(), Version: o.cfg.Version,
+		Kind: raftfsm.KindNodeUp, Node: o.cfg.Node, Boot: boot, Addrs: addrs, Version: o.cfg.Version,
 	})
 	if err != nil {
 		return 0, err
