@@ -43,6 +43,7 @@ func (l *Lists) Read(name string, value json.RawMessage) (known bool, err error)
 //	client:bob  client:sensor-*  one client id, without the other devices of the user
 //	user:bob    user:*           the user with each device, as kind client or user
 //	group:room-*                 groups; watch: their members
+//	topic:devices/%c/#           MQTT topics, and groups of such names; %c is the own id, %u its user
 //	service:clock                send: requests to that service; join: serving it
 //	prefix:room-*                sending to a prefix that begins so; without "*", exactly so
 //	all  others                  everybody of the tenant; everybody but the sender
@@ -73,6 +74,8 @@ func (g *Grants) And(other *Grants) *Grants {
 type patterns struct {
 	everything bool
 	by         [16][]pattern // by wire.Kind or wire.TopicKind
+	topics     []string      // MQTT filters
+	templates  []string      // the same with placeholders: see Grants.For
 }
 
 // pattern matches a name, or all names that begin with it.
@@ -103,7 +106,7 @@ func ParseGrants(by string, l Lists) (*Grants, error) {
 		if x.list == nil {
 			continue
 		}
-		p, err := parsePatterns(*x.list, x.kindOf)
+		p, err := parsePatterns(*x.list, x.kindOf, x.to != &src.watch)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", x.name, err)
 		}
@@ -130,7 +133,7 @@ func watchKind(word string) (kind uint8, bare bool, err error) {
 	return uint8(k), false, err
 }
 
-func parsePatterns(list []string, kindOf func(string) (uint8, bool, error)) (*patterns, error) {
+func parsePatterns(list []string, kindOf func(string) (uint8, bool, error), withTopics bool) (*patterns, error) {
 	if len(list) > MaxPatterns {
 		return nil, fmt.Errorf("%d patterns: at most %d", len(list), MaxPatterns)
 	}
@@ -141,6 +144,12 @@ func parsePatterns(list []string, kindOf func(string) (uint8, bool, error)) (*pa
 			continue
 		}
 		word, name, named := strings.Cut(text, ":")
+		if word == topicWord && withTopics {
+			if err := p.addTopic(name); err != nil {
+				return nil, fmt.Errorf("pattern %.80q: %w", text, err)
+			}
+			continue
+		}
 		kind, bare, err := kindOf(word)
 		if err == nil && int(kind) >= len(p.by) {
 			err = fmt.Errorf("kind %s cannot be granted", word)
@@ -180,7 +189,7 @@ func (p *patterns) maySend(kind wire.Kind, to string) bool {
 	if int(kind) >= len(p.by) {
 		return false
 	}
-	if anyMatches(p.by[kind], to) {
+	if anyMatches(p.by[kind], to) || kind == wire.ToGroup && p.coversGroup(to) {
 		return true
 	}
 	if kind == wire.ToClient && len(p.by[wire.ToUser]) > 0 { // each device counts
@@ -191,6 +200,9 @@ func (p *patterns) maySend(kind wire.Kind, to string) bool {
 }
 
 func (p *patterns) mayJoin(kind wire.TopicKind, name string) bool {
+	if kind == wire.TopicGroup && p.coversGroup(name) {
+		return true
+	}
 	return p.everything || int(kind) < len(p.by) && anyMatches(p.by[kind], name)
 }
 
