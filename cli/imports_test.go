@@ -69,7 +69,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/mesh/identity": {},
 		"imroute/mesh/wire":     {},
 
-		"imroute/node/internal/front":          {"imroute/node/guard", "imroute/node/internal/proxy", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe"},
+		"imroute/node/internal/front":          {"imroute/node/auth", "imroute/node/guard", "imroute/node/internal/proxy", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe"},
 		"imroute/node/internal/filter":         {},
 		"imroute/node/internal/hour":           {},
 		"imroute/node/internal/wsconn":         {},

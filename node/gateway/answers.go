@@ -21,6 +21,9 @@ const presenceBytes = 64 << 10
 // control queues a frame that is not a deliver frame, and reports whether it will be written. If
 // the queue is full, the session closes.
 func (s *Session) control(f *wire.Frame) bool {
+	if s.spoken != nil {
+		return s.spoken.Notice(f)
+	}
 	s.mu.Lock()
 	if s.closing {
 		s.mu.Unlock()
@@ -145,6 +148,9 @@ func (s *Session) NoInstance(service string, code wire.Code, text string) {
 // Presence tells the client the state of an id or group that it watches. It returns false if the
 // session closes or has no room: tell the latest state later. f is not kept.
 func (s *Session) Presence(f *wire.Frame) bool {
+	if s.spoken != nil {
+		return s.spoken.Notice(f)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing || s.ctl.cost >= min(presenceBytes, s.g.cfg.queueBytes/2) {

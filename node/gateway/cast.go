@@ -15,6 +15,9 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
+	if s.spoken != nil {
+		return s.castLetter(c)
+	}
 	s.mu.Lock()
 	code, notes := s.castLocked(c, s.g.coarseNow())
 	s.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
@@ -22,6 +23,9 @@ type Config struct {
 	// Addresses to listen on, host:port. Port 0 picks a free one. An empty address is off.
 	TCP string // length-prefixed CBOR
 	WS  string // HTTP and WebSocket
+
+	// Fronts are further ways for clients to connect. Only package node can make them.
+	Fronts []*front.Front
 
 	TLS *tls.Config  // certificate of both listeners. Nil: no encryption
 	Mux http.Handler // answers HTTP requests for other paths than PathWS. Nil: 404
@@ -135,6 +139,11 @@ func (c *Config) validate() error {
 	}
 	if err := c.Limits.Validate(); err != nil {
 		return err
+	}
+	for _, f := range c.Fronts {
+		if err := c.checkAddr(f.Title, f.Addr); err != nil {
+			return err
+		}
 	}
 	return errors.Join(c.checkAddr("TCP", c.TCP), c.checkAddr("WS", c.WS))
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"crypto/tls"
 	"net"
 
@@ -10,6 +11,7 @@ import (
 
 // conn is a client's connection as a session uses it: frames in, encoded frames out. The read
 // goroutine may replace Codec when it has read the first frame; nothing is encoded before that.
+// For a front with a protocol, Session.speak sets Codec.
 type conn struct {
 	front.Transport
 	front.Codec
@@ -18,18 +20,24 @@ type conn struct {
 
 // fronts lists the ways in which clients connect.
 func (c *Config) fronts() []*front.Front {
-	return []*front.Front{
+	return append([]*front.Front{
 		{Name: TransportTCP, Title: "TCP", OverStream: front.NewBinary, Addr: c.TCP},
 		{Name: TransportWS, Title: "WebSocket", OverWebSocket: front.NewJSON, Path: PathWS, Subprotocol: Subprotocol},
-	}
+	}, c.Fronts...)
 }
 
 func streamConn(f *front.Front, raw net.Conn, conf *tls.Config) conn {
-	stream := front.NewStream(raw, conf)
+	stream := front.NewStream(raw, cmp.Or(f.TLS, conf))
+	if f.Speak != nil {
+		return conn{stream, nil, f}
+	}
 	return conn{stream, f.OverStream(stream), f}
 }
 
 func webSocketConn(f *front.Front, ws *front.WebSocket) conn {
+	if f.Speak != nil {
+		return conn{ws.Bytes(), nil, f}
+	}
 	return conn{ws, f.OverWebSocket(ws), f}
 }
 

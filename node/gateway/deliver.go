@@ -52,6 +52,9 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 	default:
 		expires = coarse + tick + left
 	}
+	if s.spoken != nil {
+		return s.deliverLetter(m, to, expires)
+	}
 	s.mu.Lock()
 	code, notes := s.deliverLocked(m, waiter{to, m.Ref}, expires, coarse)
 	if code == wire.None {

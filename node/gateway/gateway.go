@@ -168,6 +168,13 @@ func (g *Gateway) Addrs() (tcp, ws string) {
 	return g.addrLocked(TransportTCP), g.addrLocked(TransportWS)
 }
 
+// Addr returns the address of the listener of one of Config.Fronts, or "".
+func (g *Gateway) Addr(front string) string {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.addrLocked(front)
+}
+
 func (g *Gateway) addrLocked(front string) string {
 	if l := g.listeners[front]; l != nil {
 		return l.Addr().String()
@@ -217,6 +224,14 @@ func (g *Gateway) SetAccepting(accept bool, code wire.Code) {
 	if was := g.refusing.Swap(uint32(code)); wire.Code(was) == wire.None && code != wire.None {
 		g.refusingSince.Store(int64(g.now()))
 	}
+}
+
+// refusal returns why this node takes no logins at the moment, or nil.
+func (g *Gateway) refusal() *wire.Error {
+	if code := wire.Code(g.refusing.Load()); code != wire.None {
+		return wire.Errorf(code, "this node takes no logins at the moment: try another one")
+	}
+	return nil
 }
 
 // now is the time since the gateway was made. coarseNow is now at the last tick.
@@ -273,7 +288,7 @@ func (g *Gateway) admit(c conn) bool {
 	g.mu.Lock()
 	if g.closed {
 		g.mu.Unlock()
-		c.close()
+		s.conn.close()
 		return false
 	}
 	g.all[s] = struct{}{}

@@ -24,6 +24,12 @@ func (s *Session) journalWrite(c *chunk, checked time.Duration) {
 	var f wire.Frame
 	start := 0
 	for _, it := range c.items {
+		if s.spoken != nil { // its packets have no ids
+			if it.p != nil {
+				ids = append(ids, it.p.id)
+			}
+			continue
+		}
 		err := s.conn.Decode(c.buf[start:it.end], &f)
 		start = it.end
 		if err != nil {

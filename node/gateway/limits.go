@@ -358,12 +358,15 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 
 // pace delays a client that joins or watches more often than it may send. A refusal would keep a
 // program that returns with many groups out of some of them.
-func (s *Session) pace() {
+func (s *Session) pace() { s.paceBytes(0) }
+
+// paceBytes waits until the session may send a message of size bytes.
+func (s *Session) paceBytes(size int) {
 	if !s.metered() {
 		return
 	}
 	for {
-		wait, _ := s.g.tenants.charge(s.tenant, s.meter, 0, int64(s.g.coarseNow()))
+		wait, _ := s.g.tenants.charge(s.tenant, s.meter, size, int64(s.g.coarseNow()))
 		if wait == 0 {
 			return
 		}

@@ -43,7 +43,7 @@ func (g *Gateway) listenLocked(ctx context.Context) error {
 	g.listeners = listeners
 	mux := http.NewServeMux()
 	for _, f := range fronts {
-		if f.OverWebSocket != nil {
+		if f.Path != "" {
 			mux.HandleFunc(f.Path, func(w http.ResponseWriter, r *http.Request) { g.serveWS(f, w, r) })
 		} else if l := listeners[f.Name]; l != nil {
 			g.loops.Go(func() { g.serveStreams(f, l) })

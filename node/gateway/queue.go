@@ -221,13 +221,16 @@ const loan = 64 << 10
 // moment loses nothing. Clients that do not read take no more than queueBytes each and the reserve
 // together. One message may exceed that: an empty queue accepts any, and the size of JSON is an
 // estimate.
-func (s *Session) fitsLocked(size int) bool {
+func (s *Session) fitsLocked(size int) bool { return s.fitsWithinLocked(size, s.g.cfg.queueMost) }
+
+// fitsWithinLocked is fitsLocked with another limit than queueMost.
+func (s *Session) fitsWithinLocked(size, most int) bool {
 	cfg := &s.g.cfg
 	more := s.dlv.cost + size + itemCost - cfg.queueBytes - s.borrowed
 	if s.dlv.cost == 0 || more <= 0 {
 		return true
 	}
-	left := cfg.queueMost - cfg.queueBytes - s.borrowed
+	left := most - cfg.queueBytes - s.borrowed
 	if more > left {
 		return false
 	}

@@ -27,7 +27,11 @@ func (s *Session) run() {
 	}
 	s.registering.Add(1)
 	defer s.registering.Done()
-	go func() { s.end(s.serve()) }()
+	if s.spoken != nil {
+		go func() { s.end(s.serveProtocol()) }()
+	} else {
+		go func() { s.end(s.serve()) }()
+	}
 	if why := s.register(&f); why != nil {
 		s.Close(why.Code, why.Text)
 	}
@@ -39,6 +43,9 @@ func (s *Session) end(why *wire.Error) {
 	s.Close(why.Code, why.Text)
 	<-s.fenced
 	s.blocking.end()
+	if s.spoken != nil {
+		s.spoken.End()
+	}
 	if s.phase != handshaking {
 		s.g.cfg.Backend.Closed(s)
 	}
@@ -225,6 +232,9 @@ func (s *Session) register(f *wire.Frame) *wire.Error {
 		return loginError(ctx, err)
 	}
 	s.Open(epoch)
+	if s.spoken != nil {
+		return s.startProtocol(ctx)
+	}
 	return nil
 }
 
@@ -284,6 +294,9 @@ func (s *Session) identify(f *wire.Frame) *wire.Error {
 }
 
 func (s *Session) recognise(f *wire.Frame) *wire.Error {
+	if s.spoken != nil {
+		return s.recogniseByProtocol()
+	}
 	if f.Version != 0 && f.Version != wire.ProtocolVersion {
 		return wire.Errorf(wire.BadVersion, "protocol version %d: this node speaks %d", f.Version, wire.ProtocolVersion)
 	}
@@ -296,8 +309,8 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 	if err := f.Validate(true); err != nil {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	}
-	if code := wire.Code(s.g.refusing.Load()); code != wire.None {
-		return wire.Errorf(code, "this node takes no logins at the moment: try another one")
+	if why := s.g.refusal(); why != nil {
+		return why
 	}
 	if f.Node != "" && f.Node == s.g.cfg.Backend.NodeName() {
 		return wire.Errorf(wire.Draining, "this node has asked the client to go: try another one")
@@ -318,7 +331,7 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.BadToken, "the token is not for tenant %q", f.Tenant)
 	}
 	s.client, s.namedByToken = id.Client, id.Client.ID != f.Client
-	s.grants.Store(id.Grants)
+	s.grants.Store(id.Grants.For(s.client))
 	s.mu.Lock()
 	s.expireLocked(id.Expires)
 	s.mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	nodeclock "imroute/node/clock"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/recent"
 	"imroute/node/trace"
@@ -38,6 +39,8 @@ type Session struct {
 	g     *Gateway
 	conn  conn
 	since time.Time
+
+	spoken *spoken // nil: the front has a codec
 
 	// Written by the read goroutine before it calls Backend.Login, and only read after that.
 	client wire.ClientID
@@ -103,6 +106,9 @@ func newSession(g *Gateway, c conn) *Session {
 		},
 	}
 	c.Attach((*sessionHooks)(s))
+	if c.Codec == nil {
+		s.speak(c.Transport.(front.ByteStream))
+	}
 	return s
 }
 
@@ -129,7 +135,7 @@ func (s *Session) MaySendTo(client string) bool {
 
 // Restrict adds grants that must allow an action as well. Only Backend.Login may call Restrict,
 // before it opens the session.
-func (s *Session) Restrict(g *auth.Grants) { s.grants.Store(s.Grants().And(g)) }
+func (s *Session) Restrict(g *auth.Grants) { s.grants.Store(s.Grants().And(g.For(s.client))) }
 
 // Epoch returns the epoch given to Open, or 0 before that.
 func (s *Session) Epoch() wire.Epoch {
@@ -179,7 +185,9 @@ func (s *Session) Open(epoch wire.Epoch) {
 	f.TokenMS = s.tokenMSLocked()
 	s.epoch, s.phase, s.opened = epoch, open, s.g.cfg.clock.Now()
 	s.heard.Store(int64(s.g.now()))
-	s.controlLocked(&f)
+	if s.spoken == nil { // a protocol welcomes its client itself
+		s.controlLocked(&f)
+	}
 	s.wakeLocked()
 	s.g.st.sessions.Add(1)
 	s.rearmLocked()
@@ -240,7 +248,10 @@ func (s *Session) nextDeadlineLocked() time.Duration {
 
 // idleAt returns when the session has been silent for too long. heard may be one tick old.
 func (s *Session) idleAt() time.Duration {
-	return time.Duration(s.heard.Load()) + s.g.cfg.Idle + tick
+	if s.spoken != nil && s.spoken.handling.Load() {
+		return s.g.now() + s.idle() + tick
+	}
+	return time.Duration(s.heard.Load()) + s.idle() + tick
 }
 
 // rearmLocked sets the timer for the next deadline.
@@ -275,7 +286,7 @@ func (s *Session) onTimer() {
 	case s.phase == handshaking:
 		code, text = wire.LoginTimeout, "no login frame within "+s.g.cfg.handshakeTimeout.String()
 	case s.phase == open && now >= s.idleAt():
-		code, text = wire.IdleTimeout, "nothing heard for "+s.g.cfg.Idle.String()+": send ping"
+		code, text = wire.IdleTimeout, "nothing heard for "+s.idle().String()+": send ping"
 	case s.tokenEnds != 0 && now >= s.tokenEnds:
 		code, text = wire.TokenExpired, "log in again with a new token, and renew tokens before they expire"
 	case s.goawayAt != 0 && now >= s.goawayAt:

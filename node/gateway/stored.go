@@ -9,6 +9,9 @@ import (
 // order. It takes nothing from the reserve, which is for new messages. It returns Overloaded if
 // there is no room: see Drained. After NotOwner the session has ended. f is not kept.
 func (s *Session) Queue(f *wire.Frame) wire.Code {
+	if s.spoken != nil {
+		return wire.BadRequest // such frames answer a sync or a fetch, which the client cannot send
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if f.Type == wire.TypeDeliver {
@@ -35,6 +38,9 @@ func (s *Session) QueueShared(f *wire.Shared) wire.Code { return s.QueueCorked(f
 
 // QueueCorked is QueueShared with a cork, as Deliver takes one.
 func (s *Session) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
+	if s.spoken != nil {
+		return s.castLetter(&own.Cast{Frame: f})
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	size := s.conn.SharedSize(f, s.epoch)

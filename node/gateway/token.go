@@ -52,8 +52,7 @@ func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
 
 // expireLocked notes when the session's token expires.
 func (s *Session) expireLocked(at time.Time) {
-	const century = 100 * 365 * 24 * time.Hour // avoids an overflow
-	s.tokenEnds = max(1, s.g.now()+min(at.Sub(s.g.cfg.clock.Now()), century))
+	s.tokenEnds = max(1, s.g.now()+min(at.Sub(s.g.cfg.clock.Now()), never))
 }
 
 // tokenMSLocked returns the field token_ms, which is 0 only for a session without a token.
@@ -83,6 +82,7 @@ func (s *Session) renew(f *wire.Frame) {
 	s.rearmLocked()
 	result.TokenMS = s.tokenMSLocked()
 	s.mu.Unlock()
+	id.Grants = id.Grants.For(s.client)
 	if former := s.grants.Swap(id.Grants); !reflect.DeepEqual(former, id.Grants) {
 		result.Count = 1
 		if node, ok := s.g.cfg.Backend.(renewer); ok {

@@ -24,13 +24,21 @@ func (s *Session) noteFrameLocked(f *wire.Frame, p *awaited) {
 		return
 	}
 	s.latest.add(f.From, len(f.Payload), s.g.coarseNow())
-	if s.g.cfg.Trace.Follows(s.client.Tenant, f.From, s.client.ID, f.Trace) {
-		step := trace.Of(trace.Queued, &wire.Forward{
-			Tenant: s.client.Tenant, From: f.From, To: f.To, Kind: f.Kind, Instance: f.Instance, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Trace: f.Trace,
-		})
-		step.Seq = f.Seq
-		s.traceLocked(step, p)
+	if step := s.stepOf(f); step != nil {
+		s.traceLocked(*step, p)
 	}
+}
+
+// stepOf returns the step in which a deliver frame is queued, or nil if the message is not traced.
+func (s *Session) stepOf(f *wire.Frame) *trace.Step {
+	if !s.g.cfg.Trace.Follows(s.client.Tenant, f.From, s.client.ID, f.Trace) {
+		return nil
+	}
+	step := trace.Of(trace.Queued, &wire.Forward{
+		Tenant: s.client.Tenant, From: f.From, To: f.To, Kind: f.Kind, Instance: f.Instance, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Trace: f.Trace,
+	})
+	step.Seq = f.Seq
+	return &step
 }
 
 // traceWritten records that a message was written. If that failed and somebody waits for the

@@ -26,7 +26,7 @@ func (s *Session) wakeLocked() {
 }
 
 func (s *Session) deliverableLocked() bool {
-	return s.phase == open && !s.parked && !s.dlv.empty()
+	return s.phase == open && !s.parked && (!s.dlv.empty() || s.hasLettersLocked())
 }
 
 func (s *Session) writeLoop() {
@@ -103,15 +103,11 @@ func (s *Session) writeDeliver() bool {
 	if left <= 0 {
 		return s.park()
 	}
-	var notes []note
 	s.mu.Lock()
-	if s.closing || s.dlv.empty() {
+	c, notes := s.takeLocked()
+	if c == nil {
 		s.mu.Unlock()
 		return true
-	}
-	c := s.dlv.take()
-	if c.expires != 0 {
-		notes = s.expireChunkLocked(c, s.g.now(), nil)
 	}
 	for i := range c.items {
 		if p := c.items[i].p; p != nil {
@@ -133,6 +129,21 @@ func (s *Session) writeDeliver() bool {
 	s.written(c, touched, err)
 	s.writeFailed(err)
 	return true
+}
+
+// takeLocked returns the next chunk of messages, without those that have expired, or nil.
+func (s *Session) takeLocked() (c *chunk, notes []note) {
+	switch {
+	case s.closing:
+		return nil, nil
+	case s.spoken != nil:
+		return s.takeLettersLocked()
+	}
+	c = s.dlv.take()
+	if c != nil && c.expires != 0 {
+		notes = s.expireChunkLocked(c, s.g.now(), nil)
+	}
+	return c, notes
 }
 
 // written reports the messages of a chunk after the attempt to write it. The first `touched`
@@ -260,6 +271,7 @@ func (s *Session) finish() {
 		}
 		c.release()
 	}
+	notes = s.dropLettersLocked(notes)
 	for _, p := range s.unacked { // the others were written
 		notes = s.resolveLocked(p, wire.Unknown, notes)
 	}
@@ -289,7 +301,7 @@ func (s *Session) lastWords() bool {
 	}
 	s.conn.SetWriteDeadline(time.Now().Add(s.g.cfg.kickTimeout))
 	if f := s.g.kickFrame(s.code, s.text, s.Transport()); f != nil {
-		_ = s.ctl.add(s.conn.Codec, f) // a kick can be encoded
+		_ = s.ctl.add(s.conn.Codec, f) // fails only for a protocol that has no such packet
 	}
 	for _, c := range s.ctl.chunks {
 		if _, err := s.conn.write(c); err != nil {

@@ -88,6 +88,9 @@ func (t *takeovers) did() {
 // present holder is open here, or a linearizable read finds the holder elsewhere. This node's own
 // table is not enough: the holder may have left a moment ago.
 func (t *takeovers) early(ctx context.Context) error {
+	if t.counted {
+		return nil
+	}
 	id, o := t.h.Client(), t.l.o
 	if open := t.l.Current(id); open != nil {
 		return t.from(open.ID())

@@ -23,7 +23,7 @@ func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	if err := o.checkBan(ctx, h.Client()); err != nil {
 		return 0, err
 	}
-	taking := takeovers{l: l, h: h}
+	taking := takeovers{l: l, h: h, counted: forgetful(h)}
 	// with DuplicateReject, the refusal of the state machine is the better answer
 	if !ifFree && o.cfg.Table.Settings().Duplicate != raftfsm.DuplicateReject {
 		if err := taking.early(ctx); err != nil {
@@ -81,6 +81,13 @@ var errAbandoned = wire.Errorf(wire.ConnectionLost, "the connection ended during
 func abandoned(h Holder) bool {
 	session, ok := h.(interface{ Abandoned() bool })
 	return ok && session.Abandoned()
+}
+
+// forgetful reports whether h looks like another program after each reconnect. Its takeovers are
+// free, as those of one program are.
+func forgetful(h Holder) bool {
+	session, ok := h.(interface{ Forgetful() bool })
+	return ok && session.Forgetful()
 }
 
 // begin notes that h is about to register. With ifFree it refuses h if another program holds the id

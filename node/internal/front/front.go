@@ -4,17 +4,19 @@
 // gives a pair of them a name and a place to listen. Everything else exists once, in the gateway:
 // admission, login, queues, the writer, the lease checks and the fence.
 //
-// A new protocol is a Codec and an entry in the gateway's list of fronts.
+// A new form of the client protocol is a Codec and an entry in the gateway's list of fronts. A
+// protocol with packets and state of its own is a Protocol.
 package front
 
 import (
+	"crypto/tls"
 	"errors"
 	"time"
 
 	"imroute/mesh/wire"
 )
 
-// Front is one way for clients to connect. It has either OverStream or OverWebSocket.
+// Front is one way for clients to connect. It has OverStream, OverWebSocket or Speak.
 type Front struct {
 	Name  string // in logs, in the API and in Session.Transport
 	Title string // in messages for people
@@ -29,6 +31,12 @@ type Front struct {
 	OverWebSocket func(*WebSocket) Codec
 	Path          string
 	Subprotocol   string
+
+	// Speak makes the protocol for a connection to Addr, or to Path if the front has one.
+	Speak func(ByteStream, Host) Protocol
+
+	// TLS is for the listener at Addr. Nil: that of the gateway.
+	TLS *tls.Config
 }
 
 // Transport moves the bytes of one connection. Its codec reads from it.

@@ -12,11 +12,12 @@ import (
 	"imroute/node/internal/wsconn"
 )
 
-// WebSocket is the Transport that carries each frame in a text message of its own.
+// WebSocket is the Transport that carries each frame in a message of its own.
 type WebSocket struct {
 	Stream
 	ws       *wsconn.Conn
 	announce func(size int) []byte // makes the message that precedes a large frame; nil: none does
+	binary   bool                  // messages are binary, and not text
 	ended    atomic.Bool           // the client sent a close frame, or WebSocket itself failed
 	batch    wsconn.Batch          // owned by the writer
 }
@@ -83,7 +84,11 @@ func (t *WebSocket) gather(buf []byte, frames Frames, limit int) (end int) {
 		if len(frame) > Announced && t.announce != nil {
 			t.batch.Add(t.announce(len(frame)))
 		}
-		t.batch.Add(frame)
+		if t.binary {
+			t.batch.AddBinary(frame)
+		} else {
+			t.batch.Add(frame)
+		}
 		end += len(frame)
 	}
 	return end

@@ -44,6 +44,9 @@ func (b *Batch) Len() int { return len(b.buf) }
 // Add copies a text message into b.
 func (b *Batch) Add(text []byte) { b.add(ws.OpText, text) }
 
+// AddBinary copies a binary message into b.
+func (b *Batch) AddBinary(data []byte) { b.add(ws.OpBinary, data) }
+
 func (b *Batch) add(op ws.OpCode, payload []byte) {
 	h := ws.Header{Fin: true, OpCode: op, Length: int64(len(payload)), Masked: b.masked}
 	if b.masked {

@@ -29,6 +29,10 @@ type Message struct {
 	Properties []byte
 
 	Payload []byte
+
+	// Sender and Counter are the id of a message from outside MQTT, by which an answer names it. They
+	// are not encoded.
+	Sender, Counter uint64
 }
 
 // Expired reports whether the message may no longer be delivered.

@@ -1,0 +1,166 @@
+package gateway
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/front"
+)
+
+// spoken is the part of a session whose front has a front.Protocol in place of a codec.
+type spoken struct {
+	front.Protocol
+	handling atomic.Bool // the read goroutine is busy, so the client cannot be heard
+
+	// Guarded by Session.mu.
+	letters []letter
+	held    bool // the first letter waits for Resume
+}
+
+// speak gives a new session the protocol of its front.
+func (s *Session) speak(stream front.ByteStream) {
+	s.spoken = &spoken{Protocol: s.conn.front.Speak(stream, host{s})}
+	s.spoken.handling.Store(true) // until the client is welcome
+	s.conn.Codec = protocolCodec{protocol: s.spoken.Protocol}
+}
+
+// protocolCodec lets the steps that all sessions share use a protocol: the login and the last words.
+type protocolCodec struct {
+	front.Codec // nil: frames and messages do not pass the codec
+	protocol    front.Protocol
+}
+
+func (c protocolCodec) Login(f *wire.Frame) (front.Codec, error) {
+	f.Type = wire.TypeLogin
+	return c, c.protocol.Login()
+}
+
+func (c protocolCodec) Limit(maxPayload int, room *wire.Room) { c.protocol.Limit(maxPayload, room) }
+func (c protocolCodec) Release()                              { c.protocol.Release() }
+func (c protocolCodec) Size(f *wire.Frame) int                { return wire.FrameSize(f) }
+
+func (c protocolCodec) Append(dst []byte, kick *wire.Frame) ([]byte, error) {
+	out := c.protocol.AppendKick(dst, kick)
+	if len(out) == len(dst) {
+		return dst, wire.ErrMalformed // the protocol just closes
+	}
+	return out, nil
+}
+
+// recogniseByProtocol is recognise for a session with a protocol.
+func (s *Session) recogniseByProtocol() *wire.Error {
+	if why := s.g.refusal(); why != nil {
+		return why
+	}
+	s.id = wire.SessionID{Instance: max(rand.Uint64(), 1), Attempt: 1}
+	ctx, done := s.untilClosed()
+	defer done()
+	id, why := s.spoken.Identify(ctx)
+	s.client = id.Client // also for the log, if the login is refused
+	if why != nil {
+		return why
+	}
+	s.grants.Store(id.Grants.For(s.client))
+	if !id.Expires.IsZero() {
+		s.mu.Lock()
+		s.expireLocked(id.Expires)
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// Forgetful reports whether the client's protocol cannot tell the node that two logins come from
+// the same program. The limit on takeovers does not apply to such a client, which may just
+// reconnect.
+func (s *Session) Forgetful() bool { return s.spoken != nil }
+
+// startProtocol lets the protocol welcome a client that is registered.
+func (s *Session) startProtocol(ctx context.Context) *wire.Error {
+	defer s.listen()
+	return s.spoken.Start(ctx)
+}
+
+// listen starts to count the client's silence.
+func (s *Session) listen() {
+	if now := int64(s.g.coarseNow()); s.heard.Load() < now {
+		s.heard.Store(now)
+	}
+	s.spoken.handling.Store(false)
+}
+
+// serveProtocol is serve for a session with a protocol.
+func (s *Session) serveProtocol() *wire.Error {
+	p := s.spoken
+	err := p.Await()
+	if err != nil {
+		why := readEnd(err)
+		s.Close(why.Code, why.Text) // cancels the registration
+	}
+	s.registering.Wait()
+	for ; err == nil; err = p.Await() {
+		p.handling.Store(true)
+		if s.crowded.Load() {
+			s.awaitRoom()
+		}
+		if s.muted.Load() {
+			return &wire.Error{Code: s.CloseCode()}
+		}
+		if why := p.Handle(); why != nil {
+			return why
+		}
+		s.listen()
+	}
+	return readEnd(err)
+}
+
+// never is later than any deadline, and far from an overflow.
+const never = 100 * 365 * 24 * time.Hour
+
+// idle returns how long the client may be silent.
+func (s *Session) idle() time.Duration {
+	if s.spoken == nil {
+		return s.g.cfg.Idle
+	}
+	if idle := s.spoken.Idle(); idle > 0 {
+		return idle
+	}
+	return never
+}
+
+// host implements front.Host.
+type host struct{ *Session }
+
+func (h host) Holder() any                                      { return h.Session }
+func (h host) Verify(token string) (auth.Identity, *wire.Error) { return h.verify(token, "") }
+func (h host) Acked(id wire.MessageID)                          { h.onAck(id) }
+func (h host) Pace()                                            { h.pace() }
+func (h host) Send(f *wire.Frame) { h.g.cfg.Backend.Send(h.Session, f) }
+
+func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
+
+func (h host) Charge(size int) {
+	h.g.st.MessagesIn.Add(1)
+	h.paceBytes(size)
+}
+
+func (h host) Reply(packet []byte) {
+	s := h.Session
+	s.mu.Lock()
+	full := s.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
+	if !s.closing && !full {
+		c := s.ctl.room(len(packet))
+		before := len(c.buf)
+		c.buf = append(c.buf, packet...)
+		s.ctl.added(c, before, nil, 0)
+		s.crowdedLocked()
+		s.wakeLocked()
+	}
+	s.mu.Unlock()
+	if full {
+		s.Close(wire.SlowReader, "answers were not read in time")
+	}
+}

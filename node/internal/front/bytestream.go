@@ -1,0 +1,119 @@
+package front
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Certificate implements ByteStream. The name is the subject's common name.
+func (s *Stream) Certificate() (name string, expires time.Time, ok bool) {
+	conn, encrypted := s.nc.(*tls.Conn)
+	if !encrypted {
+		return "", time.Time{}, false
+	}
+	chains := conn.ConnectionState().VerifiedChains
+	if len(chains) == 0 {
+		return "", time.Time{}, false
+	}
+	leaf := chains[0][0]
+	return leaf.Subject.CommonName, leaf.NotAfter, true
+}
+
+// KeepAlive implements ByteStream, with the intervals of package net.
+func (s *Stream) KeepAlive() {
+	conn := s.raw
+	for {
+		switch c := conn.(type) {
+		case *net.TCPConn:
+			_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) // fails only for a closed socket
+			return
+		case interface{ NetConn() net.Conn }:
+			conn = c.NetConn()
+		default:
+			return
+		}
+	}
+}
+
+// Bytes makes t a ByteStream: it writes binary messages, and reads across their boundaries.
+func (t *WebSocket) Bytes() ByteStream {
+	t.binary = true
+	return &webSocketBytes{WebSocket: t}
+}
+
+type webSocketBytes struct {
+	*WebSocket
+	whole []byte // what is left of a message that came in one piece
+	large bool   // a message is being read from t.ws
+}
+
+func (t *webSocketBytes) Reader() io.Reader { return t }
+
+var errTextMessage = fmt.Errorf("%w: a WebSocket text message, where binary ones are required", wire.ErrMalformed)
+
+// await waits until a message has begun.
+func (t *webSocketBytes) await() error {
+	for len(t.whole) == 0 && !t.large {
+		t.whole = nil // an idle connection must not keep the buffer alive
+		m, err := t.ws.Next()
+		if err != nil {
+			return t.readFailed(err)
+		}
+		if m.Text {
+			return errTextMessage
+		}
+		t.whole, t.large = m.Whole, m.Whole == nil
+	}
+	return nil
+}
+
+// read returns no bytes and no error at the end of a large message.
+func (t *webSocketBytes) read(b []byte) (int, error) {
+	if !t.large {
+		n := copy(b, t.whole)
+		t.whole = t.whole[n:]
+		return n, nil
+	}
+	n, err := t.ws.Read(b)
+	if errors.Is(err, io.EOF) {
+		t.large = false
+		return n, nil
+	}
+	if err != nil {
+		return n, t.readFailed(err)
+	}
+	return n, nil
+}
+
+func (t *webSocketBytes) Read(b []byte) (n int, err error) {
+	for n == 0 && err == nil && len(b) > 0 {
+		if err = t.await(); err == nil {
+			n, err = t.read(b)
+		}
+	}
+	return n, err
+}
+
+// ReadLazily implements wire.LazyReader.
+func (t *webSocketBytes) ReadLazily(size int) (*wire.Buffer, int, error) {
+	for {
+		if err := t.await(); err != nil {
+			return nil, 0, err
+		}
+		buf := wire.GetBuffer(size)
+		n, err := t.read(buf.B)
+		if n > 0 {
+			return buf, n, nil
+		}
+		buf.Release()
+		if err != nil {
+			return nil, 0, err
+		}
+	}
+}
