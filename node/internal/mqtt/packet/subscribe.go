@@ -97,8 +97,8 @@ func readSubscription(d *decoder) Subscription {
 	}
 	_, _, shared := SplitShare(filter)
 	switch {
-	case options&optionReserved != 0, d.v != V5 && options > optionQoS:
-		d.fail(MalformedPacket, "reserved bits are set in the options of %.64q", filter)
+	case options&optionReserved != 0, d.v != V5 && options > 2:
+		d.fail(MalformedPacket, "the options of %.64q have reserved bits or values", filter)
 	case s.QoS == 3:
 		d.fail(ProtocolError, "there is no QoS 3")
 	case s.RetainHandling > SendNoRetained:
