@@ -8,6 +8,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/guest"
+	"imroute/node/internal/spread"
 	"imroute/node/own"
 	"imroute/node/route"
 	"imroute/node/topic"
@@ -17,6 +18,7 @@ import (
 type life struct {
 	*own.Life
 	routed *route.Life
+	joins  *spread.Joins
 }
 
 // routed returns the groups and services of the present incarnation; nil: the node is not up.
@@ -58,10 +60,12 @@ func (h ownerHost) Report() wire.RenewRequest {
 func (h ownerHost) Heard(nodes []wire.NodeLoad) { h.n.ops.Heard(nodes) }
 
 func (h ownerHost) Begin(l *own.Life) error {
-	topics := topic.New[*route.Member](l.Propose)
+	joins := h.n.newJoins(l.Propose)
+	l.Go(joins.Run)
+	topics := topic.New[*route.Member](joins.Propose)
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
-	h.n.present.Store(&life{Life: l, routed: &route.Life{Owned: l, Topics: topics}})
+	h.n.present.Store(&life{Life: l, routed: &route.Life{Owned: l, Topics: topics}, joins: joins})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))
 	}

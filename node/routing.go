@@ -30,6 +30,8 @@ func (n *Node) newRouter() *route.Router {
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,
 		Blocks:      n.fsm.Blocks,
+
+		Subscriptions: n.subscriptions(),
 	})
 }
 

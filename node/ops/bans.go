@@ -35,7 +35,7 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 		// longer than its sessions do.
 		wait, cancel := context.WithTimeout(ctx, answerWait)
 		defer cancel()
-		_ = o.everywhere(wait, r.Index)
+		_ = o.Everywhere(wait, r.Index)
 	}
 	out := banInfo(b)
 	for {

@@ -40,7 +40,7 @@ func (o *Ops) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	return o.everywhere(ctx, r.Index)
+	return o.Everywhere(ctx, r.Index)
 }
 
 // Blocked returns the users whom a user blocks, sorted. The answer is linearizable.

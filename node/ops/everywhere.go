@@ -15,12 +15,12 @@ type appliedCall struct {
 	Index uint64 `cbor:"1,keyasint"`
 }
 
-// appliedWait limits one question of everywhere. Between two, it looks whether the node is down.
+// appliedWait limits one question of Everywhere. Between two, it looks whether the node is down.
 const appliedWait = 500 * time.Millisecond
 
-// everywhere returns once no node serves clients from a table that lacks an entry: each node has
+// Everywhere returns once no node serves clients from a table that lacks an entry: each node has
 // applied it, or has lost its lease. It needs raftfsm.RevisionFeatureLevel.
-func (o *Ops) everywhere(ctx context.Context, index uint64) error {
+func (o *Ops) Everywhere(ctx context.Context, index uint64) error {
 	if err := o.Table.WaitApplied(ctx, index); err != nil {
 		return unconfirmed(o.Name)
 	}

@@ -47,7 +47,7 @@ type laneSeat struct {
 
 // await makes m wait for its outcome. If there is no room, it tells s and returns nil.
 func (r *Router) await(s Sender, m *wire.Forward, timeout time.Duration) *inFlight {
-	if !r.inFlight.reserve(len(m.Payload)) {
+	if !r.inFlight.reserve(m.Bytes()) {
 		r.tell(s, m.Counter, wire.Outcome{Code: wire.Overloaded, Text: textFull})
 		return nil
 	}
@@ -272,7 +272,7 @@ func (t *inFlightTable) removeLocked(sh *inFlightShard, f *inFlight) {
 	delete(sh.byRef, f.ref)
 	sh.unlink(f)
 	t.count.Add(-1)
-	t.release(len(f.m.Payload))
+	t.release(f.m.Bytes())
 }
 
 // expired removes and returns the messages with a deadline up to now. last is the time of the

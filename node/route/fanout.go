@@ -2,7 +2,6 @@ package route
 
 import (
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,8 +14,8 @@ import (
 // fanout delivers messages to many sessions on this node. Messages are queued, so the lane's reader
 // never waits.
 //
-// Messages to one address keep their order. Addresses take turns on a few goroutines that exist
-// only while there is work.
+// Messages to one address keep their order, and so do the publishes of one sender. Their queues take
+// turns on a few goroutines that exist only while there is work.
 type fanout struct {
 	r       *Router
 	workers int
@@ -37,6 +36,24 @@ type fanout struct {
 type address struct {
 	tenant, to string
 	kind       wire.Kind
+	publisher  uint64 // set instead of the others in the key of a publisher's queue
+}
+
+func addressOf(m *wire.Forward) address { return address{tenant: m.Tenant, to: m.To, kind: m.Kind} }
+
+// queueOf returns the key of a message's queue.
+func queueOf(m *wire.Forward) address {
+	if published(m) {
+		return address{publisher: m.Instance}
+	}
+	return addressOf(m)
+}
+
+// named reports whether sessions get the messages to a by joining or subscribing.
+func (a address) named() bool { return a.kind == wire.ToGroup || a.kind == wire.ToTopic }
+
+func (a address) group() wire.Topic {
+	return wire.Topic{Tenant: a.tenant, Kind: wire.TopicGroup, Name: a.to}
 }
 
 type fanoutQueue struct {
@@ -73,15 +90,17 @@ type fanoutMessage struct {
 	instance uint64
 	id       wire.MessageID
 	bytes    int
+	stored   bool // see Router.ToFilters
 
 	reply func(wire.Status) // nil: the sender wants no outcome
 	ref   uint64            // identifies the message on the sender's node
 
 	// tally adds up the sessions. It has one extra part until every session got the message. Its mu
-	// also guards done and timer.
+	// also guards done, undecided and timer.
 	tally
-	done  bool
-	timer uint64 // ref of the entry in this node's inFlight table
+	done      bool
+	undecided bool   // the store did not tell whether some sessions may read the group
+	timer     uint64 // ref of the entry in this node's inFlight table
 }
 
 // answerEarly is how much earlier than the sender's node this node stops waiting, so that the
@@ -98,18 +117,13 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 	if !valid(m) {
 		return wire.BadRequest
 	}
-	f := &r.fanout
-	a := address{m.Tenant, m.To, m.Kind}
-	size := len(m.Payload) + fanoutCost
-	f.mu.Lock()
-	q := f.by[a]
-	full := f.bytes+size > fanoutBytes || q != nil && q.bytes+size > fanoutQueueBytes
-	if !full {
-		f.bytes += size // reserved, because the message is copied without the lock
+	if published(m) && r.deliverDirectly(l, m, reply) {
+		return wire.None
 	}
-	f.mu.Unlock()
-	if full {
-		f.r.stats.FanoutRefused.Add(1)
+	f := &r.fanout
+	a, queue := addressOf(m), queueOf(m)
+	size := m.Bytes() + fanoutCost
+	if !f.reserve(queue, size) {
 		return wire.Overloaded
 	}
 	a.tenant, a.to = strings.Clone(a.tenant), strings.Clone(a.to)
@@ -143,10 +157,34 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 		plain.Ack = wire.AckNone
 		m = &plain
 	}
-	msg.cast = own.NewCast(m, 0, msg) // the only copy until sessions write the message
+	if published(m) {
+		msg.cast = castOfPublish(m)
+	} else {
+		msg.cast, queue = own.NewCast(m, 0, msg), a // the only copy until sessions write the message
+	}
 	f.r.stats.FanoutArrived.Add(1)
-	f.add(msg)
+	f.add(queue, msg)
 	return wire.None
+}
+
+// reserve counts the bytes of a message, which is then copied without the lock. It returns false if
+// there is no room.
+func (f *fanout) reserve(queue address, size int) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes+size > fanoutQueueBytes {
+		f.r.stats.FanoutRefused.Add(1)
+		return false
+	}
+	f.bytes += size
+	return true
+}
+
+// has reports whether a queue has messages that not all sessions have got yet.
+func (f *fanout) has(queue address) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.by[queue] != nil
 }
 
 // valid tells whether a session can have sent this message to many or to a service.
@@ -155,20 +193,25 @@ func valid(m *wire.Forward) bool {
 }
 
 // add queues a message whose bytes are reserved.
-func (f *fanout) add(m *fanoutMessage) {
+func (f *fanout) add(queue address, m *fanoutMessage) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	q := f.by[m.address]
+	q := f.by[queue]
 	if q == nil {
-		q = &fanoutQueue{address: m.address}
-		f.by[m.address] = q
+		q = &fanoutQueue{address: queue}
+		f.by[queue] = q
 		f.ready = append(f.ready, q)
-		if f.running < f.workers && f.r.tasks.Go(f.work) {
-			f.running++
-		}
+		f.startLocked()
 	}
 	q.messages = append(q.messages, m)
 	q.bytes += m.bytes
+}
+
+// startLocked starts another worker if there are too few.
+func (f *fanout) startLocked() {
+	if f.running < f.workers && f.r.tasks.Go(f.work) {
+		f.running++
+	}
 }
 
 // FanoutBytes returns the size of the messages to many that wait for the sessions here.
@@ -190,110 +233,42 @@ func (f *fanout) work() {
 		f.ready = f.ready[1:]
 		turn, bytes := q.takeTurn(room[:0])
 		f.mu.Unlock()
-		f.deliver(turn)
+		rest := f.deliver(turn)
 		clear(room[:])
+		waits := rest != nil && f.r.tasks.Go(func() { f.finishTurn(q, bytes, rest) })
 		f.mu.Lock()
-		f.bytes -= bytes
-		q.bytes -= bytes
-		if len(q.messages) > 0 {
-			f.ready = append(f.ready, q)
-		} else {
-			delete(f.by, q.address)
+		if !waits {
+			f.endTurnLocked(q, bytes)
 		}
 	}
 	f.ready = nil
 	f.running--
 }
 
-// takeTurn moves the oldest messages to turn: at least one, and more if they have the same
-// recipients.
-func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes int) {
-	first := q.messages[0]
-	for _, m := range q.messages {
-		alike := q.address.kind == wire.ToGroup && m.life == first.life
-		if m != first && (!alike || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
-			break
-		}
-		turn, bytes = append(turn, m), bytes+m.bytes
-	}
-	clear(q.messages[:len(turn)])
-	q.messages = q.messages[len(turn):]
-	return turn, bytes
+// finishTurn runs the part of a turn that waits for the store. Only its own queue waits with it.
+func (f *fanout) finishTurn(q *fanoutQueue, bytes int, rest func()) {
+	rest()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.endTurnLocked(q, bytes)
+	f.startLocked()
 }
 
-// deliver gives the messages of a turn to every session in their address.
-func (f *fanout) deliver(turn []*fanoutMessage) {
-	now := time.Now()
-	turn = slices.DeleteFunc(turn, func(m *fanoutMessage) bool {
-		overdue := !m.cast.Deadline.IsZero() && !now.Before(m.cast.Deadline)
-		if overdue {
-			m.answer()
-		}
-		return overdue
-	})
-	if len(turn) == 0 {
-		return
-	}
-	n := 0
-	turn[0].recipients(func(s Session) bool {
-		reached := uint64(0)
-		for _, m := range turn {
-			if m.giveTo(s) {
-				reached++
-			}
-		}
-		f.r.stats.FanoutReached.Add(reached)
-		if n++; n%fanoutYield == 0 {
-			runtime.Gosched() // otherwise thousands of sessions would wait to write
-		}
-		return true
-	})
-	for _, m := range turn {
-		m.cast = nil // the receipts keep m, and its bytes are not reserved any more
-		if m.reply != nil {
-			m.given()
-		}
-	}
-}
-
-// giveTo reports whether s took the message.
-func (m *fanoutMessage) giveTo(s Session) bool {
-	if m.reply != nil {
-		m.expect()
-	}
-	code := s.DeliverCast(m.cast)
-	switch {
-	case code == wire.None, m.reply == nil:
-	case code == wire.NotOwner: // the client is logging in or has just left: it missed nothing
-		m.receipt(wire.Outcome{Code: code})
-	default:
-		m.Receipt(s.Client(), 0, code)
-	}
-	return code == wire.None
-}
-
-// given notes that every session got the message.
-func (m *fanoutMessage) given() {
-	m.mu.Lock()
-	m.done = true
-	m.open--
-	last := m.open == 0
-	m.mu.Unlock()
-	if last {
-		m.answer()
+func (f *fanout) endTurnLocked(q *fanoutQueue, bytes int) {
+	f.bytes -= bytes
+	q.bytes -= bytes
+	if len(q.messages) > 0 {
+		f.ready = append(f.ready, q)
+	} else {
+		delete(f.by, q.address)
 	}
 }
 
 // recipients yields every session here that should get the message, until yield returns false.
 func (m *fanoutMessage) recipients(yield func(Session) bool) {
 	a := &m.address
-	if a.kind == wire.ToGroup {
-		group := wire.Topic{Tenant: a.tenant, Kind: wire.TopicGroup, Name: a.to}
-		for _, member := range m.life.Topics.Members(group) {
-			if !yield(member.Session) {
-				return
-			}
-		}
+	if a.named() {
+		m.r.audienceOf(m.life, *a).each(yield)
 		return
 	}
 	m.r.Sessions(func(s Session) bool {
@@ -338,6 +313,7 @@ func (m *fanoutMessage) Ended(uint64, wire.Outcome) { m.answer() }
 func (m *fanoutMessage) answer() {
 	m.mu.Lock()
 	first, done, open, found, sum, timer := !m.closed, m.done, m.open, m.found, m.sum, m.timer
+	undecided := m.undecided
 	m.closed = true
 	m.mu.Unlock()
 	if !first || m.reply == nil {
@@ -350,6 +326,8 @@ func (m *fanoutMessage) answer() {
 	// it
 	case !done:
 		st.Code = wire.Timeout
+	case undecided:
+		st.Code = wire.Unavailable
 	case !found:
 		st.Code = wire.Offline
 	default:

@@ -55,7 +55,7 @@ func TestTurns(t *testing.T) {
 		q := fanoutQueue{address: address{kind: c.kind}}
 		for _, size := range c.want {
 			for range size {
-				q.messages = append(q.messages, &fanoutMessage{bytes: c.bytes})
+				q.messages = append(q.messages, &fanoutMessage{address: q.address, bytes: c.bytes})
 			}
 		}
 		rest := slices.Clone(q.messages)

@@ -38,7 +38,17 @@ func (l *Life) NewMember(s Session) *Member { return &Member{Session: s, topics:
 func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
-	return m.join(t, false, answered)
+	return m.join(t, false, wire.MaxGroups, answered)
+}
+
+// maxSubscriptions limits the topics of a session that subscribes.
+const maxSubscriptions = 100_000
+
+// Subscribe is Join with a higher limit, for groups, filters and shares.
+func (m *Member) Subscribe(t wire.Topic, answered func(*wire.Error)) {
+	m.moving.Lock()
+	defer m.moving.Unlock()
+	m.join(t, false, maxSubscriptions, answered)
 }
 
 // Follow joins a group of which the user is a lasting member. Only Unfollow and End take the
@@ -46,11 +56,11 @@ func (m *Member) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
 func (m *Member) Follow(t wire.Topic, answered func(*wire.Error)) {
 	m.moving.Lock()
 	defer m.moving.Unlock()
-	m.join(t, true, answered)
+	m.join(t, true, 2*wire.MaxGroups, answered) // there is room beside the groups that it has joined itself
 }
 
-func (m *Member) join(t wire.Topic, lasting bool, answered func(*wire.Error)) (inOrder bool) {
-	if why := m.enter(t, lasting); why != nil {
+func (m *Member) join(t wire.Topic, lasting bool, limit int, answered func(*wire.Error)) (inOrder bool) {
+	if why := m.enter(t, lasting, limit); why != nil {
 		answered(why)
 		return true
 	}
@@ -181,11 +191,7 @@ func (m *Member) hasLocked(t wire.Topic) bool {
 	return in
 }
 
-func (m *Member) enter(t wire.Topic, lasting bool) *wire.Error {
-	limit := wire.MaxGroups
-	if lasting { // these have room beside the groups that the session has joined itself
-		limit *= 2
-	}
+func (m *Member) enter(t wire.Topic, lasting bool, limit int) *wire.Error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {

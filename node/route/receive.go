@@ -131,6 +131,8 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 		return code, 0
 	case m.Kind == wire.ToService:
 		code = r.receiveRequest(m, in, &in.cork)
+	case m.Kind == wire.ToShare:
+		code = r.receiveForShare(m, in, &in.cork)
 	case m.Kind != wire.ToClient:
 		r.stats.Refusals.Add(wire.BadRequest)
 		return wire.BadRequest, 0

@@ -52,6 +52,8 @@ type Config struct {
 
 	// Blocks reports whether the user of a client blocks that of a sender. Nil: nobody does.
 	Blocks func(client wire.ClientID, sender string) bool
+
+	Subscriptions *Subscriptions // nil: there are no filters and shares
 }
 
 // Table is this node's copy of the state machine; *raftfsm.FSM implements it.
@@ -101,6 +103,7 @@ type Router struct {
 	groups    groupQueues
 	fanout    fanout
 	services  services
+	shares    shares
 	searches  atomic.Int64 // running searches for devices that the table lacks
 	tasks     work.Group   // see start
 
@@ -134,6 +137,10 @@ type Stats struct {
 
 	RequestsTaken   atomic.Uint64 // taken by an instance here
 	RequestsRefused atomic.Uint64 // refused by all instances here
+
+	Published     atomic.Uint64 // calls of Publish
+	SharedTaken   atomic.Uint64 // messages from here that a member of a share took
+	SharedRefused atomic.Uint64 // messages from here that a share had members for, but none took
 }
 
 // Stats returns the counters, which go on counting.

@@ -23,6 +23,16 @@ type groupMessage struct {
 	sender   Sender
 	m        wire.Forward
 	deadline time.Duration
+
+	publish  bool
+	how      Publishing
+	unserved []string // rows of the shares that had no member; guarded by the tally's mu
+}
+
+func (g *groupMessage) missShare(row string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.unserved = append(g.unserved, row)
 }
 
 // groupQueues keeps one sender's messages to one address in order while one of them waits for a
@@ -145,10 +155,13 @@ func (r *Router) endOverdue(all []*groupMessage) []*groupMessage {
 	})
 }
 
-// targets returns the incarnations that a message goes to.
-func (r *Router) targets(m *wire.Forward) []raftfsm.Holder {
-	if m.Kind == wire.ToGroup {
-		return r.holdersOf(wire.Topic{Tenant: m.Tenant, Kind: wire.TopicGroup, Name: m.To})
+// targets returns the incarnations that a message goes to, and the rows of the shares that match.
+func (r *Router) targets(m *wire.Forward) (_ []raftfsm.Holder, shares []string) {
+	switch a := addressOf(m); a.kind {
+	case wire.ToGroup:
+		return r.matches(a, r.holdersOf(a.group()))
+	case wire.ToTopic:
+		return r.matches(a, nil)
 	}
 	var out []raftfsm.Holder
 	for _, n := range r.Table.Nodes() {
@@ -156,7 +169,7 @@ func (r *Router) targets(m *wire.Forward) []raftfsm.Holder {
 			out = append(out, raftfsm.Holder{Node: n.ID, Incarnation: n.Incarnation})
 		}
 	}
-	return out
+	return out, nil
 }
 
 // holdersOf returns the incarnations that have a member of t. This node is included if it has a
@@ -173,12 +186,17 @@ func (r *Router) holdersOf(t wire.Topic) []raftfsm.Holder {
 // toNodes hands a message to every node that may have recipients.
 func (r *Router) toNodes(g *groupMessage) {
 	m := &g.m
-	to := r.targets(m)
+	to, shares := r.targets(m)
+	shares = g.how.choose(shares)
+	g.open = len(to) + len(shares)
+	for _, share := range shares {
+		r.toShare(g, share)
+	}
 	if m.Ack == wire.AckNone {
 		m.Ref = 0
 		failed := wire.None
 		for _, h := range to {
-			if code := r.toNode(m, h); code != wire.None && code != wire.NotOwner {
+			if code := r.toNodeWaiting(g, h); code != wire.None && code != wire.NotOwner {
 				failed = code
 			}
 		}
@@ -187,11 +205,10 @@ func (r *Router) toNodes(g *groupMessage) {
 		}
 		return
 	}
-	if len(to) == 0 { // the linearizable read proved this
+	if len(to)+len(shares) == 0 { // the linearizable read proved this; a publish needs none
 		r.tell(g.sender, m.Counter, wire.Outcome{Code: wire.Offline})
 		return
 	}
-	g.open = len(to)
 	counter := m.Counter
 	for _, h := range to {
 		f := r.awaitPart(groupPart{r, g}, m, g.deadline)
@@ -201,12 +218,16 @@ func (r *Router) toNodes(g *groupMessage) {
 		}
 		r.inFlight.sending(f, h.Node, h.Incarnation)
 		m.Ref = f.ref
-		if code := r.toNode(m, h); code != wire.None {
+		code := wire.NotOwner // NodeEnded may have come before sending
+		if h.Node == r.Self || !published(m) || !r.incarnationOver(h.Node, h.Incarnation) {
+			code = r.toNodeWaiting(g, h)
+		}
+		if code != wire.None {
 			r.inFlight.refused(f.ref, h.Node)
 			r.answered(h.Node, wire.Status{Ref: f.ref, Code: code})
 		}
 	}
-	m.Payload = nil // g lives until the outcome is known, and its bytes are not reserved any more
+	m.Payload, m.Props = nil, nil // g lives until the outcome is known, and its bytes are not reserved any more
 }
 
 // toNode hands m to one node. It returns None if the node, or the lane to it, took m.
@@ -217,9 +238,12 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 	if h.Node == r.Self {
 		return r.receiveForMany(m, func(st wire.Status) { r.answered(r.Self, st) })
 	}
-	// All messages to an address use one lane. A slash would be taken for the separator of a
-	// device.
-	key := wire.ClientID{Tenant: m.Tenant, ID: strings.ReplaceAll(m.To, "/", "|")}
+	// All messages to an address use one lane, and so do all publishes of a sender. A slash would be
+	// taken for the separator of a device.
+	key := wire.ClientID{Tenant: m.Tenant, ID: m.From}
+	if !published(m) {
+		key.ID = strings.ReplaceAll(m.To, "/", "|")
+	}
 	code, _ := put(r.Lane(h.Node, key), m, nil)
 	r.note(trace.Sent, m, h.Node, code)
 	return code
@@ -234,14 +258,25 @@ type groupPart struct {
 // Ended takes the number of recipients that one node reached. The last node's answer completes the
 // outcome of the message.
 func (p groupPart) Ended(counter uint64, o wire.Outcome) {
+	if p.publish && o.Code == wire.Unknown && p.r.ctx.Err() == nil {
+		o.Code = wire.NotOwner // the node has ended, and its subscriptions with it
+	}
+	p.end(counter, o)
+}
+
+// end takes the outcome of a node or a share.
+func (p groupPart) end(counter uint64, o wire.Outcome) {
 	if !p.add(o) {
 		return
 	}
 	sum := p.sum
+	if p.publish {
+		sum.Missed = wire.Missed{Count: uint32(len(p.unserved)), IDs: p.unserved}
+	}
 	switch {
 	case sum.Code != wire.None:
 		sum.Text = "some nodes did not answer: the count leaves them out"
-	case sum.Count > 0:
+	case sum.Count > 0, p.publish && p.found:
 		sum.Code = wire.Delivered
 	case p.found:
 		sum.Code, sum.Text = wire.Timeout, "there are recipients, but none was reached within the time-out"

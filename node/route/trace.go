@@ -18,7 +18,7 @@ func (r *Router) Follow(s Sender, m *wire.Forward, stored bool) Sender {
 		return s
 	}
 	f := s.(*followed)
-	if !stored { // the instance as recipients see it
+	if !stored && !published(m) { // the instance as recipients see it
 		f.step.ID.Instance = wire.CastSender(m.Instance, m.Kind, m.To)
 	}
 	first := f.step

@@ -56,14 +56,14 @@ type Registry[M key] struct {
 	shards   [shardCount]shard[M]
 }
 
-// groups counts the groups of each tenant that have members here, or had some a moment ago.
+// groups counts the groups, filters and shares of each tenant that have members here, or had some a moment ago.
 type groups struct {
 	mu sync.Mutex
 	of map[string]int
 }
 
 func (g *groups) add(t wire.Topic, n int) {
-	if t.Kind != wire.TopicGroup {
+	if t.Kind == wire.TopicService {
 		return
 	}
 	g.mu.Lock()
@@ -330,6 +330,9 @@ func (r *Registry[M]) told(t wire.Topic, kind raftfsm.OpKind, res raftfsm.OpResu
 	switch {
 	case err != nil:
 		why = &wire.Error{Code: wire.Unavailable, Text: err.Error()}
+	case res.Code == raftfsm.OpOverloaded && t.Kind >= wire.TopicFilter:
+		why = wire.Errorf(wire.Overloaded, "the tenant has %d shapes of filters, the filter has %d shares, or the cluster has as many "+
+			"groups as it can hold", raftfsm.MaxShapes, raftfsm.MaxShares)
 	case res.Code == raftfsm.OpOverloaded:
 		why = &wire.Error{Code: wire.Overloaded, Text: "the cluster has as many groups as it can hold"}
 	case res.Code != raftfsm.OpOK:

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/internal/filter"
+	"imroute/node/route"
+)
+
+// A publish is a message to a topic. The caller sets To, Payload, Props, a rising Counter, and Ack:
+// none for no outcome, owner for at least once, client for exactly once. The message is valid only
+// during the call. See route.Router.Publish for the outcome, which to gets unless it is nil.
+//
+// Sessions may get the message during the call, also that of the publisher. So the caller must hold
+// no lock that a delivery needs.
+
+// kindOf returns the kind of a message to a topic.
+func kindOf(topic string) wire.Kind {
+	if filter.IsGroup(topic) {
+		return wire.ToGroup
+	}
+	return wire.ToTopic
+}
+
+// MayPublish returns why a session may not publish to a topic now, or nil. It does not look at the
+// session's token. It may wait for the lease and for the store.
+func (c clients) MayPublish(s *gateway.Session, topic string) *wire.Error {
+	a := s.Attachment.(*attached)
+	now := clock.Now()
+	if !c.owns(a, now) && c.awaitLease(s, a, defaultTimeout) <= 0 {
+		return errNoLease
+	}
+	if c.n.fsm.GroupRules() == nil || !filter.IsGroup(topic) {
+		return nil
+	}
+	return c.maySendToGroup(s, a, topic, clock.Now()+defaultTimeout)
+}
+
+// Publish sends a message that does not pass the store. It waits like MayPublish, and for room.
+func (c clients) Publish(s *gateway.Session, to route.Sender, m *wire.Forward) {
+	c.sign(s, m)
+	if why := c.MayPublish(s, m.To); why != nil {
+		c.n.router.Refuse(orNobody(to), m, why)
+		return
+	}
+	a := s.Attachment.(*attached)
+	c.n.router.Publish(orNobody(to), m, route.Publishing{MayWait: func() bool { return c.owns(a, clock.Now()) }})
+}
+
+// LiveShares returns the rows of the shares that the store must leave to PublishStored.
+func (c clients) LiveShares(tenant, topic string) []string {
+	return c.n.router.LiveShares(tenant, kindOf(topic), topic)
+}
+
+// PublishStored sends a message that has passed MayPublish and then the store. Of the shares, only
+// those in served get it. It does not block.
+func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forward, served []string) {
+	c.sign(s, m)
+	if !c.owns(s.Attachment.(*attached), clock.Now()) {
+		c.n.router.Refuse(orNobody(to), m, errNoLease)
+		return
+	}
+	serves := func(share string) bool { return slices.Contains(served, share) }
+	c.n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves, Stored: true, Expected: served})
+}
+
+// sign names the sender of a publish. Publishes take another lane than direct messages, so they
+// have an instance of their own.
+func (c clients) sign(s *gateway.Session, m *wire.Forward) {
+	m.Tenant, m.From, m.Kind = s.Client().Tenant, s.Client().ID, kindOf(m.To)
+	m.Instance = max(^s.Attachment.(*attached).sender, 1)
+}
+
+// publishFor sends a message in the name of a client that need not be connected. The shares in skip
+// do not get it. It does not block.
+func (n *Node) publishFor(from wire.ClientID, to route.Sender, m *wire.Forward, skip []string) {
+	m.Tenant, m.From, m.Kind, m.Instance, m.Counter = from.Tenant, from.ID, kindOf(m.To), wire.NewID(), 1
+	if !n.lease.Holds(clock.Now()) { // the table may lack subscriptions
+		n.router.Refuse(orNobody(to), m, errNoLease)
+		return
+	}
+	serves := func(share string) bool { return !slices.Contains(skip, share) }
+	n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves})
+}
+
+// nobody is a sender that needs no outcome.
+type nobody struct{}
+
+func (nobody) Ended(uint64, wire.Outcome) {}
+
+func orNobody(s route.Sender) route.Sender {
+	if s == nil {
+		return nobody{}
+	}
+	return s
+}

@@ -1,0 +1,138 @@
+package route
+
+import (
+	"runtime"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// takeTurn moves the oldest messages to turn: at least one, and more if they have the same
+// recipients.
+func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes int) {
+	first := q.messages[0]
+	for _, m := range q.messages {
+		alike := m.address.named() && m.address == first.address && m.life == first.life && m.stored == first.stored
+		if m != first && (!alike || len(turn) == fanoutTurn || bytes+m.bytes > fanoutTurnBytes) {
+			break
+		}
+		turn, bytes = append(turn, m), bytes+m.bytes
+	}
+	clear(q.messages[:len(turn)])
+	q.messages = q.messages[len(turn):]
+	return turn, bytes
+}
+
+// deliver gives the messages of a turn to every session in their address. If some sessions must be
+// checked first, it returns a function that does the rest and may wait for the store.
+func (f *fanout) deliver(turn []*fanoutMessage) (rest func()) {
+	now := time.Now()
+	turn = slices.DeleteFunc(turn, func(m *fanoutMessage) bool {
+		overdue := !m.cast.Deadline.IsZero() && !now.Before(m.cast.Deadline)
+		if overdue {
+			m.answer()
+		}
+		return overdue
+	})
+	if len(turn) == 0 {
+		return nil
+	}
+	first := turn[0]
+	recipients, guests := first.recipients, []*Member(nil)
+	if first.address.named() {
+		var unchecked audience
+		unchecked, guests = first.audience()
+		recipients = unchecked.each
+	}
+	n := 0
+	for s := range recipients {
+		f.give(turn, s)
+		if n++; n%fanoutYield == 0 {
+			runtime.Gosched() // otherwise thousands of sessions would wait to write
+		}
+	}
+	if len(guests) == 0 {
+		endTurn(turn, true)
+		return nil
+	}
+	kept := slices.Clone(turn)
+	return func() {
+		endTurn(kept, f.r.admit(first.address.to, guests, func(s Session) { f.give(kept, s) }))
+	}
+}
+
+// audience returns the sessions that get m at once, and those whose access must be checked.
+func (m *fanoutMessage) audience() (unchecked audience, guests []*Member) {
+	all := m.r.audienceOf(m.life, m.address)
+	switch guarded := m.r.guarded(m.address, all); {
+	case guarded && m.stored:
+		return audience{}, all.guests()
+	case guarded:
+		return audience{members: all.members}, all.guests()
+	case m.stored:
+		return audience{members: all.guests()}, nil
+	}
+	return all, nil
+}
+
+func (f *fanout) give(turn []*fanoutMessage, s Session) {
+	reached := uint64(0)
+	for _, m := range turn {
+		if m.giveTo(s) {
+			reached++
+		}
+	}
+	f.r.stats.FanoutReached.Add(reached)
+}
+
+// endTurn notes that every session got the messages. decided is false if the access of some is
+// unknown.
+func endTurn(turn []*fanoutMessage, decided bool) {
+	for _, m := range turn {
+		m.cast = nil // the receipts keep m, and its bytes are not reserved any more
+		if m.reply != nil {
+			m.given(decided)
+		}
+	}
+}
+
+// storedReader is a session that takes stored messages.
+type storedReader interface {
+	QueueShared(*wire.Shared) wire.Code
+}
+
+// giveTo reports whether s took the message.
+func (m *fanoutMessage) giveTo(s Session) bool {
+	if m.stored {
+		reader, ok := s.(storedReader)
+		return ok && reader.QueueShared(m.cast.Frame) == wire.None
+	}
+	if m.reply != nil {
+		m.expect()
+	}
+	code := s.DeliverCast(m.cast)
+	switch {
+	case m.reply == nil:
+	case code == wire.None && m.cast.Ack == wire.AckNone: // a publish: no receipt follows
+		m.receipt(wire.Outcome{Code: wire.Delivered, Count: 1})
+	case code == wire.None:
+	case code == wire.NotOwner: // the client is logging in or has just left: it missed nothing
+		m.receipt(wire.Outcome{Code: code})
+	default:
+		m.Receipt(s.Client(), 0, code)
+	}
+	return code == wire.None
+}
+
+// given notes that every session got the message.
+func (m *fanoutMessage) given(decided bool) {
+	m.mu.Lock()
+	m.done, m.undecided = true, !decided
+	m.open--
+	last := m.open == 0
+	m.mu.Unlock()
+	if last {
+		m.answer()
+	}
+}
