@@ -40,8 +40,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/hold":     parts("client", "quorum", "clock"),
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store"},
-		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin"),
+		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store", "imroute/node/internal/mqtt/ledger"},
+		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/mqtt/ledger"),
 		"imroute/node/observe":  all,
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
@@ -76,7 +76,10 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/jsonframe":      {},
 		"imroute/node/history/postgres/pgtest": {"imroute/node/internal/pgrig"},
 
-		"imroute/node/history/postgres": {"imroute/node/history"},
+		"imroute/node/internal/mqtt/ledger": {"imroute/node/internal/filter", "imroute/node/internal/mqtt/message"},
+		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "internal/mqtt/ledger", "internal/mqtt/message"),
+
+		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/mqtt/ledger"},
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 	}
 	seen := 0

@@ -105,6 +105,7 @@ func (n *Node) followIncarnations(ctx context.Context) {
 			continue
 		}
 		n.keep.Start()
+		n.stored.Start()
 		// Events were lost, and the table may no longer be the one in which this node's sessions
 		// registered.
 		n.own.CheckSoon()

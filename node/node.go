@@ -25,6 +25,7 @@ import (
 	"imroute/node/hold"
 	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
+	"imroute/node/internal/mqtt/stored"
 	"imroute/node/keep"
 	"imroute/node/lead"
 	"imroute/node/member"
@@ -71,6 +72,7 @@ type Node struct {
 	journal  *own.Journal // nil: none is kept
 	program  *hold.Program
 	keep     *keep.Keeper
+	stored   *stored.Store
 	access   *access.Guard
 	audit    *audit.Log
 	trace    trace.Log
@@ -216,6 +218,7 @@ func (n *Node) makeParts() (err error) {
 		Self: n.id, Mesh: n.mesh, Raft: n.store, Table: n.fsm, ReadTimeout: n.cfg.Timings.Lease,
 	})
 	n.keep = n.newKeeper()
+	n.stored = n.newStored()
 	n.access = n.newAccess()
 	n.member = n.newMember()
 	n.own = n.newOwner()
@@ -256,6 +259,7 @@ func (n *Node) listen(ctx context.Context) error {
 // run starts the parts that have goroutines of their own.
 func (n *Node) run() {
 	n.keep.Start()
+	n.stored.Start()
 	n.group.Go(n.router.Run)
 	n.group.Go(n.presence.Run)
 	n.group.Go(func() {
@@ -360,6 +364,9 @@ func (n *Node) shutdown(why error) {
 				n.own.Stop()
 			}
 			err := n.gateway.Close(ctx)
+			if n.stored != nil {
+				n.stored.Flush(ctx)
+			}
 			if err == nil { // every guest knows
 				err = n.dir.RemoveSecret(datadir.Guests)
 				n.sayDown(ctx)
@@ -386,6 +393,7 @@ func (n *Node) shutdown(why error) {
 		n.hooks.Close()
 		errs = append(errs, n.backends.Close(ctx)) // after the last event, in the remaining time
 		if n.quorum != nil {
+			n.stored.Wait()
 			errs = append(errs, n.keep.Close())
 			n.quorum.Wait()
 			n.lead.Wait()

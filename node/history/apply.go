@@ -124,6 +124,7 @@ func (b *batch) apply(i int) (Answer, error) {
 	case Renew, Begin:
 		b.renew(o)
 	case Upgrade: // the format of its entry has done that
+	case Command: // see applyLedger
 	case Quota:
 		return ok, b.setQuota(o)
 	case Retire:

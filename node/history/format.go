@@ -21,8 +21,11 @@ import (
 const (
 	format2 = 2 // the first one with conversations; its states and entries may lack a version
 	format3 = 3 // from raftfsm.RevisionFeatureLevel on
+	// format4 begins with the first Command, from raftfsm.FilterFeatureLevel on. It only adds rows, so
+	// it needs no Upgrade.
+	format4 = 4
 
-	newestFormat = format3
+	newestFormat = format4
 )
 
 // rowFormats has the format that introduced each kind of row. 0: there is no such row.
@@ -42,16 +45,21 @@ var rowFormats = [256]uint8{
 	rowUsage:      format3,
 	rowUpgraded:   format3,
 	rowLife:       format3,
+	rowLedger:     format4,
 }
 
 // formatOf returns the oldest format that has all of these ops.
 func formatOf(ops []Op) uint8 {
+	format := uint8(format2)
 	for i := range ops {
-		if ops[i].Kind > Check || ops[i].Withheld {
-			return format3
+		switch {
+		case ops[i].Kind == Command:
+			return format4
+		case ops[i].Kind > Check || ops[i].Withheld:
+			format = format3
 		}
 	}
-	return format2
+	return format
 }
 
 // pebbleFormat is the format of Pebble's own files. Pebble raises a database to the format that it
@@ -125,5 +133,5 @@ func (s *State) rowKinds() (kinds []byte, err error) {
 func (g *Group) NeedsUpgrade() bool {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
-	return g.machine.state.now().format < newestFormat
+	return g.machine.state.now().format < format3
 }

@@ -81,6 +81,10 @@ const (
 	Quota Kind = 15
 	// Retire deletes what is known of Sender, if ID is still its highest. See SenderMemory.
 	Retire Kind = 16
+
+	// Command is for the ledger of sessions, see ledger.go. It is no change. It belongs to format 4,
+	// and needs raftfsm.FilterFeatureLevel.
+	Command Kind = 17
 )
 
 // Op is something that a user wants of a conversation. A change is an Op that took effect.

@@ -19,6 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/recent"
 )
 
@@ -28,10 +29,11 @@ import (
 // The state does not sync its writes, because the log has them. After a crash it goes on from
 // Index, and gets the later entries once more. One goroutine may apply. Any goroutine may read.
 type State struct {
-	db    *pebble.DB
-	fs    *guardedFS
-	cache *pebble.Cache
-	heads heads
+	db     *pebble.DB
+	fs     *guardedFS
+	cache  *pebble.Cache
+	heads  heads
+	ledger *ledger.Ledger
 	// senders has those that stored messages lately. It saves 3 of the 11 µs that a message takes.
 	senders recent.Map[uint64, Latest] // owned by the goroutine that applies, like the next two
 	usages  recent.Map[string, Usage]  // the rows of the tenants that did
@@ -77,6 +79,7 @@ type progress struct {
 //	q group until user → joined       those spans that are open
 //	n tenant → bytes messages quota   see Usage
 //	t → time                          when the state took format 3
+//	x key → value                     a row of the ledger of sessions
 //	a → progress
 //	V → format                        sorts before a, so checksums of all releases leave it out
 //
@@ -95,6 +98,7 @@ const (
 	rowOpenSpan   = 'q'
 	rowUsage      = 'n'
 	rowUpgraded   = 't'
+	rowLedger     = 'x'
 	rowProgress   = 'a'
 	rowFormat     = 'V'
 )
@@ -150,6 +154,9 @@ func OpenState(cfg StateConfig) (*State, error) {
 		return nil, unusable(err)
 	}
 	if s.progress, err = s.readProgress(); err != nil {
+		return nil, errors.Join(unusable(err), s.Close())
+	}
+	if s.ledger, err = ledger.Load(ledgerRows{s}); err != nil {
 		return nil, errors.Join(unusable(err), s.Close())
 	}
 	s.heads.begin(s.last)
@@ -284,7 +291,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []Op) ([]Answer, error) {
 		answers[i] = a
 	}
 	s.begun.Store(index)
-	if err := b.finish(); err != nil {
+	if err := b.ApplyLedger(s.ledger, ledgerRows{s}, answers, b.finishWith); err != nil {
 		return nil, err
 	}
 	s.unflushed.Add(uint64(b.b.Len()))

@@ -158,7 +158,7 @@ func (b *batch) writeUsage() error {
 	for tenant, u := range b.tally.usage {
 		switch {
 		case *u == b.tally.before[tenant]:
-		case u.Messages == 0 && u.Quota == 0:
+		case u.Messages == 0 && u.Bytes == 0 && u.Quota == 0:
 			b.delete(usageKey(tenant))
 		default:
 			b.set(usageKey(tenant), numbers(uint64(u.Bytes), uint64(u.Messages), uint64(u.Quota)))

@@ -38,7 +38,7 @@ func (p *prover) init(k *Keeper) {
 	p.waiting = work.Queue[chan<- proof]{Group: &k.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: p.round}
 	p.confirm = quorum.NewConfirmer(k.ctx, quorum.ConfirmConfig{
 		Self: k.cfg.Self, Timeout: proofWait, Took: func(time.Duration) {},
-		// Only handleLast asks for a confirmation, and it has found a copy.
+		// Only writing asks for a confirmation, and it has found a copy.
 		Voters: func() ([]wire.NodeID, error) { return k.copy.Load().Voters() },
 		Leading: func() (uint64, bool) {
 			now := k.copy.Load().Leadership()
@@ -141,18 +141,27 @@ func (p *prover) askWriter() proof {
 // handleLast returns the last change, once a majority has confirmed that this node still writes.
 // That takes one round trip and no disk.
 func (p *prover) handleLast(ctx context.Context, _ wire.NodeID, _ *struct{}) (*history.At, error) {
+	c, err := p.writing(ctx, true)
+	if err != nil {
+		return nil, err
+	}
+	return new(c.Last()), nil
+}
+
+// writing returns this node's copy if the node writes. With proven, a majority must confirm that.
+func (p *prover) writing(ctx context.Context, proven bool) (*home, error) {
 	c := p.k.copy.Load()
 	if c == nil {
 		return nil, errNoWriter
 	}
 	term, err := p.k.writer.lead(c)
-	if err == nil {
+	if err == nil && proven {
 		err = p.confirm.Confirm(ctx, term)
 	}
 	if err != nil {
 		return nil, wire.ErrorOf(err, wire.Unavailable)
 	}
-	return new(c.Last()), nil
+	return c, nil
 }
 
 // handleTerm returns this voter's term in the Raft group that elects the writer.

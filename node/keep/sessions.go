@@ -63,7 +63,7 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		answer(history.Answer{}, wire.Errorf(wire.BadRequest, "%v", err))
 		return
 	}
-	if len(op.Payload) > maxStored {
+	if len(op.Payload) > maxStored && op.Kind != history.Command { // a command has a limit of its own
 		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", maxStored))
 		return
 	}

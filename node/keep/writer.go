@@ -124,6 +124,9 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
 	for i := range batch {
 		ops[i] = batch[i].op
+		if ops[i].Kind == history.Command && w.full.Load() > 0 {
+			ops[i].Seq = history.NoRoom // only the ledger knows which commands need room
+		}
 	}
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {

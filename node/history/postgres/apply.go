@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -23,6 +24,8 @@ type batch struct {
 	ctx  context.Context
 	conn *pgxpool.Conn
 	progress
+	totals *[]byte // see loadTotals; nil: they were not read
+	booked bool    // the ledger has written rows
 }
 
 // The fields of the following types are columns.
@@ -58,8 +61,22 @@ type membership struct {
 func (s *Store) apply(ops []history.Op) (answers []history.Answer, err error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	if slices.ContainsFunc(ops, func(o history.Op) bool { return o.Kind == history.Upgrade }) {
-		if err := s.migrateLocked(); err != nil {
+	answers, err = s.attemptLocked(ops)
+	if errors.Is(err, errOutdated) { // the attempt has shown the version of the tables
+		answers, err = s.attemptLocked(ops)
+	}
+	return answers, err
+}
+
+// attemptLocked prepares the tables and the ledger for ops, and applies them.
+func (s *Store) attemptLocked(ops []history.Op) (answers []history.Answer, err error) {
+	if needed := s.versionFor(ops); needed != 0 {
+		if err := s.migrateLocked(needed); err != nil {
+			return nil, err
+		}
+	}
+	if s.hasLedger { // outside the transaction, whose time is short
+		if _, err := s.ledgerLocked(s.ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -94,10 +111,10 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []histo
 	for i := range ops {
 		answers[i] = b.Apply(i)
 	}
-	if err := b.finish(ops); err != nil {
+	if err := s.applyLedger(b, ops, answers); err != nil {
 		return nil, err
 	}
-	if len(b.Fresh) > 0 {
+	if len(b.Fresh) > 0 || b.booked {
 		s.health.stored()
 	}
 	deletes := func(o history.Op) bool { return Trims(&o) || o.Kind == history.Erase }
@@ -155,8 +172,7 @@ func each[T any](use func(*T)) func(pgx.Rows) error {
 }
 
 // finish writes what the ops changed, and ends the transaction.
-func (b *batch) finish(ops []history.Op) error {
-	q := &pgx.Batch{}
+func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
 	b.insert(q)
 	if len(b.Recalled) > 0 {
 		var recalled []int64

@@ -70,7 +70,7 @@ func hasCode(err error, codes ...string) bool {
 // explain makes a *Failure of an error of the database. Other errors stay as they are.
 func (s *Store) explain(err error) error {
 	var f *Failure
-	if err == nil || errors.Is(err, history.ErrNotWriter) || errors.As(err, &f) {
+	if err == nil || errors.Is(err, history.ErrNotWriter) || errors.Is(err, errOutdated) || errors.As(err, &f) {
 		return err
 	}
 	f, do := classify(err)

@@ -118,7 +118,7 @@ const obstacles = `select pg_is_in_recovery(),
 			('conversation', '{select,insert,update}'), ('member', '{select,insert,update,delete}'),
 			('sender', '{select,insert,update,delete}'), ('rule', '{select,insert,update,delete}'), ('life', '{select,insert,update}'),
 			('usage', '{select,insert,update}'), ('deletion', '{select,insert,update}'),
-			('span', '{select,insert,update,delete}')) as needs (name, actions),
+			('span', '{select,insert,update,delete}'), ('ledger', '{select,insert,update,delete}')) as needs (name, actions),
 			unnest(actions) as action
 		where not has_table_privilege(to_regclass('imroute.' || name), action))`
 

@@ -18,13 +18,17 @@ import (
 const (
 	version1 = 1
 	version2 = 2 // from raftfsm.RevisionFeatureLevel on
+	// version3 begins with the first history.Command, from raftfsm.FilterFeatureLevel on. So a cluster
+	// without MQTT has no table for it.
+	version3 = 3
 
-	version = version2 // the newest
+	version = version3 // the newest
 )
 
 // migrations has the statements that lead to each version. A released list never changes.
 var migrations = map[int][]string{
 	version2: {addLife, createLives, removalTables, usageTables, senderTimes},
+	version3: {ledgerTable},
 }
 
 // migrationWait bounds a migration, which may read all changes.
@@ -38,9 +42,22 @@ func checkVersion(found int) error {
 	return unfit("the tables in the database have version %d, and this program reads up to %d: %v", found, version, wire.ErrNewer)
 }
 
-// migrateLocked brings the tables to the newest version, in one transaction. The caller holds
+// versionFor returns the version to which ops must first bring the tables, or 0. The caller holds
 // s.writing.
-func (s *Store) migrateLocked() error {
+func (s *Store) versionFor(ops []history.Op) (needed int) {
+	for i := range ops {
+		switch {
+		case ops[i].Kind == history.Command && !s.hasLedger:
+			return version3
+		case ops[i].Kind == history.Upgrade:
+			needed = version2
+		}
+	}
+	return needed
+}
+
+// migrateLocked brings the tables to a version, in one transaction. The caller holds s.writing.
+func (s *Store) migrateLocked(version int) error {
 	// Most Upgrades find nothing to do. They must not get the time of a migration.
 	var found int
 	patience := s.patience
@@ -59,7 +76,7 @@ func (s *Store) migrateLocked() error {
 	}
 	err = s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
 		return s.whileReachable(ctx, conn.Conn().PgConn().Conn().RemoteAddr(), func(ctx context.Context) error {
-			err := s.migrate(ctx, conn)
+			err := s.migrate(ctx, conn, version)
 			if err != nil && !conn.Conn().IsClosed() {
 				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
 			}
@@ -72,7 +89,7 @@ func (s *Store) migrateLocked() error {
 	return err
 }
 
-func (s *Store) migrate(ctx context.Context, conn *pgxpool.Conn) error {
+func (s *Store) migrate(ctx context.Context, conn *pgxpool.Conn, version int) error {
 	if _, err := conn.Exec(ctx, begin+"; set local statement_timeout = 0"); err != nil {
 		return err
 	}

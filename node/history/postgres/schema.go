@@ -107,7 +107,7 @@ func (s *Store) prepare(ctx context.Context) error {
 
 // checkOwner warns if the tables await a migration for which the user lacks the rights.
 func (s *Store) checkOwner(ctx context.Context, c *pgxpool.Conn, found int) error {
-	if found == version {
+	if found >= version2 { // version 3 needs no other rights
 		return nil
 	}
 	var may bool

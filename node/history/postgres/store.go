@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/history"
+	"imroute/node/internal/mqtt/ledger"
 )
 
 // Store is a history.Store. Its methods are safe for concurrent use.
@@ -31,12 +32,14 @@ type Store struct {
 	stop    context.CancelFunc // ends watch
 	watcher sync.WaitGroup
 
-	writing  sync.Mutex    // held while writer is used
-	term     uint64        // of this writer, see Lead; guarded by writing
-	hasUsage bool          // see loadAll; guarded by writing
-	patience time.Duration // for the next transaction, see silence; guarded by writing
+	writing   sync.Mutex    // held while writer is used
+	term      uint64        // of this writer, see Lead; guarded by writing
+	hasUsage  bool          // see loadAll; guarded by writing
+	hasLedger bool          // likewise
+	patience  time.Duration // for the next transaction, see silence; guarded by writing
 
-	hasRemovals atomic.Bool // see remembers
+	hasRemovals atomic.Bool                   // see remembers
+	ledger      atomic.Pointer[ledger.Ledger] // nil: it must be loaded; changed under writing
 
 	mu   sync.Mutex
 	last history.At

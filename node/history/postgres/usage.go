@@ -67,7 +67,11 @@ func (s *Store) loadAll(b *batch) error {
 	if expected {
 		b.loadUsage(q)
 	}
+	if s.hasLedger {
+		b.loadTotals(q)
+	}
 	err := b.conn.SendBatch(b.ctx, q).Close()
+	s.hasLedger = err == nil && b.Version >= version3
 	s.hasUsage = err == nil && b.Version >= version2
 	if expected || !s.hasUsage {
 		return err
@@ -89,7 +93,7 @@ func (s *Store) allUsage(ctx context.Context) (r history.Reply, err error) {
 	}
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		if migrated {
-			b.Queue("select tenant, bytes, messages, quota from imroute.usage where messages > 0 or quota > 0 order by tenant").
+			b.Queue("select tenant, bytes, messages, quota from imroute.usage where messages > 0 or bytes > 0 or quota > 0 order by tenant").
 				Query(into(&r.Usage, pgx.RowToStructByPos))
 		}
 	})

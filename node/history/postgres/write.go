@@ -115,6 +115,7 @@ func (s *Store) Lead(ctx context.Context, term uint64) error {
 		return err
 	}
 	s.term = term
+	s.ledger.Store(nil)
 	s.reached(last, nil, true) // another writer may have recalled what this one wrote before
 	return nil
 }

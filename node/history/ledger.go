@@ -1,0 +1,170 @@
+package history
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/ledger"
+)
+
+// Both stores also keep the rows of a ledger of sessions, whose rules are in a package of their own.
+// A Command has these fields: Tenant and From name the client, Sender and ID are its place in a
+// stream, Seq is NoRoom or 0, and Payload is the command. The Seq of its Answer has the following
+// bits.
+const (
+	answerFound  = 1
+	answerRepeat = 2
+)
+
+// NoRoom is the Seq that the writer gives each Command while the store is full.
+const NoRoom Seq = 1
+
+// CommandOf returns the Op that carries a command to the ledger.
+func CommandOf(op ledger.Op) Op {
+	return Op{Kind: Command, Tenant: op.Client.Tenant, From: op.Client.ID, Sender: op.Stream, ID: op.ID, Payload: op.Command}
+}
+
+// OfCommand returns the ledger's answer to a Command.
+func (a Answer) OfCommand() ledger.Answer {
+	return ledger.Answer{Code: a.Code, At: uint64(a.At), Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0}
+}
+
+func answerOf(a ledger.Answer) Answer {
+	answer := Answer{Code: a.Code, At: At(a.At)}
+	if a.Found {
+		answer.Seq |= answerFound
+	}
+	if a.Repeat {
+		answer.Seq |= answerRepeat
+	}
+	return answer
+}
+
+// Kept returns a change as the ledger sees it, or nil unless it is a message that may be delivered.
+// c may be nil.
+func (c *Change) Kept() *ledger.Kept {
+	if c == nil || c.Kind != Send || c.Gone || c.Withheld {
+		return nil
+	}
+	return &ledger.Kept{
+		At: uint64(c.At), Tenant: c.Tenant, From: c.From, To: c.To.Name, ToGroup: c.To.Kind == wire.ToGroup,
+		Sender: c.Sender, ID: c.ID, Payload: c.Payload,
+	}
+}
+
+// ApplyLedger follows Apply. It gives the ledger the commands among the ops, and the fresh messages,
+// and fills in its answers. It calls commit once, which must write all that the ops have changed.
+func (d *Draft[K]) ApplyLedger(l *ledger.Ledger, rows ledger.Rows, answers []Answer, commit func(*ledger.Effects) error) error {
+	var ops []ledger.Op
+	var places []int
+	for i := range d.ops {
+		if o := &d.ops[i]; o.Kind == Command {
+			client := wire.ClientID{Tenant: o.Tenant, ID: o.From}
+			ops = append(ops, ledger.Op{Client: client, Stream: o.Sender, ID: o.ID, NoRoom: o.Seq == NoRoom, Command: o.Payload})
+			places = append(places, i)
+		}
+	}
+	if len(ops) == 0 && l.Idle() {
+		return commit(&ledger.Effects{})
+	}
+	in := ledger.Input{Time: d.Time, Ops: ops, Take: d.take}
+	for i := range d.Fresh {
+		if k := d.Fresh[i].Kept(); k != nil {
+			in.Kept = append(in.Kept, *k)
+		}
+	}
+	return l.Apply(rows, &in, func(e *ledger.Effects) error {
+		for i, place := range places {
+			answers[place] = answerOf(e.Answers[i])
+		}
+		return commit(e)
+	})
+}
+
+// finishWith is finish for a batch that has also changed the ledger.
+func (b *batch) finishWith(e *ledger.Effects) error {
+	var k []byte // Pebble copies it
+	for _, row := range e.Rows {
+		k = append(append(k[:0], rowLedger), row.Key...)
+		if row.Value == nil {
+			b.delete(k)
+		} else {
+			b.set(k, row.Value)
+		}
+	}
+	for tenant, gained := range e.Usage {
+		u, err := b.usageOf(tenant)
+		if err != nil {
+			return err
+		}
+		u.Messages += gained.Messages
+		u.Bytes += gained.Bytes
+		if gained.Bytes < 0 {
+			b.s.freed.Store(false)
+		}
+	}
+	return b.finish()
+}
+
+// ledgerRows implements ledger.Rows.
+type ledgerRows struct{ s *State }
+
+func ledgerKey(k []byte) []byte { return append(append(make([]byte, 0, 1+len(k)), rowLedger), k...) }
+
+func (r ledgerRows) Get(keys [][]byte) (values [][]byte, err error) {
+	values = make([][]byte, len(keys))
+	for i := 0; i < len(keys) && err == nil; i++ {
+		values[i], err = r.s.get(ledgerKey(keys[i]))
+	}
+	return values, err
+}
+
+func (r ledgerRows) Scan(ranges []ledger.Range) (found [][]ledger.Row, err error) {
+	it, err := r.s.db.NewIter(&pebble.IterOptions{})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	found = make([][]ledger.Row, len(ranges))
+	for i, in := range ranges {
+		if in.Limit <= 0 || bytes.Compare(in.From, in.To) >= 0 {
+			continue
+		}
+		it.SetBounds(ledgerKey(in.From), ledgerKey(in.To))
+		for ok := it.First(); ok; ok = len(found[i]) < in.Limit && it.Next() {
+			v, err := it.ValueAndErr()
+			if err != nil {
+				return nil, err
+			}
+			found[i] = append(found[i], ledger.Row{Key: bytes.Clone(it.Key()[1:]), Value: bytes.Clone(v)})
+		}
+		if err := it.Error(); err != nil {
+			return nil, err
+		}
+	}
+	return found, nil
+}
+
+func (r ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
+	kept := make([]*ledger.Kept, len(at))
+	for i := range at {
+		c, err := r.s.change(At(at[i]))
+		if err != nil {
+			return nil, err
+		}
+		kept[i] = c.Kept()
+	}
+	return kept, nil
+}
+
+// ReadLedger calls read with this copy's ledger of sessions. read must not keep the rows.
+func (g *Group) ReadLedger(_ context.Context, read func(*ledger.Ledger, ledger.Rows) error) (err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return read(g.machine.state.ledger, ledgerRows{g.machine.state})
+}

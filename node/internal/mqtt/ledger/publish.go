@@ -1,0 +1,260 @@
+package ledger
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt/message"
+)
+
+// publish stores a message. s is the publisher's session, or nil.
+func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
+	m, err := message.Decode(c.Message)
+	if err != nil || c.PacketID != 0 && (s == nil || !s.Persistent) {
+		return Answer{Code: wire.BadRequest}
+	}
+	if c.PacketID != 0 && s.inbound[c.PacketID] != 0 {
+		return Answer{Code: wire.OK, At: s.inbound[c.PacketID], Found: true, Repeat: true}
+	}
+	if len(c.Only) > 0 {
+		m.Retain = false // an earlier Publish has retained it
+	}
+	to := b.recipients(op.Client.Tenant, m, len(c.Message), c)
+	needsRoom := len(to) > 0 || m.Retain && len(m.Payload) > 0
+	if needsRoom && !b.fits(op, RowBytes+len(c.Message)) {
+		return Answer{Code: wire.Full}
+	}
+	at := b.next()
+	b.store(op.Client.Tenant, at, m, c.Message, to)
+	if c.PacketID != 0 {
+		s.noteInbound(c.PacketID, at)
+		b.set(s.inboundKey(c.PacketID), at)
+	}
+	return Answer{Code: wire.OK, At: at, Found: len(to) > 0}
+}
+
+// repeated answers an op that has taken effect before. Only a message with a packet id still knows
+// its At. Any other has not gone to live subscribers yet, so a new number serves as well.
+func (b *batch) repeated(op *Op, c *Command) Answer {
+	if c.Publish == nil {
+		return Answer{Code: wire.OK}
+	}
+	if s := b.sessions[op.Client]; s != nil && s.inbound[c.Publish.PacketID] != 0 {
+		return Answer{Code: wire.OK, At: s.inbound[c.Publish.PacketID], Found: true}
+	}
+	return Answer{Code: wire.OK, At: b.next(), Found: true}
+}
+
+// recipient is a session that gets a message with a QoS above 0.
+type recipient struct {
+	session *session
+	how     message.Match
+	share   *share        // nil: the subscriptions are its own
+	member  *subscription // of share
+}
+
+// audiences yields those of the filters that match a topic.
+func (l *Ledger) audiences(tenant, topic string) iter.Seq2[string, *audience] {
+	x := l.tenants[tenant]
+	if x == nil || strings.HasPrefix(topic, inboxPrefix) {
+		return func(func(string, *audience) bool) {}
+	}
+	return x.filters.Matching(topic)
+}
+
+// recipients returns each session once for all its own subscriptions, and then one member of each
+// share. With c nil, shares get nothing.
+func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publish) []recipient {
+	if m.QoS == 0 {
+		return nil
+	}
+	var sessions []*session
+	var shares []*share
+	for _, a := range b.audiences(tenant, m.Topic) {
+		if c == nil || len(c.Only) == 0 {
+			sessions = a.match(sessions, m)
+		}
+		for _, group := range a.shares {
+			if c != nil && c.isFor(group) {
+				shares = append(shares, group)
+			}
+		}
+	}
+	to := make([]recipient, 0, len(sessions)+len(shares))
+	for _, s := range sessions {
+		if s.match.QoS > 0 {
+			slices.Sort(s.match.IDs)
+			to = append(to, recipient{session: s, how: s.match})
+		}
+		s.match, s.matched = message.Match{}, false
+	}
+	slices.SortFunc(shares, func(x, y *share) int { return strings.Compare(x.row, y.row) })
+	for _, group := range shares {
+		r := recipient{share: group, member: group.choose(size)}
+		r.session = r.member.session
+		r.how.Add(r.member.options(), m, "")
+		to = append(to, r)
+	}
+	return to
+}
+
+func (c *Publish) isFor(group *share) bool {
+	if len(c.Only) > 0 {
+		return slices.Contains(c.Only, group.row)
+	}
+	return !slices.Contains(c.Served, group.row)
+}
+
+// match adds the plain subscriptions to the matches of their sessions, and new sessions to a list.
+func (a *audience) match(sessions []*session, m *message.Message) []*session {
+	for sub := range a.plain {
+		s := sub.session
+		if s.match.Add(sub.options(), m, s.ID) && !s.matched {
+			s.matched, sessions = true, append(sessions, s)
+		}
+	}
+	return sessions
+}
+
+// choose returns the member whose turn it is. Those with room in their queues come first, and among
+// them the connected ones.
+func (g *share) choose(size int) (best *subscription) {
+	rank := func(sub *subscription) int {
+		switch s := sub.session; {
+		case !s.hasRoom(size):
+			return 2
+		case !s.connected():
+			return 1
+		}
+		return 0
+	}
+	for sub := range g.members {
+		if best == nil || cmp.Or(
+			cmp.Compare(rank(sub), rank(best)), cmp.Compare(sub.Turn, best.Turn), cmp.Compare(sub.session.number, best.session.number),
+		) < 0 {
+			best = sub
+		}
+	}
+	return best
+}
+
+// held is a message whose references change in this batch.
+type held struct {
+	tenant  string
+	size    int
+	encoded []byte // of a new message; nil: a row has it
+	change  int
+}
+
+// hold adds references to a message, or with a negative number removes some.
+func (b *batch) hold(tenant string, at uint64, size, references int) {
+	h := b.held[at]
+	if h == nil {
+		h = &held{tenant: tenant, size: size}
+		b.held[at] = h
+	}
+	h.change += references
+}
+
+// store writes a message once, however many sessions get it.
+func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) {
+	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
+	for _, r := range to {
+		b.enqueue(r.session, entry{At: at, Size: len(encoded), QoS: r.how.QoS, Retain: r.how.Retain, IDs: r.how.IDs, Expires: m.Expires})
+		if r.share != nil {
+			r.member.Turn, b.turned[r.member] = at, struct{}{}
+		}
+	}
+	if m.Retain && !strings.HasPrefix(m.Topic, inboxPrefix) {
+		b.retain(tenant, at, m, len(encoded))
+	}
+}
+
+// finishMessages writes the messages that something refers to, and deletes the others.
+func (b *batch) finishMessages() error {
+	var old []uint64
+	var keys [][]byte
+	for at, h := range b.held {
+		switch {
+		case h.change == 0:
+		case h.encoded == nil:
+			old, keys = append(old, at), append(keys, key(rowReferences, at))
+		default:
+			b.writes[string(key(rowMessage, at))] = h.encoded
+			b.count(h.tenant, 1, RowBytes+h.size)
+			b.setReferences(at, 1, h.change)
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+	values, err := b.rows.Get(keys)
+	if err != nil {
+		return err
+	}
+	for i, at := range old {
+		h, before := b.held[at], 1
+		if values[i] != nil {
+			if err := decode(values[i], &before); err != nil {
+				return err
+			}
+		}
+		b.setReferences(at, before, before+h.change)
+		if before+h.change <= 0 {
+			b.delete(key(rowMessage, at))
+			b.count(h.tenant, -1, -RowBytes-h.size)
+		}
+	}
+	return nil
+}
+
+// setReferences notes how many there are. Most messages have one, which needs no row.
+func (b *batch) setReferences(at uint64, before, now int) {
+	switch {
+	case now > 1:
+		b.set(key(rowReferences, at), now)
+	case before > 1:
+		b.delete(key(rowReferences, at))
+	}
+}
+
+// queueKept queues a message of a conversation with QoS 1. The entries only name it, so that a recall
+// or a deletion reaches them too.
+func (b *batch) queueKept(k *Kept) {
+	x := b.tenants[k.Tenant]
+	if x == nil {
+		return
+	}
+	m := &message.Message{Topic: k.To, From: k.From, QoS: 1}
+	e := entry{At: k.At, Kept: true, Size: len(k.Payload), QoS: 1}
+	if k.ToGroup && filter.IsGroup(k.To) {
+		for _, r := range b.recipients(k.Tenant, m, e.Size, nil) {
+			e.IDs = r.how.IDs
+			b.enqueue(r.session, e)
+		}
+	}
+	inbox, found := x.filters.Get(inboxPrefix + k.To)
+	if k.ToGroup || !found {
+		return
+	}
+	for _, s := range inbox.match(nil, m) {
+		if s.match.QoS > 0 {
+			slices.Sort(s.match.IDs)
+			e.IDs, e.Topic = s.match.IDs, s.inboxTopic()
+			b.enqueue(s, e)
+		}
+		s.match, s.matched = message.Match{}, false
+	}
+}
+
+// inboxTopic returns the topic under which a session gets the direct messages to its user.
+func (s *session) inboxTopic() string {
+	if own := inboxPrefix + s.ID; s.subscriptions[own] != nil {
+		return own
+	}
+	return inboxPrefix + s.client().User()
+}

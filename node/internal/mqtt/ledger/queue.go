@@ -1,0 +1,256 @@
+package ledger
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
+
+// entry is one place of a queue.
+type entry struct {
+	At      uint64   `cbor:"1,keyasint"` // of the message
+	Size    int      `cbor:"2,keyasint,omitempty"`
+	QoS     uint8    `cbor:"3,keyasint"`
+	Retain  bool     `cbor:"4,keyasint,omitempty"`
+	IDs     []uint32 `cbor:"5,keyasint,omitempty"`
+	Expires int64    `cbor:"6,keyasint,omitempty"`
+	Kept    bool     `cbor:"7,keyasint,omitempty"` // the message is in a conversation
+	Topic   string   `cbor:"8,keyasint,omitempty"` // of a direct message
+}
+
+func (e *entry) cost() int64 { return int64(RowBytes + e.Size) }
+
+// Step is how far the delivery of a place has come.
+type Step uint8
+
+const (
+	Waiting  Step = 0 // for the client's first answer
+	Received Step = 1 // QoS 2: for the client's PUBCOMP
+	Done     Step = 2
+)
+
+// chunkEntries bounds the entries of a row. A batch adds few rows to a queue, however many messages
+// it brings.
+const chunkEntries = 64
+
+// hasRoom reports whether a queue takes a message. An empty one takes any.
+func (s *session) hasRoom(size int) bool {
+	return s.Bytes == 0 || s.Bytes+int64(RowBytes+size) <= s.Limit
+}
+
+// reach returns the last place that a connection may have got.
+func (s *session) reach() uint64 { return min(s.Tail-uint64(len(s.fresh)), s.Mark+Window) }
+
+// enqueue adds an entry. A full queue drops it, because one absent client must not stop all
+// publishers.
+func (b *batch) enqueue(s *session, e entry) {
+	b.touch(s)
+	if !s.hasRoom(e.Size) {
+		s.Dropped++
+		b.Dropped++
+		return
+	}
+	s.fresh = append(s.fresh, e)
+	s.Tail++
+	s.Bytes += e.cost()
+	if e.Expires != 0 {
+		s.Soonest = min(cmp.Or(s.Soonest, never), e.Expires)
+	}
+	if !e.Kept {
+		b.hold(s.Tenant, e.At, e.Size, 1)
+	}
+}
+
+func (b *batch) ack(s *session, c *Ack) {
+	b.touch(s)
+	for _, place := range c.Received {
+		s.step(place, Received)
+	}
+	for _, place := range c.Done {
+		s.step(place, Done)
+	}
+	n := 0
+	for n < len(s.Steps) && s.Steps[n] == Done {
+		n++
+	}
+	s.advance(s.Mark + uint64(n))
+}
+
+// step notes the progress of a place. A repeated or late one changes nothing.
+func (s *session) step(place uint64, step Step) {
+	if place <= s.Mark || place > s.reach() {
+		return
+	}
+	i := int(place - s.Mark - 1)
+	if missing := i + 1 - len(s.Steps); missing > 0 {
+		s.Steps = append(s.Steps, make([]Step, missing)...)
+	}
+	s.Steps[i] = max(s.Steps[i], step)
+}
+
+// advance moves the mark. finish frees the places that it has passed.
+func (s *session) advance(mark uint64) {
+	s.Steps = s.Steps[min(mark-s.Mark, uint64(len(s.Steps))):]
+	s.Mark = mark
+	if len(s.Steps) == 0 {
+		s.Steps = nil
+	}
+	if s.Mark == s.Tail {
+		s.Soonest = 0
+	}
+}
+
+// span is a part of a queue: the places after one, up to another.
+type span struct{ queue, after, upto uint64 }
+
+// rows returns a range with all chunks of the span. The last of them may end after it.
+func (p span) rows() Range {
+	return Range{key(rowChunk, p.queue, p.after+1), key(rowChunk, p.queue, p.upto+chunkEntries), int(p.upto - p.after)}
+}
+
+func lastPlace(chunk Row) uint64 { return binary.BigEndian.Uint64(chunk.Key[numberedKey:]) }
+
+// entries decodes the span's part of its chunks. It returns fewer if some are missing.
+func (p span) entries(chunks []Row) (all []entry, err error) {
+	next := p.after + 1
+	for _, row := range chunks {
+		var chunk []entry
+		if err := decode(row.Value, &chunk); err != nil {
+			return nil, err
+		}
+		first := lastPlace(row) + 1 - uint64(len(chunk))
+		if next > p.upto || first > next {
+			break
+		}
+		chunk = chunk[next-first : min(lastPlace(row), p.upto)-first+1]
+		all = append(all, chunk...)
+		next += uint64(len(chunk))
+	}
+	return all, nil
+}
+
+// expiredAtOnce bounds the entries that one Expire looks at.
+const expiredAtOnce = 1024
+
+// dropExpired takes the expired messages from the front of an absent session's queue. One that the
+// client may have seen stays, because its packet id is in use.
+func (b *batch) dropExpired(s *session) {
+	b.touch(s)
+	s.Soonest = 0
+	front := span{s.number, s.Mark, min(s.Tail-uint64(len(s.fresh)), s.Mark+expiredAtOnce)}
+	if s.Sent > s.Mark {
+		return
+	}
+	chunks, err := scan(b.rows, front.rows())
+	var entries []entry
+	if err == nil {
+		entries, err = front.entries(chunks)
+	}
+	if err != nil {
+		b.err = err
+		return
+	}
+	n := slices.IndexFunc(entries, func(e entry) bool { return e.Expires == 0 || e.Expires > b.now })
+	if n < 0 {
+		n, s.Soonest = len(entries), 1 // more may follow, so look again at once
+	} else {
+		s.Soonest = entries[n].Expires
+	}
+	s.advance(s.Mark + uint64(n))
+}
+
+// endedQueue is what is left of the queue of a session that has ended. Freeing all of it at once
+// could hold up the store for seconds.
+type endedQueue struct {
+	Tenant string `cbor:"1,keyasint,omitempty"`
+	Freed  uint64 `cbor:"2,keyasint,omitempty"`
+	Tail   uint64 `cbor:"3,keyasint"`
+
+	number uint64
+}
+
+// sweptAtOnce bounds the places of ended queues that a batch frees.
+const sweptAtOnce = 4096
+
+// passed is a span that nobody needs any more.
+type passed struct {
+	span
+	tenant  string
+	session *session // nil: it has ended
+}
+
+// finishQueues frees the places that marks have passed, and writes the new ones.
+func (b *batch) finishQueues() error {
+	free := b.sweptQueues() // first: the rows must have all their places
+	for _, s := range b.touched {
+		b.writeFresh(s)
+		switch {
+		case s.over && s.freed < s.Tail:
+			q := endedQueue{s.Tenant, s.freed, s.Tail, s.number}
+			i, _ := slices.BinarySearchFunc(b.ended, q, func(x, y endedQueue) int { return cmp.Compare(x.number, y.number) })
+			b.ended = slices.Insert(b.ended, i, q)
+			b.set(key(rowEnded, q.number), &q)
+		case s.freed < s.Mark:
+			free = append(free, passed{span{s.number, s.freed, s.Mark}, s.Tenant, s})
+		}
+	}
+	if len(free) == 0 {
+		return nil
+	}
+	ranges := make([]Range, len(free))
+	for i, p := range free {
+		ranges[i] = p.rows()
+	}
+	chunks, err := b.rows.Scan(ranges)
+	for i := 0; i < len(free) && err == nil; i++ {
+		err = b.free(free[i], chunks[i])
+	}
+	return err
+}
+
+func (b *batch) writeFresh(s *session) {
+	last := s.Tail - uint64(len(s.fresh))
+	for chunk := range slices.Chunk(s.fresh, chunkEntries) {
+		last += uint64(len(chunk))
+		b.set(key(rowChunk, s.number, last), chunk)
+	}
+}
+
+// sweptQueues takes a part of the ended queues, if the batch has a Sweep.
+func (b *batch) sweptQueues() (free []passed) {
+	for left := uint64(sweptAtOnce); b.sweeps && left > 0 && len(b.ended) > 0; {
+		q := &b.ended[0]
+		n := min(left, q.Tail-q.Freed)
+		free = append(free, passed{span: span{q.number, q.Freed, q.Freed + n}, tenant: q.Tenant})
+		left, q.Freed = left-n, q.Freed+n
+		if q.Freed < q.Tail {
+			b.set(key(rowEnded, q.number), q)
+			break
+		}
+		b.delete(key(rowEnded, q.number))
+		b.ended = b.ended[1:]
+	}
+	return free
+}
+
+func (b *batch) free(p passed, chunks []Row) error {
+	entries, err := p.entries(chunks)
+	if err != nil || uint64(len(entries)) != p.upto-p.after {
+		return cmp.Or(err, ErrDamaged)
+	}
+	for i := range entries {
+		e := &entries[i]
+		if p.session != nil {
+			p.session.Bytes -= e.cost()
+		}
+		if !e.Kept {
+			b.hold(p.tenant, e.At, e.Size, -1)
+		}
+	}
+	for _, row := range chunks {
+		if lastPlace(row) <= p.upto {
+			b.delete(row.Key)
+		}
+	}
+	return nil
+}

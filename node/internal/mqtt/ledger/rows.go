@@ -1,0 +1,120 @@
+package ledger
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+
+	"imroute/mesh/wire"
+)
+
+// Rows reads what a store keeps for the ledger. Each call may cost a round trip, so it takes many
+// keys. The caller owns the results.
+type Rows interface {
+	// Get returns a value for each key, or nil.
+	Get(keys [][]byte) ([][]byte, error)
+	// Scan returns the rows of each range, in the order of their keys.
+	Scan(ranges []Range) ([][]Row, error)
+	// Kept returns a message of a conversation for each position, or nil if it was recalled or deleted.
+	Kept(at []uint64) ([]*Kept, error)
+}
+
+// Row is a key with its value. In Effects, a nil value deletes the row.
+type Row struct{ Key, Value []byte }
+
+// Range has the first Limit rows from one key up to, but without, another.
+type Range struct {
+	From, To []byte
+	Limit    int
+}
+
+// Kept is a message that was stored in a conversation.
+type Kept struct {
+	At           uint64
+	Tenant, From string
+	To           string // a user or a group
+	ToGroup      bool
+	Sender, ID   uint64
+	Payload      []byte
+}
+
+// The rows. Numbers have eight bytes and are big-endian. Values are CBOR, except for messages.
+//
+//	a                         → totals
+//	b stream                  → stream
+//	c session                 → endedQueue
+//	d at                      → Outgoing
+//	e session                 → record
+//	e session 'f' hash        → subscription
+//	e session 'i' packet id   → the At of a QoS 2 message that the client has not released
+//	e session 'w'             → Will
+//	m at                      → message.Message
+//	n at                      → references to that message; no row: one
+//	q session last            → a chunk of the queue: the entries up to the place last
+//	r tenant 0 topic          → retained
+//
+// A change of a row, or of what a command does, needs a new format of package history.
+const (
+	rowTotals   = 'a'
+	rowStream   = 'b'
+	rowEnded    = 'c'
+	rowOutgoing = 'd'
+	rowSession  = 'e'
+
+	firstUnloaded = 'm' // Load reads all kinds before this one
+
+	rowMessage    = 'm'
+	rowReferences = 'n'
+	rowChunk      = 'q'
+	rowRetained   = 'r'
+
+	partSubscription = 'f'
+	partInbound      = 'i'
+	partWill         = 'w'
+)
+
+// numberedKey is the length of a kind with one number.
+const numberedKey = 1 + 8
+
+func key(kind byte, numbers ...uint64) []byte {
+	k := append(make([]byte, 0, 1+8*len(numbers)), kind)
+	for _, n := range numbers {
+		k = binary.BigEndian.AppendUint64(k, n)
+	}
+	return k
+}
+
+// numberIn returns the first number of a key.
+func numberIn(k []byte) uint64 { return binary.BigEndian.Uint64(k[1:]) }
+
+// successor returns the lowest key after k.
+func successor(k []byte) []byte { return append(k[:len(k):len(k)], 0) }
+
+// digest stands for a text that may be too long for a key.
+func digest(text string) []byte {
+	sum := sha256.Sum256([]byte(text))
+	return sum[:16]
+}
+
+func scan(rows Rows, r Range) ([]Row, error) {
+	found, err := rows.Scan([]Range{r})
+	if err != nil {
+		return nil, err
+	}
+	return found[0], nil
+}
+
+func encode(v any) []byte {
+	b, err := wire.Marshal(v)
+	if err != nil {
+		panic(fmt.Sprintf("ledger: CBOR cannot represent a %T: %v", v, err))
+	}
+	return b
+}
+
+func decode(b []byte, v any) error {
+	if err := wire.UnmarshalLong(b, v); err != nil {
+		return fmt.Errorf("%w: %v", ErrDamaged, err)
+	}
+	return nil
+}

@@ -1,0 +1,176 @@
+package ledger
+
+import (
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+)
+
+// subscription is the row of a Subscription.
+type subscription struct {
+	Subscription `cbor:"1,keyasint"`
+	// Turn is the At of the last message that the session got as a member of the share.
+	Turn uint64 `cbor:"2,keyasint,omitempty"`
+
+	session *session
+}
+
+// name is the subscription as a client writes it.
+func (s *Subscription) name() string {
+	if s.Share == "" {
+		return s.Filter
+	}
+	return "$share/" + s.Share + "/" + s.Filter
+}
+
+func (s *Subscription) size() int { return RowBytes + len(s.Share) + len(s.Filter) }
+
+func (s *subscription) key() []byte { return s.session.key(partSubscription, digest(s.name())...) }
+
+// inboxPrefix begins the topics that stand for direct messages. No Publish matches them.
+const inboxPrefix = "$u/"
+
+// indexed returns the filter under which the index has s. All devices of a user share an inbox.
+func (s *subscription) indexed() string {
+	if strings.HasPrefix(s.Filter, inboxPrefix) {
+		return inboxPrefix + s.session.client().User()
+	}
+	return s.Filter
+}
+
+// index finds the subscriptions of a tenant that match a topic.
+type index struct {
+	filters filter.Set[*audience]
+	shapes  map[filter.Shape]int // filters with wildcards
+}
+
+// audience has the subscriptions with one filter.
+type audience struct {
+	plain  map[*subscription]struct{}
+	shares map[string]*share // by name
+	queued int               // subscriptions with a QoS above 0
+}
+
+// share has the members of a shared subscription whose QoS is above 0. Others get nothing from here.
+type share struct {
+	row     string // its name in the routing table
+	members map[*subscription]struct{}
+}
+
+func (l *Ledger) addSubscription(sub *subscription) {
+	s := sub.session
+	if s.subscriptions == nil {
+		s.subscriptions = map[string]*subscription{}
+	}
+	s.subscriptions[sub.name()] = sub
+	if sub.Share != "" && sub.QoS == 0 {
+		return
+	}
+	a := l.audienceOf(s.Tenant, sub.indexed())
+	if sub.QoS > 0 {
+		a.queued++
+	}
+	if sub.Share == "" {
+		a.plain[sub] = struct{}{}
+		return
+	}
+	if a.shares == nil {
+		a.shares = map[string]*share{}
+	}
+	if a.shares[sub.Share] == nil {
+		a.shares[sub.Share] = &share{filter.Row(s.Tenant, sub.name()).Name, map[*subscription]struct{}{}}
+	}
+	a.shares[sub.Share].members[sub] = struct{}{}
+}
+
+// audienceOf adds a filter to the index, unless that has it.
+func (l *Ledger) audienceOf(tenant, name string) *audience {
+	x := l.tenants[tenant]
+	if x == nil {
+		x = &index{shapes: map[filter.Shape]int{}}
+		l.tenants[tenant] = x
+	}
+	a, found := x.filters.Get(name)
+	if found {
+		return a
+	}
+	a = &audience{plain: map[*subscription]struct{}{}}
+	x.filters.Put(name, a)
+	if shape := filter.ShapeOf(name); shape != "" {
+		x.shapes[shape]++
+	}
+	return a
+}
+
+func (l *Ledger) removeSubscription(sub *subscription) {
+	delete(sub.session.subscriptions, sub.name())
+	if sub.Share != "" && sub.QoS == 0 {
+		return
+	}
+	x, name := l.tenants[sub.session.Tenant], sub.indexed()
+	a, _ := x.filters.Get(name)
+	if sub.QoS > 0 {
+		a.queued--
+	}
+	delete(a.plain, sub)
+	if group := a.shares[sub.Share]; group != nil {
+		delete(group.members, sub)
+		if len(group.members) == 0 {
+			delete(a.shares, sub.Share)
+		}
+	}
+	if len(a.plain)+len(a.shares) > 0 {
+		return
+	}
+	x.filters.Delete(name)
+	shape := filter.ShapeOf(name)
+	x.shapes[shape]--
+	if x.shapes[shape] <= 0 {
+		delete(x.shapes, shape)
+	}
+	if x.filters.Len() == 0 {
+		delete(l.tenants, sub.session.Tenant)
+	}
+}
+
+// hasRoomFor reports whether a filter keeps the tenant within MaxShapes. x may be nil.
+func (x *index) hasRoomFor(name string) bool {
+	shape := filter.ShapeOf(name)
+	return x == nil || shape == "" || x.shapes[shape] > 0 || len(x.shapes) < MaxShapes
+}
+
+func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
+	sub := &subscription{Subscription: c.Subscription, session: s}
+	old := s.subscriptions[sub.name()]
+	if sub.Filter == "" || sub.QoS > 2 {
+		return wire.BadRequest
+	}
+	if !b.tenants[s.Tenant].hasRoomFor(sub.Filter) {
+		return wire.Full
+	}
+	if old == nil && (len(s.subscriptions) >= MaxSubscriptions || !b.fits(op, sub.size())) {
+		return wire.Full
+	}
+	if c.Retained && sub.QoS > 0 && sub.Share == "" {
+		if code := b.queueRetained(sub); code != wire.OK {
+			return code
+		}
+	}
+	b.unsubscribe(s, sub.name())
+	b.addSubscription(sub)
+	b.set(sub.key(), sub)
+	b.count(s.Tenant, 0, sub.size())
+	return wire.OK
+}
+
+func (b *batch) unsubscribe(s *session, name string) {
+	sub := s.subscriptions[name]
+	if sub == nil {
+		return
+	}
+	b.removeSubscription(sub)
+	delete(b.turned, sub)
+	b.delete(sub.key())
+	b.count(s.Tenant, 0, -sub.size())
+}

@@ -1,0 +1,222 @@
+package stored
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+)
+
+// question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.
+type question struct {
+	Head     *ledger.HeadQuestion     `cbor:"1,keyasint,omitempty"`
+	Wanted   []ledger.Topic           `cbor:"2,keyasint,omitempty"`
+	Retained *ledger.RetainedQuestion `cbor:"3,keyasint,omitempty"`
+	News     *ledger.NewsQuestion     `cbor:"4,keyasint,omitempty"`
+	Fetch    []ledger.Cursor          `cbor:"5,keyasint,omitempty"`
+	Stats    bool                     `cbor:"6,keyasint,omitempty"`
+}
+
+type reply struct {
+	Head     ledger.Head         `cbor:"1,keyasint,omitzero"`
+	Wanted   []bool              `cbor:"2,keyasint,omitempty"`
+	Retained ledger.RetainedPage `cbor:"3,keyasint,omitzero"`
+	News     ledger.News         `cbor:"4,keyasint,omitzero"`
+	Fetch    *ledger.Fetched     `cbor:"5,keyasint,omitempty"`
+	Stats    ledger.Stats        `cbor:"6,keyasint,omitzero"`
+}
+
+// proven reports whether the answer must come from the real writer. A deposed one has only a part of
+// each queue, but nothing wrong.
+func (q *question) proven() bool { return q.News == nil && q.Fetch == nil && !q.Stats }
+
+const (
+	// asksAtOnce bounds the questions of connections. Thousands may come back at once.
+	asksAtOnce = 64
+	// newsWait is how long the writer holds a question for news.
+	newsWait = time.Second
+	// askWait bounds one attempt. The next one may find another writer.
+	askWait = 2 * time.Second
+)
+
+// Handle answers a wire.CallSessions.
+func (st *Store) Handle(ctx context.Context, _ wire.NodeID, request []byte) ([]byte, error) {
+	var q question
+	if err := wire.UnmarshalLong(request, &q); err != nil {
+		return nil, wire.Errorf(wire.BadRequest, "request: %v", err)
+	}
+	r, err := st.answer(ctx, &q)
+	if err != nil {
+		return nil, wire.ErrorOf(err, wire.Unavailable)
+	}
+	return wire.Marshal(r)
+}
+
+func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
+	if q.News != nil {
+		return st.awaitNews(ctx, q.News)
+	}
+	r := &reply{}
+	return r, st.cfg.Keeper.ReadLedger(ctx, q.proven(), func(l *ledger.Ledger, rows ledger.Rows) (err error) {
+		switch {
+		case q.Head != nil:
+			r.Head, err = l.Head(q.Head)
+		case q.Wanted != nil:
+			r.Wanted, err = l.Wanted(q.Wanted)
+		case q.Retained != nil:
+			r.Retained, err = l.RetainedPage(rows, q.Retained, time.Now())
+		case q.Fetch != nil:
+			r.Fetch, err = l.Fetch(rows, q.Fetch)
+		case q.Stats:
+			r.Stats, err = l.Stats()
+		}
+		return err
+	})
+}
+
+// awaitNews answers as soon as there are some, and after newsWait at the latest.
+func (st *Store) awaitNews(ctx context.Context, q *ledger.NewsQuestion) (*reply, error) {
+	over := time.NewTimer(newsWait)
+	defer over.Stop()
+	for r := (&reply{}); ; {
+		var more <-chan struct{}
+		err := st.cfg.Keeper.ReadLedger(ctx, false, func(l *ledger.Ledger, _ ledger.Rows) (err error) {
+			r.News, more, err = l.News(q)
+			return err
+		})
+		if err != nil || r.News.All || len(r.News.Sessions) > 0 {
+			return r, err
+		}
+		select {
+		case <-more:
+		case <-over.C:
+			return r, nil
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-st.ctx.Done():
+			return nil, errEnding
+		}
+	}
+}
+
+// askOnce asks the node that this one takes for the writer.
+func (st *Store) askOnce(ctx context.Context, q *question) (*reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	switch writer := st.cfg.Keeper.Writer(); writer {
+	case 0:
+		return nil, wire.Errorf(wire.Unavailable, "no node writes to the store")
+	case st.cfg.Self:
+		return st.answer(ctx, q)
+	default:
+		r := &reply{}
+		return r, st.cfg.Cluster.Ask(ctx, writer, q, r)
+	}
+}
+
+// ask repeats a question until a writer answers, for opTimeout at most.
+func (st *Store) ask(ctx context.Context, q *question) (*reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, opTimeout)
+	defer cancel()
+	select {
+	case st.asks <- struct{}{}:
+		defer func() { <-st.asks }()
+	case <-ctx.Done():
+		return nil, wire.Errorf(wire.Unavailable, "too many connections wait for the store")
+	}
+	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+		r, err := st.askOnce(ctx, q)
+		if err == nil {
+			return r, nil
+		}
+		if st.ctx.Err() != nil || !clock.Sleep(ctx, wait) {
+			return nil, wire.Errorf(wire.Unavailable, "the store cannot be read: %.200s", wire.ErrorOf(err, wire.Unavailable).Text)
+		}
+	}
+}
+
+// used reports whether the cluster may have a ledger.
+func (st *Store) used() bool { return st.cfg.Keeper.Stores() && st.cfg.Cluster.Upgraded() }
+
+// Head describes the stored session of a client, without its subscriptions. Its Number is 0 if there
+// is none.
+func (st *Store) Head(ctx context.Context, client wire.ClientID) (ledger.Head, error) {
+	if !st.used() {
+		return ledger.Head{}, nil
+	}
+	r, err := st.ask(ctx, &question{Head: &ledger.HeadQuestion{Tenant: client.Tenant, ID: client.ID}})
+	if err != nil {
+		return ledger.Head{}, err
+	}
+	return r.Head, nil
+}
+
+// Stats counts what the cluster has stored. It makes one attempt.
+func (st *Store) Stats(ctx context.Context) (ledger.Stats, error) {
+	if !st.used() {
+		return ledger.Stats{}, nil
+	}
+	r, err := st.askOnce(ctx, &question{Stats: true})
+	if err != nil {
+		return ledger.Stats{}, err
+	}
+	return r.Stats, nil
+}
+
+// Page has some retained messages, or none although more follow.
+type Page struct {
+	Messages []*message.Message
+	Next     string // where to continue; empty: this is the last page
+	// At is the position of the store when the page was read. Each retained message up to it is in some
+	// page, unless a later one has replaced it.
+	At uint64
+}
+
+// Retained returns a page of the retained messages that match a filter, and that the client may read.
+// after is empty at first. The page reflects every publish that was answered before the call.
+func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, after string) (Page, error) {
+	if !st.used() {
+		return Page{}, nil
+	}
+	r, err := st.ask(ctx, &question{Retained: &ledger.RetainedQuestion{Tenant: client.Tenant, Filter: filter, After: []byte(after)}})
+	if err != nil {
+		return Page{}, err
+	}
+	page, seats := Page{Next: string(r.Retained.Next), At: r.Retained.At}, memberships{}
+	for i := range r.Retained.Messages {
+		m, err := r.Retained.Messages[i].Decode()
+		may := false
+		if m != nil {
+			may, err = st.mayRead(ctx, client, m.Topic, seats)
+		}
+		if err != nil {
+			return Page{}, wire.ErrorOf(err, wire.Unavailable)
+		}
+		if may {
+			page.Messages = append(page.Messages, m)
+		}
+	}
+	return page, nil
+}
+
+// memberships has the answers of the store about one client, by group.
+type memberships map[string]bool
+
+// mayRead reports whether a client gets the messages of a topic. Those of a private group are only for
+// its members, whatever filter matches.
+func (st *Store) mayRead(ctx context.Context, client wire.ClientID, topic string, seats memberships) (bool, error) {
+	if !st.cfg.Cluster.Private(client.Tenant, topic) {
+		return true, nil
+	}
+	if member, known := seats[topic]; known {
+		return member, nil
+	}
+	member, err := st.cfg.Keeper.IsMember(ctx, wire.Topic{Tenant: client.Tenant, Kind: wire.TopicGroup, Name: topic}, client.User())
+	if err == nil {
+		seats[topic] = member
+	}
+	return member, err
+}

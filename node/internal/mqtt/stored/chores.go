@@ -1,0 +1,222 @@
+package stored
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/mqtt/ledger"
+)
+
+// chores looks after the ledger while this node is the writer. All its commands may be repeated, and the
+// ledger decides whether they are due. So a deposed writer does no harm, and the next one needs nothing
+// from it. One goroutine owns it.
+type chores struct {
+	st *Store
+
+	sendsWills bool
+	dropped    int64         // Stats.Dropped at the last look; 0: there was none
+	nextScan   time.Duration // for expired retained messages
+	scanned    []byte        // where that scan continues
+}
+
+const (
+	choreTick = 250 * time.Millisecond
+	scanEvery = time.Minute
+)
+
+func (st *Store) writes() bool {
+	return st.cfg.Keeper.Writer() == st.cfg.Self && st.cfg.Cluster.Upgraded()
+}
+
+func (c *chores) run() {
+	st := c.st
+	for busy := false; st.ctx.Err() == nil && (busy || clock.Sleep(st.ctx, choreTick)); {
+		busy = false
+		if !st.writes() {
+			c.dropped = 0
+			continue
+		}
+		ops, err := c.due()
+		if err == nil {
+			err = st.sendAll(ops)
+		}
+		if err != nil {
+			st.cfg.Log.Debug("the chores for MQTT sessions failed; trying again", "err", err)
+		}
+		busy = err == nil && len(ops) > 0
+	}
+}
+
+// due returns some of the ops that the ledger needs.
+func (c *chores) due() (ops []ledger.Op, err error) {
+	st := c.st
+	var list ledger.Chores
+	err = st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, rows ledger.Rows) (err error) {
+		list, err = l.Chores(time.Now())
+		if err == nil && list.Expiring {
+			err = c.scanRetained(rows, &list)
+		}
+		return err
+	})
+	if err != nil || !list.Used {
+		return nil, err
+	}
+	c.sendsWills = c.sendsWills || st.group.Go(st.sendWills)
+	c.noteDropped(list.Stats.Dropped)
+	for _, client := range list.Due {
+		ops = append(ops, opOf(client, ledger.Command{Expire: &ledger.Expire{}}))
+	}
+	if list.Sweep != nil {
+		ops = append(ops, opOf(wire.ClientID{}, ledger.Command{Sweep: list.Sweep}))
+	}
+	orphans, err := c.orphans(list.Owners)
+	return append(ops, orphans...), err
+}
+
+func opOf(client wire.ClientID, c ledger.Command) ledger.Op {
+	return ledger.Op{Client: client, Command: c.Encode()}
+}
+
+func (c *chores) noteDropped(total int64) {
+	if n := total + 1 - c.dropped; c.dropped != 0 && n > 0 {
+		c.st.log.Write(slog.LevelWarn, "dropped", "the queues of persistent MQTT sessions are full, so they lose messages",
+			"dropped", n, "hint", "raise --mqtt-queue-bytes, or let sessions and messages expire")
+	}
+	c.dropped = total + 1
+}
+
+// scanRetained adds a page of expired retained messages to the chores, if it is time for that.
+func (c *chores) scanRetained(rows ledger.Rows, list *ledger.Chores) error {
+	if clock.Now() < c.nextScan {
+		return nil
+	}
+	keys, next, err := ledger.ExpiredRetained(rows, c.scanned, time.Now())
+	if err != nil {
+		return err
+	}
+	c.scanned = next
+	if next == nil {
+		c.nextScan = clock.Now() + scanEvery
+	}
+	if len(keys) > 0 {
+		list.Sweep = cmp.Or(list.Sweep, &ledger.Sweep{})
+		list.Sweep.Retained = keys
+	}
+	return nil
+}
+
+// orphans returns a Close for some connections whose incarnation has ended.
+func (c *chores) orphans(owners []ledger.Owner) (ops []ledger.Op, err error) {
+	st := c.st
+	owners = slices.DeleteFunc(owners, st.cfg.Cluster.Alive)
+	if len(owners) == 0 {
+		return nil, nil
+	}
+	// The table here may not have heard yet of an incarnation that has just begun.
+	if err := st.cfg.Cluster.Refresh(st.ctx); err != nil {
+		return nil, err
+	}
+	owners = slices.DeleteFunc(owners, st.cfg.Cluster.Alive)
+	if len(owners) == 0 {
+		return nil, nil
+	}
+	err = st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, _ ledger.Rows) error {
+		epochs, err := l.Connections(owners[0])
+		for client, epoch := range epochs {
+			ops = append(ops, opOf(client, ledger.Command{Epoch: epoch, Close: &ledger.Close{Unseen: true}}))
+		}
+		return err
+	})
+	return ops, err
+}
+
+// sendAll returns when all ops have their answers. A refusal is no failure: somebody else was faster.
+func (st *Store) sendAll(ops []ledger.Op) (err error) {
+	failures := make(chan *wire.Error, len(ops))
+	for _, op := range ops {
+		st.send(op, func(a ledger.Answer, why *wire.Error) {
+			if a.Code != wire.None {
+				why = nil
+			}
+			failures <- why
+		})
+	}
+	for range ops {
+		if why := <-failures; why != nil {
+			err = why
+		}
+	}
+	return err
+}
+
+// willsAtOnce bounds the wills that are on their way to the nodes.
+const willsAtOnce = 1024
+
+// sendWills empties the outbox whenever this node is the writer.
+func (st *Store) sendWills() {
+	for st.ctx.Err() == nil {
+		if !st.writes() || st.emptyOutbox() != nil {
+			clock.Sleep(st.ctx, choreTick)
+		}
+	}
+}
+
+// emptyOutbox sends some wills, or waits a while for one.
+func (st *Store) emptyOutbox() error {
+	var wills []*ledger.Outgoing
+	var more <-chan struct{}
+	err := st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, _ ledger.Rows) (err error) {
+		wills, more, err = l.Outbox(willsAtOnce)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if len(wills) == 0 {
+		select {
+		case <-more:
+		case <-st.ctx.Done():
+		case <-time.After(newsWait): // the ledger may have been replaced
+		}
+		return nil
+	}
+	failures := make([]error, len(wills))
+	var sending sync.WaitGroup
+	for i, w := range wills {
+		sending.Go(func() { failures[i] = st.sendWill(w) })
+	}
+	sending.Wait()
+	sweep := &ledger.Sweep{}
+	for i, w := range wills {
+		if failures[i] == nil {
+			sweep.Sent = append(sweep.Sent, w.At)
+		}
+	}
+	if len(sweep.Sent) > 0 {
+		_, err = st.do(st.ctx, wire.ClientID{}, &ledger.Command{Sweep: sweep})
+	}
+	return cmp.Or(append(failures, err)...)
+}
+
+// sendWill returns an error if the will must be sent again.
+func (st *Store) sendWill(w *ledger.Outgoing) error {
+	m, err := (&ledger.Encoded{At: w.At, Message: w.Message}).Decode()
+	if m != nil {
+		err = st.cfg.Publish(st.ctx, w.Tenant, m, w.Served)
+	}
+	if err == nil || st.ctx.Err() != nil {
+		return err
+	}
+	client := wire.ClientID{Tenant: w.Tenant, ID: w.Client}.String()
+	if m == nil || hasCode(err, wire.Forbidden) || hasCode(err, wire.TooLarge) || hasCode(err, wire.BadRequest) {
+		st.log.Write(slog.LevelWarn, "will refused", "a will was refused", "client", client, "err", err)
+		return nil
+	}
+	st.log.Write(slog.LevelWarn, "will", "a will has not reached all nodes; trying again", "client", client, "err", err)
+	return err
+}

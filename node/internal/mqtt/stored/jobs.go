@@ -1,0 +1,157 @@
+package stored
+
+import (
+	"hash/maphash"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+)
+
+// job is a command that must keep its place among those of the node: a Publish, a Subscribe, a Release, or
+// a Close, whose will follows the client's last message.
+type job struct {
+	client    wire.ClientID
+	command   *ledger.Command
+	message   *message.Message // of a Publish; it is encoded only if the store needs it
+	publisher *Publisher       // likewise
+	done      done
+}
+
+// jobBytes bounds the messages that wait for their turn.
+const jobBytes = 64 << 20
+
+func (j *job) cost() int64 {
+	if j.message == nil {
+		return 0
+	}
+	return int64(256 + j.message.Size())
+}
+
+// optional reports whether a job is needless unless a stored subscription matches.
+func (j *job) optional() bool {
+	return j.message != nil && !j.message.Retain && j.command.Publish.PacketID == 0
+}
+
+func (j *job) topic() ledger.Topic {
+	return ledger.Topic{Tenant: j.client.Tenant, Name: j.message.Topic}
+}
+
+func (st *Store) add(j *job) {
+	var why *wire.Error
+	if st.waiting.Add(j.cost()) > jobBytes && j.message != nil {
+		why = wire.Errorf(wire.Overloaded, "too many messages of this node wait until they are stored")
+	} else if st.jobs.Add(j) != nil {
+		why = errEnding
+	}
+	if why != nil {
+		st.waiting.Add(-j.cost())
+		j.done(ledger.Answer{}, why)
+	}
+}
+
+// submit sends jobs to the writer, in their order.
+func (st *Store) submit(jobs []*job) {
+	unwanted := st.unwanted(jobs)
+	for _, j := range jobs {
+		st.waiting.Add(-j.cost())
+		switch {
+		case j.optional() && unwanted[j.topic()]:
+			j.done(ledger.Answer{}, nil)
+		case j.command.Close != nil || j.command.Release != nil: // a repeat does no harm
+			st.send(ledger.Op{Client: j.client, Command: j.command.Encode()}, j.done)
+		default:
+			st.sendNumbered(j)
+		}
+	}
+}
+
+const (
+	// wantedFor is how long messages of a topic go to the store without a question.
+	wantedFor = 5 * time.Second
+	// maxAsked bounds the topics of a question, in bytes.
+	maxAsked = 1 << 20
+)
+
+// unwanted returns topics of the jobs that no stored subscription matches. Such messages need no disk.
+// Only the writer can say that a topic is unwanted, each time anew. The opposite may be assumed.
+func (st *Store) unwanted(jobs []*job) map[ledger.Topic]bool {
+	unwanted := map[ledger.Topic]bool{}
+	var asked []ledger.Topic
+	now, size := clock.Now(), 0
+	for _, j := range jobs {
+		if !j.optional() || unwanted[j.topic()] || size > maxAsked {
+			continue
+		}
+		t := j.topic()
+		if until, known := st.wanted.Get(maphash.Comparable(st.seed, t)); !known || now > until {
+			unwanted[t], asked = true, append(asked, t)
+			size += len(t.Tenant) + len(t.Name)
+		}
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	r, err := st.askOnce(st.ctx, &question{Wanted: asked})
+	if err != nil || len(r.Wanted) != len(asked) {
+		return nil // the line waits for the next writer
+	}
+	for i, t := range asked {
+		if r.Wanted[i] {
+			delete(unwanted, t)
+			st.wanted.Put(maphash.Comparable(st.seed, t), now+wantedFor)
+		}
+	}
+	return unwanted
+}
+
+// stream numbers the ops that must not take effect twice. See ledger.Op.
+type stream struct {
+	id, last uint64
+	used     time.Duration
+	broken   atomic.Bool // the writer may lack one of its ops, and then refuses all later ones
+}
+
+// streamIdle is far below ledger.StreamMemory.
+const streamIdle = time.Hour
+
+func (st *Store) currentStream() *stream {
+	now := clock.Now()
+	if s := st.stream; s == nil || s.broken.Load() || now-s.used > streamIdle {
+		st.stream = &stream{id: rand.Uint64() | 1}
+	}
+	st.stream.used = now
+	return st.stream
+}
+
+func (st *Store) sendNumbered(j *job) {
+	if j.message != nil {
+		j.command.Publish.Message = j.message.Append(make([]byte, 0, j.message.Size()))
+	}
+	encoded, s := j.command.Encode(), st.currentStream()
+	var why *wire.Error
+	if len(encoded) > ledger.MaxCommand {
+		why = wire.Errorf(wire.TooLarge, "a stored message has at most 1 MiB of payload, and 256 KiB for the rest")
+	} else if j.publisher != nil {
+		why = j.publisher.enter(s)
+	}
+	if why != nil {
+		j.done(ledger.Answer{}, why)
+		return
+	}
+	s.last++
+	p, answered := j.publisher, j.done
+	st.send(ledger.Op{Client: j.client, Stream: s.id, ID: s.last, Command: encoded}, func(a ledger.Answer, why *wire.Error) {
+		if a.Code == wire.None || a.Code == wire.OutOfOrder {
+			s.broken.Store(true)
+		}
+		answered(a, why)
+		if p != nil { // after a failure is noted
+			p.leave()
+		}
+	})
+}

@@ -1,0 +1,132 @@
+package stored
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+)
+
+// Options is what a CONNECT says about its session.
+type Options struct {
+	CleanStart bool
+	Expiry     uint32 // in seconds after the connection's end, or Never
+	QueueBytes int64  // 0: DefaultQueueBytes
+	Will       *Will
+}
+
+// Will is published when a connection ends without a goodbye.
+type Will struct {
+	Message *message.Message
+	Delay   uint32 // in seconds
+	Expiry  uint32 // of the message, in seconds from its publication; 0: never
+}
+
+const (
+	// Never is the expiry of a session that stays.
+	Never = ledger.Never
+	// DefaultQueueBytes limits the queue of a session. Each message counts with ledger.RowBytes more.
+	DefaultQueueBytes = 64 << 20
+)
+
+func (o *Options) needStore() bool { return o.Expiry > 0 || o.Will != nil }
+
+// Open gives the stored session of a client to the connection that has registered under epoch. Every
+// connection must call it, because a clean one discards what is stored. The session is nil if nothing
+// is stored for the connection. Errors are *wire.Error.
+func (st *Store) Open(ctx context.Context, client wire.ClientID, epoch wire.Epoch, o Options, to Receiver) (*Session, error) {
+	before, err := st.awaitHead(ctx, client, func(h *ledger.Head) bool { return h.Epoch >= epoch || !st.cfg.Cluster.Alive(h.Owner) })
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{st: st, client: client, epoch: epoch, to: to, owner: ledger.Owner{Node: st.cfg.Self, Incarnation: st.cfg.Cluster.Incarnation()}}
+	if before.Number != 0 || o.needStore() {
+		err = s.open(ctx, &o)
+	}
+	if err == nil && (before.Number != 0 || before.Sending) {
+		// The will of the former connection must not overtake what this one says.
+		_, err = st.awaitHead(ctx, client, func(h *ledger.Head) bool { return !h.Sending })
+	}
+	if err == nil && s.present {
+		err = s.resume(ctx)
+	}
+	if err != nil {
+		if s.number != 0 || s.inDoubt {
+			s.Close(false, o.Expiry)
+		}
+		return nil, err
+	}
+	if s.number == 0 {
+		return nil, nil
+	}
+	return s, nil
+}
+
+// settleWait is how long a connection waits for what the former one has begun.
+const settleWait = 2 * time.Second
+
+// awaitHead reads the head of a session until it is settled, or settleWait is over.
+//
+// The former connection is fenced by now, but its Close may still be on the way. That has the last
+// acknowledgements, and says whether the will is due.
+func (st *Store) awaitHead(ctx context.Context, client wire.ClientID, settled func(*ledger.Head) bool) (ledger.Head, error) {
+	deadline := clock.Now() + settleWait
+	for wait := 2 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+		h, err := st.Head(ctx, client)
+		if err != nil || settled(&h) || clock.Now() > deadline || !clock.Sleep(ctx, wait) {
+			return h, err
+		}
+	}
+}
+
+func (s *Session) open(ctx context.Context, o *Options) error {
+	if s.owner.Incarnation == 0 {
+		return wire.Errorf(wire.Unavailable, "this node has lost its lease")
+	}
+	c := &ledger.Open{
+		Owner: s.owner, Cluster: s.st.cfg.Cluster.ID(),
+		CleanStart: o.CleanStart, Expiry: o.Expiry, QueueBytes: cmp.Or(o.QueueBytes, DefaultQueueBytes),
+	}
+	if w := o.Will; w != nil {
+		c.Will = &ledger.Will{Message: w.Message.Append(nil), Delay: w.Delay, Expiry: w.Expiry}
+		if len(c.Will.Message) > maxWill {
+			return wire.Errorf(wire.TooLarge, "a will has at most %d bytes", maxWill)
+		}
+	}
+	a, err := s.st.do(ctx, s.client, &ledger.Command{Epoch: s.epoch, Open: c})
+	s.number, s.present, s.persistent = a.At, a.Found, a.Found || o.Expiry > 0
+	s.inDoubt = hasCode(err, wire.Timeout)
+	return err
+}
+
+// maxWill bounds the memory that each copy of the store has for a connection's will. The standard
+// allows 64 KiB each for topic and payload.
+const maxWill = 192 << 10
+
+// resume reads where the queue begins, and the subscriptions.
+func (s *Session) resume(ctx context.Context) error {
+	for {
+		q := &ledger.HeadQuestion{Tenant: s.client.Tenant, ID: s.client.ID, Subscriptions: true, Skip: len(s.subscriptions)}
+		r, err := s.st.ask(ctx, &question{Head: q})
+		if err != nil {
+			return err
+		}
+		h := &r.Head
+		if h.Epoch != s.epoch {
+			return errLost
+		}
+		s.fetched, s.seen = h.Mark, h.Sent
+		for _, sub := range h.Subscriptions {
+			s.subscriptions = append(s.subscriptions, message.Subscription(sub))
+		}
+		if len(s.subscriptions) >= h.Subscribed {
+			return nil
+		}
+	}
+}
+
+var errLost = &wire.Error{Code: wire.NotOwner, Text: reasons[wire.NotOwner]}

@@ -1,0 +1,133 @@
+package stored
+
+import (
+	"sync"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+)
+
+// Publication is a message for the store.
+type Publication struct {
+	Tenant  string
+	Message *message.Message
+	// Session is that of the publisher, or nil. With it, nothing of this connection is stored once a
+	// later one has the session.
+	Session *Session
+	// PacketID is for QoS 2 in a persistent session. Until its Release, a Publish with the same id is a
+	// repeat.
+	PacketID uint16
+	// Shares have the names of their rows in the routing table. Those in Served get nothing from the
+	// store. If there are any in Only, nobody else does, and nothing is retained.
+	Served, Only []string
+}
+
+// Published is what the store has made of a message.
+type Published struct {
+	At      uint64 // 0: the message was not for the store
+	Matched bool   // some stored session has it
+	Repeat  bool   // it was stored before, with the same At
+}
+
+// Publisher keeps the publishes of one connection in order. The zero value is ready.
+type Publisher struct {
+	mu       sync.Mutex
+	open     []*publishing // the oldest first
+	draining bool          // a goroutine calls the done of open
+	failed   *wire.Error   // a publish is in doubt, and so are all later ones
+	reported bool          // the caller knows of that
+	stream   *stream       // of the publishes that the writer has not answered
+	sent     int           // how many these are
+}
+
+// publishing is a Publish whose caller has no answer yet.
+type publishing struct {
+	done   func(Published, *wire.Error)
+	ended  bool
+	result Published
+	why    *wire.Error
+}
+
+// Concerns reports whether a message must pass the store. It does not block.
+func (st *Store) Concerns(m *message.Message) bool {
+	needsStore := m.Retain && len(m.Payload) > 0
+	return needsStore || (m.Retain || m.QoS > 0) && st.cfg.Keeper.Stores()
+}
+
+// Publish queues a message for the persistent sessions that match, and retains it if it says so. It
+// does not block. The calls for one Publisher must not overlap. They take effect in their order, and
+// done is called in that order, from any goroutine. done must not block.
+//
+// After wire.Full and wire.TooLarge, nothing of the message is stored. After any other error it may be,
+// and the connection must end: all later publishes fail, so that none overtakes it.
+func (st *Store) Publish(p *Publisher, q Publication, done func(Published, *wire.Error)) {
+	m, one := q.Message, &publishing{done: done}
+	p.mu.Lock()
+	p.open = append(p.open, one)
+	p.mu.Unlock()
+	c := &ledger.Command{Publish: &ledger.Publish{Served: q.Served, Only: q.Only}}
+	if q.Session != nil {
+		c.Epoch = q.Session.epoch
+	}
+	if q.Session != nil && q.Session.persistent && m.QoS == 2 {
+		c.Publish.PacketID = q.PacketID
+	}
+	st.add(&job{
+		client: wire.ClientID{Tenant: q.Tenant, ID: m.From}, command: c, message: m, publisher: p,
+		done: func(a ledger.Answer, why *wire.Error) { p.end(one, Published{a.At, a.Found, a.Repeat}, why) },
+	})
+}
+
+// isRefusal reports whether an error says for certain that a message is not stored.
+func isRefusal(why *wire.Error) bool { return why.Code == wire.Full || why.Code == wire.TooLarge }
+
+// end notes a result, and passes on those whose turn has come.
+func (p *Publisher) end(one *publishing, result Published, why *wire.Error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	one.ended, one.result, one.why = true, result, why
+	if why != nil && !isRefusal(why) {
+		p.failed = why
+	}
+	if p.draining {
+		return
+	}
+	p.draining = true
+	for len(p.open) > 0 && p.open[0].ended {
+		first := p.open[0]
+		p.open[0], p.open = nil, p.open[1:]
+		if p.reported {
+			first.why = p.failed
+		}
+		p.reported = first.why != nil && !isRefusal(first.why)
+		p.mu.Unlock()
+		first.done(first.result, first.why)
+		p.mu.Lock()
+	}
+	p.draining = false
+	if len(p.open) == 0 {
+		p.open = nil
+	}
+}
+
+// enter returns why the next publish must not go into a stream, or nil. leave must follow then.
+func (p *Publisher) enter(s *stream) *wire.Error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.failed != nil:
+		return p.failed
+	case p.sent > 0 && p.stream != s: // the former stream is broken, so its ops may fail
+		return &wire.Error{Code: wire.OutOfOrder, Text: reasons[wire.OutOfOrder]}
+	}
+	p.stream = s
+	p.sent++
+	return nil
+}
+
+func (p *Publisher) leave() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sent--
+}

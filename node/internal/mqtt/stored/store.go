@@ -1,0 +1,199 @@
+// Package stored is a node's part in what MQTT stores: persistent sessions, retained messages and
+// wills.
+//
+// Package ledger has the rules, and the writer of the store applies them. This package sends it the
+// commands of the node's connections, and brings their queues to them. On the writer's node it also
+// does the chores: it ends the connections of dead nodes, keeps deadlines, and sends wills.
+// ../ledger/DESIGN.md follows a message.
+package stored
+
+import (
+	"context"
+	"hash/maphash"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/guard"
+	"imroute/node/history"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/recent"
+	"imroute/node/work"
+)
+
+// Keeper is the node's way to the store. *keep.Keeper implements it.
+type Keeper interface {
+	Stores() bool
+	Writer() wire.NodeID
+	Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error))
+	ReadLedger(ctx context.Context, proven bool, read func(*ledger.Ledger, ledger.Rows) error) error
+	IsMember(ctx context.Context, group wire.Topic, user string) (bool, error)
+}
+
+// Cluster is what the Store must know of the routing table. Only Refresh and Ask may block.
+type Cluster interface {
+	ID() uint64
+	// Upgraded reports whether all nodes know the ledger.
+	Upgraded() bool
+	// Incarnation returns that of this node, or 0.
+	Incarnation() wire.Incarnation
+	// Alive reports whether the table has a node as up in this incarnation.
+	Alive(ledger.Owner) bool
+	// Refresh returns once the table has every change that was acknowledged before the call.
+	Refresh(ctx context.Context) error
+	// Private reports whether a topic is a private group.
+	Private(tenant, topic string) bool
+	// Ask makes a call that reaches Store.Handle of a node.
+	Ask(ctx context.Context, to wire.NodeID, question, reply any) error
+}
+
+// Config is what a Store works with. Every field is required.
+type Config struct {
+	Self    wire.NodeID
+	Log     *slog.Logger
+	Keeper  Keeper
+	Cluster Cluster
+	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
+	// node has it.
+	Publish func(ctx context.Context, tenant string, m *message.Message, skip []string) error
+}
+
+// Store serves the connections of one node. Its methods are safe for concurrent use.
+type Store struct {
+	cfg   Config
+	ctx   context.Context // of all goroutines
+	log   *guard.Log      // for failures that repeat
+	group work.Group
+	start sync.Once
+	asks  chan struct{} // questions in progress
+
+	jobs    work.Queue[*job]
+	waiting atomic.Int64 // bytes in jobs
+	acks    work.Queue[*Session]
+	fetches work.Queue[*Session]
+	retries work.Queue[func()]
+	closing atomic.Int64 // sessions whose end is not stored yet
+
+	// Owned by the goroutine of jobs.
+	stream *stream
+	seed   maphash.Seed
+	wanted recent.Map[uint64, time.Duration] // until when a topic, by its hash, counts as wanted
+
+	mu        sync.Mutex
+	sessions  map[uint64]*Session // the started ones, by number
+	listening bool
+}
+
+const (
+	// opTimeout outlasts a change of writer.
+	opTimeout = 10 * time.Second
+	// retryPause follows a failure of something that must succeed in the end.
+	retryPause = 250 * time.Millisecond
+)
+
+// New returns a Store that ends with ctx. It has no goroutine before Start or its first use.
+func New(ctx context.Context, cfg Config) *Store {
+	st := &Store{
+		cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), asks: make(chan struct{}, asksAtOnce),
+		seed: maphash.MakeSeed(), wanted: recent.Map[uint64, time.Duration]{Limit: 1 << 16}, sessions: map[uint64]*Session{},
+	}
+	// A session is in each queue once at most. Publishes are limited by their bytes.
+	st.jobs = work.Queue[*job]{Group: &st.group, Limit: math.MaxInt, Batch: 4096, Do: st.submit}
+	st.acks = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: sendAcks}
+	st.fetches = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: 1024, Do: st.fetch}
+	st.retries = work.Queue[func()]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: st.retry}
+	return st
+}
+
+// Start makes this node do the chores whenever it is the writer. It does nothing while the cluster
+// has no store, and may be repeated.
+func (st *Store) Start() {
+	if st.cfg.Keeper.Stores() {
+		st.start.Do(func() { st.group.Go((&chores{st: st}).run) })
+	}
+}
+
+// flushWait bounds the time that a node needs longer to end. The last node of a cluster has no writer.
+const flushWait = time.Second
+
+// Flush waits a moment until the ends of all closed sessions are stored.
+func (st *Store) Flush(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, flushWait)
+	defer cancel()
+	for st.closing.Load() > 0 && st.ctx.Err() == nil && clock.Sleep(ctx, 5*time.Millisecond) {
+	}
+}
+
+// Wait returns when every goroutine has ended. The context given to New must have ended.
+func (st *Store) Wait() { st.group.Wait() }
+
+// later calls f after a pause, unless the node ends.
+func (st *Store) later(f func()) { _ = st.retries.Add(f) }
+
+func (st *Store) retry(all []func()) {
+	if !clock.Sleep(st.ctx, retryPause) {
+		return
+	}
+	for _, f := range all {
+		f()
+	}
+}
+
+// done gets the result of a command. Without an error, the answer's code is OK.
+type done func(ledger.Answer, *wire.Error)
+
+// reasons explain the ledger's refusals.
+var reasons = map[wire.Code]string{
+	wire.NotOwner:   "another connection has the session, or the store has lost it",
+	wire.Full:       "the store has no room, or the tenant or the session has reached a limit",
+	wire.Overloaded: "the store is busy with the retained messages of other subscriptions",
+	wire.OutOfOrder: "an earlier message of this node could not be stored",
+	wire.Unknown:    "the writer has changed, and the message may not be stored",
+	wire.BadRequest: "the store does not understand the command",
+}
+
+// send brings an op to the writer. answered is called once, from any goroutine, and must not block.
+func (st *Store) send(op ledger.Op, answered done) {
+	st.cfg.Keeper.Do(history.CommandOf(op), opTimeout, func(a history.Answer, why *wire.Error) {
+		if why == nil && a.Code != wire.OK {
+			why = &wire.Error{Code: a.Code, Text: reasons[a.Code]}
+		}
+		answered(a.OfCommand(), why)
+	})
+}
+
+// await begins a command and waits for its result.
+func await(ctx context.Context, begin func(done)) (ledger.Answer, error) {
+	type result struct {
+		answer ledger.Answer
+		why    *wire.Error
+	}
+	results := make(chan result, 1)
+	begin(func(a ledger.Answer, why *wire.Error) { results <- result{a, why} })
+	select {
+	case r := <-results:
+		if r.why != nil {
+			return r.answer, r.why
+		}
+		return r.answer, nil
+	case <-ctx.Done():
+		return ledger.Answer{}, wire.Errorf(wire.Timeout, "the store has not answered in time")
+	}
+}
+
+// do carries out a command that may be repeated.
+func (st *Store) do(ctx context.Context, client wire.ClientID, c *ledger.Command) (ledger.Answer, error) {
+	return await(ctx, func(answered done) { st.send(ledger.Op{Client: client, Command: c.Encode()}, answered) })
+}
+
+// hasCode reports whether err is a *wire.Error with this code.
+func hasCode(err error, code wire.Code) bool {
+	return err != nil && wire.ErrorOf(err, wire.None).Code == code
+}
+
+var errEnding = wire.Errorf(wire.Unavailable, "this node is about to end")

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/raftfsm"
+)
+
+// newStored makes the part for stored MQTT sessions. Every node has it, because any may become the
+// writer. It needs the keeper.
+func (n *Node) newStored() *stored.Store {
+	st := stored.New(n.ctx, stored.Config{
+		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n}, Publish: n.publishWill,
+	})
+	n.mesh.Handle(wire.CallSessions, st.Handle)
+	return st
+}
+
+// publishWill brings a will to the live subscribers.
+func (n *Node) publishWill(context.Context, string, *message.Message, []string) error {
+	return wire.Errorf(wire.Unavailable, "this node has no MQTT front")
+}
+
+// storedCluster implements stored.Cluster.
+type storedCluster struct{ n *Node }
+
+func (c storedCluster) ID() uint64 { return c.n.fsm.ClusterID() }
+
+func (c storedCluster) Upgraded() bool { return c.n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel }
+
+func (c storedCluster) Incarnation() wire.Incarnation {
+	if l := c.n.routed(); l != nil {
+		return l.Incarnation()
+	}
+	return 0
+}
+
+func (c storedCluster) Alive(o ledger.Owner) bool {
+	node, known := c.n.fsm.Node(o.Node)
+	return known && node.State != raftfsm.Down && node.Incarnation == o.Incarnation
+}
+
+func (c storedCluster) Refresh(ctx context.Context) error { return c.n.quorum.Refresh(ctx) }
+
+func (c storedCluster) Private(tenant, topic string) bool {
+	return c.n.fsm.GroupRules().Private(tenant, topic) && filter.IsGroup(topic)
+}
+
+func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {
+	return c.n.quorum.Ask(ctx, to, wire.CallSessions, question, reply)
+}
