@@ -9,6 +9,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
+	"imroute/node/internal/mqtt"
 	"imroute/node/member"
 	"imroute/node/presence"
 	"imroute/node/route"
@@ -24,7 +25,7 @@ const defaultTimeout = 5 * time.Second
 func (c clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
 	// The back end may take a while. So conditions that must hold at the registration are checked
 	// afterwards.
-	grants, err := c.n.backends.Permit(ctx, s.Client())
+	grants, err := c.Permit(ctx, s)
 	if err != nil {
 		c.n.metrics.registrations.Add(codeOf(err))
 		return 0, err
@@ -96,7 +97,7 @@ func (c clients) Send(s *gateway.Session, f *wire.Frame) {
 	// Only the session's read goroutine uses a.m. The router keeps no reference to it.
 	*a.m = wire.Forward{
 		Tenant: s.Client().Tenant, To: f.To, From: s.Client().ID, Instance: a.sender, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Kind: f.Kind,
-		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace,
+		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace, Props: f.Props,
 	}
 	c.send(s, a, f)
 	*a.m = wire.Forward{} // frees the memory that it shared with f
@@ -187,8 +188,13 @@ func (c clients) Alternatives(transport string) (addrs []string) {
 			continue
 		}
 		addr := node.Addrs.ClientTCP
-		if transport == gateway.TransportWS {
+		switch transport {
+		case gateway.TransportWS:
 			addr = node.Addrs.ClientWS
+		case mqtt.Transport:
+			addr = node.Addrs.MQTT
+		case mqtt.TransportWebSocket: // a server reference has no room for a URL
+			continue
 		}
 		if addr != "" {
 			addrs = append(addrs, addr)

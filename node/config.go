@@ -43,7 +43,7 @@ type AdminTLS struct {
 	NodeCert          bool   // one that the cluster's CA signs for the API's addresses
 }
 
-// ClientTLS encrypts client TCP and WebSocket. It may be empty if both listen on loopback.
+// ClientTLS encrypts client TCP, WebSocket and MQTT. It may be empty if all listen on loopback.
 type ClientTLS struct {
 	CertFile, KeyFile string
 	ByProxy           bool // a proxy in front of the node encrypts the connections
@@ -67,6 +67,9 @@ type Config struct {
 	ClientTCP Bind // default 127.0.0.1:7901; see Start
 	ClientWS  Bind // default 127.0.0.1:7902
 	Admin     Bind // default 127.0.0.1:7903
+	MQTT      Bind // default: none. With it, ClientWS takes MQTT too, at /mqtt
+
+	MQTTOptions MQTTOptions
 
 	Timings   Timings // decided by the node that founds the cluster
 	AdminTLS  AdminTLS
@@ -229,6 +232,9 @@ func (c *Config) validate() error {
 	if err := c.Discover.Validate(); err != nil {
 		return err
 	}
+	if err := c.validateMQTT(); err != nil {
+		return err
+	}
 	if err := c.validateProxies(); err != nil {
 		return err
 	}
@@ -265,8 +271,14 @@ func (c *Config) validateBinds(d Config) error {
 		name string
 		b    *Bind
 		def  Bind
-	}{{"mesh", &c.Mesh, d.Mesh}, {"client-tcp", &c.ClientTCP, d.ClientTCP}, {"client-ws", &c.ClientWS, d.ClientWS}, {"admin", &c.Admin, d.Admin}} {
-		if b.b.Bind == Off && b.b != &c.Mesh {
+	}{
+		{"mesh", &c.Mesh, d.Mesh},
+		{"client-tcp", &c.ClientTCP, d.ClientTCP},
+		{"client-ws", &c.ClientWS, d.ClientWS},
+		{"admin", &c.Admin, d.Admin},
+		{"mqtt", &c.MQTT, Bind{Bind: "127.0.0.1:1883"}}, // only an example
+	} {
+		if b.b.Bind == Off && b.b != &c.Mesh || b.b == &c.MQTT && b.b.Bind == "" {
 			b.b.Bind = ""
 			continue
 		}

@@ -32,6 +32,9 @@ func (n *Node) newGateway() (err error) {
 			return err
 		}
 	}
+	if cfg.Fronts, err = n.mqttFronts(cfg.TLS); err != nil {
+		return err
+	}
 	cfg.Mux = n.clientMux(cfg.TLS != nil)
 	if n.gateway, err = gateway.New(cfg); err != nil {
 		return err

@@ -76,7 +76,10 @@ func (n *Node) tryListeners() error {
 	}
 	defer udp.Close()
 	for _, b := range []struct{ name, addr string }{
-		{"client listener (TCP)", n.cfg.ClientTCP.Bind}, {"client listener (WebSocket)", n.cfg.ClientWS.Bind}, {"admin API", n.cfg.Admin.Bind},
+		{"client listener (TCP)", n.cfg.ClientTCP.Bind},
+		{"client listener (WebSocket)", n.cfg.ClientWS.Bind},
+		{"admin API", n.cfg.Admin.Bind},
+		{"client listener (MQTT)", n.cfg.MQTT.Bind},
 	} {
 		if b.addr == "" {
 			continue

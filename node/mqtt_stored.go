@@ -6,7 +6,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/raftfsm"
 )
@@ -19,11 +18,6 @@ func (n *Node) newStored() *stored.Store {
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st
-}
-
-// publishWill brings a will to the live subscribers.
-func (n *Node) publishWill(context.Context, string, *message.Message, []string) error {
-	return wire.Errorf(wire.Unavailable, "this node has no MQTT front")
 }
 
 // storedCluster implements stored.Cluster.

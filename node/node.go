@@ -453,6 +453,7 @@ func (n *Node) Addrs() wire.Addrs {
 		ClientTCP: advertised(n.cfg.ClientTCP, bound.ClientTCP),
 		ClientWS:  advertised(n.cfg.ClientWS, bound.ClientWS),
 		Admin:     advertised(n.cfg.Admin, bound.Admin),
+		MQTT:      advertised(n.cfg.MQTT, bound.MQTT),
 	}
 }
 
@@ -460,7 +461,7 @@ func (n *Node) Addrs() wire.Addrs {
 // Valid after Open.
 func (n *Node) Bound() wire.Addrs {
 	tcp, ws := n.gateway.Addrs()
-	return wire.Addrs{Mesh: n.mesh.Addr().String(), ClientTCP: tcp, ClientWS: ws, Admin: n.admin.Addr()}
+	return wire.Addrs{Mesh: n.mesh.Addr().String(), ClientTCP: tcp, ClientWS: ws, Admin: n.admin.Addr(), MQTT: n.MQTTAddr()}
 }
 
 // ID returns the node's id. Valid after Open.

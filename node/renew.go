@@ -8,9 +8,16 @@ import (
 	"imroute/node/gateway"
 )
 
-// Permit asks the login webhook again when a session renews its token. Otherwise a client that the
-// back end no longer wants could stay for as long as it gets tokens.
+// permitted is the attachment of a session until its login, if the login webhook has said who the
+// client is. That answer had the permissions too.
+type permitted struct{}
+
+// Permit asks the login webhook at a login, and again when a session renews its token. Otherwise a
+// client that the back end no longer wants could stay for as long as it gets tokens.
 func (c clients) Permit(ctx context.Context, s *gateway.Session) (*auth.Grants, error) {
+	if _, asked := s.Attachment.(permitted); asked {
+		return nil, nil //nolint:nilnil // no further grants
+	}
 	return c.n.backends.Permit(ctx, s.Client())
 }
 

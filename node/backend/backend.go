@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -123,6 +124,37 @@ func (b *Backends) Permit(ctx context.Context, client wire.ClientID) (*auth.Gran
 		return nil, nil
 	}
 	allowed, err := b.login.Allowed(ctx, client, b.node())
+	return b.grantsOf(ctx, client, allowed, err)
+}
+
+// Authenticate asks the back end who logs in with a user name and a password, and for the
+// permissions of that client. clientID is the id that the client asks for.
+func (b *Backends) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, error) {
+	asked := wire.ClientID{ID: clientID}
+	refused := auth.Identity{}
+	if asked.Validate() == nil {
+		refused.Client = asked // for the log
+	}
+	if b.login == nil {
+		return refused, wire.Errorf(wire.BadToken, "the password is no login token, and this node has no login webhook to check it")
+	}
+	client, allowed, err := b.login.Authenticate(ctx, clientID, userName, password, b.node())
+	if denied, ok := errors.AsType[*webhook.Denied](err); ok && denied.Status == http.StatusUnauthorized {
+		b.loginAnswered()
+		return refused, wire.Errorf(wire.BadToken, "the back end does not accept this user name and password: %v", denied)
+	}
+	grants, err := b.grantsOf(ctx, refused.Client, allowed, err)
+	if err != nil {
+		return refused, err
+	}
+	if client.ID == "" {
+		return refused, wire.Errorf(wire.BadToken, `the login webhook checks no passwords: its answer has no "client"`)
+	}
+	return auth.Identity{Client: client, Grants: grants}, nil
+}
+
+// grantsOf turns the answer of the login webhook into grants or an error for the client.
+func (b *Backends) grantsOf(ctx context.Context, client wire.ClientID, allowed auth.Lists, err error) (*auth.Grants, error) {
 	var denied *webhook.Denied
 	switch {
 	case errors.As(err, &denied):

@@ -1,0 +1,131 @@
+package mqtt
+
+import (
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt/message"
+)
+
+// This file decides how the client gets a message. outbound.go writes it.
+
+func (c *conn) AcceptShared(shared *wire.Shared) (front.Parcel, wire.Code) {
+	f := shared.Frame()
+	m := shared.Memo(c.server.convert).(*message.Message)
+	if m == nil {
+		return front.Parcel{}, wire.NotOwner
+	}
+	var d *delivery
+	if f.Kind == wire.ToGroup || f.Kind == wire.ToTopic {
+		d = c.match(m)
+	} else {
+		d = c.matchDirect(m, 0, 0)
+	}
+	if d == nil {
+		return front.Parcel{}, wire.NotOwner // the client misses nothing
+	}
+	parcel := d.parcel(f.Ack)
+	if d.how.QoS > 0 {
+		parcel.Room = front.Ample
+	}
+	return parcel, wire.None
+}
+
+func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
+	m := fromForward(f)
+	if m == nil {
+		return front.Parcel{}, wire.BadRequest
+	}
+	if f.Kind == wire.ToShare {
+		return c.acceptForShare(m, f.Share)
+	}
+	if d := c.matchDirect(m, f.Re, f.Fault); d != nil {
+		return d.parcel(f.Ack), wire.None
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.out.welcomed { // a persistent session gets its subscriptions in a moment
+		return front.Parcel{}, wire.NotReady
+	}
+	return front.Parcel{}, wire.Offline
+}
+
+// acceptForShare takes a message of a shared subscription. After a refusal the router tries another
+// member. The publisher does not wait for this client.
+func (c *conn) acceptForShare(m *message.Message, row string) (front.Parcel, wire.Code) {
+	c.mu.Lock()
+	sub := c.subs.share(row)
+	c.mu.Unlock()
+	if sub == nil {
+		return front.Parcel{}, wire.NotOwner
+	}
+	d := &delivery{c: c, m: m}
+	d.how.Add(&sub.Subscription, m, "")
+	return front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}, wire.None
+}
+
+// match returns the one copy of a message that stands for all matching subscriptions, or nil.
+func (c *conn) match(m *message.Message) *delivery {
+	var how message.Match
+	own, found := c.host.Client().ID, false
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, sub := range c.subs.plain.Matching(m.Topic) {
+		if m.Retain && m.At != 0 && m.At <= sub.retainedAt { // the subscription gets this or a later one as retained
+			continue
+		}
+		found = how.Add(&sub.Subscription, m, own) || found
+	}
+	if found && m.Retain && c.scanner != nil {
+		c.scanner.noteLiveLocked(m)
+	}
+	if !found || c.comesFromStoreLocked(m, how) {
+		return nil
+	}
+	return &delivery{c: c, m: m, how: how}
+}
+
+// comesFromStoreLocked reports whether the store has queued a live message for this session. Taking
+// it from there only spares a switch between two sources.
+func (c *conn) comesFromStoreLocked(m *message.Message, how message.Match) bool {
+	return c.persistent && m.At != 0 && how.QoS > 0
+}
+
+// parcel returns d for a sender that wants this acknowledgement.
+func (d *delivery) parcel(ack wire.AckMode) front.Parcel {
+	p := front.Parcel{Letter: d, Size: d.size()}
+	if ack == wire.AckClient && d.how.QoS > 0 {
+		p.Confirm, d.awaited = front.WhenAcked, true
+	}
+	return p
+}
+
+// post queues a delivery that nobody waits for, if the queue has room to spare.
+func (d *delivery) post() wire.Code {
+	return d.c.host.Post(front.Parcel{Letter: d, Size: d.size(), Room: front.Spare}, d.m.From)
+}
+
+// receiver is a connection as its persistent session sees it.
+type receiver conn
+
+func (r *receiver) Stored(m *message.Message, how message.Match, packetID uint16, dup bool) bool {
+	c := (*conn)(r)
+	if strings.HasPrefix(m.Topic, directPrefix) {
+		m = c.asDirect(m, m.Topic, nil, 0)
+	} else if may, decided, _ := c.host.Grants().Subscribe(m.Topic); decided && !may { // an earlier login could
+		c.session.Acked(packetID)
+		return true
+	}
+	d := &delivery{c: c, m: m, how: how, storedID: packetID, dup: dup}
+	return d.post() != wire.Overloaded
+}
+
+func (r *receiver) Released(packetID uint16) bool {
+	(*conn)(r).release(packetID)
+	return true
+}
+
+func (r *receiver) Drained() <-chan struct{} { return r.host.Drained() }
+
+func (r *receiver) Lost(why *wire.Error) { r.host.Close(why.Code, why.Text) }

@@ -1,0 +1,238 @@
+package mqtt
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
+)
+
+// conn is one client's connection. It implements front.Protocol.
+//
+// The locks are taken in the order inbound.mu, the session's, mu. So nothing calls the host with mu
+// held.
+type conn struct {
+	// Fixed after construction.
+	server *server
+	host   front.Host
+	node   Node
+	stream front.ByteStream
+
+	// Fixed once the client is welcome.
+	terms
+	hello   *packet.Connect // nil from then on
+	session *stored.Session // nil: the store has nothing of this connection
+
+	// Owned by the read goroutine.
+	reader     reader
+	header     packet.Header // of the packet that Await has read
+	body       []byte
+	broken     error    // instead of a packet
+	maxPayload int      // bytes
+	in         *inbound // nil until the client publishes
+	expiry     uint32   // of the session, in seconds
+	dropWill   bool     // the client has left in good order
+	refusal    refusal
+
+	counter atomic.Uint64 // numbers the client's messages and requests
+
+	mu       sync.Mutex
+	subs     subscriptions
+	out      outbound
+	scanner  *scanner                      // nil until a subscription asks for retained messages
+	results  map[uint64]func(wire.Outcome) // by the id of a frame that was given to the host
+	requests *requests                     // nil until the client names a response topic
+}
+
+// terms are what the client has asked for in its CONNECT.
+type terms struct {
+	version       packet.Version // 0: the client does not speak MQTT
+	noProblemInfo bool
+	persistent    bool   // the session outlives the connection
+	keepAlive     uint16 // seconds
+	maxPacket     uint32 // bytes; 0: no limit
+}
+
+// maxConnect limits a CONNECT in bytes. Each of its five fields may have 64 KiB.
+const maxConnect = 384 << 10
+
+func (s *server) newConn(stream front.ByteStream, host front.Host) front.Protocol {
+	return &conn{
+		server: s, host: host, node: s.Node(host.Holder()), stream: stream,
+		reader: reader{from: stream.Reader(), limit: maxConnect, only: packet.CONNECT, room: s.logins},
+		out:    outbound{paused: true},
+	}
+}
+
+// minPacket is the least that the limit of packets can be. Subscriptions must fit.
+const minPacket = 1 << 10
+
+func (c *conn) Limit(maxPayload int, room *wire.Room) {
+	c.maxPayload = maxPayload
+	limit := max(maxPayload, minPacket)
+	if c.version == packet.V311 { // such a client cannot be told, so the topic does not count
+		limit += packet.MaxHeader + packet.MaxString + 4
+	}
+	c.reader.setLimits(limit, room)
+}
+
+func (c *conn) Release() { c.reader.release() }
+
+// Idle is one and a half times the keep-alive, as both standards demand.
+func (c *conn) Idle() time.Duration { return time.Duration(c.keepAlive) * 1500 * time.Millisecond }
+
+func (c *conn) Await() (err error) {
+	c.body = nil // an idle connection must not keep the buffer alive
+	c.header, c.body, err = c.reader.next()
+	if _, refused := errors.AsType[*packet.Error](err); refused {
+		c.broken = err // CONNACK may still have to come first
+		return nil
+	}
+	return err
+}
+
+func (c *conn) Handle() *wire.Error {
+	if c.broken != nil {
+		return c.violated(c.broken)
+	}
+	switch c.header.Type {
+	case packet.PUBLISH:
+		return c.onPublish()
+	case packet.PUBACK, packet.PUBREC, packet.PUBREL, packet.PUBCOMP:
+		return c.onAck()
+	case packet.CONNECT:
+		return c.refuse(packet.ProtocolError, "a second CONNECT: one connection carries one session")
+	}
+	p, err := packet.Decode(c.header, c.body, c.version, packet.FromClient)
+	if err != nil {
+		return c.violated(err)
+	}
+	switch p := p.(type) {
+	case *packet.Subscribe:
+		return c.onSubscribe(p)
+	case *packet.Unsubscribe:
+		return c.onUnsubscribe(p)
+	case *packet.Pingreq:
+		c.host.Reply(pingresp)
+		c.trimFlights()
+		return nil
+	case *packet.Disconnect:
+		return c.onDisconnect(p)
+	}
+	return c.refuse(packet.ProtocolError, "%s is out of place: this connection has no authentication method", p.Type())
+}
+
+var pingresp = new(packet.Pingresp).Append(nil, packet.V5)
+
+func (c *conn) onAck() *wire.Error {
+	var ack packet.Ack
+	if err := packet.DecodeAck(&ack, c.header, c.body, c.version, packet.FromClient); err != nil {
+		return c.violated(err)
+	}
+	switch ack.Kind {
+	case packet.PUBREL:
+		return c.onRelease(ack.PacketID)
+	case packet.PUBREC:
+		c.onReceived(ack.PacketID, ack.Reason)
+	default:
+		c.endFlight(ack.PacketID, ack.Kind)
+	}
+	return nil
+}
+
+func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
+	expiry := p.SessionExpiry.Or(c.expiry)
+	if c.expiry == 0 && expiry != 0 {
+		return c.refuse(packet.ProtocolError, "DISCONNECT cannot give an expiry to a session that had none")
+	}
+	c.expiry = expiry
+	c.dropWill = p.Reason == packet.Success
+	return &wire.Error{Code: wire.Bye}
+}
+
+func (c *conn) End() {
+	c.awaitStored() // a client may publish and leave at once, and its will comes last
+	c.stopScanner()
+	if c.session != nil {
+		c.session.Close(!c.dropWill, c.expiry)
+	}
+}
+
+func (c *conn) Notice(f *wire.Frame) bool {
+	switch f.Type {
+	case wire.TypeResult:
+		c.onResult(f)
+	case wire.TypePresence:
+		return c.onPresence(f)
+	case wire.TypeGoaway: // MQTT cannot ask a client to go
+		c.host.Close(f.Code, "this node sends its clients elsewhere")
+	}
+	return true
+}
+
+// nextID returns the id for a message or a request. It is never 1, which is the id of all messages
+// that have a key instead.
+func (c *conn) nextID() uint64 { return c.counter.Add(1) + 1 }
+
+// upcomingID returns what nextID returns next, unless another goroutine comes first.
+func (c *conn) upcomingID() uint64 { return c.counter.Load() + 2 }
+
+// expectResult calls f with the result of the frame that has this id.
+func (c *conn) expectResult(id uint64, f func(wire.Outcome)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.results == nil {
+		c.results = map[uint64]func(wire.Outcome){}
+	}
+	c.results[id] = f
+}
+
+func (c *conn) onResult(f *wire.Frame) {
+	c.mu.Lock()
+	expected := c.results[f.ID]
+	delete(c.results, f.ID)
+	if len(c.results) == 0 {
+		c.results = nil
+	}
+	c.mu.Unlock()
+	if expected != nil {
+		expected(wire.Outcome{Code: f.Code, Text: f.Text})
+	}
+}
+
+// fits reports whether the client takes a packet of this size.
+func (c *conn) fits(size int) bool { return c.maxPacket == 0 || int64(size) <= int64(c.maxPacket) }
+
+// encode encodes p after dst. If the client does not take so many bytes, encode empties the given
+// texts of p one after the other. If that does not help, the standard has the packet dropped.
+func (c *conn) encode(dst []byte, p packet.Packet, optional ...*string) []byte {
+	for {
+		out := p.Append(dst, c.version)
+		switch {
+		case c.fits(len(out) - len(dst)):
+			return out
+		case len(optional) == 0:
+			return dst
+		}
+		*optional[0] = ""
+		optional = optional[1:]
+	}
+}
+
+// reply sends a packet that is no message.
+func (c *conn) reply(p packet.Packet, optional ...*string) {
+	if b := c.encode(make([]byte, 0, 8), p, optional...); len(b) > 0 {
+		c.host.Reply(b)
+	}
+}
+
+// replyAck sends one of the four acknowledgements. text explains a failure.
+func (c *conn) replyAck(kind packet.Type, id uint16, reason packet.Reason, text string) {
+	ack := &packet.Ack{Kind: kind, PacketID: id, Reason: reason, ReasonString: c.problem(text)}
+	c.reply(ack, &ack.ReasonString)
+}

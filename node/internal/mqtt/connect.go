@@ -1,0 +1,199 @@
+package mqtt
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
+)
+
+func (c *conn) Login() error {
+	h, body, err := c.reader.next()
+	if err == nil {
+		var p packet.Packet
+		p, err = packet.Decode(h, bytes.Clone(body), 0, packet.FromClient)
+		c.note(p.(*packet.Connect)) // the reader takes no other type
+	}
+	if _, refused := errors.AsType[*packet.Error](err); refused {
+		return fmt.Errorf("%w: %s", wire.ErrMalformed, c.violated(err).Text)
+	}
+	return err
+}
+
+// note takes the terms from a CONNECT.
+func (c *conn) note(hello *packet.Connect) {
+	c.hello, c.expiry = hello, hello.SessionExpiry
+	c.terms = terms{
+		version: hello.Version, noProblemInfo: hello.NoProblemInfo, keepAlive: hello.KeepAlive, maxPacket: hello.MaximumPacketSize,
+	}
+	c.out.window = int(min(cmp.Or(hello.ReceiveMaximum, maxFlights), maxFlights))
+	c.out.maxAlias = min(hello.TopicAliasMaximum, maxAliases)
+	if c.version == packet.V311 && !hello.CleanStart {
+		c.expiry = packet.NeverExpires
+	}
+	if most := uint16(c.server.MaxKeepAlive / time.Second); most > 0 && c.version == packet.V5 {
+		c.keepAlive = min(c.keepAlive, most)
+	}
+}
+
+func (c *conn) Identify(ctx context.Context) (auth.Identity, *wire.Error) {
+	hello := c.hello
+	if hello.AuthMethod.Set {
+		return auth.Identity{}, c.refuse(packet.BadAuthMethod, "there are no authentication methods: send a token as the password")
+	}
+	if hello.ClientID == "" && c.version == packet.V311 && !hello.CleanStart {
+		return auth.Identity{}, c.refuse(packet.ClientIDNotValid, "a persistent session needs a client id")
+	}
+	if why := c.node.Ready(); why != nil {
+		return auth.Identity{}, why
+	}
+	id, why := c.authenticate(ctx)
+	if why != nil {
+		return id, why
+	}
+	if err := id.Client.Validate(); err != nil {
+		return auth.Identity{}, c.refuse(packet.ClientIDNotValid, "%v", err)
+	}
+	return id, nil
+}
+
+// authenticate takes the first of these that the client has: a certificate, a token, a password.
+func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Error) {
+	hello := c.hello
+	asked := cmp.Or(hello.ClientID, newClientID())
+	if name, expires, ok := c.stream.Certificate(); ok {
+		id = auth.Identity{Client: wire.ClientID{ID: name}, Expires: expires, Grants: c.server.CertGrants}
+		if (wire.ClientID{ID: asked}).User() == name {
+			id.Client.ID = asked
+		}
+		return id, nil
+	}
+	switch password := string(hello.Password); {
+	case c.server.Dev:
+		return auth.Identity{Client: wire.ClientID{ID: asked}}, nil
+	case isToken(password):
+		id, why = c.host.Verify(password)
+		if why == nil {
+			id.Client.ID = deviceOf(id.Client, asked)
+		}
+		return id, why
+	case password == "" && !hello.UserName.Set:
+		return id, wire.Errorf(wire.Forbidden, "this node needs a login: send a token as the password")
+	}
+	return c.node.Authenticate(ctx, asked, hello.UserName.Value, string(hello.Password))
+}
+
+// newClientID returns an id for a client that has none.
+func newClientID() string { return "auto-" + strings.ToLower(rand.Text()[:16]) }
+
+// isToken reports whether a password has the form of a JWT, whose first part is a JSON object.
+func isToken(password string) bool {
+	return strings.HasPrefix(password, "ey") && strings.Count(password, ".") == 2
+}
+
+// deviceOf returns the id of a client that asks for one, with a token for subject.
+func deviceOf(subject wire.ClientID, asked string) string {
+	switch {
+	case subject.User() != subject.ID: // the token names the device
+		return subject.ID
+	case (wire.ClientID{ID: asked}).User() == subject.ID:
+		return asked
+	}
+	return subject.ID + "/" + asked
+}
+
+func (c *conn) Start(ctx context.Context) *wire.Error {
+	will, why := c.will()
+	if why != nil {
+		return why
+	}
+	options := stored.Options{CleanStart: c.hello.CleanStart, Expiry: c.expiry, QueueBytes: c.server.QueueBytes, Will: will}
+	session, err := c.server.Store().Open(ctx, c.host.Client(), c.host.Epoch(), options, (*receiver)(c))
+	if err != nil {
+		return wire.ErrorOf(err, wire.Unavailable)
+	}
+	c.session = session
+	c.dropWill = true // until the CONNACK
+	if session != nil && session.Persistent() {
+		c.mu.Lock()
+		c.persistent = true
+		c.mu.Unlock()
+		if why := c.resubscribe(ctx, session.Subscriptions()); why != nil {
+			return why
+		}
+	}
+	c.welcome()
+	if c.persistent {
+		session.Start()
+	}
+	return nil
+}
+
+// will returns the client's will, or nil. The client's rights are checked now, because it cannot be
+// asked later.
+func (c *conn) will() (*stored.Will, *wire.Error) {
+	w := c.hello.Will
+	if w == nil {
+		return nil, nil
+	}
+	if isReserved(w.Topic) {
+		return nil, c.refuse(packet.TopicNameInvalid, "a will cannot go to %.64q", w.Topic)
+	}
+	if len(w.Payload) > c.maxPayload {
+		return nil, c.refuse(packet.PacketTooLarge, "the will has %d bytes: at most %d", len(w.Payload), c.maxPayload)
+	}
+	payload, why := c.node.PermitPublish(w.Topic, w.Payload, c.nextID())
+	if why == nil {
+		why = c.node.MayPublish(w.Topic)
+	}
+	if why != nil {
+		return nil, wire.Errorf(why.Code, "the will is refused: %s", why.Text)
+	}
+	m := &message.Message{
+		Topic: w.Topic, From: c.host.Client().ID, QoS: w.QoS, Retain: w.Retain,
+		Properties: w.Properties.Forwarded(), Payload: payload,
+	}
+	return &stored.Will{Message: m, Delay: w.Delay, Expiry: w.Properties.MessageExpiry.Value}, nil
+}
+
+// welcome sends the CONNACK. Messages may follow from then on.
+func (c *conn) welcome() {
+	hello, own := c.hello, c.host.Client().ID
+	p := &packet.Connack{
+		SessionPresent: c.session != nil && c.session.Present(),
+		ReceiveMaximum: receiveMaximum, TopicAliasMaximum: maxAliases, MaximumPacketSize: uint32(max(c.maxPayload, minPacket)),
+	}
+	if hello.ClientID == "" {
+		p.AssignedClientID = own
+	}
+	if c.keepAlive != hello.KeepAlive {
+		p.ServerKeepAlive = packet.Some(c.keepAlive)
+	}
+	if hello.RequestResponseInfo && !packet.HasWildcard(own) {
+		p.ResponseInfo = directPrefix + own
+	}
+	if c.keepAlive == 0 {
+		c.stream.KeepAlive() // or a dead client would keep its id, and its will, permanently
+	}
+	c.hello, c.dropWill = nil, false
+	connack := c.encode(nil, p, &p.ResponseInfo)
+	if len(connack) == 0 {
+		c.host.Close(wire.TooLarge, "the CONNACK is over the client's Maximum Packet Size")
+		return
+	}
+	c.host.Reply(connack)
+	c.mu.Lock()
+	c.out.welcomed = true
+	c.mu.Unlock()
+	c.unpause()
+}

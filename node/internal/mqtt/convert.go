@@ -1,0 +1,109 @@
+package mqtt
+
+import (
+	"bytes"
+	"strings"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/message"
+)
+
+// Props returns what a wire.Forward needs beside topic, sender and payload to carry m.
+func Props(m *message.Message) []byte { return appendProps(nil, m) }
+
+func appendProps(dst []byte, m *message.Message) []byte {
+	rest := message.Message{QoS: m.QoS, Retain: m.Retain, Expires: m.Expires, At: m.At, Properties: m.Properties}
+	return rest.Append(dst)
+}
+
+// messageOf begins the message for props, which it keeps. A sender without MQTT has none: its
+// message has QoS 1 if it must arrive. The result is nil if props cannot be read.
+func messageOf(props []byte, mustArrive bool) *message.Message {
+	if props != nil {
+		m, _ := message.Decode(props) // nil after an error
+		return m
+	}
+	if mustArrive {
+		return &message.Message{QoS: 1}
+	}
+	return &message.Message{}
+}
+
+// fromForward copies a message for one client.
+func fromForward(f *wire.Forward) *message.Message {
+	m := messageOf(bytes.Clone(f.Props), f.Ack != wire.AckNone)
+	if m != nil {
+		m.Topic, m.From, m.Payload = strings.Clone(f.To), strings.Clone(f.From), bytes.Clone(f.Payload)
+		m.Sender, m.Counter = f.Instance, f.Counter
+	}
+	return m
+}
+
+// fromFrame makes the *message.Message that all clients of this node share. It is nil if they must
+// not get it.
+func (s *server) fromFrame(f *wire.Frame) any {
+	m := messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
+	if m == nil || f.Code == wire.Gone || m.At != 0 && s.repeats.seen(m.At, m.QoS == 2) {
+		return (*message.Message)(nil)
+	}
+	m.Topic, m.From, m.Payload = f.To, f.From, f.Payload
+	m.Sender, m.Counter = f.Instance, f.ID
+	if f.Props == nil {
+		m.At = f.At
+	}
+	return m
+}
+
+// repeats recognises stored messages that are published live again: a will whose sender has died,
+// or a message with QoS 2 whose publisher has reconnected.
+type repeats struct {
+	mu    sync.Mutex
+	known map[uint64]struct{} // positions in the store
+	ring  []uint64            // the same, in the order of their arrival
+	next  int                 // the oldest in a full ring
+	floor uint64              // the highest that is forgotten
+}
+
+// maxRepeats limits repeats to some megabytes.
+const maxRepeats = 1 << 17
+
+// seen notes a position, and reports whether it came before. With atMostOnce, so does one that may
+// be forgotten.
+func (r *repeats) seen(at uint64, atMostOnce bool) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, known := r.known[at]; known || atMostOnce && at <= r.floor {
+		return true
+	}
+	if r.known == nil {
+		r.known = map[uint64]struct{}{}
+	}
+	r.known[at] = struct{}{}
+	if len(r.ring) < maxRepeats {
+		r.ring = append(r.ring, at)
+		return false
+	}
+	oldest := r.ring[r.next]
+	delete(r.known, oldest)
+	r.floor = max(r.floor, oldest)
+	r.ring[r.next] = at
+	r.next = (r.next + 1) % maxRepeats
+	return false
+}
+
+// halfSecond in milliseconds. Times are rounded to the nearest second.
+const halfSecond = 500
+
+// expiresAt returns Message.Expires for an interval. A message with 0 lives just long enough to
+// reach those who are connected.
+func expiresAt(now time.Time, seconds uint32) int64 {
+	return now.UnixMilli() + max(int64(seconds)*1000, halfSecond)
+}
+
+// secondsLeft is the reverse of expiresAt.
+func secondsLeft(now time.Time, expires int64) uint32 {
+	left := (expires - now.UnixMilli() + halfSecond - 1) / 1000
+	return uint32(min(max(left, 0), 1<<32-1))
+}

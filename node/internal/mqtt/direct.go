@@ -1,0 +1,211 @@
+package mqtt
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"strconv"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/recent"
+)
+
+// Topics that stand for clients.
+const (
+	directPrefix   = "$u/"
+	presencePrefix = "$presence/"
+)
+
+// isReserved reports whether a topic or filter has a meaning of its own.
+func isReserved(topic string) bool {
+	if !strings.HasPrefix(topic, "$") {
+		return false
+	}
+	return strings.HasPrefix(topic, directPrefix) || strings.HasPrefix(topic, presencePrefix) || strings.HasPrefix(topic, "$share/")
+}
+
+// User properties of direct messages.
+const (
+	propertyFrom  = "from"  // the sender's id
+	propertyFault = "fault" // the error number of an answer
+)
+
+// sendDirect sends a message to a client or user. r is nil only with QoS 0.
+func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *packet.Properties) *wire.Error {
+	f := &wire.Frame{Type: wire.TypeSend, To: to, ID: c.nextID(), Payload: m.Payload}
+	if err := wire.ToClient.ValidateTo(to); err != nil {
+		if r != nil {
+			r.fail(wire.Errorf(wire.BadRequest, "%v", err))
+		}
+		return nil
+	}
+	isAnswer := props.CorrelationData != nil && props.ResponseTopic == ""
+	if asked, ok := parseTicket(props.CorrelationData); ok && isAnswer {
+		f.Re, f.ReInstance, f.Fault = asked.Counter, asked.Instance, faultOf(props.User)
+		props.CorrelationData = nil
+	}
+	c.remember(f.ID, requestOf(props))
+	if m.QoS > 0 && !isAnswer { // an answer is for somebody who waits, and needs its properties
+		f.Keep = 1
+	} else {
+		m.Retain, m.Properties = false, props.Forwarded()
+		f.Props = Props(m)
+	}
+	if f.Keep != 0 && m.QoS == 2 && c.persistent {
+		key, why := c.keyFor(r, m.Topic)
+		if why != nil {
+			r.storeFailed(why)
+			return nil
+		}
+		f.Instance = key
+	}
+	if m.QoS > 0 {
+		f.Ack = wire.AckOwner
+		c.expectResult(f.ID, func(o wire.Outcome) { r.Ended(0, o) })
+	} else if r != nil {
+		r.answer(packet.Success, "")
+	}
+	c.host.Send(f)
+	return nil
+}
+
+// keyFor notes the packet id of a message in the persistent session. It returns a key that a repeat
+// after a reconnect gets too, so that the message is stored once.
+func (c *conn) keyFor(r *receipt, topic string) (key uint64, why *wire.Error) {
+	done := make(chan struct{})
+	q := c.publicationOf(r, &message.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})
+	c.server.Store().Publish(&c.in.publisher, q, func(result stored.Published, failed *wire.Error) {
+		key, why = result.At, failed
+		close(done)
+	})
+	select {
+	case <-done:
+		return key, why
+	case <-c.host.Fenced():
+		return 0, errEnded
+	}
+}
+
+func faultOf(list []packet.UserProperty) uint32 {
+	for _, p := range list {
+		if n, err := strconv.ParseUint(p.Value, 10, 32); p.Name == propertyFault && err == nil {
+			return uint32(n)
+		}
+	}
+	return 0
+}
+
+// matchDirect returns the delivery of a message to this client, or nil if no subscription takes it.
+// An answer to the request re goes to that request's response topic.
+func (c *conn) matchDirect(m *message.Message, re uint64, fault uint32) *delivery {
+	own := c.host.Client()
+	c.mu.Lock()
+	asked := c.requestLocked(re)
+	topics := []string{directPrefix + own.ID, directPrefix + own.User()}
+	if asked != nil {
+		topics = slices.Insert(topics, 0, asked.topic)
+	}
+	topic, how := c.subs.firstMatch(topics, m)
+	wanted := topic != "" && !c.comesFromStoreLocked(m, how)
+	c.mu.Unlock()
+	if !wanted {
+		return nil
+	}
+	if re != 0 && asked == nil {
+		asked = &request{} // still an answer, which nobody answers
+	}
+	return &delivery{c: c, m: c.asDirect(m, topic, asked, fault), how: how}
+}
+
+// asDirect returns a copy of m on a topic, which names its sender and tells how to answer it. asked
+// is the request that m answers, or nil.
+func (c *conn) asDirect(m *message.Message, topic string, asked *request, fault uint32) *message.Message {
+	direct := *m
+	direct.Topic = topic
+	if c.version != packet.V5 {
+		return &direct
+	}
+	props, _ := packet.ParseProperties(m.Properties) // the sender's node has encoded them
+	props.User = slices.DeleteFunc(props.User, func(p packet.UserProperty) bool {
+		return p.Name == propertyFrom || fault != 0 && p.Name == propertyFault
+	})
+	props.User = append(props.User, packet.UserProperty{Name: propertyFrom, Value: m.From})
+	if fault != 0 {
+		props.User = append(props.User, packet.UserProperty{Name: propertyFault, Value: strconv.FormatUint(uint64(fault), 10)})
+	}
+	switch {
+	case asked != nil:
+		props.CorrelationData = asked.correlation
+	case props.ResponseTopic == "" && props.CorrelationData == nil && m.Sender != 0 && !packet.HasWildcard(m.From):
+		props.ResponseTopic = directPrefix + m.From
+		props.CorrelationData = ticket(wire.MessageID{Instance: m.Sender, Counter: m.Counter})
+	}
+	direct.Properties = props.Forwarded()
+	return &direct
+}
+
+// A ticket is the correlation data of a message that had none: this mark, and the message's id. An
+// answer with a ticket is an answer as the SDKs know it.
+const ticketMark = "re:\x00"
+
+func ticket(id wire.MessageID) []byte {
+	b := binary.BigEndian.AppendUint64([]byte(ticketMark), id.Instance)
+	return binary.BigEndian.AppendUint64(b, id.Counter)
+}
+
+func parseTicket(data []byte) (wire.MessageID, bool) {
+	b, marked := bytes.CutPrefix(data, []byte(ticketMark))
+	if !marked || len(b) != 16 {
+		return wire.MessageID{}, false
+	}
+	id := wire.MessageID{Instance: binary.BigEndian.Uint64(b), Counter: binary.BigEndian.Uint64(b[8:])}
+	return id, id.Instance != 0 && id.Counter != 0
+}
+
+// request says how the client wants the answers to one of its messages. An answer from an SDK names
+// only the id of that message.
+type request struct {
+	topic       string
+	correlation []byte
+}
+
+// requests has the client's latest requests, by id.
+type requests = recent.Map[uint64, *request]
+
+// Limits of the requests that a connection remembers.
+const (
+	maxRequests     = 256
+	maxRequestBytes = 1 << 10 // of response topic and correlation data
+)
+
+// requestOf copies the request in a message's properties, or returns nil.
+func requestOf(p *packet.Properties) *request {
+	if p.ResponseTopic == "" || len(p.ResponseTopic)+len(p.CorrelationData) > maxRequestBytes {
+		return nil
+	}
+	return &request{topic: p.ResponseTopic, correlation: bytes.Clone(p.CorrelationData)}
+}
+
+func (c *conn) remember(id uint64, asked *request) {
+	if asked == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.requests == nil {
+		c.requests = &requests{Limit: maxRequests}
+	}
+	c.requests.Put(id, asked)
+}
+
+func (c *conn) requestLocked(id uint64) *request {
+	if c.requests == nil {
+		return nil
+	}
+	asked, _ := c.requests.Get(id)
+	return asked
+}

@@ -1,0 +1,95 @@
+// Package mqtt is the gateway's front for MQTT 3.1.1 and 5.0: the state of one connection, from
+// CONNECT to DISCONNECT.
+//
+// The gateway's session admits, registers, queues, writes and fences. The router finds the
+// subscribers in the cluster, and package stored has what outlives a connection. DESIGN.md follows a
+// message through all of them.
+package mqtt
+
+import (
+	"context"
+	"crypto/tls"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/route"
+)
+
+// Names of the fronts, as Session.Transport returns them.
+const (
+	Transport          = "mqtt"
+	TransportWebSocket = "mqtt-ws"
+)
+
+// Path is where WebSocket clients connect.
+const Path = "/mqtt"
+
+// Config configures the front of one node.
+type Config struct {
+	Addr string      // of the listener, host:port
+	TLS  *tls.Config // of that listener; nil: as the gateway's other listeners
+
+	Dev        bool         // believes every login
+	CertGrants *auth.Grants // for clients that log in with a certificate; nil: no limits
+
+	MaxKeepAlive time.Duration // MQTT 5 clients that ask for more get this; 0: no limit
+	QueueBytes   int64         // of each persistent session; 0: the store's default
+
+	// Node returns the node as it serves one session. holder is front.Host.Holder.
+	Node func(holder any) Node
+
+	// Store returns the store. It is first called when a client has connected.
+	Store func() *stored.Store
+}
+
+// Node is the cluster as one connection uses it. Its methods may wait, unless they say otherwise.
+type Node interface {
+	// Ready returns why the cluster takes no MQTT clients, or nil.
+	Ready() *wire.Error
+
+	// Authenticate asks the login webhook who has this user name and password.
+	Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, *wire.Error)
+
+	// PermitPublish asks the client's permissions and the back end about a message. It returns the
+	// payload to publish. PermitSubscribe does the same for a filter.
+	PermitPublish(topic string, payload []byte, counter uint64) ([]byte, *wire.Error)
+	PermitSubscribe(filter string) *wire.Error
+
+	// Publish sends a message that does not pass the store, and tells its outcome to `to`, if that
+	// is not nil. m is valid during the call only.
+	Publish(to route.Sender, m *wire.Forward)
+
+	// A message that passes the store needs MayPublish and LiveShares before, and PublishStored after
+	// it. The last two do not wait.
+	MayPublish(topic string) *wire.Error
+	LiveShares(topic string) []string
+	PublishStored(to route.Sender, m *wire.Forward, liveShares []string)
+
+	// Subscribe calls answered once, with nil when every later publish reaches the session.
+	Subscribe(subscription string, stored bool, answered func(*wire.Error))
+	Unsubscribe(subscription string)
+}
+
+// server has what all connections of a node share.
+type server struct {
+	Config
+	logins  *wire.Room // memory for large CONNECT packets
+	repeats repeats
+	convert func(*wire.Frame) any // the method fromFrame, stored to avoid an allocation
+}
+
+// loginRoom is the memory that large packets of unauthenticated clients may take together.
+const loginRoom = 32 << 20
+
+// Fronts returns the fronts for TCP and for WebSocket.
+func Fronts(cfg Config) []*front.Front {
+	s := &server{Config: cfg, logins: wire.NewRoom(loginRoom)}
+	s.convert = s.fromFrame
+	return []*front.Front{
+		{Name: Transport, Title: "MQTT", Speak: s.newConn, Addr: cfg.Addr, TLS: cfg.TLS},
+		{Name: TransportWebSocket, Title: "MQTT over WebSocket", Speak: s.newConn, Path: Path, Subprotocol: "mqtt"},
+	}
+}

@@ -1,0 +1,249 @@
+package mqtt
+
+import (
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/mqtt/packet"
+)
+
+// maxFlights limits the messages that wait for the client's acknowledgement, whatever it allows.
+const maxFlights = 4096
+
+// firstLiveID is the lowest packet id that a persistent session gives to a live message. Lower ones
+// belong to the store, because they must be the same after a reconnect.
+const firstLiveID = 1 << 15
+
+// maxAliased is the length of the longest topic that gets an alias.
+const maxAliased = 512
+
+// outbound is the state of the messages to a client. Guarded by conn.mu.
+type outbound struct {
+	flights  map[uint16]flight // by packet id
+	aliases  map[string]uint16
+	window   int // most flights
+	lastID   uint16
+	maxAlias uint16
+
+	welcomed bool // CONNACK is queued
+	paused   bool // CONNACK or SUBACK must be written before the next message
+	stalled  bool // a letter waits for Host.Resume
+}
+
+// flight is a message with QoS 1 or 2 that the client has not finished with.
+type flight struct {
+	awaits packet.Type    // 0: the store is noting its PUBREC
+	sender wire.MessageID // not zero: a sender waits for the acknowledgement
+}
+
+// delivery is a message for one client. It implements front.Letter.
+type delivery struct {
+	c        *conn
+	m        *message.Message
+	how      message.Match
+	storedID uint16 // the packet id of a message from the store
+	dup      bool   // the client may have it from an earlier connection
+	awaited  bool   // a sender waits for the acknowledgement
+	void     bool   // a retained message that a later one has replaced; guarded by conn.mu
+}
+
+// publishOverhead bounds the bytes of a PUBLISH beside topic, payload and forwarded properties.
+const publishOverhead = 24
+
+func (d *delivery) size() int {
+	return publishOverhead + len(d.m.Topic) + len(d.m.Properties) + len(d.m.Payload) + 5*len(d.how.IDs)
+}
+
+func (d *delivery) Append(dst []byte) ([]byte, wire.Code) {
+	c := d.c
+	c.mu.Lock()
+	out, code := d.appendLocked(dst)
+	c.mu.Unlock()
+	if d.storedID != 0 && code != wire.None && code != wire.Overloaded {
+		c.session.Acked(d.storedID) // or it would come again
+	}
+	return out, code
+}
+
+func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
+	c, m, out := d.c, d.m, &d.c.out
+	if out.paused || d.how.QoS > 0 && len(out.flights) >= out.window {
+		out.stalled = true
+		return dst, wire.Overloaded
+	}
+	if d.void {
+		return dst, wire.Gone
+	}
+	p := packet.Publish{
+		Topic: m.Topic, Payload: m.Payload, QoS: d.how.QoS, Retain: d.how.Retain, Dup: d.dup, PacketID: d.storedID,
+		Forwarded: m.Properties, SubscriptionIDs: d.how.IDs,
+	}
+	if m.Expires != 0 {
+		now := time.Now()
+		if m.Expired(now) && !d.dup {
+			return dst, wire.Timeout
+		}
+		p.Properties.MessageExpiry = packet.Some(secondsLeft(now, m.Expires))
+	}
+	if p.QoS > 0 && p.PacketID == 0 {
+		p.PacketID = c.freeIDLocked()
+	}
+	out.alias(&p)
+	buf := p.AppendHead(dst, c.version)
+	if p.TopicAlias != 0 && p.Topic != "" && !c.fits(len(buf)-len(dst)+len(m.Payload)) {
+		p.TopicAlias = 0
+		buf = p.AppendHead(dst, c.version)
+	}
+	if !c.fits(len(buf) - len(dst) + len(m.Payload)) {
+		return dst, wire.TooLarge
+	}
+	out.sent(&p, d)
+	return append(buf, m.Payload...), wire.None
+}
+
+// freeIDLocked returns a packet id that no flight has.
+func (c *conn) freeIDLocked() uint16 {
+	out, first := &c.out, uint16(1)
+	if c.persistent {
+		first = firstLiveID
+	}
+	for {
+		out.lastID = max(out.lastID+1, first)
+		if _, used := out.flights[out.lastID]; !used {
+			return out.lastID
+		}
+	}
+}
+
+// alias replaces the topic of p by its alias, or proposes one. The first topics keep theirs.
+func (o *outbound) alias(p *packet.Publish) {
+	if o.maxAlias == 0 || len(p.Topic) > maxAliased {
+		return
+	}
+	if alias, known := o.aliases[p.Topic]; known {
+		p.Topic, p.TopicAlias = "", alias
+	} else if len(o.aliases) < int(o.maxAlias) {
+		p.TopicAlias = uint16(len(o.aliases) + 1)
+	}
+}
+
+// sent notes a packet that is about to be written.
+func (o *outbound) sent(p *packet.Publish, d *delivery) {
+	if p.TopicAlias != 0 && p.Topic != "" {
+		if o.aliases == nil {
+			o.aliases = map[string]uint16{}
+		}
+		o.aliases[strings.Clone(p.Topic)] = p.TopicAlias
+	}
+	if p.QoS == 0 {
+		return
+	}
+	f := flight{awaits: answers[p.QoS]}
+	if d.awaited {
+		f.sender = wire.MessageID{Instance: d.m.Sender, Counter: d.m.Counter}
+	}
+	o.put(p.PacketID, f)
+}
+
+func (o *outbound) put(id uint16, f flight) {
+	if o.flights == nil {
+		o.flights = map[uint16]flight{}
+	}
+	o.flights[id] = f
+}
+
+// isStored reports whether a packet id belongs to the store.
+func (c *conn) isStored(id uint16) bool { return c.persistent && id < firstLiveID }
+
+// endFlight ends a flight that awaits this packet. Any other packet is ignored: it may answer a
+// message of an earlier connection, which the store is about to send again.
+func (c *conn) endFlight(id uint16, by packet.Type) {
+	c.mu.Lock()
+	f, known := c.out.flights[id]
+	if !known || f.awaits != by {
+		c.mu.Unlock()
+		return
+	}
+	delete(c.out.flights, id)
+	stalled := c.out.stalled
+	c.out.stalled = false
+	c.mu.Unlock()
+	if c.isStored(id) {
+		c.session.Acked(id)
+	}
+	if f.sender.Instance != 0 {
+		c.host.Acked(f.sender)
+	}
+	if stalled {
+		c.host.Resume()
+	}
+}
+
+// onReceived answers PUBREC.
+func (c *conn) onReceived(id uint16, reason packet.Reason) {
+	if reason.Failed() {
+		c.endFlight(id, packet.PUBREC)
+		return
+	}
+	c.mu.Lock()
+	f, known := c.out.flights[id]
+	if known && f.awaits == packet.PUBREC {
+		c.out.put(id, flight{})
+	}
+	c.mu.Unlock()
+	switch {
+	case f.awaits == packet.PUBREC && c.isStored(id):
+		c.releaseStored(id)
+	case f.awaits == packet.PUBREC, f.awaits == packet.PUBCOMP:
+		c.release(id)
+	case !known && !c.isStored(id):
+		c.replyAck(packet.PUBREL, id, packet.PacketIDNotFound, "")
+	}
+}
+
+// releaseStored sends PUBREL once the store will not send the message again.
+func (c *conn) releaseStored(id uint16) {
+	noted := func(why *wire.Error) {
+		if why != nil {
+			c.host.Close(why.Code, why.Text)
+			return
+		}
+		c.release(id)
+	}
+	if !c.session.Received(id, noted) {
+		c.release(id)
+	}
+}
+
+// release sends PUBREL.
+func (c *conn) release(id uint16) {
+	c.mu.Lock()
+	c.out.put(id, flight{awaits: packet.PUBCOMP})
+	c.mu.Unlock()
+	c.replyAck(packet.PUBREL, id, packet.Success, "")
+}
+
+// trimFlights frees the memory that a burst has left behind.
+func (c *conn) trimFlights() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.out.flights) == 0 {
+		c.out.flights = nil
+	}
+}
+
+// pause holds messages back until unpause.
+func (c *conn) pause() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.out.paused = true
+}
+
+func (c *conn) unpause() {
+	c.mu.Lock()
+	c.out.paused, c.out.stalled = false, false
+	c.mu.Unlock()
+	c.host.Resume()
+}

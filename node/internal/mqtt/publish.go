@@ -1,0 +1,221 @@
+package mqtt
+
+import (
+	"bytes"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
+)
+
+// maxAliases limits the topic aliases of each direction.
+const maxAliases = 32
+
+// answers has the packet that answers a PUBLISH, by QoS.
+var answers = [3]packet.Type{0, packet.PUBACK, packet.PUBREC}
+
+func (c *conn) onPublish() *wire.Error {
+	in := c.inbound()
+	p := &in.packet
+	defer func() { p.Payload, p.Properties = nil, packet.Properties{} }() // they share the read buffer
+	if err := packet.DecodePublish(p, c.header, c.body, c.version, packet.FromClient); err != nil {
+		return c.violated(err)
+	}
+	topic, why := c.topicOf(p)
+	if why != nil {
+		return why
+	}
+	if len(p.Payload) > c.maxPayload {
+		return c.refuse(packet.PacketTooLarge, "the payload has %d bytes: at most %d", len(p.Payload), c.maxPayload)
+	}
+	c.host.Charge(len(p.Payload))
+	repeat := false
+	if p.QoS == 2 {
+		if repeat, why = c.claim(p.PacketID); why != nil {
+			return why
+		}
+	}
+	m := message.Message{Topic: topic, From: c.host.Client().ID, QoS: p.QoS, Retain: p.Retain, Payload: p.Payload}
+	var r *receipt // nil for most messages with QoS 0
+	if p.QoS > 0 || p.Retain {
+		if r = c.newReceipt(answers[p.QoS], p.PacketID, len(c.body)); r == nil {
+			return errEnded
+		}
+	}
+	if repeat {
+		r.answer(packet.Success, "")
+		return nil
+	}
+	if expiry := p.Properties.MessageExpiry; expiry.Set {
+		m.Expires = expiresAt(time.Now(), expiry.Value)
+	}
+	if to, direct := strings.CutPrefix(topic, directPrefix); direct {
+		return c.sendDirect(r, to, &m, &p.Properties)
+	}
+	m.Properties = p.Properties.Forwarded()
+	return c.publish(r, &m, requestOf(&p.Properties))
+}
+
+// topicOf returns the topic of a PUBLISH, and notes its alias.
+func (c *conn) topicOf(p *packet.Publish) (string, *wire.Error) {
+	if p.TopicAlias == 0 {
+		return p.Topic, nil
+	}
+	if p.TopicAlias > maxAliases {
+		return "", c.refuse(packet.TopicAliasInvalid, "the topic alias is %d: at most %d", p.TopicAlias, maxAliases)
+	}
+	if c.in.aliases == nil {
+		c.in.aliases = make([]string, maxAliases)
+	}
+	topic := &c.in.aliases[p.TopicAlias-1]
+	if p.Topic != "" {
+		*topic = p.Topic
+	}
+	if *topic == "" {
+		return "", c.refuse(packet.ProtocolError, "the topic alias %d stands for no topic yet", p.TopicAlias)
+	}
+	return *topic, nil
+}
+
+// publish sends a message to a topic. m shares the read buffer. r is nil only if m cannot concern
+// the store.
+func (c *conn) publish(r *receipt, m *message.Message, asked *request) (why *wire.Error) {
+	if isReserved(m.Topic) {
+		why = wire.Errorf(wire.Forbidden, "clients cannot publish to %.64q", m.Topic)
+	} else {
+		m.Payload, why = c.node.PermitPublish(m.Topic, m.Payload, c.upcomingID())
+	}
+	switch {
+	case why != nil && r != nil:
+		r.fail(why)
+	case why != nil:
+	case r != nil && c.concernsStore(*m):
+		c.publishThroughStore(r, *m, asked)
+	case !c.awaitStored():
+		return errEnded
+	default:
+		f := &c.in.forward
+		c.in.props = appendProps(c.in.props[:0], m)
+		c.address(f, m, c.in.props, asked)
+		if r != nil {
+			c.node.Publish(r, f)
+		} else {
+			c.node.Publish(nil, f)
+		}
+		*f = wire.Forward{}
+	}
+	return nil
+}
+
+// concernsStore takes a copy, so that other messages stay on the stack.
+func (c *conn) concernsStore(m message.Message) bool { return c.server.Store().Concerns(&m) }
+
+// address fills in the message for the router.
+func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked *request) {
+	*f = wire.Forward{To: m.Topic, Counter: c.nextID(), Ack: wire.AckMode(m.QoS), Props: props, Payload: m.Payload}
+	c.remember(f.Counter, asked)
+}
+
+// publication is a message on its way through the store and then to the connected subscribers.
+type publication struct {
+	*receipt
+	message    *message.Message
+	asked      *request
+	liveShares []string // that the store leaves to connected members
+	matched    bool     // a persistent session gets the message
+}
+
+// publishThroughStore stores a message for persistent sessions, or as the retained one. It is
+// published live afterwards, so that nobody gets a message that the store then refuses.
+func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request) {
+	if why := c.node.MayPublish(m.Topic); why != nil {
+		r.fail(why)
+		return
+	}
+	m.Payload = bytes.Clone(m.Payload)
+	p := &publication{receipt: r, message: &m, asked: asked, liveShares: c.node.LiveShares(m.Topic)}
+	q := c.publicationOf(r, &m)
+	q.Served = p.liveShares
+	c.in.addStoring(1)
+	c.server.Store().Publish(&c.in.publisher, q, p.stored)
+}
+
+// publicationOf returns the request to store m. By the packet id, a persistent session recognises a
+// message with QoS 2 that is repeated after a reconnect.
+func (c *conn) publicationOf(r *receipt, m *message.Message) stored.Publication {
+	return stored.Publication{Tenant: c.host.Client().Tenant, Message: m, Session: c.session, PacketID: r.id}
+}
+
+func (in *inbound) addStoring(n int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.storing += n
+	in.wake()
+}
+
+// stored publishes the message live.
+func (p *publication) stored(result stored.Published, why *wire.Error) {
+	c := p.c
+	defer c.in.addStoring(-1)
+	if why != nil {
+		p.storeFailed(why)
+		return
+	}
+	p.matched = result.Matched
+	if result.Repeat { // another member might get it too. Nodes drop all other repeats
+		p.liveShares = nil
+	}
+	m := *p.message
+	m.At = result.At
+	var f wire.Forward
+	c.address(&f, &m, Props(&m), p.asked)
+	if m.QoS > 0 {
+		c.node.PublishStored(p, &f, p.liveShares)
+		return
+	}
+	c.node.PublishStored(nil, &f, p.liveShares)
+	p.answer(packet.Success, "")
+}
+
+// storeFailed is fail for an error of the store. After one in doubt the store takes no more messages
+// of this connection, so it must end whatever the QoS.
+func (r *receipt) storeFailed(why *wire.Error) {
+	if why.Code == wire.Full || why.Code == wire.TooLarge {
+		r.fail(why)
+		return
+	}
+	r.c.host.Close(why.Code, "a message could not be stored: "+why.Text)
+	r.abort(why)
+}
+
+// Ended takes the outcome of the live part.
+func (p *publication) Ended(counter uint64, o wire.Outcome) {
+	switch {
+	case o.Code != wire.Delivered && o.Code != wire.Offline: // the store may have it, so this is no refusal
+		p.abort(&wire.Error{Code: o.Code, Text: o.Text})
+	case len(o.Missed.IDs) > 0:
+		p.storeFor(o.Missed.IDs, o.Code == wire.Delivered)
+	case p.matched:
+		p.answer(packet.Success, "")
+	default:
+		p.receipt.Ended(counter, o)
+	}
+}
+
+// storeFor leaves the message to the persistent members of shares whose other members have just gone.
+func (p *publication) storeFor(shares []string, delivered bool) {
+	q := stored.Publication{Tenant: p.c.host.Client().Tenant, Message: p.message, Only: shares}
+	p.c.server.Store().Publish(new(stored.Publisher), q, func(result stored.Published, why *wire.Error) {
+		switch {
+		case why != nil:
+			p.abort(why)
+		case delivered || p.matched || result.Matched:
+			p.answer(packet.Success, "")
+		default:
+			p.answer(packet.NoMatchingSubscribers, "")
+		}
+	})
+}

@@ -1,0 +1,139 @@
+package mqtt
+
+import (
+	"cmp"
+	"errors"
+	"io"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/packet"
+)
+
+const (
+	readBuffer = 16 << 10 // bytes that one system call reads at most, unless a packet is larger
+	growFactor = 4        // a buffer has at most so many times the bytes that have arrived
+)
+
+// reader cuts a stream into packets. It holds no buffer while it waits for the next one, and takes
+// memory for a large packet only as its bytes arrive. It is for one goroutine.
+type reader struct {
+	from  io.Reader
+	limit int         // bytes of a packet
+	only  packet.Type // if not 0, any other type is refused
+	room  *wire.Room  // lends what buffers have beyond readBuffer
+	lent  int
+
+	buf        *wire.Buffer
+	start, end int // the unused bytes of buf
+	first      [1]byte
+}
+
+// next waits for a packet. The body is valid until the following call. A *packet.Error refuses the
+// packet from its header alone; any other error comes from the stream.
+func (r *reader) next() (packet.Header, []byte, error) {
+	for {
+		unused := r.unused()
+		h, err := packet.ParseHeader(unused)
+		want := packet.MaxHeader
+		switch {
+		case r.only != 0 && len(unused) > 0 && h.Type != r.only:
+			return h, nil, packet.Errorf(packet.ProtocolError, "the first packet is %s: want %s", h.Type, r.only)
+		case errors.Is(err, packet.ErrShort):
+		case err != nil:
+			return h, nil, err
+		case h.Total() > r.limit:
+			return h, nil, packet.Errorf(packet.PacketTooLarge, "%s has %d bytes: at most %d", h.Type, h.Total(), r.limit)
+		case h.Total() <= len(unused):
+			r.start += h.Total()
+			return h, unused[h.Size:h.Total():h.Total()], nil
+		default:
+			want = h.Total()
+		}
+		if err := r.fill(want); err != nil {
+			return h, nil, err
+		}
+	}
+}
+
+func (r *reader) unused() []byte {
+	if r.buf == nil {
+		return nil
+	}
+	return r.buf.B[r.start:r.end]
+}
+
+// fill waits for more bytes of a packet that has want bytes in all.
+func (r *reader) fill(want int) error {
+	if r.start == r.end {
+		return r.begin()
+	}
+	if err := r.makeRoom(want); err != nil {
+		return err
+	}
+	n, err := r.from.Read(r.buf.B[r.end:])
+	r.end += n
+	switch {
+	case n > 0:
+		return nil
+	case errors.Is(err, io.EOF):
+		return io.ErrUnexpectedEOF
+	}
+	return cmp.Or(err, io.ErrNoProgress)
+}
+
+// begin waits for the first bytes of a packet.
+func (r *reader) begin() (err error) {
+	r.release()
+	if lazy, ok := r.from.(wire.LazyReader); ok {
+		r.buf, r.end, err = lazy.ReadLazily(readBuffer)
+		return err
+	}
+	if _, err := io.ReadFull(r.from, r.first[:]); err != nil {
+		return err
+	}
+	r.buf = wire.GetBuffer(readBuffer)
+	r.end = copy(r.buf.B, r.first[:])
+	return nil
+}
+
+// makeRoom moves the unused bytes to the front of a buffer that has room for more.
+func (r *reader) makeRoom(want int) error {
+	unused := r.unused()
+	if len(unused) < len(r.buf.B) {
+		if r.start > 0 {
+			r.start, r.end = 0, copy(r.buf.B, unused)
+		}
+		return nil
+	}
+	size := min(growFactor*len(unused), want)
+	more := max(size-readBuffer-r.lent, 0)
+	if !r.room.Take(more) {
+		return packet.Errorf(packet.ServerBusy, "too many large packets are under way: try again in a moment")
+	}
+	r.lent += more
+	larger := wire.GetBuffer(size)
+	copy(larger.B, unused)
+	r.buf.Release()
+	r.buf = larger
+	return nil
+}
+
+// setLimits takes effect with the next packet.
+func (r *reader) setLimits(limit int, room *wire.Room) {
+	r.giveBack()
+	r.limit, r.room, r.only = limit, room, 0
+}
+
+// release drops all bytes and frees their memory.
+func (r *reader) release() {
+	r.buf.Release()
+	r.buf, r.start, r.end = nil, 0, 0
+	r.giveBack()
+}
+
+func (r *reader) giveBack() {
+	if r.lent > 0 {
+		r.room.Give(r.lent)
+		r.lent = 0
+	}
+}

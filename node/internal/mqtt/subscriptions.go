@@ -1,0 +1,105 @@
+package mqtt
+
+import (
+	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt/message"
+)
+
+// Limits of one session's subscriptions.
+const (
+	maxSubscriptions     = 100_000
+	maxSubscriptionBytes = 16 << 20 // of their filters
+)
+
+// subscription is one subscription of a connection. Subscribing again makes a new one.
+type subscription struct {
+	message.Subscription // fixed
+
+	// retainedAt is the position of the store whose retained messages the subscription gets. Later
+	// ones come live. Guarded by conn.mu.
+	retainedAt uint64
+}
+
+// text returns the subscription as a client writes it.
+func (s *subscription) text() string {
+	if s.Share == "" {
+		return s.Filter
+	}
+	return "$share/" + s.Share + "/" + s.Filter
+}
+
+// subscriptions are those of one connection. Guarded by conn.mu.
+type subscriptions struct {
+	plain  filter.Set[*subscription]
+	shared map[string]*subscription // by the name of the share's row
+	bytes  int
+}
+
+func rowOf(text string) string { return filter.Row("", text).Name }
+
+// get returns the subscription with this text, or nil.
+func (s *subscriptions) get(text string) *subscription {
+	if share, _ := filter.Split(text); share != "" {
+		return s.shared[rowOf(text)]
+	}
+	sub, _ := s.plain.Get(text)
+	return sub
+}
+
+// share returns the subscription for either row of a share, or nil.
+func (s *subscriptions) share(row string) *subscription {
+	row, _ = filter.CutStored(row)
+	return s.shared[row]
+}
+
+// hasRoom reports whether a new subscription with this text is within the limits.
+func (s *subscriptions) hasRoom(text string) bool {
+	return s.plain.Len()+len(s.shared) < maxSubscriptions && s.bytes+len(text) <= maxSubscriptionBytes
+}
+
+// put adds or replaces a subscription.
+func (s *subscriptions) put(sub *subscription) {
+	text := sub.text()
+	if s.get(text) == nil {
+		s.bytes += len(text)
+	}
+	if sub.Share == "" {
+		s.plain.Put(text, sub)
+		return
+	}
+	if s.shared == nil {
+		s.shared = map[string]*subscription{}
+	}
+	s.shared[rowOf(text)] = sub
+}
+
+// remove returns the subscription that it has removed, or nil.
+func (s *subscriptions) remove(text string) *subscription {
+	sub := s.get(text)
+	if sub == nil {
+		return nil
+	}
+	s.bytes -= len(text)
+	if sub.Share == "" {
+		s.plain.Delete(text)
+	} else {
+		delete(s.shared, rowOf(text))
+	}
+	return sub
+}
+
+// firstMatch returns the first of some topics on which the client would get m, and how. The topic is
+// empty if there is none.
+func (s *subscriptions) firstMatch(topics []string, m *message.Message) (string, message.Match) {
+	var how message.Match
+	for _, topic := range topics {
+		found := false
+		for _, sub := range s.plain.Matching(topic) {
+			found = how.Add(&sub.Subscription, m, "") || found
+		}
+		if found {
+			return topic, how
+		}
+	}
+	return "", how
+}

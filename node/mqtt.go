@@ -1,0 +1,120 @@
+package node
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"imroute/node/auth"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/reload"
+)
+
+// MQTTOptions configure the listener of Config.MQTT.
+type MQTTOptions struct {
+	// ClientCA is a PEM file with the authorities of client certificates. A client with such a
+	// certificate needs no password, and its common name is the client's id. Empty: none.
+	ClientCA string
+
+	// CertTopics are the filters that such a client may publish and subscribe to. %c stands for its
+	// id. Empty: all that the login webhook allows.
+	CertTopics []string
+
+	MaxKeepAlive time.Duration // MQTT 5 clients that ask for more get this; default 0: no limit
+	QueueBytes   int           // of the messages that wait for one persistent session; default 64 MiB
+}
+
+// validateMQTT checks the options. validateBinds checks the address.
+func (c *Config) validateMQTT() error {
+	o := &c.MQTTOptions
+	given := c.MQTT.Advertise+o.ClientCA != "" || len(o.CertTopics) > 0 || o.MaxKeepAlive != 0 || o.QueueBytes != 0
+	switch {
+	case c.MQTT.Bind == "" && given:
+		return errors.New("settings for MQTT without --mqtt ADDR: give the address to listen on, for example 127.0.0.1:1883")
+	case o.ClientCA != "" && c.ClientTLS.CertFile == "":
+		return errors.New("--mqtt-client-ca needs TLS at this node: give --client-cert FILE and --client-key FILE")
+	case len(o.CertTopics) > 0 && o.ClientCA == "":
+		return errors.New("--mqtt-cert-topics is for clients with a certificate: give --mqtt-client-ca FILE")
+	case o.MaxKeepAlive != 0 && (o.MaxKeepAlive < time.Second || o.MaxKeepAlive > 18*time.Hour):
+		return fmt.Errorf("mqtt-max-keep-alive is %v: want 1s to 18h, or 0 for no limit", o.MaxKeepAlive)
+	case o.QueueBytes < 0:
+		return fmt.Errorf("mqtt-queue-bytes is %d: want a positive size", o.QueueBytes)
+	}
+	_, err := o.certGrants()
+	return err
+}
+
+// certGrants returns the permissions of clients with a certificate, or nil.
+func (o *MQTTOptions) certGrants() (*auth.Grants, error) {
+	if len(o.CertTopics) == 0 {
+		return nil, nil //nolint:nilnil // nil grants leave the decision to others
+	}
+	var patterns []string
+	for _, filter := range o.CertTopics {
+		patterns = append(patterns, "topic:"+filter)
+	}
+	lists := auth.Lists{Send: &patterns, Join: &patterns, Watch: &[]string{}}
+	grants, err := auth.ParseGrants("--mqtt-cert-topics", lists)
+	if err != nil {
+		return nil, fmt.Errorf("mqtt-cert-topics: %w", err)
+	}
+	return grants, nil
+}
+
+// mqttFronts returns the gateway's fronts for MQTT, if the node listens for it. encrypt is the TLS
+// configuration of the other listeners, or nil.
+func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
+	if n.cfg.MQTT.Bind == "" {
+		return nil, nil
+	}
+	o := &n.cfg.MQTTOptions
+	grants, err := o.certGrants()
+	if err != nil {
+		return nil, err
+	}
+	if o.ClientCA != "" {
+		if encrypt, err = n.askForCertificates(encrypt); err != nil {
+			return nil, err
+		}
+	}
+	return mqtt.Fronts(mqtt.Config{
+		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants,
+		MaxKeepAlive: o.MaxKeepAlive, QueueBytes: int64(o.QueueBytes),
+		Node: n.mqttNode, Store: func() *stored.Store { return n.stored },
+	}), nil
+}
+
+// maxCAFile limits the file of MQTTOptions.ClientCA in bytes.
+const maxCAFile = 1 << 20
+
+// askForCertificates returns a configuration that checks the certificate of a client that has one.
+// The authorities are read again when their file changes.
+func (n *Node) askForCertificates(base *tls.Config) (*tls.Config, error) {
+	var current atomic.Pointer[tls.Config]
+	file := n.cfg.MQTTOptions.ClientCA
+	load := func() error {
+		text, err := reload.ReadText(file, maxCAFile)
+		if err != nil {
+			return err
+		}
+		conf := base.Clone()
+		conf.ClientAuth, conf.ClientCAs = tls.VerifyClientCertIfGiven, x509.NewCertPool()
+		conf.SessionTicketsDisabled = true // a ticket would outlive its authority
+		if !conf.ClientCAs.AppendCertsFromPEM(text) {
+			return fmt.Errorf("%s has no certificate in PEM form", file)
+		}
+		current.Store(conf)
+		return nil
+	}
+	conf := base.Clone()
+	conf.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }
+	return conf, n.files.Add("--mqtt-client-ca", load, file)
+}
+
+// MQTTAddr returns the address on which this node listens for MQTT, or "". Valid after Open.
+func (n *Node) MQTTAddr() string { return n.gateway.Addr(mqtt.Transport) }

@@ -1,0 +1,106 @@
+package node
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/gateway"
+	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/route"
+	"imroute/raftfsm"
+)
+
+// mqttSession is the node as one MQTT connection sees it. It implements mqtt.Node.
+type mqttSession struct {
+	c clients
+	s *gateway.Session
+}
+
+func (n *Node) mqttNode(holder any) mqtt.Node {
+	return mqttSession{clients{n}, holder.(*gateway.Session)}
+}
+
+func (m mqttSession) Ready() *wire.Error {
+	if m.c.n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel {
+		return nil
+	}
+	return wire.Errorf(wire.Unavailable, "this cluster does not know MQTT yet: once all nodes run this version, `imctl cluster upgrade`")
+}
+
+func (m mqttSession) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, *wire.Error) {
+	id, err := m.c.n.backends.Authenticate(ctx, clientID, userName, password)
+	if err != nil {
+		return id, wire.ErrorOf(err, wire.ConnectionLost)
+	}
+	m.s.Attachment = permitted{}
+	return id, nil
+}
+
+func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
+	n, from := m.c.n, m.s.Client()
+	why := n.rules().Send(m.s.Grants(), wire.ToGroup, topic)
+	if why == nil && (n.hooks == nil || !n.hooks.WantsMessage(wire.ToGroup)) {
+		return payload, nil
+	}
+	f := &wire.Forward{To: topic, Counter: counter, Payload: payload}
+	m.c.sign(m.s, f)
+	if why == nil {
+		id := wire.MessageID{Instance: f.Instance, Counter: counter}
+		payload, why = n.hooks.Message(n.ctx, PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
+	}
+	if why != nil {
+		n.router.Refuse(nobody{}, f, why) // for metrics and traces
+	}
+	return payload, why
+}
+
+func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
+	n := m.c.n
+	if may, decided, by := m.s.Grants().Subscribe(filter); decided && !may {
+		return wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, filter)
+	}
+	if n.hooks == nil || !n.hooks.WantsJoins() {
+		return nil
+	}
+	return n.hooks.Join(n.ctx, PendingJoin{Client: m.s.Client(), Group: filter})
+}
+
+func (m mqttSession) MayPublish(topic string) *wire.Error      { return m.c.MayPublish(m.s, topic) }
+func (m mqttSession) Publish(to route.Sender, f *wire.Forward) { m.c.Publish(m.s, to, f) }
+func (m mqttSession) Unsubscribe(subscription string)          { m.c.Unsubscribe(m.s, subscription) }
+
+func (m mqttSession) LiveShares(topic string) []string {
+	return m.c.LiveShares(m.s.Client().Tenant, topic)
+}
+
+func (m mqttSession) PublishStored(to route.Sender, f *wire.Forward, liveShares []string) {
+	m.c.PublishStored(m.s, to, f, liveShares)
+}
+
+func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*wire.Error)) {
+	m.c.Subscribe(m.s, subscription, stored, answered)
+}
+
+// publishWill brings a will to the connected subscribers, except the shares in skip. It returns when
+// every node has it.
+func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+	ended := make(outcomes, 1)
+	f := &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
+	n.publishFor(wire.ClientID{Tenant: tenant, ID: m.From}, ended, f, skip)
+	select {
+	case o := <-ended:
+		if o.Code == wire.Delivered || o.Code == wire.Offline {
+			return nil
+		}
+		return &wire.Error{Code: o.Code, Text: o.Text}
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// outcomes is a route.Sender. It needs room for the outcomes of its messages.
+type outcomes chan wire.Outcome
+
+func (c outcomes) Ended(_ uint64, o wire.Outcome) { c <- o }

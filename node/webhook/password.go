@@ -1,0 +1,41 @@
+package webhook
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+)
+
+// passwordLogin describes a client that logs in with a password. Only the back end can say who it
+// is, so Client is just what it asks for, and Tenant and User are empty.
+type passwordLogin struct {
+	Login
+	UserName string `json:"username"`
+	Password string `json:"password"`
+}
+
+// Authenticate asks who has this user name and password, and what that client may do. clientID is
+// the id that the client asks for.
+//
+// The id is empty if the answer names none. Then the back end has not looked at the password, and
+// the caller must refuse the login.
+func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, node string) (id wire.ClientID, lists auth.Lists, err error) {
+	question := struct {
+		Login passwordLogin `json:"login"`
+	}{passwordLogin{Login{Client: clientID, Node: node}, userName, password}}
+	texts := map[string]*string{"client": &id.ID, "tenant": &id.Tenant}
+	err = a.Ask(ctx, question, func(name string, value json.RawMessage) error {
+		to, isText := texts[name]
+		if !isText {
+			return allowed(&lists, name, value)
+		}
+		if json.Unmarshal(value, to) != nil {
+			return fmt.Errorf("%s must be a string", name)
+		}
+		return nil
+	})
+	return id, lists, err
+}
