@@ -14,9 +14,9 @@ func (d *dev) announce() {
 		d.Event(d.cluster, "")
 		return
 	}
-	t := kit.NewTable("NODE", "PID", "MESH", "CLIENT", "WEBSOCKET", "ADMIN")
+	t := kit.NewTable("NODE", "PID", "MESH", "CLIENT", "WEBSOCKET", "ADMIN", "MQTT")
 	for _, n := range d.cluster.Nodes {
-		t.Row(n.Name, n.PID, n.Mesh, n.ClientTCP, "ws://"+n.ClientWS+"/v1/ws", n.Admin)
+		t.Row(n.Name, n.PID, n.Mesh, n.ClientTCP, "ws://"+n.ClientWS+"/v1/ws", n.Admin, n.MQTT)
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s ready. Data: %s", kit.Plural(len(d.cluster.Nodes), "node is", "nodes are"), d.cluster.Data)
@@ -35,6 +35,8 @@ func (d *dev) announce() {
 		fmt.Fprintf(&b, "  and in another tab  http://%s/", d.cluster.Nodes[last].ClientWS)
 	}
 	fmt.Fprintf(&b, "\nWatch the cluster there, too:  http://%s/\n", d.cluster.Nodes[0].Admin)
+	fmt.Fprintf(&b, "\nOr use any MQTT client:  mosquitto_sub -L mqtt://%s/demo", d.cluster.Nodes[last].MQTT)
+	fmt.Fprintf(&b, "  and  mosquitto_pub -L mqtt://%s/demo -m hello\n", d.cluster.Nodes[0].MQTT)
 	switch pid, name := d.cluster.Nodes[last].PID, d.cluster.Nodes[last].Name; {
 	case last >= 2:
 		fmt.Fprintf(&b, "\nKill a node and see its clients move:  kill -9 %d   (%s)\n", pid, name)

@@ -105,7 +105,7 @@ func (d *dev) nodeArgs(n *Node) []string {
 func (d *dev) placeArgs(n *Node) []string {
 	return []string{
 		"--dev", "--name", n.Name, "--data", filepath.Join(d.cluster.Data, n.Name),
-		"--mesh", n.Mesh, "--client", n.ClientTCP, "--client-ws", n.ClientWS, "--admin", n.Admin,
+		"--mesh", n.Mesh, "--client", n.ClientTCP, "--client-ws", n.ClientWS, "--admin", n.Admin, "--mqtt", n.MQTT,
 	}
 }
 

@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -20,7 +21,7 @@ const portStep = 10
 // preferredAddrs are the preferred addresses of node n, counted from 0.
 func preferredAddrs(base, n int) wire.Addrs {
 	at := func(i int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(base+portStep*n+i)) }
-	return wire.Addrs{Mesh: at(0), ClientTCP: at(1), ClientWS: at(2), Admin: at(3)}
+	return wire.Addrs{Mesh: at(0), ClientTCP: at(1), ClientWS: at(2), Admin: at(3), MQTT: at(4)}
 }
 
 // planNodes decides which nodes to start, and their addresses. Nodes with data get their former
@@ -54,6 +55,7 @@ func (o *options) planNodes(data string) ([]*Node, error) {
 		want := preferredAddrs(o.portBase, i)
 		for _, f := range former.Nodes {
 			if n.old && f.Name == n.Name && f.Mesh != "" && f.ClientTCP != "" && f.ClientWS != "" && f.Admin != "" {
+				f.MQTT = cmp.Or(f.MQTT, want.MQTT) // earlier versions had none
 				want = f.Addrs
 			}
 		}

@@ -18,7 +18,7 @@ func Listeners(a *wire.Addrs) [4]*string {
 	return [4]*string{&a.Mesh, &a.ClientTCP, &a.ClientWS, &a.Admin}
 }
 
-// HoldAddrs listens at the four addresses of a node, so that no other process takes them. Where an
+// HoldAddrs listens at the addresses of a node, so that no other process takes them. Where an
 // address is taken, the system chooses a free port. Empty addresses stay empty. The caller must
 // release the others right before the node itself listens there.
 func HoldAddrs(want wire.Addrs) (got wire.Addrs, release func(), err error) {
@@ -28,7 +28,9 @@ func HoldAddrs(want wire.Addrs) (got wire.Addrs, release func(), err error) {
 			_ = c.Close() // no data went through it
 		}
 	}
-	for i, addr := range Listeners(&want) {
+	got = want
+	four := Listeners(&got)
+	for i, addr := range append(four[:], &got.MQTT) {
 		if *addr == "" {
 			continue
 		}
@@ -50,7 +52,7 @@ func HoldAddrs(want wire.Addrs) (got wire.Addrs, release func(), err error) {
 			return got, nil, err
 		}
 		_, port, _ := net.SplitHostPort(at.String()) // always HOST:PORT
-		held, *Listeners(&got)[i] = append(held, c), net.JoinHostPort(host, port)
+		held, *addr = append(held, c), net.JoinHostPort(host, port)
 	}
 	return got, release, nil
 }

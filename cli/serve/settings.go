@@ -15,7 +15,7 @@ import (
 // chooses the defaults of empty ones.
 type settings struct {
 	node.Config
-	advertise                                    string // host of all four listeners
+	advertise                                    string // host of all listeners
 	joinTokenFile, secretFile, webhookSecretFile string
 	lan                                          bool // listen at the machine's address on the LAN; set by leaveLoopback
 
@@ -27,6 +27,9 @@ type settings struct {
 func (s settings) nodeConfig() node.Config {
 	for _, b := range binds(&s.Config) {
 		b.Advertise = cmp.Or(b.Advertise, s.advertise)
+	}
+	if s.MQTT.Bind != "" && s.MQTT.Bind != node.Off {
+		s.MQTT.Advertise = cmp.Or(s.MQTT.Advertise, s.advertise)
 	}
 	s.Spans = trace.ExportFrom(os.Getenv)
 	return s.Config
@@ -75,6 +78,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.ClientTLS.KeyFile, "client-key", "", "key for client connections (PEM)")
 	f.BoolVar(&s.ClientTLS.ByProxy, "behind-tls-proxy", false, "a proxy in front of this node encrypts client connections: lets the client ports listen on the network without --client-cert")
 	s.loginFlags(f)
+	s.mqttFlags(f)
 	f.StringVar(&s.Duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject. Only the founding node uses this")
 	f.BoolVar(&s.OnePerClass, "one-per-class", false, "allow each user one session per class of device (ids like user/class:device or user/class). Only the founding node uses this")
 	f.Uint32Var(&s.Voters, "target-voters", 0, "number of voters to aim for. Only the founding node uses this (default 5)")
@@ -129,7 +133,7 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.Webhook.PlainHTTP, "webhook-plain-http", false, "allow http in the URLs of all webhooks, for a back end on a private network")
 	f.StringVar(&s.Webhook.Secret, "webhook-secret", "", "secret that signs webhook requests, at least 16 characters (better: --webhook-secret-file)")
 	f.StringVar(&s.webhookSecretFile, "webhook-secret-file", "", "file with the webhook secret, which other users of this machine cannot read")
-	f.StringVar(&s.Webhook.LoginURL, "login-webhook", "", "ask this URL at each login what the client may do: POST {\"login\":{\"client\",\"tenant\",\"user\",\"node\"}}, signed with --webhook-secret. The answer is {\"send\":[…],\"join\":[…]} with patterns as in tokens (both must allow an action), or a 4xx status to refuse the login")
+	f.StringVar(&s.Webhook.LoginURL, "login-webhook", "", "ask this URL at each login what the client may do: POST {\"login\":{\"client\",\"tenant\",\"user\",\"node\"}}, signed with --webhook-secret. The answer is {\"send\":[…],\"join\":[…]} with patterns as in tokens (both must allow an action), or a 4xx status to refuse the login. An MQTT client may bring \"username\" and \"password\"; the answer must then name its \"client\" id")
 	f.StringVar(&s.Webhook.FriendsURL, "friends-webhook", "", "ask this URL for a client's friends when it watches them: POST {\"friends_of\":{\"client\",\"tenant\",\"user\"}}, signed with --webhook-secret. The answer is {\"friends\":[ids…]}, or 404 for none")
 	f.DurationVar(&s.Webhook.FriendsTTL, "friends-ttl", 0, "how long an answer of --friends-webhook is valid (default 30s)")
 	f.StringSliceVar(&s.Webhook.Events, "webhook-events", nil, "events to send: connected, disconnected, undeliverable, kept, change (default: all but change)")

@@ -238,10 +238,15 @@ func (o *startOptions) announce(n server, log *slog.Logger) error {
 	if !o.noContext && o.ContextPath() != "" {
 		o.remember(n, log)
 	}
-	return o.Event(map[string]any{
+	fields, mqtt := map[string]any{
 		"event": "ready", "name": n.Name(), "cluster": n.ClusterID(), "pid": os.Getpid(),
 		"mesh": addrs.Mesh, "client_tcp": addrs.ClientTCP, "client_ws": addrs.ClientWS, "admin": addrs.Admin,
-	}, "node %s is ready: mesh %s, client %s, websocket %s, admin %s\n", n.Name(), addrs.Mesh, addrs.ClientTCP, addrs.ClientWS, addrs.Admin)
+	}, ""
+	if addrs.MQTT != "" {
+		fields["mqtt"], mqtt = addrs.MQTT, ", mqtt "+addrs.MQTT
+	}
+	return o.Event(fields, "node %s is ready: mesh %s, client %s, websocket %s%s, admin %s\n",
+		n.Name(), addrs.Mesh, addrs.ClientTCP, addrs.ClientWS, mqtt, addrs.Admin)
 }
 
 // remember makes the node's cluster the current one.

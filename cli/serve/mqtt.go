@@ -1,0 +1,18 @@
+package serve
+
+import (
+	"github.com/spf13/pflag"
+
+	"imroute/cli/kit"
+)
+
+// mqttFlags are the settings of the MQTT listener.
+func (s *settings) mqttFlags(f *pflag.FlagSet) {
+	o := &s.MQTTOptions
+	f.StringVar(&s.MQTT.Bind, "mqtt", "", "address for MQTT clients, such as 127.0.0.1:1883, or :8883 with --client-cert. The WebSocket port then takes them too, at /mqtt (default: no MQTT)")
+	f.StringVar(&s.MQTT.Advertise, "advertise-mqtt", "", "as --advertise, for MQTT clients only: host or host:port")
+	f.StringVar(&o.ClientCA, "mqtt-client-ca", "", "file with the authorities (PEM) whose certificates log MQTT clients in. The common name is the client id")
+	f.StringSliceVar(&o.CertTopics, "mqtt-cert-topics", nil, "topic filters to which such clients are confined, such as devices/%c/#; %c is the client id (default: all that --login-webhook allows)")
+	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive that an MQTT 5 client may ask for (default: no limit)")
+	f.Var(kit.Size[int]{To: &o.QueueBytes}, "mqtt-queue-bytes", "room for the messages that wait for one persistent MQTT session; it misses those beyond (default 64MiB)")
+}
