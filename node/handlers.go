@@ -19,13 +19,6 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallRead, wire.Answer(n.lead.HandleRead))
 	handle(wire.CallPropose, wire.Answer(n.lead.HandlePropose))
 	handle(wire.CallRevoke, wire.Answer(n.own.HandleRevoke))
-	handle(wire.CallProbe, wire.Answer(func(_ context.Context, _ wire.NodeID, q *wire.ProbeRequest) (*wire.ProbeReply, error) {
-		r := &wire.ProbeReply{Code: n.own.Probe(q.Client, q.Incarnation, q.Epoch)}
-		if r.Code == wire.OK {
-			n.own.Describe(q.Client, q.Epoch, r)
-		}
-		return r, nil
-	}))
 	handle(wire.CallAges, wire.Answer(n.own.HandleAges))
 	n.ops.Register()
 }

@@ -33,6 +33,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		WasMember:  func() bool { return n.dir.HasSecret(datadir.History) },
 		NoteMember: func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
 		Life:       n.routed,
+		ToFilters:  n.router.ToFilters,
 	})
 }
 

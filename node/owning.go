@@ -65,6 +65,7 @@ func (h ownerHost) Begin(l *own.Life) error {
 	topics := topic.New[*route.Member](joins.Propose)
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
+	l.Go(h.n.announceLateAddress)
 	h.n.present.Store(&life{Life: l, routed: &route.Life{Owned: l, Topics: topics}, joins: joins})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))

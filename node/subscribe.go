@@ -9,6 +9,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/spread"
+	"imroute/node/own"
 	"imroute/node/route"
 	"imroute/raftfsm"
 )
@@ -107,4 +108,13 @@ func (n *Node) newJoins(propose spread.Propose) *spread.Joins {
 			return slices.ContainsFunc(n.fsm.Nodes(), func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" })
 		},
 	})
+}
+
+// topicsOf is ops.Config.Joined.
+func topicsOf(h own.Holder) (transport string, topics []wire.Topic) {
+	s, ok := h.(*gateway.Session)
+	if !ok {
+		return "", nil
+	}
+	return s.Transport(), s.Attachment.(*attached).member.Topics()
 }

@@ -28,9 +28,9 @@ type output struct {
 }
 
 var outputs = []output{
-	{"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml", []string{"name", "namespace", "nodes", "image", "host"}},
-	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", []string{"hosts", "name", "config", "binary"}},
-	{"compose", "Print a file for Docker Compose", "compose.yaml", []string{"name", "nodes", "image"}},
+	{"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml", []string{"name", "namespace", "nodes", "image", "host", "mqtt"}},
+	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", []string{"hosts", "name", "config", "binary", "mqtt"}},
+	{"compose", "Print a file for Docker Compose", "compose.yaml", []string{"name", "nodes", "image", "mqtt"}},
 	{"docker", "Print a Dockerfile for an image of one static binary", "Dockerfile", []string{"image"}},
 	{"grafana", "Print a dashboard for Grafana", "grafana.json", nil},
 	{"alerts", "Print alert rules for Prometheus, each with its meaning and remedy", "alerts.yaml", nil},
@@ -38,7 +38,7 @@ var outputs = []output{
 
 var functions = template.FuncMap{
 	"inc": func(i int) int { return i + 1 }, "ip": net.ParseIP, "join": strings.Join, "panels": func() []panel { return panels },
-	"unit": unitWord, "certNames": certNames,
+	"add": func(a, b int) int { return a + b }, "unit": unitWord, "certNames": certNames,
 }
 
 // values are what templates can use.
@@ -52,6 +52,7 @@ type values struct {
 	Hosts     []string
 	Config    string // path of the node's config file; empty: the unit has the flags
 	Binary    string // path of imctl on the machines
+	MQTT      bool   // the nodes serve MQTT too
 	Secret    string // a new one each time
 	Suffix    string // for the name of an object that is new each time
 }
@@ -66,7 +67,16 @@ func (v *values) flags() *pflag.FlagSet {
 	f.StringSliceVar(&v.Hosts, "hosts", nil, "`names` of the machines as hostname prints them, separated by commas, spaces or lines")
 	f.StringVar(&v.Config, "config", "", "instead of --hosts: path of a file on the machines that has the node's settings")
 	f.StringVar(&v.Binary, "binary", "/usr/local/bin/imctl", "path of imctl on the machines")
+	f.BoolVar(&v.MQTT, "mqtt", false, "also serve MQTT: on port 8883 with TLS, and otherwise on 1883")
 	return f
+}
+
+// MQTTPort returns the usual port for MQTT on Kubernetes, where only --host brings TLS.
+func (v *values) MQTTPort() int {
+	if v.Host != "" {
+		return 8883
+	}
+	return 1883
 }
 
 // NewCmd returns "imctl deploy".

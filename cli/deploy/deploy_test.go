@@ -75,7 +75,7 @@ type probe struct {
 
 // TestKubernetes: the names by which the objects refer to each other exist.
 func TestKubernetes(t *testing.T) {
-	for _, args := range [][]string{nil, {"--host", "chat.example.com", "--nodes", "5", "--name", "chat", "--namespace", "prod"}} {
+	for _, args := range [][]string{nil, {"--host", "chat.example.com", "--nodes", "5", "--name", "chat", "--namespace", "prod"}, {"--name", "chat", "--mqtt"}} {
 		of := map[string]object{}
 		for d := yaml.NewDecoder(strings.NewReader(deployed(t, append([]string{"kubernetes"}, args...)...))); ; {
 			var o object
@@ -165,7 +165,7 @@ func verifyUnit(t *testing.T, unit string) {
 // TestCompose has Docker Compose check its file.
 func TestCompose(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "compose.yaml")
-	if err := os.WriteFile(file, []byte(deployed(t, "compose", "--nodes", "5")), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(deployed(t, "compose", "--nodes", "5", "--mqtt")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	compose := []string{"docker-compose"}
@@ -201,5 +201,24 @@ func TestImage(t *testing.T) {
 	out, err := exec.Command("docker", "run", "--rm", "--read-only", image, "doctor", "--data", "/home/nonroot").CombinedOutput()
 	if err != nil || !bytes.Contains(out, []byte("disk speed")) {
 		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestMQTTOnlyOnRequest(t *testing.T) {
+	for args, wants := range map[string][]string{
+		"kubernetes":                        {"- --mqtt=:1883", "{name: mqtt, port: 1883}"},
+		"kubernetes --host iot.example.com": {"- --mqtt=:8883", "- --advertise-mqtt=iot.example.com:8883", "{name: mqtt, port: 8883}"},
+		"systemd --hosts a,b,c":             {" --mqtt :8883 "},
+		"compose":                           {"- --mqtt=:1883", `"127.0.0.1:1885:1883"]`},
+	} {
+		if out := deployed(t, strings.Fields(args)...); strings.Contains(out, "mqtt") {
+			t.Errorf("%s has MQTT", args)
+		}
+		out := deployed(t, strings.Fields(args+" --mqtt")...)
+		for _, want := range wants {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s --mqtt lacks %s", args, want)
+			}
+		}
 	}
 }

@@ -33,6 +33,10 @@ var panels = []panel{
 	{"Stored conversations", "Size of each copy.", "bytes", `imroute_history_bytes`, "{{instance}}"},
 	{"Events that wait for the back end", "A line that rises means that the webhook fails.", "none", `imroute_webhook_queue`, "{{instance}}"},
 	{"Problems", "Number of problems that a node reports. \"imctl cluster health\" names them.", "none", `imroute_problems`, "{{instance}}"},
+
+	{"Clients by transport", "Open sessions of all nodes.", "none", `sum by (transport) (imroute_transport_sessions)`, "{{transport}}"},
+	{"MQTT messages", "Messages per second that MQTT clients publish.", "ops", `rate(imroute_mqtt_published_total[$__rate_interval])`, "{{instance}}"},
+	{"Shared subscriptions", "Messages per second. refused: all members read too slowly.", "ops", `sum by (result) (rate(imroute_mqtt_shared_total[$__rate_interval]))`, "{{result}}"},
 }
 
 // Three charts stand side by side.

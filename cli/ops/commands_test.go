@@ -92,7 +92,15 @@ func answers() map[string]any {
 		"GET /v1/bans":             []admin.Ban{{Client: "bob", Ends: &expires, Reason: "spam"}, {Client: "x/tv", Tenant: "acme"}},
 		"POST /v1/client-tokens":   admin.ClientToken{Client: "bob", Token: "ey.J.x", Expires: expires},
 		"GET /v1/services":         admin.ServicePage{Services: []admin.ServiceRow{{Service: "clock", Nodes: []string{"n1", "n3"}, Instances: 3, Open: 1}}, Errors: []admin.NodeError{{Node: "n2", Error: "no answer"}}},
-		"GET /v1/presence/count":   admin.PresenceCount{Clients: 3, Users: 2, Nodes: []admin.PresenceNode{{Node: "n1", Clients: 1, Users: 1}, {Node: "n2", Clients: 2, Users: 1}}, Index: 121},
+		"GET /v1/filters": admin.FilterPage{Filters: []admin.FilterRow{
+			{Filter: "devices/+/state", Nodes: []string{"n1", "n3"}, Subscribers: 3},
+			{Filter: "$share/workers/jobs/#", Nodes: []string{"n1"}, Subscribers: 2, Persistent: true},
+		}},
+		"GET /v1/routes/lamp": admin.Route{
+			Client: "lamp", Found: true, Node: "n1", Consistency: admin.Linearizable, OwnerCheck: admin.OwnerConfirmed,
+			Transport: "mqtt", Subscriptions: []string{"devices/lamp/#"}, Subscribed: 3, Stored: &admin.StoredSession{Subscriptions: 3, Queued: 1, Bytes: 90},
+		},
+		"GET /v1/presence/count": admin.PresenceCount{Clients: 3, Users: 2, Nodes: []admin.PresenceNode{{Node: "n1", Clients: 1, Users: 1}, {Node: "n2", Clients: 2, Users: 1}}, Index: 121},
 		"GET /v1/users/bob/conversations": admin.ConversationList{User: "bob", At: 9, Conversations: []admin.Conversation{
 			{Kind: wire.ToUser, With: "alice", Last: 3, Read: 1, Seen: 2, Unread: 2}, {Kind: wire.ToGroup, With: "lobby", Last: 412, Read: 412},
 		}},
@@ -177,6 +185,8 @@ func TestOutput(t *testing.T) {
 		{"route_kick", "route kick bob", 0},
 		{"route_unban", "route unban bob", 0},
 		{"route_bans", "route bans", 0},
+		{"route_get_mqtt", "route get lamp", 0},
+		{"group_filters", "group filters", 0},
 		{"service_list", "service list", 0},
 		{"presence_count", "presence count", 0},
 		{"history", "history bob", 0},

@@ -46,6 +46,7 @@ func (d *doctor) cluster(ctx context.Context) error {
 		d.versions(o.Cluster, up)
 		d.nodes(up)
 		d.ports(ctx, up)
+		d.mqtt(up)
 		d.access(ctx, t)
 		return nil
 	})
@@ -140,6 +141,9 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 	for _, n := range nodes {
 		names = append(names, n.Name+"'s client port", n.Name+"'s WebSocket port", n.Name+"'s admin port")
 		addrs = append(addrs, n.ClientTCP, hostPort(n.ClientWS), n.Admin)
+		if n.MQTT != "" {
+			names, addrs = append(names, n.Name+"'s MQTT port"), append(addrs, n.MQTT)
+		}
 	}
 	certs, errs := make([]*x509.Certificate, len(addrs)), make([]error, len(addrs))
 	var looks sync.WaitGroup
@@ -171,6 +175,23 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 	}
 	if len(d.findings) == before {
 		d.say("ports", fine, "with TLS, or for their own machine only")
+	}
+}
+
+// mqtt tells whether MQTT clients have a node to go to when theirs fails. A cluster without MQTT has
+// no such finding.
+func (d *doctor) mqtt(nodes []admin.NodeDetail) {
+	var with []string
+	for _, n := range nodes {
+		if n.MQTT != "" {
+			with = append(with, n.Name)
+		}
+	}
+	switch {
+	case len(with) == 1 && len(nodes) > 1:
+		d.say("MQTT", warning, "only %s serves it, so its clients have no other node when that one fails: give the others --mqtt too", with[0])
+	case len(with) > 0:
+		d.say("MQTT", fine, "served by %s", strings.Join(with, ", "))
 	}
 }
 

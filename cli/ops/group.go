@@ -13,7 +13,8 @@ import (
 
 func newGroupCmd(a *kit.App) *cobra.Command {
 	c := kit.Group("group", "Show groups, change their members, send to groups, close them",
-		newGroupListCmd(a), newGroupMembersCmd(a), newGroupMemberCmd(a, true), newGroupMemberCmd(a, false), newGroupSendCmd(a), newGroupCloseCmd(a))
+		newGroupListCmd(a), newGroupFiltersCmd(a), newGroupMembersCmd(a),
+		newGroupMemberCmd(a, true), newGroupMemberCmd(a, false), newGroupSendCmd(a), newGroupCloseCmd(a))
 	c.AddCommand(groupAccessCmds(a)...)
 	return c
 }

@@ -25,16 +25,26 @@ func newNodeListCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, SuggestFor: []string{"nodes", "ps", "members", "servers"}, Short: "List all nodes of the cluster", Args: kit.Args(0),
 		RunE: kit.Ask(a, (*admin.Client).Nodes, func(nodes []admin.Node) {
-			t := kit.NewTable("NAME", "ROLE", "STATE", "INC", "APPLIED", "CLIENTS", "MESH", "CLIENT", "WEBSOCKET", "ADMIN", "VERSION")
-			for _, n := range nodes {
-				t.Row(n.Name, n.Role, n.State, n.Incarnation, n.AppliedIndex, n.Clients, n.Mesh, n.ClientTCP, n.ClientWS, n.Admin, n.Version)
-			}
-			a.Print(t.String())
+			a.Print(nodeList(nodes).String())
 			if len(nodes) > 0 && !hasLeader(nodes) {
 				a.Note("no leader is known: an unreachable node is dead, or cut off from the node that answers (see \"%s cluster health\")", a.Program())
 			}
 		}),
 	}
+}
+
+// nodeList has a last column for MQTT if any node serves it.
+func nodeList(nodes []admin.Node) *kit.Table {
+	columns := []string{"NAME", "ROLE", "STATE", "INC", "APPLIED", "CLIENTS", "MESH", "CLIENT", "WEBSOCKET", "ADMIN", "VERSION"}
+	if slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.MQTT != "" }) {
+		columns = append(columns, "MQTT")
+	}
+	t := kit.NewTable(columns...)
+	for _, n := range nodes {
+		row := []any{n.Name, n.Role, n.State, n.Incarnation, n.AppliedIndex, n.Clients, n.Mesh, n.ClientTCP, n.ClientWS, n.Admin, n.Version, n.MQTT}
+		t.Row(row[:len(columns)]...)
+	}
+	return t
 }
 
 // hasLeader tells whether a list of nodes is up to date: without a leader no node is declared down.
@@ -79,6 +89,9 @@ func nodeTable(n admin.NodeDetail) *kit.Table {
 	t.Field("mesh", n.Mesh)
 	t.Field("client", n.ClientTCP)
 	t.Field("websocket", n.ClientWS)
+	if n.MQTT != "" {
+		t.Field("mqtt", n.MQTT)
+	}
 	t.Field("admin", n.Admin)
 	t.Field("clients", n.Clients)
 	t.Field("applied index", n.AppliedIndex)

@@ -69,10 +69,23 @@ func printRoute(a *kit.App, r admin.Route) {
 		if r.Addr != "" {
 			t.Field("address", r.Addr)
 		}
+		if r.Transport != "" {
+			t.Field("transport", r.Transport)
+		}
+		for _, name := range r.Subscriptions {
+			t.Field("subscribed to", name)
+		}
+		if more := int(r.Subscribed) - len(r.Subscriptions); more > 0 {
+			t.Field("subscribed to", fmt.Sprintf("%d more", more))
+		}
 		for _, m := range r.Latest {
 			t.Field("message", fmt.Sprintf("%s from %s, %d bytes", m.At.Local().Format(time.TimeOnly), m.From, m.Size))
 		}
 		a.Print(t.String())
+	}
+	if s := r.Stored; s != nil {
+		a.Printf("persistent session: %s, %s waiting (%d bytes), %d dropped\n",
+			kit.Plural(int(s.Subscriptions), "subscription", "subscriptions"), kit.Plural(int(s.Queued), "message", "messages"), s.Bytes, s.Dropped)
 	}
 	if len(r.Devices) > 0 {
 		t := kit.NewTable("DEVICE", "OWNER", "INC", "EPOCH", "SESSION")

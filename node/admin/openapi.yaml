@@ -183,7 +183,7 @@ components:
         tenant:
           type: string
         transport:
-          description: tcp or ws
+          description: tcp, ws or mqtt
           type: string
         url:
           description: for the SDKs and, with ws, for browsers
@@ -755,6 +755,54 @@ components:
       required:
         - error
       type: object
+    FilterPage:
+      additionalProperties: false
+      description: FilterPage is a part of a tenant's MQTT subscriptions, ordered by the position of their wildcards. Subscriptions that name a group are in the list of groups instead.
+      properties:
+        errors:
+          description: nodes that did not answer; not counted
+          items:
+            $ref: '#/components/schemas/NodeError'
+          type: array
+        filters:
+          items:
+            $ref: '#/components/schemas/FilterRow'
+          type: array
+        next:
+          description: 'cursor of the next page; empty: this was the last'
+          type: string
+      required:
+        - errors
+        - filters
+        - next
+      type: object
+    FilterRow:
+      additionalProperties: false
+      description: FilterRow is a filter or a shared subscription that connected clients have.
+      properties:
+        filter:
+          description: 'a long part appears as # and its hash'
+          type: string
+        nodes:
+          description: with subscribers, or with subscribers a moment ago
+          items:
+            type: string
+          type: array
+        persistent:
+          description: the row has the members of a shared subscription that get its messages from the store
+          type: boolean
+        subscribers:
+          minimum: 0
+          type: integer
+        tenant:
+          type: string
+      required:
+        - filter
+        - nodes
+        - persistent
+        - subscribers
+        - tenant
+      type: object
     GroupChange:
       additionalProperties: false
       description: GroupChange changes the settings of a group. Those that are left out stay as they are.
@@ -1151,7 +1199,6 @@ components:
         mesh:
           type: string
         mqtt:
-          description: in the table from feature level 9 on
           type: string
         name:
           type: string
@@ -1253,7 +1300,6 @@ components:
         mesh:
           type: string
         mqtt:
-          description: in the table from feature level 9 on
           type: string
         name:
           type: string
@@ -1711,7 +1757,22 @@ components:
         since:
           description: start of a confirmed session
           type: string
+        stored:
+          $ref: '#/components/schemas/StoredSession'
+          description: in a linearizable answer, also while the client is away
+        subscribed:
+          description: the number of all of them
+          minimum: 0
+          type: integer
+        subscriptions:
+          description: the groups and filters of a confirmed client, the first 20 by name
+          items:
+            type: string
+          type: array
         tenant:
+          type: string
+        transport:
+          description: 'of a confirmed client: tcp, ws, mqtt, mqtt-ws or program'
           type: string
       required:
         - client
@@ -2307,6 +2368,31 @@ components:
         - recalled
         - seq
         - time
+      type: object
+    StoredSession:
+      additionalProperties: false
+      description: StoredSession is the persistent session of an MQTT client.
+      properties:
+        bytes:
+          description: of these messages
+          pattern: ^[0-9]+$
+          type: string
+        dropped:
+          description: messages that found the queue full
+          pattern: ^[0-9]+$
+          type: string
+        queued:
+          description: messages that the client has not acknowledged
+          pattern: ^[0-9]+$
+          type: string
+        subscriptions:
+          minimum: 0
+          type: integer
+      required:
+        - bytes
+        - dropped
+        - queued
+        - subscriptions
       type: object
     TenantUsage:
       additionalProperties: false
@@ -3324,6 +3410,50 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Raise the feature level to what every node knows
       x-scope: admin
+  /v1/filters:
+    get:
+      parameters:
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FilterPage'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of a tenant's MQTT filters and shared subscriptions
+      x-scope: groups
   /v1/group-defaults:
     get:
       responses:

@@ -205,7 +205,7 @@ type Assignment struct {
 	Client    string `json:"client"`
 	Tenant    string `json:"tenant"`
 	Node      string `json:"node"`
-	Transport string `json:"transport"` // tcp or ws
+	Transport string `json:"transport"` // tcp, ws or mqtt
 	Addr      string `json:"addr"`      // host:port
 	URL       string `json:"url"`       // for the SDKs and, with ws, for browsers
 	Policy    string `json:"policy"`    // min-clients, round-robin or hash

@@ -41,6 +41,14 @@ type Route struct {
 	Latest  []Received  `json:"latest,omitempty"`  // sent to a confirmed client, the last one first
 	Nodes   []RouteView `json:"nodes,omitempty"`   // with all_nodes
 	Devices []RouteRow  `json:"devices,omitempty"` // of the user with this id
+
+	// of a confirmed client: tcp, ws, mqtt, mqtt-ws or program
+	Transport string `json:"transport,omitempty"`
+	// the groups and filters of a confirmed client, the first 20 by name
+	Subscriptions []string `json:"subscriptions,omitempty"`
+	Subscribed    uint32   `json:"subscribed,omitempty"` // the number of all of them
+	// in a linearizable answer, also while the client is away
+	Stored *StoredSession `json:"stored,omitzero"`
 }
 
 // Received is a message to a client.

@@ -23,6 +23,9 @@ func changesOf(user wire.ClientID) interest { return ^inboxOf(user) }
 // messagesOf stands for the messages of a group.
 func messagesOf(group wire.Topic) interest { return interest(group.HashID()) }
 
+// groupsOf stands for the messages of all groups of a tenant. A node with a filter needs them.
+func groupsOf(tenant string) interest { return ^messagesOf(wire.Topic{Tenant: tenant}) }
+
 func groupOf(c *history.Change) wire.Topic {
 	return wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
 }
@@ -43,7 +46,7 @@ func audienceOf(c *history.Change, buf []interest) audience {
 		return audience{}
 	case history.Send:
 		if inGroup {
-			return audience{interests: append(buf, messagesOf(groupOf(c)))}
+			return audience{interests: append(buf, messagesOf(groupOf(c)), groupsOf(c.Tenant))}
 		}
 		return audience{interests: append(buf, changesOf(from), inboxOf(to))}
 	case history.Recall, history.Forget:

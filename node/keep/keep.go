@@ -53,6 +53,8 @@ type Config struct {
 	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.
 	Life func() *route.Life
+	// ToFilters is route.Router.ToFilters; nil: no session has a filter.
+	ToFilters func(group wire.Topic, message func() *wire.Shared)
 }
 
 // Keeper stores and brings the messages of this node's clients. It does nothing until a message is

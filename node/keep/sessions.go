@@ -221,6 +221,9 @@ func (k *Keeper) dispatch(c *live) {
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
 		if c.Kind == history.Send {
 			k.line.gathered.add(c, l.Topics.Members(group))
+			if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil {
+				k.cfg.ToFilters(group, func() *wire.Shared { return c.encoded().shared })
+			}
 			return
 		}
 		for _, m := range l.Topics.Members(group) {

@@ -46,12 +46,16 @@ func (k *Keeper) Opened(s Session) { k.line.wants.add(inboxOf(s.Client())) }
 // Occupied notes that a topic has got its first member on this node, or has lost its last one. It
 // does not block.
 func (k *Keeper) Occupied(t wire.Topic, occupied bool) {
+	wanted := messagesOf(t)
+	if t.Kind == wire.TopicFilter {
+		wanted = groupsOf(t.Tenant)
+	}
 	switch {
-	case t.Kind != wire.TopicGroup:
+	case t.Kind != wire.TopicGroup && t.Kind != wire.TopicFilter:
 	case occupied:
-		k.line.wants.add(messagesOf(t))
+		k.line.wants.add(wanted)
 	default:
-		k.line.wants.remove(messagesOf(t))
+		k.line.wants.remove(wanted)
 	}
 }
 

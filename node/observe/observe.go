@@ -7,6 +7,7 @@ import (
 	"imroute/node/admin/metrics"
 	"imroute/node/backend"
 	"imroute/node/clock"
+	"imroute/node/gateway"
 	"imroute/node/internal/hook"
 	"imroute/node/lead"
 	"imroute/node/ops"
@@ -33,6 +34,7 @@ func New(p Parts) (*metrics.Metrics, error) {
 		p.hooks(v)
 		p.cluster(v)
 		p.history(v)
+		p.stored(v)
 	})
 	return m, m.Register()
 }
@@ -41,6 +43,7 @@ func (p *Parts) clients(v *metrics.Values) {
 	metrics.GaugeBy(v, "imroute_build_info", "1 for the version of this program.", "version", map[string]int{p.Build.Version: 1})
 	sessions, table, owner, watch := p.Gateway.Stats(), p.Table.Stats(), p.Owner.Stats(), p.Presence.Stats()
 	metrics.Gauge(v, "imroute_sessions", "Open client sessions of this node.", p.Gateway.Count())
+	metrics.GaugeBy(v, "imroute_transport_sessions", "Open client sessions of this node, by transport: tcp, ws, mqtt, mqtt-ws or program.", "transport", p.transports())
 	metrics.CounterBy(v, "imroute_registrations_total", "Answered registrations of this node, by result.", "result", p.Registrations.Read())
 	metrics.CounterBy(v, "imroute_logins_total", "Logins at this node, by result.", "result", sessions.Logins.Read())
 	metrics.CounterBy(v, "imroute_closes_total", "Sessions of this node that ended, by reason.", "reason", sessions.Closes.Read())
@@ -62,19 +65,31 @@ func (p *Parts) clients(v *metrics.Values) {
 	metrics.Counter(v, "imroute_presence_late_total", "Presence states that had to wait because their watcher did not keep up.", watch.Delayed.Load())
 }
 
+// transports counts the sessions of each transport.
+func (p *Parts) transports() map[string]int {
+	counts := map[string]int{gateway.TransportTCP: 0, gateway.TransportWS: 0}
+	for s := range p.Gateway.Sessions {
+		counts[s.Transport()]++
+	}
+	return counts
+}
+
 func (p *Parts) messages(v *metrics.Values) {
 	router, topics, events := p.Router.Stats(), p.Topics().Stats(), p.Backends.Events()
 	metrics.CounterBy(v, "imroute_sends_total", "Messages sent by clients and API of this node, by result.", "result", router.Outcomes.Read())
 	metrics.HistogramBy(v, "imroute_delivery_seconds", "Time from a message to one client to its outcome, by result. Only messages whose sender wants the outcome count.", "result", router.Took.Read())
 	metrics.CounterBy(v, "imroute_nacks_total", "Messages of peers that this node refused, by reason.", "reason", router.Refusals.Read())
-	metrics.Gauge(v, "imroute_topics", "Groups and services with members on this node.", topics.Topics)
-	metrics.Gauge(v, "imroute_memberships", "Memberships of this node's sessions in groups and services.", topics.Memberships)
+	metrics.Gauge(v, "imroute_topics", "Groups, services, filters and shared subscriptions with members on this node.", topics.Topics)
+	metrics.Gauge(v, "imroute_memberships", "Memberships of this node's sessions in groups and services, and their subscriptions.", topics.Memberships)
 	metrics.Gauge(v, "imroute_fanout_queue_bytes", "Messages to many that wait to be handed to sessions of this node.", p.Router.FanoutBytes())
 	metrics.Counter(v, "imroute_fanout_messages_total", "Messages to many that this node took.", router.FanoutArrived.Load())
 	metrics.Counter(v, "imroute_fanout_deliveries_total", "Messages to many that sessions of this node took, counted for each session.", router.FanoutReached.Load())
 	metrics.Counter(v, "imroute_fanout_refused_total", "Messages to many that this node refused because too many were waiting.", router.FanoutRefused.Load())
 	metrics.Counter(v, "imroute_service_requests_total", "Requests that an instance of a service on this node took.", router.RequestsTaken.Load())
 	metrics.Counter(v, "imroute_service_refused_total", "Requests that no instance of a service on this node could take.", router.RequestsRefused.Load())
+	metrics.Counter(v, "imroute_mqtt_published_total", "Messages that this node published for MQTT clients, wills included.", router.Published.Load())
+	metrics.CounterBy(v, "imroute_mqtt_shared_total", "Messages from this node to shared subscriptions with connected members, by whether a member took them.", "result",
+		map[string]uint64{"taken": router.SharedTaken.Load(), "refused": router.SharedRefused.Load()})
 	metrics.Gauge(v, "imroute_webhook_queue", "Events that wait for the webhook.", events.Queued)
 	metrics.Counter(v, "imroute_webhook_delivered_total", "Events that the webhook took.", events.Delivered)
 	metrics.Counter(v, "imroute_webhook_failures_total", "Requests to the webhook that failed and are retried.", events.Failures)

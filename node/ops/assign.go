@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/assign"
@@ -13,6 +14,28 @@ import (
 	"imroute/node/gateway"
 	"imroute/raftfsm"
 )
+
+// The transports of the MQTT front.
+const (
+	transportMQTT   = "mqtt"
+	transportMQTTWS = "mqtt-ws"
+)
+
+// addrFor returns where a node takes clients by a transport, or "".
+func addrFor(a wire.Addrs, transport string) string {
+	switch transport {
+	case transportMQTT:
+		return a.MQTT
+	case transportMQTTWS:
+		if a.MQTT == "" {
+			return ""
+		}
+		return a.ClientWS
+	case gateway.TransportWS:
+		return a.ClientWS
+	}
+	return a.ClientTCP
+}
 
 // Takers returns the nodes that take clients by a transport, as far as this node knows. Such a node
 // is up and not draining in the table, reports that it takes clients, and has a lease.
@@ -23,10 +46,7 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 	at := clock.Now()
 	heard := o.heard.Load()
 	for _, node := range o.Table.Nodes() {
-		addr := node.Addrs.ClientTCP
-		if transport == gateway.TransportWS {
-			addr = node.Addrs.ClientWS
-		}
+		addr := addrFor(node.Addrs, transport)
 		if node.State != raftfsm.Up || addr == "" {
 			continue
 		}
@@ -91,6 +111,10 @@ func (o *Ops) clientURL(transport, addr string) string {
 		return "wss://" + addr + gateway.PathWS
 	case transport == gateway.TransportWS:
 		return "ws://" + addr + gateway.PathWS
+	case transport == transportMQTT && secure:
+		return "mqtts://" + addr
+	case transport == transportMQTT:
+		return "mqtt://" + addr
 	case secure:
 		return "tls://" + addr
 	}

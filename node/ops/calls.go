@@ -82,6 +82,7 @@ func (o *Ops) Register() {
 		o.Member.Restart(from)
 		return &nothing{}, nil
 	}))
+	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probe))
 	o.Mesh.Handle(wire.CallTransfer, wire.Answer(o.transfer))
 	o.Mesh.Handle(wire.CallHash, wire.Answer(o.hash))
 	o.Mesh.Handle(wire.CallView, wire.Answer(o.view))

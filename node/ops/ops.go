@@ -22,6 +22,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
 	"imroute/node/internal/hour"
+	sessions "imroute/node/internal/mqtt/stored"
 	"imroute/node/keep"
 	"imroute/node/member"
 	"imroute/node/own"
@@ -54,7 +55,8 @@ type Config struct {
 	Secrets *member.Self // with the node's certificate
 	Keeper  *keep.Keeper
 	Access  *access.Guard
-	Steps   *trace.Log // of traced messages on this node
+	Stored  *sessions.Store // may be nil
+	Steps   *trace.Log      // of traced messages on this node
 
 	// TakesClients is false if the node is full, short of disk, draining or about to end.
 	TakesClients func() bool
@@ -64,6 +66,8 @@ type Config struct {
 	Hints    func() []string                       // advice that does not degrade the health; may be nil
 	Webhooks func() []admin.Webhook                // of this node; may be nil
 	Topics   func() *topic.Registry[*route.Member] // with members here; nil: the node is not up
+	// Joined returns the transport and the topics of a session here. It may be nil, and so may h.
+	Joined func(h own.Holder) (transport string, topics []wire.Topic)
 
 	Timings     member.Timings
 	MinFreeDisk uint64   // bytes; with less the node is not ready

@@ -191,7 +191,7 @@ func (m *mover) ask(some int) (told int) {
 		extra[v.node]++
 	}
 	places := map[string][]assign.Node{}
-	for _, transport := range []string{gateway.TransportTCP, gateway.TransportWS} {
+	for _, transport := range []string{gateway.TransportTCP, gateway.TransportWS, transportMQTT, transportMQTTWS} {
 		nodes := m.o.Takers(transport)
 		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.o.Self }); len(nodes) > 0 {
 			places[transport] = nodes

@@ -56,6 +56,9 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 		}
 		out.Devices = o.devices(q.Client)
 	}
+	if linearizable {
+		out.Stored = o.storedSession(ctx, q.Client)
+	}
 	if q.AllNodes {
 		out.Nodes = o.views(ctx, q.Client)
 	}
@@ -84,7 +87,7 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Ro
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	q := wire.ProbeRequest{Client: route.Client, Incarnation: route.Incarnation, Epoch: route.Epoch}
-	var reply wire.ProbeReply
+	var reply probeReply
 	switch err := o.Quorum.Ask(ctx, route.Node, wire.CallProbe, q, &reply); {
 	case err != nil:
 		out.OwnerCheck = admin.OwnerUnreachable
@@ -94,6 +97,7 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Ro
 		return
 	}
 	out.OwnerCheck, out.Addr = admin.OwnerConfirmed, reply.Addr
+	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
 	ago := func(ms uint64) time.Time {
 		return time.Now().Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
 	}

@@ -23,7 +23,12 @@ func (o *Ops) topicPage(ctx context.Context, q admin.GroupQuery, kind wire.Topic
 	if err := o.fresh(ctx, "which "+kind.String()+"s there are"); err != nil {
 		return "", nil, err
 	}
-	topics := o.Table.Grab().Topics(q.Tenant, kind, q.Cursor, q.Limit+1)
+	table := o.Table.Grab()
+	topics := table.Topics(q.Tenant, kind, q.Cursor, q.Limit+1)
+	if kind == wire.TopicFilter { // the name of a share begins with that of its filter
+		topics = append(topics, table.Topics(q.Tenant, wire.TopicShare, q.Cursor, q.Limit+1)...)
+		slices.SortFunc(topics, func(a, b raftfsm.TopicInfo) int { return strings.Compare(a.Topic.Name, b.Topic.Name) })
+	}
 	if len(topics) > q.Limit {
 		topics = topics[:q.Limit]
 		next = topics[q.Limit-1].Topic.Name

@@ -2,6 +2,7 @@ package route
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"imroute/mesh/wire"
@@ -128,6 +129,13 @@ func (m *Member) Followed() (all []wire.Topic) {
 		}
 	}
 	return all
+}
+
+// Topics returns the topics that the session is in, or about to join, in no order.
+func (m *Member) Topics() []wire.Topic {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Keys(m.in))
 }
 
 // End ends all memberships of a session that has ended. No new ones can begin.

@@ -7,6 +7,10 @@
 #
 # Clients of this machine connect to 127.0.0.1:7901 without TLS. For others, put a proxy that
 # encrypts in front of the ports.
+[[- if .MQTT]]
+#
+# MQTT clients connect to 127.0.0.1:1883, and to the following ports for the other nodes.
+[[- end]]
 name: "[[.Name]]"
 
 x-node: &node
@@ -25,6 +29,9 @@ x-node: &node
     - --mesh=:7900
     - --client=:7901
     - --client-ws=:7902
+[[- if .MQTT]]
+    - --mqtt=:1883
+[[- end]]
     - --admin=:7903
     - --admin-node-cert
     - --behind-tls-proxy
@@ -43,7 +50,7 @@ services:
     hostname: n[[inc $i]]
     command: [--name=n[[inc $i]], --advertise=n[[inc $i]]]
     volumes: ["n[[inc $i]]:/home/nonroot"]
-    ports: ["127.0.0.1:79[[$i]]1:7901", "127.0.0.1:79[[$i]]2:7902"]
+    ports: ["127.0.0.1:79[[$i]]1:7901", "127.0.0.1:79[[$i]]2:7902"[[if $.MQTT]], "127.0.0.1:[[add 1883 $i]]:1883"[[end]]]
 [[- end]]
 
 volumes:

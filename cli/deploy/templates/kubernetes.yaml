@@ -52,6 +52,9 @@ spec:
   ports:
     - {name: client, port: 7901}
     - {name: websocket, port: 7902}
+[[- if .MQTT]]
+    - {name: mqtt, port: [[.MQTTPort]]}
+[[- end]]
 [[- if not .Host]]
     - {name: admin, port: 7903}
 [[- end]]
@@ -113,12 +116,18 @@ spec:
             - --mesh=:7900
             - --client=:7901
             - --client-ws=:7902
+[[- if .MQTT]]
+            - --mqtt=:[[.MQTTPort]]
+[[- end]]
             - --admin=:7903
             - --admin-node-cert
             - --admin-names=[[join .ServiceNames ","]]
 [[- if .Host]]
             - --advertise-client-tcp=[[.Host]]:7901
             - --advertise-client-ws=[[.Host]]:7902
+[[- if .MQTT]]
+            - --advertise-mqtt=[[.Host]]:[[.MQTTPort]]
+[[- end]]
             - --client-cert=/etc/imroute-tls/tls.crt
             - --client-key=/etc/imroute-tls/tls.key
 [[- else]]
@@ -130,6 +139,9 @@ spec:
             - {name: discovery, containerPort: 7904, protocol: UDP}
             - {name: client, containerPort: 7901}
             - {name: websocket, containerPort: 7902}
+[[- if .MQTT]]
+            - {name: mqtt, containerPort: [[.MQTTPort]]}
+[[- end]]
             - {name: admin, containerPort: 7903}
           startupProbe: # a new node waits for the others, for up to ten minutes
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}

@@ -15,9 +15,9 @@ func (r *request) assignQuery(transport string) (q AssignQuery, err error) {
 	switch q.Transport = r.q.Get("transport"); q.Transport {
 	case "":
 		q.Transport = transport
-	case "tcp", "ws":
+	case "tcp", "ws", "mqtt":
 	default:
-		return q, badRequest("parameter %q is %q: want tcp or ws", "transport", q.Transport)
+		return q, badRequest("parameter %q is %q: want tcp or ws, or mqtt", "transport", q.Transport)
 	}
 	return q, nil
 }

@@ -125,6 +125,7 @@ var endpoints = map[string]endpoint{
 		statuses: []int{200, 400, 401, 403, 413, 429},
 	},
 	"GET /v1/services":          {summary: "One page of a tenant's services", out: admin.ServicePage{}, query: []string{"tenant", "cursor", "limit:integer"}},
+	"GET /v1/filters":           {summary: "One page of a tenant's MQTT filters and shared subscriptions", out: admin.FilterPage{}, query: []string{"tenant", "cursor", "limit:integer"}},
 	"GET /v1/presence/count":    {summary: "How many clients and users are online, in one tenant or in all", out: admin.PresenceCount{}, query: []string{"tenant"}},
 	"GET /v1/presence/{client}": {summary: "Whether a client is online; one called count is asked for with GET /v1/presence", out: admin.Presence{}, query: []string{"tenant"}},
 	"GET /v1/presence":          {summary: "Whether a client is online, whatever it is called", out: admin.Presence{}, query: []string{"!client", "tenant"}, with: "client=count"},

@@ -84,6 +84,7 @@ func table() []route {
 		{method: get, path: "/v1/group-defaults", handle: noBody(groupDefaults)},
 		{method: put, path: "/v1/group-defaults", action: "group.default", handle: body(setGroupDefault)},
 		{method: get, path: "/v1/services", query: pageQuery, scope: groups, handle: askPage(Backend.Services)},
+		{method: get, path: "/v1/filters", query: pageQuery, scope: groups, handle: askPage(filters)},
 
 		{method: get, path: "/v1/users/{user}/conversations", query: "since tenant", scope: history, handle: ofUser(conversations)},
 		{method: get, path: conversationPath, query: "before after refs_of former limit tenant", scope: history, handle: ofUser(messages)},

@@ -124,6 +124,9 @@ export async function refreshOne(who, may) {
     ["Node", found.node],
     ["Since", found.since && `${moment(found.since)}, for ${span((Date.now() - new Date(found.since)) / 1000)}`],
     ["Address", found.addr],
+    ["Transport", found.transport],
+    ["Subscribed to", subscriptionsOf(found)],
+    ["Persistent session", found.stored && `${found.stored.queued} waiting, ${bytes(found.stored.bytes)}, ${found.stored.dropped} dropped`],
     ["Last messages", found.latest?.map((m) => `${clock(m.at)} from ${m.from}, ${bytes(m.size)}`).join(" · ")],
     ["Tenant", who.tenant],
     ["Epoch", found.node && found.epoch],
@@ -137,6 +140,12 @@ export async function refreshOne(who, may) {
   show($("device-list"), "tr", devices.slice(0, most), (d) => d.client, (tr, d) => {
     cells(tr, [tr.querySelector("a") ?? element("a", d.client, { href: link(d.client, who.tenant) }), d.node]);
   });
+}
+
+/** @param {{subscriptions?: string[], subscribed?: number}} found */
+function subscriptionsOf({ subscriptions = [], subscribed = 0 }) {
+  const more = subscribed - subscriptions.length;
+  return subscriptions.join(" · ") + (more > 0 ? ` and ${more} more` : "");
 }
 
 function stateOf(found) {

@@ -17,6 +17,7 @@ bootstrap: true
 # mesh: :7900
 # client: :7901
 # client-ws: :7902
+# mqtt: :8883                         # only if clients speak MQTT
 # admin: :7903
 # admin-node-cert: true
 # client-cert: /etc/imroute/client.crt

@@ -1,0 +1,27 @@
+package observe
+
+import (
+	"context"
+	"time"
+
+	"imroute/node/admin/metrics"
+	"imroute/node/internal/mqtt/ledger"
+)
+
+// storedWait limits what a scrape waits for the store.
+const storedWait = time.Second
+
+// stored has what the store keeps for MQTT. The numbers are those of the cluster, so only the writer
+// reports them, and their sum over all nodes is right.
+func (p *Parts) stored(v *metrics.Values) {
+	var st ledger.Stats
+	if p.Stored != nil && p.Keeper.Status().Writes {
+		ctx, cancel := context.WithTimeout(context.Background(), storedWait)
+		defer cancel()
+		st, _ = p.Stored.Stats(ctx) // the store's own metrics show a failure
+	}
+	metrics.Gauge(v, "imroute_mqtt_stored_sessions", "MQTT sessions of the cluster that are persistent or have a will; 0 except on the writer.", st.Sessions)
+	metrics.Gauge(v, "imroute_mqtt_stored_messages", "MQTT messages of the cluster that are queued or retained; 0 except on the writer.", st.Messages)
+	metrics.Gauge(v, "imroute_mqtt_retained_messages", "Retained MQTT messages of the cluster; 0 except on the writer.", st.Retained)
+	metrics.Gauge(v, "imroute_mqtt_queue_drops", "Messages that the full queues of persistent MQTT sessions have ever dropped; 0 except on the writer.", st.Dropped)
+}

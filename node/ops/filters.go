@@ -1,0 +1,81 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/internal/filter"
+	"imroute/node/own"
+	"imroute/raftfsm"
+)
+
+// Filters lists the subscriptions of a tenant that name no group: filters and shares.
+func (o *Ops) Filters(ctx context.Context, q admin.GroupQuery) (page admin.FilterPage, err error) {
+	row := func(t wire.Topic, nodes []string, members, _ uint32) {
+		_, stored := filter.CutStored(t.Name)
+		page.Filters = append(page.Filters, admin.FilterRow{
+			Filter: filter.Subscription(t), Tenant: t.Tenant, Nodes: nodes, Subscribers: members, Persistent: stored,
+		})
+	}
+	page.Next, page.Errors, err = o.topicPage(ctx, q, wire.TopicFilter, row)
+	return page, err
+}
+
+// probeReply adds what nodes of feature level 9 say about a session.
+type probeReply struct {
+	wire.ProbeReply
+	Transport     string   `cbor:"5,keyasint,omitempty"`
+	Subscriptions []string `cbor:"6,keyasint,omitempty"` // the first ones by name
+	Subscribed    uint32   `cbor:"7,keyasint,omitempty"` // how many there are
+}
+
+// maxSubscriptions limits the names in a probeReply.
+const maxSubscriptions = 20
+
+// probe tells whether this node serves the session of a route, and describes it.
+func (o *Ops) probe(_ context.Context, _ wire.NodeID, q *wire.ProbeRequest) (*probeReply, error) {
+	r := &probeReply{}
+	r.Code = o.Owner.Probe(q.Client, q.Incarnation, q.Epoch)
+	if r.Code != wire.OK {
+		return r, nil
+	}
+	o.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
+	if l := o.Owner.Life(); l != nil && o.Joined != nil {
+		o.describeSubscriber(l.Find(q.Client, q.Epoch), r)
+	}
+	return r, nil
+}
+
+func (o *Ops) describeSubscriber(h own.Holder, r *probeReply) {
+	transport, topics := o.Joined(h)
+	var names []string
+	for _, t := range topics {
+		if t.Kind != wire.TopicService {
+			names = append(names, filter.Subscription(t))
+		}
+	}
+	slices.Sort(names)
+	r.Transport, r.Subscribed = transport, uint32(len(names))
+	r.Subscriptions = names[:min(len(names), maxSubscriptions)]
+}
+
+// storedSession returns the persistent MQTT session of a client. It returns nil if there is none, or
+// if the store does not answer in time: where a client is must not depend on the store.
+func (o *Ops) storedSession(ctx context.Context, c wire.ClientID) *admin.StoredSession {
+	serves := func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" }
+	if o.Stored == nil || !slices.ContainsFunc(o.Table.Nodes(), serves) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	h, err := o.Stored.Head(ctx, c)
+	if err != nil || !h.Persistent {
+		return nil
+	}
+	return &admin.StoredSession{
+		Subscriptions: uint32(h.Subscribed), Queued: h.Tail - h.Mark, Bytes: uint64(h.Bytes), Dropped: uint64(h.Dropped),
+	}
+}
