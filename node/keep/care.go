@@ -33,6 +33,8 @@ type Status struct {
 	Votes bool `cbor:"11,keyasint,omitempty"`
 	// The node has a copy on its disk that is not open yet.
 	Opening bool `cbor:"12,keyasint,omitempty"`
+	// The copy has sessions or retained messages, which are no changes.
+	Sessions bool `cbor:"13,keyasint,omitempty"`
 }
 
 // Status returns the present values of this node.
@@ -52,6 +54,7 @@ func (k *Keeper) Status() (st Status) {
 		st.Lag = lag(wire.Epoch(last), wire.Epoch(k.position.Load()))
 		st.Bytes, st.Fsync = c.group.Size(), c.Stats().Fsync.Quantile(.99)
 		ids, err := c.Voters()
+		st.Sessions = hasSessions(c.group)
 		st.Votes = err == nil && slices.Contains(ids, k.cfg.Self)
 	}
 	if st.Lag > 0 {

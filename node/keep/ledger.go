@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/history"
 	"imroute/node/internal/mqtt/ledger"
 )
 
@@ -31,4 +32,14 @@ func (k *Keeper) ReadLedger(ctx context.Context, proven bool, read func(*ledger.
 		}
 	})
 	return err
+}
+
+// hasSessions reports whether the ledger of a copy has anything.
+func hasSessions(g *history.Group) bool {
+	var st ledger.Stats
+	err := g.ReadLedger(context.Background(), func(l *ledger.Ledger, _ ledger.Rows) (err error) {
+		st, err = l.Stats()
+		return err
+	})
+	return err == nil && st.Sessions+int(st.Retained) > 0
 }

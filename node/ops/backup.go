@@ -224,8 +224,15 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 	if o.Table.GroupRules().Len() > 0 {
 		has = append(has, "rules for groups")
 	}
-	if h.Conversations > 0 && slices.ContainsFunc(o.Keeper.Nodes(ctx), func(c keep.Copy) bool { return c.Changes > 0 }) {
+	var copies []keep.Copy
+	if h.Conversations > 0 {
+		copies = o.Keeper.Nodes(ctx)
+	}
+	if slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Changes > 0 }) {
 		has = append(has, "stored conversations")
+	}
+	if slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Sessions }) {
+		has = append(has, "stored sessions or retained messages")
 	}
 	if len(has) == 0 {
 		return nil

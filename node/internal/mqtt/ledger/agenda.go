@@ -15,7 +15,7 @@ import (
 // owned has the sessions that are connected to one node.
 type owned struct {
 	all     map[*session]struct{}
-	pending map[*session]struct{} // those with a queue that is not empty
+	pending map[*session]struct{} // those whose queue has grown, until it is empty again
 }
 
 func (l *Ledger) attach(s *session) {

@@ -10,6 +10,7 @@ package ledger
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 
 	"imroute/mesh/wire"
@@ -33,6 +34,7 @@ type Ledger struct {
 	sending  map[wire.ClientID]int // how many of these each client has
 
 	waiters waiters
+	copy    uint64 // random, see News
 }
 
 // totals is the row that every batch writes.
@@ -54,6 +56,7 @@ var (
 // New returns the Ledger of a store without rows.
 func New() *Ledger {
 	return &Ledger{
+		copy:     rand.Uint64() | 1,
 		sessions: map[wire.ClientID]*session{}, tenants: map[string]*index{}, owners: map[Owner]*owned{},
 		streams: map[uint64]*stream{}, outbox: map[uint64]*Outgoing{}, sending: map[wire.ClientID]int{},
 	}
@@ -83,7 +86,7 @@ func Load(rows Rows) (*Ledger, error) {
 	}
 	for _, s := range l.sessions {
 		l.attach(s)
-		l.settled(s, s.Tail > s.Mark)
+		l.settled(s, false)
 	}
 	return l, nil
 }

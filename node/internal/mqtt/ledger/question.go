@@ -121,17 +121,21 @@ func (l *Ledger) Wanted(topics []Topic) ([]bool, error) {
 	})
 }
 
-// NewsQuestion asks which queues of a node's sessions have grown since a News.Now.
+// NewsQuestion asks which queues of a node's sessions have grown since an earlier News.
 type NewsQuestion struct {
 	Owner Owner  `cbor:"1,keyasint"`
-	Since uint64 `cbor:"2,keyasint,omitempty"`
+	Since uint64 `cbor:"2,keyasint,omitempty"` // its Now
+	Copy  uint64 `cbor:"3,keyasint,omitempty"`
 }
 
-// News answers a NewsQuestion. Any copy of the ledger can continue from Now.
+// News answers a NewsQuestion.
 type News struct {
 	Now      uint64   `cbor:"1,keyasint,omitempty"`
 	Sessions []uint64 `cbor:"2,keyasint,omitempty"` // their numbers
-	All      bool     `cbor:"3,keyasint,omitempty"` // there are too many to name them
+	// All says that each session must look for itself. Too many have grown, or another Copy of the
+	// ledger answers, which may be from a backup that lacks the session.
+	All  bool   `cbor:"3,keyasint,omitempty"`
+	Copy uint64 `cbor:"4,keyasint,omitempty"`
 }
 
 // maxNews bounds News.Sessions.
@@ -140,12 +144,12 @@ const maxNews = replyBytes / 9
 // News answers a question. The channel is closed when there is more.
 func (l *Ledger) News(q *NewsQuestion) (n News, more <-chan struct{}, err error) {
 	err = l.read(func() error {
-		n.Now, more = l.Last, l.waiters.of(q.Owner)
-		if l.owners[q.Owner] == nil {
+		n, more = News{Now: l.Last, Copy: l.copy, All: q.Copy != l.copy}, l.waiters.of(q.Owner)
+		if n.All || l.owners[q.Owner] == nil {
 			return nil
 		}
 		for s := range l.owners[q.Owner].pending {
-			if s.grown > q.Since || q.Since > l.Last { // the store may have been set back
+			if s.grown > q.Since {
 				n.Sessions = append(n.Sessions, s.number)
 			}
 		}

@@ -51,7 +51,7 @@ func (st *Store) listen() {
 			clock.Sleep(st.ctx, writerPause)
 			continue
 		}
-		q.Since = r.News.Now
+		q.Since, q.Copy = r.News.Now, r.News.Copy
 		for _, s := range st.named(&r.News) {
 			s.wake()
 		}

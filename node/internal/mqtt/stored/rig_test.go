@@ -1,0 +1,295 @@
+package stored
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/history"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/ledger/ledgertest"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/work"
+)
+
+func init() { clock.UseRuntime() }
+
+// fate is what the way to the writer does to an op.
+type fate int
+
+const (
+	arrives    fate = iota
+	twice           // the writer changes before the answer
+	lost            // it times out without an effect
+	unanswered      // it times out, but has taken effect
+)
+
+// world has a ledger in memory and two nodes, of which the first is the writer. Time is virtual.
+type world struct {
+	t     *testing.T
+	nodes [2]*Store
+	rows  ledgertest.Memory
+	group work.Group
+	line  work.Queue[request]
+
+	ledger  atomic.Pointer[ledger.Ledger]
+	founded atomic.Bool
+	dead    atomic.Bool // the second node
+	ops     atomic.Int64
+	epoch   atomic.Uint64
+
+	mu      sync.Mutex
+	fate    func(*ledger.Command) fate
+	wills   []*message.Message
+	publish error // of Config.Publish
+}
+
+type request struct {
+	op     history.Op
+	answer func(history.Answer, *wire.Error)
+}
+
+func inWorld(t *testing.T, test func(*world)) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		w := &world{t: t}
+		w.ledger.Store(ledger.New())
+		w.line = work.Queue[request]{Group: &w.group, Limit: 1 << 20, Batch: 1024, Do: w.write}
+		for i := range w.nodes {
+			v := view{w, wire.NodeID(i + 1)}
+			w.nodes[i] = New(ctx, Config{Self: v.self, Log: slog.New(slog.DiscardHandler), Keeper: v, Cluster: v, Publish: w.sendWill})
+		}
+		defer func() {
+			cancel()
+			w.nodes[0].Wait()
+			w.nodes[1].Wait()
+			w.group.Wait()
+		}()
+		test(w)
+	})
+}
+
+func (w *world) sendWill(_ context.Context, _ string, m *message.Message, _ []string) error {
+	time.Sleep(50 * time.Millisecond)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.wills = append(w.wills, m)
+	return w.publish
+}
+
+func (w *world) change(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+func (w *world) sentWills() (payloads []string) {
+	w.change(func() {
+		for _, m := range w.wills {
+			payloads = append(payloads, string(m.Payload))
+		}
+	})
+	return payloads
+}
+
+// write stores a batch, which takes 5 ms.
+func (w *world) write(batch []request) {
+	time.Sleep(5 * time.Millisecond)
+	var ops []history.Op
+	fates, places := make([]fate, len(batch)), make([]int, len(batch))
+	for i, r := range batch {
+		var c ledger.Command
+		_ = wire.UnmarshalLong(r.op.Payload, &c)
+		w.change(func() {
+			if w.fate != nil {
+				fates[i] = w.fate(&c)
+			}
+		})
+		for range map[fate]int{arrives: 1, twice: 2, unanswered: 1}[fates[i]] {
+			places[i], ops = len(ops), append(ops, r.op)
+		}
+	}
+	name := func(string, string) string { return "" }
+	d := history.NewDraft(ops, func(string, string, history.Address) string { return "" }, name)
+	d.Time = time.Now()
+	answers := make([]history.Answer, len(ops))
+	if err := d.ApplyLedger(w.ledger.Load(), &w.rows, answers, w.rows.Commit); err != nil {
+		w.t.Error(err)
+	}
+	for i, r := range batch {
+		if fates[i] >= lost {
+			r.answer(history.Answer{}, wire.Errorf(wire.Timeout, "no answer"))
+		} else {
+			r.answer(answers[places[i]], nil)
+		}
+	}
+}
+
+// view is the world as one node sees it.
+type view struct {
+	*world
+	self wire.NodeID
+}
+
+func (v view) Stores() bool                      { return v.founded.Load() }
+func (view) Writer() wire.NodeID                 { return 1 }
+func (view) ID() uint64                          { return 1 }
+func (view) Upgraded() bool                      { return true }
+func (view) Incarnation() wire.Incarnation       { return 1 }
+func (view) Refresh(context.Context) error       { return nil }
+func (view) Private(_ string, topic string) bool { return topic == "private" }
+
+func (v view) Alive(o ledger.Owner) bool { return o.Node == 1 || o.Node == 2 && !v.dead.Load() }
+
+func (view) IsMember(_ context.Context, _ wire.Topic, user string) (bool, error) {
+	return user == "member", nil
+}
+
+func (v view) Do(op history.Op, _ time.Duration, answer func(history.Answer, *wire.Error)) {
+	v.ops.Add(1)
+	v.founded.Store(true)
+	v.nodes[0].Start()
+	if v.line.Add(request{op, answer}) != nil {
+		answer(history.Answer{}, errEnding)
+	}
+}
+
+func (v view) ReadLedger(_ context.Context, _ bool, read func(*ledger.Ledger, ledger.Rows) error) error {
+	return read(v.ledger.Load(), &v.rows)
+}
+
+func (v view) Ask(ctx context.Context, _ wire.NodeID, question, reply any) error {
+	time.Sleep(time.Millisecond)
+	b, err := wire.Marshal(question)
+	if err == nil {
+		b, err = v.nodes[0].Handle(ctx, v.self, b)
+	}
+	if err != nil {
+		return err
+	}
+	time.Sleep(time.Millisecond)
+	return wire.UnmarshalLong(b, reply)
+}
+
+// client implements Receiver.
+type client struct {
+	*Session
+	Publisher
+	w *world
+
+	mu      sync.Mutex
+	got     []string
+	room    int // negative: any number
+	drained chan struct{}
+	acks    bool
+}
+
+// connect opens a session at a node.
+func (w *world) connect(node int, id string, o Options) *client {
+	w.t.Helper()
+	c := &client{w: w, room: -1, drained: make(chan struct{})}
+	var err error
+	if c.Session, err = w.nodes[node].Open(w.t.Context(), wire.ClientID{ID: id}, wire.Epoch(w.epoch.Add(1)), o, c); err != nil {
+		w.t.Fatal(err)
+	}
+	return c
+}
+
+// subscriber starts a session that stays, at the second node.
+func (w *world) subscriber(id string, filters ...string) *client {
+	w.t.Helper()
+	c := w.connect(1, id, Options{Expiry: Never})
+	for _, f := range filters {
+		if err := c.Subscribe(w.t.Context(), message.Subscription{Filter: f, QoS: 2}, true); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	c.Start()
+	return c
+}
+
+func (c *client) take(what string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.room == 0 {
+		return false
+	}
+	c.room--
+	c.got = append(c.got, what)
+	return true
+}
+
+func (c *client) Stored(m *message.Message, _ message.Match, id uint16, dup bool) bool {
+	taken := c.take(fmt.Sprint(id, map[bool]string{false: "=", true: " again="}[dup], string(m.Payload)))
+	c.mu.Lock()
+	acks := taken && c.acks
+	c.mu.Unlock()
+	if acks {
+		c.Acked(id)
+	}
+	return taken
+}
+
+func (c *client) Released(id uint16) bool { return c.take(fmt.Sprint(id, " released")) }
+func (c *client) Lost(*wire.Error)        { c.take("lost") }
+
+func (c *client) Drained() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.drained
+}
+
+func (c *client) set(room int, acks bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.drained)
+	c.room, c.acks, c.drained = room, acks, make(chan struct{})
+}
+
+// news returns what has come within some time that is shorter than every retry.
+func (c *client) news() (got []string) {
+	time.Sleep(100 * time.Millisecond)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	got, c.got = c.got, nil
+	return got
+}
+
+func text(topic string, qos uint8, payload any) *message.Message {
+	return &message.Message{Topic: topic, From: "pub", QoS: qos, Payload: fmt.Append(nil, payload)}
+}
+
+// publishAll publishes without waiting in between, and returns the results in the order in which they come.
+func (w *world) publishAll(p *Publisher, messages ...*message.Message) (results []string) {
+	all := make(chan string, len(messages))
+	for _, m := range messages {
+		w.nodes[1].Publish(p, Publication{Message: m}, func(r Published, why *wire.Error) {
+			switch {
+			case why != nil:
+				all <- why.Code.String()
+			case r.At == 0:
+				all <- "live"
+			default:
+				all <- "stored"
+			}
+		})
+	}
+	for range messages {
+		results = append(results, <-all)
+	}
+	return results
+}
+
+func (w *world) want(what string, got, want any) {
+	w.t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		w.t.Errorf("%s: %.500v, want %.500v", what, fmt.Sprint(got), want)
+	}
+}
