@@ -62,6 +62,13 @@ var elsewhere = map[string]string{
 
 	"muted users and writers of a [group](groups.md)":          "raftfsm TestGroupRuleLimits",
 	"settings of all groups, muted users and writers together": "raftfsm TestGroupRuleLimits",
+
+	"shapes of a tenant's filters; `a/+/c` and `x/+/y` have the same shape": "node/internal/mqtt/clustertest TestLimitsOfFilters",
+
+	"levels of a filter with wildcards":         "node/internal/mqtt/clustertest TestLimitsOfFilters",
+	"shared subscriptions with the same filter": "node/internal/mqtt/clustertest TestLimitsOfFilters",
+	"subscriptions of a connection":             "node/internal/mqtt/clustertest TestLimitOfSubscriptions",
+	"filters of a tenant at a node":             "node/internal/mqtt/clustertest TestFiltersCountAsGroups",
 }
 
 // page returns the second cell of each row of the page on limits, by the first.

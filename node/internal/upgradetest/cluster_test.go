@@ -29,6 +29,7 @@ const ready = "msg=ready"
 func found(t *testing.T, commit string) *cluster {
 	m := &machine{t: t, dir: t.TempDir()}
 	c := &cluster{t: t, old: imctl{m, release.Binary(t, commit)}, new: imctl{m, nodetest.Binary(t)}}
+	m.knowsMQTT = c.new.path
 	n1 := newMember(t, "n1", "--bootstrap")
 	n1.start(c.old).prints(ready)
 	c.nodes = []*member{n1}
@@ -103,6 +104,7 @@ func (c *cluster) works(level uint32) {
 		bob.prints("ann: hello")
 		stop(bob)
 	}
+	c.servesMQTT(level)
 }
 
 // upgrade raises the level, and then uses everything that a cluster is for.

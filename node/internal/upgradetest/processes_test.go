@@ -23,6 +23,8 @@ import (
 type machine struct {
 	t   *testing.T
 	dir string
+
+	knowsMQTT string // the path of the program that gets --mqtt
 }
 
 // imctl is a path of the program on a machine.
@@ -148,24 +150,30 @@ func stop(all ...*process) {
 // member is a node with fixed addresses, which any release can start.
 type member struct {
 	*process
-	name, mesh, client, clientWS, admin string
+	name, mesh, client, clientWS, admin, mqtt string
+	listensForMQTT                            bool
 
 	flags []string // of its first start; a supervisor repeats them at each one
 }
 
 func newMember(t *testing.T, name string, flags ...string) *member {
-	ports := freePorts(t, 4)
-	return &member{name: name, mesh: ports[0], client: ports[1], clientWS: ports[2], admin: ports[3], flags: flags}
+	ports := freePorts(t, 5)
+	return &member{name: name, mesh: ports[0], client: ports[1], clientWS: ports[2], admin: ports[3], mqtt: ports[4], flags: flags}
 }
 
 // start does not wait until the node is ready.
 func (m *member) start(c imctl) *process {
 	c.t.Helper()
+	flags := m.flags
+	m.listensForMQTT = c.path == c.knowsMQTT
+	if m.listensForMQTT {
+		flags = append([]string{"--mqtt", m.mqtt}, flags...)
+	}
 	m.process = c.background(append([]string{
 		"node", "start", "--name", m.name, "--data", m.name,
 		"--mesh", m.mesh, "--client", m.client, "--client-ws", m.clientWS, "--admin", m.admin,
 		"--lease", "8s", // not the default: format 1 took it from each start, and the migration has to keep it
-	}, m.flags...)...)
+	}, flags...)...)
 	return m.process
 }
 
