@@ -179,8 +179,14 @@ func (r *Registry[M]) Leave(t wire.Topic, m M) bool {
 		return false
 	}
 	left := e.abandonLocked()
-	sh.emptiedLocked(t, e)
+	var next raftfsm.OpKind
+	if t.Kind == wire.TopicShare { // its row attracts messages that others could take, so it does not linger
+		next = sh.nextLocked(t, e)
+	} else {
+		sh.emptiedLocked(t, e)
+	}
 	sh.mu.Unlock()
+	r.tell(t, next)
 	for _, j := range left {
 		j.answered(&wire.Error{Code: wire.Left, Text: "left before the cluster had agreed"})
 	}

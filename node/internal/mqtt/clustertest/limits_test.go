@@ -2,10 +2,10 @@ package clustertest
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
+	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
@@ -19,7 +19,7 @@ func granted(t *testing.T, d *mqtttest.Client, n int, filter func(i int) string)
 	for i := range n {
 		p.Subscriptions = append(p.Subscriptions, packet.Subscription{Filter: filter(i)})
 	}
-	for r := range slices.Values(d.TrySubscribe(p).Reasons) {
+	for _, r := range d.TrySubscribe(p).Reasons {
 		if r == packet.Success {
 			count++
 		} else if r != packet.QuotaExceeded {
@@ -70,4 +70,10 @@ func TestLimitOfSubscriptions(t *testing.T) {
 	}
 	d.Publish("19/4999/a", "the last one", 0)
 	d.Take("19/4999/a", "the last one")
+	d.Drop()
+	until(t, "the end of the session", func() bool { // a node that closes would wait only 5 s for it
+		p, err := c.api.Presence(t.Context(), wire.ClientID{ID: "greedy"})
+		check(t, err)
+		return !p.Online
+	})
 }

@@ -3,6 +3,7 @@ package clustertest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -102,6 +103,11 @@ func (c *cluster) mixedShares(t *testing.T) {
 	away.Subscribe("$share/m/mixed", 1)
 	away.Subscribe("end/mixed-away", 1)
 	away.Disconnect()
+	until(t, "the end of the member's row", func() bool {
+		page, err := c.api.Filters(t.Context(), admin.GroupQuery{})
+		check(t, err)
+		return !slices.ContainsFunc(page.Filters, func(f admin.FilterRow) bool { return f.Filter == "$share/m/mixed" })
+	})
 	clean, boss := c.device(t, 2, "mixed-clean", "$share/m/mixed", "end/mixed-clean"), c.device(t, 0, "mixed-boss")
 	for i := range count {
 		boss.Publish("mixed", fmt.Sprint(i), 1)
@@ -110,7 +116,7 @@ func (c *cluster) mixedShares(t *testing.T) {
 		t.Errorf("the only connected member got %q", got)
 	}
 	clean.Disconnect()
-	boss.Publish("mixed", "for the one who is away", 1) // the table still has the other's row
+	boss.Publish("mixed", "for the one who is away", 1) // the table may still have the other's row
 	away = c.persistent(t, 0, "mixed-away")
 	away.Take("mixed", "for the one who is away")
 
