@@ -20,7 +20,7 @@ import (
 
 func NewCmd(a *kit.App) *cobra.Command {
 	c := kit.Group("bench", "Measure a cluster under the load of many clients",
-		newSendCmd(a), newGroupCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a))
+		newSendCmd(a), newGroupCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a), newMQTTCmd(a))
 	c.Long = `Bench is the load generator. It starts its own cluster on this machine, with temporary data, and
 drives it through the Go SDK. --addr names the client addresses of another cluster, one per node.
 The exit code is 1 if a login failed, or a message was lost, duplicated, reordered or damaged.

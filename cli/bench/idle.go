@@ -44,44 +44,55 @@ func (o *runOptions) idle(ctx context.Context, t Target, clients int) (Result, e
 	if err := checkFiles(clients); err != nil {
 		return r, err
 	}
-	pid := 0 // no process has this number, and then the memory is 0
-	if len(t.PIDs) > 0 {
-		pid = t.PIDs[0]
-	}
-	idle := &IdleResult{RSSBefore: rssOf(pid)}
 	f := newFleet(clients, "i")
 	defer f.close()
-	start := time.Now()
-	err := f.dial(ctx, &t, func(i int, cfg *client.Config) {
-		cfg.Addrs = t.Addrs[:1]
-		cfg.DialContext = sourceDialer(t.Addrs[0], i)
+	err := o.measureIdle(ctx, t, &r, func() error {
+		return f.dial(ctx, &t, func(i int, cfg *client.Config) {
+			cfg.Addrs = t.Addrs[:1]
+			cfg.DialContext = sourceDialer(t.Addrs[0], i)
+		})
 	})
-	if err != nil {
+	if r.Idle == nil {
 		return r, err
-	}
-	idle.ConnectMS = time.Since(start).Milliseconds()
-	if err = t.wait(ctx, "settling", o.warm); err != nil {
-		return r, err
-	}
-	used := startUsage(t.PIDs)
-	err = t.wait(ctx, "measuring", o.duration)
-	u := used()
-	idle.RSSAfter, idle.LoadRSS = rssOf(pid), rssOf(os.Getpid())
-	idle.PerConn = (idle.RSSAfter - idle.RSSBefore) / int64(clients)
-	if s := u.took.Seconds(); s > 0 {
-		idle.NodesCPUMS, idle.LoadCPUMS = int64(u.servers.Seconds()*1e3/s), int64(u.self.Seconds()*1e3/s)
 	}
 	for _, c := range f.clients {
 		if c.State().Kind == client.Connected {
 			r.Received++
 		}
 	}
-	r.DurationMS, r.Idle = u.took.Milliseconds(), idle
-	if idle.ConnectMS > 0 {
-		r.Rate = float64(clients) * 1e3 / float64(idle.ConnectMS)
-	}
 	r.quantiles(f.latency.sum())
 	r.Lost = max(int64(clients)-r.Received, f.moved.Load())
 	r.count(r.Lost, "idle session ended", "idle sessions ended", "")
 	return r, err
+}
+
+// measureIdle measures the r.Pairs connections that connect opens to the first node. It sets r.Idle
+// once the measured time has begun.
+func (o *runOptions) measureIdle(ctx context.Context, t Target, r *Result, connect func() error) error {
+	pid := 0 // no process has this number, and then the memory is 0
+	if len(t.PIDs) > 0 {
+		pid = t.PIDs[0]
+	}
+	idle := &IdleResult{RSSBefore: rssOf(pid)}
+	start := time.Now()
+	if err := connect(); err != nil {
+		return err
+	}
+	idle.ConnectMS = time.Since(start).Milliseconds()
+	if err := t.wait(ctx, "settling", o.warm); err != nil {
+		return err
+	}
+	used := startUsage(t.PIDs)
+	err := t.wait(ctx, "measuring", o.duration)
+	u := used()
+	idle.RSSAfter, idle.LoadRSS = rssOf(pid), rssOf(os.Getpid())
+	idle.PerConn = (idle.RSSAfter - idle.RSSBefore) / int64(r.Pairs)
+	if s := u.took.Seconds(); s > 0 {
+		idle.NodesCPUMS, idle.LoadCPUMS = int64(u.servers.Seconds()*1e3/s), int64(u.self.Seconds()*1e3/s)
+	}
+	r.DurationMS, r.Idle = u.took.Milliseconds(), idle
+	if idle.ConnectMS > 0 {
+		r.Rate = float64(r.Pairs) * 1e3 / float64(idle.ConnectMS)
+	}
+	return err
 }

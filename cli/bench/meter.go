@@ -33,6 +33,7 @@ type meter struct {
 	spread      bool
 	ack         bool // count results instead of arrivals
 	away        bool // nothing arrives
+	unordered   bool // messages may overtake each other
 	link        link
 	nap         func(time.Duration)
 	base        time.Time
@@ -257,6 +258,9 @@ func (m *meter) finish(ctx context.Context, r *Result) {
 		r.Duplicated += rc.duplicated.Load()
 		r.Disordered += rc.disordered.Load()
 		r.Damaged += rc.damaged.Load()
+	}
+	if m.unordered {
+		r.Disordered = 0
 	}
 	r.Lost = m.lost()
 	m.mu.Lock()

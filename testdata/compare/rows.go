@@ -58,12 +58,13 @@ func benchRow(args, peerName string, peer side) row {
 	return row{name: "`" + args + "`", peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
 }
 
-// natsRows compare with NATS, and then imroute with itself under another load.
+// natsRows compare with NATS, then imroute with itself under another load, then MQTT brokers.
 func natsRows(server string) (rows []row) {
 	for _, w := range works {
 		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }))
 	}
-	return append(rows, besideStoreRow(), membersRow(""), membersRow(" --keep"))
+	rows = append(rows, besideStoreRow(), membersRow(""), membersRow(" --keep"))
+	return append(rows, mqttRows(server)...)
 }
 
 // membersRow compares the deliveries per second of two sizes of a group. At 1 ×, ten times the

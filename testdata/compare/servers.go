@@ -23,6 +23,7 @@ const (
 	clientPort = 19400
 	socketPort = 19410
 	routePort  = 19420
+	mqttPort   = 19430
 )
 
 // The routes are encrypted, as imroute's always are. JetStream syncs each write, as imroute does.
@@ -39,10 +40,13 @@ cluster: {
 jetstream: {enabled: %[7]t, store_dir: "store%[1]d", sync_interval: always}
 `
 
-// servers is a cluster of NATS servers, with the connections to them.
+const mqttConfig = `mqtt: {listen: "127.0.0.1:%d", stream_replicas: 3}`
+
+// servers is a cluster of NATS servers with the connections to them, or one Mosquitto.
 type servers struct {
 	dir       string
 	transport string
+	mqtt      bool // NATS also listens for MQTT
 	processes []*exec.Cmd
 	conns     []*nats.Conn
 }
@@ -59,6 +63,9 @@ func (s *servers) start(binary string, jetStream bool) (err error) {
 		name := fmt.Sprint(i, ".conf")
 		next, last := routePort+(i+1)%serverCount, routePort+(i+2)%serverCount
 		config := fmt.Appendf(nil, serverConfig, i, clientPort+i, socketPort+i, routePort+i, next, last, jetStream)
+		if s.mqtt {
+			config = fmt.Appendf(config, mqttConfig, mqttPort+i)
+		}
 		if err := os.WriteFile(filepath.Join(s.dir, name), config, 0o600); err != nil {
 			return err
 		}
