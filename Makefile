@@ -52,10 +52,13 @@ lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shell
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
 PYTHON_TOOLS = /opt/imroute-python
+MQTT_STORIES = node/internal/mqtt/conformance/testdata
 lint-examples: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
 lint-examples: ## check the examples in Python and Java
 	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else echo "skipped: ruff is not installed"; fi
 	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null testdata/examples; else echo "skipped: mypy is not installed"; fi
+	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config testdata/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
+	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
 	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
 		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else echo "skipped: javac is not installed"; fi
 
@@ -65,7 +68,7 @@ $(JS_TOOLS): testdata/jslint/package-lock.json
 
 lint-js: $(JS_TOOLS) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then echo "skipped: ESLint and tsc, because npm is not installed"; else set -x; \
-		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web testdata/examples && \
+		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web testdata/examples $(MQTT_STORIES) && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json; fi
 
 sdk: ## join node/web/sdk into node/web/imroute.js
@@ -111,8 +114,10 @@ sim-large: export IMROUTE_SIM_NODES ?= 100
 sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
 	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
 
-DEBIAN_TOOLS = strace nftables iproute2 chromium fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base
-# Of Prometheus only the programs are taken, because the package also starts a service.
+DEBIAN_TOOLS = strace nftables iproute2 chromium fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base \
+	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
+MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
+# Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
 tools: tools-conda tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
@@ -123,6 +128,8 @@ tools: tools-conda tools-python ## install the programs that the long tests use,
 	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
 	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
 		dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x -C /usr/local --strip-components=2 ./usr/bin && rm -r $$dir; }
+	@command -v mosquitto >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q mosquitto && \
+		dpkg-deb --fsys-tarfile mosquitto_*.deb | tar -x -C /usr/local/bin --strip-components=3 ./usr/sbin/mosquitto && rm -r $$dir; }
 
 # These programs come from conda-forge, because Debian lacks them. Without them, the other tools are
 # still of use, so a failure is only reported.
