@@ -74,6 +74,7 @@ type Options struct {
 	Env        []string // extra variables for every node, as "name=value"
 	Binary     string   // imctl to run; default Binary(t)
 	BySecret   bool     // the nodes find each other by a secret; see LoadOptions.Programs
+	MQTT       bool     // the nodes listen for MQTT
 
 	prepare func(*Cluster, testing.TB) // starts what the nodes need beside them; may be nil
 }
@@ -133,6 +134,9 @@ func Start(t testing.TB, o Options) *Cluster {
 		n := &Node{
 			Name: "n" + strconv.Itoa(i+1), Index: i, c: c, binary: binary, data: filepath.Join(dir, "n"+strconv.Itoa(i+1)),
 			mesh: freeAddr(t, "udp"), ClientTCP: freeAddr(t, "tcp"), ClientWS: freeAddr(t, "tcp"), AdminAddr: freeAddr(t, "tcp"),
+		}
+		if o.MQTT {
+			n.MQTT = freeAddr(t, "tcp")
 		}
 		if n.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{n.AdminAddr}, DialTimeout: time.Second, Timeout: 5 * time.Second}); err != nil {
 			t.Fatal(err)

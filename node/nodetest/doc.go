@@ -23,6 +23,8 @@
 //     history at each node, and with what each device got. checkDeleted follows recalls and deleted
 //     users, checkRoom the quotas of tenants, checkWebhooks the events at a back end that fails, and
 //     checkOutage the faults of a real PostgreSQL.
+//   - MQTT clients (LoadOptions.MQTT): checkMQTT looks for lost sessions, messages and wills, for
+//     doubles, for disorder, and for retained messages that are out of date.
 //   - Journals: each node's own record of its leases and deliveries (hidden imctl flag --journal).
 //   - Checkers: pure functions over Evidence, which is a history with the journals. Each checker
 //     has a test with a bad history.

@@ -48,7 +48,7 @@ func servedLeader(ti Timings) time.Duration { return served(ti) + ti.failover() 
 // Faults returns all faults of the matrix.
 func Faults() []Fault {
 	all := slices.Concat(processFaults(), networkFaults(), memberFaults(), twoOfFive(), copyFaults(), programFaults(),
-		storedFaults(), postgresFaults(), webhookFaults(), diskFaults(), spaceFaults())
+		storedFaults(), postgresFaults(), mqttFaults(), webhookFaults(), diskFaults(), spaceFaults())
 	for i := range all {
 		if all[i].Orderly {
 			all[i].Options.Timings, all[i].Load.Timeout = CalmTimings(), 5*time.Second
@@ -256,6 +256,9 @@ func (w *Workload) Inject(t testing.TB, f Fault) (recovery time.Duration) {
 	recovery = w.AwaitServed(t, since, recoverWait)
 	if w.o.Writers > 0 {
 		recovery = max(recovery, w.c.awaitStored(t, wire.Stored, since))
+	}
+	if w.things != nil {
+		recovery = max(recovery, w.things.awaitServed(t, since))
 	}
 	if f.Heal != nil {
 		f.Heal(t, w.c)

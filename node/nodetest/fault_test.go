@@ -80,3 +80,7 @@ func TestPartition(t *testing.T) {
 func TestLoss(t *testing.T) {
 	underLoad(t, "10 % of packets lost", "packets overtake each other, up to 30 ms")
 }
+
+func TestKillUnderMQTT(t *testing.T) {
+	underLoad(t, "MQTT: kill -9 the writer")
+}

@@ -25,6 +25,7 @@ type Node struct {
 	ClientTCP string
 	ClientWS  string
 	AdminAddr string
+	MQTT      string // empty without Options.MQTT
 
 	c      *Cluster
 	binary string
@@ -105,6 +106,9 @@ func (n *Node) begin(t testing.TB, args ...string) {
 		"--heartbeat", ti.Heartbeat.String(), "--election", ti.Election.String(), "--lease", ti.Lease.String(), "--margin", ti.Margin.String(),
 		"--renew", ti.Renew.String(), "--quiet", ti.Quiet.String(), "--idle", ti.Idle.String(), "--journal", n.c.journal(n.identity()),
 		"--takeover-burst", "1000000", // the workload causes constant takeovers
+	}
+	if n.MQTT != "" {
+		all = append(all, "--mqtt", n.MQTT)
 	}
 	all = slices.Concat(all, args, n.c.args, n.args)
 	log, err := os.OpenFile(n.logFile(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)

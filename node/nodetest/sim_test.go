@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -143,17 +144,22 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			if seed%2 == 1 { // a node without a back end takes other paths
 				s.addBackEnd()
 			}
+			withMQTT := seed%3 != 0 // and so does one without MQTT
+			if withMQTT {
+				s.addMQTT()
+			}
 			s.begin()
-			w := s.c.Load(t, LoadOptions{Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true})
+			w := s.c.Load(t, LoadOptions{Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true, MQTT: withMQTT})
 			rooms := usePrivateRooms(w)
 			s.torment(length)
 			s.note("faults are over")
 			s.awaitWhole()
 			w.AwaitServed(t, now(), startWait)
 			s.agree()
+			broken, _ := w.things.judge(t)
 			lost, _ = w.readBack(t)
 			w.stop()
-			lost = append(lost, rooms.judge(t)...)
+			lost = slices.Concat(lost, broken, rooms.judge(t))
 			var err error
 			if e, err = s.evidence(); err != nil {
 				t.Error(err)

@@ -32,6 +32,7 @@ type LoadOptions struct {
 	Programs  int           // programs that hold ids; needs Options.BySecret; default none
 	Writers   int           // clients that send stored messages; default none
 	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
+	MQTT      bool          // MQTT clients work too; needs Options.MQTT
 }
 
 // Workload runs the clients of a Cluster. Only the test's own goroutine may call its methods.
@@ -48,6 +49,7 @@ type Workload struct {
 	conversations conversations
 	deletions     deletions
 	quotas        quotas
+	things        *things // nil without LoadOptions.MQTT
 }
 
 // dialWait limits one login. The client retries after a failure.
@@ -96,6 +98,9 @@ func (c *Cluster) Load(t testing.TB, o LoadOptions) *Workload {
 	}
 	w.runPrograms(t, o.Programs)
 	w.talk(t, o.Writers)
+	if o.MQTT {
+		w.useMQTT(t)
+	}
 	w.AwaitServed(t, c.history.now(), startWait)
 	return w
 }
@@ -146,6 +151,7 @@ func (w *Workload) Finish(t testing.TB) Outcome {
 // Judge does the same as Finish but does not report the violations to t.
 func (w *Workload) Judge(t testing.TB) Outcome {
 	t.Helper()
+	broken, published := w.things.judge(t)
 	lost, stored := w.readBack(t)
 	w.stop()
 	e, err := w.c.evidence()
@@ -168,8 +174,8 @@ func (w *Workload) Judge(t testing.TB) Outcome {
 		}
 	}
 	o.Errands = errands(&e)
-	o.Violations = slices.Concat(Check(&e), w.programs.wrong, lost)
-	o.Operations += w.programs.holds + stored
+	o.Violations = slices.Concat(Check(&e), w.programs.wrong, lost, broken)
+	o.Operations += w.programs.holds + stored + published
 	if len(o.Violations) > 0 {
 		w.c.keep(t, &e)
 	}
