@@ -147,9 +147,9 @@ func newHistoryForgetCmd(a *kit.App, tenant *string) *cobra.Command {
 	return &cobra.Command{
 		Use: "forget USER", SuggestFor: []string{"delete", "erase"}, Short: "Delete what is stored of a user",
 		Long: `Forget deletes all messages of the user's direct conversations, for both sides. It recalls what the
-user said in groups, and ends the user's lasting memberships and blocks. The user's name goes from
-lists, read marks and recalled messages. Devices that use sync are told, also if they come back much
-later. If the command runs out of time, repeat it: it goes on where it stopped.`,
+user said in groups, and ends the user's lasting memberships, blocks and stored MQTT sessions. The
+user's name goes from lists, read marks and recalled messages. Devices that use sync are told, also
+if they come back much later. If the command runs out of time, repeat it: it goes on where it stopped.`,
 		Args: kit.Args(1, "USER"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.Confirm(cmd.Context(), "delete all stored messages of "+args[0]+"?"); err != nil {

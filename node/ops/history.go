@@ -162,8 +162,8 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 }
 
 // ForgetUser recalls the user's messages in groups, deletes the user's direct conversations, and
-// ends the lasting memberships and the user's blocks. It takes the user's name from lists and marks.
-// A repeated call finds what is left.
+// ends the lasting memberships, the user's blocks and stored sessions. It takes the user's name from
+// lists and marks. A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
 	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Written: true})
@@ -172,6 +172,11 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 	}
 	if err := o.forgetBlocks(ctx, user); err != nil {
 		return out, unfinished(err)
+	}
+	if o.Stored != nil {
+		if err := o.Stored.Discard(ctx, user); err != nil {
+			return out, unfinished(err)
+		}
 	}
 	written := r.Members
 	for _, group := range written {

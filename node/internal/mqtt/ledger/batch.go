@@ -48,7 +48,8 @@ type batch struct {
 	doubtful [][]byte             // see Sweep.Retained
 	scanned  int                  // retained messages
 	sweeps   bool
-	wills    bool // the outbox has grown
+	wills    bool    // the outbox has grown
+	robbed   []Owner // whose connections have lost their sessions
 }
 
 // Apply carries out commands. commit must write the rows, all or none. Readers wait until it has
@@ -133,6 +134,9 @@ func (b *batch) apply(op *Op, c *Command) Answer {
 	case c.Expire != nil:
 		b.expire(s)
 		return Answer{Code: wire.OK}
+	case c.Discard != nil:
+		b.discard(op.Client)
+		return Answer{Code: wire.OK}
 	case c.Sweep != nil:
 		b.sweep(c.Sweep)
 		return Answer{Code: wire.OK}
@@ -205,7 +209,7 @@ func (s *stream) idle(now int64) bool { return now-s.Time > StreamMemory.Millise
 
 // finish turns what the commands did into rows.
 func (b *batch) finish() error {
-	if err := cmp.Or(b.err, b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
+	if err := cmp.Or(b.err, b.sweepQueues(), b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
 		return err
 	}
 	for id := range b.used {
@@ -234,6 +238,10 @@ func (b *batch) announce() {
 		if !s.over {
 			b.settled(s, grown)
 		}
+	}
+	for _, o := range b.robbed {
+		b.discarded = b.Last
+		b.waiters.wake(o)
 	}
 	if b.wills {
 		b.waiters.wake(Owner{})

@@ -32,6 +32,7 @@ type Command struct {
 	Release     *uint16       `cbor:"8,keyasint,omitempty"` // the packet id of a PUBREL
 	Expire      *Expire       `cbor:"9,keyasint,omitempty"`
 	Sweep       *Sweep        `cbor:"10,keyasint,omitempty"`
+	Discard     *Discard      `cbor:"11,keyasint,omitempty"`
 }
 
 // Encode returns the Command of an Op.
@@ -112,6 +113,9 @@ type Ack struct {
 
 // Expire does what is due for an absent session: its will, its end, and its expired messages.
 type Expire struct{}
+
+// Discard ends the sessions of all devices of a user, without their wills.
+type Discard struct{}
 
 // Sweep is for chores that belong to no session. It also frees a part of the queues of ended ones.
 type Sweep struct {

@@ -27,6 +27,7 @@ func everyField() Command {
 		Ack:         &ack,
 		Release:     new(uint16(15)),
 		Expire:      &Expire{},
+		Discard:     &Discard{},
 		Sweep:       &Sweep{Sent: []uint64{16}, Retained: [][]byte{[]byte("key")}, Streams: []uint64{17}},
 	}
 }

@@ -33,8 +33,9 @@ type Ledger struct {
 	outbox   map[uint64]*Outgoing  // by the At of the message
 	sending  map[wire.ClientID]int // how many of these each client has
 
-	waiters waiters
-	copy    uint64 // random, see News
+	waiters   waiters
+	copy      uint64 // random, see News
+	discarded uint64 // the last batch that has ended a connected session
 }
 
 // totals is the row that every batch writes.

@@ -96,7 +96,7 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 	for _, group := range shares {
 		r := recipient{share: group, member: group.choose(size)}
 		r.session = r.member.session
-		r.how.Add(r.member.options(), m, "")
+		r.how.Add(r.member.options(), m, r.session.ID)
 		to = append(to, r)
 	}
 	return to
@@ -142,6 +142,9 @@ func (g *share) choose(size int) (best *subscription) {
 	return best
 }
 
+// turn sends a member of a share to the end of the line.
+func (b *batch) turn(member *subscription) { member.Turn, b.turned[member] = b.next(), struct{}{} }
+
 // held is a message whose references change in this batch.
 type held struct {
 	tenant  string
@@ -164,10 +167,12 @@ func (b *batch) hold(tenant string, at uint64, size, references int) {
 func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) {
 	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
 	for _, r := range to {
-		b.enqueue(r.session, entry{At: at, Size: len(encoded), QoS: r.how.QoS, Retain: r.how.Retain, IDs: r.how.IDs, Expires: m.Expires})
+		e := entry{At: at, Size: len(encoded), QoS: r.how.QoS, Retain: r.how.Retain, IDs: r.how.IDs, Expires: m.Expires}
 		if r.share != nil {
-			r.member.Turn, b.turned[r.member] = at, struct{}{}
+			e.Share = r.share.row
+			b.turn(r.member)
 		}
+		b.enqueue(r.session, e)
 	}
 	if m.Retain && !strings.HasPrefix(m.Topic, inboxPrefix) {
 		b.retain(tenant, at, m, len(encoded))

@@ -132,8 +132,8 @@ type NewsQuestion struct {
 type News struct {
 	Now      uint64   `cbor:"1,keyasint,omitempty"`
 	Sessions []uint64 `cbor:"2,keyasint,omitempty"` // their numbers
-	// All says that each session must look for itself. Too many have grown, or another Copy of the
-	// ledger answers, which may be from a backup that lacks the session.
+	// All says that each session must look for itself. Too many have grown, or one was discarded,
+	// or another Copy of the ledger answers, which may be from a backup that lacks the session.
 	All  bool   `cbor:"3,keyasint,omitempty"`
 	Copy uint64 `cbor:"4,keyasint,omitempty"`
 }
@@ -144,7 +144,7 @@ const maxNews = replyBytes / 9
 // News answers a question. The channel is closed when there is more.
 func (l *Ledger) News(q *NewsQuestion) (n News, more <-chan struct{}, err error) {
 	err = l.read(func() error {
-		n, more = News{Now: l.Last, Copy: l.copy, All: q.Copy != l.copy}, l.waiters.of(q.Owner)
+		n, more = News{Now: l.Last, Copy: l.copy, All: q.Copy != l.copy || q.Since < l.discarded}, l.waiters.of(q.Owner)
 		if n.All || l.owners[q.Owner] == nil {
 			return nil
 		}

@@ -16,6 +16,7 @@ type entry struct {
 	Expires int64    `cbor:"6,keyasint,omitempty"`
 	Kept    bool     `cbor:"7,keyasint,omitempty"` // the message is in a conversation
 	Topic   string   `cbor:"8,keyasint,omitempty"` // of a direct message
+	Share   string   `cbor:"9,keyasint,omitempty"` // the row of the share for which the session has it
 }
 
 func (e *entry) cost() int64 { return int64(RowBytes + e.Size) }
@@ -159,53 +160,23 @@ func (b *batch) dropExpired(s *session) {
 	s.advance(s.Mark + uint64(n))
 }
 
-// endedQueue is what is left of the queue of a session that has ended. Freeing all of it at once
-// could hold up the store for seconds.
-type endedQueue struct {
-	Tenant string `cbor:"1,keyasint,omitempty"`
-	Freed  uint64 `cbor:"2,keyasint,omitempty"`
-	Tail   uint64 `cbor:"3,keyasint"`
-
-	number uint64
-}
-
-// sweptAtOnce bounds the places of ended queues that a batch frees.
-const sweptAtOnce = 4096
-
-// passed is a span that nobody needs any more.
-type passed struct {
-	span
-	tenant  string
-	session *session // nil: it has ended
-}
-
 // finishQueues frees the places that marks have passed, and writes the new ones.
 func (b *batch) finishQueues() error {
-	free := b.sweptQueues() // first: the rows must have all their places
+	var moved []*session
+	var passed []span
 	for _, s := range b.touched {
 		b.writeFresh(s)
 		switch {
-		case s.over && s.freed < s.Tail:
-			q := endedQueue{s.Tenant, s.freed, s.Tail, s.number}
-			i, _ := slices.BinarySearchFunc(b.ended, q, func(x, y endedQueue) int { return cmp.Compare(x.number, y.number) })
-			b.ended = slices.Insert(b.ended, i, q)
-			b.set(key(rowEnded, q.number), &q)
+		case s.over:
+			b.keepEnded(s)
 		case s.freed < s.Mark:
-			free = append(free, passed{span{s.number, s.freed, s.Mark}, s.Tenant, s})
+			moved, passed = append(moved, s), append(passed, span{s.number, s.freed, s.Mark})
 		}
 	}
-	if len(free) == 0 {
-		return nil
-	}
-	ranges := make([]Range, len(free))
-	for i, p := range free {
-		ranges[i] = p.rows()
-	}
-	chunks, err := b.rows.Scan(ranges)
-	for i := 0; i < len(free) && err == nil; i++ {
-		err = b.free(free[i], chunks[i])
-	}
-	return err
+	return b.free(passed, func(i int, _ uint64, e *entry) {
+		moved[i].Bytes -= e.cost()
+		b.letGo(moved[i].Tenant, e)
+	})
 }
 
 func (b *batch) writeFresh(s *session) {
@@ -216,40 +187,39 @@ func (b *batch) writeFresh(s *session) {
 	}
 }
 
-// sweptQueues takes a part of the ended queues, if the batch has a Sweep.
-func (b *batch) sweptQueues() (free []passed) {
-	for left := uint64(sweptAtOnce); b.sweeps && left > 0 && len(b.ended) > 0; {
-		q := &b.ended[0]
-		n := min(left, q.Tail-q.Freed)
-		free = append(free, passed{span: span{q.number, q.Freed, q.Freed + n}, tenant: q.Tenant})
-		left, q.Freed = left-n, q.Freed+n
-		if q.Freed < q.Tail {
-			b.set(key(rowEnded, q.number), q)
-			break
-		}
-		b.delete(key(rowEnded, q.number))
-		b.ended = b.ended[1:]
+// letGo takes back the reference of an entry.
+func (b *batch) letGo(tenant string, e *entry) {
+	if !e.Kept {
+		b.hold(tenant, e.At, e.Size, -1)
 	}
-	return free
 }
 
-func (b *batch) free(p passed, chunks []Row) error {
-	entries, err := p.entries(chunks)
-	if err != nil || uint64(len(entries)) != p.upto-p.after {
-		return cmp.Or(err, ErrDamaged)
+// free deletes the chunks that end within spans. It calls each for every entry, with the index of its
+// span and its place.
+func (b *batch) free(spans []span, each func(int, uint64, *entry)) error {
+	if len(spans) == 0 {
+		return nil
 	}
-	for i := range entries {
-		e := &entries[i]
-		if p.session != nil {
-			p.session.Bytes -= e.cost()
-		}
-		if !e.Kept {
-			b.hold(p.tenant, e.At, e.Size, -1)
-		}
+	ranges := make([]Range, len(spans))
+	for i, p := range spans {
+		ranges[i] = p.rows()
 	}
-	for _, row := range chunks {
-		if lastPlace(row) <= p.upto {
-			b.delete(row.Key)
+	chunks, err := b.rows.Scan(ranges)
+	if err != nil {
+		return err
+	}
+	for i, p := range spans {
+		entries, err := p.entries(chunks[i])
+		if err != nil || uint64(len(entries)) != p.upto-p.after {
+			return cmp.Or(err, ErrDamaged)
+		}
+		for n := range entries {
+			each(i, p.after+1+uint64(n), &entries[n])
+		}
+		for _, row := range chunks[i] {
+			if lastPlace(row) <= p.upto {
+				b.delete(row.Key)
+			}
 		}
 	}
 	return nil

@@ -221,6 +221,23 @@ func TestShares(t *testing.T) {
 	r.want("c", r.queue("c"), "absent")
 }
 
+func TestShareGetsWhatAnEndedMemberHasLeft(t *testing.T) {
+	r := newRig(t)
+	r.join("a", "$share/g/t", "own")
+	once := func(payload string) message.Message {
+		m := text("t", payload)
+		m.QoS = 2
+		return m
+	}
+	r.publish(text("t", "acked"), text("t", "seen"), text("t", "acked early"), once("seen once"), once("unseen"), text("own", "own"))
+	r.join("b", "$share/g/t")
+	r.do("a", Command{Close: &Close{Sent: 4, Ack: Ack{Done: []uint64{1, 3}}}})
+	r.pass(0)
+	r.want("b", r.queue("b"), "seen unseen")
+	r.discard("b")
+	r.wantEmpty()
+}
+
 func TestMessagesOfConversations(t *testing.T) {
 	r := newRig(t)
 	r.join("bob/phone", "$u/bob/phone", "team/+", "$share/g/#")

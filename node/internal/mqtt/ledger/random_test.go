@@ -98,7 +98,7 @@ func (r *rig) anyOp(random *rand.Rand) Op {
 		Expires: pick(random, 0, r.now.UnixMilli()+random.Int64N(30_000)), Payload: []byte(pick(random, "", "text")),
 	}
 	s := sub(pick(random, "", "", "$share/g/", "$share/h/")+pick(random, someFilters...), uint8(random.IntN(3)))
-	s.NoLocal, s.ID = random.IntN(2) == 0, random.Uint32N(3)
+	s.NoLocal, s.ID = s.Share == "" && random.IntN(2) == 0, random.Uint32N(3)
 	expiry, mark := pick[uint32](random, 0, 5, Never, Never), r.head(id).Mark
 	ack := Ack{Done: []uint64{mark + 1, mark + random.Uint64N(5)}, Received: []uint64{mark + random.Uint64N(5)}}
 	var c Command
@@ -117,7 +117,7 @@ func (r *rig) anyOp(random *rand.Rand) Op {
 	case 8:
 		c.Release = new(uint16(random.IntN(3)))
 	case 9:
-		c.Expire = &Expire{}
+		c = pick(random, Command{Expire: &Expire{}}, Command{Expire: &Expire{}}, Command{Discard: &Discard{}})
 	case 10:
 		c.Sweep = &Sweep{}
 	default:

@@ -217,6 +217,23 @@ func (b *batch) expire(s *session) {
 	}
 }
 
+// discard looks at all sessions, because it is rare.
+func (b *batch) discard(user wire.ClientID) {
+	for client, s := range b.sessions {
+		if client.Tenant != user.Tenant || client.User() != user.ID {
+			continue
+		}
+		b.setWill(s, nil)
+		if s.connected() {
+			b.robbed = append(b.robbed, s.Owner)
+			b.close(s, &Close{Unseen: true})
+		}
+		if !s.over {
+			b.end(s)
+		}
+	}
+}
+
 // end deletes an absent session. finish passes its queue on to later sweeps.
 func (b *batch) end(s *session) {
 	b.touch(s)

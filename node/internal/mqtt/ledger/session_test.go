@@ -122,6 +122,25 @@ func TestSessionWithOnlyAWill(t *testing.T) {
 	r.wantEmpty()
 }
 
+func TestDiscard(t *testing.T) {
+	r := newRig(t)
+	for _, id := range []string{"bob", "bob/phone", "bobby"} {
+		r.join(id, "t")
+	}
+	r.open("bob/phone", Open{Expiry: Never, Will: willOf("dead", 0)})
+	r.leave("bob")
+	r.publish(text("t", "1"))
+	before, _, _ := r.l.News(&NewsQuestion{Owner: node1})
+	r.do("bob", Command{Discard: &Discard{}})
+	news, _, _ := r.l.News(&NewsQuestion{Owner: node1, Since: before.Now, Copy: before.Copy})
+	r.want("the connection must look", news.All, true)
+	r.want("sessions", must(r.l.Stats()).Sessions, 1)
+	r.want("wills", r.wills(), "")
+	r.want("another user", r.queue("bobby"), "1")
+	r.discard("bobby")
+	r.wantEmpty()
+}
+
 func TestRetained(t *testing.T) {
 	r := newRig(t)
 	long := strings.Repeat("l", 600)

@@ -10,7 +10,7 @@ import (
 // subscription is the row of a Subscription.
 type subscription struct {
 	Subscription `cbor:"1,keyasint"`
-	// Turn is the At of the last message that the session got as a member of the share.
+	// Turn is a number that was drawn when the session last got a message as a member of the share.
 	Turn uint64 `cbor:"2,keyasint,omitempty"`
 
 	session *session
@@ -43,6 +43,7 @@ func (s *subscription) indexed() string {
 type index struct {
 	filters filter.Set[*audience]
 	shapes  map[filter.Shape]int // filters with wildcards
+	shares  map[string]*share    // by row
 }
 
 // audience has the subscriptions with one filter.
@@ -79,7 +80,8 @@ func (l *Ledger) addSubscription(sub *subscription) {
 		a.shares = map[string]*share{}
 	}
 	if a.shares[sub.Share] == nil {
-		a.shares[sub.Share] = &share{filter.Row(s.Tenant, sub.name()).Name, map[*subscription]struct{}{}}
+		group := &share{filter.Row(s.Tenant, sub.name()).Name, map[*subscription]struct{}{}}
+		a.shares[sub.Share], l.tenants[s.Tenant].shares[group.row] = group, group
 	}
 	a.shares[sub.Share].members[sub] = struct{}{}
 }
@@ -88,7 +90,7 @@ func (l *Ledger) addSubscription(sub *subscription) {
 func (l *Ledger) audienceOf(tenant, name string) *audience {
 	x := l.tenants[tenant]
 	if x == nil {
-		x = &index{shapes: map[filter.Shape]int{}}
+		x = &index{shapes: map[filter.Shape]int{}, shares: map[string]*share{}}
 		l.tenants[tenant] = x
 	}
 	a, found := x.filters.Get(name)
@@ -118,6 +120,7 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 		delete(group.members, sub)
 		if len(group.members) == 0 {
 			delete(a.shares, sub.Share)
+			delete(x.shares, group.row)
 		}
 	}
 	if len(a.plain)+len(a.shares) > 0 {
@@ -143,7 +146,7 @@ func (x *index) hasRoomFor(name string) bool {
 func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 	sub := &subscription{Subscription: c.Subscription, session: s}
 	old := s.subscriptions[sub.name()]
-	if sub.Filter == "" || sub.QoS > 2 {
+	if sub.Filter == "" || sub.QoS > 2 || sub.Share != "" && sub.NoLocal {
 		return wire.BadRequest
 	}
 	if !b.tenants[s.Tenant].hasRoomFor(sub.Filter) {

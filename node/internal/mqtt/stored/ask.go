@@ -31,7 +31,7 @@ type reply struct {
 
 // proven reports whether the answer must come from the real writer. A deposed one has only a part of
 // each queue, but nothing wrong.
-func (q *question) proven() bool { return q.News == nil && q.Fetch == nil && !q.Stats }
+func (q *question) proven() bool { return q.News == nil && q.Fetch == nil }
 
 const (
 	// asksAtOnce bounds the questions of connections. Thousands may come back at once.
@@ -152,6 +152,20 @@ func (st *Store) Head(ctx context.Context, client wire.ClientID) (ledger.Head, e
 		return ledger.Head{}, err
 	}
 	return r.Head, nil
+}
+
+// Discard deletes the stored sessions of all devices of a user, without their wills. Connections that
+// have a persistent one end.
+func (st *Store) Discard(ctx context.Context, user wire.ClientID) error {
+	if !st.used() {
+		return nil
+	}
+	r, err := st.ask(ctx, &question{Stats: true})
+	if err != nil || r.Stats.Sessions == 0 { // a command would bring the store to the format of the ledger
+		return err
+	}
+	_, err = st.do(ctx, user, &ledger.Command{Discard: &ledger.Discard{}})
+	return err
 }
 
 // Stats counts what the cluster has stored. It makes one attempt.
