@@ -113,13 +113,14 @@ func (l *line) take(ref uint64) *request {
 
 // run keeps a connection to the writer.
 func (l *line) run() {
+	started := clock.Now()
 	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 500*time.Millisecond) {
 		began := clock.Now()
 		err := l.connect()
 		if l.k.ctx.Err() != nil {
 			return
 		}
-		if clock.Now()-began > time.Second {
+		if clock.Now()-began > time.Second || clock.Now()-started < time.Second { // a new store elects at once
 			wait = 10 * time.Millisecond
 		}
 		l.k.cfg.Log.Debug("no line to the writer of stored conversations", "err", err)

@@ -273,12 +273,14 @@ func apart[T any](s *Store, fn func() (T, error)) (T, error) {
 func (s *Store) HasState() bool { return s.LastIndex() > 0 || s.Term() > 0 }
 
 // Bootstrap founds a cluster with these voters, or with this node as its only one. Each voter may
-// call it, with the same voters. It returns ErrHasState if there is any state.
+// call it, with the same voters. The last one that is named stands for election at once, because
+// somebody waits for the new cluster. It returns ErrHasState if there is any state.
 func (s *Store) Bootstrap(voters ...wire.NodeID) error {
 	if err := s.begin(); err != nil {
 		return err
 	}
 	defer s.end()
+	first := len(voters) > 0 && voters[len(voters)-1] == s.cfg.Local
 	if len(voters) == 0 {
 		voters = []wire.NodeID{s.cfg.Local}
 	}
@@ -291,7 +293,22 @@ func (s *Store) Bootstrap(voters ...wire.NodeID) error {
 	if errors.Is(err, raft.ErrCantBootstrap) {
 		return ErrHasState
 	}
+	if err == nil && first {
+		return s.standNow()
+	}
 	return err
+}
+
+// standNow makes a member that has never had a leader stand for election. Raft checks for a leader
+// at once when its time-out gets shorter.
+func (s *Store) standNow() error {
+	s.trailing.Lock() // setTrailing reloads the configuration, too
+	defer s.trailing.Unlock()
+	usual := s.raft.ReloadableConfig()
+	longer := usual
+	longer.HeartbeatTimeout++
+	longer.ElectionTimeout++
+	return errors.Join(s.raft.ReloadConfig(longer), s.raft.ReloadConfig(usual))
 }
 
 // Close ends Raft and closes the folder and the layer. It returns when every goroutine of the store
