@@ -18,6 +18,7 @@ import (
 const (
 	answerFound  = 1
 	answerRepeat = 2
+	vacantShift  = 2 // the others
 )
 
 // NoRoom is the Seq that the writer gives each Command while the store is full.
@@ -30,11 +31,14 @@ func CommandOf(op ledger.Op) Op {
 
 // OfCommand returns the ledger's answer to a Command.
 func (a Answer) OfCommand() ledger.Answer {
-	return ledger.Answer{Code: a.Code, At: uint64(a.At), Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0}
+	return ledger.Answer{
+		Code: a.Code, At: uint64(a.At),
+		Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0, Vacant: uint64(a.Seq >> vacantShift),
+	}
 }
 
 func answerOf(a ledger.Answer) Answer {
-	answer := Answer{Code: a.Code, At: At(a.At)}
+	answer := Answer{Code: a.Code, At: At(a.At), Seq: Seq(a.Vacant << vacantShift)}
 	if a.Found {
 		answer.Seq |= answerFound
 	}

@@ -103,6 +103,9 @@ type Publish struct {
 	// are any in Only, nobody else does.
 	Served []string `cbor:"3,keyasint,omitempty"`
 	Only   []string `cbor:"4,keyasint,omitempty"`
+	// Mixed has up to MaxMixed shares that others can serve if they have no member here. See
+	// Answer.Vacant.
+	Mixed []string `cbor:"5,keyasint,omitempty"`
 }
 
 // Ack names places of a queue.
@@ -135,7 +138,8 @@ type Answer struct {
 	Code   wire.Code
 	At     uint64
 	Found  bool
-	Repeat bool // the packet id of a Publish was in use
+	Repeat bool   // the packet id of a Publish was in use
+	Vacant uint64 // has a bit for each share in Publish.Mixed that has no member, the lowest for the first
 }
 
 // Limits.
@@ -150,6 +154,8 @@ const (
 	// MaxRetainedScan is how many retained messages may begin with the text before a filter's first
 	// wildcard, if a Subscribe asks for them.
 	MaxRetainedScan = 100_000
+	// MaxMixed is how many bits an answer has room for.
+	MaxMixed = 60
 	// RowBytes is what a message, a session or a subscription counts beside its content.
 	RowBytes = 100
 )

@@ -23,7 +23,7 @@ func everyField() Command {
 		Close:       &Close{Unseen: true, SendWill: true, Expiry: 12, Sent: 13, Ack: ack},
 		Subscribe:   &Subscribe{Subscription: s, Retained: true},
 		Unsubscribe: &s,
-		Publish:     &Publish{Message: []byte("message"), PacketID: 14, Served: []string{"served"}, Only: []string{"only"}},
+		Publish:     &Publish{Message: []byte("message"), PacketID: 14, Served: []string{"served"}, Only: []string{"only"}, Mixed: []string{"mixed"}},
 		Ack:         &ack,
 		Release:     new(uint16(15)),
 		Expire:      &Expire{},

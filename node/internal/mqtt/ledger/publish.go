@@ -34,7 +34,17 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		s.noteInbound(c.PacketID, at)
 		b.set(s.inboundKey(c.PacketID), at)
 	}
-	return Answer{Code: wire.OK, At: at, Found: len(to) > 0}
+	return Answer{Code: wire.OK, At: at, Found: len(to) > 0, Vacant: b.vacant(op, c)}
+}
+
+func (b *batch) vacant(op *Op, c *Publish) (bits uint64) {
+	x := b.tenants[op.Client.Tenant]
+	for i, row := range c.Mixed[:min(len(c.Mixed), MaxMixed)] {
+		if x == nil || x.shares[row] == nil {
+			bits |= 1 << i
+		}
+	}
+	return bits
 }
 
 // repeated answers an op that has taken effect before. Only a message with a packet id still knows
@@ -43,10 +53,14 @@ func (b *batch) repeated(op *Op, c *Command) Answer {
 	if c.Publish == nil {
 		return Answer{Code: wire.OK}
 	}
-	if s := b.sessions[op.Client]; s != nil && s.inbound[c.Publish.PacketID] != 0 {
-		return Answer{Code: wire.OK, At: s.inbound[c.Publish.PacketID], Found: true}
+	a := Answer{Code: wire.OK, Found: true, Vacant: b.vacant(op, c.Publish)}
+	if s := b.sessions[op.Client]; s != nil {
+		a.At = s.inbound[c.Publish.PacketID]
 	}
-	return Answer{Code: wire.OK, At: b.next(), Found: true}
+	if a.At == 0 {
+		a.At = b.next()
+	}
+	return a
 }
 
 // recipient is a session that gets a message with a QoS above 0.

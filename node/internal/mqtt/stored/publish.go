@@ -21,13 +21,30 @@ type Publication struct {
 	// Shares have the names of their rows in the routing table. Those in Served get nothing from the
 	// store. If there are any in Only, nobody else does, and nothing is retained.
 	Served, Only []string
+	// Mixed has up to MaxMixed shares that are left to the store although they have other members too.
+	Mixed []string
 }
+
+// MaxMixed limits Publication.Mixed.
+const MaxMixed = ledger.MaxMixed
 
 // Published is what the store has made of a message.
 type Published struct {
 	At      uint64 // 0: the message was not for the store
 	Matched bool   // some stored session has it
 	Repeat  bool   // it was stored before, with the same At
+	// Vacant has those of Publication.Mixed whose stored members have gone, so the caller must serve them.
+	Vacant []string
+}
+
+func published(a ledger.Answer, mixed []string) Published {
+	result := Published{At: a.At, Matched: a.Found, Repeat: a.Repeat}
+	for i, share := range mixed {
+		if a.At == 0 || a.Vacant>>i&1 != 0 {
+			result.Vacant = append(result.Vacant, share)
+		}
+	}
+	return result
 }
 
 // Publisher keeps the publishes of one connection in order. The zero value is ready.
@@ -66,7 +83,7 @@ func (st *Store) Publish(p *Publisher, q Publication, done func(Published, *wire
 	p.mu.Lock()
 	p.open = append(p.open, one)
 	p.mu.Unlock()
-	c := &ledger.Command{Publish: &ledger.Publish{Served: q.Served, Only: q.Only}}
+	c := &ledger.Command{Publish: &ledger.Publish{Served: q.Served, Only: q.Only, Mixed: q.Mixed}}
 	if q.Session != nil {
 		c.Epoch = q.Session.epoch
 	}
@@ -75,7 +92,7 @@ func (st *Store) Publish(p *Publisher, q Publication, done func(Published, *wire
 	}
 	st.add(&job{
 		client: wire.ClientID{Tenant: q.Tenant, ID: m.From}, command: c, message: m, publisher: p,
-		done: func(a ledger.Answer, why *wire.Error) { p.end(one, Published{a.At, a.Found, a.Repeat}, why) },
+		done: func(a ledger.Answer, why *wire.Error) { p.end(one, published(a, q.Mixed), why) },
 	})
 }
 

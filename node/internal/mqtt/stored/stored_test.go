@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
 	"imroute/testdata/seed"
@@ -36,6 +37,24 @@ func TestUnwantedIsNeverRemembered(t *testing.T) {
 		c := w.subscriber("a", "t")
 		w.want("after", w.publishAll(&Publisher{}, text("t", 1, 2)), "[stored]")
 		w.want("got", c.news(), "[1=2]")
+	})
+}
+
+func TestSharesWithoutAStoredMemberAreNamed(t *testing.T) {
+	inWorld(t, func(w *world) {
+		row := func(share string) string { return filter.Row("", "$share/"+share+"/t").Name }
+		vacant := func() []string {
+			result := make(chan Published, 1)
+			q := Publication{Message: text("t", 1, 1), Mixed: []string{row("a"), row("b")}}
+			w.nodes[1].Publish(&Publisher{}, q, func(r Published, _ *wire.Error) { result <- r })
+			return (<-result).Vacant
+		}
+		c := w.subscriber("c")
+		w.want("without members", vacant(), []string{row("a"), row("b")})
+		w.want("subscribe", c.Subscribe(w.t.Context(), message.Subscription{Share: "a", Filter: "t", QoS: 1}, false), nil)
+		w.want("with a member", vacant(), []string{row("b")})
+		w.want("unsubscribe", c.Unsubscribe(w.t.Context(), "a", "t"), nil)
+		w.want("after it has left", vacant(), []string{row("a"), row("b")})
 	})
 }
 
