@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"unicode/utf8"
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
@@ -14,7 +15,10 @@ import (
 type passwordLogin struct {
 	Login
 	UserName string `json:"username"`
-	Password string `json:"password"`
+
+	// A password is in base64 if it is not UTF-8. JSON would make different ones the same.
+	Password    *string `json:"password,omitempty"`
+	PasswordB64 []byte  `json:"password_b64,omitempty"`
 }
 
 // Authenticate asks who has this user name and password, and what that client may do. clientID is
@@ -23,9 +27,11 @@ type passwordLogin struct {
 // The id is empty if the answer names none. Then the back end has not looked at the password, and
 // the caller must refuse the login.
 func (a *Asker) Authenticate(ctx context.Context, clientID, userName, password, node string) (id wire.ClientID, lists auth.Lists, err error) {
-	question := struct {
-		Login passwordLogin `json:"login"`
-	}{passwordLogin{Login{Client: clientID, Node: node}, userName, password}}
+	login := passwordLogin{Login: Login{Client: clientID, Node: node}, UserName: userName, Password: &password}
+	if !utf8.ValidString(password) {
+		login.Password, login.PasswordB64 = nil, []byte(password)
+	}
+	question := map[string]passwordLogin{"login": login}
 	texts := map[string]*string{"client": &id.ID, "tenant": &id.Tenant}
 	err = a.Ask(ctx, question, func(name string, value json.RawMessage) error {
 		to, isText := texts[name]

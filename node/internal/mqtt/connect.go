@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -73,14 +75,14 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 	asked := cmp.Or(hello.ClientID, newClientID())
 	if name, expires, ok := c.stream.Certificate(); ok {
 		id = auth.Identity{Client: wire.ClientID{ID: name}, Expires: expires, Grants: c.server.CertGrants}
-		if (wire.ClientID{ID: asked}).User() == name {
+		if isDeviceOf(name, asked) {
 			id.Client.ID = asked
 		}
 		return id, nil
 	}
 	switch password := string(hello.Password); {
 	case c.server.Dev:
-		return auth.Identity{Client: wire.ClientID{ID: asked}}, nil
+		return auth.Identity{Client: wire.ClientID{ID: fitID(asked)}}, nil
 	case isToken(password):
 		id, why = c.host.Verify(password)
 		if why == nil {
@@ -90,7 +92,7 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 	case password == "" && !hello.UserName.Set:
 		return id, wire.Errorf(wire.Forbidden, "this node needs a login: send a token as the password")
 	}
-	return c.node.Authenticate(ctx, asked, hello.UserName.Value, string(hello.Password))
+	return c.node.Authenticate(ctx, fitID(asked), hello.UserName.Value, string(hello.Password))
 }
 
 // newClientID returns an id for a client that has none.
@@ -98,7 +100,9 @@ func newClientID() string { return "auto-" + strings.ToLower(rand.Text()[:16]) }
 
 // isToken reports whether a password has the form of a JWT, whose first part is a JSON object.
 func isToken(password string) bool {
-	return strings.HasPrefix(password, "ey") && strings.Count(password, ".") == 2
+	first, _, _ := strings.Cut(password, ".")
+	header, err := base64.RawURLEncoding.DecodeString(first)
+	return strings.Count(password, ".") == 2 && err == nil && bytes.HasPrefix(header, []byte("{")) && json.Valid(header)
 }
 
 // deviceOf returns the id of a client that asks for one, with a token for subject.
@@ -106,11 +110,30 @@ func deviceOf(subject wire.ClientID, asked string) string {
 	switch {
 	case subject.User() != subject.ID: // the token names the device
 		return subject.ID
-	case (wire.ClientID{ID: asked}).User() == subject.ID:
+	case isDeviceOf(subject.ID, asked):
 		return asked
 	}
-	return subject.ID + "/" + asked
+	return subject.ID + "/" + escapeID(asked)
 }
+
+// isDeviceOf reports whether id is a valid id of the user or of one of its devices.
+func isDeviceOf(user, id string) bool {
+	client := wire.ClientID{ID: id}
+	return client.User() == user && client.Validate() == nil
+}
+
+// fitID returns the id for one that MQTT allows and imroute may not.
+func fitID(id string) string {
+	if (wire.ClientID{ID: id}).Validate() == nil {
+		return id
+	}
+	return escapeID(id)
+}
+
+// escapeID replaces the characters that have a meaning in ids.
+func escapeID(id string) string { return idEscapes.Replace(id) }
+
+var idEscapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 
 func (c *conn) Start(ctx context.Context) *wire.Error {
 	will, why := c.will()
