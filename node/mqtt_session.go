@@ -79,6 +79,11 @@ func (m mqttSession) PublishStored(to route.Sender, f *wire.Forward, liveShares 
 	m.c.PublishStored(m.s, to, f, liveShares)
 }
 
+func (m mqttSession) PublishToShare(to route.Sender, f *wire.Forward, share string) {
+	only := route.Publishing{SharesOnly: true, Expected: []string{share}, Serves: func(row string) bool { return row == share }}
+	m.c.n.publishAs(wire.ClientID{Tenant: m.s.Client().Tenant, ID: f.From}, to, f, only)
+}
+
 func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*wire.Error)) {
 	m.c.Subscribe(m.s, subscription, stored, answered)
 }

@@ -77,13 +77,18 @@ func (c clients) sign(s *gateway.Session, m *wire.Forward) {
 // publishFor sends a message in the name of a client that need not be connected. The shares in skip
 // do not get it. It does not block.
 func (n *Node) publishFor(from wire.ClientID, to route.Sender, m *wire.Forward, skip []string) {
+	serves := func(share string) bool { return !slices.Contains(skip, share) }
+	n.publishAs(from, to, m, route.Publishing{Serves: serves})
+}
+
+// publishAs is publishFor with any choice of recipients.
+func (n *Node) publishAs(from wire.ClientID, to route.Sender, m *wire.Forward, how route.Publishing) {
 	m.Tenant, m.From, m.Kind, m.Instance, m.Counter = from.Tenant, from.ID, kindOf(m.To), wire.NewID(), 1
 	if !n.lease.Holds(clock.Now()) { // the table may lack subscriptions
 		n.router.Refuse(orNobody(to), m, errNoLease)
 		return
 	}
-	serves := func(share string) bool { return !slices.Contains(skip, share) }
-	n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves})
+	n.router.Publish(orNobody(to), m, how)
 }
 
 // nobody is a sender that needs no outcome.

@@ -253,7 +253,9 @@ func (s *Session) dropLettersLocked(notes []note) []note {
 		return notes
 	}
 	for i := range s.spoken.letters {
-		notes = s.dropLetterLocked(&s.spoken.letters[i], wire.NotOwner, notes)
+		l := &s.spoken.letters[i]
+		notes = s.dropLetterLocked(l, wire.NotOwner, notes)
+		s.spoken.unwritten = append(s.spoken.unwritten, l.Letter)
 	}
 	s.spoken.letters = nil
 	return notes

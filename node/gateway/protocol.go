@@ -19,6 +19,8 @@ type spoken struct {
 	// Guarded by Session.mu.
 	letters []letter
 	held    bool // the first letter waits for Resume
+
+	unwritten []front.Letter // fixed once the session is fenced
 }
 
 // speak gives a new session the protocol of its front.
@@ -138,7 +140,7 @@ func (h host) Holder() any                                      { return h.Sessi
 func (h host) Verify(token string) (auth.Identity, *wire.Error) { return h.verify(token, "") }
 func (h host) Acked(id wire.MessageID)                          { h.onAck(id) }
 func (h host) Pace()                                            { h.pace() }
-func (h host) Send(f *wire.Frame) { h.g.cfg.Backend.Send(h.Session, f) }
+func (h host) Send(f *wire.Frame)                               { h.g.cfg.Backend.Send(h.Session, f) }
 
 func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
 

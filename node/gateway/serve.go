@@ -44,7 +44,7 @@ func (s *Session) end(why *wire.Error) {
 	<-s.fenced
 	s.blocking.end()
 	if s.spoken != nil {
-		s.spoken.End()
+		s.spoken.End(s.spoken.unwritten)
 	}
 	if s.phase != handshaking {
 		s.g.cfg.Backend.Closed(s)

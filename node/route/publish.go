@@ -14,6 +14,8 @@ import (
 type Publishing struct {
 	// Serves reports whether the share with this row gets the message. Nil: all do.
 	Serves func(share string) bool
+	// SharesOnly leaves out all other subscribers.
+	SharesOnly bool
 	// Stored leaves out the members of shares that get the message from the store.
 	Stored bool
 	// Expected are rows of shares that the outcome names as missed also if they no longer exist.

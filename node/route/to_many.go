@@ -188,6 +188,9 @@ func (r *Router) toNodes(g *groupMessage) {
 	m := &g.m
 	to, shares := r.targets(m)
 	shares = g.how.choose(shares)
+	if g.how.SharesOnly {
+		to = nil
+	}
 	g.open = len(to) + len(shares)
 	for _, share := range shares {
 		r.toShare(g, share)

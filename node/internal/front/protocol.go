@@ -35,8 +35,9 @@ type Protocol interface {
 	Await() error
 	Handle() *wire.Error
 
-	// End says that the session is fenced. The node still counts it as a member of its topics.
-	End()
+	// End says that the session is fenced, and returns the letters that were never written. The node
+	// still counts the session as a member of its topics.
+	End(unwritten []Letter)
 
 	// Release frees the memory for reading. It may be called several times.
 	Release()

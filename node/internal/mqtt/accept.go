@@ -38,7 +38,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 		return front.Parcel{}, wire.BadRequest
 	}
 	if f.Kind == wire.ToShare {
-		return c.acceptForShare(m, f.Share)
+		return c.acceptForShare(&delivery{c: c, m: m}, f.Share)
 	}
 	if d := c.matchDirect(m, f.Re, f.Fault); d != nil {
 		return d.parcel(f.Ack), wire.None
@@ -49,20 +49,6 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 		return front.Parcel{}, wire.NotReady
 	}
 	return front.Parcel{}, wire.Offline
-}
-
-// acceptForShare takes a message of a shared subscription. After a refusal the router tries another
-// member. The publisher does not wait for this client.
-func (c *conn) acceptForShare(m *message.Message, row string) (front.Parcel, wire.Code) {
-	c.mu.Lock()
-	sub := c.subs.share(row)
-	c.mu.Unlock()
-	if sub == nil {
-		return front.Parcel{}, wire.NotOwner
-	}
-	d := &delivery{c: c, m: m}
-	d.how.Add(&sub.Subscription, m, "")
-	return front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}, wire.None
 }
 
 // match returns the one copy of a message that stands for all matching subscriptions, or nil.

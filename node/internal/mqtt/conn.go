@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,6 +27,7 @@ type conn struct {
 	// Fixed once the client is welcome.
 	terms
 	hello   *packet.Connect // nil from then on
+	room    *wire.Room      // memory that the tenant's sessions share
 	session *stored.Session // nil: the store has nothing of this connection
 
 	// Owned by the read goroutine.
@@ -73,7 +75,7 @@ func (s *server) newConn(stream front.ByteStream, host front.Host) front.Protoco
 const minPacket = 1 << 10
 
 func (c *conn) Limit(maxPayload int, room *wire.Room) {
-	c.maxPayload = maxPayload
+	c.maxPayload, c.room = maxPayload, room
 	limit := max(maxPayload, minPacket)
 	if c.version == packet.V311 { // such a client cannot be told, so the topic does not count
 		limit += packet.MaxHeader + packet.MaxString + 4
@@ -155,7 +157,8 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 	return &wire.Error{Code: wire.Bye}
 }
 
-func (c *conn) End() {
+func (c *conn) End(unwritten []front.Letter) {
+	c.passOn(unwritten)
 	c.awaitStored() // a client may publish and leave at once, and its will comes last
 	c.stopScanner()
 	if c.session != nil {
@@ -169,6 +172,8 @@ func (c *conn) Notice(f *wire.Frame) bool {
 		c.onResult(f)
 	case wire.TypePresence:
 		return c.onPresence(f)
+	case wire.TypeLeave: // MQTT cannot end one subscription, and the client must not wait in vain
+		c.host.Close(f.Code, fmt.Sprintf("the subscription to %q has ended: %s", f.To, f.Text))
 	case wire.TypeGoaway: // MQTT cannot ask a client to go
 		c.host.Close(f.Code, "this node sends its clients elsewhere")
 	}

@@ -68,6 +68,9 @@ type Node interface {
 	LiveShares(topic string) []string
 	PublishStored(to route.Sender, m *wire.Forward, liveShares []string)
 
+	// PublishToShare sends a message of m.From to one share, given by its row. It does not wait.
+	PublishToShare(to route.Sender, m *wire.Forward, share string)
+
 	// Subscribe calls answered once, with nil when every later publish reaches the session.
 	Subscribe(subscription string, stored bool, answered func(*wire.Error))
 	Unsubscribe(subscription string)

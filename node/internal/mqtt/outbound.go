@@ -24,6 +24,7 @@ type outbound struct {
 	flights  map[uint16]flight // by packet id
 	aliases  map[string]uint16
 	window   int // most flights
+	owed     int // bytes of the flights' owed
 	lastID   uint16
 	maxAlias uint16
 
@@ -36,6 +37,7 @@ type outbound struct {
 type flight struct {
 	awaits packet.Type    // 0: the store is noting its PUBREC
 	sender wire.MessageID // not zero: a sender waits for the acknowledgement
+	owed   *delivery      // for another member of its share if the connection ends; may be nil
 }
 
 // delivery is a message for one client. It implements front.Letter.
@@ -43,10 +45,11 @@ type delivery struct {
 	c        *conn
 	m        *message.Message
 	how      message.Match
-	storedID uint16 // the packet id of a message from the store
-	dup      bool   // the client may have it from an earlier connection
-	awaited  bool   // a sender waits for the acknowledgement
-	void     bool   // a retained message that a later one has replaced; guarded by conn.mu
+	share    *subscription // set if another member may get the message instead
+	storedID uint16        // the packet id of a message from the store
+	dup      bool          // the client may have it from an earlier connection
+	awaited  bool          // a sender waits for the acknowledgement
+	void     bool          // a retained message that a later one has replaced; guarded by conn.mu
 }
 
 // publishOverhead bounds the bytes of a PUBLISH beside topic, payload and forwarded properties.
@@ -99,7 +102,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 	if !c.fits(len(buf) - len(dst) + len(m.Payload)) {
 		return dst, wire.TooLarge
 	}
-	out.sent(&p, d)
+	c.sentLocked(&p, d)
 	return append(buf, m.Payload...), wire.None
 }
 
@@ -129,8 +132,9 @@ func (o *outbound) alias(p *packet.Publish) {
 	}
 }
 
-// sent notes a packet that is about to be written.
-func (o *outbound) sent(p *packet.Publish, d *delivery) {
+// sentLocked notes a packet that is about to be written.
+func (c *conn) sentLocked(p *packet.Publish, d *delivery) {
+	o := &c.out
 	if p.TopicAlias != 0 && p.Topic != "" {
 		if o.aliases == nil {
 			o.aliases = map[string]uint16{}
@@ -140,7 +144,7 @@ func (o *outbound) sent(p *packet.Publish, d *delivery) {
 	if p.QoS == 0 {
 		return
 	}
-	f := flight{awaits: answers[p.QoS]}
+	f := flight{awaits: answers[p.QoS], owed: c.oweLocked(d)}
 	if d.awaited {
 		f.sender = wire.MessageID{Instance: d.m.Sender, Counter: d.m.Counter}
 	}
@@ -167,6 +171,7 @@ func (c *conn) endFlight(id uint16, by packet.Type) {
 		return
 	}
 	delete(c.out.flights, id)
+	c.settleLocked(f.owed)
 	stalled := c.out.stalled
 	c.out.stalled = false
 	c.mu.Unlock()

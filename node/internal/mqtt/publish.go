@@ -9,6 +9,7 @@ import (
 	"imroute/node/internal/mqtt/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/route"
 )
 
 // maxAliases limits the topic aliases of each direction.
@@ -100,12 +101,20 @@ func (c *conn) publish(r *receipt, m *message.Message, asked *request) (why *wir
 		f := &c.in.forward
 		c.in.props = appendProps(c.in.props[:0], m)
 		c.address(f, m, c.in.props, asked)
-		if r != nil {
-			c.node.Publish(r, f)
-		} else {
-			c.node.Publish(nil, f)
-		}
+		c.node.Publish(senderFor(r, m), f)
 		*f = wire.Forward{}
+	}
+	return nil
+}
+
+// senderFor returns who gets the outcome of a live message. One with QoS 0 has none, so its receipt
+// is done.
+func senderFor(r *receipt, m *message.Message) route.Sender {
+	if m.QoS > 0 {
+		return r
+	}
+	if r != nil {
+		r.answer(packet.Success, "")
 	}
 	return nil
 }

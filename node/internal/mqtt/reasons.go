@@ -41,6 +41,8 @@ var endings = map[wire.Code]struct{ connack, disconnect packet.Reason }{
 	wire.Superseded:    {packet.ServerUnavailable, packet.SessionTakenOver},
 	wire.AlreadyOnline: {packet.ClientIDNotValid, packet.SessionTakenOver},
 	wire.Kicked:        {packet.Banned, packet.AdministrativeAction},
+	wire.GroupClosed:   {packet.ServerUnavailable, packet.AdministrativeAction},
+	wire.Left:          {packet.ServerUnavailable, packet.NotAuthorized},
 	wire.IdleTimeout:   {packet.ServerUnavailable, packet.KeepAliveTimeout},
 	wire.Draining:      {packet.UseAnotherServer, packet.UseAnotherServer},
 	wire.LeaseLost:     {packet.ServerUnavailable, packet.UseAnotherServer},

@@ -1,0 +1,89 @@
+package mqtt
+
+import (
+	"maps"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt/stored"
+)
+
+// The publisher of a shared message has its answer once one member has queued it. If that member's
+// connection ends first, the message goes to another one. That is so for QoS 1 until the PUBACK, and
+// for QoS 2 until it is written: afterwards the standard forbids it.
+
+// maxOwed limits the bytes of written messages that a connection keeps for other members.
+const maxOwed = 2 << 20
+
+// acceptForShare takes a message of a shared subscription. After a refusal the router tries another
+// member. The publisher does not wait for this client.
+func (c *conn) acceptForShare(d *delivery, row string) (front.Parcel, wire.Code) {
+	c.mu.Lock()
+	sub := c.subs.share(row)
+	c.mu.Unlock()
+	if sub == nil {
+		return front.Parcel{}, wire.NotOwner
+	}
+	d.how.Add(&sub.Subscription, d.m, "")
+	if d.how.QoS > 0 {
+		d.share = sub
+	}
+	return front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}, wire.None
+}
+
+// oweLocked returns d if the connection keeps it until its PUBACK, and otherwise nil.
+func (c *conn) oweLocked(d *delivery) *delivery {
+	if d.share == nil || d.m.QoS == 2 || c.out.owed+d.size() > maxOwed || !c.room.Take(d.size()) {
+		return nil
+	}
+	c.out.owed += d.size()
+	return d
+}
+
+// settleLocked frees the result of oweLocked.
+func (c *conn) settleLocked(d *delivery) {
+	if d != nil {
+		c.out.owed -= d.size()
+		c.room.Give(d.size())
+	}
+}
+
+// passOn gives other members the shared messages that this client has not finished with.
+func (c *conn) passOn(unwritten []front.Letter) {
+	var left []*delivery
+	c.mu.Lock()
+	for _, id := range slices.Sorted(maps.Keys(c.out.flights)) {
+		if d := c.out.flights[id].owed; d != nil {
+			left = append(left, d)
+			c.settleLocked(d)
+		}
+	}
+	c.out.flights = nil
+	c.mu.Unlock()
+	for _, letter := range unwritten {
+		if d := letter.(*delivery); d.share != nil {
+			left = append(left, d)
+		}
+	}
+	for _, d := range left {
+		m := d.m
+		f := &wire.Forward{To: m.Topic, From: m.From, Ack: wire.AckMode(m.QoS), Props: Props(m), Payload: m.Payload}
+		c.node.PublishToShare((*passed)(d), f, rowOf(d.share.text()))
+	}
+}
+
+// passed is a delivery that was offered to the other members. It implements route.Sender.
+type passed delivery
+
+// Ended leaves the message to a persistent member if no other is connected.
+func (p *passed) Ended(_ uint64, o wire.Outcome) {
+	store := p.c.server.Store()
+	if len(o.Missed.IDs) == 0 || !store.Concerns(p.m) {
+		return
+	}
+	m := *p.m
+	m.At = 0
+	q := stored.Publication{Tenant: p.c.host.Client().Tenant, Message: &m, Only: o.Missed.IDs}
+	store.Publish(new(stored.Publisher), q, func(stored.Published, *wire.Error) {}) // nobody is left to tell
+}
