@@ -1,0 +1,145 @@
+package fronttest
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/client"
+	"imroute/node/datadir"
+	"imroute/node/internal/mqtt/mqtttest"
+	"imroute/node/internal/mqtt/packet"
+)
+
+// cluster is a few nodes in this process.
+type cluster struct {
+	nodes []*node.Node
+	admin *admin.Client
+}
+
+// start starts nodes in development mode, unless change says otherwise.
+func start(t testing.TB, count int, change func(*node.Config)) *cluster {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long: starts a cluster")
+	}
+	c := &cluster{}
+	for i := range count {
+		cfg := config(t, i)
+		if change != nil {
+			change(&cfg)
+		}
+		if i > 0 {
+			token := must(c.admin.CreateToken(patient(t), admin.JoinTokenRequest{}))(t)
+			cfg.Join, cfg.Token = []string{c.nodes[0].Addrs().Mesh}, token.Token
+		}
+		n := must(node.Start(patient(t), cfg, nil))(t)
+		t.Cleanup(func() {
+			if err := n.Close(context.Background()); err != nil {
+				t.Error(err)
+			}
+		})
+		c.nodes = append(c.nodes, n)
+		if i == 0 {
+			token, _ := os.ReadFile(filepath.Join(cfg.Data, string(datadir.AdminTok))) // development mode needs none
+			c.admin = must(admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Token: strings.TrimSpace(string(token))}))(t)
+		}
+	}
+	return c
+}
+
+func config(t testing.TB, i int) node.Config {
+	free := node.Bind{Bind: "127.0.0.1:0"}
+	return node.Config{
+		Name: fmt.Sprint("n", i+1), Data: t.TempDir(), Dev: true, Bootstrap: i == 0,
+		Mesh: free, ClientTCP: free, ClientWS: free, Admin: free, MQTT: free,
+	}
+}
+
+// must returns a function that fails a test if err is not nil, and otherwise returns value.
+func must[T any](value T, err error) func(testing.TB) T {
+	return func(t testing.TB) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return value
+	}
+}
+
+func patient(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*mqtttest.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// eventually waits until a condition holds.
+func eventually(t testing.TB, what string, holds func() bool) {
+	t.Helper()
+	for ctx := patient(t); !holds(); {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-ctx.Done():
+			t.Fatalf("waited in vain until %s", what)
+		}
+	}
+}
+
+// hello is a CONNECT of MQTT 5 for a clean session.
+func hello(id string) packet.Connect {
+	return packet.Connect{Version: packet.V5, ClientID: id, CleanStart: true}
+}
+
+// persistent is hello for a session that outlives the connection.
+func persistent(id string) packet.Connect {
+	return packet.Connect{Version: packet.V5, ClientID: id, SessionExpiry: 3600}
+}
+
+// device connects an MQTT client to node i.
+func (c *cluster) device(t testing.TB, i int, hello packet.Connect) *mqtttest.Client {
+	t.Helper()
+	return mqtttest.Connect(t, c.nodes[i].MQTTAddr(), hello)
+}
+
+// sdk connects a client of the Go SDK to node i.
+func (c *cluster) sdk(t testing.TB, i int, id string) *client.Client {
+	t.Helper()
+	cfg := client.Config{Addrs: []string{c.nodes[i].Addrs().ClientTCP}, Client: id, Timeout: mqtttest.Patience}
+	app := must(client.Dial(patient(t), cfg))(t)
+	t.Cleanup(func() { _ = app.Close(context.Background()) }) // the node may have ended the session
+	return app
+}
+
+// subscribeReason returns the answer to one subscription with QoS 1.
+func subscribeReason(c *mqtttest.Client, filter string) packet.Reason {
+	return c.TrySubscribe(packet.Subscribe{Subscriptions: []packet.Subscription{{Filter: filter, QoS: 1}}}).Reasons[0]
+}
+
+// publishReason returns the answer to a message with QoS 1.
+func publishReason(c *mqtttest.Client, topic string) packet.Reason {
+	return c.TryPublish(packet.Publish{Topic: topic, QoS: 1, Payload: []byte("x")})
+}
+
+// property returns the values of a user property, joined by commas.
+func property(p *packet.Publish, name string) string {
+	var values []string
+	for _, user := range p.Properties.User {
+		if user.Name == name {
+			values = append(values, user.Value)
+		}
+	}
+	return strings.Join(values, ",")
+}
+
+func expect[T comparable](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
