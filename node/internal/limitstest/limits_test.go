@@ -60,6 +60,13 @@ var elsewhere = map[string]string{
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
 
+	"bytes of a CONNECT":                                   "node/internal/mqtt/fronttest TestLimits",
+	"bytes of any other packet":                            "node/internal/mqtt/fronttest TestLimits",
+	"topic aliases of a connection, in each direction":     "node/internal/mqtt/fronttest TestLimits",
+	"publishes of a connection that wait for their answer": "node/internal/mqtt/fronttest TestLimits",
+	"messages that wait at a node for a slow subscriber":   "node/internal/mqtt/fronttest TestLimits",
+	"bytes of a connection's filters":                      "node/internal/mqtt/fronttest TestLimits",
+
 	"muted users and writers of a [group](groups.md)":          "raftfsm TestGroupRuleLimits",
 	"settings of all groups, muted users and writers together": "raftfsm TestGroupRuleLimits",
 
