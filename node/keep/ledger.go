@@ -2,9 +2,11 @@ package keep
 
 import (
 	"context"
+	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
+	"imroute/node/history/postgres"
 	"imroute/node/internal/mqtt/ledger"
 )
 
@@ -23,15 +25,59 @@ func (k *Keeper) ReadLedger(ctx context.Context, proven bool, read func(*ledger.
 	k.group.Run(func() {
 		var c *home
 		c, err = k.prover.writing(ctx, proven)
-		switch {
-		case err != nil:
-		case c.sql != nil:
-			err = c.sql.ReadLedger(ctx, read)
-		default:
-			err = c.group.ReadLedger(ctx, read)
+		if err == nil {
+			err = c.Store.(storeWithLedger).ReadLedger(ctx, read)
 		}
 	})
 	return err
+}
+
+// storeWithLedger is what both stores can do. history.Store is released, so it cannot get the method.
+type storeWithLedger interface {
+	ReadLedger(context.Context, func(*ledger.Ledger, ledger.Rows) error) error
+}
+
+var _, _ storeWithLedger = (*history.Group)(nil), (*postgres.Store)(nil)
+
+// fitting returns how many ops of a batch stay within ledger.BatchEntries, but at least one.
+func (w *writer) fitting(batch []written) int {
+	n, c := len(batch), w.k.copy.Load()
+	if n == 1 || c == nil || !slices.ContainsFunc(batch, func(r written) bool { return mayFanOut(&r.op) }) {
+		return n
+	}
+	store, ok := c.Store.(storeWithLedger)
+	if !ok {
+		return n
+	}
+	// After an error, Append meets it again.
+	_ = store.ReadLedger(w.k.ctx, func(l *ledger.Ledger, _ ledger.Rows) error {
+		if l.Subscriptions()*n <= ledger.BatchEntries {
+			return nil
+		}
+		left := ledger.BatchEntries
+		for i := 0; i < n; i++ {
+			left -= entriesOf(l, &batch[i].op)
+			if left < 0 {
+				n = max(i, 1)
+			}
+		}
+		return nil
+	})
+	return n
+}
+
+func mayFanOut(op *history.Op) bool {
+	return op.Kind == history.Command || op.Kind == history.Send && op.To.Kind == wire.ToGroup
+}
+
+func entriesOf(l *ledger.Ledger, op *history.Op) int {
+	switch {
+	case op.Kind == history.Command:
+		return l.Entries(wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.Payload)
+	case mayFanOut(op):
+		return l.Subscribers(op.Tenant, op.To.Name)
+	}
+	return 0
 }
 
 // hasSessions reports whether the ledger of a copy has anything.

@@ -86,6 +86,7 @@ func (w *writer) append(all []written) {
 		for ; n < len(all) && size < batchBytes; n++ {
 			size, senders = size+len(all[n].op.Payload)+wire.RefBytes(all[n].op.Refs), senders|bit(&all[n].op)
 		}
+		n = w.fitting(all[:n])
 		w.awaited.Store(senders)
 		stored, all = w.store(all[:n]), all[n:]
 	}

@@ -24,14 +24,15 @@ type Ledger struct {
 	broken bool         // an Apply has failed halfway
 
 	totals
-	sessions map[wire.ClientID]*session
-	tenants  map[string]*index
-	owners   map[Owner]*owned
-	agenda   agenda
-	streams  map[uint64]*stream
-	ended    []endedQueue          // by their number
-	outbox   map[uint64]*Outgoing  // by the At of the message
-	sending  map[wire.ClientID]int // how many of these each client has
+	sessions   map[wire.ClientID]*session
+	tenants    map[string]*index
+	subscribed int // in all of these
+	owners     map[Owner]*owned
+	agenda     agenda
+	streams    map[uint64]*stream
+	ended      []endedQueue          // by their number
+	outbox     map[uint64]*Outgoing  // by the At of the message
+	sending    map[wire.ClientID]int // how many of these each client has
 
 	waiters   waiters
 	copy      uint64 // random, see News

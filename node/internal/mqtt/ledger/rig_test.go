@@ -264,6 +264,7 @@ func (r *rig) wantEmpty() {
 	st.Dropped = 0
 	r.want("usage", r.rows.Usage(""), Usage{})
 	r.want("counts", st, Stats{})
+	r.want("subscriptions", r.l.Subscriptions(), 0)
 	r.want("idle", r.l.Idle(), true)
 }
 

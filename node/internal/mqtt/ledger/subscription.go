@@ -69,6 +69,7 @@ func (l *Ledger) addSubscription(sub *subscription) {
 		return
 	}
 	a := l.audienceOf(s.Tenant, sub.indexed())
+	l.subscribed++
 	if sub.QoS > 0 {
 		a.queued++
 	}
@@ -112,6 +113,7 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 	}
 	x, name := l.tenants[sub.session.Tenant], sub.indexed()
 	a, _ := x.filters.Get(name)
+	l.subscribed--
 	if sub.QoS > 0 {
 		a.queued--
 	}

@@ -1,0 +1,53 @@
+package ledger
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/message"
+)
+
+// BatchEntries is how many entries the writer lets one batch add to queues. A thousand small messages
+// to ten thousand sessions each would otherwise take a gigabyte on every copy, also after a restart.
+const BatchEntries = 1 << 17
+
+// Subscribers estimates the entries that a message to a topic adds. The result is never too low.
+func (l *Ledger) Subscribers(tenant, topic string) int {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.subscribersLocked(tenant, topic)
+}
+
+func (l *Ledger) subscribersLocked(tenant, topic string) (n int) {
+	for _, a := range l.audiences(tenant, topic) {
+		n += min(a.queued, len(a.plain)+len(a.shares))
+	}
+	return n
+}
+
+// Entries is Subscribers for the message that a command may publish: its own, or the client's will.
+func (l *Ledger) Entries(client wire.ClientID, command []byte) int {
+	var c Command
+	if wire.UnmarshalLong(command, &c) != nil {
+		return 0
+	}
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var encoded []byte
+	switch s := l.sessions[client]; {
+	case c.Publish != nil:
+		encoded = c.Publish.Message
+	case (c.Open != nil || c.Close != nil || c.Expire != nil) && s != nil && s.will != nil:
+		encoded = s.will.Message
+	}
+	m, err := message.Decode(encoded)
+	if err != nil || m.QoS == 0 {
+		return 0
+	}
+	return l.subscribersLocked(client.Tenant, m.Topic)
+}
+
+// Subscriptions counts those of all sessions. No message adds more entries.
+func (l *Ledger) Subscriptions() int {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.subscribed
+}
