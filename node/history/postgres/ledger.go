@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/history"
 	"imroute/node/internal/mqtt/ledger"
@@ -37,15 +38,22 @@ func (s *Store) ledgerLocked(ctx context.Context) (*ledger.Ledger, error) {
 	if l := s.ledger.Load(); l != nil {
 		return l, nil
 	}
+	if f := s.Trouble(); f != nil && f.Unreachable { // callers must not queue up before the next probe
+		return nil, f
+	}
 	var found int
-	_, err := s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select version from imroute.progress").QueryRow(func(r pgx.Row) error { return r.Scan(&found) })
+	err := s.useLocked(ctx, s.patience, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		found, _, err = readProgress(ctx, conn)
+		return err
 	})
 	l := ledger.New()
 	if err == nil && found >= version3 {
 		l, err = ledger.Load(pooledRows(ctx, s))
 	}
 	if err != nil {
+		if ctx.Err() == nil {
+			s.health.wrote(err)
+		}
 		return nil, err
 	}
 	s.ledger.Store(l)
