@@ -106,6 +106,24 @@ var expiryChecks = []check{
 		},
 	},
 	{
+		name: "held back at one connection, expired at the next", v5: "MQTT-3.3.1-3 MQTT-3.3.2-5", long: true,
+		run: func(r *rig) {
+			hello := r.persistent()
+			hello.ReceiveMaximum = 1
+			c := r.subscriber(hello, "a", 1)
+			r.publish("a", "in the way", 1)
+			r.publisher().PublishWith(r.expiring("a", "short", 1, 2))
+			r.publish("a", "never sent", 1)
+			c.Receive()
+			r.heldBack(c)
+			c.Disconnect()
+			r.outlast(3)
+			c = r.resume(first, hello, true)
+			same(r, "DUP", r.take(c, "a", "in the way").Dup, true)
+			same(r, "DUP", r.take(c, "a", "never sent").Dup, false)
+		},
+	},
+	{
 		name: "retained messages expire", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6", long: true,
 		run: func(r *rig) {
 			for name, seconds := range map[string]uint32{"short": 1, "long": 3600} {
