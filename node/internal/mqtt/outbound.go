@@ -64,8 +64,12 @@ func (d *delivery) Append(dst []byte) ([]byte, wire.Code) {
 	c.mu.Lock()
 	out, code := d.appendLocked(dst)
 	c.mu.Unlock()
-	if d.storedID != 0 && code != wire.None && code != wire.Overloaded {
+	switch {
+	case d.storedID == 0 || code == wire.Overloaded:
+	case code != wire.None:
 		c.session.Acked(d.storedID) // or it would come again
+	case !c.session.Writing(d.storedID):
+		return dst, wire.Gone
 	}
 	return out, code
 }

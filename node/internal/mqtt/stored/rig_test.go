@@ -228,6 +228,9 @@ func (c *client) take(what string) bool {
 
 func (c *client) Stored(m *message.Message, _ message.Match, id uint16, dup bool) bool {
 	taken := c.take(fmt.Sprint(id, map[bool]string{false: "=", true: " again="}[dup], string(m.Payload)))
+	if taken {
+		c.Writing(id)
+	}
 	c.mu.Lock()
 	acks := taken && c.acks
 	c.mu.Unlock()

@@ -52,6 +52,7 @@ type Session struct {
 	fetching      bool              // the session waits for a part of its queue, or delivers one
 	again         bool              // something has happened meanwhile
 	fetched       uint64            // the last place that was dealt with
+	written       uint64            // the last place that may have reached the client
 	tail          uint64            // of the queue at the last fetch
 	flights       map[uint16]flight // what the Receiver has
 	unsent, sent  acks
@@ -116,6 +117,16 @@ func (s *Session) Unsubscribe(ctx context.Context, share, filter string) error {
 func (s *Session) Release(packetID uint16, done func(found bool, why *wire.Error)) {
 	c := ledger.Command{Epoch: s.epoch, Release: &packetID}
 	s.st.add(&job{client: s.client, command: &c, done: func(a ledger.Answer, why *wire.Error) { done(a.Found, why) }})
+}
+
+// Writing notes that a message is about to be written to the client. Until then it may expire, and is
+// no duplicate for the next connection. After Close it returns false, and the message must not be
+// written. It never calls the Receiver.
+func (s *Session) Writing(packetID uint16) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written = max(s.written, s.flights[packetID].place)
+	return !s.closed
 }
 
 // Acked notes that the client needs a message no more. It ignores an unknown id, and never calls the
@@ -210,7 +221,7 @@ func (s *Session) isClosed() bool {
 func (s *Session) Close(sendWill bool, expiry uint32) {
 	s.mu.Lock()
 	closed := s.closed
-	c := &ledger.Close{SendWill: sendWill, Expiry: expiry, Sent: s.fetched, Ack: s.sent.with(s.unsent).Ack}
+	c := &ledger.Close{SendWill: sendWill, Expiry: expiry, Sent: s.written, Ack: s.sent.with(s.unsent).Ack}
 	s.closed, s.flights = true, nil
 	s.mu.Unlock()
 	if closed {
