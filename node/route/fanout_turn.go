@@ -38,27 +38,33 @@ func (f *fanout) deliver(turn []*fanoutMessage) (rest func()) {
 	if len(turn) == 0 {
 		return nil
 	}
-	first := turn[0]
-	recipients, guests := first.recipients, []*Member(nil)
-	if first.address.named() {
-		var unchecked audience
-		unchecked, guests = first.audience()
-		recipients = unchecked.each
-	}
 	n := 0
-	for s := range recipients {
+	give := func(s Session) bool {
 		f.give(turn, s)
 		if n++; n%fanoutYield == 0 {
 			runtime.Gosched() // otherwise thousands of sessions would wait to write
 		}
+		return true
 	}
-	if len(guests) == 0 {
+	if !turn[0].address.named() {
+		turn[0].recipients(give)
 		endTurn(turn, true)
 		return nil
 	}
-	kept := slices.Clone(turn)
+	unchecked, guests := turn[0].audience()
+	unchecked.each(give)
+	if len(guests) > 0 {
+		return f.admission(slices.Clone(turn), guests)
+	}
+	endTurn(turn, true)
+	return nil
+}
+
+// admission returns the end of a turn in a private group.
+func (f *fanout) admission(turn []*fanoutMessage, guests []*Member) func() {
 	return func() {
-		endTurn(kept, f.r.admit(first.address.to, guests, func(s Session) { f.give(kept, s) }))
+		decided := f.r.admit(turn[0].address.to, guests, func(s Session) { f.give(turn, s) })
+		endTurn(turn, decided)
 	}
 }
 

@@ -119,5 +119,6 @@ func TestThreeNodes(t *testing.T) {
 	t.Run("looking at a client", c.lookingAtAClient)
 	t.Run("trace", c.trace)
 	t.Run("kick and ban", c.kickAndBan)
+	t.Run("rebalance", c.rebalance)
 	t.Run("drain", c.drain)
 }

@@ -139,6 +139,20 @@ func (c *cluster) kickAndBan(t *testing.T) {
 	}
 }
 
+func (c *cluster) rebalance(t *testing.T) {
+	const crowd = 12
+	for i := range crowd {
+		c.device(t, 0, fmt.Sprint("crowd", i))
+	}
+	until(t, "clients to be sent away", func() bool {
+		_, err := c.api.Rebalance(t.Context(), 100)
+		check(t, err)
+		page, err := c.api.Routes(t.Context(), admin.RouteListQuery{Prefix: "crowd"})
+		check(t, err)
+		return len(page.Routes) < crowd
+	})
+}
+
 func (c *cluster) drain(t *testing.T) {
 	d := c.device(t, 2, "drained")
 	_, err := c.api.Drain(t.Context(), "n3", false)
