@@ -71,7 +71,7 @@ func (m mqttSession) MayPublish(topic string) *wire.Error      { return m.c.MayP
 func (m mqttSession) Publish(to route.Sender, f *wire.Forward) { m.c.Publish(m.s, to, f) }
 func (m mqttSession) Unsubscribe(subscription string)          { m.c.Unsubscribe(m.s, subscription) }
 
-func (m mqttSession) LiveShares(topic string) []string {
+func (m mqttSession) LiveShares(topic string) (live, mixed []string) {
 	return m.c.LiveShares(m.s.Client().Tenant, topic)
 }
 

@@ -7,6 +7,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt/stored"
 	"imroute/node/route"
 )
 
@@ -50,9 +51,10 @@ func (c clients) Publish(s *gateway.Session, to route.Sender, m *wire.Forward) {
 	c.n.router.Publish(orNobody(to), m, route.Publishing{MayWait: func() bool { return c.owns(a, clock.Now()) }})
 }
 
-// LiveShares returns the rows of the shares that the store must leave to PublishStored.
-func (c clients) LiveShares(tenant, topic string) []string {
-	return c.n.router.LiveShares(tenant, kindOf(topic), topic)
+// LiveShares returns the rows of the shares that the store must leave to PublishStored, and of those
+// that it leaves only if it has no member.
+func (c clients) LiveShares(tenant, topic string) (live, mixed []string) {
+	return c.n.router.LiveShares(tenant, kindOf(topic), topic, stored.MaxMixed)
 }
 
 // PublishStored sends a message that has passed MayPublish and then the store. Of the shares, only

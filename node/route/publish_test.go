@@ -315,8 +315,8 @@ func TestSharesBesideTheStore(t *testing.T) {
 	second := wire.Topic{Kind: row.Kind, Name: filter.Stored(row.Name)}
 	stored := g.subscribe("stored")
 	g.join(stored, second)
-	if live := g.LiveShares("", wire.ToGroup, "a"); live != nil {
-		t.Errorf("live: %q", live)
+	if live, mixed := g.LiveShares("", wire.ToGroup, "a", 1); live != nil || mixed != nil {
+		t.Errorf("live: %q, mixed: %q", live, mixed)
 	}
 	g.publish("a", wire.AckOwner) // it has not passed the store
 	g.wants(wire.Delivered, 1)

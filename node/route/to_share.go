@@ -44,17 +44,21 @@ func rowsOfShare(m *wire.Forward) (first, second wire.Topic) {
 	return first, second
 }
 
-// LiveShares chooses the shares for which a message must not be stored, and returns their rows. A
-// share with members of both kinds is chosen every other time, at random.
-func (r *Router) LiveShares(tenant string, kind wire.Kind, topic string) (live []string) {
+// LiveShares returns the rows of the shares that have members outside the store. Those in live are
+// for Publish to serve. A share that has stored members too is in mixed every other time, at random,
+// and is then for the store to serve. mixed has at most most rows.
+func (r *Router) LiveShares(tenant string, kind wire.Kind, topic string, most int) (live, mixed []string) {
 	_, rows := r.matches(address{tenant: tenant, to: topic, kind: kind}, nil)
 	for _, row := range rows {
-		_, stored := filter.CutStored(row)
-		if !stored && (!slices.Contains(rows, filter.Stored(row)) || rand.IntN(2) == 0) {
+		switch _, stored := filter.CutStored(row); {
+		case stored:
+		case slices.Contains(rows, filter.Stored(row)) && len(mixed) < most && rand.IntN(2) == 0:
+			mixed = append(mixed, row)
+		default:
 			live = append(live, row)
 		}
 	}
-	return live
+	return live, mixed
 }
 
 // choose returns a Forward.Share for each share that gets a message. It reuses the list of rows.

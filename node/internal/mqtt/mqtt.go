@@ -65,7 +65,7 @@ type Node interface {
 	// A message that passes the store needs MayPublish and LiveShares before, and PublishStored after
 	// it. The last two do not wait.
 	MayPublish(topic string) *wire.Error
-	LiveShares(topic string) []string
+	LiveShares(topic string) (live, mixed []string)
 	PublishStored(to route.Sender, m *wire.Forward, liveShares []string)
 
 	// PublishToShare sends a message of m.From to one share, given by its row. It does not wait.

@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"time"
 
@@ -145,9 +146,10 @@ func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request
 		return
 	}
 	m.Payload = bytes.Clone(m.Payload)
-	p := &publication{receipt: r, message: &m, asked: asked, liveShares: c.node.LiveShares(m.Topic)}
+	p := &publication{receipt: r, message: &m, asked: asked}
 	q := c.publicationOf(r, &m)
-	q.Served = p.liveShares
+	q.Served, q.Mixed = c.node.LiveShares(m.Topic)
+	p.liveShares = q.Served
 	c.in.addStoring(1)
 	c.server.Store().Publish(&c.in.publisher, q, p.stored)
 }
@@ -174,6 +176,7 @@ func (p *publication) stored(result stored.Published, why *wire.Error) {
 		return
 	}
 	p.matched = result.Matched
+	p.liveShares = slices.Concat(p.liveShares, result.Vacant)
 	if result.Repeat { // another member might get it too. Nodes drop all other repeats
 		p.liveShares = nil
 	}
