@@ -53,26 +53,37 @@ func (r *Router) Publish(s Sender, m *wire.Forward, how Publishing) {
 	if r.Trace.On() {
 		s = r.Follow(s, m, false)
 	}
-	g := &groupMessage{sender: s, m: *m, publish: true, how: how}
+	room := holdersPool.Get().(*someHolders)
+	defer holdersPool.Put(room)
+	to, shares := r.targets(m, room[:0])
+	shares = how.choose(shares)
+	if how.SharesOnly {
+		to = nil
+	}
+	if m.Ack == wire.AckNone && len(shares) == 0 { // the fast path: nothing outlives the call
+		r.withoutAck(s, m, to, how.MayWait)
+		return
+	}
+	g := &groupMessage{sender: s, m: *m, publish: true}
 	if m.Ack != wire.AckNone {
 		g.m.LeftMS, g.deadline = uint32(publishTimeout.Milliseconds()), clock.Now()+publishTimeout
 	}
-	r.toNodes(g)
+	r.toTargets(g, to, shares, how.MayWait)
 }
 
 // toNodeWaiting is toNode, but waits a moment for room if the message may. That slows a publisher
 // down to the speed of the cluster.
-func (r *Router) toNodeWaiting(g *groupMessage, h raftfsm.Holder) wire.Code {
-	code := r.toNode(&g.m, h)
-	if code != wire.Overloaded || g.how.MayWait == nil {
+func (r *Router) toNodeWaiting(m *wire.Forward, h raftfsm.Holder, mayWait func() bool) wire.Code {
+	code := r.toNode(m, h)
+	if code != wire.Overloaded || mayWait == nil {
 		return code
 	}
 	end := clock.Now() + roomTimeout
 	for code == wire.Overloaded && clock.Now() < end && r.near(h.Node) {
-		if !clock.Sleep(r.ctx, roomPoll) || !g.how.MayWait() {
+		if !clock.Sleep(r.ctx, roomPoll) || !mayWait() {
 			break
 		}
-		code = r.toNode(&g.m, h)
+		code = r.toNode(m, h)
 	}
 	return code
 }

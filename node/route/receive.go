@@ -61,9 +61,10 @@ func (r *Router) Receipt(_ wire.ClientID, ref uint64, code wire.Code) {
 
 // inbound belongs to the reader of one lane. It sends receipts back to the node of the senders.
 type inbound struct {
-	r    *Router
-	lane *lane.Session
-	cork own.Cork // delays the writers until all messages of one packet are handed over
+	r     *Router
+	lane  *lane.Session
+	reply func(wire.Status) // answers a message to many
+	cork  own.Cork          // delays the writers until all messages of one packet are handed over
 
 	// refused holds the pairs of sender and recipient with a refused message. The recipient may log
 	// in between two messages. Without this set, the second message would overtake the first one,
@@ -83,9 +84,6 @@ const maxRefused = 16 << 10
 func (in *inbound) Receipt(_ wire.ClientID, ref uint64, code wire.Code) {
 	in.lane.Say(&wire.Status{Ref: ref, Code: code, Index: in.r.receiptIndex(code)})
 }
-
-// reply answers a message to many.
-func (in *inbound) reply(st wire.Status) { in.lane.Say(&st) }
 
 // mustWait tells whether an earlier message was refused and has not arrived again.
 func (in *inbound) mustWait(m *wire.Forward) bool {
@@ -116,7 +114,7 @@ func (in *inbound) refuse(m *wire.Forward) {
 func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.Code, index uint64) {
 	in, ok := l.Kept.(*inbound)
 	if !ok {
-		in = &inbound{r: r, lane: l}
+		in = &inbound{r: r, lane: l, reply: func(st wire.Status) { l.Say(&st) }}
 		l.Kept = in
 	}
 	if m.Trace != "" && !wire.ValidTrace(m.Trace) {

@@ -95,7 +95,8 @@ type Session interface {
 // clients here. It handles the mesh's lanes. All methods are safe for concurrent use.
 type Router struct {
 	Config
-	ctx context.Context
+	ctx       context.Context
+	replyHere func(wire.Status) // answers a message to many from this node
 
 	inFlight  *inFlightTable
 	retries   retryQueues
@@ -117,6 +118,7 @@ func New(ctx context.Context, cfg Config) *Router {
 	r := &Router{Config: cfg, ctx: ctx, inFlight: newInFlightTable(cfg.MaxBytes)}
 	r.retries.by = map[pair]*retryQueue{}
 	r.groups.by = map[uint64][]*groupMessage{}
+	r.replyHere = func(st wire.Status) { r.answered(r.Self, st) }
 	r.fanout.open(r)
 	return r
 }

@@ -25,7 +25,6 @@ type groupMessage struct {
 	deadline time.Duration
 
 	publish  bool
-	how      Publishing
 	unserved []string // rows of the shares that had no member; guarded by the tally's mu
 }
 
@@ -156,14 +155,14 @@ func (r *Router) endOverdue(all []*groupMessage) []*groupMessage {
 }
 
 // targets returns the incarnations that a message goes to, and the rows of the shares that match.
-func (r *Router) targets(m *wire.Forward) (_ []raftfsm.Holder, shares []string) {
+// out is empty, and its memory is used.
+func (r *Router) targets(m *wire.Forward, out []raftfsm.Holder) (_ []raftfsm.Holder, shares []string) {
 	switch a := addressOf(m); a.kind {
 	case wire.ToGroup:
-		return r.matches(a, r.holdersOf(a.group()))
+		return r.matches(a, r.holdersOf(a.group(), out))
 	case wire.ToTopic:
-		return r.matches(a, nil)
+		return r.matches(a, out)
 	}
-	var out []raftfsm.Holder
 	for _, n := range r.Table.Nodes() {
 		if n.State != raftfsm.Down {
 			out = append(out, raftfsm.Holder{Node: n.ID, Incarnation: n.Incarnation})
@@ -174,8 +173,9 @@ func (r *Router) targets(m *wire.Forward) (_ []raftfsm.Holder, shares []string) 
 
 // holdersOf returns the incarnations that have a member of t. This node is included if it has a
 // member, even if the table does not say so. A client that was told "joined" must reach itself.
-func (r *Router) holdersOf(t wire.Topic) []raftfsm.Holder {
-	out := r.Table.Holders(t, make([]raftfsm.Holder, 0, 8))
+// out is empty, and its memory is used.
+func (r *Router) holdersOf(t wire.Topic, out []raftfsm.Holder) []raftfsm.Holder {
+	out = r.Table.Holders(t, out)
 	known := slices.ContainsFunc(out, func(h raftfsm.Holder) bool { return h.Node == r.Self })
 	if l := r.Life(); l != nil && !known && l.Topics.Count(t) > 0 {
 		out = append(out, raftfsm.Holder{Node: r.Self, Incarnation: l.Incarnation()})
@@ -183,29 +183,42 @@ func (r *Router) holdersOf(t wire.Topic) []raftfsm.Holder {
 	return out
 }
 
+// someHolders is room for the nodes of most topics.
+type someHolders [8]raftfsm.Holder
+
+var holdersPool = sync.Pool{New: func() any { return new(someHolders) }}
+
 // toNodes hands a message to every node that may have recipients.
 func (r *Router) toNodes(g *groupMessage) {
-	m := &g.m
-	to, shares := r.targets(m)
-	shares = g.how.choose(shares)
-	if g.how.SharesOnly {
-		to = nil
+	room := holdersPool.Get().(*someHolders)
+	defer holdersPool.Put(room)
+	to, shares := r.targets(&g.m, room[:0])
+	r.toTargets(g, to, new(Publishing).choose(shares), nil)
+}
+
+// withoutAck hands nodes a message whose sender learns only of failures.
+func (r *Router) withoutAck(s Sender, m *wire.Forward, to []raftfsm.Holder, mayWait func() bool) {
+	m.Ref = 0
+	failed := wire.None
+	for _, h := range to {
+		if code := r.toNodeWaiting(m, h, mayWait); code != wire.None && code != wire.NotOwner {
+			failed = code
+		}
 	}
+	if failed != wire.None {
+		r.tell(s, m.Counter, wire.Outcome{Code: failed, Text: "refused by a node on the way"})
+	}
+}
+
+// toTargets hands a message to nodes and shares. mayWait is Publishing.MayWait.
+func (r *Router) toTargets(g *groupMessage, to []raftfsm.Holder, shares []string, mayWait func() bool) {
+	m := &g.m
 	g.open = len(to) + len(shares)
 	for _, share := range shares {
 		r.toShare(g, share)
 	}
 	if m.Ack == wire.AckNone {
-		m.Ref = 0
-		failed := wire.None
-		for _, h := range to {
-			if code := r.toNodeWaiting(g, h); code != wire.None && code != wire.NotOwner {
-				failed = code
-			}
-		}
-		if failed != wire.None {
-			r.tell(g.sender, m.Counter, wire.Outcome{Code: failed, Text: "refused by a node on the way"})
-		}
+		r.withoutAck(g.sender, m, to, mayWait)
 		return
 	}
 	if len(to)+len(shares) == 0 { // the linearizable read proved this; a publish needs none
@@ -223,7 +236,7 @@ func (r *Router) toNodes(g *groupMessage) {
 		m.Ref = f.ref
 		code := wire.NotOwner // NodeEnded may have come before sending
 		if h.Node == r.Self || !published(m) || !r.incarnationOver(h.Node, h.Incarnation) {
-			code = r.toNodeWaiting(g, h)
+			code = r.toNodeWaiting(m, h, mayWait)
 		}
 		if code != wire.None {
 			r.inFlight.refused(f.ref, h.Node)
@@ -239,7 +252,7 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 		m.Epoch = 0
 	}
 	if h.Node == r.Self {
-		return r.receiveForMany(m, func(st wire.Status) { r.answered(r.Self, st) })
+		return r.receiveForMany(m, r.replyHere)
 	}
 	// All messages to an address use one lane, and so do all publishes of a sender. A slash would be
 	// taken for the separator of a device.

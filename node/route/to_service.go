@@ -110,7 +110,7 @@ func forOthers(code wire.Code) bool { return again(code) || code == wire.Overloa
 
 // next returns a node that this round has not tried.
 func (q *request) next() (h raftfsm.Holder, ok bool) {
-	holders := q.r.holdersOf(serviceOf(&q.m))
+	holders := q.r.holdersOf(serviceOf(&q.m), make([]raftfsm.Holder, 0, 8))
 	if len(holders) == 0 {
 		return h, false
 	}
