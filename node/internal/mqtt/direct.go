@@ -75,15 +75,16 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 
 // keyFor notes the packet id of a message in the persistent session. It returns a key that a repeat
 // after a reconnect gets too, so that the message is stored once.
-func (c *conn) keyFor(r *receipt, topic string) (key uint64, why *wire.Error) {
-	done := make(chan struct{})
+func (c *conn) keyFor(r *receipt, topic string) (uint64, *wire.Error) {
+	var key uint64
+	done := make(chan *wire.Error, 1)
 	q := c.publicationOf(r, &message.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})
-	c.server.Store().Publish(&c.in.publisher, q, func(result stored.Published, failed *wire.Error) {
-		key, why = result.At, failed
-		close(done)
+	c.server.Store().Publish(&c.in.publisher, q, func(result stored.Published, why *wire.Error) {
+		key = result.At
+		done <- why
 	})
 	select {
-	case <-done:
+	case why := <-done:
 		return key, why
 	case <-c.host.Fenced():
 		return 0, errEnded
