@@ -23,8 +23,7 @@ type check struct {
 	// that has some, or that has the word "unnumbered".
 	v311, v5 string
 
-	long bool // it waits for seconds to pass
-	run  func(r *rig)
+	run func(r *rig)
 }
 
 // unnumbered marks a rule that the text of a standard states without a number.
@@ -50,6 +49,9 @@ func liveChecks() []check {
 }
 
 func TestEmbeddedStore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: hundreds of checks, and some wait for delays to pass")
+	}
 	t.Parallel()
 	runChecks(t, startCluster(t, nil), slices.Concat(storeChecks(), liveChecks()))
 }
@@ -75,7 +77,7 @@ func runChecks(t *testing.T, c *cluster, checks []check) {
 	for _, check := range checks {
 		for _, v := range versions {
 			statements := check.statements(v)
-			if len(statements) == 0 || check.long && testing.Short() {
+			if len(statements) == 0 {
 				continue
 			}
 			running.Go(func() error {

@@ -152,7 +152,7 @@ var connectChecks = []check{
 		},
 	},
 	{
-		name: "keep alive runs out", v311: "MQTT-3.1.2-24", v5: "MQTT-3.1.2-22 MQTT-3.2.2-22", long: true,
+		name: "keep alive runs out", v311: "MQTT-3.1.2-24", v5: "MQTT-3.1.2-22 MQTT-3.2.2-22",
 		run: func(r *rig) {
 			watcher := r.subscriber(r.clean(), "will", 1)
 			hello := r.withWill(r.clean(), "silent")

@@ -28,7 +28,7 @@ func (r *rig) aged(p *packet.Publish, least uint32) {
 
 var expiryChecks = []check{
 	{
-		name: "a session expires", v5: "MQTT-4.1.0-2 MQTT-3.1.2-8", long: true,
+		name: "a session expires", v5: "MQTT-4.1.0-2 MQTT-3.1.2-8",
 		run: func(r *rig) {
 			watcher := r.subscriber(r.clean(), "will", 1)
 			hello := r.withWill(r.persistent(), "expired")
@@ -43,7 +43,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "a connected session does not expire", v311: "MQTT-4.1.0-2", v5: "MQTT-4.1.0-1", long: true,
+		name: "a connected session does not expire", v311: "MQTT-4.1.0-2", v5: "MQTT-4.1.0-1",
 		run: func(r *rig) {
 			hello := r.persistent()
 			hello.SessionExpiry = 1
@@ -54,7 +54,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "DISCONNECT extends a session", v5: "MQTT-3.1.2-23", long: true,
+		name: "DISCONNECT extends a session", v5: "MQTT-3.1.2-23",
 		run: func(r *rig) {
 			hello := r.persistent()
 			hello.SessionExpiry = 1
@@ -78,7 +78,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "queued messages expire", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6", long: true,
+		name: "queued messages expire", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6",
 		run: func(r *rig) {
 			hello := r.persistent()
 			r.subscriber(hello, "a", 2).Disconnect()
@@ -91,7 +91,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "messages expire behind Receive Maximum", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6", long: true,
+		name: "messages expire behind Receive Maximum", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6",
 		run: func(r *rig) {
 			r.bothSessions(func(r *rig, hello packet.Connect) {
 				hello.ReceiveMaximum = 1
@@ -106,7 +106,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "held back at one connection, expired at the next", v5: "MQTT-3.3.1-3 MQTT-3.3.2-5", long: true,
+		name: "held back at one connection, expired at the next", v5: "MQTT-3.3.1-3 MQTT-3.3.2-5",
 		run: func(r *rig) {
 			hello := r.persistent()
 			hello.ReceiveMaximum = 1
@@ -124,7 +124,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "retained messages expire", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6", long: true,
+		name: "retained messages expire", v5: "MQTT-3.3.2-5 MQTT-3.3.2-6",
 		run: func(r *rig) {
 			for name, seconds := range map[string]uint32{"short": 1, "long": 3600} {
 				p := r.expiring(name, "x", 1, seconds)
@@ -140,7 +140,7 @@ var expiryChecks = []check{
 		},
 	},
 	{
-		name: "QoS 2 does not expire once it is under way", v5: "MQTT-4.3.3-7 MQTT-4.3.3-13", long: true,
+		name: "QoS 2 does not expire once it is under way", v5: "MQTT-4.3.3-7 MQTT-4.3.3-13",
 		run: func(r *rig) {
 			const seconds = 4 // enough for a delivery on a busy machine
 			hello := r.persistent()

@@ -47,7 +47,7 @@ var retainChecks = []check{
 		},
 	},
 	{
-		name: "many retained messages", v311: "MQTT-3.3.1-6", v5: "MQTT-3.3.1-9", long: true,
+		name: "many retained messages", v311: "MQTT-3.3.1-6", v5: "MQTT-3.3.1-9",
 		run: func(r *rig) {
 			const topics = 300
 			for i := range topics {

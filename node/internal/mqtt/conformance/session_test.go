@@ -45,7 +45,7 @@ var sessionChecks = []check{
 		},
 	},
 	{
-		name: "a long queue", v311: "MQTT-3.1.2-5", v5: "MQTT-4.5.0-1", long: true,
+		name: "a long queue", v311: "MQTT-3.1.2-5", v5: "MQTT-4.5.0-1",
 		run: func(r *rig) {
 			const messages = 300
 			hello := r.persistent()

@@ -125,7 +125,7 @@ var willChecks = []check{
 		},
 	},
 	{
-		name: "a will is delayed", v5: "MQTT-3.1.2-8", long: true,
+		name: "a will is delayed", v5: "MQTT-3.1.2-8",
 		run: func(r *rig) {
 			watcher := r.subscriber(r.clean(), "will", 1)
 			hello := r.withWill(r.persistent(), "late")
@@ -141,7 +141,7 @@ var willChecks = []check{
 		},
 	},
 	{
-		name: "a return cancels a delayed will", v5: "MQTT-3.1.3-9", long: true,
+		name: "a return cancels a delayed will", v5: "MQTT-3.1.3-9",
 		run: func(r *rig) {
 			const delay = 5 // seconds; enough for a login on a busy machine
 			watcher := r.subscriber(r.clean(), "will", 1)
