@@ -91,7 +91,7 @@ func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*
 // publishWill brings a will to the connected subscribers, except the shares in skip. It returns when
 // every node has it.
 func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
-	ended := make(outcomes, 1)
+	ended := make(outcomeChan, 1)
 	f := &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
 	n.publishFor(wire.ClientID{Tenant: tenant, ID: m.From}, ended, f, skip)
 	select {
@@ -105,7 +105,7 @@ func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Messag
 	}
 }
 
-// outcomes is a route.Sender. It needs room for the outcomes of its messages.
-type outcomes chan wire.Outcome
+// outcomeChan is a route.Sender. It needs room for the outcomes of its messages.
+type outcomeChan chan wire.Outcome
 
-func (c outcomes) Ended(_ uint64, o wire.Outcome) { c <- o }
+func (c outcomeChan) Ended(_ uint64, o wire.Outcome) { c <- o }

@@ -250,6 +250,11 @@ func (f *fake) Services(ctx context.Context, q admin.GroupQuery) (admin.ServiceP
 	return f.services, f.called(ctx, "Services", q)
 }
 
+func (f *fake) Filters(ctx context.Context, q admin.GroupQuery) (admin.FilterPage, error) {
+	row := admin.FilterRow{Filter: "devices/+/state", Nodes: []string{"n1"}, Subscribers: 2}
+	return admin.FilterPage{Filters: []admin.FilterRow{row}}, f.called(ctx, "Filters", q)
+}
+
 func (f *fake) PresenceCount(ctx context.Context, tenant *string) (admin.PresenceCount, error) {
 	return f.online, f.called(ctx, "PresenceCount", tenant)
 }
