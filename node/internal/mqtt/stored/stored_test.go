@@ -255,3 +255,11 @@ func TestPrivateGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestLimitOfWills(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.connect(1, "a", will(strings.Repeat("x", maxWill-100), 0))
+		_, err := w.nodes[1].Open(w.t.Context(), wire.ClientID{ID: "b"}, 9, will(strings.Repeat("x", 10*maxWill), 0), nil)
+		w.want("too large", hasCode(err, wire.TooLarge), true)
+	})
+}
