@@ -282,6 +282,9 @@ func cpu(s float64) string {
 	if s == 0 {
 		return ""
 	}
+	if s >= 100 { // %g would use an exponent from 1,000 on
+		return fmt.Sprintf("%.0f s/M", s)
+	}
 	return fmt.Sprintf("%.3g s/M", s)
 }
 

@@ -19,6 +19,9 @@ func (s *Session) millis() int64 {
 // deadline returns the field of a record for a message that has left milliseconds. Before the
 // cluster has agreed on deadlines, that is the time left.
 func (s *Session) deadline(left uint32) uint32 {
+	if left == 0 { // spares reading the clock
+		return 0
+	}
 	now, agreed := s.cfg.Handler.Clock()
 	if !agreed {
 		return left

@@ -100,24 +100,38 @@ func (r *Router) deliverDirectly(l *Life, m *wire.Forward, reply func(wire.Statu
 		return false
 	}
 	st := wire.Status{Ref: m.Ref, Code: wire.Offline}
-	if all.size() > 0 {
-		cast := castOfPublish(m)
-		for s := range all.each {
-			code := s.DeliverCast(cast)
-			if code == wire.None {
-				st.Index++
-			}
-			if code != wire.NotOwner {
-				st.Code = wire.Delivered
-			}
+	r.giveDirectly(all, m, func(code wire.Code) {
+		if code == wire.None {
+			st.Index++
 		}
-	}
+		if code != wire.NotOwner {
+			st.Code = wire.Delivered
+		}
+	})
 	r.stats.FanoutArrived.Add(1)
 	r.stats.FanoutReached.Add(st.Index)
 	if m.Ack != wire.AckNone && m.Ref != 0 {
 		reply(st)
 	}
 	return true
+}
+
+// giveDirectly gives m to each session, and reports its code. A single session copies m itself, which
+// is cheaper than a shared frame. But only that frame is traced by its recipient.
+func (r *Router) giveDirectly(all audience, m *wire.Forward, report func(wire.Code)) {
+	switch size := all.size(); {
+	case size == 0:
+	case size == 1 && !r.Trace.On():
+		ack, left := m.Ack, m.LeftMS
+		m.Ack, m.LeftMS = wire.AckNone, 0
+		report(all.only().Deliver(m, nil, nil))
+		m.Ack, m.LeftMS = ack, left
+	default:
+		cast := castOfPublish(m)
+		for s := range all.each {
+			report(s.DeliverCast(cast))
+		}
+	}
 }
 
 // castOfPublish copies m for sessions. Nobody waits for them, so it has no ack and no deadline.

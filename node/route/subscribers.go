@@ -104,6 +104,14 @@ func (a audience) size() int {
 	return n
 }
 
+// only returns the session of an audience whose size is 1.
+func (a audience) only() Session {
+	if len(a.members) > 0 {
+		return a.members[0].Session
+	}
+	return a.filtered[0][0].Session
+}
+
 // each yields every session once. It needs memory only for those outside the longest list.
 func (a audience) each(yield func(Session) bool) {
 	longest, others := a.members, a.filtered

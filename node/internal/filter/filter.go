@@ -66,6 +66,9 @@ func (s Shape) Candidate(dst []byte, topic string) ([]byte, bool) {
 // Match reports whether a filter matches a topic. A wildcard in the first level does not match a
 // topic that begins with $.
 func Match(filter, topic string) bool {
+	if filter == topic {
+		return true
+	}
 	if strings.HasPrefix(topic, "$") && !strings.HasPrefix(filter, "$") {
 		return false
 	}

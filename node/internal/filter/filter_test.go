@@ -147,3 +147,14 @@ func BenchmarkMatching(b *testing.B) {
 		})
 	}
 }
+
+func TestIsGroupAgreesWithTheNamesOfGroups(t *testing.T) {
+	for c := range rune(0x100) {
+		for _, name := range []string{"a" + string(c), "é" + string(c), string(c) + "é", "a" + string([]byte{byte(c)})} {
+			want := name[0] != '$' && !strings.ContainsAny(name, "+#") && plain(name)
+			if got := IsGroup(name); got != want {
+				t.Errorf("IsGroup(%q) = %v", name, got)
+			}
+		}
+	}
+}

@@ -39,7 +39,15 @@ func IsGroup(name string) bool {
 	if name == "" || len(name) > wire.MaxTopicName || name[0] == '$' {
 		return false
 	}
-	return !strings.ContainsAny(name, "+#") && plain(name)
+	for i := range len(name) { // every publish asks, and most names are ASCII
+		switch c := name[i]; {
+		case c >= utf8.RuneSelf:
+			return !strings.ContainsAny(name, "+#") && plain(name)
+		case c < ' ', c == unicode.MaxASCII, c == '*', c == '+', c == '#':
+			return false
+		}
+	}
+	return true
 }
 
 // plain reports whether s has only characters that the name of a group may have.

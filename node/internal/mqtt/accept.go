@@ -22,10 +22,16 @@ func (c *conn) AcceptShared(shared *wire.Shared) (front.Parcel, wire.Code) {
 	} else {
 		d = c.matchDirect(m, 0, 0)
 	}
+	return d.ofMany(f.Ack)
+}
+
+// ofMany returns the parcel for a message that has other recipients too. d is nil if this client
+// is none of them.
+func (d *delivery) ofMany(ack wire.AckMode) (front.Parcel, wire.Code) {
 	if d == nil {
 		return front.Parcel{}, wire.NotOwner // the client misses nothing
 	}
-	parcel := d.parcel(f.Ack)
+	parcel := d.parcel(ack)
 	if d.how.QoS > 0 {
 		parcel.Room = front.Ample
 	}
@@ -37,8 +43,14 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 	if m == nil {
 		return front.Parcel{}, wire.BadRequest
 	}
-	if f.Kind == wire.ToShare {
+	switch f.Kind {
+	case wire.ToShare:
 		return c.acceptForShare(&delivery{c: c, m: m}, f.Share)
+	case wire.ToGroup, wire.ToTopic: // a publish that no other session here gets
+		if c.server.repeats.has(m) {
+			return front.Parcel{}, wire.NotOwner
+		}
+		return c.match(m).ofMany(f.Ack)
 	}
 	if d := c.matchDirect(m, f.Re, f.Fault); d != nil {
 		return d.parcel(f.Ack), wire.None

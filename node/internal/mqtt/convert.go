@@ -1,10 +1,10 @@
 package mqtt
 
 import (
-	"bytes"
-	"strings"
+	"slices"
 	"sync"
 	"time"
+	"unsafe"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/message"
@@ -33,19 +33,38 @@ func messageOf(props []byte, mustArrive bool) *message.Message {
 
 // fromForward copies a message for one client.
 func fromForward(f *wire.Forward) *message.Message {
-	m := messageOf(bytes.Clone(f.Props), f.Ack != wire.AckNone)
-	if m != nil {
-		m.Topic, m.From, m.Payload = strings.Clone(f.To), strings.Clone(f.From), bytes.Clone(f.Payload)
-		m.Sender, m.Counter = f.Instance, f.Counter
+	all := make([]byte, 0, len(f.Props)+len(f.To)+len(f.From)+len(f.Payload)) // one allocation
+	props, all := cut(append(all, f.Props...))
+	m := messageOf(props, f.Ack != wire.AckNone)
+	if m == nil {
+		return nil
 	}
+	to, all := cut(append(all, f.To...))
+	from, all := cut(append(all, f.From...))
+	m.Payload, _ = cut(append(all, f.Payload...))
+	m.Topic, m.From = fixed(to), fixed(from)
+	m.Sender, m.Counter = f.Instance, f.Counter
 	return m
+}
+
+// cut separates the bytes of b from its spare capacity. used is nil if there are none.
+func cut(b []byte) (used, spare []byte) {
+	if len(b) == 0 {
+		return nil, b
+	}
+	return slices.Clip(b), b[len(b):]
+}
+
+// fixed returns bytes that never change as a string.
+func fixed(b []byte) string {
+	return unsafe.String(unsafe.SliceData(b), len(b))
 }
 
 // fromFrame makes the *message.Message that all clients of this node share. It is nil if they must
 // not get it.
 func (s *server) fromFrame(f *wire.Frame) any {
 	m := messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
-	if m == nil || f.Code == wire.Gone || m.At != 0 && s.repeats.seen(m.At, m.QoS == 2) {
+	if m == nil || f.Code == wire.Gone || s.repeats.has(m) {
 		return (*message.Message)(nil)
 	}
 	m.Topic, m.From, m.Payload = f.To, f.From, f.Payload
@@ -68,6 +87,9 @@ type repeats struct {
 
 // maxRepeats limits repeats to some megabytes.
 const maxRepeats = 1 << 17
+
+// has notes a message, and reports whether it came before.
+func (r *repeats) has(m *message.Message) bool { return m.At != 0 && r.seen(m.At, m.QoS == 2) }
 
 // seen notes a position, and reports whether it came before. With atMostOnce, so does one that may
 // be forgotten.
