@@ -11,11 +11,12 @@ import (
 
 // mqttEvidence is what the MQTT clients of a workload have seen. A time of 0 stands for never.
 type mqttEvidence struct {
-	Published map[string][]mqttPublish // by topic. The payload of each is its index
-	Wills     []mqttWill               // likewise
-	Inboxes   []*mqttInbox
-	Forgotten []string       // logins that found no session
-	Retained  map[string]int // the payload of retainedTopic in the end, by node
+	Published  map[string][]mqttPublish // by topic. The payload of each is its index
+	Wills      []mqttWill               // likewise
+	Inboxes    []*mqttInbox
+	Forgotten  []string       // logins that found no session
+	Retained   map[string]int // the payload of retainedTopic in the end, by node
+	Unanswered bool           // in the end, a publisher still waits for the answer to a message
 }
 
 type mqttPublish struct {
@@ -26,8 +27,8 @@ type mqttPublish struct {
 // mqttWill belongs to one attempt to connect. Unless it is Due, it may be sent or not: the node may
 // have died between the client's packet and the store.
 type mqttWill struct {
-	Due   bool // the connection was accepted, and has ended without DISCONNECT
-	Ended time.Duration
+	Due          bool // the connection was accepted, and has ended without DISCONNECT
+	Began, Ended time.Duration
 }
 
 // mqttInbox has the messages of a persistent session that has subscribed before the first one, or with
@@ -35,6 +36,8 @@ type mqttWill struct {
 type mqttInbox struct {
 	Client         string
 	Shared, Clean  bool
+	Asleep         bool          // the client is away until all faults are over
+	Left           bool          // with Clean: the connection has ended
 	Asked, Granted time.Duration // with Clean: SUBSCRIBE and SUBACK
 	Got            []mqttReceipt
 }
@@ -57,6 +60,9 @@ const willTopic = willTopics + "mortal"
 // checkMQTT returns the broken promises.
 func checkMQTT(e *mqttEvidence) []string {
 	wrong := slices.Concat(e.Forgotten, e.missing())
+	if e.Unanswered {
+		wrong = append(wrong, "a publisher has no answer to a message")
+	}
 	for _, inbox := range e.receivers() {
 		wrong = append(wrong, e.doubles(inbox)...)
 	}
@@ -64,8 +70,11 @@ func checkMQTT(e *mqttEvidence) []string {
 		if !inbox.Shared { // a repeat may go to another member
 			wrong = append(wrong, e.disorder(inbox)...)
 		}
+		if inbox.Left {
+			wrong = append(wrong, e.gaps(inbox)...)
+		}
 		if inbox.Clean {
-			wrong = slices.Concat(wrong, e.gaps(inbox), e.staleRetained(inbox))
+			wrong = append(wrong, e.staleRetained(inbox)...)
 		}
 	}
 	last := len(e.Published[retainedTopic]) - 1
@@ -103,22 +112,23 @@ func (in *mqttInbox) firsts() map[mqttMessage]time.Duration {
 	return firsts
 }
 
-// missing finds acknowledged messages and due wills that a persistent subscriber lacks.
+// missing finds acknowledged messages and due wills that a persistent subscriber lacks, or a connection
+// that has lasted since before they were sent.
 func (e *mqttEvidence) missing() (wrong []string) {
 	for _, inbox := range e.receivers() {
-		if inbox.Clean {
+		if inbox.Clean && (inbox.Left || inbox.Granted == 0) {
 			continue
 		}
 		firsts := inbox.firsts()
 		for _, topic := range slices.Sorted(maps.Keys(e.Published)) {
 			for n, p := range e.Published[topic] {
-				if p.Acked != 0 && firsts[mqttMessage{topic, n}] == 0 {
+				if p.Sent > inbox.Granted && p.Acked != 0 && firsts[mqttMessage{topic, n}] == 0 {
 					wrong = append(wrong, fmt.Sprintf("%s lacks %s %d, which was acknowledged at %v", inbox.Client, topic, n, p.Acked))
 				}
 			}
 		}
 		for n, w := range e.Wills {
-			if w.Due && !inbox.Shared && firsts[mqttMessage{willTopic, n}] == 0 {
+			if w.Due && w.Began > inbox.Granted && !inbox.Shared && firsts[mqttMessage{willTopic, n}] == 0 {
 				wrong = append(wrong, fmt.Sprintf("%s lacks will %d, whose connection ended at %v", inbox.Client, n, w.Ended))
 			}
 		}
@@ -206,7 +216,7 @@ func (e *mqttEvidence) staleRetained(inbox *mqttInbox) (wrong []string) {
 func (e *mqttEvidence) served(since, until time.Duration) (took time.Duration, err error) {
 	var lacks []string
 	for _, inbox := range e.receivers() {
-		if inbox.Clean || inbox.Shared {
+		if inbox.Clean || inbox.Shared || inbox.Asleep {
 			continue
 		}
 		for topic := range e.Published {

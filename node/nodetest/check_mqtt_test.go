@@ -1,6 +1,7 @@
 package nodetest
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -13,7 +14,7 @@ func goodMQTT() *mqttEvidence {
 			once:          {{2, 10, 11}, {2, 20, 21}, {2, 30, 31}},
 			retainedTopic: {{1, 1, 2}, {1, 3, 4}, {1, 30, 31}},
 		},
-		Wills:    []mqttWill{{Due: true, Ended: 5}, {}},
+		Wills:    []mqttWill{{Due: true, Began: 4, Ended: 5}, {Began: 5}},
 		Retained: map[string]int{"n1": 2},
 	}
 	got := func(topic string, numbers ...int) (all []mqttReceipt) {
@@ -24,9 +25,10 @@ func goodMQTT() *mqttEvidence {
 	}
 	e.Inboxes = []*mqttInbox{
 		{Client: "sub", Got: append(got(once, 0, 1, 2), append(got(retainedTopic, 0, 1, 0, 1, 2), got(willTopic, 0)...)...)},
-		{Client: "visitor", Clean: true, Asked: 5, Granted: 6, Got: append(got(once, 0, 1, 2), mqttReceipt{retainedTopic, 1, true, 7})},
+		{Client: "visitor", Clean: true, Left: true, Asked: 5, Granted: 6, Got: append(got(once, 0, 1, 2), mqttReceipt{retainedTopic, 1, true, 7})},
 		{Client: "worker1", Shared: true, Got: append(got(once, 0, 2), got(retainedTopic, 0, 1, 2)...)},
 		{Client: "worker2", Shared: true, Got: got(once, 1)},
+		{Client: "stayer", Clean: true, Asked: 2, Granted: 3, Got: slices.Concat(got(willTopic, 0, 1), got(retainedTopic, 2), got(once, 0, 1, 2))},
 	}
 	return e
 }
@@ -49,6 +51,9 @@ func TestCheckMQTTNotices(t *testing.T) {
 		"got the retained message 0":      func(e *mqttEvidence) { e.Inboxes[1].Got[3].N = 0 },
 		"got load/state 1 after 2":        func(e *mqttEvidence) { e.Inboxes[1].Got[2] = mqttReceipt{retainedTopic, 2, false, 6} },
 		"the retained message at n1 is 1": func(e *mqttEvidence) { e.Retained["n1"] = 1 },
+		"stayer lacks will 0":             func(e *mqttEvidence) { e.Inboxes[4].Got = e.Inboxes[4].Got[1:] },
+		"stayer lacks load/once 2":        func(e *mqttEvidence) { e.Inboxes[4].Got = e.Inboxes[4].Got[:5] },
+		"has no answer":                   func(e *mqttEvidence) { e.Unanswered = true },
 		"had no session":                  func(e *mqttEvidence) { e.Forgotten = []string{"sub had no session"} },
 	} {
 		e := goodMQTT()

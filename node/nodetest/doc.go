@@ -24,7 +24,8 @@
 //     users, checkRoom the quotas of tenants, checkWebhooks the events at a back end that fails, and
 //     checkOutage the faults of a real PostgreSQL.
 //   - MQTT clients (LoadOptions.MQTT): checkMQTT looks for lost sessions, messages and wills, for
-//     doubles, for disorder, and for retained messages that are out of date.
+//     doubles, for disorder, and for retained messages that are out of date. After each fault, a new
+//     client must get an old retained message at every node that runs.
 //   - Journals: each node's own record of its leases and deliveries (hidden imctl flag --journal).
 //   - Checkers: pure functions over Evidence, which is a history with the journals. Each checker
 //     has a test with a bad history.

@@ -17,12 +17,14 @@ func mqttFaults() (all []Fault) {
 		one("kill -9 the writer", (*Cluster).Writer, servedLeader, fromStart((*Node).Kill), (*Node).comeBack),
 		one("kill -9 the writer, restarted at once", (*Cluster).Writer, servedLeader, fromStart((*Node).Restart), nil),
 		one("kill -9 another node", (*Cluster).reader, servedLeader, fromStart((*Node).Kill), (*Node).comeBack),
+		one("kill -9 the leader", (*Cluster).Leader, servedLeader, fromStart((*Node).Kill), (*Node).comeBack),
 		killed("kill -9 all nodes, start them", 3),
 		one("stop the writer in order, start it again", (*Cluster).Writer, servedLeader, fromStart(stopAndStart), nil),
 		one("SIGSTOP the writer, 3 × lease", (*Cluster).Writer, nil, fromEnd(paused(3)), nil),
 		network("the writer cut off", 1.5, func(t testing.TB, c *Cluster) { c.Net.Isolate(c.Writer(t).Index) }),
 		one("the writer killed, wiped, joins under its old name", (*Cluster).Writer, servedLeader, fromStart((*Node).Kill), rejoinWiped),
 		inDatabase(one("kill -9 the writer", (*Cluster).Writer, servedLeader, fromStart((*Node).Kill), (*Node).comeBack)),
+		inDatabase(one("kill -9 another node", (*Cluster).reader, servedLeader, fromStart((*Node).Kill), (*Node).comeBack)),
 		inDatabase(Fault{Name: "the primary crashes", Do: primaryCrashes, Bound: resumed}),
 	} {
 		f.Name, f.Options.MQTT = "MQTT: "+f.Name, true

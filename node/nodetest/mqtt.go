@@ -1,8 +1,8 @@
 package nodetest
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -15,8 +15,9 @@ import (
 	mqtt "imroute/node/internal/mqtt/packet"
 )
 
-// things are the MQTT clients of a workload. All of them move between the nodes, with or without a
-// goodbye. Publishers number their messages, each on its own topic. Mortals leave wills.
+// things are the MQTT clients of a workload. Most of them move between the nodes, with or without a
+// goodbye. Publishers number their messages, each on its own topic. Mortals leave wills. Each node has
+// a mortal and a visitor of its own, so every fault hits some and spares some.
 type things struct {
 	w       *Workload
 	hushed  atomic.Bool    // publishers and mortals are to end
@@ -31,6 +32,7 @@ const (
 	loadTopics    = "load/"
 	willTopics    = "will/"
 	retainedTopic = loadTopics + "state"
+	fixedTopic    = "fixed" // has a retained message from before the first fault
 	sharedFilter  = "$share/workers/" + loadTopics + "+"
 	// publishWindow is how many messages a publisher has on their way.
 	publishWindow = 8
@@ -59,22 +61,27 @@ func (w *Workload) useMQTT(t testing.TB) {
 			run(r)
 		})
 	}
-	start(func(r *rand.Rand) { m.subscriber("sub3", mqtt.V311, false, r) })
-	start(func(r *rand.Rand) { m.subscriber("sub5", mqtt.V5, false, r) })
-	start(func(r *rand.Rand) { m.subscriber("worker3", mqtt.V311, true, r) })
-	start(func(r *rand.Rand) { m.subscriber("worker5", mqtt.V5, true, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sub3"}, mqtt.V311, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sub5"}, mqtt.V5, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sleeper", Asleep: true}, mqtt.V5, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker3", Shared: true}, mqtt.V311, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker5", Shared: true}, mqtt.V5, r) })
 	w.c.Await(t, "the MQTT subscriptions", startWait, func(context.Context) error {
-		if n := m.ready.Load(); n < 4 {
-			return fmt.Errorf("%d of 4 clients have theirs", n)
+		if n := m.ready.Load(); n < 5 {
+			return fmt.Errorf("%d of 5 clients have theirs", n)
 		}
 		return nil
 	})
-	start(m.visitor)
+	m.retainFixed(t)
+	start(func(r *rand.Rand) { m.visitor("visitor", nil, r) })
 	talk(func(r *rand.Rand) { m.publisher(retainedTopic, mqtt.V311, 1, r) })
 	talk(func(r *rand.Rand) { m.publisher(loadTopics+"once3", mqtt.V311, 2, r) })
 	talk(func(r *rand.Rand) { m.publisher(loadTopics+"once5", mqtt.V5, 2, r) })
-	talk(func(r *rand.Rand) { m.mortal(false, r) })
-	talk(func(r *rand.Rand) { m.mortal(true, r) })
+	talk(func(r *rand.Rand) { m.mortal(nil, r) })
+	for _, n := range w.c.Nodes {
+		start(func(r *rand.Rand) { m.visitor("visitor-"+n.Name, n, r) })
+		talk(func(r *rand.Rand) { m.mortal(n, r) })
+	}
 	m.awaitServed(t, w.c.history.now())
 }
 
@@ -85,7 +92,7 @@ func persistentThing(id string, v mqtt.Version) *thing {
 // login tries one node. It notes if the cluster has lost a session that the client had.
 func (m *things) login(t *thing, random *rand.Rand) bool {
 	had := t.received != nil && !t.hello.CleanStart
-	n := m.w.nodesFrom(random)[0]
+	n := cmp.Or(t.home, m.w.nodesFrom(random)[0])
 	present, err := t.connect(m.w.ctx, m.w.c, n)
 	if err != nil {
 		m.w.rest(random, 30*time.Millisecond)
@@ -99,9 +106,10 @@ func (m *things) login(t *thing, random *rand.Rand) bool {
 	return true
 }
 
-// pause serves a connection for one pause of the workload. Now and then it ends the connection.
+// pause serves a connection for one pause of the workload. Now and then it ends that of a
+// client that moves.
 func (m *things) pause(t *thing, random *rand.Rand) {
-	if !t.serve(m.w.o.Pause/2+time.Duration(random.Int64N(int64(m.w.o.Pause)))) || random.IntN(40) > 0 {
+	if !t.serve(m.w.o.Pause/2+time.Duration(random.Int64N(int64(m.w.o.Pause)))) || t.home != nil || random.IntN(40) > 0 {
 		return
 	}
 	if random.IntN(2) == 0 {
@@ -122,15 +130,18 @@ func (m *things) listen(t *thing, inbox *mqttInbox) {
 }
 
 // subscriber has a persistent session.
-func (m *things) subscriber(id string, v mqtt.Version, shared bool, random *rand.Rand) {
-	t, filters := persistentThing(id, v), []string{loadTopics + "+", willTopics + "+"}
+func (m *things) subscriber(inbox *mqttInbox, v mqtt.Version, random *rand.Rand) {
+	t, filters := persistentThing(inbox.Client, v), []string{loadTopics + "+", willTopics + "+"}
 	defer t.drop()
-	if shared {
+	if inbox.Shared {
 		filters = []string{sharedFilter}
 	}
-	m.listen(t, &mqttInbox{Client: id, Shared: shared})
+	m.listen(t, inbox)
 	for m.w.ctx.Err() == nil {
 		switch {
+		case inbox.Asleep && t.subscribed && !m.hushed.Load():
+			t.drop()
+			m.w.rest(random, m.w.o.Pause)
 		case t.conn == nil:
 			m.login(t, random)
 		case t.subscribed:
@@ -142,14 +153,14 @@ func (m *things) subscriber(id string, v mqtt.Version, shared bool, random *rand
 }
 
 // visitor has a clean session. Each connection has its own inbox.
-func (m *things) visitor(random *rand.Rand) {
-	t := &thing{hello: mqtt.Connect{Version: mqtt.V5, ClientID: "visitor", KeepAlive: 3, CleanStart: true}}
+func (m *things) visitor(id string, home *Node, random *rand.Rand) {
+	t := &thing{home: home, hello: mqtt.Connect{Version: mqtt.V5, ClientID: id, KeepAlive: 3, CleanStart: true}}
 	defer t.drop()
 	for i := 0; m.w.ctx.Err() == nil; i++ {
 		if !m.login(t, random) {
 			continue
 		}
-		inbox := &mqttInbox{Client: fmt.Sprint("visitor #", i), Clean: true, Asked: m.w.c.history.now()}
+		inbox := &mqttInbox{Client: fmt.Sprint(id, " #", i), Clean: true, Asked: m.w.c.history.now()}
 		m.listen(t, inbox)
 		if t.subscribe(loadTopics+"+", willTopics+"+") {
 			m.note(func(_ *mqttEvidence, now time.Duration) { inbox.Granted = now })
@@ -157,6 +168,7 @@ func (m *things) visitor(random *rand.Rand) {
 		for t.conn != nil && m.w.ctx.Err() == nil {
 			m.pause(t, random)
 		}
+		m.note(func(*mqttEvidence, time.Duration) { inbox.Left = true })
 	}
 }
 
@@ -187,17 +199,19 @@ func (m *things) publisher(topic string, v mqtt.Version, qos byte, random *rand.
 	}
 }
 
-// mortal makes one connection after the other, each with its own will. With sameID the next login may
-// send the will of the former one. Otherwise the cluster must do so by itself.
-func (m *things) mortal(sameID bool, random *rand.Rand) {
+// mortal makes one connection after the other, each with its own will. Without a home it keeps its
+// id, so the next login may send the will of the former one. Otherwise the cluster must do so by itself.
+func (m *things) mortal(home *Node, random *rand.Rand) {
 	for m.w.ctx.Err() == nil && !m.hushed.Load() {
 		var n int
-		m.note(func(e *mqttEvidence, _ time.Duration) { n, e.Wills = len(e.Wills), append(e.Wills, mqttWill{}) })
-		t := &thing{hello: mqtt.Connect{
+		m.note(func(e *mqttEvidence, now time.Duration) {
+			n, e.Wills = len(e.Wills), append(e.Wills, mqttWill{Began: now})
+		})
+		t := &thing{home: home, hello: mqtt.Connect{
 			Version: mqtt.V5, ClientID: "mortal", KeepAlive: 3, CleanStart: true,
 			Will: &mqtt.Will{Topic: willTopics + "mortal", Payload: []byte(strconv.Itoa(n)), QoS: 2},
 		}}
-		if !sameID {
+		if home != nil {
 			t.hello.ClientID += strconv.Itoa(n)
 		}
 		if !m.login(t, random) {
@@ -208,71 +222,6 @@ func (m *things) mortal(sameID bool, random *rand.Rand) {
 			t.send(&mqtt.Disconnect{})
 		}
 		t.drop()
-		m.note(func(e *mqttEvidence, now time.Duration) { e.Wills[n] = mqttWill{Due: !goodbye, Ended: now} })
+		m.note(func(e *mqttEvidence, now time.Duration) { e.Wills[n].Due, e.Wills[n].Ended = !goodbye, now })
 	}
-}
-
-// awaitServed waits until the persistent subscribers have a message that each publisher sent after since,
-// and the wills that were due at the call. It returns the time from since until the last of them came.
-func (m *things) awaitServed(t testing.TB, since time.Duration) (took time.Duration) {
-	t.Helper()
-	called := m.w.c.history.now()
-	m.w.c.Await(t, "the MQTT clients to be served", recoverWait, func(context.Context) (err error) {
-		m.note(func(e *mqttEvidence, _ time.Duration) { took, err = e.served(since, called) })
-		return err
-	})
-	return took
-}
-
-// judge ends the publishers and the mortals, and checks what the others have got. m may be nil.
-func (m *things) judge(t testing.TB) (wrong []Violation, operations int) {
-	t.Helper()
-	if m == nil {
-		return nil, 0
-	}
-	m.hushed.Store(true)
-	var ended atomic.Bool
-	m.w.wg.Go(func() {
-		m.talkers.Wait()
-		ended.Store(true)
-	})
-	// What has not come by then is a violation.
-	_ = awaitErr(recoverWait, func(context.Context) (err error) {
-		m.note(func(e *mqttEvidence, _ time.Duration) {
-			if !ended.Load() || len(e.missing()) > 0 {
-				err = errors.New("messages are on their way")
-			}
-		})
-		return err
-	})
-	for _, n := range m.w.c.Nodes {
-		if n.Running() {
-			m.readRetained(t, n)
-		}
-	}
-	m.note(func(e *mqttEvidence, _ time.Duration) {
-		wrong, operations = violations("mqtt", checkMQTT(e)), e.operations()
-		t.Logf("MQTT: %d operations, among them %d wills and %d inboxes", operations, len(e.Wills), len(e.Inboxes))
-	})
-	return wrong, operations
-}
-
-// readRetained notes the retained message that a new subscriber gets at a node.
-func (m *things) readRetained(t testing.TB, n *Node) {
-	t.Helper()
-	reader := &thing{hello: mqtt.Connect{Version: mqtt.V5, ClientID: "reader", CleanStart: true}}
-	got := -1
-	reader.deliver = func(p *mqtt.Publish) { got, _ = strconv.Atoi(string(p.Payload)) }
-	_ = awaitErr(recoverWait, func(ctx context.Context) error {
-		defer reader.drop()
-		_, err := reader.connect(ctx, m.w.c, n)
-		if err == nil && reader.subscribe(retainedTopic) {
-			reader.serve(thingPing)
-		}
-		if got < 0 {
-			return errors.New("no retained message")
-		}
-		return nil
-	})
-	m.note(func(e *mqttEvidence, _ time.Duration) { e.Retained[n.Name] = got })
 }

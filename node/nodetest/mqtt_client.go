@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 // between the calls of its one goroutine.
 type thing struct {
 	hello mqtt.Connect
+	home  *Node // the only node that it uses. Nil: it moves
 	// deliver gets each message that the protocol passes on. answered gets the PUBACK or PUBREC of a
 	// publish.
 	deliver  func(*mqtt.Publish)
@@ -146,6 +148,17 @@ func (t *thing) serve(d time.Duration) bool {
 		}
 	}
 	return t.conn != nil
+}
+
+// serveUntil answers the server until a callback has set done.
+func (t *thing) serveUntil(ctx context.Context, done *bool) error {
+	for !*done && t.conn != nil && ctx.Err() == nil {
+		t.serve(10 * time.Millisecond)
+	}
+	if *done {
+		return nil
+	}
+	return cmp.Or(ctx.Err(), errors.New("the connection has ended"))
 }
 
 // handle returns false if the connection must end.

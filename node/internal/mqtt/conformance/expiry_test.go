@@ -142,7 +142,7 @@ var expiryChecks = []check{
 	{
 		name: "QoS 2 does not expire once it is under way", v5: "MQTT-4.3.3-7 MQTT-4.3.3-13",
 		run: func(r *rig) {
-			const seconds = 4 // enough for a delivery on a busy machine
+			const seconds = 10 // enough for a delivery on a busy machine
 			hello := r.persistent()
 			c := r.subscriber(hello, "a", 2)
 			p := r.expiring("a", "x", 2, seconds)

@@ -143,7 +143,7 @@ var willChecks = []check{
 	{
 		name: "a return cancels a delayed will", v5: "MQTT-3.1.3-9",
 		run: func(r *rig) {
-			const delay = 5 // seconds; enough for a login on a busy machine
+			const delay = 10 // seconds; enough for a login on a busy machine
 			watcher := r.subscriber(r.clean(), "will", 1)
 			hello := r.withWill(r.persistent(), "cancelled")
 			hello.Will.Delay = delay

@@ -59,6 +59,7 @@ func config(t testing.TB, i int) node.Config {
 	return node.Config{
 		Name: fmt.Sprint("n", i+1), Data: t.TempDir(), Dev: true, Bootstrap: i == 0,
 		Mesh: free, ClientTCP: free, ClientWS: free, Admin: free, MQTT: free,
+		Timings: node.Timings{Lease: 20 * time.Second, Quiet: time.Minute}, // no client here reconnects
 	}
 }
 
