@@ -76,6 +76,16 @@ var elsewhere = map[string]string{
 	"shared subscriptions with the same filter": "node/internal/mqtt/clustertest TestLimitsOfFilters",
 	"subscriptions of a connection":             "node/internal/mqtt/clustertest TestLimitOfSubscriptions",
 	"filters of a tenant at a node":             "node/internal/mqtt/clustertest TestFiltersCountAsGroups",
+
+	"bytes in the queue of a persistent session":    "node/internal/mqtt/ledger TestFullQueueDropsOnlyItsOwnMessages",
+	"bytes of a message that is retained or queued": "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
+	"bytes of a will": "node/internal/mqtt/stored TestLimitOfWills",
+
+	"shapes of the filters of a tenant's persistent sessions, also absent ones":  "node/internal/mqtt/ledger TestLimitOfShapes",
+	"messages that a persistent session gets after its first unacknowledged one": "node/internal/mqtt/stored TestLongQueue",
+
+	"retained topics that begin as a filter does before its first wildcard, " +
+		"if a persistent session subscribes with QoS 1 or 2": "node/internal/mqtt/ledger TestLimitsOfSubscriptionsAndRetainedScans",
 }
 
 // page returns the second cell of each row of the page on limits, by the first.
