@@ -14,7 +14,8 @@ import (
 // writer. It needs the keeper.
 func (n *Node) newStored() *stored.Store {
 	st := stored.New(n.ctx, stored.Config{
-		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n}, Publish: n.publishWill,
+		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n},
+		Trace: &n.trace, Publish: n.publishWill,
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st

@@ -20,6 +20,7 @@ const (
 	changeHead   = 8 + 5*8
 	flagGone     = 1
 	flagWithheld = 2
+	flagProps    = 4
 )
 
 var errDamaged = errors.New("the stored conversations are damaged")
@@ -39,6 +40,9 @@ func (c *Change) append(b []byte) []byte {
 	}
 	if c.Withheld {
 		flags |= flagWithheld
+	}
+	if c.HasProps {
+		flags |= flagProps
 	}
 	b = append(b, byte(c.Kind), flags, byte(c.To.Kind), byte(len(c.Tenant)), byte(len(c.From)), byte(len(c.To.Name)))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(c.Refs)))
@@ -63,7 +67,7 @@ func (c *Change) decode(b []byte) error {
 		return errDamaged
 	}
 	*c = Change{Gone: b[1]&flagGone != 0, Op: Op{Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}}
-	c.Withheld = b[1]&flagWithheld != 0
+	c.Withheld, c.HasProps = b[1]&flagWithheld != 0, b[1]&flagProps != 0
 	tenant, from, to, refs := int(b[3]), int(b[4]), int(b[5]), int(binary.BigEndian.Uint16(b[6:]))
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[8+8*i:]) }
 	c.Seq, c.Sender, c.ID, c.before = Seq(n(0)), n(2), n(3), At(n(4))

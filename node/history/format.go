@@ -21,8 +21,8 @@ import (
 const (
 	format2 = 2 // the first one with conversations; its states and entries may lack a version
 	format3 = 3 // from raftfsm.RevisionFeatureLevel on
-	// format4 begins with the first Command, from raftfsm.FilterFeatureLevel on. It only adds rows, so
-	// it needs no Upgrade.
+	// format4 begins with the first Command or message with HasProps, from raftfsm.FilterFeatureLevel
+	// on. It changes no existing row, so it needs no Upgrade.
 	format4 = 4
 
 	newestFormat = format4
@@ -53,7 +53,7 @@ func formatOf(ops []Op) uint8 {
 	format := uint8(format2)
 	for i := range ops {
 		switch {
-		case ops[i].Kind == Command:
+		case ops[i].Kind == Command || ops[i].HasProps:
 			return format4
 		case ops[i].Kind > Check || ops[i].Withheld:
 			format = format3

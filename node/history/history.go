@@ -105,6 +105,10 @@ type Op struct {
 	// Withheld keeps a message, its recall or a read mark from the other user of a direct
 	// conversation, because of a block. It belongs to format 3.
 	Withheld bool
+
+	// HasProps says that Payload begins with the properties of a direct message from an MQTT client.
+	// Read such a message with Content. It belongs to format 4.
+	HasProps bool
 }
 
 // Change is an Op that took effect.

@@ -16,9 +16,10 @@ import (
 // stream, Seq is NoRoom or 0, and Payload is the command. The Seq of its Answer has the following
 // bits.
 const (
-	answerFound  = 1
-	answerRepeat = 2
-	vacantShift  = 2 // the others
+	answerFound   = 1
+	answerRepeat  = 2
+	answerDropped = 4
+	vacantShift   = 3 // the others
 )
 
 // NoRoom is the Seq that the writer gives each Command while the store is full.
@@ -33,7 +34,8 @@ func CommandOf(op ledger.Op) Op {
 func (a Answer) OfCommand() ledger.Answer {
 	return ledger.Answer{
 		Code: a.Code, At: uint64(a.At),
-		Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0, Vacant: uint64(a.Seq >> vacantShift),
+		Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0, Dropped: a.Seq&answerDropped != 0,
+		Vacant: uint64(a.Seq >> vacantShift),
 	}
 }
 
@@ -45,6 +47,9 @@ func answerOf(a ledger.Answer) Answer {
 	if a.Repeat {
 		answer.Seq |= answerRepeat
 	}
+	if a.Dropped {
+		answer.Seq |= answerDropped
+	}
 	return answer
 }
 
@@ -54,9 +59,10 @@ func (c *Change) Kept() *ledger.Kept {
 	if c == nil || c.Kind != Send || c.Gone || c.Withheld {
 		return nil
 	}
+	props, payload := c.Content()
 	return &ledger.Kept{
 		At: uint64(c.At), Tenant: c.Tenant, From: c.From, To: c.To.Name, ToGroup: c.To.Kind == wire.ToGroup,
-		Sender: c.Sender, ID: c.ID, Payload: c.Payload,
+		Sender: c.Sender, ID: c.ID, Props: props, Payload: payload,
 	}
 }
 

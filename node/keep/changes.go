@@ -77,13 +77,14 @@ func describe(c *history.Change) admin.Change {
 		return out
 	}
 	out.ID = wire.MessageID{Instance: c.Sender, Counter: c.ID}.String()
+	_, payload := c.Content()
 	switch {
 	case c.Gone:
 		out.Recalled = true
-	case utf8.Valid(c.Payload):
-		out.Payload = new(string(c.Payload))
+	case utf8.Valid(payload):
+		out.Payload = new(string(payload))
 	default:
-		out.PayloadB64 = new(base64.StdEncoding.EncodeToString(c.Payload))
+		out.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
 	}
 	for _, r := range c.Refs {
 		out.Refs = append(out.Refs, admin.MessageRef{Kind: kindForBackEnds(r.Kind), With: r.To, Seq: r.Seq})

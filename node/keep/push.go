@@ -303,15 +303,16 @@ func (p *pusher) flush() error {
 }
 
 func (p *pusher) event(to wire.ClientID, m *history.Change, unread int) webhook.Event {
+	_, payload := m.Content()
 	e := webhook.Event{
 		ID: fmt.Sprintf("%s-%d-%016x", webhook.Kept, m.At, to.Hash()), Event: webhook.Kept, Time: m.Time.UTC(), Node: p.node,
 		Client: to.ID, Tenant: to.Tenant, From: m.From, Seq: uint64(m.Seq), Unread: unread,
-		Message: wire.MessageID{Instance: m.Sender, Counter: m.ID}.String(), Truncated: len(m.Payload) > pushBytes,
+		Message: wire.MessageID{Instance: m.Sender, Counter: m.ID}.String(), Truncated: len(payload) > pushBytes,
 	}
 	if m.To.Kind == wire.ToGroup {
 		e.Group = m.To.Name
 	}
-	if start := m.Payload[:min(len(m.Payload), pushBytes)]; utf8.Valid(m.Payload) {
+	if start := payload[:min(len(payload), pushBytes)]; utf8.Valid(payload) {
 		e.Text = strings.ToValidUTF8(string(start), "") // the cut may split a character
 	} else {
 		e.Payload = start

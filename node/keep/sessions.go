@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
+	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/own"
 	"imroute/node/route"
 )
@@ -33,10 +34,22 @@ const maxStored = 1 << 20
 // only. Recipients see id, and the store recognises a repeated message by it.
 func (k *Keeper) Send(end route.Sender, m *wire.Forward, id wire.MessageID, refs []wire.Ref, timeout time.Duration) {
 	counter := m.Counter
-	k.Do(history.Op{
-		Kind: history.Send, Tenant: m.Tenant, From: m.From, To: history.AddressOf(m.Kind, strings.Clone(m.To)),
-		Sender: id.Instance, ID: id.Counter, Refs: slices.Clone(refs), Payload: slices.Clone(m.Payload),
-	}, timeout, func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) })
+	op := sendOf(m, id)
+	op.Refs = slices.Clone(refs)
+	op.SetContent(m.Props, m.Payload)
+	k.Do(op, timeout, func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) })
+}
+
+// sendOf returns the op for a message, without its content. Conversations are between users, so only
+// a message whose Props name the device may go to one.
+func sendOf(m *wire.Forward, id wire.MessageID) history.Op {
+	to := strings.Clone(m.To)
+	if len(m.Props) > 0 && m.Kind == wire.ToClient {
+		to = history.UserOf(to)
+	}
+	return history.Op{
+		Kind: history.Send, Tenant: m.Tenant, From: m.From, To: history.AddressOf(m.Kind, to), Sender: id.Instance, ID: id.Counter,
+	}
 }
 
 // outcome is the answer to an op as its sender gets it.
@@ -63,7 +76,9 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		answer(history.Answer{}, wire.Errorf(wire.BadRequest, "%v", err))
 		return
 	}
-	if len(op.Payload) > maxStored && op.Kind != history.Command { // a command has a limit of its own
+	_, payload := op.Content()
+	tooLarge := len(payload) > maxStored || len(op.Payload) > ledger.MaxCommand
+	if tooLarge && op.Kind != history.Command { // a command has a limit of its own
 		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", maxStored))
 		return
 	}
@@ -179,7 +194,8 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 	f := &wire.Frame{Kind: to.Kind, To: to.Name, Seq: uint64(c.Seq), At: uint64(c.At)}
 	switch c.Kind {
 	case history.Send:
-		f.Type, f.From, f.Instance, f.ID, f.Time, f.Refs, f.Payload = wire.TypeDeliver, c.From, c.Sender, c.ID, uint64(c.Time.UnixMilli()), c.Refs, c.Payload
+		f.Type, f.From, f.Instance, f.ID, f.Time, f.Refs = wire.TypeDeliver, c.From, c.Sender, c.ID, uint64(c.Time.UnixMilli()), c.Refs
+		f.Props, f.Payload = c.Content()
 		if c.Gone {
 			f.Code = wire.Gone
 		}

@@ -106,12 +106,13 @@ func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.Me
 
 func stored(c *history.Change) admin.StoredMessage {
 	m := admin.StoredMessage{Seq: uint64(c.Seq), At: uint64(c.At), Time: c.Time.UTC(), From: c.From, Recalled: c.Gone}
+	_, payload := c.Content()
 	switch {
 	case c.Gone:
-	case utf8.Valid(c.Payload):
-		m.Payload = new(string(c.Payload))
+	case utf8.Valid(payload):
+		m.Payload = new(string(payload))
 	default:
-		m.PayloadB64 = new(base64.StdEncoding.EncodeToString(c.Payload))
+		m.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
 	}
 	for _, r := range c.Refs {
 		m.Refs = append(m.Refs, admin.MessageRef{Kind: kindOf(r.Kind), With: r.To, Seq: r.Seq})

@@ -18,8 +18,8 @@ import (
 const (
 	version1 = 1
 	version2 = 2 // from raftfsm.RevisionFeatureLevel on
-	// version3 begins with the first history.Command, from raftfsm.FilterFeatureLevel on. So a cluster
-	// without MQTT has no table for it.
+	// version3 begins with the first history.Command or message with HasProps, from
+	// raftfsm.FilterFeatureLevel on. So a cluster without MQTT has no table for it.
 	version3 = 3
 
 	version = version3 // the newest
@@ -47,7 +47,7 @@ func checkVersion(found int) error {
 func (s *Store) versionFor(ops []history.Op) (needed int) {
 	for i := range ops {
 		switch {
-		case ops[i].Kind == history.Command && !s.hasLedger:
+		case (ops[i].Kind == history.Command || ops[i].HasProps) && !s.hasLedger:
 			return version3
 		case ops[i].Kind == history.Upgrade:
 			needed = version2

@@ -12,25 +12,36 @@ import (
 // The author of a change with history.Op.Withheld has a third part, which no client id has:
 // bob/phone/withheld, or bob//withheld. The index of a conversation includes the author, so unread
 // messages are still counted without reading the table.
-const withheldPart = "/withheld"
+//
+// With history.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props.
+const (
+	withheldPart = "withheld"
+	propsPart    = "props"
+)
 
 // authorOf returns the column author of a change.
 func authorOf(c *history.Change) string {
-	switch {
-	case !c.Withheld:
+	if !c.Withheld && !c.HasProps {
 		return c.From
-	case strings.Contains(c.From, "/"):
-		return c.From + withheldPart
 	}
-	return c.From + "/" + withheldPart
+	user, device, _ := strings.Cut(c.From, "/")
+	parts := []string{user, device, ""}
+	if c.Withheld {
+		parts[2] = withheldPart
+	}
+	if c.HasProps {
+		parts = append(parts, propsPart)
+	}
+	return strings.Join(parts, "/")
 }
 
 // parseAuthor is the reverse of authorOf.
-func parseAuthor(author string) (from string, withheld bool) {
+func parseAuthor(author string) (from string, withheld, hasProps bool) {
 	if strings.Count(author, "/") < 2 {
-		return author, false
+		return author, false, false
 	}
-	return strings.TrimSuffix(strings.TrimSuffix(author, withheldPart), "/"), true
+	parts := strings.Split(author, "/")
+	return strings.TrimSuffix(parts[0]+"/"+parts[1], "/"), parts[2] == withheldPart, len(parts) > 3
 }
 
 // isShown is true for changes that user $1 may learn of. isShownTo2 is the same for user $2.

@@ -43,6 +43,11 @@ const expiryDelay = 10_000
 // settled files a session whose rows are written.
 func (l *Ledger) settled(s *session, grown bool) {
 	l.agenda.remove(s)
+	if s.Losing {
+		l.losing[s] = struct{}{}
+	} else {
+		delete(l.losing, s)
+	}
 	if !s.connected() {
 		s.due = min(s.willTime(), s.endTime())
 		if s.Soonest != 0 {
@@ -136,7 +141,9 @@ const choresAtOnce = 1000
 type Chores struct {
 	Owners   []Owner         // all that have sessions; some may have died
 	Due      []wire.ClientID // each needs an Expire
-	Sweep    *Sweep          // nil: none is needed
+	Backlogs []Backlog
+	Losing   map[wire.ClientID]int64 // some sessions whose queues are full, with all that each has ever dropped
+	Sweep    *Sweep                  // nil: none is needed
 	Stats    Stats
 	Used     bool // the ledger has had a command
 	Expiring bool // some retained message has an expiry
@@ -147,6 +154,7 @@ func (l *Ledger) Chores(now time.Time) (c Chores, err error) {
 	err = l.read(func() error {
 		c = Chores{Owners: slices.Collect(maps.Keys(l.owners)), Due: l.agenda.due(nil, 0, now.UnixMilli()), Stats: l.stats()}
 		c.Used, c.Expiring = l.Last != 0, l.Expiring > 0
+		c.Backlogs, c.Losing = l.backlogs(now.UnixMilli()), l.someLosing()
 		var idle []uint64
 		for id, s := range l.streams {
 			if s.idle(now.UnixMilli()) && len(idle) < choresAtOnce {
@@ -159,6 +167,17 @@ func (l *Ledger) Chores(now time.Time) (c Chores, err error) {
 		return nil
 	})
 	return c, err
+}
+
+func (l *Ledger) someLosing() map[wire.ClientID]int64 {
+	some := map[wire.ClientID]int64{}
+	for s := range l.losing {
+		if len(some) == choresAtOnce {
+			break
+		}
+		some[s.client()] = s.Dropped
+	}
+	return some
 }
 
 // Connections returns the epochs of some of an owner's sessions.

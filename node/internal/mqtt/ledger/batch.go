@@ -38,18 +38,19 @@ type batch struct {
 	began uint64 // the last number before the batch
 	err   error  // of the rows; it ends the batch
 
-	writes   map[string][]byte
-	usage    map[string]Usage
-	touched  []*session
-	turned   map[*subscription]struct{}
-	used     map[uint64]struct{} // streams
-	held     map[uint64]*held
-	retains  map[string]*retained // by key; nil: deleted
-	doubtful [][]byte             // see Sweep.Retained
-	scanned  int                  // retained messages
-	sweeps   bool
-	wills    bool    // the outbox has grown
-	robbed   []Owner // whose connections have lost their sessions
+	writes    map[string][]byte
+	usage     map[string]Usage
+	touched   []*session
+	turned    map[*subscription]struct{}
+	used      map[uint64]struct{} // streams
+	held      map[uint64]*held
+	retains   map[string]*retained // by key; nil: deleted
+	doubtful  [][]byte             // see Sweep.Retained
+	scanned   int                  // retained messages
+	handOvers []*subscription      // of absent sessions
+	sweeps    bool
+	wills     bool    // the outbox has grown
+	robbed    []Owner // whose connections have lost their sessions
 }
 
 // Apply carries out commands. commit must write the rows, all or none. Readers wait until it has
@@ -135,7 +136,10 @@ func (b *batch) apply(op *Op, c *Command) Answer {
 		b.expire(s)
 		return Answer{Code: wire.OK}
 	case c.Discard != nil:
-		b.discard(op.Client)
+		b.discard(op.Client, c.Discard)
+		return Answer{Code: wire.OK}
+	case c.HandOver != nil:
+		b.planHandOver(s, c.HandOver)
 		return Answer{Code: wire.OK}
 	case c.Sweep != nil:
 		b.sweep(c.Sweep)
@@ -209,7 +213,7 @@ func (s *stream) idle(now int64) bool { return now-s.Time > StreamMemory.Millise
 
 // finish turns what the commands did into rows.
 func (b *batch) finish() error {
-	if err := cmp.Or(b.err, b.sweepQueues(), b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
+	if err := cmp.Or(b.err, b.sweepQueues(), b.handOverAll(), b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
 		return err
 	}
 	for id := range b.used {

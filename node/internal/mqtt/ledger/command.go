@@ -33,6 +33,7 @@ type Command struct {
 	Expire      *Expire       `cbor:"9,keyasint,omitempty"`
 	Sweep       *Sweep        `cbor:"10,keyasint,omitempty"`
 	Discard     *Discard      `cbor:"11,keyasint,omitempty"`
+	HandOver    *HandOver     `cbor:"12,keyasint,omitempty"`
 }
 
 // Encode returns the Command of an Op.
@@ -118,7 +119,14 @@ type Ack struct {
 type Expire struct{}
 
 // Discard ends the sessions of all devices of a user, without their wills.
-type Discard struct{}
+type Discard struct {
+	Exact bool `cbor:"1,keyasint,omitempty"` // only the session of this very client
+}
+
+// HandOver gives connected members of a share a part of what an absent session has for that share.
+type HandOver struct {
+	Subscription string `cbor:"1,keyasint"` // $share/G/F
+}
 
 // Sweep is for chores that belong to no session. It also frees a part of the queues of ended ones.
 type Sweep struct {
@@ -135,11 +143,12 @@ type Sweep struct {
 //	OutOfOrder  an earlier op of the stream is missing, so the stream has ended
 //	Unknown     it is a repeat, and may have been refused the first time
 type Answer struct {
-	Code   wire.Code
-	At     uint64
-	Found  bool
-	Repeat bool   // the packet id of a Publish was in use
-	Vacant uint64 // has a bit for each share in Publish.Mixed that has no member, the lowest for the first
+	Code    wire.Code
+	At      uint64
+	Found   bool
+	Repeat  bool   // the packet id of a Publish was in use
+	Dropped bool   // the queue of some session had no room for the message
+	Vacant  uint64 // has a bit for each share in Publish.Mixed that has no member, the lowest for the first
 }
 
 // Limits.

@@ -3,8 +3,6 @@ package ledger
 import (
 	"cmp"
 	"slices"
-
-	"imroute/node/internal/mqtt/message"
 )
 
 // endedQueue is what is left of the queue of a session that has ended. Freeing all of it at once
@@ -52,33 +50,9 @@ func (b *batch) sweepQueues() error {
 	}
 	return b.free(spans, func(i int, place uint64, e *entry) {
 		q := &swept[i]
-		if e.Share != "" && q.owes(place, e) {
+		if e.Share != "" && mayMove(place, e, q.Mark, q.Sent, q.Steps) {
 			b.passOn(q.Tenant, *e)
 		}
 		b.letGo(q.Tenant, e)
 	})
-}
-
-// owes reports whether the client has left a place undone that another one may get. That excludes a
-// QoS 2 message which the client may have seen.
-func (q *endedQueue) owes(place uint64, e *entry) bool {
-	if place <= q.Mark || e.QoS == 2 && place <= q.Sent {
-		return false
-	}
-	i := place - q.Mark - 1
-	return i >= uint64(len(q.Steps)) || q.Steps[i] == Waiting
-}
-
-// passOn gives an entry to another member of its share, if the store knows one.
-func (b *batch) passOn(tenant string, e entry) {
-	x := b.tenants[tenant]
-	if x == nil || x.shares[e.Share] == nil {
-		return
-	}
-	member := x.shares[e.Share].choose(e.Size)
-	var how message.Match
-	how.Add(member.options(), &message.Message{QoS: e.QoS, Retain: e.Retain}, member.session.ID)
-	e.QoS, e.Retain, e.IDs = how.QoS, how.Retain, how.IDs
-	b.turn(member)
-	b.enqueue(member.session, e)
 }

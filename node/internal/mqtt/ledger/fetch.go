@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
 )
 
 // Cursor asks for the places of a session's queue after one.
@@ -188,7 +187,8 @@ func (from source) encode(k *Kept) Encoded {
 	if k == nil {
 		return Encoded{}
 	}
-	m := message.Message{Topic: from.topic, From: k.From, QoS: 1, Payload: k.Payload}
+	m := k.message()
+	m.Topic, m.Payload = from.topic, k.Payload
 	if k.ToGroup {
 		m.Topic = k.To
 	}

@@ -27,7 +27,8 @@ func everyField() Command {
 		Ack:         &ack,
 		Release:     new(uint16(15)),
 		Expire:      &Expire{},
-		Discard:     &Discard{},
+		Discard:     &Discard{Exact: true},
+		HandOver:    &HandOver{Subscription: "$share/g/a"},
 		Sweep:       &Sweep{Sent: []uint64{16}, Retained: [][]byte{[]byte("key")}, Streams: []uint64{17}},
 	}
 }

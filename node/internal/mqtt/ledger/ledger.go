@@ -29,6 +29,7 @@ type Ledger struct {
 	subscribed int // in all of these
 	owners     map[Owner]*owned
 	agenda     agenda
+	losing     map[*session]struct{} // see record.Losing
 	streams    map[uint64]*stream
 	ended      []endedQueue          // by their number
 	outbox     map[uint64]*Outgoing  // by the At of the message
@@ -61,6 +62,7 @@ func New() *Ledger {
 		copy:     rand.Uint64() | 1,
 		sessions: map[wire.ClientID]*session{}, tenants: map[string]*index{}, owners: map[Owner]*owned{},
 		streams: map[uint64]*stream{}, outbox: map[uint64]*Outgoing{}, sending: map[wire.ClientID]int{},
+		losing: map[*session]struct{}{},
 	}
 }
 

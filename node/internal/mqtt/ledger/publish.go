@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/message"
 )
 
@@ -29,12 +28,12 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		return Answer{Code: wire.Full}
 	}
 	at := b.next()
-	b.store(op.Client.Tenant, at, m, c.Message, to)
+	queued := b.store(op.Client.Tenant, at, m, c.Message, to)
 	if c.PacketID != 0 {
 		s.noteInbound(c.PacketID, at)
 		b.set(s.inboundKey(c.PacketID), at)
 	}
-	return Answer{Code: wire.OK, At: at, Found: len(to) > 0, Vacant: b.vacant(op, c)}
+	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < len(to), Vacant: b.vacant(op, c)}
 }
 
 func (b *batch) vacant(op *Op, c *Publish) (bits uint64) {
@@ -81,7 +80,7 @@ func (l *Ledger) audiences(tenant, topic string) iter.Seq2[string, *audience] {
 }
 
 // recipients returns each session once for all its own subscriptions, and then one member of each
-// share. With c nil, shares get nothing.
+// share.
 func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publish) []recipient {
 	if m.QoS == 0 {
 		return nil
@@ -89,11 +88,11 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 	var sessions []*session
 	var shares []*share
 	for _, a := range b.audiences(tenant, m.Topic) {
-		if c == nil || len(c.Only) == 0 {
+		if len(c.Only) == 0 {
 			sessions = a.match(sessions, m)
 		}
 		for _, group := range a.shares {
-			if c != nil && c.isFor(group) {
+			if c.isFor(group) {
 				shares = append(shares, group)
 			}
 		}
@@ -156,8 +155,21 @@ func (g *share) choose(size int) (best *subscription) {
 	return best
 }
 
-// turn sends a member of a share to the end of the line.
-func (b *batch) turn(member *subscription) { member.Turn, b.turned[member] = b.next(), struct{}{} }
+// turn sends a member of a share to the end of the line. It precedes the entry that the member gets.
+func (b *batch) turn(member *subscription) {
+	member.Turn, member.Last = b.next(), member.session.Tail+1
+	b.turned[member] = struct{}{}
+}
+
+// give queues a message for a recipient, or returns false. e lacks what depends on the recipient.
+func (b *batch) give(r recipient, e entry) bool {
+	e.QoS, e.Retain, e.IDs = r.how.QoS, r.how.Retain, r.how.IDs
+	if r.share != nil {
+		e.Share = r.share.row
+		b.turn(r.member)
+	}
+	return b.enqueue(r.session, e)
+}
 
 // held is a message whose references change in this batch.
 type held struct {
@@ -177,20 +189,18 @@ func (b *batch) hold(tenant string, at uint64, size, references int) {
 	h.change += references
 }
 
-// store writes a message once, however many sessions get it.
-func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) {
+// store writes a message once, however many sessions get it. It returns how many had room.
+func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) (queued int) {
 	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
 	for _, r := range to {
-		e := entry{At: at, Size: len(encoded), QoS: r.how.QoS, Retain: r.how.Retain, IDs: r.how.IDs, Expires: m.Expires}
-		if r.share != nil {
-			e.Share = r.share.row
-			b.turn(r.member)
+		if b.give(r, entry{At: at, Size: len(encoded), Expires: m.Expires}) {
+			queued++
 		}
-		b.enqueue(r.session, e)
 	}
 	if m.Retain && !strings.HasPrefix(m.Topic, inboxPrefix) {
 		b.retain(tenant, at, m, len(encoded))
 	}
+	return queued
 }
 
 // finishMessages writes the messages that something refers to, and deletes the others.
@@ -239,41 +249,4 @@ func (b *batch) setReferences(at uint64, before, now int) {
 	case before > 1:
 		b.delete(key(rowReferences, at))
 	}
-}
-
-// queueKept queues a message of a conversation with QoS 1. The entries only name it, so that a recall
-// or a deletion reaches them too.
-func (b *batch) queueKept(k *Kept) {
-	x := b.tenants[k.Tenant]
-	if x == nil {
-		return
-	}
-	m := &message.Message{Topic: k.To, From: k.From, QoS: 1}
-	e := entry{At: k.At, Kept: true, Size: len(k.Payload), QoS: 1}
-	if k.ToGroup && filter.IsGroup(k.To) {
-		for _, r := range b.recipients(k.Tenant, m, e.Size, nil) {
-			e.IDs = r.how.IDs
-			b.enqueue(r.session, e)
-		}
-	}
-	inbox, found := x.filters.Get(inboxPrefix + k.To)
-	if k.ToGroup || !found {
-		return
-	}
-	for _, s := range inbox.match(nil, m) {
-		if s.match.QoS > 0 {
-			slices.Sort(s.match.IDs)
-			e.IDs, e.Topic = s.match.IDs, s.inboxTopic()
-			b.enqueue(s, e)
-		}
-		s.match, s.matched = message.Match{}, false
-	}
-}
-
-// inboxTopic returns the topic under which a session gets the direct messages to its user.
-func (s *session) inboxTopic() string {
-	if own := inboxPrefix + s.ID; s.subscriptions[own] != nil {
-		return own
-	}
-	return inboxPrefix + s.client().User()
 }

@@ -28,6 +28,7 @@ type Stats struct {
 	Messages  int64 `cbor:"3,keyasint,omitempty"` // that are queued or retained
 	Retained  int64 `cbor:"4,keyasint,omitempty"`
 	Dropped   int64 `cbor:"5,keyasint,omitempty"` // ever, by full queues
+	Losing    int   `cbor:"6,keyasint,omitempty"` // sessions whose queues are full
 }
 
 // Stats returns the present counts.
@@ -40,7 +41,7 @@ func (l *Ledger) Stats() (st Stats, err error) {
 }
 
 func (l *Ledger) stats() Stats {
-	st := Stats{Sessions: len(l.sessions), Messages: l.Messages, Retained: l.Retained, Dropped: l.Dropped}
+	st := Stats{Sessions: len(l.sessions), Messages: l.Messages, Retained: l.Retained, Dropped: l.Dropped, Losing: len(l.losing)}
 	for _, o := range l.owners {
 		st.Connected += len(o.all)
 	}
@@ -116,6 +117,18 @@ func (l *Ledger) Wanted(topics []Topic) ([]bool, error) {
 			for _, a := range l.audiences(t.Tenant, t.Name) {
 				wanted[i] = wanted[i] || a.queued > 0
 			}
+		}
+		return nil
+	})
+}
+
+// HasMembers reports for each share, given by its row, whether the store serves it.
+func (l *Ledger) HasMembers(shares []Topic) ([]bool, error) {
+	found := make([]bool, len(shares))
+	return found, l.read(func() error {
+		for i, t := range shares {
+			x := l.tenants[t.Tenant]
+			found[i] = x != nil && x.shares[t.Name] != nil
 		}
 		return nil
 	})

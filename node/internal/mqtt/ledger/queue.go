@@ -42,15 +42,25 @@ func (s *session) hasRoom(size int) bool {
 // reach returns the last place that a connection may have got.
 func (s *session) reach() uint64 { return min(s.Tail-uint64(len(s.fresh)), s.Mark+Window) }
 
-// enqueue adds an entry. A full queue drops it, because one absent client must not stop all
-// publishers.
-func (b *batch) enqueue(s *session, e entry) {
-	b.touch(s)
-	if !s.hasRoom(e.Size) {
-		s.Dropped++
-		b.Dropped++
-		return
+// enqueue adds an entry, or returns false. A full queue drops it, because one absent client must not
+// stop all publishers.
+func (b *batch) enqueue(s *session, e entry) bool {
+	if s.hasRoom(e.Size) {
+		b.push(s, e)
+		return true
 	}
+	b.touch(s)
+	s.Losing = true
+	s.Dropped++
+	b.Dropped++
+	return false
+}
+
+func (s *session) halfEmpty() bool { return s.Bytes <= s.Limit/2 }
+
+// push adds an entry, whether or not the queue has room.
+func (b *batch) push(s *session, e entry) {
+	b.touch(s)
 	s.fresh = append(s.fresh, e)
 	s.Tail++
 	s.Bytes += e.cost()
@@ -174,8 +184,10 @@ func (b *batch) finishQueues() error {
 		}
 	}
 	return b.free(passed, func(i int, _ uint64, e *entry) {
-		moved[i].Bytes -= e.cost()
-		b.letGo(moved[i].Tenant, e)
+		s := moved[i]
+		s.Bytes -= e.cost()
+		s.Losing = s.Losing && !s.halfEmpty()
+		b.letGo(s.Tenant, e)
 	})
 }
 

@@ -102,10 +102,13 @@ func TestFullQueueDropsOnlyItsOwnMessages(t *testing.T) {
 	r.join("large", "t")
 	r.join("small", "t")
 	r.open("small", Open{Expiry: Never, QueueBytes: 2 * int64(RowBytes+len(m.Append(nil)))})
-	r.publish(text("t", "1"), text("t", "2"), text("t", "3"))
+	answers := r.publish(text("t", "1"), text("t", "2"), text("t", "3"))
+	r.want("told", []bool{answers[1].Dropped, answers[2].Dropped, answers[2].Found}, "[false true true]")
+	r.want("losing", must(r.l.Chores(r.now)).Losing, map[wire.ClientID]int64{{ID: "small"}: 1})
 	r.want("small", r.queue("small"), "1 2")
 	r.want("large", r.queue("large"), "1 2 3")
 	r.ack("small", 1)
+	r.want("losing when half empty", must(r.l.Stats()).Losing, 0)
 	r.publish(text("t", "4"))
 	r.want("small", r.queue("small"), "2 4")
 	r.want("dropped", must(r.l.Stats()).Dropped, 1)
@@ -250,13 +253,13 @@ func TestMessagesOfConversations(t *testing.T) {
 		Kept{At: 4, From: "ann", To: "$u/bob", ToGroup: true, Payload: []byte("no inbox")},
 	)
 	r.publish(text("$u/bob", "no inbox"))
-	r.want("phone", r.queue("bob/phone"), "direct group")
+	r.want("phone", r.queue("bob/phone"), "direct group group")
 	r.want("eve", r.queue("eve"), "")
 	for _, id := range []string{"bob", "bob/phone"} {
 		r.want(id, *r.places(id)[0].m, message.Message{Topic: "$u/" + id, From: "ann", QoS: 1, At: 1, Sender: 5, Counter: 6, Payload: []byte("direct")})
 	}
 	r.rows.Keep(1, nil)
-	r.want("after a recall", r.queue("bob/phone"), "(gone) group")
+	r.want("after a recall", r.queue("bob/phone"), "(gone) group group")
 	r.discard("bob", "bob/phone", "eve")
 	r.wantEmpty()
 }

@@ -117,9 +117,9 @@ func (r *rig) anyOp(random *rand.Rand) Op {
 	case 8:
 		c.Release = new(uint16(random.IntN(3)))
 	case 9:
-		c = pick(random, Command{Expire: &Expire{}}, Command{Expire: &Expire{}}, Command{Discard: &Discard{}})
+		c = pick(random, Command{Expire: &Expire{}}, Command{Expire: &Expire{}}, Command{Discard: &Discard{Exact: random.IntN(2) == 0}})
 	case 10:
-		c.Sweep = &Sweep{}
+		c = pick(random, Command{Sweep: &Sweep{}}, Command{HandOver: &HandOver{Subscription: "$share/" + s.Share + "/" + s.Filter}})
 	default:
 		c.Publish = &Publish{Message: m.Append(nil), PacketID: uint16(random.IntN(3))}
 	}

@@ -165,6 +165,7 @@ type RetainedQuestion struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
 	Filter string `cbor:"2,keyasint"`
 	After  []byte `cbor:"3,keyasint,omitempty"`
+	Limit  int    `cbor:"4,keyasint,omitempty"` // of the topics that the page looks at; 0: pageRows
 }
 
 // RetainedPage answers a RetainedQuestion. It may be empty although more follow.
@@ -188,7 +189,7 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 	if err != nil || total == 0 {
 		return page, err
 	}
-	in := retainedRange(q.Tenant, q.Filter, pageRows)
+	in := retainedRange(q.Tenant, q.Filter, min(cmp.Or(q.Limit, pageRows), pageRows))
 	if bytes.Compare(q.After, in.From) >= 0 {
 		in.From = successor(q.After)
 	}
@@ -206,7 +207,7 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 		if filter.Match(q.Filter, r.Topic) && !r.expired(now.UnixMilli()) {
 			wanted, size = append(wanted, r.At), size+r.Size
 		}
-		if size >= replyBytes || i == pageRows-1 {
+		if size >= replyBytes || i == in.Limit-1 {
 			page.Next = row.Key
 			break
 		}

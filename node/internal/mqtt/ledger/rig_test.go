@@ -228,6 +228,9 @@ func (r *rig) pass(d time.Duration) {
 		for _, client := range c.Due {
 			ops = append(ops, r.op(client.ID, Command{Expire: &Expire{}}))
 		}
+		for _, b := range c.Backlogs {
+			ops = append(ops, r.op(b.Client.ID, Command{HandOver: &b.HandOver}))
+		}
 		keys, _, err := ExpiredRetained(&r.rows, nil, r.now)
 		if len(must(keys, err)) > 0 {
 			ops = append(ops, r.op("", Command{Sweep: &Sweep{Retained: keys}}))

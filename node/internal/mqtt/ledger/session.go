@@ -31,6 +31,8 @@ type record struct {
 	// Soonest is when to look for expired messages in the queue. 0: never.
 	Soonest int64 `cbor:"16,keyasint,omitempty"`
 	Dropped int64 `cbor:"17,keyasint,omitempty"` // messages for which the queue had no room
+	// Losing says that the queue has dropped a message, and has not been half empty since.
+	Losing bool `cbor:"18,keyasint,omitempty"`
 }
 
 // session is a record with its parts.
@@ -217,20 +219,30 @@ func (b *batch) expire(s *session) {
 	}
 }
 
-// discard looks at all sessions, because it is rare.
-func (b *batch) discard(user wire.ClientID) {
+// discard looks at all sessions for those of a user, because that is rare.
+func (b *batch) discard(whose wire.ClientID, c *Discard) {
+	if c.Exact {
+		if s := b.sessions[whose]; s != nil {
+			b.endAtOnce(s)
+		}
+		return
+	}
 	for client, s := range b.sessions {
-		if client.Tenant != user.Tenant || client.User() != user.ID {
-			continue
+		if client.Tenant == whose.Tenant && client.User() == whose.ID {
+			b.endAtOnce(s)
 		}
-		b.setWill(s, nil)
-		if s.connected() {
-			b.robbed = append(b.robbed, s.Owner)
-			b.close(s, &Close{Unseen: true})
-		}
-		if !s.over {
-			b.end(s)
-		}
+	}
+}
+
+// endAtOnce deletes a session without its will, also if it is connected.
+func (b *batch) endAtOnce(s *session) {
+	b.setWill(s, nil)
+	if s.connected() {
+		b.robbed = append(b.robbed, s.Owner)
+		b.close(s, &Close{Unseen: true})
+	}
+	if !s.over {
+		b.end(s)
 	}
 }
 
@@ -246,6 +258,7 @@ func (b *batch) end(s *session) {
 	b.sendWill(s)
 	s.over = true
 	b.agenda.remove(s)
+	delete(b.losing, s)
 	delete(b.sessions, s.client())
 	b.delete(key(rowSession, s.number))
 	b.count(s.Tenant, 0, -RowBytes)

@@ -12,6 +12,9 @@ type subscription struct {
 	Subscription `cbor:"1,keyasint"`
 	// Turn is a number that was drawn when the session last got a message as a member of the share.
 	Turn uint64 `cbor:"2,keyasint,omitempty"`
+	// Last is the place of that message. Offered is the last place that a HandOver has looked at.
+	Last    uint64 `cbor:"3,keyasint,omitempty"`
+	Offered uint64 `cbor:"4,keyasint,omitempty"`
 
 	session *session
 }
@@ -161,6 +164,9 @@ func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 		if code := b.queueRetained(sub); code != wire.OK {
 			return code
 		}
+	}
+	if old != nil {
+		sub.Last, sub.Offered = old.Last, old.Offered
 	}
 	b.unsubscribe(s, sub.name())
 	b.addSubscription(sub)

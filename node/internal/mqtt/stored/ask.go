@@ -12,21 +12,25 @@ import (
 
 // question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.
 type question struct {
-	Head     *ledger.HeadQuestion     `cbor:"1,keyasint,omitempty"`
-	Wanted   []ledger.Topic           `cbor:"2,keyasint,omitempty"`
-	Retained *ledger.RetainedQuestion `cbor:"3,keyasint,omitempty"`
-	News     *ledger.NewsQuestion     `cbor:"4,keyasint,omitempty"`
-	Fetch    []ledger.Cursor          `cbor:"5,keyasint,omitempty"`
-	Stats    bool                     `cbor:"6,keyasint,omitempty"`
+	Head       *ledger.HeadQuestion     `cbor:"1,keyasint,omitempty"`
+	Wanted     []ledger.Topic           `cbor:"2,keyasint,omitempty"`
+	Retained   *ledger.RetainedQuestion `cbor:"3,keyasint,omitempty"`
+	News       *ledger.NewsQuestion     `cbor:"4,keyasint,omitempty"`
+	Fetch      []ledger.Cursor          `cbor:"5,keyasint,omitempty"`
+	Stats      bool                     `cbor:"6,keyasint,omitempty"`
+	HasMembers []ledger.Topic           `cbor:"10,keyasint,omitempty"`
+	List       *ledger.ListQuestion     `cbor:"11,keyasint,omitempty"`
 }
 
 type reply struct {
-	Head     ledger.Head         `cbor:"1,keyasint,omitzero"`
-	Wanted   []bool              `cbor:"2,keyasint,omitempty"`
-	Retained ledger.RetainedPage `cbor:"3,keyasint,omitzero"`
-	News     ledger.News         `cbor:"4,keyasint,omitzero"`
-	Fetch    *ledger.Fetched     `cbor:"5,keyasint,omitempty"`
-	Stats    ledger.Stats        `cbor:"6,keyasint,omitzero"`
+	Head       ledger.Head         `cbor:"1,keyasint,omitzero"`
+	Wanted     []bool              `cbor:"2,keyasint,omitempty"`
+	Retained   ledger.RetainedPage `cbor:"3,keyasint,omitzero"`
+	News       ledger.News         `cbor:"4,keyasint,omitzero"`
+	Fetch      *ledger.Fetched     `cbor:"5,keyasint,omitempty"`
+	Stats      ledger.Stats        `cbor:"6,keyasint,omitzero"`
+	HasMembers []bool              `cbor:"10,keyasint,omitempty"`
+	List       []ledger.Listed     `cbor:"11,keyasint,omitempty"`
 }
 
 // proven reports whether the answer must come from the real writer. A deposed one has only a part of
@@ -70,6 +74,10 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 			r.Retained, err = l.RetainedPage(rows, q.Retained, time.Now())
 		case q.Fetch != nil:
 			r.Fetch, err = l.Fetch(rows, q.Fetch)
+		case q.HasMembers != nil:
+			r.HasMembers, err = l.HasMembers(q.HasMembers)
+		case q.List != nil:
+			r.List, err = l.List(q.List)
 		case q.Stats:
 			r.Stats, err = l.Stats()
 		}

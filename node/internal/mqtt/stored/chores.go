@@ -19,7 +19,7 @@ type chores struct {
 	st *Store
 
 	sendsWills bool
-	dropped    int64         // Stats.Dropped at the last look; 0: there was none
+	losses     losses
 	nextScan   time.Duration // for expired retained messages
 	scanned    []byte        // where that scan continues
 }
@@ -38,7 +38,8 @@ func (c *chores) run() {
 	for busy := false; st.ctx.Err() == nil && (busy || clock.Sleep(st.ctx, choreTick)); {
 		busy = false
 		if !st.writes() {
-			c.dropped = 0
+			c.losses = losses{}
+			st.hint.Store(nil)
 			continue
 		}
 		ops, err := c.due()
@@ -67,7 +68,10 @@ func (c *chores) due() (ops []ledger.Op, err error) {
 		return nil, err
 	}
 	c.sendsWills = c.sendsWills || st.group.Go(st.sendWills)
-	c.noteDropped(list.Stats.Dropped)
+	c.noteLosses(&list)
+	for _, b := range list.Backlogs {
+		ops = append(ops, opOf(b.Client, ledger.Command{HandOver: &b.HandOver}))
+	}
 	for _, client := range list.Due {
 		ops = append(ops, opOf(client, ledger.Command{Expire: &ledger.Expire{}}))
 	}
@@ -80,14 +84,6 @@ func (c *chores) due() (ops []ledger.Op, err error) {
 
 func opOf(client wire.ClientID, c ledger.Command) ledger.Op {
 	return ledger.Op{Client: client, Command: c.Encode()}
-}
-
-func (c *chores) noteDropped(total int64) {
-	if n := total + 1 - c.dropped; c.dropped != 0 && n > 0 {
-		c.st.log.Write(slog.LevelWarn, "dropped", "the queues of persistent MQTT sessions are full, so they lose messages",
-			"dropped", n, "hint", "raise --mqtt-queue-bytes, or let sessions and messages expire")
-	}
-	c.dropped = total + 1
 }
 
 // scanRetained adds a page of expired retained messages to the chores, if it is time for that.

@@ -119,7 +119,7 @@ func (s *Session) resume(ctx context.Context) error {
 		if h.Epoch != s.epoch {
 			return errLost
 		}
-		s.fetched, s.seen = h.Mark, h.Sent
+		s.fetched, s.seen, s.dropped = h.Mark, h.Sent, h.Dropped
 		for _, sub := range h.Subscriptions {
 			s.subscriptions = append(s.subscriptions, message.Subscription(sub))
 		}

@@ -32,13 +32,14 @@ const MaxMixed = ledger.MaxMixed
 type Published struct {
 	At      uint64 // 0: the message was not for the store
 	Matched bool   // some stored session has it
+	Dropped bool   // the queue of some session had no room for it
 	Repeat  bool   // it was stored before, with the same At
 	// Vacant has those of Publication.Mixed whose stored members have gone, so the caller must serve them.
 	Vacant []string
 }
 
 func published(a ledger.Answer, mixed []string) Published {
-	result := Published{At: a.At, Matched: a.Found, Repeat: a.Repeat}
+	result := Published{At: a.At, Matched: a.Found, Dropped: a.Dropped, Repeat: a.Repeat}
 	for i, share := range mixed {
 		if a.At == 0 || a.Vacant>>i&1 != 0 {
 			result.Vacant = append(result.Vacant, share)

@@ -42,6 +42,7 @@ type Session struct {
 	to         Receiver
 	number     uint64
 	seen       uint64 // an earlier connection may have got the places up to here
+	dropped    int64
 	persistent bool
 	present    bool
 	inDoubt    bool // whether Open has taken effect
@@ -83,6 +84,9 @@ func (s *Session) Persistent() bool { return s.persistent }
 
 // Present reports whether the session was there before this connection.
 func (s *Session) Present() bool { return s.present }
+
+// Dropped returns how many messages the full queue had lost, in the whole life of the session, at Open.
+func (s *Session) Dropped() int64 { return s.dropped }
 
 // Subscriptions returns those that the session had at Open. Later calls return none.
 func (s *Session) Subscriptions() []message.Subscription {

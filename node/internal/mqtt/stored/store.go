@@ -23,6 +23,7 @@ import (
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
 	"imroute/node/recent"
+	"imroute/node/trace"
 	"imroute/node/work"
 )
 
@@ -52,12 +53,13 @@ type Cluster interface {
 	Ask(ctx context.Context, to wire.NodeID, question, reply any) error
 }
 
-// Config is what a Store works with. Every field is required.
+// Config is what a Store works with. Every field but Trace is required.
 type Config struct {
 	Self    wire.NodeID
 	Log     *slog.Logger
 	Keeper  Keeper
 	Cluster Cluster
+	Trace   *trace.Log
 	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
 	// node has it.
 	Publish func(ctx context.Context, tenant string, m *message.Message, skip []string) error
@@ -73,11 +75,13 @@ type Store struct {
 	asks  chan struct{} // questions in progress
 
 	jobs    work.Queue[*job]
-	waiting atomic.Int64 // bytes in jobs
+	waiting atomic.Int64 // bytes in jobs and offers
 	acks    work.Queue[*Session]
 	fetches work.Queue[*Session]
 	retries work.Queue[func()]
-	closing atomic.Int64 // sessions whose end is not stored yet
+	offers  work.Queue[*offer]
+	closing atomic.Int64           // sessions whose end is not stored yet
+	hint    atomic.Pointer[string] // see Hints
 
 	// Owned by the goroutine of jobs.
 	stream *stream
@@ -106,6 +110,7 @@ func New(ctx context.Context, cfg Config) *Store {
 	st.jobs = work.Queue[*job]{Group: &st.group, Limit: math.MaxInt, Batch: 4096, Do: st.submit}
 	st.acks = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: sendAcks}
 	st.fetches = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: 1024, Do: st.fetch}
+	st.offers = work.Queue[*offer]{Group: &st.group, Limit: math.MaxInt, Batch: 256, Do: st.settleOffers}
 	st.retries = work.Queue[func()]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: st.retry}
 	return st
 }

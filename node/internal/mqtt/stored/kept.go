@@ -1,0 +1,50 @@
+package stored
+
+import (
+	"slices"
+
+	"imroute/node/internal/mqtt/ledger"
+)
+
+// The store gives a message of a conversation to each share that has a stored member. Only the routing
+// table knows the other shares, so the sender's node serves those afterwards.
+
+// offer is such a message, while its node asks which shares are left.
+type offer struct {
+	tenant string
+	shares []string
+	cost   int64
+	serve  func(shares []string)
+}
+
+// SharesLeft calls serve with those shares, given by their rows, that have no stored member. If the
+// writer does not answer, these are all: a message with QoS 1 may come twice. size is the memory that
+// serve holds. SharesLeft does not block, and serve must not.
+func (st *Store) SharesLeft(tenant string, shares []string, size int, serve func(shares []string)) {
+	o := &offer{tenant, shares, int64(256 + size), serve}
+	if st.waiting.Add(o.cost) > jobBytes || st.offers.Add(o) != nil {
+		st.waiting.Add(-o.cost)
+		serve(shares)
+	}
+}
+
+func (st *Store) settleOffers(offers []*offer) {
+	var asked []ledger.Topic
+	index := map[ledger.Topic]int{}
+	for _, o := range offers {
+		for _, row := range o.shares {
+			share := ledger.Topic{Tenant: o.tenant, Name: row}
+			if _, known := index[share]; !known {
+				index[share], asked = len(asked), append(asked, share)
+			}
+		}
+	}
+	r, err := st.ask(st.ctx, &question{HasMembers: asked})
+	answered := err == nil && len(r.HasMembers) == len(asked)
+	for _, o := range offers {
+		st.waiting.Add(-o.cost)
+		o.serve(slices.DeleteFunc(o.shares, func(row string) bool {
+			return answered && r.HasMembers[index[ledger.Topic{Tenant: o.tenant, Name: row}]]
+		}))
+	}
+}

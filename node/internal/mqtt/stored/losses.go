@@ -1,0 +1,48 @@
+package stored
+
+import (
+	"fmt"
+	"log/slog"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/trace"
+)
+
+// losses is what full queues had dropped at the writer's last look.
+type losses struct {
+	known bool
+	total int64
+	by    map[wire.ClientID]int64
+}
+
+// noteLosses shows operators what full queues drop: in the log, in traces, and in the cluster's health.
+func (c *chores) noteLosses(list *ledger.Chores) {
+	st, before := c.st, c.losses
+	c.losses = losses{true, list.Stats.Dropped, list.Losing}
+	if n := list.Stats.Dropped - before.total; before.known && n > 0 {
+		st.log.Write(slog.LevelWarn, "dropped", "the queues of persistent MQTT sessions are full, so they lose messages",
+			"dropped", n, "hint", "see `imctl mqtt sessions`; raise --mqtt-queue-bytes, or let sessions and messages expire")
+	}
+	for client, dropped := range list.Losing {
+		if dropped > before.by[client] && st.cfg.Trace.Follows(client.Tenant, client.ID, "", "") {
+			text := fmt.Sprintf("the queue of its persistent session is full; dropped so far: %d", dropped)
+			st.cfg.Trace.Add(trace.Step{Event: trace.Dropped, Tenant: client.Tenant, Client: client.ID, Code: wire.Full, Text: text})
+		}
+	}
+	var hint *string
+	for client := range list.Losing {
+		hint = new(fmt.Sprintf("persistent MQTT sessions lose messages because their queues are full: %d, such as %q. "+
+			"See `imctl mqtt sessions`; delete those that are abandoned, or raise --mqtt-queue-bytes", list.Stats.Losing, client.String()))
+		break
+	}
+	st.hint.Store(hint)
+}
+
+// Hints returns advice for the cluster's health. Only the writer has any.
+func (st *Store) Hints() []string {
+	if hint := st.hint.Load(); hint != nil {
+		return []string{*hint}
+	}
+	return nil
+}
