@@ -1,6 +1,9 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"os/exec"
+)
 
 // work is a load that both systems can carry. Its fields are flags of "imctl bench send", or with
 // members of "imctl bench group".
@@ -74,10 +77,11 @@ func membersRow(flags string) row {
 	return benchRow(args(10_000), "1,000 members", benchSide(*imctl, args(1000)))
 }
 
-// releaseRows leave out groups, which not every release can measure.
+// releaseRows leave out groups if the release cannot measure them.
 func releaseRows() (rows []row) {
+	hasGroups := exec.Command(*release, "bench", "group", "--members", "1", "--help").Run() == nil
 	for _, w := range works {
-		if w.members == 0 {
+		if w.members == 0 || hasGroups {
 			rows = append(rows, benchRow(w.args(), "the release", benchSide(*release, w.args())))
 		}
 	}
