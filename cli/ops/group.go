@@ -60,7 +60,7 @@ type pageFunc func(c *admin.Client, ctx context.Context, q admin.GroupQuery, arg
 func byPage(a *kit.App, c *cobra.Command, ask pageFunc, list any, text func()) *cobra.Command {
 	var q admin.GroupQuery
 	var limit int
-	c.Flags().StringVar(&q.Tenant, "tenant", "", "tenant of the groups or services")
+	c.Flags().StringVar(&q.Tenant, "tenant", "", "tenant to list")
 	c.Flags().IntVar(&limit, "limit", 0, "most rows to list (0: all)")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 0 {

@@ -1132,6 +1132,45 @@ components:
         - sent
         - to
       type: object
+    MQTTSession:
+      additionalProperties: false
+      description: MQTTSession is a persistent session in a list.
+      properties:
+        client:
+          type: string
+        expires:
+          description: while it is away, unless the session never expires
+          type: string
+        left:
+          description: while it is away
+          type: string
+        node:
+          description: while the client is connected
+          type: string
+        stored:
+          $ref: '#/components/schemas/StoredSession'
+        tenant:
+          type: string
+      required:
+        - client
+        - stored
+        - tenant
+      type: object
+    MQTTSessionPage:
+      additionalProperties: false
+      description: MQTTSessionPage is a part of a tenant's persistent MQTT sessions, ordered by client id.
+      properties:
+        next:
+          description: 'cursor of the next page; empty: this was the last'
+          type: string
+        sessions:
+          items:
+            $ref: '#/components/schemas/MQTTSession'
+          type: array
+      required:
+        - next
+        - sessions
+      type: object
     MessagePage:
       additionalProperties: false
       description: MessagePage is a part of a conversation, in the order of its messages.
@@ -1693,6 +1732,47 @@ components:
         - messages
         - p50_us
         - p99_us
+      type: object
+    RetainedMessage:
+      additionalProperties: false
+      description: RetainedMessage describes the retained message of a topic.
+      properties:
+        expires:
+          type: string
+        from:
+          type: string
+        qos:
+          minimum: 0
+          type: integer
+        size:
+          description: of the payload in bytes
+          minimum: 0
+          type: integer
+        tenant:
+          type: string
+        topic:
+          type: string
+      required:
+        - from
+        - qos
+        - size
+        - tenant
+        - topic
+      type: object
+    RetainedPage:
+      additionalProperties: false
+      description: RetainedPage is a part of a tenant's retained MQTT messages, ordered by topic. It may be empty although more follow.
+      properties:
+        messages:
+          items:
+            $ref: '#/components/schemas/RetainedMessage'
+          type: array
+        next:
+          description: 'cursor of the next page; empty: this was the last'
+          type: string
+      required:
+        - messages
+        - next
       type: object
     RotateRequest:
       additionalProperties: false
@@ -4076,6 +4156,179 @@ paths:
           $ref: '#/components/responses/Overloaded'
       summary: Send a message to several clients
       x-scope: send
+  /v1/mqtt/retained:
+    delete:
+      parameters:
+        - in: query
+          name: topic
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Delete the retained MQTT message of a topic
+      x-scope: history
+    get:
+      parameters:
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+        - in: query
+          name: filter
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/RetainedPage'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of a tenant's retained MQTT messages, without their payloads
+      x-scope: history
+  /v1/mqtt/sessions:
+    get:
+      parameters:
+        - in: query
+          name: tenant
+          schema:
+            type: string
+        - in: query
+          name: cursor
+          schema:
+            type: string
+        - in: query
+          name: limit
+          schema:
+            type: integer
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/MQTTSessionPage'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: One page of a tenant's persistent MQTT sessions
+      x-scope: history
+  /v1/mqtt/sessions/{client}:
+    delete:
+      parameters:
+        - in: path
+          name: client
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Delete a persistent MQTT session with its queue and its will, and disconnect its client
+      x-scope: history
   /v1/nodes:
     get:
       responses:

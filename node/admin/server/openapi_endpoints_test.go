@@ -124,6 +124,11 @@ var endpoints = map[string]endpoint{
 		summary: "Send a message to several clients", in: admin.SendManyRequest{}, out: admin.SendManyResult{}, required: []string{"to"}, example: `{"to":["bob","eve"],"payload":"hi"}`,
 		statuses: []int{200, 400, 401, 403, 413, 429},
 	},
+	"GET /v1/mqtt/sessions":             {summary: "One page of a tenant's persistent MQTT sessions", out: admin.MQTTSessionPage{}, query: []string{"tenant", "cursor", "limit:integer"}},
+	"DELETE /v1/mqtt/sessions/{client}": {summary: "Delete a persistent MQTT session with its queue and its will, and disconnect its client", query: []string{"tenant"}, out: done{}},
+	"GET /v1/mqtt/retained":             {summary: "One page of a tenant's retained MQTT messages, without their payloads", out: admin.RetainedPage{}, query: []string{"tenant", "cursor", "limit:integer", "filter"}},
+	"DELETE /v1/mqtt/retained":          {summary: "Delete the retained MQTT message of a topic", query: []string{"!topic", "tenant"}, with: "topic=a", out: done{}},
+
 	"GET /v1/services":          {summary: "One page of a tenant's services", out: admin.ServicePage{}, query: []string{"tenant", "cursor", "limit:integer"}},
 	"GET /v1/filters":           {summary: "One page of a tenant's MQTT filters and shared subscriptions", out: admin.FilterPage{}, query: []string{"tenant", "cursor", "limit:integer"}},
 	"GET /v1/presence/count":    {summary: "How many clients and users are online, in one tenant or in all", out: admin.PresenceCount{}, query: []string{"tenant"}},

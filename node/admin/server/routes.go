@@ -86,6 +86,11 @@ func table() []route {
 		{method: get, path: "/v1/services", query: pageQuery, scope: groups, handle: askPage(Backend.Services)},
 		{method: get, path: "/v1/filters", query: pageQuery, scope: groups, handle: askPage(filters)},
 
+		{method: get, path: "/v1/mqtt/sessions", query: pageQuery, scope: history, handle: ofMQTT(mqttSessions)},
+		{method: del, path: "/v1/mqtt/sessions/{client}", query: "tenant", scope: history, action: "mqtt.delete-session", handle: ofMQTT(deleteMQTTSession)},
+		{method: get, path: "/v1/mqtt/retained", query: pageQuery + " filter", scope: history, handle: ofMQTT(retained)},
+		{method: del, path: "/v1/mqtt/retained", query: "topic tenant", scope: history, action: "mqtt.delete-retained", handle: ofMQTT(deleteRetained)},
+
 		{method: get, path: "/v1/users/{user}/conversations", query: "since tenant", scope: history, handle: ofUser(conversations)},
 		{method: get, path: conversationPath, query: "before after refs_of former limit tenant", scope: history, handle: ofUser(messages)},
 		{method: del, path: conversationPath + "/{seq}", query: "tenant", scope: history, action: "message.recall", handle: ofMessage(Backend.Recall)},

@@ -84,6 +84,8 @@ func TestAudit(t *testing.T) {
 		{func() error { return c.SetWriter(ctx, "", "g", "bob", true) }, map[string]any{"action": "group.add-writer", "group": "g", "user": "bob"}},
 		{func() error { return c.SetWriter(ctx, "", "g", "bob", false) }, map[string]any{"action": "group.remove-writer", "group": "g", "user": "bob"}},
 		{func() error { return c.SetGroupDefault(ctx, "*", "members") }, map[string]any{"action": "group.default", "tenant": "*", "access": "members"}},
+		{func() error { return c.DeleteMQTTSession(ctx, alice) }, map[string]any{"action": "mqtt.delete-session", "client": "alice"}},
+		{func() error { return c.DeleteRetained(ctx, "acme", "a/b") }, map[string]any{"action": "mqtt.delete-retained", "topic": "a/b", "tenant": "acme"}},
 		{func() error { return c.Unban(ctx, alice) }, map[string]any{"action": "client.unban", "client": "alice"}},
 		{func() error { _, err := c.CloseGroup(ctx, "acme", "a/b", "why"); return err }, map[string]any{"action": "group.close", "group": "a/b", "tenant": "acme", "reason": "why"}},
 		{func() error {

@@ -163,7 +163,7 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 // RetainedQuestion asks for the retained messages that match a filter, after a RetainedPage.Next.
 type RetainedQuestion struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
-	Filter string `cbor:"2,keyasint"`
+	Filter string `cbor:"2,keyasint"` // empty: all topics, also those that begin with $
 	After  []byte `cbor:"3,keyasint,omitempty"`
 	Limit  int    `cbor:"4,keyasint,omitempty"` // of the topics that the page looks at; 0: pageRows
 }
@@ -189,7 +189,7 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 	if err != nil || total == 0 {
 		return page, err
 	}
-	in := retainedRange(q.Tenant, q.Filter, min(cmp.Or(q.Limit, pageRows), pageRows))
+	in := retainedRange(q.Tenant, cmp.Or(q.Filter, "#"), min(cmp.Or(q.Limit, pageRows), pageRows))
 	if bytes.Compare(q.After, in.From) >= 0 {
 		in.From = successor(q.After)
 	}
@@ -204,7 +204,7 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 		if err := decode(row.Value, &r); err != nil {
 			return page, err
 		}
-		if filter.Match(q.Filter, r.Topic) && !r.expired(now.UnixMilli()) {
+		if (q.Filter == "" || filter.Match(q.Filter, r.Topic)) && !r.expired(now.UnixMilli()) {
 			wanted, size = append(wanted, r.At), size+r.Size
 		}
 		if size >= replyBytes || i == in.Limit-1 {

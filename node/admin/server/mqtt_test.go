@@ -1,0 +1,27 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+)
+
+func (f *fake) MQTTSessions(ctx context.Context, q admin.GroupQuery) (admin.MQTTSessionPage, error) {
+	row := admin.MQTTSession{Client: "lamp", Left: new(time.Unix(1, 0).UTC()), Stored: admin.StoredSession{Queued: 2}}
+	return admin.MQTTSessionPage{Sessions: []admin.MQTTSession{row}}, f.called(ctx, "MQTTSessions", q)
+}
+
+func (f *fake) DeleteMQTTSession(ctx context.Context, client wire.ClientID) error {
+	return f.called(ctx, "DeleteMQTTSession", client)
+}
+
+func (f *fake) Retained(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error) {
+	row := admin.RetainedMessage{Topic: "a/b", From: "lamp", QoS: 1, Size: 2}
+	return admin.RetainedPage{Messages: []admin.RetainedMessage{row}}, f.called(ctx, "Retained", filter, q)
+}
+
+func (f *fake) DeleteRetained(ctx context.Context, tenant, topic string) error {
+	return f.called(ctx, "DeleteRetained", tenant, topic)
+}
