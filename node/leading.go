@@ -33,6 +33,9 @@ func (n *Node) founding() ([]*raftfsm.Command, error) {
 		Level:    min(n.cfg.FeatureLevel, raftfsm.MaxFeatureLevel),
 	}
 	me := &raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: n.id, Name: n.name, Addrs: n.Addrs(), Version: Version}
+	if first.Level < raftfsm.FilterFeatureLevel {
+		me.Addrs.MQTT = "" // see announceLateAddress
+	}
 	if first.Level >= raftfsm.TrustFeatureLevel {
 		first.HashKey, me.Keys = wire.HashKey(wire.NewID()), n.self.Keys()
 	}

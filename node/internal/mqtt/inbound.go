@@ -85,11 +85,26 @@ func (r *receipt) Ended(_ uint64, o wire.Outcome) {
 // no code for it, the connection ends, so that the client sends the message again.
 func (r *receipt) fail(why *wire.Error) {
 	reason, final := finalReason(why.Code)
-	if !final || r.c.version == packet.V311 {
+	switch {
+	case !final || r.c.version == packet.V311:
 		r.abort(why)
-		return
+	case r.kind == packet.PUBREC && r.c.persistent:
+		r.refuseAfterRelease(reason, why.Text)
+	default:
+		r.answer(reason, why.Text)
 	}
-	r.answer(reason, why.Text)
+}
+
+// refuseAfterRelease frees a packet id that the store may have noted. No PUBREL follows a refusal,
+// so the client's next message with that id would pass for a repeat.
+func (r *receipt) refuseAfterRelease(reason packet.Reason, text string) {
+	r.c.session.Release(r.id, func(_ bool, why *wire.Error) {
+		if why != nil {
+			r.abort(why)
+			return
+		}
+		r.answer(reason, text)
+	})
 }
 
 // abort ends the connection instead of an answer. A message with QoS 0 is just lost.
