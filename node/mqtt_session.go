@@ -7,7 +7,6 @@ import (
 	"imroute/node/auth"
 	"imroute/node/gateway"
 	"imroute/node/internal/mqtt"
-	"imroute/node/internal/mqtt/message"
 	"imroute/node/route"
 	"imroute/raftfsm"
 )
@@ -84,28 +83,21 @@ func (m mqttSession) PublishToShare(to route.Sender, f *wire.Forward, share stri
 	m.c.n.publishAs(wire.ClientID{Tenant: m.s.Client().Tenant, ID: f.From}, to, f, only)
 }
 
+func (m mqttSession) IDOfSend(f *wire.Frame) wire.MessageID {
+	return storedID(m.s, m.s.Attachment.(*attached).sender, f)
+}
+
+func (m mqttSession) IDOfPublish(counter uint64) wire.MessageID {
+	return wire.MessageID{Instance: m.s.Attachment.(*attached).publisher(), Counter: counter}
+}
+
+func (m mqttSession) Excluded(topic string) bool {
+	why := m.c.n.mayLeaveWill(m.c.n.ctx, m.s.Client(), topic)
+	return why != nil && why.Code == wire.Forbidden
+}
+
 func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*wire.Error)) {
 	m.c.Subscribe(m.s, subscription, stored, answered)
 }
 
-// publishWill brings a will to the connected subscribers, except the shares in skip. It returns when
-// every node has it.
-func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
-	ended := make(outcomeChan, 1)
-	f := &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
-	n.publishFor(wire.ClientID{Tenant: tenant, ID: m.From}, ended, f, skip)
-	select {
-	case o := <-ended:
-		if o.Code == wire.Delivered || o.Code == wire.Offline {
-			return nil
-		}
-		return &wire.Error{Code: o.Code, Text: o.Text}
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// outcomeChan is a route.Sender. It needs room for the outcomes of its messages.
-type outcomeChan chan wire.Outcome
-
-func (c outcomeChan) Ended(_ uint64, o wire.Outcome) { c <- o }
+func (a *attached) publisher() uint64 { return max(^a.sender, 1) }

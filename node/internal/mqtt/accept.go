@@ -20,7 +20,7 @@ func (c *conn) AcceptShared(shared *wire.Shared) (front.Parcel, wire.Code) {
 	if f.Kind == wire.ToGroup || f.Kind == wire.ToTopic {
 		d = c.match(m)
 	} else {
-		d = c.matchDirect(m, 0, 0)
+		d = c.matchDirect(m, wire.MessageID{}, 0)
 	}
 	return d.ofMany(f.Ack)
 }
@@ -52,7 +52,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 		}
 		return c.match(m).ofMany(f.Ack)
 	}
-	if d := c.matchDirect(m, f.Re, f.Fault); d != nil {
+	if d := c.matchDirect(m, wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.Fault); d != nil {
 		return d.parcel(f.Ack), wire.None
 	}
 	c.mu.Lock()

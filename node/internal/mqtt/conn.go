@@ -38,7 +38,7 @@ type conn struct {
 	maxPayload int      // bytes
 	in         *inbound // nil until the client publishes
 	expiry     uint32   // of the session, in seconds
-	dropWill   bool     // the client has left in good order
+	willTopic  string   // empty: no will is due when the connection ends
 	refusal    refusal
 
 	counter atomic.Uint64 // numbers the client's messages and requests
@@ -153,7 +153,9 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 		return c.refuse(packet.ProtocolError, "DISCONNECT cannot give an expiry to a session that had none")
 	}
 	c.expiry = expiry
-	c.dropWill = p.Reason == packet.Success
+	if p.Reason == packet.Success {
+		c.willTopic = ""
+	}
 	return &wire.Error{Code: wire.Bye}
 }
 
@@ -162,7 +164,8 @@ func (c *conn) End(unwritten []front.Letter) {
 	c.awaitStored() // a client may publish and leave at once, and its will comes last
 	c.stopScanner()
 	if c.session != nil {
-		c.session.Close(!c.dropWill, c.expiry)
+		sendWill := c.willTopic != "" && !c.node.Excluded(c.willTopic)
+		c.session.Close(sendWill, c.expiry)
 	}
 }
 

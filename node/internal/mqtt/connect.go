@@ -146,7 +146,6 @@ func (c *conn) Start(ctx context.Context) *wire.Error {
 		return wire.ErrorOf(err, wire.Unavailable)
 	}
 	c.session = session
-	c.dropWill = true // until the CONNACK
 	if session != nil && session.Persistent() {
 		c.mu.Lock()
 		c.persistent = true
@@ -162,8 +161,8 @@ func (c *conn) Start(ctx context.Context) *wire.Error {
 	return nil
 }
 
-// will returns the client's will, or nil. The client's rights are checked now, because it cannot be
-// asked later.
+// will returns the client's will, or nil. Its permissions and the hook are asked now, because the
+// client cannot be told later. Only the rules of groups are checked again when the will is due.
 func (c *conn) will() (*stored.Will, *wire.Error) {
 	w := c.hello.Will
 	if w == nil {
@@ -208,13 +207,16 @@ func (c *conn) welcome() {
 	if c.keepAlive == 0 {
 		c.stream.KeepAlive() // or a dead client would keep its id, and its will, permanently
 	}
-	c.hello, c.dropWill = nil, false
 	connack := c.encode(nil, p, &p.ResponseInfo)
 	if len(connack) == 0 {
 		c.host.Close(wire.TooLarge, "the CONNACK is over the client's Maximum Packet Size")
 		return
 	}
 	c.host.Reply(connack)
+	c.hello = nil
+	if hello.Will != nil {
+		c.willTopic = hello.Will.Topic
+	}
 	c.mu.Lock()
 	c.out.welcomed = true
 	c.mu.Unlock()

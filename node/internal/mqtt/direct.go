@@ -48,7 +48,6 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 		f.Re, f.ReInstance, f.Fault = asked.Counter, asked.Instance, faultOf(props.User)
 		props.CorrelationData = nil
 	}
-	c.remember(f.ID, requestOf(props))
 	if m.QoS > 0 && !isAnswer { // an answer is for somebody who waits, and needs its properties
 		f.Keep = 1
 	} else {
@@ -62,6 +61,10 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 			return nil
 		}
 		f.Instance = key
+	}
+	if asked := requestOf(props); asked != nil {
+		asked.to = to
+		c.remember(c.node.IDOfSend(f), asked)
 	}
 	if m.QoS > 0 {
 		f.Ack = wire.AckOwner
@@ -102,10 +105,10 @@ func faultOf(list []packet.UserProperty) uint32 {
 
 // matchDirect returns the delivery of a message to this client, or nil if no subscription takes it.
 // An answer to the request re goes to that request's response topic.
-func (c *conn) matchDirect(m *message.Message, re uint64, fault uint32) *delivery {
+func (c *conn) matchDirect(m *message.Message, re wire.MessageID, fault uint32) *delivery {
 	own := c.host.Client()
 	c.mu.Lock()
-	asked := c.requestLocked(re)
+	asked := c.requestLocked(re, m.From)
 	topics := []string{directPrefix + own.ID, directPrefix + own.User()}
 	if asked != nil {
 		topics = slices.Insert(topics, 0, asked.topic)
@@ -116,7 +119,7 @@ func (c *conn) matchDirect(m *message.Message, re uint64, fault uint32) *deliver
 	if !wanted {
 		return nil
 	}
-	if re != 0 && asked == nil {
+	if re.Counter != 0 && asked == nil {
 		asked = &request{} // still an answer, which nobody answers
 	}
 	return &delivery{c: c, m: c.asDirect(m, topic, asked, fault), how: how}
@@ -172,10 +175,11 @@ func parseTicket(data []byte) (wire.MessageID, bool) {
 type request struct {
 	topic       string
 	correlation []byte
+	to          string // the client or user that was asked; empty: the subscribers of a topic
 }
 
 // requests has the client's latest requests, by id.
-type requests = recent.Map[uint64, *request]
+type requests = recent.Map[wire.MessageID, *request]
 
 // Limits of the requests that a connection remembers.
 const (
@@ -191,10 +195,7 @@ func requestOf(p *packet.Properties) *request {
 	return &request{topic: p.ResponseTopic, correlation: bytes.Clone(p.CorrelationData)}
 }
 
-func (c *conn) remember(id uint64, asked *request) {
-	if asked == nil {
-		return
-	}
+func (c *conn) remember(id wire.MessageID, asked *request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.requests == nil {
@@ -203,10 +204,15 @@ func (c *conn) remember(id uint64, asked *request) {
 	c.requests.Put(id, asked)
 }
 
-func (c *conn) requestLocked(id uint64) *request {
+// requestLocked returns the request that a client answers, or nil. Ids are easy to guess, so the
+// client must be one that was asked.
+func (c *conn) requestLocked(id wire.MessageID, from string) *request {
 	if c.requests == nil {
 		return nil
 	}
-	asked, _ := c.requests.Get(id)
+	asked, known := c.requests.Get(id)
+	if !known || asked.to != "" && asked.to != from && asked.to != (wire.ClientID{ID: from}).User() {
+		return nil
+	}
 	return asked
 }

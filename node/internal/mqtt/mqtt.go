@@ -68,6 +68,14 @@ type Node interface {
 	LiveShares(topic string) (live, mixed []string)
 	PublishStored(to route.Sender, m *wire.Forward, liveShares []string)
 
+	// IDOfSend and IDOfPublish return the id by which an answer names a message of this client. They
+	// do not wait.
+	IDOfSend(f *wire.Frame) wire.MessageID
+	IDOfPublish(counter uint64) wire.MessageID
+
+	// Excluded reports whether the rules of a group now forbid the client to publish to a topic.
+	Excluded(topic string) bool
+
 	// PublishToShare sends a message of m.From to one share, given by its row. It does not wait.
 	PublishToShare(to route.Sender, m *wire.Forward, share string)
 

@@ -33,7 +33,7 @@ func (c *conn) onPublish() *wire.Error {
 	if len(p.Payload) > c.maxPayload {
 		return c.refuse(packet.PacketTooLarge, "the payload has %d bytes: at most %d", len(p.Payload), c.maxPayload)
 	}
-	c.host.Charge(len(p.Payload))
+	c.host.Charge(len(c.body)) // topic and properties can be as large as a payload
 	repeat := false
 	if p.QoS == 2 {
 		if repeat, why = c.claim(p.PacketID); why != nil {
@@ -126,7 +126,9 @@ func (c *conn) concernsStore(m message.Message) bool { return c.server.Store().C
 // address fills in the message for the router.
 func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked *request) {
 	*f = wire.Forward{To: m.Topic, Counter: c.nextID(), Ack: wire.AckMode(m.QoS), Props: props, Payload: m.Payload}
-	c.remember(f.Counter, asked)
+	if asked != nil {
+		c.remember(c.node.IDOfPublish(f.Counter), asked)
+	}
 }
 
 // publication is a message on its way through the store and then to the connected subscribers.

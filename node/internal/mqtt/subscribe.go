@@ -30,11 +30,11 @@ func (c *conn) onSubscribe(p *packet.Subscribe) *wire.Error {
 	if !c.awaitStored() {
 		return errEnded
 	}
-	c.host.Pace()
 	c.pause()
 	defer c.unpause()
 	attempts := make([]attempt, len(p.Subscriptions))
 	for i, asked := range p.Subscriptions {
+		c.host.Pace()
 		a := &attempts[i]
 		c.subscribe(a, asked, p.SubscriptionID)
 		if why := a.fatal(); why != nil {

@@ -1,0 +1,51 @@
+package mqtt
+
+import (
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/mqtt/packet"
+)
+
+// meter is a host that counts what a connection charges.
+type meter struct {
+	front.Host
+	packets, bytes int
+}
+
+func (m *meter) Charge(size int)       { m.packets, m.bytes = m.packets+1, m.bytes+size }
+func (m *meter) Pace()                 { m.packets++ }
+func (m *meter) Client() wire.ClientID { return wire.ClientID{ID: "c"} }
+func (m *meter) Reply([]byte)          {}
+func (m *meter) Resume()               {}
+
+// charged returns what a packet costs. Its topics must be forbidden, because there is no node.
+func charged(t *testing.T, p packet.Packet) *meter {
+	m, b := &meter{}, p.Append(nil, packet.V5)
+	h, err := packet.ParseHeader(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &conn{host: m, terms: terms{version: packet.V5}, header: h, body: b[h.Size:]}
+	if why := c.Handle(); why != nil {
+		t.Fatal(why)
+	}
+	return m
+}
+
+func TestTopicAndPropertiesCountAgainstTheRate(t *testing.T) {
+	long := strings.Repeat("x", 1000)
+	props := packet.Properties{User: []packet.UserProperty{{Name: "data", Value: long}}}
+	if m := charged(t, &packet.Publish{Topic: presencePrefix + long, Properties: props}); m.bytes < 2*len(long) {
+		t.Errorf("%d bytes were charged, want at least %d", m.bytes, 2*len(long))
+	}
+}
+
+func TestEachFilterCountsAgainstTheRate(t *testing.T) {
+	filters := []packet.Subscription{{Filter: "$u/x"}, {Filter: "$u/y"}, {Filter: "$u/z"}}
+	if m := charged(t, &packet.Subscribe{PacketID: 1, Subscriptions: filters}); m.packets != len(filters) {
+		t.Errorf("%d filters were charged, want %d", m.packets, len(filters))
+	}
+}

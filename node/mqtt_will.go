@@ -1,0 +1,75 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/message"
+	"imroute/node/route"
+)
+
+// mayLeaveWill returns why the rules of a group forbid a will, or nil. Its client may have been
+// removed or muted since the login.
+func (n *Node) mayLeaveWill(ctx context.Context, client wire.ClientID, topic string) *wire.Error {
+	if !filter.IsGroup(topic) {
+		return nil
+	}
+	return n.access.MaySend(ctx, client, topic, func() bool { return false })
+}
+
+// sharePatience is how long later wills wait for a share whose members have no room. The router
+// goes on offering the will after that.
+const sharePatience = time.Second
+
+// publishWill brings a will to the connected subscribers, except the shares in skip. It returns when
+// every node has it, and is called again after an error.
+//
+// Nodes recognise a repeat, but a share might give it to another member. So shares get the will
+// last, when no error can follow.
+func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+	from := wire.ClientID{Tenant: tenant, ID: m.From}
+	if why := n.mayLeaveWill(ctx, from, m.Topic); why != nil {
+		return why
+	}
+	var shares []string
+	postpone := func(share string) bool {
+		if !slices.Contains(skip, share) {
+			shares = append(shares, share)
+		}
+		return false
+	}
+	err := n.publishAndWait(ctx, from, m, route.Publishing{Serves: postpone})
+	if err != nil || len(shares) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sharePatience)
+	defer cancel()
+	postponed := func(share string) bool { return slices.Contains(shares, share) }
+	_ = n.publishAndWait(ctx, from, m, route.Publishing{Serves: postponed, SharesOnly: true}) // the router counts a refusal
+	return nil
+}
+
+// publishAndWait publishes in the name of a client, and returns nil once the recipients have m.
+func (n *Node) publishAndWait(ctx context.Context, from wire.ClientID, m *message.Message, how route.Publishing) error {
+	ended := make(outcomeChan, 1)
+	f := &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
+	n.publishAs(from, ended, f, how)
+	select {
+	case o := <-ended:
+		if o.Code == wire.Delivered || o.Code == wire.Offline {
+			return nil
+		}
+		return &wire.Error{Code: o.Code, Text: o.Text}
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// outcomeChan is a route.Sender. It needs room for the outcomes of its messages.
+type outcomeChan chan wire.Outcome
+
+func (c outcomeChan) Ended(_ uint64, o wire.Outcome) { c <- o }
