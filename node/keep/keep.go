@@ -154,6 +154,14 @@ func (k *Keeper) choose(where raftfsm.SettingsChange) error {
 	return err
 }
 
+// nudge adds an entry to the routing table's log. Without one, the other founders learn of a choice
+// up to 100 ms later, while a client waits.
+func (k *Keeper) nudge() {
+	ctx, cancel := context.WithTimeout(k.ctx, quorum.ProposeTimeout)
+	defer cancel()
+	_, _ = k.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop}) // it only saves time
+}
+
 // Close returns when every goroutine has ended. The context given to New must have ended.
 func (k *Keeper) Close() error {
 	k.group.Wait()
@@ -196,6 +204,9 @@ func (k *Keeper) found() *wire.Error {
 		voters, err := k.cfg.Routing.Voters()
 		if err == nil {
 			err = k.choose(raftfsm.SettingsChange{History: voters})
+		}
+		if err == nil {
+			k.nudge()
 		}
 		if err != nil && k.ctx.Err() == nil {
 			k.cfg.Log.Warn("the store for conversations could not be founded; the next message tries again", "err", err)
