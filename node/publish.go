@@ -48,7 +48,8 @@ func (c clients) Publish(s *gateway.Session, to route.Sender, m *wire.Forward) {
 		return
 	}
 	a := s.Attachment.(*attached)
-	c.n.router.Publish(orNobody(to), m, route.Publishing{MayWait: func() bool { return c.owns(a, clock.Now()) }})
+	mayWait := func() bool { return c.owns(a, clock.Now()) }
+	c.n.router.Publish(orNobody(to), m, route.Publishing{MayWait: mayWait, Connected: true})
 }
 
 // LiveShares returns the rows of the shares that the store must leave to PublishStored, and of those
@@ -66,7 +67,7 @@ func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forw
 		return
 	}
 	serves := func(share string) bool { return slices.Contains(served, share) }
-	c.n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves, Stored: true, Expected: served})
+	c.n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves, Stored: true, Expected: served, Connected: true})
 }
 
 // sign names the sender of a publish. Publishes take another lane than direct messages, so they

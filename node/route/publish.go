@@ -1,6 +1,7 @@
 package route
 
 import (
+	"runtime"
 	"strings"
 	"time"
 
@@ -20,6 +21,9 @@ type Publishing struct {
 	Stored bool
 	// Expected are rows of shares that the outcome names as missed also if they no longer exist.
 	Expected []string
+	// Connected says that the message's Counter counts those of a connection. The first few go to all
+	// nodes with MQTT.
+	Connected bool
 	// MayWait reports whether Publish may go on waiting for room on the way. Nil: it may not.
 	MayWait func() bool
 }
@@ -60,11 +64,15 @@ func (r *Router) Publish(s Sender, m *wire.Forward, how Publishing) {
 	if how.SharesOnly {
 		to = nil
 	}
+	named := len(to)
+	if how.Connected && isEarly(m) {
+		to = r.withSpares(to)
+	}
 	if m.Ack == wire.AckNone && len(shares) == 0 { // the fast path: nothing outlives the call
 		r.withoutAck(s, m, to, how.MayWait)
 		return
 	}
-	g := &groupMessage{sender: s, m: *m, publish: true}
+	g := &groupMessage{sender: s, m: *m, publish: true, spares: len(to) - named}
 	if m.Ack != wire.AckNone {
 		g.m.LeftMS, g.deadline = uint32(publishTimeout.Milliseconds()), clock.Now()+publishTimeout
 	}
@@ -96,6 +104,10 @@ const maxDirect = 16
 func (r *Router) deliverDirectly(l *Life, m *wire.Forward, reply func(wire.Status)) bool {
 	a := addressOf(m)
 	all := r.audienceOf(l, a)
+	if all.size() == 0 && isEarly(m) {
+		runtime.Gosched() // a SUBSCRIBE that came first may still wait for a processor
+		all = r.audienceOf(l, a)
+	}
 	if all.size() > maxDirect || r.guarded(a, all) || r.fanout.has(queueOf(m)) {
 		return false
 	}

@@ -25,6 +25,7 @@ type groupMessage struct {
 	deadline time.Duration
 
 	publish  bool
+	spares   int      // the last so many targets; see early.go
 	unserved []string // rows of the shares that had no member; guarded by the tally's mu
 }
 
@@ -226,10 +227,14 @@ func (r *Router) toTargets(g *groupMessage, to []raftfsm.Holder, shares []string
 		return
 	}
 	counter := m.Counter
-	for _, h := range to {
-		f := r.awaitPart(groupPart{r, g}, m, g.deadline)
+	for i, h := range to {
+		part, deadline := Sender(groupPart{r, g}), g.deadline
+		if i >= len(to)-g.spares {
+			part, deadline, mayWait = sparePart{groupPart{r, g}}, clock.Now()+sparePatience, nil
+		}
+		f := r.awaitPart(part, m, deadline)
 		if f == nil {
-			groupPart{r, g}.Ended(counter, wire.Outcome{Code: wire.Overloaded})
+			part.Ended(counter, wire.Outcome{Code: wire.Overloaded})
 			continue
 		}
 		r.inFlight.sending(f, h.Node, h.Incarnation)
