@@ -137,7 +137,8 @@ func (l *wsListener) Accept() (net.Conn, error) {
 }
 
 func (g *Gateway) serveWS(f *front.Front, w http.ResponseWriter, r *http.Request) {
-	if !offers(r, f.Subprotocol) {
+	subprotocol := agreed(r, f)
+	if subprotocol == "" {
 		http.Error(w, "this is a WebSocket endpoint: connect with subprotocol "+f.Subprotocol, http.StatusBadRequest)
 		return
 	}
@@ -146,12 +147,25 @@ func (g *Gateway) serveWS(f *front.Front, w http.ResponseWriter, r *http.Request
 		return
 	}
 	proxy.Settle(r)
-	ws, err := front.Upgrade(w, r, f.Subprotocol)
+	ws, err := front.Upgrade(w, r, subprotocol)
 	if err != nil {
 		g.log.Debug("WebSocket refused", "remote", r.RemoteAddr, "err", err)
 		return // Upgrade has answered
 	}
 	g.admit(webSocketConn(f, ws)) // on a goroutine of its own, so that the HTTP server frees its memory
+}
+
+// agreed returns the best name for a front's subprotocol that the client offers, or "".
+func agreed(r *http.Request, f *front.Front) string {
+	if offers(r, f.Subprotocol) {
+		return f.Subprotocol
+	}
+	for _, alias := range f.Aliases {
+		if offers(r, alias) {
+			return alias
+		}
+	}
+	return ""
 }
 
 func offers(r *http.Request, protocol string) bool {

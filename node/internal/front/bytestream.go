@@ -41,6 +41,27 @@ func (s *Stream) KeepAlive() {
 	}
 }
 
+// HoldOpen implements ByteStream. A WebSocket needs nothing, since its closing handshake waits for
+// the client.
+func (s *Stream) HoldOpen() { s.held = true }
+
+// heldPauses limits the time that a stream is held open, as a multiple of the pause that ends it.
+const heldPauses = 5
+
+// outlastTalk drops the client's bytes until it closes the connection or pauses.
+func (s *Stream) outlastTalk(pause time.Duration) {
+	var dropped [512]byte
+	end := time.Now().Add(heldPauses * pause)
+	for left := lingerBytes; left > 0 && time.Now().Before(end); {
+		_ = s.raw.SetReadDeadline(time.Now().Add(pause))
+		n, err := s.raw.Read(dropped[:])
+		if err != nil {
+			return
+		}
+		left -= n
+	}
+}
+
 // Bytes makes t a ByteStream: it writes binary messages, and reads across their boundaries.
 func (t *WebSocket) Bytes() ByteStream {
 	t.binary = true

@@ -27,10 +27,11 @@ type Front struct {
 	Addr       string
 
 	// OverWebSocket makes the codec for a WebSocket at Path of the gateway's HTTP port. Clients
-	// must offer Subprotocol.
+	// must offer Subprotocol, or one of its Aliases.
 	OverWebSocket func(*WebSocket) Codec
 	Path          string
 	Subprotocol   string
+	Aliases       []string
 
 	// Speak makes the protocol for a connection to Addr, or to Path if the front has one.
 	Speak func(ByteStream, Host) Protocol

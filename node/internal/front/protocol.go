@@ -71,6 +71,11 @@ type ByteStream interface {
 
 	// KeepAlive makes the system probe the connection while it is silent.
 	KeepAlive()
+
+	// HoldOpen is for a client that will answer many packets before it reads the last one. Linger then
+	// leaves both directions open while the client talks, because a proxy may close both when one
+	// ends, and the client would fail to write. Only the read goroutine may call it.
+	HoldOpen()
 }
 
 // Letter is a message for one client that is encoded only right before it is written. So a protocol

@@ -24,6 +24,7 @@ type Stream struct {
 	session Session
 	heard   atomic.Bool // something was read, so a TLS handshake is complete; for TLS only
 	torn    bool        // owned by the writer: a write ended inside a frame
+	held    bool        // see HoldOpen
 }
 
 // NewStream wraps an accepted connection. With conf, the client must speak TLS.
@@ -121,6 +122,9 @@ func (s *Stream) Interrupt()                   { _ = s.raw.SetDeadline(longAgo) 
 func (s *Stream) Linger(code wire.Code, most time.Duration) {
 	if code == wire.Bye && s.plain() {
 		return // the client sends nothing after bye, so closing cannot reset the connection
+	}
+	if s.held {
+		s.outlastTalk(most)
 	}
 	until := time.Now().Add(most)
 	_ = s.raw.SetDeadline(until)
