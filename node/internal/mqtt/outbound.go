@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -165,13 +166,24 @@ func (o *outbound) put(id uint16, f flight) {
 // isStored reports whether a packet id belongs to the store.
 func (c *conn) isStored(id uint16) bool { return c.persistent && id < firstLiveID }
 
-// endFlight ends a flight that awaits this packet. Any other packet is ignored: it may answer a
-// message of an earlier connection, which the store is about to send again.
+// checkAnswer ends the connection if a packet is no answer to a flight, which would then stay open
+// permanently. A packet without a flight is ignored: it may answer a message of an earlier connection,
+// which the store is about to send again. For the same reason a live id of a persistent session is.
+func (c *conn) checkAnswer(id uint16, f flight, by packet.Type) {
+	repeated := f.awaits == packet.PUBCOMP && by == packet.PUBREC
+	if f.awaits == 0 || repeated || c.persistent && !c.isStored(id) {
+		return
+	}
+	c.host.Close(wire.ProtocolError, fmt.Sprintf("packet %d is answered with %s: want %s", id, by, f.awaits))
+}
+
+// endFlight ends a flight that awaits this packet.
 func (c *conn) endFlight(id uint16, by packet.Type) {
 	c.mu.Lock()
 	f, known := c.out.flights[id]
 	if !known || f.awaits != by {
 		c.mu.Unlock()
+		c.checkAnswer(id, f, by)
 		return
 	}
 	delete(c.out.flights, id)
@@ -209,6 +221,8 @@ func (c *conn) onReceived(id uint16, reason packet.Reason) {
 		c.release(id)
 	case !known && !c.isStored(id):
 		c.replyAck(packet.PUBREL, id, packet.PacketIDNotFound, "")
+	default:
+		c.checkAnswer(id, f, packet.PUBREC)
 	}
 }
 

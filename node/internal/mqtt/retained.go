@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +29,10 @@ type scanner struct {
 	live map[string]uint64
 	due  map[string]*delivery
 }
+
+// notReadYet is subscription.retainedAt of a new subscription before its first read, which will cover
+// every message that is stored by then. So none of them comes both live and as a retained one.
+const notReadYet = math.MaxUint64
 
 // maxLive limits scanner.live. Beyond it the page is read again.
 const maxLive = 4096
@@ -184,6 +189,11 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 
 // readRetained reads the next page of a scan. The first read gives the subscription its position.
 func (c *conn) readRetained(s *scan) (page stored.Page, why *wire.Error) {
+	if !s.placed { // the read may miss what is stored from now on
+		c.mu.Lock()
+		s.sub.retainedAt = 0
+		c.mu.Unlock()
+	}
 	why = c.inStore(func(ctx context.Context) (err error) {
 		page, err = c.server.Store().Retained(ctx, c.host.Client(), s.sub.Filter, s.next)
 		return err

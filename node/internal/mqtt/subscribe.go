@@ -87,6 +87,9 @@ func (c *conn) subscribe(a *attempt, asked packet.Subscription, id uint32) {
 	}
 	wanted := asked.RetainHandling == packet.SendRetained || asked.RetainHandling == packet.SendRetainedIfNew && isNew
 	a.retained = wanted && share == "" && !isReserved(text)
+	if a.retained && isNew {
+		a.sub.retainedAt = notReadYet
+	}
 	a.why = c.permit(a.sub)
 	if a.why == nil && c.persistent {
 		a.why = c.inStore(func(ctx context.Context) error { return c.session.Subscribe(ctx, a.sub.Subscription, a.retained) })

@@ -73,11 +73,14 @@ var connectChecks = []check{
 	{
 		name: "another protocol level", v311: "MQTT-3.1.2-2", v5: "MQTT-3.1.2-2",
 		run: func(r *rig) {
-			hello := r.clean()
-			if hello.Version = 3; r.v == packet.V5 {
-				hello.Version = 6
+			const levelAt = 8
+			hello, c := new(r.clean()).Append(nil, r.v), r.dial(first)
+			if hello[levelAt] = 3; r.v == packet.V5 {
+				hello[levelAt] = 6
 			}
-			r.refused(hello, packet.UnsupportedVersion)
+			c.SendBytes(hello)
+			same(r, "reason", c.Expect(packet.CONNACK).(*packet.Connack).Reason, packet.UnsupportedVersion)
+			same(r, "packets after the refusal", len(c.Rest()), 0)
 		},
 	},
 	{
@@ -133,7 +136,7 @@ var connectChecks = []check{
 		name: "a client id that is refused", v311: "MQTT-3.1.3-9", v5: "MQTT-3.1.3-8",
 		run: func(r *rig) {
 			hello := r.clean()
-			hello.ClientID = strings.Repeat("x", 5000)
+			hello.ClientID += "\n"
 			r.refused(hello, packet.ClientIDNotValid)
 		},
 	},

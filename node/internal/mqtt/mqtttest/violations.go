@@ -156,6 +156,8 @@ func badPublishes(v packet.Version) []Violation {
 		{"topic with a surrogate", utf8, b.publish("\xed\xa0\x80"), malformed},
 		{"topic with an overlong slash", utf8, b.publish("a\xc0\xafb"), malformed},
 		{"topic with U+0000", b.pick("MQTT-1.5.3-2", "MQTT-1.5.4-2") + " MQTT-4.7.3-2", b.publish("a\x00b"), malformed},
+		{"topic with a control character", "unnumbered", b.publish("a\nb"), malformed},
+		{"topic with a non-character", "unnumbered", b.publish("a\uffff"), malformed},
 		{"topic with +", wildcard, b.publish("a/+"), illegal},
 		{"topic with #", wildcard, b.publish("a#"), illegal},
 		{"empty topic", "MQTT-4.7.3-1", b.publish(""), illegal},

@@ -120,16 +120,21 @@ func (p *Connect) decode(h Header, body []byte, from Sender) error {
 	p.Version = readVersion(&d)
 	d.v = p.Version
 	d.checkHeader(h, from)
-	flags := readConnectFlags(&d)
+	return p.readFields(&d)
+}
+
+// readFields reads what follows the version.
+func (p *Connect) readFields(d *decoder) error {
+	flags := readConnectFlags(d)
 	p.CleanStart = flags&connectCleanStart != 0
 	p.KeepAlive = d.uint16()
-	d.properties(func(id property) bool { return p.readProperty(&d, id) })
+	d.properties(func(id property) bool { return p.readProperty(d, id) })
 	if p.AuthData != nil && !p.AuthMethod.Set {
 		d.fail(ProtocolError, "it has authentication data but no method")
 	}
 	p.ClientID = d.string()
 	if flags&connectWill != 0 {
-		p.Will = readWill(&d, flags)
+		p.Will = readWill(d, flags)
 	}
 	if flags&connectUserName != 0 {
 		p.UserName = Some(d.string())
@@ -141,7 +146,7 @@ func (p *Connect) decode(h Header, body []byte, from Sender) error {
 }
 
 // readVersion returns the version in which to answer, or 0 if the peer does not speak MQTT. A
-// level that we lack is refused in the nearest version, whose CONNACK that client can best read.
+// level that we lack is refused in 3.1.1, which demands that, unless the packet is of a later form.
 func readVersion(d *decoder) Version {
 	name := d.string()
 	level := Version(d.byte())
@@ -152,10 +157,15 @@ func readVersion(d *decoder) Version {
 		d.fail(UnsupportedVersion, "the protocol name is %.16q instead of MQTT", name)
 		return 0
 	}
-	if name == protocolName31 || level != V311 && level != V5 {
-		d.fail(UnsupportedVersion, "%s level %d is not supported: use MQTT 3.1.1 or 5.0", name, byte(level))
+	if name == protocolName && (level == V311 || level == V5) {
+		return level
 	}
-	return min(max(level, V311), V5)
+	older := decoder{rest: d.rest, typ: CONNECT, v: V311}
+	d.fail(UnsupportedVersion, "%s level %d is not supported: use MQTT 3.1.1 or 5.0", name, byte(level))
+	if level < V5 || new(Connect).readFields(&older) == nil {
+		return V311
+	}
+	return V5
 }
 
 func readConnectFlags(d *decoder) byte {

@@ -2,6 +2,7 @@ package packet
 
 import (
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -33,6 +34,18 @@ func checkTopicSyntax(name string) error {
 	if HasWildcard(name) {
 		return Errorf(ProtocolError, "the topic name %.64q has a wildcard", name)
 	}
+	return checkCharacters(name)
+}
+
+// checkCharacters refuses control characters and non-characters in a name or filter. The standards
+// let each receiver close the connection over them. Mosquitto's clients do, so one retained message
+// could keep all subscribers of # away.
+func checkCharacters(topic string) error {
+	for _, r := range topic {
+		if (r < ' ' || r > '~') && (unicode.IsControl(r) || unicode.Is(unicode.Noncharacter_Code_Point, r)) {
+			return Errorf(MalformedPacket, "the topic %.64q has %U, which is a control character or no character", topic, r)
+		}
+	}
 	return nil
 }
 
@@ -58,7 +71,7 @@ func CheckFilter(filter string) error {
 			return Errorf(ProtocolError, "# is not the last level of %.64q", filter)
 		}
 	}
-	return nil
+	return checkCharacters(filter)
 }
 
 // SplitShare splits "$share/NAME/FILTER". Any other filter is returned as it is.

@@ -53,6 +53,10 @@ func TestLongestTopic(t *testing.T) {
 // filterSyntax and matchByRegexp state the rules a second time, in another way.
 var filterSyntax = regexp.MustCompile(`^((\+|[^+#/]*)/)*(\+|#|[^+#/]*)$`)
 
+func disallowed(r rune) bool {
+	return r < 0x20 || r >= 0x7f && r <= 0x9f || r >= 0xfdd0 && r <= 0xfdef || r&0xfffe == 0xfffe
+}
+
 func matchByRegexp(filter, topic string) bool {
 	if topic[0] == '$' && (filter[0] == '+' || filter[0] == '#') {
 		return false
@@ -66,13 +70,16 @@ func FuzzFilter(f *testing.F) {
 		f.Add(c.filter, c.topic)
 	}
 	f.Add("a/#/b", "a+")
+	for _, edge := range "\x1f ~\x7f\u009f\u00a0\ufdcf\ufdd0\ufffd\ufffe\U0001ffff" {
+		f.Add(string(edge), string(edge))
+	}
 	f.Fuzz(func(t *testing.T, filter, topic string) {
 		_, _, shared := packet.SplitShare(filter)
 		err := packet.CheckFilter(filter)
 		if shared || !packet.ValidString(filter) || len(filter) > 500 {
 			return
 		}
-		if valid := filter != "" && filterSyntax.MatchString(filter); valid != (err == nil) {
+		if valid := filter != "" && filterSyntax.MatchString(filter) && !strings.ContainsFunc(filter, disallowed); valid != (err == nil) {
 			t.Fatalf("%q: %v", filter, err)
 		}
 		if err != nil || packet.CheckTopic(topic) != nil {
