@@ -29,7 +29,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/mqtt/stored", "internal/mqtt/ledger", "internal/mqtt/packet"),
+		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/mqtt/ledger", "internal/mqtt/packet"),
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "guard"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),

@@ -9,7 +9,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
-	"imroute/node/internal/mqtt"
+	"imroute/node/internal/transports"
 	"imroute/node/member"
 	"imroute/node/presence"
 	"imroute/node/route"
@@ -187,16 +187,7 @@ func (c clients) Alternatives(transport string) (addrs []string) {
 		if node.ID == c.n.id || node.State != raftfsm.Up {
 			continue
 		}
-		addr := node.Addrs.ClientTCP
-		switch transport {
-		case gateway.TransportWS:
-			addr = node.Addrs.ClientWS
-		case mqtt.Transport:
-			addr = node.Addrs.MQTT
-		case mqtt.TransportWebSocket: // a server reference has no room for a URL
-			continue
-		}
-		if addr != "" {
+		if addr := transports.Addr(node.Addrs, transport); addr != "" {
 			addrs = append(addrs, addr)
 		}
 	}

@@ -7,20 +7,24 @@ import (
 	"strings"
 
 	"imroute/node/gateway"
+	"imroute/node/internal/transports"
 )
 
 // proxyTLS returns the transports for which this node advertises the proxy that encrypts for it.
-func (c *Config) proxyTLS() (transports []string) {
+func (c *Config) proxyTLS() (encrypted []string) {
 	if !c.ClientTLS.ByProxy {
 		return nil
 	}
 	if c.ClientTCP.advertisesProxy() {
-		transports = append(transports, gateway.TransportTCP)
+		encrypted = append(encrypted, gateway.TransportTCP)
 	}
 	if c.ClientWS.advertisesProxy() {
-		transports = append(transports, gateway.TransportWS)
+		encrypted = append(encrypted, gateway.TransportWS)
 	}
-	return transports
+	if c.MQTT.advertisesProxy() {
+		encrypted = append(encrypted, transports.MQTT)
+	}
+	return encrypted
 }
 
 // advertisesProxy reports whether the advertised address is somebody else's. A host without a port

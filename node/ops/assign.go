@@ -3,39 +3,15 @@ package ops
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/assign"
 	"imroute/node/clock"
-	"imroute/node/gateway"
+	"imroute/node/internal/transports"
 	"imroute/raftfsm"
 )
-
-// The transports of the MQTT front.
-const (
-	transportMQTT   = "mqtt"
-	transportMQTTWS = "mqtt-ws"
-)
-
-// addrFor returns where a node takes clients by a transport, or "".
-func addrFor(a wire.Addrs, transport string) string {
-	switch transport {
-	case transportMQTT:
-		return a.MQTT
-	case transportMQTTWS:
-		if a.MQTT == "" {
-			return ""
-		}
-		return a.ClientWS
-	case gateway.TransportWS:
-		return a.ClientWS
-	}
-	return a.ClientTCP
-}
 
 // Takers returns the nodes that take clients by a transport, as far as this node knows. Such a node
 // is up and not draining in the table, reports that it takes clients, and has a lease.
@@ -46,7 +22,7 @@ func (o *Ops) Takers(transport string) (nodes []assign.Node) {
 	at := clock.Now()
 	heard := o.heard.Load()
 	for _, node := range o.Table.Nodes() {
-		addr := addrFor(node.Addrs, transport)
+		addr := transports.Addr(node.Addrs, transport)
 		if node.State != raftfsm.Up || addr == "" {
 			continue
 		}
@@ -102,21 +78,5 @@ func (o *Ops) Assign(_ context.Context, q server.AssignQuery) (admin.Assignment,
 // clientURL returns how a client reaches a node that advertises addr. Nodes do not publish whether
 // their ports use TLS, so this node assumes that all are set up as it is.
 func (o *Ops) clientURL(transport, addr string) string {
-	if strings.Contains(addr, "://") {
-		return addr
-	}
-	secure := o.ClientTLS || slices.Contains(o.ProxyTLS, transport)
-	switch {
-	case transport == gateway.TransportWS && secure:
-		return "wss://" + addr + gateway.PathWS
-	case transport == gateway.TransportWS:
-		return "ws://" + addr + gateway.PathWS
-	case transport == transportMQTT && secure:
-		return "mqtts://" + addr
-	case transport == transportMQTT:
-		return "mqtt://" + addr
-	case secure:
-		return "tls://" + addr
-	}
-	return "tcp://" + addr
+	return transports.URL(transport, addr, o.ClientTLS || slices.Contains(o.ProxyTLS, transport))
 }

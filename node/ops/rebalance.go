@@ -12,6 +12,7 @@ import (
 	"imroute/node/assign"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/transports"
 	"imroute/node/member"
 	"imroute/node/work"
 	"imroute/raftfsm"
@@ -191,7 +192,7 @@ func (m *mover) ask(some int) (told int) {
 		extra[v.node]++
 	}
 	places := map[string][]assign.Node{}
-	for _, transport := range []string{gateway.TransportTCP, gateway.TransportWS, transportMQTT, transportMQTTWS} {
+	for _, transport := range transports.All {
 		nodes := m.o.Takers(transport)
 		if nodes = slices.DeleteFunc(nodes, func(v assign.Node) bool { return v.ID == m.o.Self }); len(nodes) > 0 {
 			places[transport] = nodes

@@ -34,12 +34,12 @@ type conn struct {
 	reader     reader
 	header     packet.Header // of the packet that Await has read
 	body       []byte
-	broken     error    // instead of a packet
-	maxPayload int      // bytes
-	in         *inbound // nil until the client publishes
-	expiry     uint32   // of the session, in seconds
-	willTopic  string   // empty: no will is due when the connection ends
-	refusal    refusal
+	broken     error         // instead of a packet
+	maxPayload int           // bytes
+	in         *inbound      // nil until the client publishes
+	expiry     uint32        // of the session, in seconds
+	willTopic  string        // empty: no will is due when the connection ends
+	refusal    packet.Reason // see refuse
 
 	counter atomic.Uint64 // numbers the client's messages and requests
 

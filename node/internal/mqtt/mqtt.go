@@ -15,13 +15,14 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/transports"
 	"imroute/node/route"
 )
 
 // Names of the fronts, as Session.Transport returns them.
 const (
-	Transport          = "mqtt"
-	TransportWebSocket = "mqtt-ws"
+	Transport          = transports.MQTT
+	TransportWebSocket = transports.MQTTWebSocket
 )
 
 // Path is where WebSocket clients connect.

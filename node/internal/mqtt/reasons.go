@@ -9,22 +9,11 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
-// refusal is the reason code for a session that this package has ended with code.
-type refusal struct {
-	code   wire.Code
-	reason packet.Reason
-}
-
 // refuse returns the error that ends the session with a reason code. Only the read goroutine may
 // call it, or the login.
 func (c *conn) refuse(reason packet.Reason, format string, args ...any) *wire.Error {
-	return c.refuseAs(&wire.Error{Code: wire.ProtocolError, Text: fmt.Sprintf(format, args...)}, reason)
-}
-
-// refuseAs is refuse for an error that the node counts under another code.
-func (c *conn) refuseAs(why *wire.Error, reason packet.Reason) *wire.Error {
-	c.refusal = refusal{why.Code, reason}
-	return why
+	c.refusal = reason
+	return &wire.Error{Code: wire.ProtocolError, Text: fmt.Sprintf(format, args...)}
 }
 
 // violated is refuse for an error of package packet.
@@ -63,8 +52,8 @@ func (c *conn) AppendKick(dst []byte, f *wire.Frame) []byte {
 	if !known {
 		ending.connack, ending.disconnect = packet.ServerUnavailable, packet.UnspecifiedError
 	}
-	if f.Code == c.refusal.code {
-		ending.connack, ending.disconnect = c.refusal.reason, c.refusal.reason
+	if f.Code == wire.ProtocolError && c.refusal.Failed() {
+		ending.connack, ending.disconnect = c.refusal, c.refusal
 	}
 	text, others := readable(f.Text), ""
 	if f.Code == wire.Draining || f.Code == wire.LeaseLost {
