@@ -74,17 +74,10 @@ func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forw
 // have an instance of their own.
 func (c clients) sign(s *gateway.Session, m *wire.Forward) {
 	m.Tenant, m.From, m.Kind = s.Client().Tenant, s.Client().ID, kindOf(m.To)
-	m.Instance = max(^s.Attachment.(*attached).sender, 1)
+	m.Instance = s.Attachment.(*attached).publisher()
 }
 
-// publishFor sends a message in the name of a client that need not be connected. The shares in skip
-// do not get it. It does not block.
-func (n *Node) publishFor(from wire.ClientID, to route.Sender, m *wire.Forward, skip []string) {
-	serves := func(share string) bool { return !slices.Contains(skip, share) }
-	n.publishAs(from, to, m, route.Publishing{Serves: serves})
-}
-
-// publishAs is publishFor with any choice of recipients.
+// publishAs sends a message in the name of a client that need not be connected. It does not block.
 func (n *Node) publishAs(from wire.ClientID, to route.Sender, m *wire.Forward, how route.Publishing) {
 	m.Tenant, m.From, m.Kind, m.Instance, m.Counter = from.Tenant, from.ID, kindOf(m.To), wire.NewID(), 1
 	if !n.lease.Holds(clock.Now()) { // the table may lack subscriptions

@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
 )
 
 // maxFlights limits the messages that wait for the client's acknowledgement, whatever it allows.
@@ -15,7 +16,7 @@ const maxFlights = 4096
 
 // firstLiveID is the lowest packet id that a persistent session gives to a live message. Lower ones
 // belong to the store, because they must be the same after a reconnect.
-const firstLiveID = 1 << 15
+const firstLiveID = stored.MaxPacketID + 1
 
 // maxAliased is the length of the longest topic that gets an alias.
 const maxAliased = 512

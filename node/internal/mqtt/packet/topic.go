@@ -83,28 +83,3 @@ func SplitShare(s string) (name, filter string, shared bool) {
 	name, filter, _ = strings.Cut(rest, "/")
 	return name, filter, true
 }
-
-// Match reports whether a valid filter, without its $share prefix, matches a topic name. A filter
-// that starts with a wildcard matches no name that starts with $.
-func Match(filter, topic string) bool {
-	if strings.HasPrefix(topic, "$") && !strings.HasPrefix(filter, "$") {
-		return false
-	}
-	for {
-		want, filterRest, filterGoesOn := strings.Cut(filter, "/")
-		if want == "#" {
-			return true
-		}
-		level, topicRest, topicGoesOn := strings.Cut(topic, "/")
-		if want != "+" && want != level {
-			return false
-		}
-		if !topicGoesOn {
-			return !filterGoesOn || filterRest == "#"
-		}
-		if !filterGoesOn {
-			return false
-		}
-		filter, topic = filterRest, topicRest
-	}
-}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/packet"
 )
 
@@ -35,7 +36,7 @@ var matches = []struct {
 
 func TestMatch(t *testing.T) {
 	for _, c := range matches {
-		if got := packet.Match(c.filter, c.topic); got != c.want {
+		if got := filter.Match(c.filter, c.topic); got != c.want {
 			t.Errorf("Match(%q, %q) = %t", c.filter, c.topic, got)
 		}
 	}
@@ -73,20 +74,20 @@ func FuzzFilter(f *testing.F) {
 	for _, edge := range "\x1f ~\x7f\u009f\u00a0\ufdcf\ufdd0\ufffd\ufffe\U0001ffff" {
 		f.Add(string(edge), string(edge))
 	}
-	f.Fuzz(func(t *testing.T, filter, topic string) {
-		_, _, shared := packet.SplitShare(filter)
-		err := packet.CheckFilter(filter)
-		if shared || !packet.ValidString(filter) || len(filter) > 500 {
+	f.Fuzz(func(t *testing.T, text, topic string) {
+		_, _, shared := packet.SplitShare(text)
+		err := packet.CheckFilter(text)
+		if shared || !packet.ValidString(text) || len(text) > 500 {
 			return
 		}
-		if valid := filter != "" && filterSyntax.MatchString(filter) && !strings.ContainsFunc(filter, disallowed); valid != (err == nil) {
-			t.Fatalf("%q: %v", filter, err)
+		if valid := text != "" && filterSyntax.MatchString(text) && !strings.ContainsFunc(text, disallowed); valid != (err == nil) {
+			t.Fatalf("%q: %v", text, err)
 		}
 		if err != nil || packet.CheckTopic(topic) != nil {
 			return
 		}
-		if got := packet.Match(filter, topic); got != matchByRegexp(filter, topic) {
-			t.Fatalf("Match(%q, %q) = %t", filter, topic, got)
+		if got := filter.Match(text, topic); got != matchByRegexp(text, topic) {
+			t.Fatalf("Match(%q, %q) = %t", text, topic, got)
 		}
 	})
 }
