@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -169,6 +170,55 @@ func (r ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
 		kept[i] = c.Kept()
 	}
 	return kept, nil
+}
+
+func (r ledgerRows) Unread(tenant, name string, since uint64, limit int) (found []uint64, err error) {
+	user, floor := hashOfUser(tenant, name), max(At(since), r.s.now().first)
+	in := key(rowMembership, []hash{user})
+	for k, v := range r.s.rows(in, after(in), false, &err) {
+		if v[32]&leftBit != 0 || wire.Kind(v[32]) == wire.ToGroup {
+			continue
+		}
+		m, err := decodeMembership(v)
+		if err != nil {
+			return nil, err
+		}
+		more, err := r.unreadIn(hash(k[17:33]), user, m, floor, limit, m.To.Name == name)
+		if err != nil {
+			return nil, err
+		}
+		found = append(found, more...)
+		if len(found) >= 2*limit {
+			found = highest(found, limit)
+			floor = At(found[limit-1])
+		}
+	}
+	return highest(found, limit), err
+}
+
+// unreadIn is Unread for one conversation. The user's own messages count only with toSelf.
+func (r ledgerRows) unreadIn(conv, user hash, m *Membership, floor At, limit int, toSelf bool) (found []uint64, err error) {
+	in := key(rowIndex, []hash{conv})
+	for k, v := range r.s.rows(in, after(in), true, &err) {
+		seq, at := Seq(number(k, 1)), At(number(k, 0))
+		if len(found) == limit || at <= floor || seq <= max(m.Read, m.Joined) {
+			break
+		}
+		if v[0] != byte(Send) || hiddenFrom(v, user) || bytes.Equal(v[1:indexBytes], nobody) {
+			continue
+		}
+		if toSelf || !bytes.Equal(v[1:5], user[:4]) {
+			found = append(found, uint64(at))
+		}
+	}
+	return found, err
+}
+
+// highest returns up to limit of the numbers, in falling order.
+func highest(numbers []uint64, limit int) []uint64 {
+	slices.Sort(numbers)
+	slices.Reverse(numbers)
+	return numbers[:min(len(numbers), limit)]
 }
 
 // ReadLedger calls read with this copy's ledger of sessions. read must not keep the rows.

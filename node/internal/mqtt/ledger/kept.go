@@ -18,6 +18,14 @@ func (k *Kept) message() *message.Message {
 	return m
 }
 
+// entry returns what all entries of k have. m is its message.
+func (k *Kept) entry(m *message.Message) entry {
+	return entry{At: k.At, Kept: true, Size: len(k.Props) + len(k.Payload), Expires: m.Expires}
+}
+
+// isAddressedBy reports whether a direct message to the user of s is for this device.
+func (s *session) isAddressedBy(m *message.Message) bool { return m.Topic == "" || m.Topic == s.ID }
+
 // queueKept queues a message of a conversation. The entries only name it, so that a recall or a
 // deletion reaches them too.
 func (b *batch) queueKept(k *Kept) {
@@ -26,7 +34,7 @@ func (b *batch) queueKept(k *Kept) {
 		return
 	}
 	m := k.message()
-	e := entry{At: k.At, Kept: true, Size: len(k.Props) + len(k.Payload), Expires: m.Expires}
+	e := k.entry(m)
 	if k.ToGroup && filter.IsGroup(k.To) {
 		m.Topic = k.To
 		for _, r := range b.recipients(k.Tenant, m, e.Size, &Publish{}) {
@@ -38,10 +46,11 @@ func (b *batch) queueKept(k *Kept) {
 		return
 	}
 	for _, s := range inbox.match(nil, m) {
-		if s.match.QoS > 0 && (m.Topic == "" || m.Topic == s.ID) {
+		if s.match.QoS > 0 && s.isAddressedBy(m) {
 			slices.Sort(s.match.IDs)
 			e.Topic = s.inboxTopic()
 			b.give(recipient{session: s, how: s.match}, e)
+			b.set(givenKey(k.Tenant, k.To), k.At)
 		}
 		s.match, s.matched = message.Match{}, false
 	}

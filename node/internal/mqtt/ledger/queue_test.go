@@ -260,7 +260,8 @@ func TestMessagesOfConversations(t *testing.T) {
 	}
 	r.rows.Keep(1, nil)
 	r.want("after a recall", r.queue("bob/phone"), "(gone) group group")
-	r.discard("bob", "bob/phone", "eve")
+	r.discard("eve")
+	r.do("bob", Command{Discard: &Discard{}})
 	r.wantEmpty()
 }
 

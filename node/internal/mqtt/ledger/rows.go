@@ -17,6 +17,9 @@ type Rows interface {
 	Scan(ranges []Range) ([][]Row, error)
 	// Kept returns a message of a conversation for each position, or nil if it was recalled or deleted.
 	Kept(at []uint64) ([]*Kept, error)
+	// Unread returns the positions of the latest direct messages to a user that follow a position, and
+	// that the user has not read. The latest comes first.
+	Unread(tenant, user string, after uint64, limit int) ([]uint64, error)
 }
 
 // Row is a key with its value. In Effects, a nil value deletes the row.
@@ -53,6 +56,7 @@ type Kept struct {
 //	n at                      → references to that message; no row: one
 //	q session last            → a chunk of the queue: the entries up to the place last
 //	r tenant 0 topic          → retained
+//	u tenant 0 user           → the At of the last direct message that a session of the user was given
 //
 // A change of a row, or of what a command does, needs a new format of package history.
 const (
@@ -68,6 +72,7 @@ const (
 	rowReferences = 'n'
 	rowChunk      = 'q'
 	rowRetained   = 'r'
+	rowGiven      = 'u'
 
 	partSubscription = 'f'
 	partInbound      = 'i'

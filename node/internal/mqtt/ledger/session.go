@@ -227,6 +227,7 @@ func (b *batch) discard(whose wire.ClientID, c *Discard) {
 		}
 		return
 	}
+	b.delete(givenKey(whose.Tenant, whose.ID))
 	for client, s := range b.sessions {
 		if client.Tenant == whose.Tenant && client.User() == whose.ID {
 			b.endAtOnce(s)

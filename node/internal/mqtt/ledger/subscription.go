@@ -160,10 +160,15 @@ func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 	if old == nil && (len(s.subscriptions) >= MaxSubscriptions || !b.fits(op, sub.size())) {
 		return wire.Full
 	}
-	if c.Retained && sub.QoS > 0 && sub.Share == "" {
-		if code := b.queueRetained(sub); code != wire.OK {
-			return code
-		}
+	code := wire.OK
+	switch {
+	case sub.opensInbox():
+		code = b.queueUnread(sub)
+	case c.Retained && sub.QoS > 0 && sub.Share == "":
+		code = b.queueRetained(sub)
+	}
+	if code != wire.OK {
+		return code
 	}
 	if old != nil {
 		sub.Last, sub.Offered = old.Last, old.Offered

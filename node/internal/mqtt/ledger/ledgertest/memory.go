@@ -104,3 +104,17 @@ func (m *Memory) Kept(at []uint64) (kept []*ledger.Kept, _ error) {
 	}
 	return kept, nil
 }
+
+// Unread implements ledger.Rows. Nobody has read anything.
+func (m *Memory) Unread(tenant, user string, after uint64, limit int) (found []uint64, _ error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for at, k := range m.kept {
+		if k != nil && !k.ToGroup && k.Tenant == tenant && k.To == user && at > after {
+			found = append(found, at)
+		}
+	}
+	slices.Sort(found)
+	slices.Reverse(found)
+	return found[:min(len(found), limit)], nil
+}
