@@ -7,7 +7,7 @@ type Binary struct{ in wire.FrameReader }
 
 // NewBinary returns the codec for a new connection.
 func NewBinary(s *Stream) Codec {
-	c := &Binary{in: *wire.NewFrameReader(s.Reader(), 0)}
+	c := &Binary{in: *wire.NewFrameReader(Expect(SpeaksBinary, s.Reader()), 0)}
 	c.in.Limit(0, nil)
 	return c
 }

@@ -1,0 +1,138 @@
+package front
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+
+	"imroute/mesh/wire"
+)
+
+// Many clients say no more than "connection lost" when they are at the wrong port, or wrong about TLS.
+// So the node names the mistake, which it can tell from the first bytes.
+
+// Dialect is what a connection's first bytes look like.
+type Dialect uint8
+
+const (
+	unknown Dialect = iota
+	SpeaksBinary
+	SpeaksHTTP
+	SpeaksMQTT
+	speaksTLS
+	speaksProxy
+)
+
+// mistakes describe a client that speaks a dialect at the port of another one.
+var mistakes = map[Dialect]string{
+	SpeaksBinary: "the client speaks the SDKs' binary protocol, which belongs at the address of --client",
+	SpeaksHTTP:   "the client speaks HTTP or WebSocket, which belong at the address of --client-ws",
+	SpeaksMQTT:   "the client speaks MQTT over TCP, which belongs at the address of --mqtt",
+	speaksTLS:    "the client speaks TLS, and this port has none: see --client-cert",
+	speaksProxy:  "the peer sends a header of the PROXY protocol, and is not in --trusted-proxies",
+}
+
+// dialectOf looks at one byte or more.
+func dialectOf(first []byte) Dialect {
+	switch {
+	case bytes.HasPrefix(first, []byte("PROXY")), bytes.HasPrefix(first, []byte("\r\n\r\n\x00")):
+		return speaksProxy
+	case first[0] == 0x00: // of the login's length
+		return SpeaksBinary
+	case first[0] == 0x10: // CONNECT
+		return SpeaksMQTT
+	case first[0] == 0x16: // a record of the handshake
+		return speaksTLS
+	case first[0] == 'G': // GET
+		return SpeaksHTTP
+	}
+	return unknown
+}
+
+// mistake is an error of a client that has not said a word of the expected dialect.
+type mistake string
+
+func (m mistake) Error() string { return string(m) }
+func (m mistake) Unwrap() error { return wire.ErrMalformed }
+
+// opening checks the beginning of a connection.
+type opening struct {
+	want Dialect // unknown: the beginning is over
+}
+
+// check takes the result of a read. It returns a mistake, or err.
+func (o *opening) check(got []byte, err error) error {
+	if o.want == unknown {
+		return err
+	}
+	if len(got) == 0 {
+		return explainHandshake(err)
+	}
+	spoken, want := dialectOf(got), o.want
+	o.want = unknown
+	if spoken != unknown && spoken != want {
+		return mistake(mistakes[spoken])
+	}
+	return err
+}
+
+// explainHandshake turns the failure of a TLS handshake into a mistake, and leaves other errors alone.
+func explainHandshake(err error) error {
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		if dialectOf(header.RecordHeader[:]) == speaksProxy {
+			return mistake(mistakes[speaksProxy])
+		}
+		return mistake("the client speaks no TLS, and this port needs it")
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return mistake(fmt.Sprintf("the client's certificate is refused: %v", err))
+	}
+	if alert, ok := errors.AsType[*net.OpError](err); ok && (alert.Op == "remote error" || alert.Op == "local error") {
+		return mistake(fmt.Sprintf("the TLS handshake has failed, maybe because the client does not trust the node's certificate: %v", err))
+	}
+	return err
+}
+
+// Expect returns a reader of r that fails with a clear wire.ErrMalformed if the client speaks another
+// dialect, or fails at TLS. It is a wire.LazyReader if r is one.
+func Expect(want Dialect, r io.Reader) io.Reader {
+	checked := expecting{opening{want}, r}
+	if lazy, ok := r.(wire.LazyReader); ok {
+		return &expectingLazily{checked, lazy}
+	}
+	return &checked
+}
+
+type expecting struct {
+	opening
+	from io.Reader
+}
+
+func (e *expecting) Read(b []byte) (int, error) {
+	n, err := e.from.Read(b)
+	err = e.check(b[:n], err)
+	if _, mistaken := err.(mistake); mistaken {
+		return 0, err
+	}
+	return n, err
+}
+
+type expectingLazily struct {
+	expecting
+	lazy wire.LazyReader
+}
+
+func (e *expectingLazily) ReadLazily(size int) (*wire.Buffer, int, error) {
+	buf, n, err := e.lazy.ReadLazily(size)
+	if e.want == unknown || err != nil {
+		return buf, n, err
+	}
+	if err := e.check(buf.B[:n], nil); err != nil {
+		buf.Release()
+		return nil, 0, err
+	}
+	return buf, n, nil
+}
