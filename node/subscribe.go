@@ -116,5 +116,9 @@ func topicsOf(h own.Holder) (transport string, topics []wire.Topic) {
 	if !ok {
 		return "", nil
 	}
-	return s.Transport(), s.Attachment.(*attached).member.Topics()
+	topics = s.Attachment.(*attached).member.Topics()
+	for _, name := range s.OwnTopics() {
+		topics = append(topics, groupOf(s, name))
+	}
+	return s.Transport(), topics
 }

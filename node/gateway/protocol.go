@@ -80,6 +80,17 @@ func (s *Session) recogniseByProtocol() *wire.Error {
 // reconnect.
 func (s *Session) Forgetful() bool { return s.spoken != nil }
 
+// OwnTopics returns the subscriptions that the session's protocol serves without the node's router.
+func (s *Session) OwnTopics() []string {
+	if s.spoken == nil {
+		return nil
+	}
+	if p, ok := s.spoken.Protocol.(interface{ OwnTopics() []string }); ok {
+		return p.OwnTopics()
+	}
+	return nil
+}
+
 // startProtocol lets the protocol welcome a client that is registered.
 func (s *Session) startProtocol(ctx context.Context) *wire.Error {
 	defer s.listen()

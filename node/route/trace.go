@@ -42,10 +42,16 @@ type followed struct {
 	step trace.Step
 }
 
+// queuer is a Sender whose message may also wait in the store. It is then not lost if nobody gets it live.
+type queuer interface{ Queued() bool }
+
 // Ended records the outcome and passes it on.
 func (f *followed) Ended(counter uint64, o wire.Outcome) {
 	s := f.step
 	s.Code, s.Text, s.Seq, s.Count = o.Code, o.Text, o.Seq, o.Count
+	if q, ok := f.Sender.(queuer); ok && o.Code == wire.Offline && q.Queued() {
+		s.Code, s.Text = wire.Stored, "for persistent sessions"
+	}
 	f.log.Add(s)
 	f.Sender.Ended(counter, o)
 }

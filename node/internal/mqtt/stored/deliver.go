@@ -10,6 +10,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
+	"imroute/node/trace"
 )
 
 // A node asks the writer two things for all its sessions together: whose queues have grown, and what
@@ -288,6 +289,8 @@ func (s *Session) takeOff(d *delivery, now time.Time) bool {
 	if s.flights == nil {
 		s.flights = map[uint16]flight{}
 	}
-	s.flights[packetID(d.place)] = flight{d.place, d.QoS}
+	f := flight{d.place, d.QoS, s.follow(d.message)}
+	s.flights[packetID(d.place)] = f
+	s.note(f, trace.Queued)
 	return true
 }

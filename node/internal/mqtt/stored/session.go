@@ -10,6 +10,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
+	"imroute/node/trace"
 )
 
 // Receiver is the connection that gets a session's queue. Stored and Released are called one at a
@@ -64,6 +65,7 @@ type Session struct {
 type flight struct {
 	place uint64
 	qos   uint8
+	trace *trace.Step // nil: the message is not traced
 }
 
 // acks are answers of the client on their way to the store.
@@ -129,7 +131,9 @@ func (s *Session) Release(packetID uint16, done func(found bool, why *wire.Error
 func (s *Session) Writing(packetID uint16) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.written = max(s.written, s.flights[packetID].place)
+	f := s.flights[packetID]
+	s.written = max(s.written, f.place)
+	s.note(f, trace.Written)
 	return !s.closed
 }
 
@@ -141,6 +145,9 @@ func (s *Session) Acked(packetID uint16) {
 	if f, known := s.flights[packetID]; known {
 		delete(s.flights, packetID)
 		s.doneLocked(f.place)
+		if f.place <= s.written { // otherwise the Receiver has left the message out
+			s.note(f, trace.Acknowledged)
+		}
 	}
 }
 
