@@ -181,15 +181,19 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 // mqtt tells whether MQTT clients have a node to go to when theirs fails. A cluster without MQTT has
 // no such finding.
 func (d *doctor) mqtt(nodes []admin.NodeDetail) {
-	var with []string
+	var with, without []string
 	for _, n := range nodes {
 		if n.MQTT != "" {
 			with = append(with, n.Name)
+		} else {
+			without = append(without, n.Name)
 		}
 	}
 	switch {
 	case len(with) == 1 && len(nodes) > 1:
 		d.say("MQTT", warning, "only %s serves it, so its clients have no other node when that one fails: give the others --mqtt too", with[0])
+	case len(with) > 0 && len(without) > 0:
+		d.say("MQTT", fine, "served by %s, but not by %s: send no MQTT clients there", strings.Join(with, ", "), strings.Join(without, ", "))
 	case len(with) > 0:
 		d.say("MQTT", fine, "served by %s", strings.Join(with, ", "))
 	}

@@ -380,7 +380,7 @@ func (o *startOptions) startError(err error) error {
 	text := err.Error()
 	switch {
 	case addressInUse(err):
-		f.Code, f.Hint = "address_in_use", "another node or program uses that address: stop it, or choose others with --mesh, --client, --client-ws and --admin"
+		f.Code, f.Hint = "address_in_use", "another node or program uses that address: stop it, or choose others with --mesh, --client, --client-ws, --admin and --mqtt"
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Addr != nil && !strings.Contains(text, op.Addr.String()) {
 			f.Text = op.Addr.String() + ": " + text
 		}
