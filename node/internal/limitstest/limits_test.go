@@ -84,6 +84,7 @@ var elsewhere = map[string]string{
 	"shapes of the filters of a tenant's persistent sessions, also absent ones":  "node/internal/mqtt/ledger TestLimitOfShapes",
 	"messages that a persistent session gets after its first unacknowledged one": "node/internal/mqtt/stored TestLongQueue",
 
+	"unread direct messages that a session gets when it first subscribes": "node/internal/mqtt/ledger TestUnreadMessagesAreBounded",
 	"retained topics that begin as a filter does before its first wildcard, " +
 		"if a persistent session subscribes with QoS 1 or 2": "node/internal/mqtt/ledger TestLimitsOfSubscriptionsAndRetainedScans",
 }
