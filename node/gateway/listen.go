@@ -79,7 +79,7 @@ func (g *Gateway) serveHTTPLocked(l net.Listener, mux *http.ServeMux) {
 		mux.Handle("/", g.withCORS(g.cfg.Mux))
 	}
 	srv := &http.Server{
-		Handler: g.awaited(proxy.Handler(mux)), ConnContext: proxy.WithConn,
+		Handler: g.awaited(proxy.Handler(g.bySubprotocol(mux))), ConnContext: proxy.WithConn,
 		ReadTimeout: g.cfg.handshakeTimeout, WriteTimeout: pageTimeout, IdleTimeout: g.cfg.Idle,
 		MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(g.log.Handler(), slog.LevelDebug),
 	}
@@ -88,6 +88,20 @@ func (g *Gateway) serveHTTPLocked(l net.Listener, mux *http.ServeMux) {
 		if err := srv.Serve(&wsListener{pacedListener{Listener: l, g: g}}); !errors.Is(err, http.ErrServerClosed) {
 			g.log.Warn("WebSocket listener ended", "err", err)
 		}
+	})
+}
+
+// bySubprotocol serves the WebSockets of other protocols at any path. Their libraries differ in the
+// default, and some have none.
+func (g *Gateway) bySubprotocol(rest http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for _, f := range g.cfg.Fronts {
+			if f.Speak != nil && f.Path != "" && agreed(r, f) != "" {
+				g.serveWS(f, w, r)
+				return
+			}
+		}
+		rest.ServeHTTP(w, r)
 	})
 }
 
@@ -133,7 +147,9 @@ func (l *wsListener) Accept() (net.Conn, error) {
 		over = tls.Server(raw, conf)
 	}
 	guard.DismissHTTP(raw, over, "text/plain; charset=utf-8", "too many connections: try again in a moment\n")
-	return front.NewHTTPConn(over, raw), nil
+	return front.NewHTTPConn(over, raw, func(err error) {
+		l.g.summary.Write(slog.LevelInfo, "mistake", "a client cannot use the WebSocket port", "remote", raw.RemoteAddr().String(), "err", err)
+	}), nil
 }
 
 func (g *Gateway) serveWS(f *front.Front, w http.ResponseWriter, r *http.Request) {

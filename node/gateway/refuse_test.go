@@ -88,7 +88,7 @@ var malformed = []struct {
 	bytes string
 	text  string
 }{
-	{"not our protocol", "GET / HTTP/1.1\r\n\r\n", "too large"},
+	{"not our protocol", "GET / HTTP/1.1\r\n\r\n", "--client-ws"},
 	{"oversized", "\xff\xff\xff\xff", "too large"},
 	{"empty frame", "\x00\x00\x00\x00", "empty"},
 	{"not a map", "\x00\x00\x00\x02\x01\x01", "malformed"},

@@ -27,7 +27,7 @@ const (
 )
 
 // mistakes describe a client that speaks a dialect at the port of another one.
-var mistakes = map[Dialect]string{
+var mistakes = map[Dialect]mistake{
 	SpeaksBinary: "the client speaks the SDKs' binary protocol, which belongs at the address of --client",
 	SpeaksHTTP:   "the client speaks HTTP or WebSocket, which belong at the address of --client-ws",
 	SpeaksMQTT:   "the client speaks MQTT over TCP, which belongs at the address of --mqtt",
@@ -63,29 +63,26 @@ type opening struct {
 	want Dialect // unknown: the beginning is over
 }
 
-// check takes the result of a read. It returns a mistake, or err.
-func (o *opening) check(got []byte, err error) error {
-	if o.want == unknown {
-		return err
-	}
+// check takes the result of a read, and returns the client's mistake or "".
+func (o *opening) check(got []byte, err error) mistake {
 	if len(got) == 0 {
 		return explainHandshake(err)
 	}
 	spoken, want := dialectOf(got), o.want
 	o.want = unknown
-	if spoken != unknown && spoken != want {
-		return mistake(mistakes[spoken])
+	if spoken == want {
+		return ""
 	}
-	return err
+	return mistakes[spoken]
 }
 
-// explainHandshake turns the failure of a TLS handshake into a mistake, and leaves other errors alone.
-func explainHandshake(err error) error {
+// explainHandshake returns the mistake for a failed TLS handshake, and "" for any other error.
+func explainHandshake(err error) mistake {
 	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		if dialectOf(header.RecordHeader[:]) == speaksProxy {
-			return mistake(mistakes[speaksProxy])
+			return mistakes[speaksProxy]
 		}
-		return mistake("the client speaks no TLS, and this port needs it")
+		return "the client speaks no TLS, and this port needs it"
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return mistake(fmt.Sprintf("the client's certificate is refused: %v", err))
@@ -93,7 +90,7 @@ func explainHandshake(err error) error {
 	if alert, ok := errors.AsType[*net.OpError](err); ok && (alert.Op == "remote error" || alert.Op == "local error") {
 		return mistake(fmt.Sprintf("the TLS handshake has failed, maybe because the client does not trust the node's certificate: %v", err))
 	}
-	return err
+	return ""
 }
 
 // Expect returns a reader of r that fails with a clear wire.ErrMalformed if the client speaks another
@@ -113,9 +110,11 @@ type expecting struct {
 
 func (e *expecting) Read(b []byte) (int, error) {
 	n, err := e.from.Read(b)
-	err = e.check(b[:n], err)
-	if _, mistaken := err.(mistake); mistaken {
-		return 0, err
+	if e.want == unknown {
+		return n, err
+	}
+	if wrong := e.check(b[:n], err); wrong != "" {
+		return 0, wrong
 	}
 	return n, err
 }
@@ -130,9 +129,9 @@ func (e *expectingLazily) ReadLazily(size int) (*wire.Buffer, int, error) {
 	if e.want == unknown || err != nil {
 		return buf, n, err
 	}
-	if err := e.check(buf.B[:n], nil); err != nil {
+	if wrong := e.check(buf.B[:n], nil); wrong != "" {
 		buf.Release()
-		return nil, 0, err
+		return nil, 0, wrong
 	}
 	return buf, n, nil
 }
