@@ -21,7 +21,7 @@ func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
 	m := &waitingMessage{hooked: h, s: s, f: f.Clone()}
 	m.f.Trace = strings.Clone(f.Trace)
 	m.startClock()
-	step := &hook.Step{Bytes: wire.FrameSize(f) + wire.RefBytes(f.Refs), Run: m.send, Drop: dropped(s, f.ID)}
+	step := &hook.Step{Bytes: wire.FrameSize(f) + len(f.Props) + wire.RefBytes(f.Refs), Run: m.send, Drop: dropped(s, f.ID)}
 	if wanted {
 		step.Ask = m.ask
 	}
@@ -64,7 +64,7 @@ func (m *waitingMessage) forward() *wire.Forward {
 	from := m.s.Client()
 	return &wire.Forward{
 		Tenant: from.Tenant, From: from.ID, Kind: m.f.Kind, To: m.f.To,
-		Instance: wire.Sender(from, m.s.ID().Instance), Counter: m.f.ID, Ack: m.f.Ack, Trace: m.f.Trace,
+		Instance: wire.Sender(from, m.s.ID().Instance), Counter: m.f.ID, Ack: m.f.Ack, Trace: m.f.Trace, Props: m.f.Props,
 	}
 }
 

@@ -34,6 +34,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		NoteMember: func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
 		Life:       n.routed,
 		ToFilters:  n.router.ToFilters,
+		ToShares:   n.keptToShares,
 	})
 }
 

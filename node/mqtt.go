@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt"
@@ -25,14 +26,15 @@ type MQTTOptions struct {
 	// id. Empty: all that the login webhook allows.
 	CertTopics []string
 
-	MaxKeepAlive time.Duration // MQTT 5 clients that ask for more get this; default 0: no limit
-	QueueBytes   int           // of the messages that wait for one persistent session; default 64 MiB
+	MaxKeepAlive     time.Duration // MQTT 5 clients that ask for more get this; default 0: no limit
+	MaxSessionExpiry time.Duration // how long a persistent session waits for its client at most; default 0: no limit
+	QueueBytes       int           // of the messages that wait for one persistent session; default 64 MiB
 }
 
 // validateMQTT checks the options. validateBinds checks the address.
 func (c *Config) validateMQTT() error {
 	o := &c.MQTTOptions
-	given := c.MQTT.Advertise+o.ClientCA != "" || len(o.CertTopics) > 0 || o.MaxKeepAlive != 0 || o.QueueBytes != 0
+	given := c.MQTT.Advertise+o.ClientCA != "" || len(o.CertTopics) > 0 || o.MaxKeepAlive != 0 || o.MaxSessionExpiry != 0 || o.QueueBytes != 0
 	switch {
 	case c.MQTT.Bind == "" && given:
 		return errors.New("settings for MQTT without --mqtt ADDR: give the address to listen on, for example 127.0.0.1:1883")
@@ -42,6 +44,8 @@ func (c *Config) validateMQTT() error {
 		return errors.New("--mqtt-cert-topics is for clients with a certificate: give --mqtt-client-ca FILE")
 	case o.MaxKeepAlive != 0 && (o.MaxKeepAlive < time.Second || o.MaxKeepAlive > 18*time.Hour):
 		return fmt.Errorf("mqtt-max-keep-alive is %v: want 1s to 18h, or 0 for no limit", o.MaxKeepAlive)
+	case o.MaxSessionExpiry != 0 && o.MaxSessionExpiry < time.Second:
+		return fmt.Errorf("mqtt-max-session-expiry is %v: want at least 1s, or 0 for no limit", o.MaxSessionExpiry)
 	case o.QueueBytes < 0:
 		return fmt.Errorf("mqtt-queue-bytes is %d: want a positive size", o.QueueBytes)
 	}
@@ -84,8 +88,9 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 	}
 	return mqtt.Fronts(mqtt.Config{
 		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants,
-		MaxKeepAlive: o.MaxKeepAlive, QueueBytes: int64(o.QueueBytes),
-		Node: n.mqttNode, Store: func() *stored.Store { return n.stored },
+		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
+		Hooked: n.hooks != nil && n.hooks.WantsMessage(wire.ToGroup),
+		Node:   n.mqttNode, Store: func() *stored.Store { return n.stored },
 	}), nil
 }
 

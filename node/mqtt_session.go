@@ -6,6 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/gateway"
+	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt"
 	"imroute/node/route"
 	"imroute/raftfsm"
@@ -38,6 +39,10 @@ func (m mqttSession) Authenticate(ctx context.Context, clientID, userName, passw
 }
 
 func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
+	return m.permit(m.c.n.ctx, topic, payload, counter)
+}
+
+func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
 	n, from := m.c.n, m.s.Client()
 	why := n.rules().Send(m.s.Grants(), wire.ToGroup, topic)
 	if why == nil && (n.hooks == nil || !n.hooks.WantsMessage(wire.ToGroup)) {
@@ -47,12 +52,25 @@ func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64)
 	m.c.sign(m.s, f)
 	if why == nil {
 		id := wire.MessageID{Instance: f.Instance, Counter: counter}
-		payload, why = n.hooks.Message(n.ctx, PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
+		payload, why = n.hooks.Message(ctx, PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
 	}
 	if why != nil {
 		n.router.Refuse(nobody{}, f, why) // for metrics and traces
 	}
 	return payload, why
+}
+
+func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, decided func([]byte, *wire.Error)) {
+	var why *wire.Error
+	step := &hook.Step{
+		Bytes: len(topic) + len(payload),
+		Ask:   func(ctx context.Context) { payload, why = m.permit(ctx, topic, payload, counter) },
+		Run:   func() { decided(payload, why) },
+		Drop:  func() { decided(nil, wire.Errorf(wire.Unknown, "the session has ended")) },
+	}
+	if !(hooked{m.c}).enqueue(m.s, step) {
+		decided(nil, wire.Errorf(wire.Overloaded, "too many messages wait for the back end's decision"))
+	}
 }
 
 func (m mqttSession) PermitSubscribe(filter string) *wire.Error {

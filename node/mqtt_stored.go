@@ -2,11 +2,16 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/history"
 	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/mqtt/message"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/route"
 	"imroute/raftfsm"
 )
 
@@ -19,6 +24,19 @@ func (n *Node) newStored() *stored.Store {
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st
+}
+
+// keptToShares gives a stored message of a group to the shares that the store does not serve.
+func (n *Node) keptToShares(op *history.Op) {
+	shares, _ := n.router.LiveShares(op.Tenant, wire.ToGroup, op.To.Name, 0)
+	if len(shares) == 0 {
+		return
+	}
+	n.stored.SharesLeft(op.Tenant, shares, len(op.Payload), func(left []string) {
+		f := &wire.Forward{To: op.To.Name, Ack: wire.AckOwner, Props: mqtt.Props(&message.Message{QoS: 1}), Payload: op.Payload}
+		only := route.Publishing{SharesOnly: true, Serves: func(row string) bool { return slices.Contains(left, row) }}
+		n.publishAs(wire.ClientID{Tenant: op.Tenant, ID: op.From}, nil, f, only)
+	})
 }
 
 // storedCluster implements stored.Cluster.

@@ -55,6 +55,8 @@ type Config struct {
 	Life func() *route.Life
 	// ToFilters is route.Router.ToFilters; nil: no session has a filter.
 	ToFilters func(group wire.Topic, message func() *wire.Shared)
+	// ToShares gets each message to a group that a sender here has stored; may be nil. It must not block.
+	ToShares func(op *history.Op)
 }
 
 // Keeper stores and brings the messages of this node's clients. It does nothing until a message is

@@ -2,7 +2,6 @@ package keep
 
 import (
 	"math"
-	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
@@ -19,10 +18,8 @@ var noMessage = []wire.Ref{{Kind: wire.ToGroup, To: "-", Seq: math.MaxInt64}}
 // op stores nothing, and finds an earlier attempt also if that is still on this node's line.
 func (k *Keeper) Refuse(end route.Sender, m *wire.Forward, id wire.MessageID, why *wire.Error) {
 	counter := m.Counter
-	op := history.Op{
-		Kind: history.Send, Tenant: m.Tenant, From: m.From, To: history.AddressOf(m.Kind, strings.Clone(m.To)),
-		Sender: id.Instance, ID: id.Counter, Refs: noMessage,
-	}
+	op := sendOf(m, id)
+	op.Refs = noMessage
 	k.Do(op, defaultTimeout, func(a history.Answer, failed *wire.Error) {
 		switch {
 		case failed != nil && failed.Code != wire.BadRequest && failed.Code != wire.Refused:

@@ -37,7 +37,20 @@ func (k *Keeper) Send(end route.Sender, m *wire.Forward, id wire.MessageID, refs
 	op := sendOf(m, id)
 	op.Refs = slices.Clone(refs)
 	op.SetContent(m.Props, m.Payload)
-	k.Do(op, timeout, func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) })
+	answer := func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
+	if m.Kind == wire.ToGroup && k.cfg.ToShares != nil && k.cfg.Table.Filters() != nil {
+		answer = k.alsoToShares(op, answer)
+	}
+	k.Do(op, timeout, answer)
+}
+
+func (k *Keeper) alsoToShares(op history.Op, answer func(history.Answer, *wire.Error)) func(history.Answer, *wire.Error) {
+	return func(a history.Answer, why *wire.Error) {
+		if why == nil && a.Code == wire.Stored {
+			k.cfg.ToShares(&op)
+		}
+		answer(a, why)
+	}
 }
 
 // sendOf returns the op for a message, without its content. Conversations are between users, so only

@@ -361,6 +361,25 @@ func TestPublishOutlivesANode(t *testing.T) {
 	}
 }
 
+// A node without room refuses a publish only if no other one has delivered it.
+func TestPartlyDeliveredPublishIsInDoubt(t *testing.T) {
+	g := newPublishRig(t)
+	g.peer(2, 64<<10)
+	g.op(2, raftfsm.Op{Kind: raftfsm.Join, Topic: filter.Row("", "a")})
+	publish := func(ack wire.AckMode) {
+		m := g.message("a", ack)
+		m.Payload = make([]byte, 30<<10)
+		g.Publish(g.sender, m, Publishing{})
+	}
+	publish(wire.AckNone)
+	publish(wire.AckNone)
+	publish(wire.AckOwner)
+	g.wants(wire.Overloaded, 0)
+	g.subscribe("here", "a")
+	publish(wire.AckOwner)
+	g.wants(wire.Unknown, 1)
+}
+
 func TestPublishWaitsForRoom(t *testing.T) {
 	g := newPublishRig(t)
 	g.peer(2, 64<<10)

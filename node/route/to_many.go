@@ -295,6 +295,8 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 		sum.Missed = wire.Missed{Count: uint32(len(p.unserved)), IDs: p.unserved}
 	}
 	switch {
+	case sum.Code == wire.Overloaded && p.publish && p.found: // a refusal would say that nobody has it
+		sum.Code, sum.Text = wire.Unknown, "a node has no room for the message, and others have delivered it"
 	case sum.Code != wire.None:
 		sum.Text = "some nodes did not answer: the count leaves them out"
 	case sum.Count > 0, p.publish && p.found:

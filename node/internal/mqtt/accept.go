@@ -19,7 +19,7 @@ func (c *conn) AcceptShared(shared *wire.Shared) (front.Parcel, wire.Code) {
 	var d *delivery
 	if f.Kind == wire.ToGroup || f.Kind == wire.ToTopic {
 		d = c.match(m)
-	} else {
+	} else if m.Topic == f.To || m.Topic == c.host.Client().ID { // not for another device
 		d = c.matchDirect(m, wire.MessageID{}, 0)
 	}
 	return d.ofMany(f.Ack)

@@ -152,7 +152,7 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 	if c.expiry == 0 && expiry != 0 {
 		return c.refuse(packet.ProtocolError, "DISCONNECT cannot give an expiry to a session that had none")
 	}
-	c.expiry = expiry
+	c.expiry = c.server.limitExpiry(expiry)
 	if p.Reason == packet.Success {
 		c.willTopic = ""
 	}

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -43,9 +44,18 @@ func (c *conn) note(hello *packet.Connect) {
 	if c.version == packet.V311 && !hello.CleanStart {
 		c.expiry = packet.NeverExpires
 	}
+	c.expiry = c.server.limitExpiry(c.expiry)
 	if most := uint16(c.server.MaxKeepAlive / time.Second); most > 0 && c.version == packet.V5 {
 		c.keepAlive = min(c.keepAlive, most)
 	}
+}
+
+// limitExpiry returns the seconds for which a session stays, if its client asks for these.
+func (s *server) limitExpiry(asked uint32) uint32 {
+	if s.MaxSessionExpiry == 0 {
+		return asked
+	}
+	return uint32(min(int64(asked), int64(s.MaxSessionExpiry/time.Second)))
 }
 
 func (c *conn) Identify(ctx context.Context) (auth.Identity, *wire.Error) {
@@ -188,6 +198,9 @@ func (c *conn) will() (*stored.Will, *wire.Error) {
 	return &stored.Will{Message: m, Delay: w.Delay, Expiry: w.Properties.MessageExpiry.Value}, nil
 }
 
+// propertyDropped is the user property of a CONNACK with the messages that a full queue has lost.
+const propertyDropped = "dropped"
+
 // welcome sends the CONNACK. Messages may follow from then on.
 func (c *conn) welcome() {
 	hello, own := c.hello, c.host.Client().ID
@@ -197,6 +210,12 @@ func (c *conn) welcome() {
 	}
 	if hello.ClientID == "" {
 		p.AssignedClientID = own
+	}
+	if c.expiry != hello.SessionExpiry {
+		p.SessionExpiry = packet.Some(c.expiry)
+	}
+	if c.session != nil && c.session.Dropped() > 0 {
+		p.User = []packet.UserProperty{{Name: propertyDropped, Value: strconv.FormatInt(c.session.Dropped(), 10)}}
 	}
 	if c.keepAlive != hello.KeepAlive {
 		p.ServerKeepAlive = packet.Some(c.keepAlive)
@@ -208,6 +227,10 @@ func (c *conn) welcome() {
 		c.stream.KeepAlive() // or a dead client would keep its id, and its will, permanently
 	}
 	connack := c.encode(nil, p, &p.ResponseInfo)
+	if len(connack) == 0 {
+		p.User = nil
+		connack = c.encode(nil, p)
+	}
 	if len(connack) == 0 {
 		c.host.Close(wire.TooLarge, "the CONNACK is over the client's Maximum Packet Size")
 		return

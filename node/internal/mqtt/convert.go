@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -67,9 +68,9 @@ func (s *server) fromFrame(f *wire.Frame) any {
 	if m == nil || f.Code == wire.Gone || s.repeats.has(m) {
 		return (*message.Message)(nil)
 	}
-	m.Topic, m.From, m.Payload = f.To, f.From, f.Payload
+	m.Topic, m.From, m.Payload = cmp.Or(m.Topic, f.To), f.From, f.Payload // see sendDirect for the topic
 	m.Sender, m.Counter = f.Instance, f.ID
-	if f.Props == nil {
+	if f.At != 0 {
 		m.At = f.At
 	}
 	return m

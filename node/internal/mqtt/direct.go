@@ -48,12 +48,14 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 		f.Re, f.ReInstance, f.Fault = asked.Counter, asked.Instance, faultOf(props.User)
 		props.CorrelationData = nil
 	}
-	if m.QoS > 0 && !isAnswer { // an answer is for somebody who waits, and needs its properties
+	rest := message.Message{QoS: m.QoS, Expires: m.Expires, Properties: props.Forwarded()}
+	if m.QoS > 0 && f.Re == 0 { // the store has no place for Re, and such an answer is for somebody who waits
 		f.Keep = 1
-	} else {
-		m.Retain, m.Properties = false, props.Forwarded()
-		f.Props = Props(m)
 	}
+	if f.Keep != 0 && (wire.ClientID{ID: to}).User() != to { // the store knows only the user
+		rest.Topic = to
+	}
+	f.Props = rest.Append(nil)
 	if f.Keep != 0 && m.QoS == 2 && c.persistent {
 		key, why := c.keyFor(r, m.Topic)
 		if why != nil {
@@ -79,6 +81,9 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 // keyFor notes the packet id of a message in the persistent session. It returns a key that a repeat
 // after a reconnect gets too, so that the message is stored once.
 func (c *conn) keyFor(r *receipt, topic string) (uint64, *wire.Error) {
+	if !c.awaitStored() {
+		return 0, errEnded
+	}
 	var key uint64
 	done := make(chan *wire.Error, 1)
 	q := c.publicationOf(r, &message.Message{Topic: topic, From: c.host.Client().ID, QoS: 2})

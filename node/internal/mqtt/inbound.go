@@ -19,17 +19,21 @@ const (
 // want acknowledgements in the order of the packets.
 type inbound struct {
 	// Owned by the read goroutine.
-	packet    packet.Publish
+	packet  packet.Publish
+	aliases []string // by alias - 1
+
+	// Owned by the goroutine of the hooks while deciding is not 0, and otherwise by the read goroutine.
 	forward   wire.Forward
 	props     []byte
-	aliases   []string // by alias - 1
 	publisher stored.Publisher
 
 	changed chan struct{} // wakes the read goroutine; capacity 1
+	passed  chan struct{} // likewise for awaitTurn
 
 	mu         sync.Mutex
 	open       []*receipt // in the order of the packets
 	bytes      int        // of open
+	deciding   int        // messages that wait for a hook
 	storing    int        // messages at the store, which are still to be published live
 	unreleased map[uint16]struct{}
 }
@@ -49,7 +53,7 @@ type receipt struct {
 
 func (c *conn) inbound() *inbound {
 	if c.in == nil {
-		c.in = &inbound{changed: make(chan struct{}, 1)}
+		c.in = &inbound{changed: make(chan struct{}, 1), passed: make(chan struct{}, 1)}
 	}
 	return c.in
 }
@@ -155,7 +159,9 @@ const (
 
 // await waits until a condition on the guarded fields of c.in holds. It returns false if the session
 // has ended and the condition still does not hold a while later.
-func (c *conn) await(holds func() bool) bool {
+func (c *conn) await(holds func() bool) bool { return c.awaitOn(c.in.changed, holds) }
+
+func (c *conn) awaitOn(changed <-chan struct{}, holds func() bool) bool {
 	in, fenced := c.in, c.host.Fenced()
 	var giveUp <-chan time.Time
 	for {
@@ -166,7 +172,7 @@ func (c *conn) await(holds func() bool) bool {
 			return true
 		}
 		select {
-		case <-in.changed:
+		case <-changed:
 		case <-fenced:
 			patience := patienceClosed
 			if code := c.host.CloseCode(); code == wire.Bye || code == wire.ConnectionLost {
@@ -179,10 +185,15 @@ func (c *conn) await(holds func() bool) bool {
 	}
 }
 
-// awaitStored waits until the client's earlier messages have passed the store, so that its next
+// awaitStored waits until the client's earlier messages have passed hook and store, so that its next
 // packet does not overtake them.
 func (c *conn) awaitStored() bool {
-	return c.in == nil || c.await(func() bool { return c.in.storing == 0 })
+	return c.in == nil || c.await(func() bool { return c.in.deciding+c.in.storing == 0 })
+}
+
+// awaitTurn is awaitStored for a publish that has its permission. Later ones may wait for the hook.
+func (c *conn) awaitTurn() bool {
+	return c.awaitOn(c.in.passed, func() bool { return c.in.storing == 0 })
 }
 
 // errEnded is the error of a wait that the end of the session has cut short.

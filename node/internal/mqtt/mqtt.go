@@ -26,7 +26,7 @@ const (
 )
 
 // Path is where WebSocket clients connect.
-const Path = "/mqtt"
+const Path = transports.MQTTPath
 
 // Config configures the front of one node.
 type Config struct {
@@ -36,8 +36,11 @@ type Config struct {
 	Dev        bool         // believes every login
 	CertGrants *auth.Grants // for clients that log in with a certificate; nil: no limits
 
-	MaxKeepAlive time.Duration // MQTT 5 clients that ask for more get this; 0: no limit
-	QueueBytes   int64         // of each persistent session; 0: the store's default
+	MaxKeepAlive     time.Duration // MQTT 5 clients that ask for more get this; 0: no limit
+	MaxSessionExpiry time.Duration // likewise, for all clients
+	QueueBytes       int64         // of each persistent session; 0: the store's default
+
+	Hooked bool // the back end decides on each publish
 
 	// Node returns the node as it serves one session. holder is front.Host.Holder.
 	Node func(holder any) Node
@@ -58,6 +61,11 @@ type Node interface {
 	// payload to publish. PermitSubscribe does the same for a filter.
 	PermitPublish(topic string, payload []byte, counter uint64) ([]byte, *wire.Error)
 	PermitSubscribe(filter string) *wire.Error
+
+	// PermitLater is PermitPublish for a node that is Hooked. It does not wait, and keeps payload.
+	// Permissions come one at a time, in the order of the calls and of Host.Send. A refusal may come
+	// at any time.
+	PermitLater(topic string, payload []byte, counter uint64, decided func(payload []byte, why *wire.Error))
 
 	// Publish sends a message that does not pass the store, and tells its outcome to `to`, if that
 	// is not nil. m is valid during the call only.

@@ -11,6 +11,7 @@ import (
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/route"
+	"imroute/node/work"
 )
 
 // maxAliases limits the topic aliases of each direction.
@@ -85,18 +86,46 @@ func (c *conn) topicOf(p *packet.Publish) (string, *wire.Error) {
 // publish sends a message to a topic. m shares the read buffer. r is nil only if m cannot concern
 // the store.
 func (c *conn) publish(r *receipt, m *message.Message, asked *request) (why *wire.Error) {
-	if isReserved(m.Topic) {
+	switch {
+	case isReserved(m.Topic):
 		why = wire.Errorf(wire.Forbidden, "clients cannot publish to %.64q", m.Topic)
-	} else {
+	case c.server.Hooked:
+		return c.publishAfterHook(r, *m, asked)
+	default:
 		m.Payload, why = c.node.PermitPublish(m.Topic, m.Payload, c.upcomingID())
 	}
+	return c.publishUnless(why, r, m, asked)
+}
+
+// publishAfterHook lets the read goroutine go on while the back end decides. Each such message has a
+// receipt, so that they are limited like all others that are open.
+func (c *conn) publishAfterHook(r *receipt, m message.Message, asked *request) *wire.Error {
+	if r == nil {
+		if r = c.newReceipt(0, 0, len(c.body)); r == nil {
+			return errEnded
+		}
+	}
+	m.Counter = c.nextID()
+	c.in.addDeciding(1)
+	c.node.PermitLater(m.Topic, bytes.Clone(m.Payload), m.Counter, func(payload []byte, why *wire.Error) {
+		defer c.in.addDeciding(-1)
+		m.Payload = payload
+		if ended := c.publishUnless(why, r, &m, asked); ended != nil {
+			r.abort(ended)
+		}
+	})
+	return nil
+}
+
+// publishUnless sends a message, or refuses it with why.
+func (c *conn) publishUnless(why *wire.Error, r *receipt, m *message.Message, asked *request) *wire.Error {
 	switch {
 	case why != nil && r != nil:
 		r.fail(why)
 	case why != nil:
 	case r != nil && c.concernsStore(*m):
 		c.publishThroughStore(r, *m, asked)
-	case !c.awaitStored():
+	case !c.awaitTurn():
 		return errEnded
 	default:
 		f := &c.in.forward
@@ -125,7 +154,10 @@ func (c *conn) concernsStore(m message.Message) bool { return c.server.Store().C
 
 // address fills in the message for the router.
 func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked *request) {
-	*f = wire.Forward{To: m.Topic, Counter: c.nextID(), Ack: wire.AckMode(m.QoS), Props: props, Payload: m.Payload}
+	*f = wire.Forward{To: m.Topic, Counter: m.Counter, Ack: wire.AckMode(m.QoS), Props: props, Payload: m.Payload}
+	if f.Counter == 0 { // no hook has seen an id
+		f.Counter = c.nextID()
+	}
 	if asked != nil {
 		c.remember(c.node.IDOfPublish(f.Counter), asked)
 	}
@@ -138,6 +170,7 @@ type publication struct {
 	asked      *request
 	liveShares []string // that the store leaves to connected members
 	matched    bool     // a persistent session gets the message
+	dropped    bool     // the queue of one had no room
 }
 
 // publishThroughStore stores a message for persistent sessions, or as the retained one. It is
@@ -166,6 +199,16 @@ func (in *inbound) addStoring(n int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.storing += n
+	if in.storing == 0 {
+		work.Wake(in.passed)
+	}
+	in.wake()
+}
+
+func (in *inbound) addDeciding(n int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.deciding += n
 	in.wake()
 }
 
@@ -177,7 +220,7 @@ func (p *publication) stored(result stored.Published, why *wire.Error) {
 		p.storeFailed(why)
 		return
 	}
-	p.matched = result.Matched
+	p.matched, p.dropped = result.Matched, result.Dropped
 	p.liveShares = slices.Concat(p.liveShares, result.Vacant)
 	if result.Repeat { // another member might get it too. Nodes drop all other repeats
 		p.liveShares = nil
@@ -206,16 +249,32 @@ func (r *receipt) storeFailed(why *wire.Error) {
 }
 
 // Ended takes the outcome of the live part.
-func (p *publication) Ended(counter uint64, o wire.Outcome) {
+func (p *publication) Ended(_ uint64, o wire.Outcome) {
 	switch {
 	case o.Code != wire.Delivered && o.Code != wire.Offline: // the store may have it, so this is no refusal
 		p.abort(&wire.Error{Code: o.Code, Text: o.Text})
 	case len(o.Missed.IDs) > 0:
 		p.storeFor(o.Missed.IDs, o.Code == wire.Delivered)
-	case p.matched:
+	default:
+		p.conclude(o.Code == wire.Delivered)
+	}
+}
+
+const textDropped = "the queue of a persistent session is full, so that session misses the message"
+
+// conclude answers once the store and all nodes have. A full queue refuses a message only if nobody
+// else has it. MQTT 3.1.1 cannot be told: its client would repeat the message until there is room.
+func (p *publication) conclude(delivered bool) {
+	reached := delivered || p.matched
+	switch {
+	case p.dropped && !reached && !p.message.Retain && p.c.version == packet.V5:
+		p.fail(&wire.Error{Code: wire.Full, Text: textDropped})
+	case p.dropped:
+		p.answer(packet.Success, textDropped)
+	case reached:
 		p.answer(packet.Success, "")
 	default:
-		p.receipt.Ended(counter, o)
+		p.answer(packet.NoMatchingSubscribers, "")
 	}
 }
 
@@ -223,13 +282,11 @@ func (p *publication) Ended(counter uint64, o wire.Outcome) {
 func (p *publication) storeFor(shares []string, delivered bool) {
 	q := stored.Publication{Tenant: p.c.host.Client().Tenant, Message: p.message, Only: shares}
 	p.c.server.Store().Publish(new(stored.Publisher), q, func(result stored.Published, why *wire.Error) {
-		switch {
-		case why != nil:
+		if why != nil {
 			p.abort(why)
-		case delivered || p.matched || result.Matched:
-			p.answer(packet.Success, "")
-		default:
-			p.answer(packet.NoMatchingSubscribers, "")
+			return
 		}
+		p.matched, p.dropped = p.matched || result.Matched, p.dropped || result.Dropped
+		p.conclude(delivered)
 	})
 }

@@ -15,6 +15,9 @@ const (
 	MQTTWebSocket = "mqtt-ws"
 )
 
+// MQTTPath is the path of MQTTWebSocket.
+const MQTTPath = "/mqtt"
+
 // All has the transports of clients that come over the network.
 var All = [...]string{gateway.TransportTCP, gateway.TransportWS, MQTT, MQTTWebSocket}
 
@@ -28,6 +31,9 @@ func Addr(node wire.Addrs, transport string) string {
 	case MQTTWebSocket:
 		if node.MQTT == "" {
 			return ""
+		}
+		if base, isURL := strings.CutSuffix(node.ClientWS, gateway.PathWS); isURL {
+			return base + MQTTPath
 		}
 		return node.ClientWS
 	}

@@ -36,23 +36,31 @@ func TestOperation(t *testing.T) {
 	t.Run("WebSocket", func(t *testing.T) { overWebSocket(t, c) })
 	t.Run("drain", func(t *testing.T) {
 		device := c.device(t, 1, hello("mover"))
+		page := dialWebSocket(t, c.nodes[1])
+		page.Login(hello("moving page"))
 		must(c.admin.Drain(patient(t), "n2", false))(t)
 		p := device.Expect(packet.DISCONNECT).(*packet.Disconnect)
 		expect(t, "reason", p.Reason, packet.UseAnotherServer)
 		expect(t, "other server", p.ServerReference, c.nodes[0].MQTTAddr())
+		p = page.Expect(packet.DISCONNECT).(*packet.Disconnect)
+		expect(t, "other WebSocket server", p.ServerReference, c.nodes[0].Addrs().ClientWS)
 		refusal := mqtttest.Dial(t, c.nodes[1].MQTTAddr(), packet.V5).Login(hello("mover"))
 		expect(t, "CONNACK", refusal.Reason, packet.UseAnotherServer)
 	})
 }
 
-// overWebSocket sends packets that span messages, and messages that span packets.
-func overWebSocket(t *testing.T, c *cluster) {
-	url := "ws://" + c.nodes[0].Addrs().ClientWS + "/mqtt"
+func dialWebSocket(t *testing.T, n *node.Node) *mqtttest.Client {
+	url := "ws://" + n.Addrs().ClientWS + "/mqtt"
 	ws, _, err := websocket.Dial(patient(t), url, &websocket.DialOptions{Subprotocols: []string{"mqtt"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	device := mqtttest.Over(t, websocket.NetConn(patient(t), ws, websocket.MessageBinary), packet.V5)
+	return mqtttest.Over(t, websocket.NetConn(patient(t), ws, websocket.MessageBinary), packet.V5)
+}
+
+// overWebSocket sends packets that span messages, and messages that span packets.
+func overWebSocket(t *testing.T, c *cluster) {
+	device := dialWebSocket(t, c.nodes[0])
 	device.Login(hello("page"))
 	device.Subscribe("ws", 0)
 	large := strings.Repeat("0123456789", 30_000)
