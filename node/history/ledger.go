@@ -174,8 +174,12 @@ func (r ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
 
 func (r ledgerRows) Unread(tenant, name string, since uint64, limit int) (found []uint64, err error) {
 	user, floor := hashOfUser(tenant, name), max(At(since), r.s.now().first)
-	in := key(rowMembership, []hash{user})
+	in, left := key(rowMembership, []hash{user}), ledger.MaxUnreadConversations
 	for k, v := range r.s.rows(in, after(in), false, &err) {
+		if left == 0 {
+			break
+		}
+		left--
 		if v[32]&leftBit != 0 || wire.Kind(v[32]) == wire.ToGroup {
 			continue
 		}

@@ -17,12 +17,15 @@ func TestUnreadForTheLedger(t *testing.T) {
 		g := openGroup(t, t.TempDir())
 		defer g.Close()
 		checkUnread(t, g)
+		checkManyConversations(t, g)
 	})
 	t.Run("postgres", func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("long: starts PostgreSQL")
 		}
-		checkUnread(t, openPostgres(t, pgrig.Start(t).URL("imroute")))
+		s := openPostgres(t, pgrig.Start(t).URL("imroute"))
+		checkUnread(t, s)
+		checkManyConversations(t, s)
 	})
 }
 
@@ -75,6 +78,32 @@ func checkUnread(t *testing.T, s withLedger) {
 			}
 		}
 		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// checkManyConversations: all copies wait while a subscription looks at its user's conversations, and
+// a client can begin any number of those.
+func checkManyConversations(t *testing.T, s withLedger) {
+	t.Helper()
+	if testing.Short() {
+		return
+	}
+	var ops []history.Op
+	for i := range uint64(ledger.MaxUnreadConversations + 100) {
+		ops = append(ops, history.Op{Kind: history.Send, Tenant: "t", From: fmt.Sprint("fan", i), To: to("star"), Sender: 2, ID: i + 1})
+	}
+	for some := range slices.Chunk(ops, 1000) {
+		appendOps(t, s, some...)
+	}
+	err := s.ReadLedger(t.Context(), func(_ *ledger.Ledger, rows ledger.Rows) error {
+		found, err := rows.Unread("t", "star", 0, len(ops))
+		if len(found) != ledger.MaxUnreadConversations {
+			t.Errorf("%d conversations were read, want %d", len(found), ledger.MaxUnreadConversations)
+		}
+		return err
 	})
 	if err != nil {
 		t.Fatal(err)

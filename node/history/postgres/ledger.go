@@ -186,13 +186,14 @@ func (run ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
 func (run ledgerRows) Unread(tenant, user string, after uint64, limit int) (found []uint64, err error) {
 	toSelf := conversation(tenant, user, history.Address{Name: user})
 	err = run(func(q *pgx.Batch) {
-		q.Queue(`select unread.at from imroute.member m join imroute.conversation c on c.name = m.conversation
+		q.Queue(`select unread.at from (select * from imroute.member where who = $1 limit $7) m
+			join imroute.conversation c on c.name = m.conversation
 			cross join lateral (select at from imroute.change
 				where conversation = m.conversation and place > greatest(m.read, m.joined) and at > $3 and kind = 1 and not gone
 					and split_part(author, '/', 3) = '' and (split_part(author, '/', 1) <> $2 or conversation = $5)
 				order by place desc limit $4) as unread
-			where m.who = $1 and c.at > $3 and starts_with(m.conversation, $6)
-			order by unread.at desc limit $4`, who(tenant, user), user, num(after), limit, toSelf, tenant+"/").
+			where c.at > $3 and starts_with(m.conversation, $6)
+			order by unread.at desc limit $4`, who(tenant, user), user, num(after), limit, toSelf, tenant+"/", ledger.MaxUnreadConversations).
 			Query(into(&found, pgx.RowTo[uint64]))
 	})
 	return found, err

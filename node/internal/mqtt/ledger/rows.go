@@ -18,7 +18,7 @@ type Rows interface {
 	// Kept returns a message of a conversation for each position, or nil if it was recalled or deleted.
 	Kept(at []uint64) ([]*Kept, error)
 	// Unread returns the positions of the latest direct messages to a user that follow a position, and
-	// that the user has not read. The latest comes first.
+	// that the user has not read. The latest comes first. It looks at MaxUnreadConversations at most.
 	Unread(tenant, user string, after uint64, limit int) ([]uint64, error)
 }
 

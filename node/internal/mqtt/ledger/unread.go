@@ -16,6 +16,10 @@ import (
 // MaxUnread is how many of these messages a session gets at most: the latest.
 const MaxUnread = 1000
 
+// MaxUnreadConversations is how many of a user's conversations are searched for them at most. All
+// other ops wait for that search.
+const MaxUnreadConversations = 10_000
+
 // unreadAtOnce bounds the payloads that are in memory together.
 const unreadAtOnce = 16
 
