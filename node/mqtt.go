@@ -12,6 +12,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/reload"
 )
@@ -26,6 +27,10 @@ type MQTTOptions struct {
 	// id. Empty: all that the login webhook allows.
 	CertTopics []string
 
+	// RefuseFilters are filters, such as #, to which no client may subscribe. They are compared as text,
+	// also in shared subscriptions.
+	RefuseFilters []string
+
 	MaxKeepAlive     time.Duration // MQTT 5 clients that ask for more get this; default 0: no limit
 	MaxSessionExpiry time.Duration // how long a persistent session waits for its client at most; default 0: no limit
 	QueueBytes       int           // of the messages that wait for one persistent session; default 64 MiB
@@ -34,7 +39,8 @@ type MQTTOptions struct {
 // validateMQTT checks the options. validateBinds checks the address.
 func (c *Config) validateMQTT() error {
 	o := &c.MQTTOptions
-	given := c.MQTT.Advertise+o.ClientCA != "" || len(o.CertTopics) > 0 || o.MaxKeepAlive != 0 || o.MaxSessionExpiry != 0 || o.QueueBytes != 0
+	given := c.MQTT.Advertise+o.ClientCA != "" || len(o.CertTopics) > 0 || len(o.RefuseFilters) > 0 ||
+		o.MaxKeepAlive != 0 || o.MaxSessionExpiry != 0 || o.QueueBytes != 0
 	switch {
 	case c.MQTT.Bind == "" && given:
 		return errors.New("settings for MQTT without --mqtt ADDR: give the address to listen on, for example 127.0.0.1:1883")
@@ -48,6 +54,11 @@ func (c *Config) validateMQTT() error {
 		return fmt.Errorf("mqtt-max-session-expiry is %v: want at least 1s, or 0 for no limit", o.MaxSessionExpiry)
 	case o.QueueBytes < 0:
 		return fmt.Errorf("mqtt-queue-bytes is %d: want a positive size", o.QueueBytes)
+	}
+	for _, filter := range o.RefuseFilters {
+		if _, _, shared := packet.SplitShare(filter); shared || packet.CheckFilter(filter) != nil {
+			return fmt.Errorf("mqtt-refuse-filters has %.64q: want topic filters such as # or a/+, without $share", filter)
+		}
 	}
 	_, err := o.certGrants()
 	return err
@@ -87,7 +98,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 		}
 	}
 	return mqtt.Fronts(mqtt.Config{
-		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants,
+		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Hooked: n.hooks != nil && n.hooks.WantsMessage(wire.ToGroup),
 		Node:   n.mqttNode, Store: func() *stored.Store { return n.stored },

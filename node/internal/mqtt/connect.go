@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -105,45 +104,12 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 	return c.node.Authenticate(ctx, fitID(asked), hello.UserName.Value, string(hello.Password))
 }
 
-// newClientID returns an id for a client that has none.
-func newClientID() string { return "auto-" + strings.ToLower(rand.Text()[:16]) }
-
 // isToken reports whether a password has the form of a JWT, whose first part is a JSON object.
 func isToken(password string) bool {
 	first, _, _ := strings.Cut(password, ".")
 	header, err := base64.RawURLEncoding.DecodeString(first)
 	return strings.Count(password, ".") == 2 && err == nil && bytes.HasPrefix(header, []byte("{")) && json.Valid(header)
 }
-
-// deviceOf returns the id of a client that asks for one, with a token for subject.
-func deviceOf(subject wire.ClientID, asked string) string {
-	switch {
-	case subject.User() != subject.ID: // the token names the device
-		return subject.ID
-	case isDeviceOf(subject.ID, asked):
-		return asked
-	}
-	return subject.ID + "/" + escapeID(asked)
-}
-
-// isDeviceOf reports whether id is a valid id of the user or of one of its devices.
-func isDeviceOf(user, id string) bool {
-	client := wire.ClientID{ID: id}
-	return client.User() == user && client.Validate() == nil
-}
-
-// fitID returns the id for one that MQTT allows and imroute may not.
-func fitID(id string) string {
-	if (wire.ClientID{ID: id}).Validate() == nil {
-		return id
-	}
-	return escapeID(id)
-}
-
-// escapeID replaces the characters that have a meaning in ids.
-func escapeID(id string) string { return idEscapes.Replace(id) }
-
-var idEscapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 
 func (c *conn) Start(ctx context.Context) *wire.Error {
 	will, why := c.will()

@@ -213,6 +213,7 @@ func (c *conn) claim(id uint16) (repeat bool, why *wire.Error) {
 		return true, nil
 	}
 	if full() {
+		c.stream.HoldOpen() // the client answers each PUBREC before it reads the DISCONNECT
 		return false, c.refuse(packet.ReceiveMaximumExceeded, "over %d messages with QoS 2 wait for PUBREL", receiveMaximum)
 	}
 	if in.unreleased == nil {

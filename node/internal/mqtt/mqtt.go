@@ -28,6 +28,10 @@ const (
 // Path is where WebSocket clients connect.
 const Path = transports.MQTTPath
 
+// subprotocols are names that older WebSocket clients offer instead of "mqtt". One that speaks only
+// MQTT 3.1 then learns why it is refused.
+var subprotocols = []string{"mqttv3.1.1", "mqttv3.1"}
+
 // Config configures the front of one node.
 type Config struct {
 	Addr string      // of the listener, host:port
@@ -35,6 +39,8 @@ type Config struct {
 
 	Dev        bool         // believes every login
 	CertGrants *auth.Grants // for clients that log in with a certificate; nil: no limits
+
+	RefuseFilters []string // to which no client may subscribe
 
 	MaxKeepAlive     time.Duration // MQTT 5 clients that ask for more get this; 0: no limit
 	MaxSessionExpiry time.Duration // likewise, for all clients
@@ -110,6 +116,6 @@ func Fronts(cfg Config) []*front.Front {
 	s.convert = s.fromFrame
 	return []*front.Front{
 		{Name: Transport, Title: "MQTT", Speak: s.newConn, Addr: cfg.Addr, TLS: cfg.TLS},
-		{Name: TransportWebSocket, Title: "MQTT over WebSocket", Speak: s.newConn, Path: Path, Subprotocol: "mqtt"},
+		{Name: TransportWebSocket, Title: "MQTT over WebSocket", Speak: s.newConn, Path: Path, Subprotocol: "mqtt", Aliases: subprotocols},
 	}
 }

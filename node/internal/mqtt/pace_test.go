@@ -28,7 +28,7 @@ func charged(t *testing.T, p packet.Packet) *meter {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &conn{host: m, terms: terms{version: packet.V5}, header: h, body: b[h.Size:]}
+	c := &conn{server: &server{}, host: m, terms: terms{version: packet.V5}, header: h, body: b[h.Size:]}
 	if why := c.Handle(); why != nil {
 		t.Fatal(why)
 	}

@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -48,7 +49,7 @@ func (c *conn) onSubscribe(p *packet.Subscribe) *wire.Error {
 	for i, a := range attempts {
 		suback.Reasons[i] = packet.Reason(a.sub.QoS)
 		if a.why != nil {
-			suback.Reasons[i], _ = finalReason(a.why.Code)
+			suback.Reasons[i] = a.reason()
 			suback.ReasonString = c.problem(a.why.Text)
 		} else if a.retained {
 			if why := c.sendRetained(a.sub); why != nil {
@@ -69,6 +70,18 @@ func (a *attempt) fatal() *wire.Error {
 		return nil
 	}
 	return wire.Errorf(a.why.Code, "a subscription has failed: %s", a.why.Text)
+}
+
+// errRefusedFilter is no matter of the client's permissions, so it has a reason code of its own.
+var errRefusedFilter = wire.Errorf(wire.Forbidden, "this server lets no client subscribe to this filter")
+
+// reason returns the code for an attempt that is refused.
+func (a *attempt) reason() packet.Reason {
+	if a.why == errRefusedFilter {
+		return packet.UnspecifiedError
+	}
+	reason, _ := finalReason(a.why.Code)
+	return reason
 }
 
 // subscribe begins a subscription that the client asks for.
@@ -101,6 +114,9 @@ func (c *conn) subscribe(a *attempt, asked packet.Subscription, id uint32) {
 
 // permit returns why the client may not have a subscription, or nil.
 func (c *conn) permit(sub *subscription) *wire.Error {
+	if slices.Contains(c.server.RefuseFilters, sub.Filter) {
+		return errRefusedFilter
+	}
 	if !isReserved(sub.Filter) {
 		return c.node.PermitSubscribe(sub.Filter)
 	}

@@ -45,7 +45,7 @@ func storeChecks() []check {
 
 func liveChecks() []check {
 	return slices.Concat(connectChecks, publishChecks, propertyChecks, subscribeChecks, topicChecks,
-		flowChecks, socketChecks, violationChecks())
+		flowChecks, socketChecks, habitChecks, violationChecks())
 }
 
 func TestEmbeddedStore(t *testing.T) {

@@ -136,7 +136,9 @@ func (s *secured) idsOfTokens(t *testing.T) {
 	}
 	token := s.token(t, "bob", time.Hour)
 	long := hello(strings.Repeat("x", wire.MaxClientID))
-	expect(t, "too long with the user", s.login(t, withPassword(long, "", token)).Connack.Reason, packet.ClientIDNotValid)
+	expect(t, "too long with the user", s.login(t, withPassword(long, "", token)).Connack.Reason, packet.Success)
+	ofLongUser := s.token(t, strings.Repeat("b", wire.MaxClientID-2), time.Hour)
+	expect(t, "no room for a device", s.login(t, withPassword(long, "", ofLongUser)).Connack.Reason, packet.ClientIDNotValid)
 	assigned := s.login(t, withPassword(hello(""), "", token)).Connack.AssignedClientID
 	expect(t, "assigned id "+assigned, strings.HasPrefix(assigned, "bob/"), true)
 }
