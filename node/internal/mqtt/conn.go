@@ -55,6 +55,7 @@ type conn struct {
 type terms struct {
 	version       packet.Version // 0: the client does not speak MQTT
 	noProblemInfo bool
+	bridge        bool   // the client is another broker
 	persistent    bool   // the session outlives the connection
 	keepAlive     uint16 // seconds
 	maxPacket     uint32 // bytes; 0: no limit

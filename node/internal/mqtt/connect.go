@@ -38,6 +38,7 @@ func (c *conn) note(hello *packet.Connect) {
 	c.terms = terms{
 		version: hello.Version, noProblemInfo: hello.NoProblemInfo, keepAlive: hello.KeepAlive, maxPacket: hello.MaximumPacketSize,
 	}
+	c.bridge = hello.Bridge
 	c.out.window = int(min(cmp.Or(hello.ReceiveMaximum, maxFlights), maxFlights))
 	c.out.maxAlias = min(hello.TopicAliasMaximum, maxAliases)
 	if c.version == packet.V311 && !hello.CleanStart {

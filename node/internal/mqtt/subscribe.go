@@ -87,6 +87,9 @@ func (a *attempt) reason() packet.Reason {
 // subscribe begins a subscription that the client asks for.
 func (c *conn) subscribe(a *attempt, asked packet.Subscription, id uint32) {
 	share, text := filter.Split(asked.Filter)
+	if c.bridge { // or its messages would circle, and lose their retain flag
+		asked.NoLocal, asked.RetainAsPublished = share == "", true
+	}
 	a.sub = &subscription{Subscription: message.Subscription{
 		Filter: text, Share: share, QoS: asked.QoS, NoLocal: asked.NoLocal, RetainAsPublished: asked.RetainAsPublished, ID: id,
 	}}

@@ -10,6 +10,10 @@ type Connect struct {
 	Password   []byte // nil if absent
 	Will       *Will
 
+	// Bridge is only for 3.1.1, and no part of the standard: Mosquitto marks its bridges with the
+	// highest bit of the protocol level.
+	Bridge bool
+
 	// Only in 5.0.
 	SessionExpiry       uint32 // seconds; NeverExpires is a value
 	ReceiveMaximum      uint16 // 0 if absent, which stands for 65,535
@@ -42,6 +46,8 @@ const (
 	protocolName31 = "MQIsdp"
 )
 
+const levelBridge = 0x80
+
 // The flags of a CONNECT.
 const (
 	connectReserved     = 0x01
@@ -61,7 +67,7 @@ func (*Connect) Type() Type { return CONNECT }
 func (p *Connect) Append(dst []byte, _ Version) []byte {
 	dst, mark := begin(dst, CONNECT)
 	dst = appendString(dst, protocolName)
-	dst = append(dst, byte(p.Version), p.flags())
+	dst = append(dst, byte(p.Version)|bit(p.Bridge, levelBridge), p.flags())
 	dst = appendUint16(dst, p.KeepAlive)
 	if p.Version == V5 {
 		dst = p.appendProperties(dst)
@@ -117,7 +123,7 @@ func (w *Will) append(dst []byte, v Version) []byte {
 
 func (p *Connect) decode(h Header, body []byte, from Sender) error {
 	d := decoder{rest: body, typ: CONNECT}
-	p.Version = readVersion(&d)
+	p.Version = p.readVersion(&d)
 	d.v = p.Version
 	d.checkHeader(h, from)
 	return p.readFields(&d)
@@ -147,7 +153,7 @@ func (p *Connect) readFields(d *decoder) error {
 
 // readVersion returns the version in which to answer, or 0 if the peer does not speak MQTT. A
 // level that we lack is refused in 3.1.1, which demands that, unless the packet is of a later form.
-func readVersion(d *decoder) Version {
+func (p *Connect) readVersion(d *decoder) Version {
 	name := d.string()
 	level := Version(d.byte())
 	if d.err != nil {
@@ -156,6 +162,10 @@ func readVersion(d *decoder) Version {
 	if name != protocolName && name != protocolName31 {
 		d.fail(UnsupportedVersion, "the protocol name is %.16q instead of MQTT", name)
 		return 0
+	}
+	if name == protocolName && level == V311|levelBridge {
+		p.Bridge = true
+		return V311
 	}
 	if name == protocolName && (level == V311 || level == V5) {
 		return level

@@ -32,6 +32,19 @@ func check(t *testing.T, v packet.Version, property func(d *drawer)) {
 	})
 }
 
+func TestBridgeBit(t *testing.T) {
+	const connect = "\x10\x0d\x00\x04MQTT\x84\x00\x00\x3c\x00\x01b"
+	h, err := packet.ParseHeader([]byte(connect))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := packet.Decode(h, []byte(connect[h.Size:]), 0, packet.FromClient)
+	hello := p.(*packet.Connect)
+	if err != nil || !hello.Bridge || hello.Version != packet.V311 || string(hello.Append(nil, 0)) != connect {
+		t.Errorf("got %+v, %v", hello, err)
+	}
+}
+
 func TestRoundTrip(t *testing.T) {
 	for _, v := range versions {
 		check(t, v, func(d *drawer) {
