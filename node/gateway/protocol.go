@@ -15,6 +15,7 @@ import (
 type spoken struct {
 	front.Protocol
 	handling atomic.Bool // the read goroutine is busy, so the client cannot be heard
+	resting  bool        // owned by the read goroutine
 
 	// Guarded by Session.mu.
 	letters []letter
@@ -105,7 +106,17 @@ func (s *Session) listen() {
 	s.spoken.handling.Store(false)
 }
 
-// serveProtocol is serve for a session with a protocol.
+// readProtocol is the read goroutine of a session with a protocol. The runtime does not shrink a stack
+// to its first size again, so a new goroutine takes over when the client rests.
+func (s *Session) readProtocol() {
+	if why := s.serveProtocol(); why != nil {
+		s.end(why)
+		return
+	}
+	go s.readProtocol()
+}
+
+// serveProtocol is serve for a session with a protocol. It returns nil after Host.Rest.
 func (s *Session) serveProtocol() *wire.Error {
 	p := s.spoken
 	err := p.Await()
@@ -126,6 +137,10 @@ func (s *Session) serveProtocol() *wire.Error {
 			return why
 		}
 		s.listen()
+		if p.resting {
+			p.resting = false
+			return nil
+		}
 	}
 	return readEnd(err)
 }
@@ -152,6 +167,8 @@ func (h host) Verify(token string) (auth.Identity, *wire.Error) { return h.verif
 func (h host) Acked(id wire.MessageID)                          { h.onAck(id) }
 func (h host) Pace()                                            { h.pace() }
 func (h host) Send(f *wire.Frame)                               { h.g.cfg.Backend.Send(h.Session, f) }
+
+func (h host) Rest() { h.spoken.resting = true }
 
 func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
 

@@ -28,7 +28,7 @@ func (s *Session) run() {
 	s.registering.Add(1)
 	defer s.registering.Done()
 	if s.spoken != nil {
-		go func() { s.end(s.serveProtocol()) }()
+		go s.readProtocol()
 	} else {
 		go func() { s.end(s.serve()) }()
 	}

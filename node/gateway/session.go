@@ -171,9 +171,11 @@ func (s *Session) Open(epoch wire.Epoch) {
 	f := wire.Frame{
 		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance),
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
-		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Addrs: s.g.alternatives(s.Transport()),
+		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.Revision,
 	}
-	f.Addr, f.Revision = s.g.advertised(s.Transport()), wire.Revision
+	if s.spoken == nil {
+		f.Addr, f.Addrs = s.g.advertised(s.Transport()), s.g.alternatives(s.Transport())
+	}
 	if s.namedByToken {
 		f.Client = s.client.ID
 	}

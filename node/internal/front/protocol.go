@@ -131,6 +131,10 @@ type Host interface {
 	Fenced() <-chan struct{}
 	Drained() <-chan struct{}
 
+	// Rest says that the client will probably be silent for a while. The next Await then runs on a new
+	// goroutine, whose stack is small again. Only Handle may call it.
+	Rest()
+
 	// Verify checks a login token. Only Identify may call it.
 	Verify(token string) (auth.Identity, *wire.Error)
 

@@ -117,12 +117,14 @@ func (c *conn) Handle() *wire.Error {
 	}
 	switch p := p.(type) {
 	case *packet.Subscribe:
+		c.host.Rest()
 		return c.onSubscribe(p)
 	case *packet.Unsubscribe:
 		return c.onUnsubscribe(p)
 	case *packet.Pingreq:
 		c.host.Reply(pingresp)
 		c.trimFlights()
+		c.host.Rest()
 		return nil
 	case *packet.Disconnect:
 		return c.onDisconnect(p)
