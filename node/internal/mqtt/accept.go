@@ -115,6 +115,9 @@ func (r *receiver) Stored(m *message.Message, how message.Match, packetID uint16
 		c.session.Acked(packetID)
 		return true
 	}
+	if m.Retain {
+		c.noteQueued(m)
+	}
 	d := &delivery{c: c, m: m, how: how, storedID: packetID, dup: dup}
 	return d.post() != wire.Overloaded
 }

@@ -57,6 +57,19 @@ func (s *scanner) noteLiveLocked(m *message.Message) {
 	}
 }
 
+// noteQueued is noteLiveLocked for a message from the session's queue. It matters only to a scan that
+// stands in for that queue.
+func (c *conn) noteQueued(m *message.Message) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.scanner == nil || len(c.scanner.scans) == 0 {
+		return
+	}
+	if unqueued := c.scanner.scans[0].sub.unqueued; unqueued != 0 && m.At > unqueued {
+		c.scanner.noteLiveLocked(m)
+	}
+}
+
 // sendRetained begins to send the retained messages of a new subscription.
 func (c *conn) sendRetained(sub *subscription) *wire.Error {
 	next := &scan{sub: sub}
@@ -178,7 +191,8 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 	for _, m := range page.Messages {
 		d := &delivery{c: c, m: m}
 		wanted := m.At <= s.sub.retainedAt && m.At > live[m.Topic] && d.how.Add(&s.sub.Subscription, m, own)
-		if wanted && !c.comesFromStoreLocked(m, d.how) {
+		queued := m.At > s.sub.unqueued && c.comesFromStoreLocked(m, d.how)
+		if wanted && !queued {
 			d.how.Retain = true
 			s.page = append(s.page, d)
 			c.scanner.due[m.Topic] = d

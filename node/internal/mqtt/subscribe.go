@@ -108,7 +108,10 @@ func (c *conn) subscribe(a *attempt, asked packet.Subscription, id uint32) {
 	}
 	a.why = c.permit(a.sub)
 	if a.why == nil && c.persistent {
-		a.why = c.inStore(func(ctx context.Context) error { return c.session.Subscribe(ctx, a.sub.Subscription, a.retained) })
+		a.why = c.inStore(func(ctx context.Context) (err error) {
+			a.sub.unqueued, err = c.session.Subscribe(ctx, a.sub.Subscription, a.retained)
+			return err
+		})
 	}
 	if a.why == nil {
 		c.begin(a)

@@ -15,6 +15,10 @@ const (
 type subscription struct {
 	message.Subscription // fixed
 
+	// unqueued is the position up to which a persistent session's queue lacks the retained messages,
+	// because they were too many. They come as for a clean session. Fixed once the session has it.
+	unqueued uint64
+
 	// retainedAt is the position of the store whose retained messages the subscription gets. Later
 	// ones come live. Guarded by conn.mu.
 	retainedAt uint64

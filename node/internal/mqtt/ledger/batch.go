@@ -155,7 +155,8 @@ func (b *batch) apply(op *Op, c *Command) Answer {
 	case !s.Persistent:
 		return Answer{Code: wire.BadRequest}
 	case c.Subscribe != nil:
-		return Answer{Code: b.subscribe(op, s, c.Subscribe)}
+		code := b.subscribe(op, s, c.Subscribe)
+		return Answer{Code: code, At: s.unqueued(c.Subscribe)}
 	case c.Unsubscribe != nil:
 		b.unsubscribe(s, c.Unsubscribe.name())
 	case c.Ack != nil:

@@ -92,6 +92,7 @@ func (s *Subscription) options() *message.Subscription { return (*message.Subscr
 type Subscribe struct {
 	Subscription Subscription `cbor:"1,keyasint"`
 	// Retained queues the retained messages that match, except those that would come with QoS 0.
+	// Beyond MaxRetainedScan it queues none, and the answer's At says up to where they are missing.
 	Retained bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -161,7 +162,7 @@ const (
 	MaxSubscriptions = 100_000
 	MaxShapes        = 256
 	// MaxRetainedScan is how many retained messages may begin with the text before a filter's first
-	// wildcard, if a Subscribe asks for them.
+	// wildcard, so that a Subscribe still queues them.
 	MaxRetainedScan = 100_000
 	// MaxMixed is how many bits an answer has room for.
 	MaxMixed = 60

@@ -49,7 +49,10 @@ func (b *batch) vacant(op *Op, c *Publish) (bits uint64) {
 // repeated answers an op that has taken effect before. Only a message with a packet id still knows
 // its At. Any other has not gone to live subscribers yet, so a new number serves as well.
 func (b *batch) repeated(op *Op, c *Command) Answer {
-	if c.Publish == nil {
+	switch {
+	case c.Subscribe != nil:
+		return Answer{Code: wire.OK, At: b.sessions[op.Client].unqueued(c.Subscribe)}
+	case c.Publish == nil:
 		return Answer{Code: wire.OK}
 	}
 	a := Answer{Code: wire.OK, Found: true, Vacant: b.vacant(op, c.Publish)}

@@ -134,7 +134,8 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 	rows, err := scan(b.rows, in)
 	b.err, b.scanned = cmp.Or(b.err, err), b.scanned+len(rows)
 	if len(rows) > MaxRetainedScan {
-		return wire.Full
+		sub.Unqueued = b.next()
+		return wire.OK
 	}
 	var found []*retained
 	for _, row := range rows {

@@ -240,6 +240,7 @@ func TestLimitsOfSubscriptionsAndRetainedScans(t *testing.T) {
 		return r.op("b", Command{Subscribe: &Subscribe{Subscription: sub(name, 1), Retained: true}})
 	}
 	answers = r.batch([]Op{subscribe("r/#"), subscribe("#"), subscribe("r/1")})
-	r.want("scans", []wire.Code{answers[0].Code, answers[1].Code, answers[2].Code}, "[ok full overloaded]")
+	r.want("scans", []wire.Code{answers[0].Code, answers[1].Code, answers[2].Code}, "[ok ok overloaded]")
+	r.want("unqueued", []bool{answers[0].At != 0, answers[1].At != 0}, "[false true]")
 	r.want("queued", r.head("b").Tail, MaxRetainedScan)
 }

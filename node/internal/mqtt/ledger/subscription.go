@@ -15,6 +15,8 @@ type subscription struct {
 	// Last is the place of that message. Offered is the last place that a HandOver has looked at.
 	Last    uint64 `cbor:"3,keyasint,omitempty"`
 	Offered uint64 `cbor:"4,keyasint,omitempty"`
+	// Unqueued is not 0 if the retained messages up to this one were too many for the queue.
+	Unqueued uint64 `cbor:"5,keyasint,omitempty"`
 
 	session *session
 }
@@ -146,6 +148,17 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 func (x *index) hasRoomFor(name string) bool {
 	shape := filter.ShapeOf(name)
 	return x == nil || shape == "" || x.shapes[shape] > 0 || len(x.shapes) < MaxShapes
+}
+
+// unqueued returns the Answer.At of a Subscribe that has taken effect. s may be nil.
+func (s *session) unqueued(c *Subscribe) uint64 {
+	if s == nil {
+		return 0
+	}
+	if sub := s.subscriptions[c.Subscription.name()]; sub != nil {
+		return sub.Unqueued
+	}
+	return 0
 }
 
 func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {

@@ -207,7 +207,7 @@ func (w *world) subscriber(id string, filters ...string) *client {
 	w.t.Helper()
 	c := w.connect(1, id, Options{Expiry: Never})
 	for _, f := range filters {
-		if err := c.Subscribe(w.t.Context(), message.Subscription{Filter: f, QoS: 2}, true); err != nil {
+		if _, err := c.Subscribe(w.t.Context(), message.Subscription{Filter: f, QoS: 2}, true); err != nil {
 			w.t.Fatal(err)
 		}
 	}

@@ -100,14 +100,15 @@ func (s *Session) Subscriptions() []message.Subscription {
 }
 
 // Subscribe adds or replaces a subscription. With retained, the queue also gets the retained messages
-// that match, except those that would come with QoS 0.
-func (s *Session) Subscribe(ctx context.Context, sub message.Subscription, retained bool) error {
+// that match, except those that would come with QoS 0. If they are too many, it gets none up to the
+// position unqueued, which is otherwise 0.
+func (s *Session) Subscribe(ctx context.Context, sub message.Subscription, retained bool) (unqueued uint64, err error) {
 	c := &ledger.Command{Epoch: s.epoch, Subscribe: &ledger.Subscribe{Subscription: ledger.Subscription(sub), Retained: retained}}
 	deadline := clock.Now() + opTimeout
 	for {
 		a, err := await(ctx, func(answered done) { s.st.add(&job{client: s.client, command: c, done: answered}) })
 		if a.Code != wire.Overloaded || clock.Now() > deadline || !clock.Sleep(ctx, 20*time.Millisecond) {
-			return err
+			return a.At, err
 		}
 	}
 }

@@ -51,7 +51,8 @@ func TestSharesWithoutAStoredMemberAreNamed(t *testing.T) {
 		}
 		c := w.subscriber("c")
 		w.want("without members", vacant(), []string{row("a"), row("b")})
-		w.want("subscribe", c.Subscribe(w.t.Context(), message.Subscription{Share: "a", Filter: "t", QoS: 1}, false), nil)
+		_, err := c.Subscribe(w.t.Context(), message.Subscription{Share: "a", Filter: "t", QoS: 1}, false)
+		w.want("subscribe", err, nil)
 		w.want("with a member", vacant(), []string{row("b")})
 		w.want("unsubscribe", c.Unsubscribe(w.t.Context(), "a", "t"), nil)
 		w.want("after it has left", vacant(), []string{row("a"), row("b")})
