@@ -44,7 +44,7 @@ func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64)
 
 func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
 	n, from := m.c.n, m.s.Client()
-	why := n.rules().Send(m.s.Grants(), wire.ToGroup, topic)
+	why := m.withID(n.rules().Send(m.s.Grants(), wire.ToGroup, topic))
 	if why == nil && (n.hooks == nil || !n.hooks.WantsMessage(wire.ToGroup)) {
 		return payload, nil
 	}
@@ -58,6 +58,16 @@ func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, c
 		n.router.Refuse(nobody{}, f, why) // for metrics and traces
 	}
 	return payload, why
+}
+
+// withID adds the id of a device to a refusal, which may be nil. Such a client may have asked for
+// another id, and does not know what %c stands for.
+func (m mqttSession) withID(why *wire.Error) *wire.Error {
+	own := m.s.Client()
+	if why == nil || own.ID == own.User() {
+		return why
+	}
+	return wire.Errorf(why.Code, "%s: it is logged in as %q", why.Text, own.ID)
 }
 
 func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, decided func([]byte, *wire.Error)) {
@@ -76,7 +86,7 @@ func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, d
 func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
 	n := m.c.n
 	if may, decided, by := m.s.Grants().Subscribe(filter); decided && !may {
-		return wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, filter)
+		return m.withID(wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, filter))
 	}
 	if n.hooks == nil || !n.hooks.WantsJoins() {
 		return nil

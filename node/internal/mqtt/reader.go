@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 )
 
@@ -84,11 +85,15 @@ func (r *reader) fill(want int) error {
 // begin waits for the first bytes of a packet.
 func (r *reader) begin() (err error) {
 	r.release()
-	if lazy, ok := r.from.(wire.LazyReader); ok {
+	from := r.from
+	if r.only == packet.CONNECT { // the first bytes of the connection
+		from = front.Expect(front.SpeaksMQTT, from)
+	}
+	if lazy, ok := from.(wire.LazyReader); ok {
 		r.buf, r.end, err = lazy.ReadLazily(readBuffer)
 		return err
 	}
-	if _, err := io.ReadFull(r.from, r.first[:]); err != nil {
+	if _, err := io.ReadFull(from, r.first[:]); err != nil {
 		return err
 	}
 	r.buf = wire.GetBuffer(readBuffer)
