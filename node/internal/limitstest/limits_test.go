@@ -77,8 +77,9 @@ var elsewhere = map[string]string{
 	"subscriptions of a connection":             "node/internal/mqtt/clustertest TestLimitOfSubscriptions",
 	"filters of a tenant at a node":             "node/internal/mqtt/clustertest TestFiltersCountAsGroups",
 
-	"bytes in the queue of a persistent session":    "node/internal/mqtt/ledger TestFullQueueDropsOnlyItsOwnMessages",
-	"bytes of a message that is retained or queued": "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
+	"bytes in the queue of a persistent session":               "node/internal/mqtt/ledger TestFullQueueDropsOnlyItsOwnMessages",
+	"bytes of a message that is retained or queued":            "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
+	"time for which a persistent session waits for its client": "node/internal/mqtt/fronttest TestMaxSessionExpiry",
 	"bytes of a will": "node/internal/mqtt/stored TestLimitOfWills",
 
 	"shapes of the filters of a tenant's persistent sessions, also absent ones":  "node/internal/mqtt/ledger TestLimitOfShapes",
