@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -71,6 +72,9 @@ func (o *MQTTOptions) certGrants() (*auth.Grants, error) {
 	}
 	var patterns []string
 	for _, filter := range o.CertTopics {
+		if strings.HasPrefix(filter, "topic:") { // as in tokens, but here it would match nothing
+			return nil, fmt.Errorf(`mqtt-cert-topics has %.64q: want filters without "topic:"`, filter)
+		}
 		patterns = append(patterns, "topic:"+filter)
 	}
 	lists := auth.Lists{Send: &patterns, Join: &patterns, Watch: &[]string{}}

@@ -224,6 +224,9 @@ func TestBadSettings(t *testing.T) {
 		"a whole level": func(c *node.Config) {
 			c.ClientTLS.CertFile, c.MQTTOptions = "cert.pem", node.MQTTOptions{ClientCA: "ca.pem", CertTopics: []string{"a#"}}
 		},
+		`without "topic:"`: func(c *node.Config) {
+			c.ClientTLS.CertFile, c.MQTTOptions = "cert.pem", node.MQTTOptions{ClientCA: "ca.pem", CertTopics: []string{"topic:a"}}
+		},
 	} {
 		cfg := config(t, 0)
 		change(&cfg)
