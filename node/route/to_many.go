@@ -47,18 +47,17 @@ type groupQueues struct {
 // sendToMany sends m at once, or queues it behind a linearizable read.
 func (r *Router) sendToMany(s Sender, m *wire.Forward, timeout time.Duration) {
 	m.Instance, m.LeftMS = wire.CastSender(m.Instance, m.Kind, m.To), uint32(timeout/time.Millisecond)
-	g := &groupMessage{sender: s, m: *m, deadline: clock.Now() + timeout}
 	qs := &r.groups
 	qs.mu.Lock()
 	waiting, queued := qs.by[m.Instance]
 	if m.Ack == wire.AckNone && !queued {
 		qs.mu.Unlock()
-		r.toNodes(g)
+		r.toNodes(s, m, clock.Now()+timeout)
 		return
 	}
 	code := wire.Overloaded
 	if r.inFlight.reserve(len(m.Payload)) {
-		g.m, g.life = m.Clone(), r.lifeOf(s)
+		g := &groupMessage{sender: s, m: m.Clone(), life: r.lifeOf(s), deadline: clock.Now() + timeout}
 		if code = wire.None; !queued {
 			code = r.start(&qs.tasks, func() { r.runGroupQueue(g.m.Instance) })
 		}
@@ -126,7 +125,7 @@ func (r *Router) leaveQueue(g *groupMessage) {
 	r.inFlight.release(len(g.m.Payload))
 	if r.awaitSender(g.sender, g.life, g.deadline) {
 		g.m.LeftMS = uint32(max((g.deadline-clock.Now())/time.Millisecond, 1))
-		r.toNodes(g)
+		r.toNodes(g.sender, &g.m, g.deadline)
 		return
 	}
 	o := wire.Outcome{Code: wire.Unavailable, Text: "the recipients were not located within the time-out"}
@@ -190,11 +189,15 @@ type someHolders [8]raftfsm.Holder
 var holdersPool = sync.Pool{New: func() any { return new(someHolders) }}
 
 // toNodes hands a message to every node that may have recipients.
-func (r *Router) toNodes(g *groupMessage) {
+func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
-	to, shares := r.targets(&g.m, room[:0])
-	r.toTargets(g, to, new(Publishing).choose(shares), nil)
+	to, shares := r.targets(m, room[:0])
+	if m.Ack == wire.AckNone && len(shares) == 0 { // nothing outlives the call
+		r.withoutAck(s, m, to, nil)
+		return
+	}
+	r.toTargets(&groupMessage{sender: s, m: *m, deadline: deadline}, to, new(Publishing).choose(shares), nil)
 }
 
 // withoutAck hands nodes a message whose sender learns only of failures.
