@@ -64,7 +64,7 @@ func (tr trouble) try(t testing.TB, binary, mutation string, seed uint64) runRes
 		if tr.timings != nil {
 			tr.timings(&timings)
 		}
-		c := Start(r, Options{Timings: timings, Seed: seed, Binary: binary, Env: []string{"IMROUTE_MUTATION=" + mutation}})
+		c := Start(r, Options{Timings: timings, Seed: seed, Binary: binary, MQTT: tr.load.MQTT, Env: []string{"IMROUTE_MUTATION=" + mutation}})
 		w := c.Load(r, tr.load)
 		tr.do(r, c, w)
 		if tr.peaceful { // without faults, all in-flight sends must finish

@@ -72,6 +72,31 @@ func mutations() []mutation {
 			name: "line-overtakes", rule: "no message overtakes an earlier one that failed", standIn: [2]string{"./node/keep", "TestNoOvertaking"},
 			why: "the store would have to fail between two batches",
 		},
+		{name: "mqtt-id-forgotten", rule: "a session remembers the packet id of a QoS 2 message", trouble: killWriterUnderMQTT},
+		{
+			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/mqtt/ledger", "TestLowerEpochIsRefused"},
+			why: "the store would have to get two logins in reverse order",
+		},
+		{
+			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/mqtt/ledger", "TestLowerEpochIsRefused"},
+			why: "a command would have to reach the store after the next login",
+		},
+		{
+			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/mqtt/ledger", "TestWills"},
+			why: "in the workloads, a session with a will ends with its connection",
+		},
+		{
+			name: "mqtt-repeat-goes-live", rule: "a node drops the repeat of a will or a QoS 2 message", standIn: [2]string{"./node/internal/mqtt", "TestStoredMessageGoesLiveOnce"},
+			why: "a node would have to die between sending a message and noting that",
+		},
+		{
+			name: "mqtt-filter-unguarded", rule: "a filter gives no access to a private group", standIn: [2]string{"./node/route", "TestFiltersRespectPrivateGroups"},
+			why: "the workloads of real processes have no private groups",
+		},
+		{
+			name: "mqtt-queue-unguarded", rule: "a stored session gives no access to a private group", standIn: [2]string{"./node/internal/mqtt/stored", "TestPrivateGroups"},
+			why: "the workloads of real processes have no private groups",
+		},
 	}
 }
 
@@ -139,6 +164,17 @@ var (
 					}
 					return nil
 				})
+			}
+		},
+	}
+	killWriterUnderMQTT = trouble{
+		name: "kill -9 the writer under MQTT clients, restarted at once, three times",
+		load: LoadOptions{MQTT: true, Clients: 4, Pause: 10 * time.Millisecond},
+		do: func(t testing.TB, c *Cluster, w *Workload) {
+			for range 3 {
+				since := Now()
+				c.Writer(t).Restart(t)
+				w.things.awaitServed(t, since)
 			}
 		},
 	}
