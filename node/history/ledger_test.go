@@ -188,6 +188,26 @@ func TestLedgerInAGroup(t *testing.T) {
 	checkLedgerStory(t, g)
 }
 
+// Sessions count for a quota also while their tenant has no message.
+func TestUsageWithoutMessages(t *testing.T) {
+	g := openGroup(t, t.TempDir())
+	defer g.Close()
+	usage := func(ops ...history.Op) string {
+		appendOps(t, g, ops...)
+		return fmt.Sprint(askStore(t, g, history.Question{Usage: true}).Usage)
+	}
+	usage(history.Op{Kind: history.Upgrade})
+	usage(openOp("pub", nil))
+	if got, want := usage(openOp("bob", nil)), "[{t 200 0 0}]"; got != want {
+		t.Errorf("two sessions count %s, want %s", got, want)
+	}
+	usage(publishOp("a", "retained", true, 0))
+	usage(command("bob", ledger.Command{Discard: &ledger.Discard{}}))
+	if got := usage(publishOp("a", "", true, 0), command("pub", ledger.Command{Discard: &ledger.Discard{}})); got != "[]" {
+		t.Errorf("an empty store counts %s", got)
+	}
+}
+
 func TestLedgerInPostgres(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: starts PostgreSQL")

@@ -59,5 +59,5 @@ func (d *Draft[K]) take(tenant string, bytes int) bool {
 
 func (d *Draft[K]) fits(tenant string, bytes int) bool {
 	u := d.usage[tenant]
-	return int64(bytes) <= cmp.Or(u.Quota, d.usage[EveryTenant].Quota, Unlimited)-u.Bytes
+	return u.Bytes+int64(bytes) <= cmp.Or(u.Quota, d.usage[EveryTenant].Quota, Unlimited)
 }

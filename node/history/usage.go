@@ -60,9 +60,6 @@ func (s *State) usage(tenant string) (Usage, error) {
 func (s *State) noteUsage(t *tally) {
 	s.counted = s.counted || t.counts
 	for tenant, u := range t.usage {
-		if u.Messages == 0 && u.Quota == 0 { // it has no row
-			u.Bytes = 0
-		}
 		s.usages.Put(tenant, *u)
 	}
 }
