@@ -290,20 +290,23 @@ func (s *Session) finish() {
 // fenced, so the read goroutine may write. lastWords reports whether the client can have received
 // the frames.
 func (s *Session) lastWords() bool {
+	s.mu.Lock() // late answers still look at the queue
+	left := s.ctl
+	s.ctl = queue{}
+	s.mu.Unlock()
 	defer func() {
-		for _, c := range s.ctl.chunks {
+		for _, c := range left.chunks {
 			c.release()
 		}
-		s.ctl = queue{}
 	}()
 	if s.code == wire.ConnectionLost || !s.conn.Writable() {
 		return false
 	}
 	s.conn.SetWriteDeadline(time.Now().Add(s.g.cfg.kickTimeout))
 	if f := s.g.kickFrame(s.code, s.text, s.Transport()); f != nil {
-		_ = s.ctl.add(s.conn.Codec, f) // fails only for a protocol that has no such packet
+		_ = left.add(s.conn.Codec, f) // fails only for a protocol that has no such packet
 	}
-	for _, c := range s.ctl.chunks {
+	for _, c := range left.chunks {
 		if _, err := s.conn.write(c); err != nil {
 			return false
 		}
