@@ -77,7 +77,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/history/postgres/pgtest": {"imroute/node/internal/pgrig"},
 
 		"imroute/node/internal/mqtt/ledger": {"imroute/node/internal/filter", "imroute/node/internal/mqtt/ledger", "imroute/node/internal/mqtt/message"},
-		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/mqtt/ledger", "internal/mqtt/message"),
+		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/mqtt/ledger", "internal/mqtt/message"),
 
 		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/mqtt/ledger"},
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
