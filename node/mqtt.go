@@ -15,6 +15,7 @@ import (
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/transports"
 	"imroute/node/reload"
 )
 
@@ -137,4 +138,4 @@ func (n *Node) askForCertificates(base *tls.Config) (*tls.Config, error) {
 }
 
 // MQTTAddr returns the address on which this node listens for MQTT, or "". Valid after Open.
-func (n *Node) MQTTAddr() string { return n.gateway.Addr(mqtt.Transport) }
+func (n *Node) MQTTAddr() string { return n.gateway.Addr(transports.MQTT) }

@@ -127,5 +127,3 @@ func (m mqttSession) Excluded(topic string) bool {
 func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*wire.Error)) {
 	m.c.Subscribe(m.s, subscription, stored, answered)
 }
-
-func (a *attached) publisher() uint64 { return max(^a.sender, 1) }

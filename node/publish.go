@@ -70,12 +70,15 @@ func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forw
 	c.n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves, Stored: true, Expected: served, Connected: true})
 }
 
-// sign names the sender of a publish. Publishes take another lane than direct messages, so they
-// have an instance of their own.
+// sign names the sender of a publish.
 func (c clients) sign(s *gateway.Session, m *wire.Forward) {
 	m.Tenant, m.From, m.Kind = s.Client().Tenant, s.Client().ID, kindOf(m.To)
 	m.Instance = s.Attachment.(*attached).publisher()
 }
+
+// publisher returns the instance in the session's publishes. They take another lane than direct
+// messages, so they have one of their own.
+func (a *attached) publisher() uint64 { return max(^a.sender, 1) }
 
 // publishAs sends a message in the name of a client that need not be connected. It does not block.
 func (n *Node) publishAs(from wire.ClientID, to route.Sender, m *wire.Forward, how route.Publishing) {

@@ -16,7 +16,7 @@ import (
 
 // Topics that stand for clients.
 const (
-	directPrefix   = "$u/"
+	directPrefix   = message.DirectPrefix
 	presencePrefix = "$presence/"
 )
 

@@ -19,15 +19,6 @@ import (
 	"imroute/node/route"
 )
 
-// Names of the fronts, as Session.Transport returns them.
-const (
-	Transport          = transports.MQTT
-	TransportWebSocket = transports.MQTTWebSocket
-)
-
-// Path is where WebSocket clients connect.
-const Path = transports.MQTTPath
-
 // subprotocols are names that older WebSocket clients offer instead of "mqtt". One that speaks only
 // MQTT 3.1 then learns why it is refused.
 var subprotocols = []string{"mqttv3.1.1", "mqttv3.1"}
@@ -115,7 +106,10 @@ func Fronts(cfg Config) []*front.Front {
 	s := &server{Config: cfg, logins: wire.NewRoom(loginRoom)}
 	s.convert = s.fromFrame
 	return []*front.Front{
-		{Name: Transport, Title: "MQTT", Speak: s.newConn, Addr: cfg.Addr, TLS: cfg.TLS},
-		{Name: TransportWebSocket, Title: "MQTT over WebSocket", Speak: s.newConn, Path: Path, Subprotocol: "mqtt", Aliases: subprotocols},
+		{Name: transports.MQTT, Title: "MQTT", Speak: s.newConn, Addr: cfg.Addr, TLS: cfg.TLS},
+		{
+			Name: transports.MQTTWebSocket, Title: "MQTT over WebSocket", Speak: s.newConn,
+			Path: transports.MQTTPath, Subprotocol: "mqtt", Aliases: subprotocols,
+		},
 	}
 }

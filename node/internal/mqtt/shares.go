@@ -69,7 +69,7 @@ func (c *conn) passOn(unwritten []front.Letter) {
 	for _, d := range left {
 		m := d.m
 		f := &wire.Forward{To: m.Topic, From: m.From, Ack: wire.AckMode(m.QoS), Props: Props(m), Payload: m.Payload}
-		c.node.PublishToShare((*passed)(d), f, rowOf(d.share.text()))
+		c.node.PublishToShare((*passed)(d), f, rowOf(d.share.Text()))
 	}
 }
 

@@ -185,7 +185,7 @@ func (c *conn) begin(a *attempt) {
 	} else if isReserved(sub.Filter) {
 		answered(nil) // direct messages come anyway
 	} else {
-		c.node.Subscribe(sub.text(), c.persistent && sub.QoS > 0, answered)
+		c.node.Subscribe(sub.Text(), c.persistent && sub.QoS > 0, answered)
 	}
 }
 
@@ -211,7 +211,7 @@ func (c *conn) settle(ctx context.Context, attempts []attempt) *wire.Error {
 		if why := a.fatal(); why != nil {
 			return why
 		}
-		if _, why := c.unsubscribe(a.sub.text()); why != nil {
+		if _, why := c.unsubscribe(a.sub.Text()); why != nil {
 			return why
 		}
 	}

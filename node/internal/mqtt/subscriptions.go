@@ -24,14 +24,6 @@ type subscription struct {
 	retainedAt uint64
 }
 
-// text returns the subscription as a client writes it.
-func (s *subscription) text() string {
-	if s.Share == "" {
-		return s.Filter
-	}
-	return "$share/" + s.Share + "/" + s.Filter
-}
-
 // subscriptions are those of one connection. Guarded by conn.mu.
 type subscriptions struct {
 	plain  filter.Set[*subscription]
@@ -63,7 +55,7 @@ func (s *subscriptions) hasRoom(text string) bool {
 
 // put adds or replaces a subscription.
 func (s *subscriptions) put(sub *subscription) {
-	text := sub.text()
+	text := sub.Text()
 	if s.get(text) == nil {
 		s.bytes += len(text)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
+	"imroute/node/internal/mqtt/message"
 )
 
 // subscription is the row of a Subscription.
@@ -22,19 +23,14 @@ type subscription struct {
 }
 
 // name is the subscription as a client writes it.
-func (s *Subscription) name() string {
-	if s.Share == "" {
-		return s.Filter
-	}
-	return "$share/" + s.Share + "/" + s.Filter
-}
+func (s *Subscription) name() string { return s.options().Text() }
 
 func (s *Subscription) size() int { return RowBytes + len(s.Share) + len(s.Filter) }
 
 func (s *subscription) key() []byte { return s.session.key(partSubscription, digest(s.name())...) }
 
 // inboxPrefix begins the topics that stand for direct messages. No Publish matches them.
-const inboxPrefix = "$u/"
+const inboxPrefix = message.DirectPrefix
 
 // indexed returns the filter under which the index has s. All devices of a user share an inbox.
 func (s *subscription) indexed() string {

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// DirectPrefix begins the topics that stand for the messages to a client or user.
+const DirectPrefix = "$u/"
+
 // Message is one published message. It never changes once it is handed on, so all subscribers of a
 // node share one. The tenant travels beside it.
 type Message struct {

@@ -11,6 +11,14 @@ type Subscription struct {
 	ID                uint32 // subscription identifier; 0: none
 }
 
+// Text returns the subscription as a client writes it.
+func (s *Subscription) Text() string {
+	if s.Share == "" {
+		return s.Filter
+	}
+	return "$share/" + s.Share + "/" + s.Filter
+}
+
 // Match says how one client gets a message. The zero value has no subscription.
 type Match struct {
 	QoS    uint8    // the lower of the message's and that of the best subscription

@@ -21,7 +21,7 @@ func (s *Session) follow(m *message.Message) *trace.Step {
 		Tenant: s.client.Tenant, From: m.From, To: m.Topic, Kind: wire.ToTopic, Size: len(m.Payload),
 		Ack: wire.AckClient, Client: s.client.ID, Epoch: s.epoch,
 	}
-	if to, direct := strings.CutPrefix(m.Topic, "$u/"); direct {
+	if to, direct := strings.CutPrefix(m.Topic, message.DirectPrefix); direct {
 		step.To, step.Kind = to, wire.ToClient
 	} else if filter.IsGroup(m.Topic) {
 		step.Kind = wire.ToGroup
