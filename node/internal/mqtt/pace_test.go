@@ -20,6 +20,7 @@ func (m *meter) Pace()                 { m.packets++ }
 func (m *meter) Client() wire.ClientID { return wire.ClientID{ID: "c"} }
 func (m *meter) Reply([]byte)          {}
 func (m *meter) Resume()               {}
+func (m *meter) Rest()                 {}
 
 // charged returns what a packet costs. Its topics must be forbidden, because there is no node.
 func charged(t *testing.T, p packet.Packet) *meter {
