@@ -8,8 +8,8 @@ import (
 
 func TestMQTTOverWebSocket(t *testing.T) {
 	for node, want := range map[wire.Addrs]string{
-		{ClientWS: "n1:80"}:                                    "",
-		{ClientWS: "n1:80", MQTT: "n1:1883"}:                   "n1:80",
+		{ClientWS: "n1:80"}:                                       "",
+		{ClientWS: "n1:80", MQTT: "n1:1883"}:                      "n1:80",
 		{ClientWS: "wss://example.com/n1/v1/ws", MQTT: "n1:1883"}: "wss://example.com/n1/mqtt",
 	} {
 		if got := Addr(node, MQTTWebSocket); got != want {
