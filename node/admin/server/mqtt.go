@@ -59,7 +59,7 @@ func deleteRetained(b mqttBackend, r *request) (any, error) {
 	r.note("tenant", r.in)
 	r.note("topic", topic)
 	if topic == "" {
-		return nil, badRequest(`parameter "topic" is missing`).WithHint("name the topic: ?topic=a%2Fb")
+		return nil, badRequest(`parameter "topic" is missing`).WithHint("name the topic: ?topic=a%%2Fb")
 	}
 	if err := checkTenant(r.in); err != nil {
 		return nil, err
