@@ -13,8 +13,10 @@ func TestStoredMessageGoesLiveOnce(t *testing.T) {
 	passes := func(at uint64, qos uint8) bool {
 		return s.fromFrame(&wire.Frame{To: "t", Props: Props(&message.Message{At: at, QoS: qos})}).(*message.Message) != nil
 	}
-	if !passes(0, 1) || !passes(0, 1) {
-		t.Error("a message that is not stored counts as a repeat")
+	for range 2 {
+		if !passes(0, 1) {
+			t.Error("a message that is not stored counts as a repeat")
+		}
 	}
 	if !passes(5, 1) || !passes(4, 2) || passes(5, 1) || passes(4, 2) {
 		t.Error("first copies must pass in any order, and repeats must not")
