@@ -155,8 +155,9 @@ func (b *batch) apply(op *Op, c *Command) Answer {
 	case !s.Persistent:
 		return Answer{Code: wire.BadRequest}
 	case c.Subscribe != nil:
+		before := b.scanned
 		code := b.subscribe(op, s, c.Subscribe)
-		return Answer{Code: code, At: s.unqueued(c.Subscribe)}
+		return Answer{Code: code, At: s.unqueued(c.Subscribe), Vacant: uint64(b.scanned - before)}
 	case c.Unsubscribe != nil:
 		b.unsubscribe(s, c.Unsubscribe.name())
 	case c.Ack != nil:

@@ -92,7 +92,8 @@ func (s *Subscription) options() *message.Subscription { return (*message.Subscr
 type Subscribe struct {
 	Subscription Subscription `cbor:"1,keyasint"`
 	// Retained queues the retained messages that match, except those that would come with QoS 0.
-	// Beyond MaxRetainedScan it queues none, and the answer's At says up to where they are missing.
+	// Beyond MaxRetainedScan, or in a full store, it queues none, and the answer's At says up to where
+	// they are missing.
 	Retained bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -151,6 +152,9 @@ type Answer struct {
 	Dropped bool   // the queue of some session had no room for the message
 	Vacant  uint64 // has a bit for each share in Publish.Mixed that has no member, the lowest for the first
 }
+
+// Scanned returns how many rows a Subscribe has looked at. Its answer has that in place of Vacant.
+func (a Answer) Scanned() int { return int(a.Vacant) }
 
 // Limits.
 const (

@@ -27,6 +27,9 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 	if needsRoom && !b.fits(op, RowBytes+len(c.Message)) {
 		return Answer{Code: wire.Full}
 	}
+	if op.NoRoom && c.PacketID != 0 && !m.Retain { // the id is a row too. Deleting frees more than that
+		return Answer{Code: wire.Full}
+	}
 	at := b.next()
 	queued := b.store(op.Client.Tenant, at, m, c.Message, to)
 	if c.PacketID != 0 {

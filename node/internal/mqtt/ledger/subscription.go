@@ -16,7 +16,8 @@ type subscription struct {
 	// Last is the place of that message. Offered is the last place that a HandOver has looked at.
 	Last    uint64 `cbor:"3,keyasint,omitempty"`
 	Offered uint64 `cbor:"4,keyasint,omitempty"`
-	// Unqueued is not 0 if the retained messages up to this one were too many for the queue.
+	// Unqueued is not 0 if the retained messages up to this one were too many for the queue, or the
+	// store was full.
 	Unqueued uint64 `cbor:"5,keyasint,omitempty"`
 
 	session *session
@@ -173,7 +174,10 @@ func (b *batch) subscribe(op *Op, s *session, c *Subscribe) wire.Code {
 	switch {
 	case sub.opensInbox():
 		code = b.queueUnread(sub)
-	case c.Retained && sub.QoS > 0 && sub.Share == "":
+	case !c.Retained || sub.QoS == 0 || sub.Share != "":
+	case op.NoRoom: // a client that returns repeats its subscriptions, and must still get to its queue
+		sub.Unqueued = b.next()
+	default:
 		code = b.queueRetained(sub)
 	}
 	if code != wire.OK {
