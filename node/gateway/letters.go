@@ -146,6 +146,8 @@ func (s *Session) parcelFitsLocked(parcel front.Parcel) bool {
 		return s.dlv.cost == 0 || s.dlv.cost+parcel.Size+itemCost <= cfg.queueBytes
 	case front.Ample:
 		return s.fitsWithinLocked(parcel.Size, ampleTimes*cfg.queueMost)
+	case front.Wide:
+		return s.fitsWithinLocked(parcel.Size, ampleTimes*cfg.queueMost/2)
 	}
 	return s.fitsLocked(parcel.Size)
 }

@@ -80,8 +80,9 @@ func (how *Publishing) choose(rows []string) []string {
 }
 
 // offer is a message to a share, on the sender's node. The nodes with members get it in turn, until
-// one takes it. If all are busy, another round follows after a pause, unless the sender wants no
-// outcome. One goroutine at a time works on an offer.
+// one takes it. If all are busy, a second round has Forward.Again, with which members use all the room
+// that they have. Then both are repeated after a pause. A sender that wants no outcome gets only the
+// first round. One goroutine at a time works on an offer.
 type offer struct {
 	r        *Router
 	g        *groupMessage // gets the outcome if it wants one
@@ -96,7 +97,7 @@ type offer struct {
 
 func (r *Router) toShare(g *groupMessage, share string) {
 	o := &offer{r: r, g: g, m: g.m, deadline: g.deadline}
-	o.m.Kind, o.m.Share, o.m.Epoch, o.m.Ref = wire.ToShare, share, 0, 0
+	o.m.Kind, o.m.Share, o.m.Epoch, o.m.Ref, o.m.Again = wire.ToShare, share, 0, 0, 0
 	if g.publish {
 		o.m.Ack = wire.AckNone // the node answers as soon as a session has taken it
 	}
@@ -129,7 +130,11 @@ func (o *offer) attempt() {
 		o.end(wire.Offline)
 	case o.g.m.Ack == wire.AckNone, clock.Now() >= o.deadline, !o.own():
 		o.end(wire.Overloaded)
+	case o.m.Again == 0:
+		o.m.Again = 1
+		o.round()
 	default:
+		o.m.Again = 0
 		if code := o.r.start(&o.r.shares.tasks, o.wait); code != wire.None {
 			o.end(code)
 		}

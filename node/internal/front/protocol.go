@@ -106,6 +106,8 @@ const (
 	Spare
 	// Ample is for messages that must not be dropped. If even this room is full, the session ends.
 	Ample
+	// Wide is half of Ample, and never ends the session.
+	Wide
 )
 
 // Confirm says when a sender that waits for an outcome is told `delivered`.

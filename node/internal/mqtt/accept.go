@@ -45,7 +45,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 	}
 	switch f.Kind {
 	case wire.ToShare:
-		return c.acceptForShare(&delivery{c: c, m: m}, f.Share)
+		return c.acceptForShare(&delivery{c: c, m: m}, f)
 	case wire.ToGroup, wire.ToTopic: // a publish that no other session here gets
 		if c.server.repeats.has(m) {
 			return front.Parcel{}, wire.NotOwner

@@ -18,9 +18,9 @@ const maxOwed = 2 << 20
 
 // acceptForShare takes a message of a shared subscription. After a refusal the router tries another
 // member. The publisher does not wait for this client.
-func (c *conn) acceptForShare(d *delivery, row string) (front.Parcel, wire.Code) {
+func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (front.Parcel, wire.Code) {
 	c.mu.Lock()
-	sub := c.subs.share(row)
+	sub := c.subs.share(f.Share)
 	c.mu.Unlock()
 	if sub == nil {
 		return front.Parcel{}, wire.NotOwner
@@ -29,8 +29,23 @@ func (c *conn) acceptForShare(d *delivery, row string) (front.Parcel, wire.Code)
 	if d.how.QoS > 0 {
 		d.share = sub
 	}
-	return front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}, wire.None
+	parcel := front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}
+	switch {
+	case f.Again == 0: // another member may have room
+	case d.how.QoS == 0 && len(f.Props) > 0: // a slow reader loses it
+		return front.Parcel{}, wire.NotOwner
+	case f.Counter == unattended:
+		parcel.Room = front.Wide
+	default:
+		parcel.Room = front.Ample
+	}
+	return parcel, wire.None
 }
+
+// unattended is the id of a message that no connection waits for, such as one that is passed on: see
+// nextID. It waits for room, and leaves half of that to new messages. Otherwise the backlog of one slow
+// member would end the connection of the next one, and so on in a circle.
+const unattended = 1
 
 // oweLocked returns d if the connection keeps it until its PUBACK, and otherwise nil.
 func (c *conn) oweLocked(d *delivery) *delivery {
