@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/message"
@@ -70,12 +71,36 @@ func (c *conn) sendDirect(r *receipt, to string, m *message.Message, props *pack
 	}
 	if m.QoS > 0 {
 		f.Ack = wire.AckOwner
-		c.expectResult(f.ID, func(o wire.Outcome) { r.Ended(0, o) })
+		if !c.expectOutcome(r, f) {
+			r.abort(errEnded)
+			return errEnded
+		}
 	} else if r != nil {
 		r.answer(packet.Success, "")
 	}
 	c.host.Send(f)
 	return nil
+}
+
+// expectOutcome gives r the outcome of f. A message for the store first waits for room, and
+// expectOutcome returns false if the session ends meanwhile.
+func (c *conn) expectOutcome(r *receipt, f *wire.Frame) bool {
+	if f.Keep == 0 {
+		c.expectResult(f.ID, func(o wire.Outcome) { r.Ended(0, o) })
+		return true
+	}
+	leave := c.admit(r.size)
+	if leave == nil {
+		return false
+	}
+	overdue := time.AfterFunc(clusterTimeout, leave) // a session that has ended may get no result
+	c.expectResult(f.ID, func(o wire.Outcome) {
+		if overdue.Stop() {
+			leave()
+		}
+		r.Ended(0, o)
+	})
+	return true
 }
 
 // keyFor notes the packet id of a message in the persistent session. It returns a key that a repeat

@@ -1,7 +1,9 @@
 package mqtt
 
 import (
+	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -29,6 +31,7 @@ type inbound struct {
 
 	changed chan struct{} // wakes the read goroutine; capacity 1
 	passed  chan struct{} // likewise for awaitTurn
+	gaveUp  atomic.Bool   // see admit
 
 	mu         sync.Mutex
 	open       []*receipt // in the order of the packets
@@ -194,6 +197,18 @@ func (c *conn) awaitStored() bool {
 // awaitTurn is awaitStored for a publish that has its permission. Later ones may wait for the hook.
 func (c *conn) awaitTurn() bool {
 	return c.awaitOn(c.in.passed, func() bool { return c.in.storing == 0 })
+}
+
+// admit waits until the node has room for a message to the store. It returns nil if the session ends
+// first, and from then on, so that no message overtakes the one that was given up.
+func (c *conn) admit(size int) (leave func()) {
+	if !c.in.gaveUp.Load() {
+		leave = c.server.Store().Admit(fencedContext{context.Background(), c.host.Fenced()}, c.host.Client().Tenant, size)
+	}
+	if leave == nil {
+		c.in.gaveUp.Store(true)
+	}
+	return leave
 }
 
 // errEnded is the error of a wait that the end of the session has cut short.

@@ -168,6 +168,7 @@ type publication struct {
 	*receipt
 	message    *message.Message
 	asked      *request
+	leave      func()   // see admit
 	liveShares []string // that the store leaves to connected members
 	matched    bool     // a persistent session gets the message
 	dropped    bool     // the queue of one had no room
@@ -180,8 +181,13 @@ func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request
 		r.fail(why)
 		return
 	}
+	leave := c.admit(m.Size())
+	if leave == nil {
+		r.abort(errEnded)
+		return
+	}
 	m.Payload = bytes.Clone(m.Payload)
-	p := &publication{receipt: r, message: &m, asked: asked}
+	p := &publication{receipt: r, message: &m, asked: asked, leave: leave}
 	q := c.publicationOf(r, &m)
 	q.Served, q.Mixed = c.node.LiveShares(m.Topic)
 	p.liveShares = q.Served
@@ -216,6 +222,7 @@ func (in *inbound) addDeciding(n int) {
 func (p *publication) stored(result stored.Published, why *wire.Error) {
 	c := p.c
 	defer c.in.addStoring(-1)
+	defer p.leave()
 	if why != nil {
 		p.storeFailed(why)
 		return

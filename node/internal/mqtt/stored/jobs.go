@@ -22,14 +22,17 @@ type job struct {
 	done      done
 }
 
-// jobBytes bounds the messages that wait for their turn.
+// jobBytes bounds the messages that wait for their turn. Those of connections stay far below it: see Admit.
 const jobBytes = 64 << 20
+
+// messageCost is the memory that a waiting message takes beside its content.
+const messageCost = 256
 
 func (j *job) cost() int64 {
 	if j.message == nil {
 		return 0
 	}
-	return int64(256 + j.message.Size())
+	return int64(messageCost + j.message.Size())
 }
 
 // optional reports whether a job is needless unless a stored subscription matches.

@@ -21,9 +21,9 @@ type offer struct {
 // writer does not answer, these are all: a message with QoS 1 may come twice. size is the memory that
 // serve holds. SharesLeft does not block, and serve must not.
 func (st *Store) SharesLeft(tenant string, shares []string, size int, serve func(shares []string)) {
-	o := &offer{tenant, shares, int64(256 + size), serve}
-	if st.waiting.Add(o.cost) > jobBytes || st.offers.Add(o) != nil {
-		st.waiting.Add(-o.cost)
+	o := &offer{tenant, shares, int64(messageCost + size), serve}
+	if st.offered.Add(o.cost) > jobBytes || st.offers.Add(o) != nil {
+		st.offered.Add(-o.cost)
 		serve(shares)
 	}
 }
@@ -42,7 +42,7 @@ func (st *Store) settleOffers(offers []*offer) {
 	r, err := st.ask(st.ctx, &question{HasMembers: asked})
 	answered := err == nil && len(r.HasMembers) == len(asked)
 	for _, o := range offers {
-		st.waiting.Add(-o.cost)
+		st.offered.Add(-o.cost)
 		o.serve(slices.DeleteFunc(o.shares, func(row string) bool {
 			return answered && r.HasMembers[index[ledger.Topic{Tenant: o.tenant, Name: row}]]
 		}))

@@ -101,12 +101,21 @@ func (s *Session) Subscriptions() []message.Subscription {
 
 // Subscribe adds or replaces a subscription. With retained, the queue also gets the retained messages
 // that match, except those that would come with QoS 0. If they are too many, it gets none up to the
-// position unqueued, which is otherwise 0.
+// position unqueued, which is otherwise 0. A client whose subscriptions have been costly waits first.
 func (s *Session) Subscribe(ctx context.Context, sub message.Subscription, retained bool) (unqueued uint64, err error) {
 	c := &ledger.Command{Epoch: s.epoch, Subscribe: &ledger.Subscribe{Subscription: ledger.Subscription(sub), Retained: retained}}
+	if wait := s.st.scans.wait(s.client); wait > 0 && !clock.Sleep(ctx, wait) {
+		return 0, wire.Errorf(wire.Timeout, "this client's subscriptions have searched too many stored messages")
+	}
+	submit := func(answered done) {
+		s.st.add(&job{client: s.client, command: c, done: func(a ledger.Answer, why *wire.Error) {
+			s.st.scans.charge(s.client, a.Scanned()) // also if the client has not stayed for the answer
+			answered(a, why)
+		}})
+	}
 	deadline := clock.Now() + opTimeout
 	for {
-		a, err := await(ctx, func(answered done) { s.st.add(&job{client: s.client, command: c, done: answered}) })
+		a, err := await(ctx, submit)
 		if a.Code != wire.Overloaded || clock.Now() > deadline || !clock.Sleep(ctx, 20*time.Millisecond) {
 			return a.At, err
 		}

@@ -74,8 +74,12 @@ type Store struct {
 	start sync.Once
 	asks  chan struct{} // questions in progress
 
+	admission *admission
+	scans     scans
+
 	jobs    work.Queue[*job]
-	waiting atomic.Int64 // bytes in jobs and offers
+	waiting atomic.Int64 // bytes in jobs
+	offered atomic.Int64 // bytes in offers
 	acks    work.Queue[*Session]
 	fetches work.Queue[*Session]
 	retries work.Queue[func()]
@@ -105,6 +109,7 @@ func New(ctx context.Context, cfg Config) *Store {
 	st := &Store{
 		cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), asks: make(chan struct{}, asksAtOnce),
 		seed: maphash.MakeSeed(), wanted: recent.Map[uint64, time.Duration]{Limit: 1 << 16}, sessions: map[uint64]*Session{},
+		admission: newAdmission(), scans: scans{paid: recent.Map[wire.ClientID, time.Duration]{Limit: maxScanners}},
 	}
 	// A session is in each queue once at most. Publishes are limited by their bytes.
 	st.jobs = work.Queue[*job]{Group: &st.group, Limit: math.MaxInt, Batch: 4096, Do: st.submit}
