@@ -12,7 +12,6 @@ import (
 
 func TestSlowMembersDelayNoPublisher(t *testing.T) {
 	c := start(t, 2, nil)
-	boss := c.device(t, 0, hello("boss"))
 	member := func(t *testing.T, node int, id, topic string, qos byte) *mqtttest.Client {
 		h := hello(id)
 		h.ReceiveMaximum = 1
@@ -21,7 +20,9 @@ func TestSlowMembersDelayNoPublisher(t *testing.T) {
 		return device
 	}
 	padding := strings.Repeat(" ", bulk)
-	publish := func(topic string, bytes int) (count int) {
+	publish := func(t *testing.T, topic string, bytes int) (count int) {
+		boss := c.device(t, 0, hello("boss"))
+		defer boss.Disconnect()
 		for ; count < bytes/bulk; count++ {
 			p := packet.Publish{Topic: topic, QoS: 1, Payload: fmt.Append(nil, count, padding)}
 			if reason := boss.TryPublish(p); reason.Failed() {
@@ -34,20 +35,20 @@ func TestSlowMembersDelayNoPublisher(t *testing.T) {
 
 	t.Run("disconnected", func(t *testing.T) {
 		slow := member(t, 1, "slow", "a", 1)
-		publish("a", 18<<20)
+		publish(t, "a", 18<<20)
 		slow.ExpectClose(packet.QuotaExceeded)
 	})
 	t.Run("QoS 0", func(t *testing.T) {
 		member(t, 1, "deaf", "b", 0)
-		publish("b", flood*bulk)
+		publish(t, "b", flood*bulk)
 	})
 	t.Run("backlog moves on", func(t *testing.T) {
 		first := member(t, 0, "first", "c", 1)
-		count := publish("c", 15<<20)
+		count := publish(t, "c", 15<<20)
 		second := member(t, 1, "second", "c", 1)
 		first.Disconnect()
 		second.Acknowledge(second.Receive())
-		count += publish("c", 4<<20) // both together would end its connection
+		count += publish(t, "c", 4<<20) // both together would end its connection
 		for range count - 1 {
 			second.Acknowledge(second.Receive())
 		}
