@@ -2,9 +2,7 @@ package stored
 
 import (
 	"cmp"
-	"log/slog"
 	"slices"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -147,72 +145,5 @@ func (st *Store) sendAll(ops []ledger.Op) (err error) {
 			err = why
 		}
 	}
-	return err
-}
-
-// willsAtOnce bounds the wills that are on their way to the nodes.
-const willsAtOnce = 1024
-
-// sendWills empties the outbox whenever this node is the writer.
-func (st *Store) sendWills() {
-	for st.ctx.Err() == nil {
-		if !st.writes() || st.emptyOutbox() != nil {
-			clock.Sleep(st.ctx, choreTick)
-		}
-	}
-}
-
-// emptyOutbox sends some wills, or waits a while for one.
-func (st *Store) emptyOutbox() error {
-	var wills []*ledger.Outgoing
-	var more <-chan struct{}
-	err := st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, _ ledger.Rows) (err error) {
-		wills, more, err = l.Outbox(willsAtOnce)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if len(wills) == 0 {
-		select {
-		case <-more:
-		case <-st.ctx.Done():
-		case <-time.After(newsWait): // the ledger may have been replaced
-		}
-		return nil
-	}
-	failures := make([]error, len(wills))
-	var sending sync.WaitGroup
-	for i, w := range wills {
-		sending.Go(func() { failures[i] = st.sendWill(w) })
-	}
-	sending.Wait()
-	sweep := &ledger.Sweep{}
-	for i, w := range wills {
-		if failures[i] == nil {
-			sweep.Sent = append(sweep.Sent, w.At)
-		}
-	}
-	if len(sweep.Sent) > 0 {
-		_, err = st.do(st.ctx, wire.ClientID{}, &ledger.Command{Sweep: sweep})
-	}
-	return cmp.Or(append(failures, err)...)
-}
-
-// sendWill returns an error if the will must be sent again.
-func (st *Store) sendWill(w *ledger.Outgoing) error {
-	m, err := (&ledger.Encoded{At: w.At, Message: w.Message}).Decode()
-	if m != nil {
-		err = st.cfg.Publish(st.ctx, w.Tenant, m, w.Served)
-	}
-	if err == nil || st.ctx.Err() != nil {
-		return err
-	}
-	client := wire.ClientID{Tenant: w.Tenant, ID: w.Client}.String()
-	if m == nil || hasCode(err, wire.Forbidden) || hasCode(err, wire.TooLarge) || hasCode(err, wire.BadRequest) {
-		st.log.Write(slog.LevelWarn, "will refused", "a will was refused", "client", client, "err", err)
-		return nil
-	}
-	st.log.Write(slog.LevelWarn, "will", "a will has not reached all nodes; trying again", "client", client, "err", err)
 	return err
 }

@@ -39,7 +39,7 @@ func (o *Options) needStore() bool { return o.Expiry > 0 || o.Will != nil }
 // connection must call it, because a clean one discards what is stored. The session is nil if nothing
 // is stored for the connection. Errors are *wire.Error.
 func (st *Store) Open(ctx context.Context, client wire.ClientID, epoch wire.Epoch, o Options, to Receiver) (*Session, error) {
-	before, err := st.awaitHead(ctx, client, func(h *ledger.Head) bool { return h.Epoch >= epoch || !st.cfg.Cluster.Alive(h.Owner) })
+	before, err := st.awaitClose(ctx, client, epoch)
 	if err != nil {
 		return nil, err
 	}
@@ -48,8 +48,7 @@ func (st *Store) Open(ctx context.Context, client wire.ClientID, epoch wire.Epoc
 		err = s.open(ctx, &o)
 	}
 	if err == nil && (before.Number != 0 || before.Sending) {
-		// The will of the former connection must not overtake what this one says.
-		_, err = st.awaitHead(ctx, client, func(h *ledger.Head) bool { return !h.Sending })
+		err = st.awaitWill(ctx, client)
 	}
 	if err == nil && s.present {
 		err = s.resume(ctx)
@@ -66,19 +65,38 @@ func (st *Store) Open(ctx context.Context, client wire.ClientID, epoch wire.Epoc
 	return s, nil
 }
 
-// settleWait is how long a connection waits for what the former one has begun.
-const settleWait = 2 * time.Second
+// closeWait is how long a connection waits for the Close of the former one.
+const closeWait = 2 * time.Second
 
-// awaitHead reads the head of a session until it is settled, or settleWait is over.
+// awaitClose returns the head of a session once the former connection has left it, or after closeWait.
+// The time without a writer does not count.
 //
-// The former connection is fenced by now, but its Close may still be on the way. That has the last
+// That connection is fenced by now, but its Close may still be on the way. That has the last
 // acknowledgements, and says whether the will is due.
+func (st *Store) awaitClose(ctx context.Context, client wire.ClientID, epoch wire.Epoch) (ledger.Head, error) {
+	var deadline time.Duration
+	return st.awaitHead(ctx, client, func(h *ledger.Head) bool {
+		deadline = cmp.Or(deadline, clock.Now()+closeWait)
+		return h.Epoch >= epoch || !st.cfg.Cluster.Alive(h.Owner) || clock.Now() > deadline
+	})
+}
+
+// awaitWill returns once all subscribers have the will of the former connection, so that "offline"
+// cannot follow this one's "online". If one of them was at a dead node, that takes a lease.
+func (st *Store) awaitWill(ctx context.Context, client wire.ClientID) error {
+	_, err := st.awaitHead(ctx, client, func(h *ledger.Head) bool { return !h.Sending })
+	return err
+}
+
+// awaitHead reads the head of a session until it is settled.
 func (st *Store) awaitHead(ctx context.Context, client wire.ClientID, settled func(*ledger.Head) bool) (ledger.Head, error) {
-	deadline := clock.Now() + settleWait
 	for wait := 2 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
 		h, err := st.Head(ctx, client)
-		if err != nil || settled(&h) || clock.Now() > deadline || !clock.Sleep(ctx, wait) {
+		if err != nil || settled(&h) {
 			return h, err
+		}
+		if !clock.Sleep(ctx, wait) {
+			return h, wire.Errorf(wire.Unavailable, "the will or the end of the former connection is still on its way")
 		}
 	}
 }

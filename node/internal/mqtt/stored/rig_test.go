@@ -48,7 +48,8 @@ type world struct {
 	mu      sync.Mutex
 	fate    func(*ledger.Command) fate
 	wills   []*message.Message
-	publish error // of Config.Publish
+	publish error         // of Config.Publish
+	slow    time.Duration // Config.Publish takes so much longer for the will "slow"
 }
 
 type request struct {
@@ -76,8 +77,12 @@ func inWorld(t *testing.T, test func(*world)) {
 	})
 }
 
-func (w *world) sendWill(_ context.Context, _ string, m *message.Message, _ []string) error {
-	time.Sleep(50 * time.Millisecond)
+func (w *world) sendWill(ctx context.Context, _ string, m *message.Message, _ []string) error {
+	takes := 50 * time.Millisecond
+	if string(m.Payload) == "slow" {
+		w.change(func() { takes += w.slow })
+	}
+	clock.Sleep(ctx, takes)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.wills = append(w.wills, m)
