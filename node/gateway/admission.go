@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"time"
 
 	"imroute/mesh/wire"
@@ -66,4 +67,29 @@ func (g *Gateway) checkSessions() *wire.Error {
 func (g *Gateway) overRate() *wire.Error {
 	g.st.drop(DropAdmission, 1)
 	return &wire.Error{Code: wire.Busy, Text: textLoginRate}
+}
+
+// startWait is how long a node may take for the first lease of an incarnation, before it refuses the
+// clients of a front.Protocol.
+const startWait = 5 * time.Second
+
+// awaitAccepting is refusal for clients that cannot be told to come back in a moment. Some of them give
+// up for good when they are refused, although they repeat a connection that fails.
+func (g *Gateway) awaitAccepting(ctx context.Context) *wire.Error {
+	for {
+		changed := *g.refusingChanged.Load()
+		why := g.refusal()
+		left := time.Duration(g.refusingSince.Load()) + startWait - g.now()
+		if why == nil || why.Code != wire.NoQuorum || left <= 0 || ctx.Err() != nil {
+			return why
+		}
+		waiting, stop := context.WithCancel(ctx)
+		over := g.cfg.clock.AfterFunc(left, stop)
+		select {
+		case <-changed:
+		case <-waiting.Done():
+		}
+		over.Stop()
+		stop()
+	}
 }

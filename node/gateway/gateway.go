@@ -39,6 +39,8 @@ type Gateway struct {
 	refusing      atomic.Uint32 // why logins are refused; 0: they are not
 	refusingSince atomic.Int64  // on the clock of now()
 
+	refusingChanged atomic.Pointer[chan struct{}] // closed and replaced by SetAccepting
+
 	wg      sync.WaitGroup // sessions and HTTP requests: see begin
 	loops   sync.WaitGroup // listeners
 	reserve *wire.Room     // memory that sessions share, for full queues and for large frames under way
@@ -82,6 +84,7 @@ func New(cfg Config) (*Gateway, error) {
 		all: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),
 	}
 	g.refusing.Store(uint32(wire.NoQuorum))
+	g.refusingChanged.Store(new(make(chan struct{})))
 	if l := cfg.Limits; l.File != "" || len(l.Tenants) > 0 || l.Limits != (Limits{}) {
 		g.tenants = newTenants(cfg.Limits, g.reserve)
 	}
@@ -103,6 +106,7 @@ func (g *Gateway) Open(ctx context.Context) error {
 		return err
 	}
 	g.opened = true
+	g.refusingSince.Store(int64(g.now())) // no client has been refused before
 	g.tickMu.Lock()
 	g.ticker = g.cfg.clock.AfterFunc(tick, g.onTick)
 	g.tickMu.Unlock()
@@ -224,6 +228,7 @@ func (g *Gateway) SetAccepting(accept bool, code wire.Code) {
 	if was := g.refusing.Swap(uint32(code)); wire.Code(was) == wire.None && code != wire.None {
 		g.refusingSince.Store(int64(g.now()))
 	}
+	close(*g.refusingChanged.Swap(new(make(chan struct{}))))
 }
 
 // refusal returns why this node takes no logins at the moment, or nil.

@@ -56,12 +56,12 @@ func (c protocolCodec) Append(dst []byte, kick *wire.Frame) ([]byte, error) {
 
 // recogniseByProtocol is recognise for a session with a protocol.
 func (s *Session) recogniseByProtocol() *wire.Error {
-	if why := s.g.refusal(); why != nil {
+	ctx, done := s.untilClosed()
+	defer done()
+	if why := s.g.awaitAccepting(ctx); why != nil {
 		return why
 	}
 	s.id = wire.SessionID{Instance: max(rand.Uint64(), 1), Attempt: 1}
-	ctx, done := s.untilClosed()
-	defer done()
 	id, why := s.spoken.Identify(ctx)
 	s.client = id.Client // also for the log, if the login is refused
 	if why != nil {

@@ -45,8 +45,7 @@ func TestRetriesSpread(t *testing.T) {
 // refusal lasts.
 func TestComingBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := &Gateway{cfg: Config{tuning: defaultTuning, Backend: &fakeNode{}}, start: time.Now()}
-		g.refusing.Store(uint32(wire.NoQuorum))
+		g := startingGateway(t)
 		check := func(low, high uint32) {
 			t.Helper()
 			for range 100 {
@@ -66,5 +65,39 @@ func TestComingBack(t *testing.T) {
 		time.Sleep(time.Minute)
 		g.SetAccepting(false, wire.NoQuorum)
 		check(50, 150)
+	})
+}
+
+// startingGateway returns a gateway that waits for its first lease.
+func startingGateway(t *testing.T) *Gateway {
+	t.Helper()
+	g, err := New(Config{TCP: "127.0.0.1:0", DevMode: true, Backend: &fakeNode{}, tuning: defaultTuning})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
+// mosquitto_sub, for one, ends if the node that it reconnects to refuses it.
+func TestProtocolsWaitForANodeThatStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := startingGateway(t)
+		check := func(what string, want wire.Code, after time.Duration) {
+			t.Helper()
+			began, got := time.Now(), wire.None
+			if why := g.awaitAccepting(t.Context()); why != nil {
+				got = why.Code
+			}
+			if took := time.Since(began); got != want || took != after {
+				t.Errorf("%s: %v after %v, want %v after %v", what, got, took, want, after)
+			}
+		}
+		time.AfterFunc(2*time.Second, func() { g.SetAccepting(true, wire.None) })
+		check("the first lease", wire.None, 2*time.Second)
+		g.SetAccepting(false, wire.Draining)
+		check("draining", wire.Draining, 0)
+		g.SetAccepting(false, wire.NoQuorum)
+		check("no lease comes", wire.NoQuorum, startWait)
+		check("the next client", wire.NoQuorum, 0)
 	})
 }
