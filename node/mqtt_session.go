@@ -8,6 +8,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt"
+	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/raftfsm"
 )
@@ -23,7 +24,14 @@ func (n *Node) mqttNode(holder any) mqtt.Node {
 }
 
 func (m mqttSession) Ready() *wire.Error {
-	if m.c.n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel {
+	n := m.c.n
+	upgraded := func() bool { return n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel }
+	if upgraded() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, quorum.ProposeTimeout)
+	defer cancel()
+	if n.quorum.Refresh(ctx) == nil && upgraded() { // `cluster upgrade` does not wait for every node
 		return nil
 	}
 	return wire.Errorf(wire.Unavailable, "this cluster does not know MQTT yet: once all nodes run this version, `imctl cluster upgrade`")

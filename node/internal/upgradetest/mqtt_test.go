@@ -29,6 +29,7 @@ func (c *cluster) servesMQTT(level uint32) {
 		}
 		return
 	}
+	bob := mqtttest.Connect(c.t, c.nodes[len(c.nodes)-1].mqtt, c.hello("bob")) // its table may be behind
 	for _, n := range c.nodes {
 		until(c.t, "the MQTT address of "+n.name, func() error {
 			if list := c.new.run("node", "list"); !strings.Contains(list, n.mqtt) {
@@ -37,7 +38,6 @@ func (c *cluster) servesMQTT(level uint32) {
 			return nil
 		})
 	}
-	bob := mqtttest.Connect(c.t, c.nodes[len(c.nodes)-1].mqtt, c.hello("bob"))
 	bob.Subscribe("news/#", 1)
 	ann := mqtttest.Connect(c.t, c.nodes[0].mqtt, c.hello("ann"))
 	ann.Publish("news/today", "upgraded", 1)
