@@ -88,6 +88,13 @@ var elsewhere = map[string]string{
 	"unread direct messages that a session gets when it first subscribes": "node/internal/mqtt/ledger TestUnreadMessagesAreBounded",
 	"retained topics that begin as a filter does before its first wildcard, " +
 		"if a persistent session subscribes with QoS 1 or 2": "node/internal/mqtt/ledger TestLimitsOfSubscriptionsAndRetainedScans",
+
+	"publishes at a node that wait for the store":                            "node/internal/mqtt/fronttest TestBurstOfPublishersIsSlowedDown",
+	"packets over 16 KiB that a node is reading, or that wait for that room": "node/internal/mqtt TestLargePacketWithoutRoom",
+	"packet ids with QoS 2 that a persistent session has not released":       "node/internal/mqtt/ledger TestSessionRemembersEveryPacketID",
+
+	"retained topics that the store searches for such subscriptions " +
+		"of one client id at one node": "node/internal/mqtt/stored TestCostlySubscriptionsArePaced",
 }
 
 // page returns the second cell of each row of the page on limits, by the first.

@@ -1,6 +1,7 @@
 package ledger_test
 
 import (
+	"math"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -39,4 +40,22 @@ func TestEmptyMessagesFillAQueue(t *testing.T) {
 		r.batch(nil, Kept{At: at + 1, From: "ann", To: "g", ToGroup: true})
 	}
 	r.want("entries", r.head("a").Tail, most)
+}
+
+func TestSessionRemembersEveryPacketID(t *testing.T) {
+	r := newRig(t)
+	r.once = true
+	r.join("pub")
+	ops := make([]Op, math.MaxUint16)
+	for i := range ops {
+		c := publishOf(text("t", "x"))
+		c.PacketID = uint16(i + 1)
+		ops[i] = r.op("pub", Command{Publish: c})
+	}
+	first := r.batch(ops)
+	for i, again := range r.batch(ops) {
+		if first[i].Repeat || !again.Repeat || again.At != first[i].At {
+			t.Fatalf("packet id %d is answered %+v, and then %+v", i+1, first[i], again)
+		}
+	}
 }
