@@ -208,7 +208,7 @@ func (s *Session) chunkAfterAnswersLocked(size int) *chunk {
 	}
 	c.loan = wire.GetBuffer(len(answers.buf) + size)
 	c.buf = append(c.loan.B[:0], answers.buf...)
-	c.items = append(c.items, answers.items...)
+	c.items, c.answers = append(c.items, answers.items...), len(answers.items)
 	s.ctl.cost -= answers.cost()
 	s.crowdedLocked()
 	answers.release()

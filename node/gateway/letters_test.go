@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -77,22 +78,21 @@ func (l *line) Append(dst []byte) ([]byte, wire.Code) {
 	return fmt.Appendln(dst, l.text), wire.None
 }
 
-// TestLetters: letters have the lease, the receipts and the fence of all messages.
-func TestLetters(t *testing.T) {
-	unwritten := make(chan int, 1)
+// loginByLines logs bob in. exchange sends a text, and demands an answer.
+func loginByLines(t *testing.T, unwritten chan int) (r *rig, s *Session, exchange func(say, want string)) {
 	speak := func(s front.ByteStream, h front.Host) front.Protocol {
 		return &lines{host: h, in: bufio.NewReader(s.Reader()), unwritten: unwritten}
 	}
-	r := newRig(t, func(c *Config, _ *fakeNode) {
+	r = newRig(t, func(c *Config, _ *fakeNode) {
 		c.Fronts = []*front.Front{{Name: "lines", Addr: "127.0.0.1:0", Speak: speak}}
 	})
 	conn, err := net.Dial("tcp", r.Addr("lines"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(patience))
-	exchange := func(say, want string) {
+	exchange = func(say, want string) {
 		t.Helper()
 		_, _ = io.WriteString(conn, say) // reading fails too
 		got := make([]byte, len(want))
@@ -101,7 +101,34 @@ func TestLetters(t *testing.T) {
 		}
 	}
 	exchange("bob\n", "welcome\n")
-	s := r.node.session(t, "bob")
+	return r, r.node.session(t, "bob"), exchange
+}
+
+func TestAnswersOutlastAnInterruptedWrite(t *testing.T) {
+	r, s, exchange := loginByLines(t, make(chan int, 1))
+	exchange("credit\n", "credit\n")
+	eventually(t, "the writer has ended", func() bool { return r.writers() == 0 })
+	locked := func(f func()) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		f()
+	}
+	locked(func() { s.writing = true }) // the test is the writer
+	host{s}.Reply([]byte("first\n"))
+	s.Deliver(&wire.Forward{From: "ann", Instance: 1, Counter: 1, Payload: []byte("letter")}, nil, nil)
+	var c *chunk
+	locked(func() { c, _ = s.takeLocked() })
+	host{s}.Reply([]byte("second\n"))
+	s.Close(wire.Replaced, "")
+	s.written(c, 0, os.ErrDeadlineExceeded)
+	s.finish()
+	exchange("", "first\nsecond\nreplaced\n")
+}
+
+// TestLetters: letters have the lease, the receipts and the fence of all messages.
+func TestLetters(t *testing.T) {
+	unwritten := make(chan int, 1)
+	r, s, exchange := loginByLines(t, unwritten)
 	var got receipts
 	deliver := func(counter, ref uint64) wire.Code {
 		m := &wire.Forward{From: "ann", Instance: 1, Counter: counter, Ref: ref, Ack: wire.AckOwner, Payload: fmt.Append(nil, counter)}

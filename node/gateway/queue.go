@@ -68,6 +68,7 @@ type chunk struct {
 	items   []item
 	expires time.Duration // of the item that expires first; 0: none does
 	lazy    int           // size of shared frames, which are not in buf yet; 0: none
+	answers int           // number of items at the front that come from the queue of answers
 }
 
 func (c *chunk) cost() int { return len(c.buf) + c.lazy + itemCost*len(c.items) }

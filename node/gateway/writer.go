@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -68,14 +69,28 @@ func (s *Session) writeControl() {
 	s.sending = true
 	s.allowWriteLocked(left)
 	s.mu.Unlock()
-	_, err := s.conn.write(c)
+	touched, err := s.conn.write(c)
 	s.mu.Lock()
 	s.sending = false
 	s.ctl.cost -= c.cost()
+	if err != nil && touched == 0 {
+		s.keepAnswersLocked(c, len(c.items))
+	}
 	s.crowdedLocked()
 	s.mu.Unlock()
 	c.release()
 	s.writeFailed(err)
+}
+
+// keepAnswersLocked saves the first n frames of a chunk for lastWords, after a write that failed before
+// its first byte. Otherwise the client would get later answers without these.
+func (s *Session) keepAnswersLocked(c *chunk, n int) {
+	if n == 0 {
+		return
+	}
+	kept := &chunk{buf: slices.Clone(c.buf[:c.items[n-1].end]), items: slices.Clone(c.items[:n])}
+	s.ctl.chunks = slices.Insert(s.ctl.chunks, 0, kept)
+	s.ctl.cost += kept.cost()
 }
 
 // writeDeliver writes one chunk of deliver frames, if there is one and the lease holds. It returns
@@ -166,6 +181,9 @@ func (s *Session) written(c *chunk, touched int, err error) {
 		case err != nil || !it.p.client: // a broken connection brings no acknowledgement
 			notes = s.resolveLocked(it.p, owner, notes)
 		}
+	}
+	if err != nil && touched == 0 {
+		s.keepAnswersLocked(c, c.answers)
 	}
 	s.sending = false
 	s.dlv.cost -= c.cost()
