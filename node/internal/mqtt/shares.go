@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
-	"imroute/node/internal/mqtt/stored"
 )
 
 // The publisher of a shared message has its answer once one member has queued it. If that member's
@@ -81,24 +80,5 @@ func (c *conn) passOn(unwritten []front.Letter) {
 			left = append(left, d)
 		}
 	}
-	for _, d := range left {
-		m := d.m
-		f := &wire.Forward{To: m.Topic, From: m.From, Ack: wire.AckMode(m.QoS), Props: Props(m), Payload: m.Payload}
-		c.node.PublishToShare((*passed)(d), f, rowOf(d.share.Text()))
-	}
-}
-
-// passed is a delivery that was offered to the other members. It implements route.Sender.
-type passed delivery
-
-// Ended leaves the message to a persistent member if no other is connected.
-func (p *passed) Ended(_ uint64, o wire.Outcome) {
-	store := p.c.server.Store()
-	if len(o.Missed.IDs) == 0 || !store.Concerns(p.m) {
-		return
-	}
-	m := *p.m
-	m.At = 0
-	q := stored.Publication{Tenant: p.c.host.Client().Tenant, Message: &m, Only: o.Missed.IDs}
-	store.Publish(new(stored.Publisher), q, func(stored.Published, *wire.Error) {}) // nobody is left to tell
+	c.handOver(left)
 }
