@@ -158,7 +158,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 		m = &plain
 	}
 	if published(m) {
-		msg.cast = castOfPublish(m)
+		msg.cast = own.NewCast(unawaited(m), 0, nil)
 	} else {
 		msg.cast, queue = own.NewCast(m, 0, msg), a // the only copy until sessions write the message
 	}

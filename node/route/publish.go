@@ -134,23 +134,24 @@ func (r *Router) giveDirectly(all audience, m *wire.Forward, report func(wire.Co
 	switch size := all.size(); {
 	case size == 0:
 	case size == 1 && !r.Trace.On():
-		ack, left := m.Ack, m.LeftMS
-		m.Ack, m.LeftMS = wire.AckNone, 0
-		report(all.only().Deliver(m, nil, nil))
-		m.Ack, m.LeftMS = ack, left
+		report(all.only().Deliver(unawaited(m), nil, nil))
 	default:
-		cast := castOfPublish(m)
+		cast := own.NewCast(unawaited(m), 0, nil)
 		for s := range all.each {
 			report(s.DeliverCast(cast))
 		}
 	}
 }
 
-// castOfPublish copies m for sessions. Nobody waits for them, so it has no ack and no deadline.
-func castOfPublish(m *wire.Forward) *own.Cast {
+// unawaited returns a publish as sessions get it. Nobody waits for them, so it has no ack and no
+// deadline. m stays as it is, because the offers to shares read it meanwhile.
+func unawaited(m *wire.Forward) *wire.Forward {
+	if m.Ack == wire.AckNone && m.LeftMS == 0 {
+		return m
+	}
 	plain := *m
 	plain.Ack, plain.LeftMS = wire.AckNone, 0
-	return own.NewCast(&plain, 0, nil)
+	return &plain
 }
 
 // ToFilters gives a stored message of a group to the sessions here that only a filter subscribes to

@@ -89,6 +89,7 @@ type subscriber struct {
 	Session
 	id     string
 	member *Member
+	during func() // if set, Deliver calls it
 
 	mu   sync.Mutex
 	got  []string
@@ -112,6 +113,9 @@ func (s *subscriber) DeliverCast(c *own.Cast) wire.Code { return s.take(c.Frame.
 func (s *subscriber) QueueShared(f *wire.Shared) wire.Code { return s.take(f.Frame().To) }
 
 func (s *subscriber) Deliver(m *wire.Forward, _ own.Receipt, _ *own.Cork) wire.Code {
+	if s.during != nil {
+		s.during()
+	}
 	return s.take(m.To)
 }
 
@@ -334,6 +338,15 @@ func TestSharesBesideTheStore(t *testing.T) {
 	}
 	stored.has(t, "a")
 	clean.has(t, "a", "a")
+}
+
+func TestShareEndsWhileASessionTakesThePublish(t *testing.T) {
+	g := newPublishRig(t)
+	g.peer(2, 0)
+	g.op(2, raftfsm.Op{Kind: raftfsm.Join, Topic: filter.Row("", "$share/w/a")})
+	g.subscribe("plain", "a").during = func() { g.NodeEnded(2, rigInc) }
+	g.publish("a", wire.AckClient)
+	g.wants(wire.Delivered, 2)
 }
 
 // A node that ends with a publish is no failure. Another member of a share gets the message, unless
