@@ -11,7 +11,8 @@ import (
 // backlog has the shared messages of a connection that has ended. The other members get a few at a
 // time, so the router's time-out ends only a backlog that makes no progress.
 type backlog struct {
-	c *conn
+	c     *conn
+	ended func() // lets a node that stops go on
 
 	mu       sync.Mutex
 	left     []*delivery // each has borrowed its cost from the connection's room
@@ -27,7 +28,10 @@ func backlogCost(d *delivery) int { return d.size() + 512 }
 
 // handOver gives messages to the other members of their shares. It does not wait for them.
 func (c *conn) handOver(all []*delivery) {
-	b := &backlog{c: c}
+	if len(all) == 0 {
+		return
+	}
+	b := &backlog{c: c, ended: sync.OnceFunc(c.server.Store().HoldFlush())}
 	for _, d := range all {
 		if c.room.Take(backlogCost(d)) {
 			b.left = append(b.left, d)
@@ -55,6 +59,9 @@ func (b *backlog) offer() {
 		b.mu.Lock()
 	}
 	b.offering = false
+	if b.open == 0 {
+		b.ended()
+	}
 }
 
 // settle takes d out of the window. If its share has failed, it drops the other messages for it too.

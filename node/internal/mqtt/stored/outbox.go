@@ -80,7 +80,8 @@ func (o *outbox) begin(w *ledger.Outgoing) {
 	})
 }
 
-// finish deletes the wills that are sent from the ledger.
+// finish deletes the wills that are sent from the ledger. If that fails, they stay under way, so that
+// only the deletion is repeated.
 func (o *outbox) finish(first attempt) error {
 	attempts := []attempt{first}
 	for len(o.ended) > 0 {
@@ -88,15 +89,23 @@ func (o *outbox) finish(first attempt) error {
 	}
 	sweep := &ledger.Sweep{}
 	for _, a := range attempts {
-		delete(o.underWay, a.at)
 		if a.sent {
 			sweep.Sent = append(sweep.Sent, a.at)
+		} else {
+			delete(o.underWay, a.at)
 		}
 	}
 	if len(sweep.Sent) == 0 {
 		return nil
 	}
 	_, err := o.st.do(o.st.ctx, wire.ClientID{}, &ledger.Command{Sweep: sweep})
+	for _, at := range sweep.Sent {
+		if err == nil {
+			delete(o.underWay, at)
+		} else {
+			o.ended <- attempt{at: at, sent: true}
+		}
+	}
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/ledger"
 )
 
 // A will is slow if one of its subscribers was at a node that has just died.
@@ -41,5 +42,35 @@ func TestLoginEndsBeforeItOvertakesAWill(t *testing.T) {
 		w.want("refused", hasCode(err, wire.Unavailable), true)
 		time.Sleep(2 * time.Minute)
 		w.want("wills", w.sentWills(), "[slow]")
+	})
+}
+
+func TestWillIsSentOnceIfItsDeletionFails(t *testing.T) {
+	inWorld(t, func(w *world) {
+		failures := 0
+		w.change(func() {
+			w.fate = func(c *ledger.Command) fate {
+				if c.Sweep == nil || len(c.Sweep.Sent) == 0 || failures == 2 {
+					return arrives
+				}
+				failures++
+				return lost
+			}
+		})
+		w.connect(1, "a", will("once", 0)).Close(true, Never)
+		w.connect(1, "a", Options{CleanStart: true})
+		w.want("wills", w.sentWills(), "[once]")
+		w.change(func() { w.want("failures", failures, 2) })
+	})
+}
+
+func TestFlushWaitsForWhatIsHeld(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const needs = flushWait / 2
+		time.AfterFunc(needs, w.nodes[1].HoldFlush())
+		start := time.Now()
+		w.nodes[1].Flush(w.t.Context())
+		took := time.Since(start) // virtual time
+		w.want("waited", took >= needs && took < flushWait, true)
 	})
 }

@@ -84,7 +84,7 @@ type Store struct {
 	fetches work.Queue[*Session]
 	retries work.Queue[func()]
 	offers  work.Queue[*offer]
-	closing atomic.Int64           // sessions whose end is not stored yet
+	closing atomic.Int64           // sessions whose end is not stored yet, and calls of HoldFlush
 	hint    atomic.Pointer[string] // see Hints
 
 	// Owned by the goroutine of jobs.
@@ -130,6 +130,12 @@ func (st *Store) Start() {
 
 // flushWait bounds the time that a node needs longer to end. The last node of a cluster has no writer.
 const flushWait = time.Second
+
+// HoldFlush makes Flush wait for release too, which must be called once.
+func (st *Store) HoldFlush() (release func()) {
+	st.closing.Add(1)
+	return func() { st.closing.Add(-1) }
+}
 
 // Flush waits a moment until the ends of all closed sessions are stored.
 func (st *Store) Flush(ctx context.Context) {
