@@ -55,7 +55,9 @@ func dialectOf(first []byte) Dialect {
 // mistake is an error of a client that has not said a word of the expected dialect.
 type mistake string
 
-func (m mistake) Error() string { return string(m) }
+// Error begins as that of any malformed frame, by which imctl recognises the client port.
+func (m mistake) Error() string { return wire.ErrMalformed.Error() + ": " + string(m) }
+
 func (m mistake) Unwrap() error { return wire.ErrMalformed }
 
 // opening checks the beginning of a connection.
