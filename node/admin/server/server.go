@@ -100,6 +100,7 @@ func (s *Server) Open() error {
 		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
 	s.http.Protocols.SetHTTP1(true)
+	closeUnusedAtShutdown(s.http)
 	go func() {
 		if s.cfg.TLS != nil {
 			s.serveErr <- s.http.ServeTLS(s.ln, "", "")
