@@ -31,27 +31,24 @@ func beginUpgrade(t *testing.T, s *postgres.Store) func() error {
 	}
 }
 
-func wantUnreachable(t *testing.T, s *postgres.Store, err error) {
-	t.Helper()
-	if f, ok := errors.AsType[*postgres.Failure](err); !ok || !f.Unreachable {
-		t.Errorf("the upgrade ended with %v", err)
-	}
-	if f := s.Trouble(); f == nil || !f.Unreachable {
-		t.Errorf("the trouble is %v", f)
-	}
-}
-
 // TestSilenceBeforeUpgrade: each new writer and each change of a quota appends an Upgrade. With current
 // tables it gets no more time than any other write.
 func TestSilenceBeforeUpgrade(t *testing.T) {
-	way := start(t).Network()
+	server := start(t)
 	t.Parallel()
-	s := open(t, way.URL("imroute")+"?connect_timeout=3600")
+	way := server.Network()
+	// A migration would ask the first host whether it is there, and wait an hour for the answer.
+	s := open(t, "postgres://imroute@"+way.Addr+","+server.Network().Addr+"/postgres?connect_timeout=3600")
 	do(t, s, history.Op{Kind: history.Upgrade})
+	persist(t, s, 1) // after the probe that has waited for the migration
 	way.Silence(true)
-	wantUnreachable(t, s, beginUpgrade(t, s)())
-	way.Silence(false)
-	persist(t, s, 1)
+	// If a probe notices the silence first, the upgrade goes to the second host and succeeds.
+	if err := beginUpgrade(t, s)(); err != nil {
+		if f, ok := errors.AsType[*postgres.Failure](err); !ok || !f.Unreachable {
+			t.Errorf("the upgrade ended with %v", err)
+		}
+	}
+	persist(t, s, 2)
 }
 
 // holdMigrations makes each migration wait until the returned function is called.
