@@ -30,7 +30,9 @@ func TestSimultaneousDialSettles(t *testing.T) {
 			wg.Go(func() { _, _ = b.Call(testContext(t), 1, kind, nil) })
 		}
 		wg.Wait()
-		waitFor(t, "one connection per kind, the same on both sides", func() bool { return agree(a, b) })
+		waitFor(t, "one connection per kind, the same on both sides", func() bool {
+			return agree(a, b) && !dialling(a, b) && !dialling(b, a) && agree(a, b)
+		})
 		for _, kind := range []wire.CallKind{wire.CallDetail, wire.CallRenew} {
 			mustCall(t, a, 2, kind, "from a")
 			mustCall(t, b, 1, kind, "from b")
@@ -41,6 +43,20 @@ func TestSimultaneousDialSettles(t *testing.T) {
 		closeMesh(t, a)
 		closeMesh(t, b)
 	}
+}
+
+// dialling reports whether a dial is in progress. A slow one may still replace the peer's connection.
+func dialling(from, to *Mesh) bool {
+	for k := range kinds {
+		s := from.peer(to.self).slots[k]
+		s.mu.Lock()
+		busy := s.diallingLocked()
+		s.mu.Unlock()
+		if busy {
+			return true
+		}
+	}
+	return false
 }
 
 // agree reports whether both sides hold the two ends of the same connections.
