@@ -21,15 +21,17 @@ test: ## every package and the main stories; needs only Go
 	@CGO_ENABLED=0 $(GO) run ./testdata/testall "-short -p 3 -timeout 20m ./node ./cli ./..."
 
 # These packages take two to five times as long with the race detector, and the tests of package
-# node run the same code under it. Virtual time may also crash it (golang/go issue 78156). Tests of
-# real processes mostly wait, so both runs share the time.
+# node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
-# A node gives its clients some seconds to move. Beside the other tests they may not get the processor.
-ALONE = TestRollingRestartBehindProxy
+# These tests must be done within a time-out of the node, such as the seconds that it gives its clients
+# to move. Beside other tests they may not get the processor.
+ALONE = TestRollingRestartBehindProxy|TestScripts/p4_restart|TestLimits/calls_in_flight
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 test-long: ## all tests, with the race detector and against the programs of "make tools"
-	@$(GO) run ./testdata/testall "-race -tags pebblegozstd -skip $(ALONE) -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" "CGO_ENABLED=0 -timeout 60m $(PLAIN)"
-	@$(GO) run ./testdata/testall "CGO_ENABLED=0 -run $(ALONE) -parallel 1 -timeout 20m ./node"
+	@$(GO) run ./testdata/testall \
+		"-race -tags pebblegozstd -skip $(ALONE) -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+		"CGO_ENABLED=0 -skip $(ALONE) -timeout 60m $(PLAIN)" \
+		"CGO_ENABLED=0 -run $(ALONE) -p 1 -parallel 1 -timeout 20m ./node ./cli ./node/internal/limitstest"
 
 race: ## all tests with the race detector
 	@$(GO) run ./testdata/testall "-race -timeout 60m ./..."

@@ -1,4 +1,4 @@
-// Command testall runs several "go test" at the same time. At the end it prints what failed, what
+// Command testall runs several "go test", one after the other. At the end it prints what failed, what
 // was skipped, and which tests were slowest. "make test" uses it. Each argument is the argument
 // list of one run. It may begin with a variable for the environment:
 //
@@ -15,7 +15,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 )
 
 // event is a line of "go test -json".
@@ -26,7 +25,6 @@ type event struct {
 
 // report collects the results of all runs.
 type report struct {
-	mu      sync.Mutex
 	output  map[event]string    // of tests that have not ended, by package and test
 	failed  []string            // package and test
 	skipped map[string][]string // by reason
@@ -38,11 +36,9 @@ const shown = 15
 
 func main() {
 	r := report{output: map[event]string{}, skipped: map[string][]string{}}
-	var runs sync.WaitGroup
 	for _, args := range os.Args[1:] {
-		runs.Go(func() { r.run(strings.Fields(args)) })
+		r.run(strings.Fields(args))
 	}
-	runs.Wait()
 	slices.SortFunc(r.slow, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
 	for _, e := range r.slow[:min(shown, len(r.slow))] {
 		fmt.Printf("%4.0f s  %s %s\n", e.Elapsed, e.Package, e.Test)
@@ -79,16 +75,12 @@ func (r *report) run(args []string) {
 		err = cmd.Wait()
 	}
 	if err != nil {
-		r.mu.Lock()
-		defer r.mu.Unlock()
 		r.failed = append(r.failed, fmt.Sprintf("%s: %v", name, err))
 	}
 }
 
 // read takes one event. It prints the output of failed tests and the result of each package.
 func (r *report) read(line []byte) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	var e event
 	if json.Unmarshal(line, &e) != nil {
 		fmt.Print(string(line))
