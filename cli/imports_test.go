@@ -31,7 +31,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node":          all,
 		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/mqtt/ledger", "internal/mqtt/packet"),
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "guard"),
-		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter"),
+		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
 		"imroute/node/lead":     parts("quorum", "clock"),
 		"imroute/node/quorum":   parts("clock"),

@@ -6,6 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/gateway"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt"
 	"imroute/node/quorum"
@@ -110,8 +111,12 @@ func (m mqttSession) LiveShares(topic string) (live, mixed []string) {
 	return m.c.LiveShares(m.s.Client().Tenant, topic)
 }
 
-func (m mqttSession) PublishStored(to route.Sender, f *wire.Forward, liveShares []string) {
-	m.c.PublishStored(m.s, to, f, liveShares)
+func (m mqttSession) Pin(liveShares []string) []filter.Pin {
+	return m.c.n.router.Pin(m.s.Client().Tenant, liveShares)
+}
+
+func (m mqttSession) PublishStored(to route.Sender, f *wire.Forward, liveShares []string, pinned *route.Pinned) {
+	m.c.PublishStored(m.s, to, f, liveShares, pinned)
 }
 
 func (m mqttSession) PublishToShare(to route.Sender, f *wire.Forward, share string) {

@@ -59,15 +59,22 @@ func (c clients) LiveShares(tenant, topic string) (live, mixed []string) {
 }
 
 // PublishStored sends a message that has passed MayPublish and then the store. Of the shares, only
-// those in served get it. It does not block.
-func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forward, served []string) {
+// those in served get it. A pinned repeat goes to its pinned shares, and to nobody else. PublishStored
+// does not block.
+func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forward, served []string, pinned *route.Pinned) {
 	c.sign(s, m)
 	if !c.owns(s.Attachment.(*attached), clock.Now()) {
 		c.n.router.Refuse(orNobody(to), m, errNoLease)
 		return
 	}
-	serves := func(share string) bool { return slices.Contains(served, share) }
-	c.n.router.Publish(orNobody(to), m, route.Publishing{Serves: serves, Stored: true, Expected: served, Connected: true})
+	how := route.Publishing{Stored: true, Pinned: pinned}
+	if pinned != nil && pinned.Repeat {
+		how.SharesOnly = true
+	} else {
+		how.Serves = func(share string) bool { return slices.Contains(served, share) }
+		how.Expected, how.Connected = served, true
+	}
+	c.n.router.Publish(orNobody(to), m, how)
 }
 
 // sign names the sender of a publish.

@@ -21,6 +21,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
 )
@@ -30,6 +31,8 @@ import (
 const fieldsSample = sample("../../testdata/formats/4/ledger-fields")
 
 var freezeLedger = flag.Bool("freeze-ledger", false, "write the sample of the ledger's fields; only before its format is released")
+
+var samplePins = []filter.Pin{{Share: filter.ShareID("share"), Node: 2, Incarnation: 3}}
 
 // tellFieldsStory leaves the rows of fieldsSample.
 func tellFieldsStory(t *testing.T, s history.Store) {
@@ -53,13 +56,16 @@ func tellFieldsStory(t *testing.T, s history.Store) {
 	state.Retained = true
 	whileFull := command("bob", ledger.Command{Subscribe: &state})
 	whileFull.Seq = history.NoRoom
+	pinned := command("pub", ledger.Command{Publish: &ledger.Publish{
+		Message: (&message.Message{Topic: "live", From: "pub", QoS: 2}).Append(nil), PacketID: 6, Pins: samplePins,
+	}})
 	refused := job("refused")
 	refused.Sender, refused.ID, refused.Seq = 5, 1, history.NoRoom
 
 	for _, ops := range [][]history.Op{
 		{{Kind: history.Upgrade}},
 		{direct, openOp("pub", &ledger.Will{Message: encoded("status", "later", false), Expiry: 9})},
-		{publish(message.Message{Topic: "state", Retain: true, Payload: []byte("on")})},
+		{publish(message.Message{Topic: "state", Retain: true, Payload: []byte("on")}), pinned},
 		// Bob gets an unread message, and no retained one.
 		{openOp("bob", nil), subscribeOp("bob", "", "$u/bob"), withoutRetained, whileFull},
 		// One member of a share hands its second job over, and another one ends with a part of its queue.
@@ -126,6 +132,10 @@ func checkFieldsStory(t *testing.T, s withLedger) {
 		t.Errorf("the sample has\n%s, want\n%s with%s", got, showLedger(t, fresh), queue)
 	}
 	err := s.ReadLedger(t.Context(), func(l *ledger.Ledger, rows ledger.Rows) error {
+		pins, err := l.Pins([]ledger.PinsQuestion{{Tenant: "t", ID: "pub", PacketID: 6}})
+		if err != nil || !slices.Equal(pins[0], samplePins) {
+			t.Errorf("the pins are %v: %v", pins, err)
+		}
 		f, err := l.Fetch(rows, []ledger.Cursor{{Tenant: "t", ID: "bob", Epoch: 1}})
 		if err != nil {
 			return err

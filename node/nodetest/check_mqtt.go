@@ -35,7 +35,8 @@ type mqttWill struct {
 // Clean those of one connection.
 type mqttInbox struct {
 	Client         string
-	Shared, Clean  bool
+	Share          string // of which the client is a member, or empty
+	Clean          bool
 	Asleep         bool          // the client is away until all faults are over
 	Left           bool          // with Clean: the connection has ended
 	Asked, Granted time.Duration // with Clean: SUBSCRIBE and SUBACK
@@ -67,10 +68,10 @@ func checkMQTT(e *mqttEvidence) []string {
 		wrong = append(wrong, e.doubles(inbox)...)
 	}
 	for _, inbox := range e.Inboxes {
-		if !inbox.Shared { // a repeat may go to another member
+		if inbox.Share == "" { // a repeat may go to another member
 			wrong = append(wrong, e.disorder(inbox)...)
 		}
-		if inbox.Left {
+		if inbox.Left && inbox.Share != crew {
 			wrong = append(wrong, e.gaps(inbox)...)
 		}
 		if inbox.Clean {
@@ -86,17 +87,19 @@ func checkMQTT(e *mqttEvidence) []string {
 	return wrong
 }
 
-// receivers returns the inboxes, with one for all members of the share.
+// receivers returns the inboxes, with one for all members of a share that has several. The crew counts
+// as a connection that has ended, because its messages are lost with a member's node.
 func (e *mqttEvidence) receivers() (all []*mqttInbox) {
-	var share *mqttInbox
+	shares := map[string]*mqttInbox{}
 	for _, inbox := range e.Inboxes {
-		if !inbox.Shared {
+		if inbox.Share != workers && inbox.Share != crew {
 			all = append(all, inbox)
 			continue
 		}
+		share := shares[inbox.Share]
 		if share == nil {
-			share = &mqttInbox{Client: "the share", Shared: true}
-			all = append(all, share)
+			share = &mqttInbox{Client: "share " + inbox.Share, Share: inbox.Share, Clean: inbox.Clean, Left: inbox.Clean}
+			shares[inbox.Share], all = share, append(all, share)
 		}
 		share.Got = append(share.Got, inbox.Got...)
 	}
@@ -128,7 +131,7 @@ func (e *mqttEvidence) missing() (wrong []string) {
 			}
 		}
 		for n, w := range e.Wills {
-			if w.Due && w.Began > inbox.Granted && !inbox.Shared && firsts[mqttMessage{willTopic, n}] == 0 {
+			if w.Due && w.Began > inbox.Granted && inbox.Share == "" && firsts[mqttMessage{willTopic, n}] == 0 {
 				wrong = append(wrong, fmt.Sprintf("%s lacks will %d, whose connection ended at %v", inbox.Client, n, w.Ended))
 			}
 		}
@@ -216,7 +219,7 @@ func (e *mqttEvidence) staleRetained(inbox *mqttInbox) (wrong []string) {
 func (e *mqttEvidence) served(since, until time.Duration) (took time.Duration, err error) {
 	var lacks []string
 	for _, inbox := range e.receivers() {
-		if inbox.Clean || inbox.Shared || inbox.Asleep {
+		if inbox.Clean || inbox.Share != "" || inbox.Asleep {
 			continue
 		}
 		for topic := range e.Published {

@@ -17,7 +17,7 @@ import (
 
 // things are the MQTT clients of a workload. Most of them move between the nodes, with or without a
 // goodbye. Publishers number their messages, each on its own topic. Mortals leave wills. Each node has
-// a mortal and a visitor of its own, so every fault hits some and spares some.
+// a mortal and visitors of its own, so every fault hits some and spares some.
 type things struct {
 	w       *Workload
 	hushed  atomic.Bool    // publishers and mortals are to end
@@ -33,7 +33,8 @@ const (
 	willTopics    = "will/"
 	retainedTopic = loadTopics + "state"
 	fixedTopic    = "fixed" // has a retained message from before the first fault
-	sharedFilter  = "$share/workers/" + loadTopics + "+"
+	// workers is the share of persistent members. crew has a clean member at each node.
+	workers, crew = "workers", "crew"
 	// publishWindow is how many messages a publisher has on their way.
 	publishWindow = 8
 )
@@ -64,8 +65,8 @@ func (w *Workload) useMQTT(t testing.TB) {
 	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sub3"}, mqtt.V311, r) })
 	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sub5"}, mqtt.V5, r) })
 	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "sleeper", Asleep: true}, mqtt.V5, r) })
-	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker3", Shared: true}, mqtt.V311, r) })
-	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker5", Shared: true}, mqtt.V5, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker3", Share: workers}, mqtt.V311, r) })
+	start(func(r *rand.Rand) { m.subscriber(&mqttInbox{Client: "worker5", Share: workers}, mqtt.V5, r) })
 	w.c.Await(t, "the MQTT subscriptions", startWait, func(context.Context) error {
 		if n := m.ready.Load(); n < 5 {
 			return fmt.Errorf("%d of 5 clients have theirs", n)
@@ -73,13 +74,15 @@ func (w *Workload) useMQTT(t testing.TB) {
 		return nil
 	})
 	m.retainFixed(t)
-	start(func(r *rand.Rand) { m.visitor("visitor", nil, r) })
+	start(func(r *rand.Rand) { m.visitor("visitor", "", nil, r) })
 	talk(func(r *rand.Rand) { m.publisher(retainedTopic, mqtt.V311, 1, r) })
 	talk(func(r *rand.Rand) { m.publisher(loadTopics+"once3", mqtt.V311, 2, r) })
 	talk(func(r *rand.Rand) { m.publisher(loadTopics+"once5", mqtt.V5, 2, r) })
 	talk(func(r *rand.Rand) { m.mortal(nil, r) })
 	for _, n := range w.c.Nodes {
-		start(func(r *rand.Rand) { m.visitor("visitor-"+n.Name, n, r) })
+		start(func(r *rand.Rand) { m.visitor("visitor-"+n.Name, "", n, r) })
+		start(func(r *rand.Rand) { m.visitor("crew-"+n.Name, crew, n, r) })
+		start(func(r *rand.Rand) { m.visitor("loner-"+n.Name, n.Name, n, r) }) // the only member of its share
 		talk(func(r *rand.Rand) { m.mortal(n, r) })
 	}
 	m.awaitServed(t, w.c.history.now())
@@ -129,13 +132,18 @@ func (m *things) listen(t *thing, inbox *mqttInbox) {
 	}
 }
 
+// filters returns what the client of an inbox subscribes to.
+func (in *mqttInbox) filters() []string {
+	if in.Share != "" {
+		return []string{"$share/" + in.Share + "/" + loadTopics + "+"}
+	}
+	return []string{loadTopics + "+", willTopics + "+"}
+}
+
 // subscriber has a persistent session.
 func (m *things) subscriber(inbox *mqttInbox, v mqtt.Version, random *rand.Rand) {
-	t, filters := persistentThing(inbox.Client, v), []string{loadTopics + "+", willTopics + "+"}
+	t := persistentThing(inbox.Client, v)
 	defer t.drop()
-	if inbox.Shared {
-		filters = []string{sharedFilter}
-	}
 	m.listen(t, inbox)
 	for m.w.ctx.Err() == nil {
 		switch {
@@ -146,23 +154,23 @@ func (m *things) subscriber(inbox *mqttInbox, v mqtt.Version, random *rand.Rand)
 			m.login(t, random)
 		case t.subscribed:
 			m.pause(t, random)
-		case t.subscribe(filters...):
+		case t.subscribe(inbox.filters()...):
 			m.ready.Add(1)
 		}
 	}
 }
 
 // visitor has a clean session. Each connection has its own inbox.
-func (m *things) visitor(id string, home *Node, random *rand.Rand) {
+func (m *things) visitor(id, share string, home *Node, random *rand.Rand) {
 	t := &thing{home: home, hello: mqtt.Connect{Version: mqtt.V5, ClientID: id, KeepAlive: 3, CleanStart: true}}
 	defer t.drop()
 	for i := 0; m.w.ctx.Err() == nil; i++ {
 		if !m.login(t, random) {
 			continue
 		}
-		inbox := &mqttInbox{Client: fmt.Sprint(id, " #", i), Clean: true, Asked: m.w.c.history.now()}
+		inbox := &mqttInbox{Client: fmt.Sprint(id, " #", i), Share: share, Clean: true, Asked: m.w.c.history.now()}
 		m.listen(t, inbox)
-		if t.subscribe(loadTopics+"+", willTopics+"+") {
+		if t.subscribe(inbox.filters()...) {
 			m.note(func(_ *mqttEvidence, now time.Duration) { inbox.Granted = now })
 		}
 		for t.conn != nil && m.w.ctx.Err() == nil {

@@ -21,6 +21,8 @@ type Publishing struct {
 	Stored bool
 	// Expected are rows of shares that the outcome names as missed also if they no longer exist.
 	Expected []string
+	// Pinned makes sure that all attempts at a message reach only one member of a share. It may be nil.
+	Pinned *Pinned
 	// Connected says that the message's Counter counts those of a connection. The first few go to all
 	// nodes with MQTT.
 	Connected bool
@@ -72,7 +74,7 @@ func (r *Router) Publish(s Sender, m *wire.Forward, how Publishing) {
 		r.withoutAck(s, m, to, how.MayWait)
 		return
 	}
-	g := &groupMessage{sender: s, m: *m, publish: true, spares: len(to) - named}
+	g := &groupMessage{sender: s, m: *m, publish: true, pinned: how.Pinned, spares: len(to) - named}
 	if m.Ack != wire.AckNone {
 		g.m.LeftMS, g.deadline = uint32(publishTimeout.Milliseconds()), clock.Now()+publishTimeout
 	}

@@ -25,6 +25,7 @@ type groupMessage struct {
 	deadline time.Duration
 
 	publish  bool
+	pinned   *Pinned  // or nil
 	spares   int      // the last so many targets; see early.go
 	unserved []string // rows of the shares that had no member; guarded by the tally's mu
 }

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/filter"
+	"imroute/node/internal/once"
 	"imroute/node/own"
 	"imroute/raftfsm"
 )
@@ -22,6 +23,7 @@ type shares struct {
 	tasks   atomic.Int64 // offers that wait for the next round, or for the store
 	nodes   turns
 	members turns
+	passed  once.Set // messages for which this node is the pinned one
 }
 
 // turns counts the messages of each share, so that its nodes and members take turns.
@@ -67,7 +69,7 @@ func (how *Publishing) choose(rows []string) []string {
 	chosen := rows[:0]
 	for _, row := range rows {
 		share, _ := filter.CutStored(row)
-		if how.Serves != nil && !how.Serves(share) {
+		if how.Serves != nil && !how.Serves(share) || !how.Pinned.allows(share) {
 			continue
 		}
 		if !how.Stored {
@@ -90,6 +92,7 @@ type offer struct {
 	owned    bool // m is a copy, and its bytes are reserved
 	deadline time.Duration
 
+	pin   *raftfsm.Holder  // the only node to ask, until it has answered; see pin.go
 	next  []raftfsm.Holder // that this round has not tried
 	busy  bool             // a node of this round had members, or may have
 	pause time.Duration
@@ -101,17 +104,30 @@ func (r *Router) toShare(g *groupMessage, share string) {
 	if g.publish {
 		o.m.Ack = wire.AckNone // the node answers as soon as a session has taken it
 	}
+	if o.pin = g.pinned.node(share); o.pin != nil {
+		o.m.Re = g.pinned.At
+	}
 	o.round()
 }
 
-func (o *offer) round() {
-	first, second := rowsOfShare(&o.m)
-	nodes := distinct(o.r.Table.Holders(second, o.r.Table.Holders(first, nil)))
-	if len(nodes) > 1 {
-		i := o.r.shares.nodes.next(first, len(nodes))
-		nodes = slices.Concat(nodes[i:], nodes[:i])
+// nodesInTurn returns the nodes with members for m. The one whose turn it is comes first.
+func (r *Router) nodesInTurn(m *wire.Forward) []raftfsm.Holder {
+	first, second := rowsOfShare(m)
+	nodes := distinct(r.Table.Holders(second, r.Table.Holders(first, nil)))
+	if len(nodes) <= 1 {
+		return nodes
 	}
-	o.next, o.busy = nodes, false
+	i := r.shares.nodes.next(first, len(nodes))
+	return slices.Concat(nodes[i:], nodes[:i])
+}
+
+func (o *offer) round() {
+	o.busy = false
+	if o.pin != nil {
+		o.next = []raftfsm.Holder{*o.pin}
+	} else {
+		o.next = o.r.nodesInTurn(&o.m)
+	}
 	o.attempt()
 }
 
@@ -130,7 +146,7 @@ func (o *offer) attempt() {
 		o.end(wire.Offline)
 	case o.g.m.Ack == wire.AckNone, clock.Now() >= o.deadline, !o.own():
 		o.end(wire.Overloaded)
-	case o.m.Again == 0:
+	case o.m.Again == 0 && o.pin == nil:
 		o.m.Again = 1
 		o.round()
 	default:
@@ -144,7 +160,10 @@ func (o *offer) attempt() {
 // hand gives the message to one node. It returns that node's answer, or open if Ended will get it.
 func (o *offer) hand(h raftfsm.Holder) (code wire.Code, open bool) {
 	r := o.r
-	if !r.near(h.Node) {
+	switch {
+	case o.pin != nil && r.incarnationOver(h.Node, h.Incarnation): // only a pin names such a node for long
+		return wire.NotOwner, false
+	case !r.near(h.Node):
 		return wire.NotReady, false
 	}
 	o.m.Incarnation = h.Incarnation
@@ -192,6 +211,9 @@ func (o *offer) Ended(_ uint64, out wire.Outcome) {
 
 // settle ends the offer unless an answer leaves it to other nodes.
 func (o *offer) settle(code wire.Code) (ended bool) {
+	if o.pin != nil {
+		code = o.afterPin(code)
+	}
 	nodeEnded := code == wire.Unknown && len(o.m.Props) > 0 && o.r.ctx.Err() == nil
 	switch {
 	case code == wire.NotReady, code == wire.Overloaded, code == wire.Unavailable:
@@ -281,7 +303,13 @@ func (r *Router) giveToShare(m *wire.Forward, to own.Receipt, cork *own.Cork, pr
 		return wire.NotOwner
 	case !r.HasLease():
 		return wire.NotReady
+	case isPinned(m):
+		return r.givePinned(m, func(m *wire.Forward) wire.Code { return r.giveToMember(l, m, to, cork, private) })
 	}
+	return r.giveToMember(l, m, to, cork, private)
+}
+
+func (r *Router) giveToMember(l *Life, m *wire.Forward, to own.Receipt, cork *own.Cork, private bool) wire.Code {
 	first, second := rowsOfShare(m)
 	members := l.Topics.Members(first)
 	if more := l.Topics.Members(second); len(more) > 0 {

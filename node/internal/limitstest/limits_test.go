@@ -77,6 +77,8 @@ var elsewhere = map[string]string{
 	"subscriptions of a connection":             "node/internal/mqtt/clustertest TestLimitOfSubscriptions",
 	"filters of a tenant at a node":             "node/internal/mqtt/clustertest TestFiltersCountAsGroups",
 
+	"shares whose clean members get a repeated message with QoS 2": "node/route TestLimitOfPins",
+
 	"bytes in the queue of a persistent session":               "node/internal/mqtt/ledger TestFullQueueDropsOnlyItsOwnMessages",
 	"bytes of a message that is retained or queued":            "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
 	"time for which a persistent session waits for its client": "node/internal/mqtt/fronttest TestMaxSessionExpiry",

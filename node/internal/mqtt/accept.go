@@ -47,7 +47,7 @@ func (c *conn) Accept(f *wire.Forward) (front.Parcel, wire.Code) {
 	case wire.ToShare:
 		return c.acceptForShare(&delivery{c: c, m: m}, f)
 	case wire.ToGroup, wire.ToTopic: // a publish that no other session here gets
-		if c.server.repeats.has(m) {
+		if c.server.isRepeat(m) {
 			return front.Parcel{}, wire.NotOwner
 		}
 		return c.match(m).ofMany(f.Ack)

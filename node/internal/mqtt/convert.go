@@ -3,12 +3,12 @@ package mqtt
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 	"unsafe"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/once"
 )
 
 // Props returns what a wire.Forward needs beside topic, sender and payload to carry m.
@@ -65,7 +65,7 @@ func fixed(b []byte) string {
 // not get it.
 func (s *server) fromFrame(f *wire.Frame) any {
 	m := messageOf(f.Props, f.Ack != wire.AckNone || f.At != 0)
-	if m == nil || f.Code == wire.Gone || s.repeats.has(m) {
+	if m == nil || f.Code == wire.Gone || s.isRepeat(m) {
 		return (*message.Message)(nil)
 	}
 	m.Topic, m.From, m.Payload = cmp.Or(m.Topic, f.To), f.From, f.Payload // see sendDirect for the topic
@@ -76,44 +76,10 @@ func (s *server) fromFrame(f *wire.Frame) any {
 	return m
 }
 
-// repeats recognises stored messages that are published live again: a will whose sender has died,
-// or a message with QoS 2 whose publisher has reconnected.
-type repeats struct {
-	mu    sync.Mutex
-	known map[uint64]struct{} // positions in the store
-	ring  []uint64            // the same, in the order of their arrival
-	next  int                 // the oldest in a full ring
-	floor uint64              // the highest that is forgotten
-}
-
-// maxRepeats limits repeats to some megabytes.
-const maxRepeats = 1 << 17
-
-// has notes a message, and reports whether it came before.
-func (r *repeats) has(m *message.Message) bool { return m.At != 0 && r.seen(m.At, m.QoS == 2) }
-
-// seen notes a position, and reports whether it came before. With atMostOnce, so does one that may
-// be forgotten.
-func (r *repeats) seen(at uint64, atMostOnce bool) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if _, known := r.known[at]; known || atMostOnce && at <= r.floor {
-		return true
-	}
-	if r.known == nil {
-		r.known = map[uint64]struct{}{}
-	}
-	r.known[at] = struct{}{}
-	if len(r.ring) < maxRepeats {
-		r.ring = append(r.ring, at)
-		return false
-	}
-	oldest := r.ring[r.next]
-	delete(r.known, oldest)
-	r.floor = max(r.floor, oldest)
-	r.ring[r.next] = at
-	r.next = (r.next + 1) % maxRepeats
-	return false
+// isRepeat notes a stored message, and reports whether it was published live before: as a will whose
+// sender has died, or as a message with QoS 2 whose publisher has reconnected.
+func (s *server) isRepeat(m *message.Message) bool {
+	return m.At != 0 && s.arrived.Seen(once.Key{At: m.At}, m.QoS == 2)
 }
 
 // halfSecond in milliseconds. Times are rounded to the nearest second.

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/once"
 )
 
 func TestStoredMessageGoesLiveOnce(t *testing.T) {
@@ -21,11 +22,8 @@ func TestStoredMessageGoesLiveOnce(t *testing.T) {
 	if !passes(5, 1) || !passes(4, 2) || passes(5, 1) || passes(4, 2) {
 		t.Error("first copies must pass in any order, and repeats must not")
 	}
-	for at := range uint64(maxRepeats) {
+	for at := range uint64(once.Limit) {
 		passes(100+at, 1)
-	}
-	if len(s.repeats.known) > maxRepeats {
-		t.Errorf("%d positions are kept", len(s.repeats.known))
 	}
 	if passes(4, 2) || !passes(5, 1) {
 		t.Error("a forgotten message must be dropped with QoS 2, and pass with QoS 1")

@@ -13,8 +13,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/once"
 	"imroute/node/internal/transports"
 	"imroute/node/route"
 )
@@ -69,10 +71,11 @@ type Node interface {
 	Publish(to route.Sender, m *wire.Forward)
 
 	// A message that passes the store needs MayPublish and LiveShares before, and PublishStored after
-	// it. The last two do not wait.
+	// it. If its publisher may repeat it, it also needs Pin before. Only MayPublish waits.
 	MayPublish(topic string) *wire.Error
 	LiveShares(topic string) (live, mixed []string)
-	PublishStored(to route.Sender, m *wire.Forward, liveShares []string)
+	Pin(liveShares []string) []filter.Pin
+	PublishStored(to route.Sender, m *wire.Forward, liveShares []string, pinned *route.Pinned)
 
 	// IDOfSend and IDOfPublish return the id by which an answer names a message of this client. They
 	// do not wait.
@@ -93,8 +96,8 @@ type Node interface {
 // server has what all connections of a node share.
 type server struct {
 	Config
-	logins  *wire.Room // memory for large CONNECT packets
-	repeats repeats
+	logins  *wire.Room            // memory for large CONNECT packets
+	arrived once.Set              // see isRepeat
 	convert func(*wire.Frame) any // the method fromFrame, stored to avoid an allocation
 }
 

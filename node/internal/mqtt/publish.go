@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
@@ -166,12 +167,17 @@ func (c *conn) address(f *wire.Forward, m *message.Message, props []byte, asked 
 // publication is a message on its way through the store and then to the connected subscribers.
 type publication struct {
 	*receipt
-	message    *message.Message
-	asked      *request
-	leave      func()   // see admit
-	liveShares []string // that the store leaves to connected members
-	matched    bool     // a persistent session gets the message
-	dropped    bool     // the queue of one had no room
+	message *message.Message
+	asked   *request
+	leave   func() // see admit
+	at      uint64 // the position in the store
+	matched bool   // a persistent session gets the message
+	dropped bool   // the queue of one had no room
+
+	shared     bool          // some share has members outside the store
+	liveShares []string      // that the store leaves to those
+	pins       []filter.Pin  // of liveShares, if the publisher's session may repeat the message
+	unshared   *wire.Forward // a repeat, until the shares are offered it
 }
 
 // publishThroughStore stores a message for persistent sessions, or as the retained one. It is
@@ -190,7 +196,11 @@ func (c *conn) publishThroughStore(r *receipt, m message.Message, asked *request
 	p := &publication{receipt: r, message: &m, asked: asked, leave: leave}
 	q := c.publicationOf(r, &m)
 	q.Served, q.Mixed = c.node.LiveShares(m.Topic)
-	p.liveShares = q.Served
+	if m.QoS == 2 && c.persistent {
+		q.Pins = c.node.Pin(q.Served)
+	}
+	p.liveShares, p.pins = q.Served, q.Pins
+	p.shared = len(q.Served)+len(q.Mixed) > 0
 	c.in.addStoring(1)
 	c.server.Store().Publish(&c.in.publisher, q, p.stored)
 }
@@ -227,21 +237,39 @@ func (p *publication) stored(result stored.Published, why *wire.Error) {
 		p.storeFailed(why)
 		return
 	}
-	p.matched, p.dropped = result.Matched, result.Dropped
+	p.at, p.matched, p.dropped = result.At, result.Matched, result.Dropped
 	p.liveShares = slices.Concat(p.liveShares, result.Vacant)
-	if result.Repeat { // another member might get it too. Nodes drop all other repeats
-		p.liveShares = nil
-	}
 	m := *p.message
 	m.At = result.At
 	var f wire.Forward
 	c.address(&f, &m, Props(&m), p.asked)
-	if m.QoS > 0 {
-		c.node.PublishStored(p, &f, p.liveShares)
-		return
+	switch {
+	case m.QoS == 0:
+		c.node.PublishStored(nil, &f, p.liveShares, nil)
+		p.answer(packet.Success, "")
+	case result.Repeat: // nodes drop it if they have had it. Shares need the pins of the first attempt
+		if p.shared {
+			p.unshared = new(f)
+		}
+		c.node.PublishStored(p, &f, nil, nil)
+	case len(p.pins) > 0:
+		c.node.PublishStored(p, &f, p.liveShares, &route.Pinned{At: p.at, Pins: p.pins})
+	default:
+		c.node.PublishStored(p, &f, p.liveShares, nil)
 	}
-	c.node.PublishStored(nil, &f, p.liveShares)
-	p.answer(packet.Success, "")
+}
+
+// repeatToShares offers a repeat to the shares that the first attempt was to serve live.
+func (p *publication) repeatToShares() {
+	f := p.unshared
+	p.unshared = nil
+	p.c.session.Pins(p.id, func(pins []filter.Pin, why *wire.Error) {
+		if why != nil {
+			p.abort(why)
+			return
+		}
+		p.c.node.PublishStored(p, f, nil, &route.Pinned{At: p.at, Pins: pins, Repeat: true})
+	})
 }
 
 // storeFailed is fail for an error of the store. After one in doubt the store takes no more messages
@@ -260,6 +288,8 @@ func (p *publication) Ended(_ uint64, o wire.Outcome) {
 	switch {
 	case o.Code != wire.Delivered && o.Code != wire.Offline: // the store may have it, so this is no refusal
 		p.abort(&wire.Error{Code: o.Code, Text: o.Text})
+	case p.unshared != nil:
+		p.repeatToShares()
 	case len(o.Missed.IDs) > 0:
 		p.storeFor(o.Missed.IDs, o.Code == wire.Delivered)
 	default:

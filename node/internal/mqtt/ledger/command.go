@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/message"
 )
 
@@ -109,6 +110,8 @@ type Publish struct {
 	// Mixed has up to MaxMixed shares that others can serve if they have no member here. See
 	// Answer.Vacant.
 	Mixed []string `cbor:"5,keyasint,omitempty"`
+	// Pins are kept as long as PacketID, for a repeat to ask.
+	Pins []filter.Pin `cbor:"6,keyasint,omitempty"`
 }
 
 // Ack names places of a queue.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	. "imroute/node/internal/mqtt/ledger"
 )
 
@@ -23,13 +24,16 @@ func everyField() Command {
 		Close:       &Close{Unseen: true, SendWill: true, Expiry: 12, Sent: 13, Ack: ack},
 		Subscribe:   &Subscribe{Subscription: s, Retained: true},
 		Unsubscribe: &s,
-		Publish:     &Publish{Message: []byte("message"), PacketID: 14, Served: []string{"served"}, Only: []string{"only"}, Mixed: []string{"mixed"}},
-		Ack:         &ack,
-		Release:     new(uint16(15)),
-		Expire:      &Expire{},
-		Discard:     &Discard{Exact: true},
-		HandOver:    &HandOver{Subscription: "$share/g/a"},
-		Sweep:       &Sweep{Sent: []uint64{16}, Retained: [][]byte{[]byte("key")}, Streams: []uint64{17}},
+		Publish: &Publish{
+			Message: []byte("message"), PacketID: 14, Served: []string{"served"}, Only: []string{"only"}, Mixed: []string{"mixed"},
+			Pins: []filter.Pin{{Share: filter.ShareID("served"), Node: 18, Incarnation: 19}},
+		},
+		Ack:      &ack,
+		Release:  new(uint16(15)),
+		Expire:   &Expire{},
+		Discard:  &Discard{Exact: true},
+		HandOver: &HandOver{Subscription: "$share/g/a"},
+		Sweep:    &Sweep{Sent: []uint64{16}, Retained: [][]byte{[]byte("key")}, Streams: []uint64{17}},
 	}
 }
 

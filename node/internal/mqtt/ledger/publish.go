@@ -34,7 +34,11 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 	queued := b.store(op.Client.Tenant, at, m, c.Message, to)
 	if c.PacketID != 0 {
 		s.noteInbound(c.PacketID, at)
-		b.set(s.inboundKey(c.PacketID), at)
+		b.set(s.packetKey(partInbound, c.PacketID), at)
+	}
+	if c.PacketID != 0 && len(c.Pins) > 0 {
+		s.notePins(c.PacketID, c.Pins)
+		b.set(s.packetKey(partPins, c.PacketID), c.Pins)
 	}
 	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < len(to), Vacant: b.vacant(op, c)}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/message"
 )
 
@@ -129,6 +130,26 @@ func (l *Ledger) HasMembers(shares []Topic) ([]bool, error) {
 		for i, t := range shares {
 			x := l.tenants[t.Tenant]
 			found[i] = x != nil && x.shares[t.Name] != nil
+		}
+		return nil
+	})
+}
+
+// PinsQuestion names a QoS 2 message that its publisher has not released.
+type PinsQuestion struct {
+	Tenant   string `cbor:"1,keyasint,omitempty"`
+	ID       string `cbor:"2,keyasint"`
+	PacketID uint16 `cbor:"3,keyasint"`
+}
+
+// Pins returns the Publish.Pins of each message.
+func (l *Ledger) Pins(messages []PinsQuestion) ([][]filter.Pin, error) {
+	pins := make([][]filter.Pin, len(messages))
+	return pins, l.read(func() error {
+		for i, q := range messages {
+			if s := l.sessions[wire.ClientID{Tenant: q.Tenant, ID: q.ID}]; s != nil {
+				pins[i] = s.pins[q.PacketID]
+			}
 		}
 		return nil
 	})

@@ -51,6 +51,7 @@ type Kept struct {
 //	e session                 → record
 //	e session 'f' hash        → subscription
 //	e session 'i' packet id   → the At of a QoS 2 message that the client has not released
+//	e session 'p' packet id   → the pins of that message, if it has any
 //	e session 'w'             → Will
 //	m at                      → message.Message
 //	n at                      → references to that message; no row: one
@@ -76,6 +77,7 @@ const (
 
 	partSubscription = 'f'
 	partInbound      = 'i'
+	partPins         = 'p'
 	partWill         = 'w'
 )
 

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/message"
 )
 
@@ -42,6 +43,7 @@ type session struct {
 	will          *Will
 	subscriptions map[string]*subscription // by name
 	inbound       map[uint16]uint64        // the At of each QoS 2 message that awaits its PUBREL
+	pins          map[uint16][]filter.Pin  // of those that have any
 
 	grown uint64 // the last batch that has added to the queue
 	due   int64  // see agenda
@@ -67,8 +69,8 @@ func (s *session) key(part byte, rest ...byte) []byte {
 	return append(append(key(rowSession, s.number), part), rest...)
 }
 
-func (s *session) inboundKey(packetID uint16) []byte {
-	return binary.BigEndian.AppendUint16(s.key(partInbound), packetID)
+func (s *session) packetKey(part byte, packetID uint16) []byte {
+	return binary.BigEndian.AppendUint16(s.key(part), packetID)
 }
 
 // loadPart takes a row that belongs to a session. part is the rest of its key.
@@ -88,6 +90,11 @@ func (l *Ledger) loadPart(s *session, part, value []byte) error {
 		err := decode(value, &at)
 		s.noteInbound(binary.BigEndian.Uint16(part[1:]), at)
 		return err
+	case part[0] == partPins && len(part) == 3:
+		var pins []filter.Pin
+		err := decode(value, &pins)
+		s.notePins(binary.BigEndian.Uint16(part[1:]), pins)
+		return err
 	}
 	return ErrDamaged
 }
@@ -99,12 +106,23 @@ func (s *session) noteInbound(packetID uint16, at uint64) {
 	s.inbound[packetID] = at
 }
 
+func (s *session) notePins(packetID uint16, pins []filter.Pin) {
+	if s.pins == nil {
+		s.pins = map[uint16][]filter.Pin{}
+	}
+	s.pins[packetID] = pins
+}
+
 // release frees the packet id of a QoS 2 message, and reports whether it was in use.
 func (b *batch) release(s *session, packetID uint16) bool {
 	_, found := s.inbound[packetID]
 	if found {
 		delete(s.inbound, packetID)
-		b.delete(s.inboundKey(packetID))
+		b.delete(s.packetKey(partInbound, packetID))
+	}
+	if s.pins[packetID] != nil {
+		delete(s.pins, packetID)
+		b.delete(s.packetKey(partPins, packetID))
 	}
 	return found
 }

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
 )
@@ -20,6 +21,7 @@ type question struct {
 	Stats      bool                     `cbor:"6,keyasint,omitempty"`
 	HasMembers []ledger.Topic           `cbor:"10,keyasint,omitempty"`
 	List       *ledger.ListQuestion     `cbor:"11,keyasint,omitempty"`
+	Pins       []ledger.PinsQuestion    `cbor:"12,keyasint,omitempty"`
 }
 
 type reply struct {
@@ -31,6 +33,7 @@ type reply struct {
 	Stats      ledger.Stats        `cbor:"6,keyasint,omitzero"`
 	HasMembers []bool              `cbor:"10,keyasint,omitempty"`
 	List       []ledger.Listed     `cbor:"11,keyasint,omitempty"`
+	Pins       [][]filter.Pin      `cbor:"12,keyasint,omitempty"`
 }
 
 // proven reports whether the answer must come from the real writer. A deposed one has only a part of
@@ -78,6 +81,8 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 			r.HasMembers, err = l.HasMembers(q.HasMembers)
 		case q.List != nil:
 			r.List, err = l.List(q.List)
+		case q.Pins != nil:
+			r.Pins, err = l.Pins(q.Pins)
 		case q.Stats:
 			r.Stats, err = l.Stats()
 		}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
 	"imroute/node/internal/mqtt/ledger"
 	"imroute/node/internal/mqtt/message"
 )
@@ -18,6 +19,8 @@ type Publication struct {
 	// PacketID is for QoS 2 in a persistent session. Until its Release, a Publish with the same id is a
 	// repeat.
 	PacketID uint16
+	// Pins are kept with the packet id. See Session.Pins.
+	Pins []filter.Pin
 	// Shares have the names of their rows in the routing table. Those in Served get nothing from the
 	// store. If there are any in Only, nobody else does, and nothing is retained.
 	Served, Only []string
@@ -89,7 +92,7 @@ func (st *Store) Publish(p *Publisher, q Publication, done func(Published, *wire
 		c.Epoch = q.Session.epoch
 	}
 	if q.Session != nil && q.Session.persistent && m.QoS == 2 {
-		c.Publish.PacketID = q.PacketID
+		c.Publish.PacketID, c.Publish.Pins = q.PacketID, q.Pins
 	}
 	st.add(&job{
 		client: wire.ClientID{Tenant: q.Tenant, ID: m.From}, command: c, message: m, publisher: p,

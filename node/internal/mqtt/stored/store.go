@@ -84,6 +84,7 @@ type Store struct {
 	fetches work.Queue[*Session]
 	retries work.Queue[func()]
 	offers  work.Queue[*offer]
+	pins    work.Queue[pinsRequest]
 	closing atomic.Int64           // sessions whose end is not stored yet, and calls of HoldFlush
 	hint    atomic.Pointer[string] // see Hints
 
@@ -116,6 +117,7 @@ func New(ctx context.Context, cfg Config) *Store {
 	st.acks = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: sendAcks}
 	st.fetches = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: 1024, Do: st.fetch}
 	st.offers = work.Queue[*offer]{Group: &st.group, Limit: math.MaxInt, Batch: 256, Do: st.settleOffers}
+	st.pins = work.Queue[pinsRequest]{Group: &st.group, Limit: math.MaxInt, Batch: 256, Do: st.askPins}
 	st.retries = work.Queue[func()]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: st.retry}
 	return st
 }
