@@ -63,7 +63,8 @@ func (c clients) LiveShares(tenant, topic string) (live, mixed []string) {
 // does not block.
 func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forward, served []string, pinned *route.Pinned) {
 	c.sign(s, m)
-	if !c.owns(s.Attachment.(*attached), clock.Now()) {
+	a := s.Attachment.(*attached)
+	if !c.owns(a, clock.Now()) {
 		c.n.router.Refuse(orNobody(to), m, errNoLease)
 		return
 	}
@@ -73,6 +74,9 @@ func (c clients) PublishStored(s *gateway.Session, to route.Sender, m *wire.Forw
 	} else {
 		how.Serves = func(share string) bool { return slices.Contains(served, share) }
 		how.Expected, how.Connected = served, true
+	}
+	if pinned != nil && !pinned.Repeat { // a repeat needs a new connection, which must fence this one first
+		pinned.Alone = func() bool { return s.CloseCode() == wire.None && c.owns(a, clock.Now()) }
 	}
 	c.n.router.Publish(orNobody(to), m, how)
 }

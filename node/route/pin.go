@@ -10,14 +10,16 @@ import (
 )
 
 // A publisher repeats a message when its node has died, and nobody knows how far the first attempt came.
-// If exactly one member of a share must get the message, each attempt first asks the same node, the
-// pinned one. That node lets only the first attempt pass. On the way there, Forward.Re has Pinned.At.
+// If exactly one member of a share must get the message, each attempt begins at the same node, the
+// pinned one. That node lets one attempt pass. On the way there, Forward.Re has Pinned.At.
 
 // Pinned is what all attempts at one publish have in common.
 type Pinned struct {
 	At     uint64 // the message's position in the store
 	Pins   []filter.Pin
 	Repeat bool // an earlier attempt may have got through, so shares without a pin get nothing
+	// Alone reports whether no other attempt can have begun so far. Nil: one may have.
+	Alone func() bool
 }
 
 // Pin chooses a node for each share, given by its first row. Nodes that can be reached take turns.
@@ -53,7 +55,7 @@ func (p *Pinned) allows(share string) bool { return p == nil || !p.Repeat || p.n
 // afterPin takes an answer of the pinned node, and returns the code by which the offer goes on.
 func (o *offer) afterPin(code wire.Code) wire.Code {
 	switch {
-	case code == wire.NotOwner && o.g.pinned.Repeat:
+	case code == wire.NotOwner && (o.g.pinned.Alone == nil || !o.g.pinned.Alone()):
 		return wire.Delivered // perhaps: the node has ended, and with it any member that had the message
 	case code == wire.NotOwner, code == wire.Offline: // no other attempt will pass
 		o.pin, o.m.Re = nil, 0
@@ -65,8 +67,8 @@ func (o *offer) afterPin(code wire.Code) wire.Code {
 // isPinned reports whether this node is the pinned one of a message to a share.
 func isPinned(m *wire.Forward) bool { return m.Re != 0 && len(m.Props) > 0 }
 
-// givePinned calls give for the first attempt at a message. If no member here takes it, Offline tells
-// the sender that it may ask the others. Any other refusal could also come from the lane.
+// givePinned calls give for the attempt that arrives first. If no member here takes the message, the
+// answer is always Offline. Only that code tells the sender that it has passed, and may ask other nodes.
 func (r *Router) givePinned(m *wire.Forward, give func(*wire.Forward) wire.Code) wire.Code {
 	if r.shares.passed.Seen(once.Key{At: m.Re, Part: filter.ShareID(m.Share)}, true) {
 		return wire.Delivered

@@ -13,7 +13,8 @@ var pinnedShare = filter.Row("", "$share/w/a")
 
 // attempt publishes the message with a position, as its first attempt or as a repeat.
 func (g *publishRig) attempt(at uint64, pins []filter.Pin, repeat bool) {
-	how := Publishing{Stored: true, SharesOnly: true, Pinned: &Pinned{At: at, Pins: pins, Repeat: repeat}}
+	pinned := &Pinned{At: at, Pins: pins, Repeat: repeat, Alone: func() bool { return !repeat }}
+	how := Publishing{Stored: true, SharesOnly: true, Pinned: pinned}
 	g.Publish(g.sender, g.message("a", wire.AckClient), how)
 }
 
@@ -55,7 +56,7 @@ func TestPinnedNodeWithoutRoomIsPassedOver(t *testing.T) {
 	full.has(t)
 }
 
-// Only the first attempt knows that a node which has ended did not get the message.
+// A node that has ended may have had the message from another attempt, unless there was none.
 func TestPinnedNodeHasEnded(t *testing.T) {
 	g := newPublishRig(t)
 	g.peer(2, 0)

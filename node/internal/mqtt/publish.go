@@ -175,7 +175,7 @@ type publication struct {
 	dropped bool   // the queue of one had no room
 
 	shared     bool          // some share has members outside the store
-	liveShares []string      // that the store leaves to those
+	liveShares []string      // that this node serves instead of the store
 	pins       []filter.Pin  // of liveShares, if the publisher's session may repeat the message
 	unshared   *wire.Forward // a repeat, until the shares are offered it
 }

@@ -37,8 +37,8 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		b.set(s.packetKey(partInbound, c.PacketID), at)
 	}
 	if c.PacketID != 0 && len(c.Pins) > 0 {
-		s.notePins(c.PacketID, c.Pins)
-		b.set(s.packetKey(partPins, c.PacketID), c.Pins)
+		s.notePins(c.PacketID, pinned{s.Epoch, c.Pins})
+		b.set(s.packetKey(partPins, c.PacketID), s.pins[c.PacketID])
 	}
 	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < len(to), Vacant: b.vacant(op, c)}
 }
@@ -54,7 +54,8 @@ func (b *batch) vacant(op *Op, c *Publish) (bits uint64) {
 }
 
 // repeated answers an op that has taken effect before. Only a message with a packet id still knows
-// its At. Any other has not gone to live subscribers yet, so a new number serves as well.
+// its At. Any other has not gone to live subscribers yet, so a new number serves as well. Repeat
+// matters only for pins.
 func (b *batch) repeated(op *Op, c *Command) Answer {
 	switch {
 	case c.Subscribe != nil:
@@ -63,8 +64,13 @@ func (b *batch) repeated(op *Op, c *Command) Answer {
 		return Answer{Code: wire.OK}
 	}
 	a := Answer{Code: wire.OK, Found: true, Vacant: b.vacant(op, c.Publish)}
-	if s := b.sessions[op.Client]; s != nil {
-		a.At = s.inbound[c.Publish.PacketID]
+	if id := c.Publish.PacketID; id != 0 {
+		s := b.sessions[op.Client]
+		if !s.heldBy(c.Epoch) { // the next connection may have repeated and released the message
+			return Answer{Code: wire.NotOwner}
+		}
+		first, hasPins := s.pins[id]
+		a.At, a.Repeat = s.inbound[id], (hasPins || len(c.Publish.Pins) > 0) && first.Epoch != c.Epoch
 	}
 	if a.At == 0 {
 		a.At = b.next()

@@ -148,7 +148,7 @@ func (l *Ledger) Pins(messages []PinsQuestion) ([][]filter.Pin, error) {
 	return pins, l.read(func() error {
 		for i, q := range messages {
 			if s := l.sessions[wire.ClientID{Tenant: q.Tenant, ID: q.ID}]; s != nil {
-				pins[i] = s.pins[q.PacketID]
+				pins[i] = s.pins[q.PacketID].Pins
 			}
 		}
 		return nil

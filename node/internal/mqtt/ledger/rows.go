@@ -51,7 +51,7 @@ type Kept struct {
 //	e session                 → record
 //	e session 'f' hash        → subscription
 //	e session 'i' packet id   → the At of a QoS 2 message that the client has not released
-//	e session 'p' packet id   → the pins of that message, if it has any
+//	e session 'p' packet id   → pinned, if that message has pins
 //	e session 'w'             → Will
 //	m at                      → message.Message
 //	n at                      → references to that message; no row: one

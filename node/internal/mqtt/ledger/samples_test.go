@@ -8,8 +8,6 @@ import (
 	"reflect"
 	"regexp"
 	"testing"
-
-	"imroute/node/internal/filter"
 )
 
 // rowTypes has the value of each kind of row, and of each part of a session. A message has an encoding
@@ -17,7 +15,7 @@ import (
 var rowTypes = map[string]any{
 	"rowTotals": totals{}, "rowStream": stream{}, "rowEnded": endedQueue{}, "rowOutgoing": Outgoing{}, "rowSession": record{},
 	"rowMessage": nil, "rowReferences": 0, "rowChunk": []entry{}, "rowRetained": retained{}, "rowGiven": uint64(0),
-	"partSubscription": subscription{}, "partInbound": uint64(0), "partPins": []filter.Pin{}, "partWill": Will{},
+	"partSubscription": subscription{}, "partInbound": uint64(0), "partPins": pinned{}, "partWill": Will{},
 }
 
 // readAll returns the files that match a pattern, one after the other.

@@ -43,7 +43,7 @@ type session struct {
 	will          *Will
 	subscriptions map[string]*subscription // by name
 	inbound       map[uint16]uint64        // the At of each QoS 2 message that awaits its PUBREL
-	pins          map[uint16][]filter.Pin  // of those that have any
+	pins          map[uint16]pinned        // of those that have any
 
 	grown uint64 // the last batch that has added to the queue
 	due   int64  // see agenda
@@ -56,6 +56,12 @@ type session struct {
 	fresh   []entry // the last places of the queue, which no row has yet
 	match   message.Match
 	matched bool
+}
+
+// pinned has the Publish.Pins of a message, and the connection that published it first.
+type pinned struct {
+	Epoch wire.Epoch   `cbor:"1,keyasint"`
+	Pins  []filter.Pin `cbor:"2,keyasint"`
 }
 
 func (s *session) client() wire.ClientID { return wire.ClientID{Tenant: s.Tenant, ID: s.ID} }
@@ -91,9 +97,9 @@ func (l *Ledger) loadPart(s *session, part, value []byte) error {
 		s.noteInbound(binary.BigEndian.Uint16(part[1:]), at)
 		return err
 	case part[0] == partPins && len(part) == 3:
-		var pins []filter.Pin
-		err := decode(value, &pins)
-		s.notePins(binary.BigEndian.Uint16(part[1:]), pins)
+		var p pinned
+		err := decode(value, &p)
+		s.notePins(binary.BigEndian.Uint16(part[1:]), p)
 		return err
 	}
 	return ErrDamaged
@@ -106,11 +112,11 @@ func (s *session) noteInbound(packetID uint16, at uint64) {
 	s.inbound[packetID] = at
 }
 
-func (s *session) notePins(packetID uint16, pins []filter.Pin) {
+func (s *session) notePins(packetID uint16, p pinned) {
 	if s.pins == nil {
-		s.pins = map[uint16][]filter.Pin{}
+		s.pins = map[uint16]pinned{}
 	}
-	s.pins[packetID] = pins
+	s.pins[packetID] = p
 }
 
 // release frees the packet id of a QoS 2 message, and reports whether it was in use.
@@ -120,7 +126,7 @@ func (b *batch) release(s *session, packetID uint16) bool {
 		delete(s.inbound, packetID)
 		b.delete(s.packetKey(partInbound, packetID))
 	}
-	if s.pins[packetID] != nil {
+	if _, has := s.pins[packetID]; has {
 		delete(s.pins, packetID)
 		b.delete(s.packetKey(partPins, packetID))
 	}
