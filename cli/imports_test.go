@@ -29,7 +29,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/mqtt/ledger", "internal/mqtt/packet"),
+		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet"),
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "guard"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
@@ -40,8 +40,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/hold":     parts("client", "quorum", "clock"),
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store", "imroute/node/internal/mqtt/ledger"},
-		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/mqtt/ledger"),
+		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store", "imroute/node/internal/ledger"},
+		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger"),
 		"imroute/node/observe":  all,
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
@@ -76,10 +76,13 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/jsonframe":      {},
 		"imroute/node/history/postgres/pgtest": {"imroute/node/internal/pgrig"},
 
-		"imroute/node/internal/mqtt/ledger": {"imroute/node/internal/filter", "imroute/node/internal/mqtt/ledger", "imroute/node/internal/mqtt/message"},
-		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/mqtt/ledger", "internal/mqtt/message"),
+		// The store imports these two, so they must not import a client protocol.
+		"imroute/node/internal/message": {},
+		"imroute/node/internal/ledger":  {"imroute/node/internal/filter", "imroute/node/internal/ledger", "imroute/node/internal/message"},
 
-		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/mqtt/ledger"},
+		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/message"),
+
+		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/ledger"},
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 	}
 	seen := 0

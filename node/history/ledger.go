@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // Both stores also keep the rows of a ledger of sessions, whose rules are in a package of their own.

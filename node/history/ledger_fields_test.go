@@ -22,8 +22,8 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 // fieldsSample has the rows and fields that ledgerSample lacks. Package ledger checks that none is

@@ -15,8 +15,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 	"imroute/node/internal/pgrig"
 )
 

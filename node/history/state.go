@@ -19,7 +19,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 	"imroute/node/recent"
 )
 

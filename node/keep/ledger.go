@@ -7,7 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // This file opens the store to the ledger of sessions. Its commands are ops like any other, see Do.

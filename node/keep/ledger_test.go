@@ -8,9 +8,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/ledger/ledgertest"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/ledger/ledgertest"
+	"imroute/node/internal/message"
 )
 
 // batches is a store that notes the size of each batch.

@@ -8,7 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 	"imroute/node/own"
 	"imroute/node/route"
 )

@@ -74,15 +74,15 @@ func mutations() []mutation {
 		},
 		{name: "mqtt-id-forgotten", rule: "a session remembers the packet id of a QoS 2 message", trouble: killWriterUnderMQTT},
 		{
-			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/mqtt/ledger", "TestLowerEpochIsRefused"},
+			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/ledger", "TestLowerEpochIsRefused"},
 			why: "the store would have to get two logins in reverse order",
 		},
 		{
-			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/mqtt/ledger", "TestLowerEpochIsRefused"},
+			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/ledger", "TestLowerEpochIsRefused"},
 			why: "a command would have to reach the store after the next login",
 		},
 		{
-			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/mqtt/ledger", "TestWills"},
+			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/ledger", "TestWills"},
 			why: "in the workloads, a session with a will ends with its connection",
 		},
 		{

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/node/admin/metrics"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // storedWait limits what a scrape waits for the store.

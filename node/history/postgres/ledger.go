@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/history"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // ledgerTable has the rows of package ledger, which are the same as in the embedded store. Most of

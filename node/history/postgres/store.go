@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/history"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // Store is a history.Store. Its methods are safe for concurrent use.

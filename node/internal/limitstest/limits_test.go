@@ -79,21 +79,21 @@ var elsewhere = map[string]string{
 
 	"shares whose clean members get a repeated message with QoS 2": "node/route TestLimitOfPins",
 
-	"bytes in the queue of a persistent session":               "node/internal/mqtt/ledger TestFullQueueDropsOnlyItsOwnMessages",
+	"bytes in the queue of a persistent session":               "node/internal/ledger TestFullQueueDropsOnlyItsOwnMessages",
 	"bytes of a message that is retained or queued":            "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
 	"time for which a persistent session waits for its client": "node/internal/mqtt/fronttest TestMaxSessionExpiry",
 	"bytes of a will": "node/internal/mqtt/stored TestLimitOfWills",
 
-	"shapes of the filters of a tenant's persistent sessions, also absent ones":  "node/internal/mqtt/ledger TestLimitOfShapes",
+	"shapes of the filters of a tenant's persistent sessions, also absent ones":  "node/internal/ledger TestLimitOfShapes",
 	"messages that a persistent session gets after its first unacknowledged one": "node/internal/mqtt/stored TestLongQueue",
 
-	"unread direct messages that a session gets when it first subscribes": "node/internal/mqtt/ledger TestUnreadMessagesAreBounded",
+	"unread direct messages that a session gets when it first subscribes": "node/internal/ledger TestUnreadMessagesAreBounded",
 	"retained topics that begin as a filter does before its first wildcard, " +
-		"if a persistent session subscribes with QoS 1 or 2": "node/internal/mqtt/ledger TestLimitsOfSubscriptionsAndRetainedScans",
+		"if a persistent session subscribes with QoS 1 or 2": "node/internal/ledger TestLimitsOfSubscriptionsAndRetainedScans",
 
 	"publishes at a node that wait for the store":                            "node/internal/mqtt/fronttest TestBurstOfPublishersIsSlowedDown",
 	"packets over 16 KiB that a node is reading, or that wait for that room": "node/internal/mqtt TestLargePacketWithoutRoom",
-	"packet ids with QoS 2 that a persistent session has not released":       "node/internal/mqtt/ledger TestSessionRemembersEveryPacketID",
+	"packet ids with QoS 2 that a persistent session has not released":       "node/internal/ledger TestSessionRemembersEveryPacketID",
 
 	"retained topics that the store searches for such subscriptions " +
 		"of one client id at one node": "node/internal/mqtt/stored TestCostlySubscriptionsArePaced",

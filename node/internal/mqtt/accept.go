@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // This file decides how the client gets a message. outbound.go writes it.

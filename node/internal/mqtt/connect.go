@@ -14,7 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 )

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/once"
 )
 

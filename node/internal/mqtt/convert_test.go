@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/once"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/recent"

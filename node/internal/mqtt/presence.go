@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // state is the payload of a message on a presence topic.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/stored"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 )
 

@@ -2,7 +2,7 @@ package mqtt
 
 import (
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // Limits of one session's subscriptions.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 )

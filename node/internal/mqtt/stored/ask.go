@@ -7,8 +7,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 // question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.

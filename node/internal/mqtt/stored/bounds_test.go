@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 func TestTenantWaitsForItsOwnRoom(t *testing.T) {

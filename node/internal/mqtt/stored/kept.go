@@ -3,7 +3,7 @@ package stored
 import (
 	"slices"
 
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // The store gives a message of a conversation to each share that has a stored member. Only the routing

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 	"imroute/node/trace"
 )
 

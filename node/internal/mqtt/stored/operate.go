@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 // This file has what operators do to single sessions and retained messages.

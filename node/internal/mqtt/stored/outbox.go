@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // willsAtOnce bounds the wills that are on their way to the nodes.

@@ -3,7 +3,7 @@ package stored
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // pinsRequest is a call of Pins that has no answer yet.

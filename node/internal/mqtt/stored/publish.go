@@ -5,8 +5,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 // Publication is a message for the store.

@@ -13,9 +13,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/history"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/ledger/ledgertest"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/ledger/ledgertest"
+	"imroute/node/internal/message"
 	"imroute/node/work"
 )
 

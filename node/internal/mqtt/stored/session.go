@@ -8,8 +8,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 	"imroute/node/trace"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 	"imroute/testdata/seed"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // retained is the row that names the retained message of a topic.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // publish stores a message. s is the publisher's session, or nil.

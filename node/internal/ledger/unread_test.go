@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	. "imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	. "imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 func toBob(at uint64, payload string) Kept {

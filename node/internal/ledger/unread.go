@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // A session that begins to subscribe to its inbox gets the direct messages that have waited for one.

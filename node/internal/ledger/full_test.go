@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	. "imroute/node/internal/mqtt/ledger"
+	. "imroute/node/internal/ledger"
 )
 
 // Packet ids and queue entries count against no quota, but a full store takes no more of them.

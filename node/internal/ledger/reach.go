@@ -2,7 +2,7 @@ package ledger
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // BatchEntries is how many entries the writer lets one batch add to queues. A thousand small messages

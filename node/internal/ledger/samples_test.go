@@ -54,7 +54,7 @@ func noteFields(filled map[string]bool, v reflect.Value) {
 
 // The dumps stand for both stores, which package history compares. See there for writing a sample.
 func TestSamplesHaveEveryRowAndField(t *testing.T) {
-	const samples = "../../../../testdata/formats/4/"
+	const samples = "../../../testdata/formats/4/"
 	filled, kinds := map[string]bool{}, map[string]string{}
 	for _, m := range regexp.MustCompile(`((row|part)[A-Z]\w*) += '(.)'`).FindAllStringSubmatch(string(readAll(t, "*.go")), -1) {
 		filled[m[1]], kinds[m[2]+m[3]] = false, m[1]

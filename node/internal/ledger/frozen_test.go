@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	. "imroute/node/internal/mqtt/ledger"
+	. "imroute/node/internal/ledger"
 )
 
 // A log may have commands that the program before an upgrade wrote. This one has every field. The
@@ -39,7 +39,7 @@ func everyField() Command {
 
 func TestFrozenCommand(t *testing.T) {
 	var got Command
-	err := wire.Unmarshal(must(os.ReadFile("../../../../testdata/formats/4/ledger/command")), &got)
+	err := wire.Unmarshal(must(os.ReadFile("../../../testdata/formats/4/ledger/command")), &got)
 	if err != nil || !reflect.DeepEqual(got, everyField()) {
 		t.Errorf("%+v, %v", got, err)
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	. "imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	. "imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 func TestLowerEpochIsRefused(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	. "imroute/node/internal/mqtt/ledger"
+	. "imroute/node/internal/ledger"
 )
 
 func TestPinsLastAsLongAsTheirPacketID(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // message returns k without its payload. Only a message to one device of a user has a topic: the id

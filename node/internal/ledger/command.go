@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // Op is a command on its way through the log.

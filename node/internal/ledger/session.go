@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // record is the row of a session. Times are in milliseconds since 1970.

@@ -2,7 +2,7 @@ package ledger
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // Outgoing is a will that the store has published. It waits in the outbox until the writer has also

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // This file moves the messages of a share from one stored member to another: all of them when a

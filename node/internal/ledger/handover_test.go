@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	. "imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/message"
+	. "imroute/node/internal/ledger"
+	"imroute/node/internal/message"
 )
 
 func TestAbsentMemberHandsOver(t *testing.T) {

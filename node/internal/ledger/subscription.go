@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // subscription is the row of a Subscription.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"imroute/node/internal/mqtt/ledger"
+	"imroute/node/internal/ledger"
 )
 
 // Memory implements ledger.Rows. The zero value is empty, and safe for concurrent use.

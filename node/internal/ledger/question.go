@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	"imroute/node/internal/mqtt/message"
+	"imroute/node/internal/message"
 )
 
 // replyBytes bounds the content of a reply between nodes. Its last item may exceed that.

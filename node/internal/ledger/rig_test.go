@@ -10,9 +10,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/filter"
-	. "imroute/node/internal/mqtt/ledger"
-	"imroute/node/internal/mqtt/ledger/ledgertest"
-	"imroute/node/internal/mqtt/message"
+	. "imroute/node/internal/ledger"
+	"imroute/node/internal/ledger/ledgertest"
+	"imroute/node/internal/message"
 )
 
 // rig applies each batch twice: to a ledger that stays in memory, and to one that is loaded from the
