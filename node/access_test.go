@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/internal/session"
 )
 
 var board = wire.Topic{Kind: wire.TopicGroup, Name: "board"}
@@ -202,8 +203,8 @@ func TestPrivateByDefaultSurvivesRestartAndRestore(t *testing.T) {
 	fresh := c.found("fresh")
 	c.must(fresh.ops.Restore(c.ctx, bytes.NewReader(backup), false))
 	c.until("the next incarnation", func() error {
-		if (clients{fresh}).LeaseLeft() <= 0 {
-			return errNoLease
+		if fresh.sessions.LeaseLeft() <= 0 {
+			return session.ErrNoLease
 		}
 		return nil
 	})

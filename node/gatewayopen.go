@@ -18,7 +18,7 @@ func (n *Node) newGateway() (err error) {
 		// A login that has to wait for a lease to run out must not time out before.
 		LoginTimeout: 2*n.cfg.Timings.Lease + n.cfg.Timings.Quiet,
 		Limits:       n.cfg.Limits,
-		Backend:      n.gatewayBackend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
+		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
 	}
 	cfg.Limits.Nodes = n.takingClients
 	if !n.cfg.Dev {

@@ -37,7 +37,7 @@ func crowd(t testing.TB, topic wire.Topic, n int, nodes ...*Node) []*standIn {
 	wg.Add(n)
 	for i := range all {
 		all[i] = &standIn{id: wire.ClientID{ID: fmt.Sprintf("stand-in-%d", i)}}
-		nodes[i%len(nodes)].present.Load().routed.NewMember(all[i]).Join(topic, func(err *wire.Error) {
+		nodes[i%len(nodes)].present.Load().Routed.NewMember(all[i]).Join(topic, func(err *wire.Error) {
 			if err != nil {
 				t.Errorf("member %d: %v", i, err)
 			}

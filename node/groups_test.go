@@ -134,7 +134,7 @@ func TestGroups(t *testing.T) {
 	alice.sendTo(client.ToGroup("lobby"), "without dave", wire.AckOwner, wire.Delivered, 3)
 	carol.hangUp()
 	c.until("carol is out", func() error {
-		if n := n2.present.Load().routed.Topics.Count(topic); n != 1 {
+		if n := n2.present.Load().Routed.Topics.Count(topic); n != 1 {
 			return fmt.Errorf("%d members on n2", n)
 		}
 		return nil
@@ -381,12 +381,12 @@ func TestGroupLimitsAndReconnect(t *testing.T) {
 		t.Fatalf("%+v", f)
 	}
 	l := n1.present.Load()
-	if st := l.routed.Topics.Stats(); st.Memberships != wire.MaxGroups-1 {
+	if st := l.Routed.Topics.Stats(); st.Memberships != wire.MaxGroups-1 {
 		t.Errorf("%+v", st)
 	}
 	_ = r.conn.Close()
 	c.until("nothing is left", func() error {
-		if st := l.routed.Topics.Stats(); st.Memberships != 0 || st.Topics != 0 {
+		if st := l.Routed.Topics.Stats(); st.Memberships != 0 || st.Topics != 0 {
 			return fmt.Errorf("%+v", st)
 		}
 		return nil

@@ -233,17 +233,6 @@ func TestHookDecidesOnJoins(t *testing.T) {
 	}
 }
 
-// TestNoHookNoLayer: without a hook, the gateway calls the node as if there were no such thing.
-func TestNoHookNoLayer(t *testing.T) {
-	n, err := New(Config{Data: t.TempDir(), Name: "n1", Bootstrap: true}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, plain := n.gatewayBackend().(clients); !plain {
-		t.Errorf("the backend is a %T", n.gatewayBackend())
-	}
-}
-
 // BenchmarkHook is BenchmarkForward without a hook, and with one for another kind of recipient.
 // Both must stay on the fast path.
 //

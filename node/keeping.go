@@ -1,13 +1,8 @@
 package node
 
 import (
-	"fmt"
-
-	"imroute/mesh/wire"
 	"imroute/node/datadir"
-	"imroute/node/gateway"
 	"imroute/node/keep"
-	"imroute/node/route"
 	"imroute/raftfsm/store"
 )
 
@@ -36,57 +31,6 @@ func (n *Node) newKeeper() *keep.Keeper {
 		ToFilters:  n.router.ToFilters,
 		ToShares:   n.keptToShares,
 	})
-}
-
-func (c clients) Stored(s *gateway.Session, f *wire.Frame) {
-	a := s.Attachment.(*attached)
-	reads := f.Type == wire.TypeSync || f.Type == wire.TypeFetch || f.Type == wire.TypeList
-	if !reads && c.awaitLease(s, a, defaultTimeout) <= 0 {
-		s.Ended(f.ID, wire.Outcome{Code: errNoLease.Code, Text: errNoLease.Text})
-		return
-	}
-	if f.Type == wire.TypeJoin || f.Type == wire.TypeLeave {
-		c.changeMembership(s, a, f)
-		return
-	}
-	c.n.keep.Handle(s, lastingGroups{a.member, c.n, s}, f)
-}
-
-// lastingGroups lets a session into groups that its user joined for good, if it may still join
-// them.
-type lastingGroups struct {
-	*route.Member
-	n *Node
-	s *gateway.Session
-}
-
-// MayRead implements keep.Groups. Who may join a group may read what is stored of it.
-func (g lastingGroups) MayRead(group string) bool {
-	may, decided, _ := g.s.Grants().Join(wire.TopicGroup, group)
-	return may || !decided
-}
-
-func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
-	if why := g.n.mayJoin(g.s, t.Name); why != nil {
-		answered(why)
-		return true
-	}
-	return g.Member.Join(t, answered)
-}
-
-// Follow implements keep.Groups. If the node has no room, the session ends: it would miss the
-// group's messages.
-func (g lastingGroups) Follow(t wire.Topic) {
-	answered := func(why *wire.Error) {
-		if why != nil && why.Code != wire.Forbidden && why.Code != wire.Left {
-			g.s.Close(wire.Overloaded, fmt.Sprintf("this session cannot follow its group %q: %s", t.Name, why.Text))
-		}
-	}
-	if why := g.n.mayJoin(g.s, t.Name); why != nil {
-		answered(why)
-		return
-	}
-	g.Member.Follow(t, answered)
 }
 
 // StorePosition returns the number of the last change in this node's own copy of the stored

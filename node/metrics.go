@@ -18,14 +18,6 @@ type nodeMetrics struct {
 	registrations wire.CodeCounts
 }
 
-// codeOf is the code an error carries.
-func codeOf(err error) wire.Code {
-	if err == nil {
-		return wire.OK
-	}
-	return wire.ErrorOf(err, wire.Internal).Code
-}
-
 // openMetrics makes the node's values readable.
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = observe.New(observe.Parts{

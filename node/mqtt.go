@@ -106,7 +106,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Hooked: n.hooks != nil && n.hooks.WantsMessage(wire.ToGroup),
-		Node:   n.mqttNode, Store: func() *stored.Store { return n.stored },
+		Node:   n.sessions.MQTT, Store: func() *stored.Store { return n.stored },
 	}), nil
 }
 

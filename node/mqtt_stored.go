@@ -2,16 +2,11 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
-	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/route"
 	"imroute/raftfsm"
 )
 
@@ -24,19 +19,6 @@ func (n *Node) newStored() *stored.Store {
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st
-}
-
-// keptToShares gives a stored message of a group to the shares that the store does not serve.
-func (n *Node) keptToShares(op *history.Op) {
-	shares, _ := n.router.LiveShares(op.Tenant, wire.ToGroup, op.To.Name, 0)
-	if len(shares) == 0 {
-		return
-	}
-	n.stored.SharesLeft(op.Tenant, shares, len(op.Payload), func(left []string) {
-		f := &wire.Forward{To: op.To.Name, Ack: wire.AckOwner, Props: mqtt.Props(&message.Message{QoS: 1}), Payload: op.Payload}
-		only := route.Publishing{SharesOnly: true, Serves: func(row string) bool { return slices.Contains(left, row) }}
-		n.publishAs(wire.ClientID{Tenant: op.Tenant, ID: op.From}, nil, f, only)
-	})
 }
 
 // storedCluster implements stored.Cluster.

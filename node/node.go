@@ -26,6 +26,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/session"
 	"imroute/node/keep"
 	"imroute/node/lead"
 	"imroute/node/member"
@@ -74,6 +75,7 @@ type Node struct {
 	keep     *keep.Keeper
 	stored   *stored.Store
 	access   *access.Guard
+	sessions *session.Clients
 	audit    *audit.Log
 	trace    trace.Log
 	// noteGuests writes down that guests hold ids, so that a restart waits for them.
@@ -81,7 +83,7 @@ type Node struct {
 
 	lease    *own.Lease
 	own      *own.Owner
-	present  atomic.Pointer[life]
+	present  atomic.Pointer[session.Life]
 	diskFull atomic.Bool       // as the log says
 	failed   atomic.Bool       // fatal has logged a cause
 	picker   *assign.Picker    // fixed by New
@@ -199,9 +201,6 @@ func (n *Node) makeParts() (err error) {
 	if n.journal, err = own.OpenJournal(n.cfg.Journal, n.log); err != nil {
 		return err
 	}
-	if err := n.newGateway(); err != nil {
-		return err
-	}
 	hasNoState := func() bool { return !n.store.HasState() }
 	if n.lineage, err = member.NewLineage(n.dir, n.mesh.Layer(mesh.RoutingRaft), n.log.With("part", "raft"), hasNoState, n.end); err != nil {
 		return err
@@ -220,13 +219,17 @@ func (n *Node) makeParts() (err error) {
 	n.keep = n.newKeeper()
 	n.stored = n.newStored()
 	n.access = n.newAccess()
+	n.sessions = n.newSessions()
+	if err := n.newGateway(); err != nil {
+		return err
+	}
 	n.member = n.newMember()
 	n.own = n.newOwner()
 	n.lead = n.newLeader()
 	n.ops = n.newOps()
 	n.program = hold.New(hold.Config{
 		Name: "node:" + n.name, Log: n.log, Connect: n.gateway.Connect, CloseAll: n.gateway.ClosePrograms,
-		LeaseLeft: clients{n}.LeaseLeft,
+		LeaseLeft: n.sessions.LeaseLeft,
 		Self:      n.id, Locate: n.quorum.Locate, OpenStream: n.mesh.OpenStream, Other: n.otherHolder,
 	})
 	n.IDs = n.program
@@ -396,6 +399,8 @@ func (n *Node) shutdown(why error) {
 			n.stored.Wait()
 			errs = append(errs, n.keep.Close())
 			n.quorum.Wait()
+		}
+		if n.lead != nil {
 			n.lead.Wait()
 		}
 		if n.store != nil {

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"imroute/node/admin/server"
+	"imroute/node/internal/session"
 	"imroute/node/ops"
 	"imroute/node/route"
 	"imroute/node/topic"
@@ -20,7 +21,7 @@ func (n *Node) newOps() *ops.Ops {
 		Table: n.fsm, Store: n.store, Quorum: n.quorum, Mesh: n.mesh, Gateway: n.gateway, Router: n.router, Picker: n.picker,
 		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.access, Stored: n.stored, Steps: &n.trace,
 		TakesClients: func() bool { return !n.closedToClients() },
-		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: topicsOf,
+		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
 		Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ClientTLS: n.cfg.ClientTLS.CertFile != "", ProxyTLS: n.cfg.proxyTLS(),
 		LoginTokens: ops.LoginTokens{Off: n.cfg.Dev, Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},

@@ -8,23 +8,16 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/guest"
-	"imroute/node/internal/spread"
+	"imroute/node/internal/session"
 	"imroute/node/own"
 	"imroute/node/route"
 	"imroute/node/topic"
 )
 
-// life is one incarnation of this node. routed has its groups and services.
-type life struct {
-	*own.Life
-	routed *route.Life
-	joins  *spread.Joins
-}
-
 // routed returns the groups and services of the present incarnation; nil: the node is not up.
 func (n *Node) routed() *route.Life {
 	if l := n.present.Load(); l != nil {
-		return l.routed
+		return l.Routed
 	}
 	return nil
 }
@@ -66,7 +59,7 @@ func (h ownerHost) Begin(l *own.Life) error {
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
 	l.Go(h.n.announceLateAddress)
-	h.n.present.Store(&life{Life: l, routed: &route.Life{Owned: l, Topics: topics}, joins: joins})
+	h.n.present.Store(&session.Life{Life: l, Routed: &route.Life{Owned: l, Topics: topics}, Joins: joins})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))
 	}

@@ -51,14 +51,3 @@ func webSocketURL(advertised string) string {
 	}
 	return u.String()
 }
-
-// Advertised returns this node's own address for the welcome of a client.
-func (c clients) Advertised(transport string) string {
-	switch transport {
-	case gateway.TransportTCP:
-		return c.n.Addrs().ClientTCP
-	case gateway.TransportWS:
-		return c.n.Addrs().ClientWS
-	}
-	return ""
-}

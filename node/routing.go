@@ -2,12 +2,16 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/internal/access"
+	"imroute/node/internal/spread"
 	"imroute/node/quorum"
 	"imroute/node/route"
+	"imroute/raftfsm"
 )
 
 // newRouter gives the router access to the parts that it uses. Open makes most of them later.
@@ -35,11 +39,27 @@ func (n *Node) newRouter() *route.Router {
 	})
 }
 
-// outsider is a sender that is no member of the group. It learns how many members were not reached,
-// but not their names.
-type outsider struct{ *gateway.Session }
+// subscriptions gives the router the filters, and the guard of private groups. Open makes that later.
+func (n *Node) subscriptions() *route.Subscriptions {
+	return &route.Subscriptions{
+		Filters: n.fsm.Filters,
+		Private: func(group wire.Topic) bool { return n.access.Private(group) },
+		Enter: func(ctx context.Context, client wire.ClientID, group string, enter func()) *wire.Error {
+			return n.access.Enter(ctx, access.SeatOf(client, group), func(bool) { enter() })
+		},
+	}
+}
 
-func (o outsider) Ended(counter uint64, out wire.Outcome) {
-	out.Missed.IDs = nil
-	o.Session.Ended(counter, out)
+// newJoins makes the part that finds out when all nodes know an incarnation's topics.
+func (n *Node) newJoins(propose spread.Propose) *spread.Joins {
+	return spread.New(spread.Config{
+		Propose: propose, Applied: n.fsm.Applied, Prove: n.quorum.Prove,
+		Everywhere: func(ctx context.Context, index uint64) error { return n.ops.Everywhere(ctx, index) },
+		Nudge: func(ctx context.Context) {
+			_, _ = n.quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop}) // it only saves time
+		},
+		Publishers: func() bool {
+			return slices.ContainsFunc(n.fsm.Nodes(), func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" })
+		},
+	})
 }

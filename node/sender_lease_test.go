@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/session"
 	"imroute/node/own"
 )
 
@@ -85,7 +86,7 @@ func TestNoSendingWithoutLease(t *testing.T) {
 	alice.write(&wire.Frame{Type: wire.TypeSend, To: "bob", ID: 1, TimeoutMS: 60_000})
 	alice.write(&wire.Frame{Type: wire.TypeMark, To: "bob", ID: 2, Seq: 1})
 	for range 2 {
-		if f := alice.want(wire.TypeResult); f.Code != wire.Unavailable || f.Text != errNoLease.Text {
+		if f := alice.want(wire.TypeResult); f.Code != wire.Unavailable || f.Text != session.ErrNoLease.Text {
 			t.Errorf("without a lease: %+v", f)
 		}
 	}

@@ -82,7 +82,7 @@ func TestServices(t *testing.T) {
 	three.serve("echo", echo("three"))
 	c.until("everybody knows", func() error {
 		for _, n := range []*Node{n1, n2, n3} {
-			if h := n.fsm.Holders(serviceOf("", "echo"), nil); len(h) != 2 {
+			if h := n.fsm.Holders(wire.Topic{Kind: wire.TopicService, Name: "echo"}, nil); len(h) != 2 {
 				return fmt.Errorf("%s: %v", n.name, h)
 			}
 		}
@@ -297,7 +297,7 @@ func TestServiceFailures(t *testing.T) {
 	e2.serve("echo", echo("e2"))
 	c.stop(n2)
 	c.until("n3 knows", func() error {
-		if h := n3.fsm.Holders(serviceOf("", "echo"), nil); len(h) != 1 {
+		if h := n3.fsm.Holders(wire.Topic{Kind: wire.TopicService, Name: "echo"}, nil); len(h) != 1 {
 			return fmt.Errorf("%v", h)
 		}
 		return nil
@@ -319,7 +319,7 @@ func TestServiceFailures(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.until("the instance serves on n3", func() error {
-		if n3.present.Load().routed.Topics.Count(serviceOf("", "moves")) != 1 {
+		if n3.present.Load().Routed.Topics.Count(wire.Topic{Kind: wire.TopicService, Name: "moves"}) != 1 {
 			return errors.New("not yet")
 		}
 		return nil

@@ -1,4 +1,4 @@
-package node
+package session
 
 import (
 	"time"
@@ -12,14 +12,15 @@ import (
 // sockets hold what clients wrote before they gave up and logged in elsewhere. Forwarded now, those
 // messages would arrive after the ones of the successor. So a session sends only under the lease.
 
-var errNoLease = wire.Errorf(wire.Unavailable, "this node has no lease at the moment and sends nothing: it cannot reach a majority")
+// ErrNoLease is the outcome of a message that this rule stops.
+var ErrNoLease = wire.Errorf(wire.Unavailable, "this node has no lease at the moment and sends nothing: it cannot reach a majority")
 
 // leasePoll is how often a sender looks for the lease.
 const leasePoll = 10 * time.Millisecond
 
 // owns reports whether the lease holds, and is the one under which the session logged in.
-func (c clients) owns(a *attached, now time.Duration) bool {
-	return c.n.lease.Holds(now) && c.n.present.Load() == a.life
+func (c *Clients) owns(a *state, now time.Duration) bool {
+	return c.Lease.Holds(now) && c.Life() == a.life
 }
 
 // awaitLease waits until the session may send, and returns what is left of the time-out. If the
@@ -27,14 +28,14 @@ func (c clients) owns(a *attached, now time.Duration) bool {
 //
 // The session is not read meanwhile, so its pings get no answer. The wait therefore ends after a
 // third of the idle time without a lease, well before either side takes the other for dead.
-func (c clients) awaitLease(s *gateway.Session, a *attached, timeout time.Duration) time.Duration {
+func (c *Clients) awaitLease(s *gateway.Session, a *state, timeout time.Duration) time.Duration {
 	deadline := clock.Now() + timeout
 	for {
 		now := clock.Now()
 		switch {
 		case c.owns(a, now):
 			return deadline - now
-		case now >= deadline, -c.n.lease.Left(now) > c.n.cfg.Idle/3, s.CloseCode() != wire.None:
+		case now >= deadline, -c.Lease.Left(now) > c.Idle/3, s.CloseCode() != wire.None:
 			return 0
 		}
 		time.Sleep(leasePoll)

@@ -1,4 +1,4 @@
-package node
+package session
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
@@ -13,9 +14,9 @@ import (
 )
 
 func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
-	wanted := h.n.hooks.WantsMessage(f.Kind) && !trusted(s)
+	wanted := h.Hooks.WantsMessage(f.Kind) && !trusted(s)
 	if !wanted && h.queue(s).Idle() {
-		h.clients.Send(s, f)
+		h.Clients.Send(s, f)
 		return
 	}
 	m := &waitingMessage{hooked: h, s: s, f: f.Clone()}
@@ -26,7 +27,7 @@ func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
 		step.Ask = m.ask
 	}
 	if !h.enqueue(s, step) {
-		h.n.router.Refuse(s, m.forward(), wire.Errorf(wire.Overloaded, "too many messages wait for the back end's decision"))
+		h.Router.Refuse(s, m.forward(), wire.Errorf(wire.Overloaded, "too many messages wait for the back end's decision"))
 	}
 }
 
@@ -48,7 +49,7 @@ func (m *waitingMessage) startClock() {
 		return
 	}
 	if left == 0 {
-		left = uint32(defaultTimeout.Milliseconds())
+		left = uint32(DefaultTimeout.Milliseconds())
 	}
 	m.f.TimeoutMS = wire.Deadline(min(left, uint32(route.MaxTimeout.Milliseconds())), now)
 }
@@ -87,11 +88,11 @@ func (m *waitingMessage) ask(ctx context.Context) {
 		return
 	}
 	if f.Re == 0 && (f.Kind != wire.ToClient || m.s.Grants() != nil) { // the back end is spared what the token forbids
-		if m.why = m.n.rules().Send(m.s.Grants(), f.Kind, f.To); m.why != nil {
+		if m.why = m.Rules.Send(m.s.Grants(), f.Kind, f.To); m.why != nil {
 			return
 		}
 	}
-	f.Payload, m.why = m.n.hooks.Message(ctx, PendingMessage{
+	f.Payload, m.why = m.Hooks.Message(ctx, backend.PendingMessage{
 		ID: m.id(), From: m.s.Client(), Kind: f.Kind, To: f.To, Keep: f.Keep != 0, Refs: f.Refs, Payload: f.Payload,
 	})
 }
@@ -99,13 +100,13 @@ func (m *waitingMessage) ask(ctx context.Context) {
 func (m *waitingMessage) send() {
 	switch {
 	case m.why == errTooLate, m.why == nil && m.late():
-		m.n.router.Refuse(m.s, m.forward(), errTooLate)
+		m.Router.Refuse(m.s, m.forward(), errTooLate)
 	case m.why == nil:
-		m.clients.Send(m.s, m.f)
+		m.Clients.Send(m.s, m.f)
 	case m.f.Keep == 0:
-		m.n.router.Refuse(m.s, m.forward(), m.why)
+		m.Router.Refuse(m.s, m.forward(), m.why)
 	default:
 		refused := m.forward()
-		m.n.keep.Refuse(m.n.router.Follow(m.s, refused, true), refused, m.id(), m.why)
+		m.Keeper.Refuse(m.Router.Follow(m.s, refused, true), refused, m.id(), m.why)
 	}
 }

@@ -1,10 +1,11 @@
-package node
+package session
 
 import (
 	"context"
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/backend"
 	"imroute/node/gateway"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/hook"
@@ -16,55 +17,56 @@ import (
 
 // mqttSession is the node as one MQTT connection sees it. It implements mqtt.Node.
 type mqttSession struct {
-	c clients
+	c *Clients
 	s *gateway.Session
 }
 
-func (n *Node) mqttNode(holder any) mqtt.Node {
-	return mqttSession{clients{n}, holder.(*gateway.Session)}
+// MQTT is mqtt.Config.Node.
+func (c *Clients) MQTT(holder any) mqtt.Node {
+	return mqttSession{c, holder.(*gateway.Session)}
 }
 
 func (m mqttSession) Ready() *wire.Error {
-	n := m.c.n
-	upgraded := func() bool { return n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel }
+	c := m.c
+	upgraded := func() bool { return c.Table.FeatureLevel() >= raftfsm.FilterFeatureLevel }
 	if upgraded() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(n.ctx, quorum.ProposeTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, quorum.ProposeTimeout)
 	defer cancel()
-	if n.quorum.Refresh(ctx) == nil && upgraded() { // `cluster upgrade` does not wait for every node
+	if c.Quorum.Refresh(ctx) == nil && upgraded() { // `cluster upgrade` does not wait for every node
 		return nil
 	}
 	return wire.Errorf(wire.Unavailable, "this cluster does not know MQTT yet: once all nodes run this version, `imctl cluster upgrade`")
 }
 
 func (m mqttSession) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, *wire.Error) {
-	id, err := m.c.n.backends.Authenticate(ctx, clientID, userName, password)
+	id, err := m.c.Backends.Authenticate(ctx, clientID, userName, password)
 	if err != nil {
 		return id, wire.ErrorOf(err, wire.ConnectionLost)
 	}
-	m.s.Attachment = permitted{}
+	m.s.Attachment = &state{permitted: true}
 	return id, nil
 }
 
 func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
-	return m.permit(m.c.n.ctx, topic, payload, counter)
+	return m.permit(m.c.ctx, topic, payload, counter)
 }
 
 func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
-	n, from := m.c.n, m.s.Client()
-	why := m.withID(n.rules().Send(m.s.Grants(), wire.ToGroup, topic))
-	if why == nil && (n.hooks == nil || !n.hooks.WantsMessage(wire.ToGroup)) {
+	c, from := m.c, m.s.Client()
+	why := m.withID(c.Rules.Send(m.s.Grants(), wire.ToGroup, topic))
+	if why == nil && (c.Hooks == nil || !c.Hooks.WantsMessage(wire.ToGroup)) {
 		return payload, nil
 	}
 	f := &wire.Forward{To: topic, Counter: counter, Payload: payload}
 	m.c.sign(m.s, f)
 	if why == nil {
 		id := wire.MessageID{Instance: f.Instance, Counter: counter}
-		payload, why = n.hooks.Message(ctx, PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
+		payload, why = c.Hooks.Message(ctx, backend.PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
 	}
 	if why != nil {
-		n.router.Refuse(nobody{}, f, why) // for metrics and traces
+		c.Router.Refuse(nobody{}, f, why) // for metrics and traces
 	}
 	return payload, why
 }
@@ -93,50 +95,50 @@ func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, d
 }
 
 func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
-	n := m.c.n
+	c := m.c
 	if may, decided, by := m.s.Grants().Subscribe(filter); decided && !may {
 		return m.withID(wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, filter))
 	}
-	if n.hooks == nil || !n.hooks.WantsJoins() {
+	if c.Hooks == nil || !c.Hooks.WantsJoins() {
 		return nil
 	}
-	return n.hooks.Join(n.ctx, PendingJoin{Client: m.s.Client(), Group: filter})
+	return c.Hooks.Join(c.ctx, backend.PendingJoin{Client: m.s.Client(), Group: filter})
 }
 
-func (m mqttSession) MayPublish(topic string) *wire.Error      { return m.c.MayPublish(m.s, topic) }
-func (m mqttSession) Publish(to route.Sender, f *wire.Forward) { m.c.Publish(m.s, to, f) }
-func (m mqttSession) Unsubscribe(subscription string)          { m.c.Unsubscribe(m.s, subscription) }
+func (m mqttSession) MayPublish(topic string) *wire.Error      { return m.c.mayPublish(m.s, topic) }
+func (m mqttSession) Publish(to route.Sender, f *wire.Forward) { m.c.publish(m.s, to, f) }
+func (m mqttSession) Unsubscribe(subscription string)          { m.c.unsubscribe(m.s, subscription) }
 
 func (m mqttSession) LiveShares(topic string) (live, mixed []string) {
-	return m.c.LiveShares(m.s.Client().Tenant, topic)
+	return m.c.liveShares(m.s.Client().Tenant, topic)
 }
 
 func (m mqttSession) Pin(liveShares []string) []filter.Pin {
-	return m.c.n.router.Pin(m.s.Client().Tenant, liveShares)
+	return m.c.Router.Pin(m.s.Client().Tenant, liveShares)
 }
 
 func (m mqttSession) PublishStored(to route.Sender, f *wire.Forward, liveShares []string, pinned *route.Pinned) {
-	m.c.PublishStored(m.s, to, f, liveShares, pinned)
+	m.c.publishStored(m.s, to, f, liveShares, pinned)
 }
 
 func (m mqttSession) PublishToShare(to route.Sender, f *wire.Forward, share string) {
 	only := route.Publishing{SharesOnly: true, Expected: []string{share}, Serves: func(row string) bool { return row == share }}
-	m.c.n.publishAs(wire.ClientID{Tenant: m.s.Client().Tenant, ID: f.From}, to, f, only)
+	m.c.publishAs(wire.ClientID{Tenant: m.s.Client().Tenant, ID: f.From}, to, f, only)
 }
 
 func (m mqttSession) IDOfSend(f *wire.Frame) wire.MessageID {
-	return storedID(m.s, m.s.Attachment.(*attached).sender, f)
+	return storedID(m.s, stateOf(m.s).sender, f)
 }
 
 func (m mqttSession) IDOfPublish(counter uint64) wire.MessageID {
-	return wire.MessageID{Instance: m.s.Attachment.(*attached).publisher(), Counter: counter}
+	return wire.MessageID{Instance: stateOf(m.s).publisher(), Counter: counter}
 }
 
 func (m mqttSession) Excluded(topic string) bool {
-	why := m.c.n.mayLeaveWill(m.c.n.ctx, m.s.Client(), topic)
+	why := m.c.mayLeaveWill(m.c.ctx, m.s.Client(), topic)
 	return why != nil && why.Code == wire.Forbidden
 }
 
 func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*wire.Error)) {
-	m.c.Subscribe(m.s, subscription, stored, answered)
+	m.c.subscribe(m.s, subscription, stored, answered)
 }

@@ -1,4 +1,4 @@
-package node
+package session
 
 import (
 	"context"
@@ -14,25 +14,25 @@ import (
 
 // mayLeaveWill returns why the rules of a group forbid a will, or nil. Its client may have been
 // removed or muted since the login.
-func (n *Node) mayLeaveWill(ctx context.Context, client wire.ClientID, topic string) *wire.Error {
+func (c *Clients) mayLeaveWill(ctx context.Context, client wire.ClientID, topic string) *wire.Error {
 	if !filter.IsGroup(topic) {
 		return nil
 	}
-	return n.access.MaySend(ctx, client, topic, func() bool { return false })
+	return c.Access.MaySend(ctx, client, topic, func() bool { return false })
 }
 
 // sharePatience is how long later wills wait for a share whose members have no room. The router
 // goes on offering the will after that.
 const sharePatience = time.Second
 
-// publishWill brings a will to the connected subscribers, except the shares in skip. It returns when
+// PublishWill brings a will to the connected subscribers, except the shares in skip. It returns when
 // every node has it, and is called again after an error.
 //
 // Nodes recognise a repeat, but a share might give it to another member. So shares get the will
 // last, when no error can follow.
-func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+func (c *Clients) PublishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
 	from := wire.ClientID{Tenant: tenant, ID: m.From}
-	if why := n.mayLeaveWill(ctx, from, m.Topic); why != nil {
+	if why := c.mayLeaveWill(ctx, from, m.Topic); why != nil {
 		return why
 	}
 	var shares []string
@@ -42,22 +42,22 @@ func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Messag
 		}
 		return false
 	}
-	err := n.publishAndWait(ctx, from, m, route.Publishing{Serves: postpone})
+	err := c.publishAndWait(ctx, from, m, route.Publishing{Serves: postpone})
 	if err != nil || len(shares) == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, sharePatience)
 	defer cancel()
 	postponed := func(share string) bool { return slices.Contains(shares, share) }
-	_ = n.publishAndWait(ctx, from, m, route.Publishing{Serves: postponed, SharesOnly: true}) // the router counts a refusal
+	_ = c.publishAndWait(ctx, from, m, route.Publishing{Serves: postponed, SharesOnly: true}) // the router counts a refusal
 	return nil
 }
 
 // publishAndWait publishes in the name of a client, and returns nil once the recipients have m.
-func (n *Node) publishAndWait(ctx context.Context, from wire.ClientID, m *message.Message, how route.Publishing) error {
+func (c *Clients) publishAndWait(ctx context.Context, from wire.ClientID, m *message.Message, how route.Publishing) error {
 	ended := make(outcomeChan, 1)
 	f := &wire.Forward{To: m.Topic, Ack: wire.AckMode(max(m.QoS, 1)), Props: mqtt.Props(m), Payload: m.Payload}
-	n.publishAs(from, ended, f, how)
+	c.publishAs(from, ended, f, how)
 	select {
 	case o := <-ended:
 		if o.Code == wire.Delivered || o.Code == wire.Offline {

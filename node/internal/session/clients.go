@@ -1,0 +1,97 @@
+package session
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/backend"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/internal/access"
+	"imroute/node/internal/hook"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/transports"
+	"imroute/node/keep"
+	"imroute/node/own"
+	"imroute/node/presence"
+	"imroute/node/quorum"
+	"imroute/node/route"
+	"imroute/raftfsm"
+)
+
+// Config is what Clients work with. Every field but Hooks is required.
+type Config struct {
+	Self      wire.NodeID
+	Name      string
+	Idle      time.Duration     // after which the gateway closes a silent session
+	CloseWait time.Duration     // how long the node waits for its sessions when it closes
+	Addrs     func() wire.Addrs // that this node advertises
+
+	Table  *raftfsm.FSM
+	Quorum *quorum.Client
+	Lease  *own.Lease
+	Life   func() *Life // the present incarnation; nil: the node is not up
+	Member Member
+
+	Rules    auth.Rules
+	Access   *access.Guard
+	Hooks    *hook.Hooks
+	Backends *backend.Backends
+	Blocks   BlockLists
+
+	Router   *route.Router
+	Presence *presence.Presence
+	Keeper   *keep.Keeper
+	Queues   *stored.Store // of persistent MQTT sessions
+
+	Registrations *wire.CodeCounts // counts the results of logins
+}
+
+// Member is the node's place in the cluster. *member.Member implements it.
+type Member interface {
+	Draining() bool
+	Leaving() bool
+}
+
+// Clients serves the sessions of one node. It has no goroutines and no state of its own, and its
+// methods are safe for concurrent use.
+type Clients struct {
+	Config
+	ctx context.Context
+}
+
+// New returns Clients whose waits end with ctx.
+func New(ctx context.Context, cfg Config) *Clients { return &Clients{Config: cfg, ctx: ctx} }
+
+func (c *Clients) LeaseLeft() time.Duration { return c.Lease.Left(clock.Now()) }
+
+func (c *Clients) NodeName() string { return c.Name }
+
+// Alternatives returns the other nodes that take clients. The order is random, so that these nodes
+// share the load.
+func (c *Clients) Alternatives(transport string) (addrs []string) {
+	for _, node := range c.Table.Nodes() {
+		if node.ID == c.Self || node.State != raftfsm.Up {
+			continue
+		}
+		if addr := transports.Addr(node.Addrs, transport); addr != "" {
+			addrs = append(addrs, addr)
+		}
+	}
+	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+	return addrs
+}
+
+// Advertised returns this node's own address for the welcome of a client.
+func (c *Clients) Advertised(transport string) string {
+	switch transport {
+	case gateway.TransportTCP:
+		return c.Addrs().ClientTCP
+	case gateway.TransportWS:
+		return c.Addrs().ClientWS
+	}
+	return ""
+}

@@ -1,0 +1,58 @@
+package session
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/keep"
+	"imroute/node/presence"
+	"imroute/node/route"
+	"imroute/raftfsm"
+)
+
+// GroupHost finds and expels the sessions in a group. It implements access.Host.
+type GroupHost struct {
+	Table    *raftfsm.FSM
+	Presence *presence.Presence
+	Keeper   *keep.Keeper
+	Life     func() *Life // as in Config
+}
+
+func (h GroupHost) Groups() []wire.Topic {
+	groups := h.Presence.WatchedGroups()
+	if l := h.Life(); l != nil {
+		groups = append(groups, l.Routed.Topics.Groups()...)
+	}
+	return groups
+}
+
+func (h GroupHost) members(group wire.Topic) []*route.Member {
+	if l := h.Life(); l != nil {
+		return l.Routed.Topics.Members(group)
+	}
+	return nil
+}
+
+func (h GroupHost) Users(group wire.Topic) []string {
+	users := h.Presence.Watchers(group)
+	for _, m := range h.members(group) {
+		users = append(users, m.Client().User())
+	}
+	return users
+}
+
+func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Error) {
+	for _, m := range h.members(group) {
+		if users[m.Client().User()] {
+			m.Expel(group, why)
+		}
+	}
+	for user := range users { // the sessions that follow the group
+		h.Keeper.Exclude(group, user)
+	}
+	if h.Table.GroupRules().Private(group.Tenant, group.Name) {
+		h.Presence.Expel(group, users, why.Text)
+	}
+}
+
+func (h GroupHost) Flush(ctx context.Context) error { return h.Keeper.Flush(ctx) }

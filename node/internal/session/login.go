@@ -1,0 +1,120 @@
+package session
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/member"
+)
+
+func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
+	// The back end may take a while. So conditions that must hold at the registration are checked
+	// afterwards.
+	grants, err := c.Permit(ctx, s)
+	if err != nil {
+		c.Registrations.Add(codeOf(err))
+		return 0, err
+	}
+	if grants != nil {
+		s.Restrict(grants)
+	}
+	l := c.Life()
+	if l == nil || !c.Lease.Holds(clock.Now()) {
+		return 0, &wire.Error{Code: wire.NoQuorum, Text: "this node has no lease at the moment and may not take clients"}
+	}
+	if c.Member.Leaving() { // from here on, Leaving closes the present sessions for the last time
+		return 0, &wire.Error{Code: wire.Draining, Text: "this node leaves the cluster"}
+	}
+	a := &state{life: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
+	s.Attachment = a
+	c.Keeper.Opened(s)
+	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
+		c.Keeper.Expect(s, lastingGroups{a.member, c, s})
+	}
+	refused, err := c.joinAtLogin(ctx, s, a, f.Groups)
+	if err != nil {
+		c.Registrations.Add(codeOf(err))
+		return 0, err
+	}
+	epoch, err := l.Hold(ctx, s, f.IfFree != 0, waiting)
+	c.Registrations.Add(codeOf(err))
+	if err == nil {
+		refused()
+		c.Backends.Connected(s.Client(), s.Epoch())
+	}
+	if err == nil && c.Member.Draining() {
+		// the session was admitted before the drain began, so it gets the same notice as the others
+		s.Goaway(wire.Draining, member.DrainGrace)
+	}
+	return epoch, err
+}
+
+// joinAtLogin makes a session a member of the groups that its login named. The caller registers the
+// session next. The cluster then has agreed to the memberships before it answers the registration.
+// After the welcome, the caller tells the client with refused which groups it is not in. An error
+// means that the members of a private group cannot be read, so the client has to try again.
+func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state, groups []string) (refused func(), err error) {
+	var mu sync.Mutex
+	failed := map[string]*wire.Error{}
+	var late []chan struct{} // of joins that may be answered only after the registration
+	for _, g := range groups {
+		answered := make(chan struct{})
+		tell := func(why *wire.Error) {
+			if why != nil {
+				mu.Lock()
+				failed[g] = why
+				mu.Unlock()
+			}
+			close(answered)
+		}
+		why := c.enterGroup(ctx, s, g, func(bool) {
+			if !a.member.Join(groupOf(s, g), tell) {
+				late = append(late, answered)
+			}
+		})
+		switch {
+		case why == nil:
+		case why.Code == wire.Unavailable:
+			return nil, &wire.Error{Code: wire.Busy, Text: why.Text}
+		default:
+			tell(why)
+		}
+	}
+	for _, answered := range late {
+		select {
+		case <-answered:
+		case <-ctx.Done():
+		}
+	}
+	return func() {
+		mu.Lock()
+		defer mu.Unlock()
+		for g, why := range failed {
+			s.Left(g, why.Code, why.Text)
+		}
+	}, nil
+}
+
+func (c *Clients) Closed(s *gateway.Session) {
+	if a := stateOf(s); a.loggedIn() {
+		a.member.End()
+		c.Keeper.Closed(s)
+		if a.watcher != nil {
+			a.watcher.End()
+		}
+		a.life.Release(s)
+		c.Backends.Disconnected(s.Client(), s.Epoch(), s.CloseCode())
+	}
+}
+
+// codeOf is the code an error carries.
+func codeOf(err error) wire.Code {
+	if err == nil {
+		return wire.OK
+	}
+	return wire.ErrorOf(err, wire.Internal).Code
+}

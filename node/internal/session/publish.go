@@ -1,0 +1,130 @@
+package session
+
+import (
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/history"
+	"imroute/node/internal/filter"
+	"imroute/node/internal/message"
+	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/stored"
+	"imroute/node/route"
+)
+
+// A publish is a message to a topic. The caller sets To, Payload, Props, a rising Counter, and Ack:
+// none for no outcome, owner for at least once, client for exactly once. The message is valid only
+// during the call. See route.Router.Publish for the outcome, which to gets unless it is nil.
+//
+// Sessions may get the message during the call, also that of the publisher. So the caller must hold
+// no lock that a delivery needs.
+
+// kindOf returns the kind of a message to a topic.
+func kindOf(topic string) wire.Kind {
+	if filter.IsGroup(topic) {
+		return wire.ToGroup
+	}
+	return wire.ToTopic
+}
+
+// mayPublish returns why a session may not publish to a topic now, or nil. It does not look at the
+// session's token. It may wait for the lease and for the store.
+func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
+	a := stateOf(s)
+	now := clock.Now()
+	if !c.owns(a, now) && c.awaitLease(s, a, DefaultTimeout) <= 0 {
+		return ErrNoLease
+	}
+	if c.Table.GroupRules() == nil || !filter.IsGroup(topic) {
+		return nil
+	}
+	return c.maySendToGroup(s, a, topic, clock.Now()+DefaultTimeout)
+}
+
+// publish sends a message that does not pass the store. It waits like mayPublish, and for room.
+func (c *Clients) publish(s *gateway.Session, to route.Sender, m *wire.Forward) {
+	c.sign(s, m)
+	if why := c.mayPublish(s, m.To); why != nil {
+		c.Router.Refuse(orNobody(to), m, why)
+		return
+	}
+	a := stateOf(s)
+	mayWait := func() bool { return c.owns(a, clock.Now()) }
+	c.Router.Publish(orNobody(to), m, route.Publishing{MayWait: mayWait, Connected: true})
+}
+
+// liveShares returns the rows of the shares that the store must leave to publishStored, and of those
+// that it leaves only if it has no member.
+func (c *Clients) liveShares(tenant, topic string) (live, mixed []string) {
+	return c.Router.LiveShares(tenant, kindOf(topic), topic, stored.MaxMixed)
+}
+
+// publishStored sends a message that has passed mayPublish and then the store. Of the shares, only
+// those in served get it. A pinned repeat goes to its pinned shares, and to nobody else. publishStored
+// does not block.
+func (c *Clients) publishStored(s *gateway.Session, to route.Sender, m *wire.Forward, served []string, pinned *route.Pinned) {
+	c.sign(s, m)
+	a := stateOf(s)
+	if !c.owns(a, clock.Now()) {
+		c.Router.Refuse(orNobody(to), m, ErrNoLease)
+		return
+	}
+	how := route.Publishing{Stored: true, Pinned: pinned}
+	if pinned != nil && pinned.Repeat {
+		how.SharesOnly = true
+	} else {
+		how.Serves = func(share string) bool { return slices.Contains(served, share) }
+		how.Expected, how.Connected = served, true
+	}
+	if pinned != nil && !pinned.Repeat { // a repeat needs a new connection, which must fence this one first
+		pinned.Alone = func() bool { return s.CloseCode() == wire.None && c.owns(a, clock.Now()) }
+	}
+	c.Router.Publish(orNobody(to), m, how)
+}
+
+// sign names the sender of a publish.
+func (c *Clients) sign(s *gateway.Session, m *wire.Forward) {
+	m.Tenant, m.From, m.Kind = s.Client().Tenant, s.Client().ID, kindOf(m.To)
+	m.Instance = stateOf(s).publisher()
+}
+
+// publisher returns the instance in the session's publishes. They take another lane than direct
+// messages, so they have one of their own.
+func (a *state) publisher() uint64 { return max(^a.sender, 1) }
+
+// publishAs sends a message in the name of a client that need not be connected. It does not block.
+func (c *Clients) publishAs(from wire.ClientID, to route.Sender, m *wire.Forward, how route.Publishing) {
+	m.Tenant, m.From, m.Kind, m.Instance, m.Counter = from.Tenant, from.ID, kindOf(m.To), wire.NewID(), 1
+	if !c.Lease.Holds(clock.Now()) { // the table may lack subscriptions
+		c.Router.Refuse(orNobody(to), m, ErrNoLease)
+		return
+	}
+	c.Router.Publish(orNobody(to), m, how)
+}
+
+// nobody is a sender that needs no outcome.
+type nobody struct{}
+
+func (nobody) Ended(uint64, wire.Outcome) {}
+
+func orNobody(s route.Sender) route.Sender {
+	if s == nil {
+		return nobody{}
+	}
+	return s
+}
+
+// KeptToShares gives a stored message of a group to the shares that the store does not serve.
+func (c *Clients) KeptToShares(op *history.Op) {
+	shares, _ := c.Router.LiveShares(op.Tenant, wire.ToGroup, op.To.Name, 0)
+	if len(shares) == 0 {
+		return
+	}
+	c.Queues.SharesLeft(op.Tenant, shares, len(op.Payload), func(left []string) {
+		f := &wire.Forward{To: op.To.Name, Ack: wire.AckOwner, Props: mqtt.Props(&message.Message{QoS: 1}), Payload: op.Payload}
+		only := route.Publishing{SharesOnly: true, Serves: func(row string) bool { return slices.Contains(left, row) }}
+		c.publishAs(wire.ClientID{Tenant: op.Tenant, ID: op.From}, nil, f, only)
+	})
+}

@@ -1,0 +1,96 @@
+package session
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/gateway"
+	"imroute/node/route"
+)
+
+// DefaultTimeout applies to a message whose sender sets no time-out.
+const DefaultTimeout = 5 * time.Second
+
+func (c *Clients) Send(s *gateway.Session, f *wire.Frame) {
+	a := stateOf(s)
+	if a.m == nil {
+		a.m = new(wire.Forward)
+	}
+	// Only the session's read goroutine uses a.m. The router keeps no reference to it.
+	*a.m = wire.Forward{
+		Tenant: s.Client().Tenant, To: f.To, From: s.Client().ID, Instance: a.sender, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Kind: f.Kind,
+		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace, Props: f.Props,
+	}
+	c.send(s, a, f)
+	*a.m = wire.Forward{} // frees the memory that it shared with f
+}
+
+// send sends a.m, which is the message in f.
+func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
+	now := clock.Now()
+	left, in := wire.TimeLeft(f.TimeoutMS, int64(now/time.Millisecond))
+	if !in { // it waited in the network, or in this node while that stood still
+		c.Router.Refuse(s, a.m, wire.Errorf(wire.Timeout, "the message arrived after its time-out"))
+		return
+	}
+	timeout := min(time.Duration(left)*time.Millisecond, route.MaxTimeout)
+	if timeout == 0 {
+		timeout = DefaultTimeout
+	}
+	deadline := now + timeout
+	if !c.owns(a, now) {
+		if timeout = c.awaitLease(s, a, timeout); timeout <= 0 {
+			c.Router.Refuse(s, a.m, ErrNoLease)
+			return
+		}
+	}
+	answers := f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient && a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
+	if (f.Kind != wire.ToClient || s.Grants() != nil) && !answers { // an instance may always answer
+		if why := c.Rules.Send(s.Grants(), f.Kind, f.To); why != nil {
+			c.Router.Refuse(s, a.m, why)
+			return
+		}
+	}
+	if f.Kind == wire.ToGroup {
+		if why := c.maySendToGroup(s, a, f.To, deadline); why != nil {
+			c.Router.Refuse(s, a.m, why)
+			return
+		}
+	}
+	for _, ref := range f.Refs { // otherwise a client could forward to itself what it may not read
+		if ref.Kind == wire.ToGroup && !(lastingGroups{s: s}).MayRead(ref.To) {
+			c.Router.Refuse(s, a.m, wire.Errorf(wire.Forbidden, "this client may not read group %q", ref.To))
+			return
+		}
+	}
+	if f.Keep != 0 {
+		c.Keeper.Send(c.Router.Follow(s, a.m, true), a.m, storedID(s, a.sender, f), f.Refs, timeout)
+		return
+	}
+	var from route.Sender = s
+	switch {
+	case f.Kind == wire.ToGroup && !a.member.Has(groupOf(s, f.To)):
+		from = outsider{s}
+	case f.Kind == wire.ToService:
+		a.m.Instance = s.ID().Instance // see wire.CastSender
+	}
+	c.Router.Send(from, &a.order, a.m, timeout)
+}
+
+// storedID returns the id of a message with keep. sender is the instance in the session's messages.
+func storedID(s *gateway.Session, sender uint64, f *wire.Frame) wire.MessageID {
+	if key := f.Instance; key != 0 && key != s.ID().Instance && key != sender {
+		return wire.MessageID{Instance: wire.Sender(s.Client(), key), Counter: 1}
+	}
+	return wire.MessageID{Instance: sender, Counter: f.ID}
+}
+
+// outsider is a sender that is no member of the group. It learns how many members were not reached,
+// but not their names.
+type outsider struct{ *gateway.Session }
+
+func (o outsider) Ended(counter uint64, out wire.Outcome) {
+	out.Missed.IDs = nil
+	o.Session.Ended(counter, out)
+}

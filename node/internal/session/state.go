@@ -1,0 +1,46 @@
+package session
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/gateway"
+	"imroute/node/internal/hook"
+	"imroute/node/internal/spread"
+	"imroute/node/own"
+	"imroute/node/presence"
+	"imroute/node/route"
+)
+
+// Life is one incarnation of this node. A session belongs to the one in which it logged in.
+type Life struct {
+	*own.Life
+	Routed *route.Life   // its groups and services
+	Joins  *spread.Joins // finds out when all nodes know them
+}
+
+// state is what the node keeps with a session.
+type state struct {
+	// permitted is set only before the login, if the login webhook has said who the client is. That
+	// answer had the permissions too.
+	permitted bool
+
+	// Fixed by Login.
+	life   *Life
+	sender uint64 // the instance in the session's messages
+	member *route.Member
+
+	// Owned by the session's read goroutine, or by the step of queue that runs.
+	order   route.Order
+	m       *wire.Forward     // reused for each message; nil until the first
+	watcher *presence.Watcher // nil until the client watches another client
+	queue   *hook.Queue       // nil until a frame waits for a hook
+}
+
+// stateOf returns the state of a session. It may be nil until Login has admitted the session, and
+// the gateway passes on no frame before that.
+func stateOf(s *gateway.Session) *state {
+	a, _ := s.Attachment.(*state)
+	return a
+}
+
+// loggedIn reports whether Login has admitted the session. a may be nil.
+func (a *state) loggedIn() bool { return a != nil && a.life != nil }

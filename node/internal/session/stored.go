@@ -1,0 +1,115 @@
+package session
+
+import (
+	"context"
+	"fmt"
+
+	"imroute/mesh/wire"
+	"imroute/node/gateway"
+	"imroute/node/internal/access"
+	"imroute/node/route"
+)
+
+func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
+	a := stateOf(s)
+	reads := f.Type == wire.TypeSync || f.Type == wire.TypeFetch || f.Type == wire.TypeList
+	if !reads && c.awaitLease(s, a, DefaultTimeout) <= 0 {
+		s.Ended(f.ID, wire.Outcome{Code: ErrNoLease.Code, Text: ErrNoLease.Text})
+		return
+	}
+	if f.Type == wire.TypeJoin || f.Type == wire.TypeLeave {
+		c.changeMembership(s, a, f)
+		return
+	}
+	c.Keeper.Handle(s, lastingGroups{a.member, c, s}, f)
+}
+
+// lastingGroups lets a session into groups that its user joined for good, if it may still join
+// them.
+type lastingGroups struct {
+	*route.Member
+	c *Clients
+	s *gateway.Session
+}
+
+// MayRead implements keep.Groups. Who may join a group may read what is stored of it.
+func (g lastingGroups) MayRead(group string) bool {
+	may, decided, _ := g.s.Grants().Join(wire.TopicGroup, group)
+	return may || !decided
+}
+
+func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
+	if why := g.c.mayJoin(g.s, t.Name); why != nil {
+		answered(why)
+		return true
+	}
+	return g.Member.Join(t, answered)
+}
+
+// Follow implements keep.Groups. If the node has no room, the session ends: it would miss the
+// group's messages.
+func (g lastingGroups) Follow(t wire.Topic) {
+	answered := func(why *wire.Error) {
+		if why != nil && why.Code != wire.Forbidden && why.Code != wire.Left {
+			g.s.Close(wire.Overloaded, fmt.Sprintf("this session cannot follow its group %q: %s", t.Name, why.Text))
+		}
+	}
+	if why := g.c.mayJoin(g.s, t.Name); why != nil {
+		answered(why)
+		return
+	}
+	g.Member.Follow(t, answered)
+}
+
+// changeMembership carries out a join or leave with keep.
+func (c *Clients) changeMembership(s *gateway.Session, a *state, f *wire.Frame) {
+	groups, group, id := lastingGroups{a.member, c, s}, groupOf(s, f.To), f.ID
+	if f.Type == wire.TypeLeave {
+		c.Keeper.Handle(leaver{s, c, group}, groups, f)
+		return
+	}
+	answer := func(why *wire.Error) {
+		o := wire.Outcome{Code: wire.Joined}
+		if why != nil {
+			o = wire.Outcome{Code: why.Code, Text: why.Text}
+		}
+		s.Ended(id, o)
+	}
+	why := c.enterGroup(c.ctx, s, f.To, func(private bool) {
+		if private { // the user is a member. An op could undo a removal that comes before it
+			a.member.Join(group, answer)
+			return
+		}
+		c.Keeper.Handle(s, groups, f)
+	})
+	if why != nil {
+		answer(why)
+	}
+}
+
+// leaver is a session whose user leaves a group permanently. If the group is private, the answer
+// waits until all devices of the user are out of it.
+type leaver struct {
+	*gateway.Session
+	c     *Clients
+	group wire.Topic
+}
+
+func (l leaver) Ended(id uint64, o wire.Outcome) {
+	if o.Code != wire.Left && o.Code != wire.Timeout || !l.c.Access.Private(l.group) {
+		l.Session.Ended(id, o)
+		return
+	}
+	scope := &access.Scope{Tenant: l.group.Tenant, Group: l.group.Name, User: l.Client().User()}
+	fence := func(ctx context.Context) error { return l.c.Access.Fence(ctx, scope) }
+	start := l.c.Access.Start
+	if o.At == 0 { // the store has named no change
+		start = l.c.Access.Repeat
+	}
+	start(fence, func(err error) {
+		if err != nil {
+			o = wire.Outcome{Code: wire.Timeout, Text: "other devices of the user may still be in the group: leave again"}
+		}
+		l.Session.Ended(id, o)
+	})
+}

@@ -1,0 +1,30 @@
+package session
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/gateway"
+	"imroute/node/internal/access"
+	"imroute/node/presence"
+)
+
+func (c *Clients) Watch(s *gateway.Session, f *wire.Frame) { c.watcher(s).Watch(f) }
+
+// watcher returns the session's watcher. Only the session's read goroutine may call it.
+func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
+	a := stateOf(s)
+	if a.watcher == nil {
+		a.watcher = c.Presence.NewWatcher(s, func(kind wire.Kind, id, list string) *wire.Error {
+			return c.Rules.Watch(s.Grants(), kind, id, list)
+		})
+	}
+	return a.watcher
+}
+
+// EnterWatch is presence.Config.Enter.
+func (c *Clients) EnterWatch(h presence.Holder, group string, enter func()) *wire.Error {
+	why := c.Access.Enter(c.ctx, access.SeatOf(h.Client(), group), func(bool) { enter() })
+	if s, ok := h.(*gateway.Session); ok {
+		closeIfUndecided(s, why)
+	}
+	return why
+}

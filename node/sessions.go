@@ -1,0 +1,51 @@
+package node
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/history"
+	"imroute/node/internal/message"
+	"imroute/node/internal/session"
+	"imroute/node/presence"
+)
+
+// newSessions makes the part that serves clients. It needs the keeper, the guard of groups and the
+// stored MQTT sessions.
+func (n *Node) newSessions() *session.Clients {
+	return session.New(n.ctx, session.Config{
+		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
+		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
+		Rules:  auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
+		Access: n.access, Hooks: n.hooks, Backends: n.backends, Blocks: laterParts{n},
+		Router: n.router, Presence: n.presence, Keeper: n.keep, Queues: n.stored,
+		Registrations: &n.metrics.registrations,
+	})
+}
+
+// laterParts gives sessions the parts that need the gateway, and so are made after them.
+type laterParts struct{ n *Node }
+
+func (p laterParts) Draining() bool { return p.n.member.Draining() }
+func (p laterParts) Leaving() bool  { return p.n.member.Leaving() }
+
+func (p laterParts) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
+	return p.n.ops.SetBlocked(ctx, user, other, blocked)
+}
+
+func (p laterParts) Blocked(ctx context.Context, user wire.ClientID) ([]string, error) {
+	return p.n.ops.Blocked(ctx, user)
+}
+
+// The methods below serve parts that are made before the sessions.
+
+func (n *Node) enterWatch(h presence.Holder, group string, enter func()) *wire.Error {
+	return n.sessions.EnterWatch(h, group, enter)
+}
+
+func (n *Node) keptToShares(op *history.Op) { n.sessions.KeptToShares(op) }
+
+func (n *Node) publishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+	return n.sessions.PublishWill(ctx, tenant, m, skip)
+}
