@@ -35,4 +35,6 @@ func (n *Node) newKeeper() *keep.Keeper {
 
 // StorePosition returns the number of the last change in this node's own copy of the stored
 // conversations, or 0 if it has none. It is cheap enough to poll. Call it after Open.
+//
+// Deprecated: Use admin.Client.StoreStatus, which describes every copy.
 func (n *Node) StorePosition() uint64 { return uint64(n.keep.Copied()) }

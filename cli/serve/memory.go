@@ -44,7 +44,6 @@ func freeAfterCrowds(ctx context.Context) {
 		case <-tick.C:
 		}
 		if c.ended(runtime.NumGoroutine()) {
-			runtime.GC() // pools keep their buffers through one collection
 			debug.FreeOSMemory()
 		}
 	}

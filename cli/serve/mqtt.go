@@ -14,6 +14,7 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.ClientCA, "mqtt-client-ca", "", "file with the authorities (PEM) whose certificates log MQTT clients in. The common name is the client id")
 	f.StringSliceVar(&o.CertTopics, "mqtt-cert-topics", nil, "topic filters to which such clients are confined, such as devices/%c/#; %c is the client id (default: all that --login-webhook allows)")
 	f.StringSliceVar(&o.RefuseFilters, "mqtt-refuse-filters", nil, "topic filters to which no MQTT client may subscribe, such as #. They are compared as text, so other filters may still match the same topics")
+	_ = f.MarkHidden("mqtt-refuse-filters") // the flag exists
 	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive that an MQTT 5 client may ask for (default: no limit)")
 	f.DurationVar(&o.MaxSessionExpiry, "mqtt-max-session-expiry", 0, "longest time that a persistent MQTT session waits for its client, such as 720h; also for MQTT 3.1.1 (default: no limit)")
 	f.Var(kit.Size[int]{To: &o.QueueBytes}, "mqtt-queue-bytes", "room for the messages that wait for one persistent MQTT session; it misses those beyond (default 64MiB)")

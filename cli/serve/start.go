@@ -146,7 +146,6 @@ func (o *startOptions) run(ctx context.Context) error {
 	if err := rememberBinds(o.settings, n.Bound()); err != nil {
 		log.Warn("cannot remember this node's addresses; it may listen at others the next time", "err", err)
 	}
-	tuning.Go(func() { followStore(ctx, n) })
 	ended := make(chan error, 1)
 	go func() { ended <- n.Wait() }() // ends after Close at the latest
 

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"runtime"
 	"strings"
 	"time"
 
@@ -23,8 +22,9 @@ type Publishing struct {
 	Expected []string
 	// Pinned makes sure that all attempts at a message reach only one member of a share. It may be nil.
 	Pinned *Pinned
-	// Connected says that the message's Counter counts those of a connection. The first few go to all
-	// nodes with MQTT.
+	// Connected has no effect.
+	//
+	// Deprecated: A publish goes only to the nodes that have a confirmed subscription.
 	Connected bool
 	// MayWait reports whether Publish may go on waiting for room on the way. Nil: it may not.
 	MayWait func() bool
@@ -66,15 +66,11 @@ func (r *Router) Publish(s Sender, m *wire.Forward, how Publishing) {
 	if how.SharesOnly {
 		to = nil
 	}
-	named := len(to)
-	if how.Connected && isEarly(m) {
-		to = r.withSpares(to)
-	}
 	if m.Ack == wire.AckNone && len(shares) == 0 { // the fast path: nothing outlives the call
 		r.withoutAck(s, m, to, how.MayWait)
 		return
 	}
-	g := &groupMessage{sender: s, m: *m, publish: true, pinned: how.Pinned, spares: len(to) - named}
+	g := &groupMessage{sender: s, m: *m, publish: true, pinned: how.Pinned}
 	if m.Ack != wire.AckNone {
 		g.m.LeftMS, g.deadline = uint32(publishTimeout.Milliseconds()), clock.Now()+publishTimeout
 	}
@@ -106,10 +102,6 @@ const maxDirect = 16
 func (r *Router) deliverDirectly(l *Life, m *wire.Forward, reply func(wire.Status)) bool {
 	a := addressOf(m)
 	all := r.audienceOf(l, a)
-	if all.size() == 0 && isEarly(m) {
-		runtime.Gosched() // a SUBSCRIBE that came first may still wait for a processor
-		all = r.audienceOf(l, a)
-	}
 	if all.size() > maxDirect || r.guarded(a, all) || r.fanout.has(queueOf(m)) {
 		return false
 	}

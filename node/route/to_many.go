@@ -26,7 +26,6 @@ type groupMessage struct {
 
 	publish  bool
 	pinned   *Pinned  // or nil
-	spares   int      // the last so many targets; see early.go
 	unserved []string // rows of the shares that had no member; guarded by the tally's mu
 }
 
@@ -230,13 +229,9 @@ func (r *Router) toTargets(g *groupMessage, to []raftfsm.Holder, shares []string
 		r.tell(g.sender, m.Counter, wire.Outcome{Code: wire.Offline})
 		return
 	}
-	counter := m.Counter
-	for i, h := range to {
-		part, deadline := Sender(groupPart{r, g}), g.deadline
-		if i >= len(to)-g.spares {
-			part, deadline, mayWait = sparePart{groupPart{r, g}}, clock.Now()+sparePatience, nil
-		}
-		f := r.awaitPart(part, m, deadline)
+	counter, part := m.Counter, groupPart{r, g}
+	for _, h := range to {
+		f := r.awaitPart(part, m, g.deadline)
 		if f == nil {
 			part.Ended(counter, wire.Outcome{Code: wire.Overloaded})
 			continue

@@ -52,7 +52,7 @@ func (c *Clients) publish(s *gateway.Session, to route.Sender, m *wire.Forward) 
 	}
 	a := stateOf(s)
 	mayWait := func() bool { return c.owns(a, clock.Now()) }
-	c.Router.Publish(orNobody(to), m, route.Publishing{MayWait: mayWait, Connected: true})
+	c.Router.Publish(orNobody(to), m, route.Publishing{MayWait: mayWait})
 }
 
 // liveShares returns the rows of the shares that the store must leave to publishStored, and of those
@@ -76,7 +76,7 @@ func (c *Clients) publishStored(s *gateway.Session, to route.Sender, m *wire.For
 		how.SharesOnly = true
 	} else {
 		how.Serves = func(share string) bool { return slices.Contains(served, share) }
-		how.Expected, how.Connected = served, true
+		how.Expected = served
 	}
 	if pinned != nil && !pinned.Repeat { // a repeat needs a new connection, which must fence this one first
 		pinned.Alone = func() bool { return s.CloseCode() == wire.None && c.owns(a, clock.Now()) }

@@ -79,21 +79,15 @@ var habitChecks = []check{
 		},
 	},
 	{
-		name: "a publish right after another client's SUBSCRIBE", v311: unnumbered, v5: unnumbered,
+		name: "a publish right after another client's SUBACK", v311: unnumbered, v5: unnumbered,
 		run: func(r *rig) {
-			// This is a race, which the subscriber nearly always wins.
-			for round := range 100 {
+			for round := range 10 {
 				topic := r.topic(fmt.Sprint(round))
 				subscriber, publisher := r.connect(second, r.clean()), r.connect(first, r.clean())
-				subscriber.Send(&packet.Subscribe{PacketID: 1, Subscriptions: []packet.Subscription{{Filter: topic}}})
-				publisher.Publish(topic, "early", 1)
-				subscriber.Expect(packet.SUBACK)
-				publisher.Publish(topic, "late", 1)
-				if string(subscriber.Receive().Payload) == "early" {
-					return
-				}
+				subscriber.Subscribe(topic, 0)
+				publisher.Publish(topic, "first", 1)
+				subscriber.Take(topic, "first")
 			}
-			r.Error("the message never arrives")
 		},
 	},
 	{
