@@ -29,6 +29,8 @@ json {"type":"welcome","instance":"77","epoch":"1","node":"n1","idle_ms":1,"max_
 json {"type":"kick","code":103,"text":"by an operator"}
 json {"type":"result","id":"1","code":13,"retry_ms":250}
 json {"type":"fetch","to":"bob","id":"1","after":"5","first":"1"}
+json {"type":"welcome","instance":"77","epoch":"1","node":"n1","idle_ms":1,"max_payload":1,"addr":"n1.example:7902"}
+json {"type":"ping","id":"1","foreground":true}
 `
 
 func main() {

@@ -64,7 +64,7 @@ func streamOf(t testing.TB, b []byte) *Stream {
 // TestFrozenFrames: every frame of every release is read with the same values, and written with
 // the same bytes. If this fails, released clients break: add a field instead of changing one.
 func TestFrozenFrames(t *testing.T) {
-	for format, fields := range map[int]int{1: 32, 2: 48} {
+	for format, fields := range map[int]int{1: 32, 2: 48, 3: 55} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			samples := readFrozen(t, format)
 			var all []byte
@@ -125,7 +125,7 @@ func checkCodec(t *testing.T, c Codec, f *wire.Frame, want []byte) {
 		}, f.Epoch)
 		check("AppendDeliver", got, err)
 	}
-	if f.Kind != wire.ToService && f.Re == 0 {
+	if f.Kind != wire.ToService && f.Re == 0 && f.Replayed == 0 { // only live messages share an encoding
 		shared := wire.NewShared(f)
 		check("AppendShared", c.AppendShared(nil, shared, f.Epoch), nil)
 		if n := c.SharedSize(shared, f.Epoch); n != len(want) {

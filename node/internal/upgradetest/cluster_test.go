@@ -181,7 +181,7 @@ func TestClusterOfFormat2(t *testing.T) {
 	restart := func(n *member, with imctl) {
 		stop(n.process)
 		n.start(with).prints(ready)
-		c.works(lastFrozenLevel)
+		c.works(raftfsm.BackupFeatureLevel)
 	}
 	restart(c.nodes[0], c.new)
 	if _, err := c.new.try("cluster", "upgrade"); !strings.Contains(fmt.Sprint(err), "n2") {

@@ -30,7 +30,7 @@ type sample struct {
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 7
+const lastFrozenLevel = 9
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {
@@ -48,15 +48,25 @@ func thaw(t *testing.T, level uint32) *sample {
 	if level >= raftfsm.TrustFeatureLevel {
 		format = 2
 	}
+	if level >= raftfsm.RevisionFeatureLevel {
+		format = 3
+	}
 	base := fmt.Sprintf("../../../testdata/formats/%d/folder-level%d", format, level)
-	s := &sample{t: t, dir: t.TempDir()}
-	archive, err := zip.OpenReader(base + ".zip")
-	check(t, err)
-	defer archive.Close()
-	check(t, os.CopyFS(s.dir, archive))
+	s := unzip(t, base+".zip")
 	reported, err := os.ReadFile(base + ".json")
 	check(t, err)
 	check(t, json.Unmarshal(reported, s))
+	return s
+}
+
+// unzip returns a sample that has only its files.
+func unzip(t *testing.T, file string) *sample {
+	t.Helper()
+	s := &sample{t: t, dir: t.TempDir()}
+	archive, err := zip.OpenReader(file)
+	check(t, err)
+	defer archive.Close()
+	check(t, os.CopyFS(s.dir, archive))
 	return s
 }
 

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# Makes the samples of a cluster with MQTT clients, with the imctl of a release:
+#
+#	testdata/formats/freeze-mqtt.sh PATH/TO/imctl FORMAT
+#
+# It writes testdata/formats/FORMAT/mqtt. Never run it again for a released format. Needs python3,
+# zip, Mosquitto's clients and PostgreSQL. node/internal/upgradetest/mqtt_sample_test.go reads the
+# samples, and knows the story.
+#
+#	embedded.zip   the data folder of a killed node with the embedded store
+#	backup         a backup of that node
+#	postgres.zip   the data folder after the same story with PostgreSQL
+#	postgres.sql   a dump of that database
+set -euo pipefail
+imctl=$(realpath "$1")
+out=$(realpath "$(dirname "$0")")/$2/mqtt
+# shellcheck source=testdata/formats/one-node.sh
+. "$(dirname "$0")/one-node.sh"
+mqtt=$(port)
+
+pub() { mosquitto_pub -h "${mqtt%:*}" -p "${mqtt#*:}" "$@"; }
+sub() { mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" "$@"; }
+
+story() {
+	# Persistent sessions, whose clients leave at once.
+	sub -V 311 -i meter -c -E -q 1 -t 'plant/#'
+	sub -V 5 -i panel -c -E -q 2 -t 'alarm/+' -D subscribe subscription-identifier 7
+	# shellcheck disable=SC2016
+	sub -V 5 -i worker -c -E -q 1 -t '$share/crew/jobs/#'
+
+	pub -V 311 -q 1 -t plant/1/valve -m open
+	printf '\x00\xff\xfe' | pub -V 311 -q 1 -t plant/2/raw -s
+	pub -V 5 -q 2 -t alarm/fire -m 'hall b' -D publish content-type text/plain -D publish user-property floor 2
+	pub -V 5 -q 1 -t jobs/print -m 'job 1'
+	pub -V 5 -q 1 -r -t home/küche -m 21.5 -D publish user-property unit °C
+	pub -V 311 -q 1 -r -t home/cellar -m 'to be deleted'
+	pub -V 311 -q 1 -r -t home/cellar -n
+
+	say --as alice --to bob 'hello bob'
+	ctl group add board alice
+	ctl group set board --access members
+	ctl group mute board alice
+	ctl user block bob mallory
+
+	# This client is connected when its node dies, so its will is due at the next start.
+	mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" -V 5 -i pump -t home/küche -C 2 \
+		--will-topic status/pump --will-payload offline --will-qos 1 --will-retain >pump.out &
+	pump=$!
+	until [ -s pump.out ]; do
+		kill -0 "$pump"
+		sleep 0.2
+	done
+}
+
+# The lock and the marks would tell, rightly, that the sample is a copy of a running node's folder.
+freeze() { # NAME
+	crash
+	kill -9 "$pump"
+	wait "$pump" 2>/dev/null || true
+	rm -f n1/lock n1/mark-* "$out/$1.zip"
+	zip -q -9 -X -r "$out/$1.zip" n1
+	rm -r n1 pump.out
+}
+
+start n1 --mqtt "$mqtt"
+story
+ctl cluster backup "$out/backup"
+freeze embedded
+
+start_postgres
+start n1 --mqtt "$mqtt" --store "$url"
+story
+freeze postgres
+dump_postgres >"$out/postgres.sql"
+chmod 644 "$out"/*
