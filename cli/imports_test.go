@@ -41,7 +41,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
 		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store", "imroute/node/internal/ledger"},
-		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger"),
+		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger", "internal/line"),
 		"imroute/node/observe":  all,
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
@@ -80,7 +80,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/message": {},
 		"imroute/node/internal/ledger":  {"imroute/node/internal/filter", "imroute/node/internal/ledger", "imroute/node/internal/message"},
 
-		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/message"),
+		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
+		"imroute/node/internal/line":        parts("history", "clock"),
 
 		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/ledger"},
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},

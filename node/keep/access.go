@@ -37,10 +37,7 @@ func (k *Keeper) Exclude(group wire.Topic, user string) {
 
 // Flush returns once the ops that this node has taken so far are answered.
 func (k *Keeper) Flush(ctx context.Context) error {
-	k.line.mu.Lock()
-	idle := len(k.line.open) == 0
-	k.line.mu.Unlock()
-	if idle {
+	if k.line.Waiting() == 0 {
 		return nil
 	}
 	_, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Pushed}) // it changes nothing

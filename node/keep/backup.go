@@ -1,86 +1,15 @@
 package keep
 
 import (
-	"bufio"
 	"context"
-	"errors"
 	"io"
-	"net"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/raftfsm/store"
 )
 
 // Backups are made and restored at the writer. Any other node passes the bytes on.
-
-// careWait is how long a backup waits for another one to end.
-const careWait = 15 * time.Second
-
-// careResult is the writer's answer to frameBackup and frameRestore.
-type careResult struct {
-	Size int64       `cbor:"1,keyasint,omitempty"` // of the backup that follows
-	Err  *wire.Error `cbor:"2,keyasint,omitempty"`
-}
-
-// readResult reads a careResult.
-func readResult(in *bufio.Reader, kind byte) (size int64, err error) {
-	var r careResult
-	if err = readFrame(in, kind, &r); r.Err != nil {
-		err = r.Err
-	}
-	return r.Size, err
-}
-
-// care serves one backup.
-func (w *writer) care(s *served, kind byte, in *bufio.Reader) {
-	r, from, err := careResult{}, io.ReadCloser(nil), errBusy
-	select {
-	case w.cares <- struct{}{}:
-		defer func() { <-w.cares }()
-		from, err = w.backup(s.ctx, kind, in, &r)
-	case <-time.After(careWait):
-	case <-s.ctx.Done():
-	}
-	if err != nil && !errors.As(err, &r.Err) {
-		r.Err = wire.Errorf(wire.Refused, "%v", err)
-		if errors.Is(err, store.ErrUnknown) {
-			r.Err.Code = wire.Unknown
-		}
-	}
-	err = sendFrame(s.out, kind, &r)
-	if from != nil {
-		if err == nil {
-			_, _ = io.Copy(patient{s.conn}, from) // the other side counts the bytes
-		}
-		_ = from.Close()
-	}
-}
-
-var errBusy error = wire.Errorf(wire.Overloaded, "another backup is being made or restored: try again when that has ended")
-
-// backup returns a backup, or restores the one that comes in.
-func (w *writer) backup(ctx context.Context, kind byte, in *bufio.Reader, r *careResult) (from io.ReadCloser, err error) {
-	c := w.k.copy.Load()
-	switch {
-	case c != nil && c.group == nil:
-		return nil, errDatabase
-	case c == nil || !c.IsLeader():
-		return nil, wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
-	case kind == frameRestore:
-		size, err := readResult(in, kind)
-		if err != nil {
-			return nil, err
-		}
-		if _, err := w.lead(c); err != nil { // the store may not have its first life yet
-			return nil, wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
-		}
-		return nil, c.group.RestoreBackup(ctx, io.LimitReader(in, size))
-	}
-	from, r.Size, err = c.group.Backup()
-	return from, err
-}
 
 // Backup returns everything that is stored as one stream, and its size. The stream ends with ctx.
 // It is nil if the nodes store nothing.
@@ -88,56 +17,25 @@ func (k *Keeper) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	if !k.stores() || k.InDatabase() {
 		return nil, 0, nil
 	}
-	conn, err := k.dialWriter(ctx, frameBackup)
-	if err != nil {
+	if err := k.awaitWriter(ctx, 0); err != nil {
 		return nil, 0, err
 	}
-	in := bufio.NewReaderSize(conn, 64<<10)
-	size, err := readResult(in, frameBackup)
-	if err != nil {
-		_ = conn.Close()
-		return nil, 0, err
-	}
-	return &backup{io.LimitReader(in, size), conn}, size, nil
-}
-
-// backup is a backup on its way from the writer.
-type backup struct {
-	io.Reader
-	io.Closer
+	return k.line.Backup(ctx)
 }
 
 // Restore replaces everything that is stored by a backup of that size. It makes the store in a
 // cluster where no message was stored yet. After an error that is no *wire.Error, the backup may
 // still be restored.
 func (k *Keeper) Restore(ctx context.Context, backup io.Reader, size int64) error {
-	conn, err := k.dialWriter(ctx, frameRestore)
-	if err != nil {
+	if err := k.awaitWriter(ctx, 0); err != nil {
 		return err
 	}
-	defer conn.Close()
-	answer := make(chan error, 1)
-	if !k.group.Go(func() {
-		_, err := readResult(bufio.NewReader(conn), frameRestore)
-		_ = conn.Close() // the writer may refuse a backup before it has all of it
-		answer <- err
-	}) {
-		return net.ErrClosed
-	}
-	out := bufio.NewWriterSize(patient{conn}, 64<<10)
-	_ = sendFrame(out, frameRestore, careResult{Size: size}) // Flush returns the error
-	_, broken := io.CopyN(out, backup, size)
-	if out.Flush() == nil && broken != nil {
-		_ = conn.Close()
-		<-answer
-		return wire.Errorf(wire.BadRequest, "the backup is incomplete or damaged, and nothing was changed: send it again, or use another copy of the file")
-	}
-	return <-answer // after a failure to write, the answer says why
+	return k.line.Restore(ctx, backup, size)
 }
 
 // awaitWriter waits some seconds for a writer other than except. It makes the store if necessary.
 func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
-	for end := clock.Now() + defaultTimeout; k.line.writer() == 0 || k.line.writer() == except; {
+	for end := clock.Now() + defaultTimeout; k.line.Writer() == 0 || k.line.Writer() == except; {
 		if why := k.found(); why != nil {
 			return why
 		}
@@ -148,19 +46,37 @@ func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
 	return nil
 }
 
-// dialWriter waits for a writer, and connects to it. The connection ends with ctx.
-func (k *Keeper) dialWriter(ctx context.Context, first byte) (net.Conn, error) {
-	if err := k.awaitWriter(ctx, 0); err != nil {
-		return nil, err
+var errNewWriter = wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
+
+// leadingCopy returns this node's copy if it can make or restore a backup.
+func (w *writer) leadingCopy() (*home, error) {
+	c := w.k.copy.Load()
+	switch {
+	case c != nil && c.group == nil:
+		return nil, errDatabase
+	case c == nil || !c.IsLeader():
+		return nil, errNewWriter
 	}
-	conn, err := k.line.dial(k.line.writer())
+	return c, nil
+}
+
+// Backup implements line.Writer.
+func (w *writer) Backup() (io.ReadCloser, int64, error) {
+	c, err := w.leadingCopy()
 	if err != nil {
-		return nil, wire.Errorf(wire.Unavailable, "the writer of the stored conversations cannot be reached: %v", err)
+		return nil, 0, err
 	}
-	out := bufio.NewWriter(patient{conn})
-	if err := errors.Join(writeBlock(out, first, nil), out.Flush()); err != nil {
-		return nil, errors.Join(err, conn.Close())
+	return c.group.Backup()
+}
+
+// Restore implements line.Writer.
+func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
+	c, err := w.leadingCopy()
+	if err != nil {
+		return err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	return conn, nil
+	if _, err := w.lead(c); err != nil { // the store may not have its first life yet
+		return errNewWriter
+	}
+	return c.group.RestoreBackup(ctx, backup)
 }

@@ -39,9 +39,7 @@ type Status struct {
 
 // Status returns the present values of this node.
 func (k *Keeper) Status() (st Status) {
-	k.line.mu.Lock()
-	st.Waiting = len(k.line.open)
-	k.line.mu.Unlock()
+	st.Waiting = k.line.Waiting()
 	st.Full = k.full.Load()
 	c := k.copy.Load()
 	if c == nil {

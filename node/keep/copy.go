@@ -13,7 +13,6 @@ import (
 	"imroute/node/clock"
 	"imroute/node/history"
 	"imroute/node/history/postgres"
-	"imroute/node/work"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -67,7 +66,7 @@ func (k *Keeper) tend() error {
 			} else {
 				k.cfg.Log.Info("this node has room for stored conversations again")
 			}
-			work.Wake(k.line.news)
+			k.line.Wake()
 		}
 		last := c.Last()
 		if !k.isMember && last > 0 { // an empty copy would look damaged after a restart

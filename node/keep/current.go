@@ -1,14 +1,15 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/history"
+	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/node/work"
 )
@@ -63,20 +64,15 @@ func (k *Keeper) Read(ctx context.Context, q history.Question) (history.Reply, e
 
 // readProven is Read. It also returns the writer's last change at some moment during the call,
 // which the reply's state has. That is 0 before raftfsm.RevisionFeatureLevel.
-func (k *Keeper) readProven(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
-	deadline := clock.Now() + defaultTimeout // longer than an election
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 200*time.Millisecond) {
-		r, last, err := k.readOnce(ctx, q)
-		if err == nil {
-			return r, last, nil
-		}
-		if wrong := k.wrongStore(); wrong != nil {
-			return history.Reply{}, 0, wrong
-		}
-		if clock.Now() > deadline || !clock.Sleep(ctx, wait) {
-			return history.Reply{}, 0, notCurrent(err)
-		}
+func (k *Keeper) readProven(ctx context.Context, q history.Question) (r history.Reply, last history.At, err error) {
+	err = line.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
+		r, last, err = k.readOnce(ctx, q)
+		return err != nil && k.wrongStore() != nil, err
+	})
+	if err != nil {
+		return history.Reply{}, 0, cmp.Or(k.wrongStore(), notCurrent(err))
 	}
+	return r, last, nil
 }
 
 func notCurrent(cause error) *wire.Error {
@@ -121,7 +117,7 @@ func (p *prover) round(waiting []chan<- proof) {
 }
 
 func (p *prover) askWriter() proof {
-	k, writer := p.k, p.k.line.writer()
+	k, writer := p.k, p.k.line.Writer()
 	if writer == 0 {
 		return proof{err: errNoWriter}
 	}

@@ -1,8 +1,6 @@
 package keep
 
 import (
-	"io"
-
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/own"
@@ -85,15 +83,4 @@ func (g *gathering) flush() {
 	g.endRun()
 	g.cork.Release()
 	g.messages, g.bytes = 0, 0
-}
-
-// flushing is a reader that flushes before each read, so that no message waits for the network.
-type flushing struct {
-	io.Reader
-	gathered *gathering
-}
-
-func (f flushing) Read(b []byte) (int, error) {
-	f.gathered.flush()
-	return f.Reader.Read(b)
 }

@@ -3,7 +3,6 @@ package keep
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -71,9 +70,7 @@ func TestGatheredInOrder(t *testing.T) {
 	if !slices.Equal(one.queued, []uint64{1, 2, 5}) {
 		t.Errorf("before a direct message, the queue has %v", one.queued)
 	}
-	if _, err := (flushing{strings.NewReader("x"), g}).Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
+	g.flush()
 	if got := fmt.Sprint(both.writes, one.writes); got != "[[1 2 3 5]] [[1 2 5]]" {
 		t.Errorf("writes: %s", got)
 	}

@@ -1,9 +1,9 @@
 // Package keep is a node's part in stored conversations. It brings messages to the node that writes
 // them, and gives clients what was stored. Package history has the store itself.
 //
-// Every node has one line to the writer. Ops go up; answers come down, and the changes that the
-// node needs. So a client hears only of messages that are stored, and in the same order everywhere.
-// DESIGN.md says more.
+// Every node has one line to the writer, see package line. Ops go up; answers come down, and the
+// changes that the node needs. So a client hears only of messages that are stored, and in the same
+// order everywhere. DESIGN.md says more.
 package keep
 
 import (
@@ -18,6 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/history"
+	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/webhook"
@@ -70,7 +71,9 @@ type Keeper struct {
 	begin    sync.Once
 	founding atomic.Bool
 	copy     atomic.Pointer[home] // this node's copy; nil: it has none
-	line     line
+	line     *line.Client
+	reads    *line.Reader
+	gathered gathering // owned by the goroutine that reads the line
 	writer   writer
 	prover   prover
 	formers  formers
@@ -81,7 +84,6 @@ type Keeper struct {
 	wanted   history.At             // owned by keepCopy: a position that the copy did not have, see tend
 	isMember bool                   // likewise: NoteMember was called
 	keptUp   atomic.Int64           // when the copy last reached wanted, by clock.Now
-	asks     chan struct{}          // questions in progress
 
 	nextSender uint64 // owned by keepRoom, see retireSenders
 
@@ -89,15 +91,13 @@ type Keeper struct {
 	readers map[wire.ClientID][]*Reader // by user
 }
 
-// asksAtOnce bounds the questions that run at the same time. Thousands of clients may come back at
-// once.
-const asksAtOnce = 64
-
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), asks: make(chan struct{}, asksAtOnce), readers: map[wire.ClientID][]*Reader{}}
-	k.line.init(k)
+	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), readers: map[wire.ClientID][]*Reader{}}
+	k.gathered.give = k.give
 	k.writer.init(k)
+	k.line = k.newLine()
+	k.reads = line.NewReader(k.line.Writer, k.callHistory)
 	k.prover.init(k)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleCare)))
@@ -122,12 +122,12 @@ func (k *Keeper) Start() {
 		return
 	}
 	k.begin.Do(func() {
-		k.line.all = k.cfg.Life() != nil
+		all := k.cfg.Life() != nil
 		k.group.Go(k.keepCopy)
 		k.group.Go(k.keepRoom)
 		k.group.Go(k.keepPushing)
-		k.group.Go(k.writer.accept)
-		k.group.Go(k.line.run)
+		k.group.Go(func() { k.writer.lines.Accept(k.cfg.Mesh) })
+		k.group.Go(func() { k.line.Run(all) })
 	})
 }
 
@@ -238,25 +238,25 @@ func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, 
 		}
 		return history.Reply{}, nil
 	}
-	select {
-	case k.asks <- struct{}{}:
-		defer func() { <-k.asks }()
-	case <-ctx.Done():
-		return history.Reply{}, context.Cause(ctx)
-	}
-	known, writer := history.At(max(k.position.Load(), k.told.Load(), uint64(least))), k.line.writer()
+	known := history.At(max(k.position.Load(), k.told.Load(), uint64(least)))
 	fresh = fresh || q.Rules || q.Usage // rules and quotas are no changes, so known does not cover them
-	if c := k.copy.Load(); c != nil && (writer == k.cfg.Self || !fresh) {
-		r, err := q.Answer(ctx, c, known)
-		if !errors.Is(err, history.ErrBehind) {
-			return r, err
-		}
-	}
-	if writer == 0 {
-		return history.Reply{}, wire.Errorf(wire.Unavailable, "no node writes to the stored conversations at the moment")
-	}
 	var r history.Reply
-	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallHistory, &askRequest{Question: q, Known: known}, &r)
+	var local bool
+	err := k.reads.Ask(ctx, &askRequest{Question: q, Known: known}, &r, func(writer wire.NodeID) (bool, error) {
+		c := k.copy.Load()
+		if c == nil || fresh && writer != k.cfg.Self {
+			return false, nil
+		}
+		own, err := q.Answer(ctx, c, known)
+		if errors.Is(err, history.ErrBehind) {
+			return false, nil
+		}
+		r, local = own, true
+		return true, err
+	})
+	if local {
+		return r, err
+	}
 	for told := k.told.Load(); told < uint64(r.At) && !k.told.CompareAndSwap(told, uint64(r.At)); {
 		told = k.told.Load()
 	}
@@ -273,7 +273,7 @@ type askRequest struct {
 
 func (k *Keeper) handleAsk(ctx context.Context, _ wire.NodeID, q *askRequest) (*history.Reply, error) {
 	if q.When != 0 {
-		return &history.Reply{At: k.writer.storedAt(q.When)}, nil
+		return &history.Reply{At: k.writer.lines.StoredAt(q.When)}, nil
 	}
 	c := k.copy.Load()
 	if c == nil {

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
+	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 )
@@ -34,11 +35,11 @@ func (k callsTo) Call(ctx context.Context, to wire.NodeID, _ wire.CallKind, req 
 func follower(t *testing.T, own, written history.Store) (k, writer *Keeper) {
 	writer = &Keeper{}
 	writer.copy.Store(&home{Store: written})
-	k = &Keeper{asks: make(chan struct{}, 1), cfg: Config{
+	k = &Keeper{cfg: Config{
 		Self: 1, Database: "some", Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
 		Quorum: quorum.New(t.Context(), quorum.Config{Mesh: callsTo{writer}}),
 	}}
-	k.line.peer = 2
+	k.reads = line.NewReader(func() wire.NodeID { return 2 }, k.callHistory)
 	k.copy.Store(&home{Store: own})
 	return k, writer
 }

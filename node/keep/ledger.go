@@ -16,7 +16,7 @@ import (
 func (k *Keeper) Stores() bool { return k.stores() || k.cfg.Table.Settings().Database }
 
 // Writer returns the node to which this one has a line, or 0.
-func (k *Keeper) Writer() wire.NodeID { return k.line.writer() }
+func (k *Keeper) Writer() wire.NodeID { return k.line.Writer() }
 
 // ReadLedger calls read with the ledger, if this node writes. With proven, the ledger reflects every
 // op that any node answered before the call. read must not keep the rows, or wait for anything else.

@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/history"
+	"imroute/node/internal/line"
 )
 
 // Groups are the groups of a session. *route.Member implements it.
@@ -56,7 +57,7 @@ type Reader struct {
 	groups Groups
 	busy   atomic.Bool   // a sync, list or fetch is in progress
 	turn   chan struct{} // held by the goroutine that catches up; capacity 1
-	began  moment        // the login, or the session's first read
+	began  line.Moment   // the login, or the session's first read
 	synced atomic.Bool   // the client used sync, and not only fetch
 
 	// Owned by the goroutine that has the turn.
@@ -96,9 +97,9 @@ func (k *Keeper) reader(s Session, groups Groups) *Reader {
 			return r
 		}
 	}
-	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.now()}
+	r := &Reader{k: k, s: s, sender: senderOf(s), groups: groups, turn: make(chan struct{}, 1), began: k.line.Now()}
 	k.readers[user] = append(slices.Clip(k.readers[user]), r)
-	k.line.wants.add(changesOf(user))
+	k.line.Want(line.ChangesOf(user))
 	return r
 }
 
@@ -114,13 +115,13 @@ func (k *Keeper) Expect(s Session, groups Groups) {
 // Closed forgets a session that has ended. It must follow Opened.
 func (k *Keeper) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
-	k.line.wants.remove(inboxOf(user))
+	k.line.Unwant(line.InboxOf(user))
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range k.readers[user] {
 		if r.s == s {
 			k.formers.close(r)
-			k.line.wants.remove(changesOf(user))
+			k.line.Unwant(line.ChangesOf(user))
 		}
 	}
 	rest := slices.DeleteFunc(slices.Clone(k.readers[user]), func(r *Reader) bool { return r.s == s })
@@ -147,9 +148,6 @@ func (k *Keeper) begins(at history.At) {
 		r.askAgain()
 	}
 }
-
-// skip notes that no change up to at concerns a session here.
-func (k *Keeper) skip(at history.At) { k.position.Store(uint64(at)) }
 
 // Regranted makes a session that uses sync read its user's groups from the store again, so that it
 // follows those that it may now join. Regranted does not block.

@@ -88,7 +88,7 @@ func (r *Reader) queueStored(c *history.Change, since *removals, fetch uint64) e
 		case <-r.s.Fenced():
 			return errEnded
 		}
-		if r.k.line.writer() == 0 { // no removal reaches this node
+		if r.k.line.Writer() == 0 { // no removal reaches this node
 			return errOutdated
 		}
 	}

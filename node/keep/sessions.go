@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/internal/ledger"
+	"imroute/node/internal/line"
 	"imroute/node/own"
 	"imroute/node/route"
 )
@@ -26,9 +27,6 @@ type Session interface {
 	Ended(counter uint64, o wire.Outcome)
 	Answer(id uint64, o wire.Outcome)
 }
-
-// maxStored is the largest payload of a stored message. It must fit an answer between nodes.
-const maxStored = 1 << 20
 
 // Send stores a message, and tells end when it is stored. m and refs are valid during the call
 // only. Recipients see id, and the store recognises a repeated message by it.
@@ -90,13 +88,17 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		return
 	}
 	_, payload := op.Content()
-	tooLarge := len(payload) > maxStored || len(op.Payload) > ledger.MaxCommand
+	tooLarge := len(payload) > line.MaxPayload || len(op.Payload) > ledger.MaxCommand
 	if tooLarge && op.Kind != history.Command { // a command has a limit of its own
-		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", maxStored))
+		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", line.MaxPayload))
 		return
 	}
 	op.Withheld = k.withholds(&op)
-	k.line.add(op, timeout, answer)
+	if why := k.found(); why != nil {
+		answer(history.Answer{}, why)
+		return
+	}
+	k.line.Add(op, timeout, answer)
 }
 
 // withholds reports whether a block keeps an op from the other user. Read marks pass in neither
@@ -233,9 +235,9 @@ func frameOf(c *history.Change, user string) *wire.Frame {
 
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *live) {
-	k.line.gathered.before(c)
+	k.gathered.before(c)
 	if uint64(c.At) != k.position.Load()+1 {
-		k.line.gathered.endRun()
+		k.gathered.endRun()
 		k.begins(c.At) // a restore changes memberships without Join or Leave changes
 	}
 	k.position.Store(uint64(c.At))                            // first, so that a new reader asks the store for this change
@@ -249,7 +251,7 @@ func (k *Keeper) dispatch(c *live) {
 		}
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
 		if c.Kind == history.Send {
-			k.line.gathered.add(c, l.Topics.Members(group))
+			k.gathered.add(c, l.Topics.Members(group))
 			if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil {
 				k.cfg.ToFilters(group, func() *wire.Shared { return c.encoded().shared })
 			}

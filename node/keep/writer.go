@@ -1,38 +1,32 @@
 package keep
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
-	"net"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres"
+	"imroute/node/internal/line"
 	"imroute/node/work"
 	"imroute/raftfsm"
-	"imroute/raftfsm/store"
 )
 
-// writer serves the lines of all nodes while this node's copy leads.
+// writer stores the ops of all lines in batches, while this node's copy leads.
 type writer struct {
 	k     *Keeper
 	queue work.Queue[written]
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
 	slots   chan struct{}
-	waiting atomic.Int64           // the weight of the ops in queue
-	awaited atomic.Uint64          // senders of the last batch who have sent nothing since; see bit
-	enough  chan struct{}          // gets a token when a pause may end early; capacity 1
-	lines   sync.Map               // has each *served as a key
-	fanout  atomic.Pointer[fanout] // of the last term in which this node wrote
+	waiting atomic.Int64  // the weight of the ops in queue
+	awaited atomic.Uint64 // senders of the last batch who have sent nothing since; see bit
+	enough  chan struct{} // gets a token when a pause may end early; capacity 1
+	lines   *line.Server
 
 	unopened atomic.Pointer[postgres.Failure] // why the last attempt to open the database failed
 
@@ -42,8 +36,6 @@ type writer struct {
 	leads  chan struct{} // full while lead runs, which takes time
 	term   uint64        // owned by lead: this node writes in it
 	tidyAt atomic.Int64  // when keepRoom calls tidy next, by clock.Now; 0 after a new rule
-	full   atomic.Int32  // lines of nodes whose disk has no room
-	cares  chan struct{} // full while a backup is made or restored
 }
 
 // written is an op on its way to the store.
@@ -73,8 +65,9 @@ func weight(op *history.Op) int64 { return int64(200 + (len(op.Payload)+wire.Ref
 
 func (w *writer) init(k *Keeper) {
 	w.enough = make(chan struct{}, 1)
-	w.k, w.slots, w.cares, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1), make(chan struct{}, 1)
-	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * lineOps, Batch: batchOps, Do: w.append}
+	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
+	w.lines = line.NewServer(k.ctx, k.cfg.Self, &k.group, w)
+	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * line.MaxOps, Batch: batchOps, Do: w.append}
 }
 
 // append appends ops in batches. It returns when the next batch should follow.
@@ -125,7 +118,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
 	for i := range batch {
 		ops[i] = batch[i].op
-		if ops[i].Kind == history.Command && w.full.Load() > 0 {
+		if ops[i].Kind == history.Command && w.lines.Full() {
 			ops[i].Seq = history.NoRoom // only the ledger knows which commands need room
 		}
 	}
@@ -142,7 +135,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		}
 		<-w.slots
 		close(stored)
-		w.wakeLines()
+		w.lines.Wake()
 	}
 	if c := w.k.copy.Load(); c != nil && len(ops) > 0 {
 		c.Append(ops, func(answers []history.Answer, err error) {
@@ -178,7 +171,7 @@ func (w *writer) refuse(r written) bool {
 		r.done(history.Answer{}, context.Cause(r.line))
 	case w.k.joinsPrivateGroup(&r.op):
 		r.done(history.Answer{Code: wire.Forbidden}, nil)
-	case w.full.Load() > 0 && (r.op.Kind == history.Send || r.op.Kind == history.Join) && !w.repeats(&r.op):
+	case w.lines.Full() && (r.op.Kind == history.Send || r.op.Kind == history.Join) && !w.repeats(&r.op):
 		r.done(history.Answer{Code: wire.Full}, nil)
 	default:
 		return false
@@ -193,110 +186,6 @@ func (w *writer) repeats(op *history.Op) bool {
 	return c != nil && c.group != nil && c.group.Repeats(op)
 }
 
-// accept takes lines from other nodes.
-func (w *writer) accept() {
-	layer := w.k.cfg.Mesh.Layer(mesh.HistoryFeed)
-	stop := context.AfterFunc(w.k.ctx, func() { _ = layer.Close() })
-	defer stop()
-	for {
-		conn, err := layer.Accept()
-		if err != nil {
-			return
-		}
-		if !w.k.group.Go(func() { w.serve(conn, false) }) {
-			_ = conn.Close()
-		}
-	}
-}
-
-// served is the writer's end of a line.
-type served struct {
-	w      *writer
-	conn   net.Conn
-	ctx    context.Context
-	end    context.CancelCauseFunc
-	local  bool
-	outlet *outlet
-
-	out *bufio.Writer // owned by the goroutine that feeds
-
-	mu       sync.Mutex
-	answers  []answered
-	refusals []refusal
-	news     chan struct{} // has a token after a batch; capacity 1
-	room     chan struct{} // one for each op without an answer
-	full     bool          // owned by the goroutine that reads
-}
-
-// hasRoom notes whether the node's disk has room. While one has none, no message is stored: the
-// disk would end that node, and with it its part in the routing table.
-func (s *served) hasRoom(room bool) {
-	switch {
-	case room && s.full:
-		s.w.full.Add(-1)
-	case !room && !s.full:
-		s.w.full.Add(1)
-	}
-	s.full = !room
-}
-
-// lineOps is how many ops of one line may wait. The node at its other end holds the others.
-const lineOps = 1 << 14
-
-// serve serves a connection to its end. A local one comes from this node.
-func (w *writer) serve(conn net.Conn, local bool) {
-	defer conn.Close()
-	s := &served{
-		w: w, conn: conn, local: local, out: bufio.NewWriterSize(patient{conn}, 64<<10),
-		news: make(chan struct{}, 1), room: make(chan struct{}, lineOps),
-	}
-	s.ctx, s.end = context.WithCancelCause(w.k.ctx)
-	defer s.end(nil)
-	defer s.hasRoom(true)
-	defer context.AfterFunc(s.ctx, func() { _ = conn.Close() })()
-	in := bufio.NewReaderSize(conn, 64<<10)
-	_ = conn.SetReadDeadline(time.Now().Add(lineWait))
-	kind, body, err := readAny(in)
-	_ = conn.SetReadDeadline(time.Time{})
-	var hello lineHello
-	switch {
-	case err != nil:
-		return
-	case kind == frameBackup || kind == frameRestore:
-		w.care(s, kind, in)
-		return
-	case kind != frameHello || wire.Unmarshal(body, &hello) != nil:
-		return
-	}
-	c := w.k.copy.Load()
-	welcome, term := lineWelcome{Leader: w.k.line.guess()}, uint64(0)
-	if c != nil {
-		term, _ = w.lead(c) // 0: it does not lead
-	}
-	leads := term > 0
-	if leads {
-		welcome = lineWelcome{Leader: w.k.cfg.Self, Position: hello.Position}
-		if last := c.Last(); hello.Position == 0 && !hello.All || last < hello.Position || c.distance(hello.Position, last) > maxBehind {
-			welcome.Position = last
-		}
-	}
-	if !leads && welcome.Leader == w.k.cfg.Self {
-		welcome.Leader = 0 // it is about to write, or has just lost the leadership
-	}
-	welcome.Cause = w.k.cause()
-	if sendFrame(s.out, frameHello, &welcome) != nil || !leads {
-		return
-	}
-	s.outlet = w.outlet(c, term, welcome.Position, s.news)
-	defer s.outlet.close()
-	for _, f := range []func() error{s.feed, func() error { return s.watch(c, term) }} {
-		if !w.k.group.Go(func() { s.end(f()) }) {
-			return
-		}
-	}
-	s.end(s.read(in))
-}
-
 // lead returns the term in which this node writes. It then has applied everything that earlier
 // writers stored.
 func (w *writer) lead(c *home) (term uint64, err error) {
@@ -306,7 +195,7 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	select {
 	case w.leads <- struct{}{}:
 		defer func() { <-w.leads }()
-	case <-time.After(lineSilence / 2): // callers come again, and must not pile up
+	case <-time.After(line.Silence / 2): // callers come again, and must not pile up
 		return 0, history.ErrNotWriter
 	}
 	now := c.Leadership()
@@ -348,61 +237,3 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 
 const fencedText = "another cluster has written to this database. Give each cluster its own database. " +
 	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
-
-// watch returns when this node no longer writes in a term. If it leads again, it may have lost some
-// of the line's ops in between.
-func (s *served) watch(c *home, term uint64) error {
-	for l := (store.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
-		var err error
-		if l, err = c.WaitLeadership(s.ctx, l); err != nil {
-			return err
-		}
-	}
-	return history.ErrNotWriter
-}
-
-// maxBehind is how many changes a node may lag behind to get them one by one. Beyond that, its
-// clients ask for what they missed.
-const maxBehind = 100_000
-
-// read takes ops until the line ends.
-func (s *served) read(in *bufio.Reader) error {
-	for {
-		kind, body, err := readAny(in)
-		if err != nil {
-			return err
-		}
-		if kind == frameRoom && len(body) == 1 {
-			s.hasRoom(body[0] == 1)
-			continue
-		}
-		if kind == frameWant || kind == frameUnwant || kind == frameOnly {
-			if err := s.outlet.read(kind, body); err != nil {
-				return err
-			}
-			continue
-		}
-		ref, op, err := readOp(body)
-		if err != nil || kind != frameOp {
-			return errors.Join(err, fmt.Errorf("a frame of type %d", kind))
-		}
-		select {
-		case s.room <- struct{}{}:
-		case <-s.ctx.Done():
-			return context.Cause(s.ctx)
-		}
-		err = s.w.add(written{op, func(a history.Answer, err error) {
-			<-s.room
-			if err != nil {
-				s.failed(ref, err)
-				return
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.answers = append(s.answers, answered{ref, a})
-		}, s.ctx})
-		if err != nil {
-			return err
-		}
-	}
-}

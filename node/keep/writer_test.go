@@ -1,12 +1,9 @@
 package keep
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -67,43 +64,6 @@ func TestNoOvertaking(t *testing.T) {
 	}
 	if got := fmt.Sprint(s.stored); got != "[2]" || failed != 3 {
 		t.Errorf("the writer stored %s after a failure, and %d ops failed", got, failed)
-	}
-}
-
-// TestFullAfterRepeat: "full" means that a message is not stored. Nobody knows that of a message
-// which an earlier writer got, too.
-func TestFullAfterRepeat(t *testing.T) {
-	for sent, want := range map[int]wire.Code{1: wire.Full, 2: wire.Timeout} {
-		var got wire.Code
-		answer := func(a history.Answer, why *wire.Error) { got = outcome(a, why).Code }
-		l := line{open: map[uint64]*request{1: {sent: sent, answer: answer, over: time.NewTimer(time.Hour)}}}
-		var b bytes.Buffer
-		w := bufio.NewWriter(&b)
-		if err := errors.Join(writeAnswer(w, &answered{1, history.Answer{Code: wire.Full}}), w.Flush()); err != nil {
-			t.Fatal(err)
-		}
-		if err := l.read(bufio.NewReader(&b)); !errors.Is(err, io.EOF) || got != want {
-			t.Errorf("sent %d times: %v, %v; want %v", sent, got, err, want)
-		}
-	}
-}
-
-// TestRefusalsAfterRepeat: a deletion can hide that an earlier writer stored a message.
-func TestRefusalsAfterRepeat(t *testing.T) {
-	for _, code := range []wire.Code{wire.Gone, wire.OutOfOrder, wire.Forbidden} {
-		for kind, doubt := range map[history.Kind]bool{history.Send: true, history.Read: true, history.Recall: false} {
-			var got wire.Code
-			answer := func(a history.Answer, why *wire.Error) { got = outcome(a, why).Code }
-			l := line{open: map[uint64]*request{1: {op: history.Op{Kind: kind}, sent: 2, answer: answer, over: time.NewTimer(time.Hour)}}}
-			var b bytes.Buffer
-			w := bufio.NewWriter(&b)
-			if err := errors.Join(writeAnswer(w, &answered{1, history.Answer{Code: code}}), w.Flush()); err != nil {
-				t.Fatal(err)
-			}
-			if err := l.read(bufio.NewReader(&b)); !errors.Is(err, io.EOF) || (got == wire.Timeout) != doubt {
-				t.Errorf("%v for a repeated op of kind %d becomes %v: %v", code, kind, got, err)
-			}
-		}
 	}
 }
 

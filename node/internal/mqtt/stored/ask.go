@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/ledger"
+	"imroute/node/internal/line"
 	"imroute/node/internal/message"
 )
 
@@ -41,8 +41,6 @@ type reply struct {
 func (q *question) proven() bool { return q.News == nil && q.Fetch == nil }
 
 const (
-	// asksAtOnce bounds the questions of connections. Thousands may come back at once.
-	asksAtOnce = 64
 	// newsWait is how long the writer holds a question for news.
 	newsWait = time.Second
 	// askWait bounds one attempt. The next one may find another writer.
@@ -115,40 +113,39 @@ func (st *Store) awaitNews(ctx context.Context, q *ledger.NewsQuestion) (*reply,
 	}
 }
 
-// askOnce asks the node that this one takes for the writer.
-func (st *Store) askOnce(ctx context.Context, q *question) (*reply, error) {
+// call is the line.Call for the ledger.
+func (st *Store) call(ctx context.Context, writer wire.NodeID, q, r any) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	switch writer := st.cfg.Keeper.Writer(); writer {
-	case 0:
-		return nil, wire.Errorf(wire.Unavailable, "no node writes to the store")
-	case st.cfg.Self:
-		return st.answer(ctx, q)
-	default:
-		r := &reply{}
-		return r, st.cfg.Cluster.Ask(ctx, writer, q, r)
+	if writer != st.cfg.Self {
+		return st.cfg.Cluster.Ask(ctx, writer, q, r)
 	}
+	own, err := st.answer(ctx, q.(*question))
+	if err == nil {
+		*r.(*reply) = *own
+	}
+	return err
+}
+
+// askOnce asks the node that this one takes for the writer.
+func (st *Store) askOnce(ctx context.Context, q *question) (*reply, error) {
+	r := &reply{}
+	return r, st.reads.AskNow(ctx, q, r)
 }
 
 // ask repeats a question until a writer answers, for opTimeout at most.
-func (st *Store) ask(ctx context.Context, q *question) (*reply, error) {
+func (st *Store) ask(ctx context.Context, q *question) (r *reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, opTimeout)
 	defer cancel()
-	select {
-	case st.asks <- struct{}{}:
-		defer func() { <-st.asks }()
-	case <-ctx.Done():
-		return nil, wire.Errorf(wire.Unavailable, "too many connections wait for the store")
+	err = line.Repeat(ctx, opTimeout, func() (final bool, err error) {
+		r = &reply{}
+		err = st.reads.Ask(ctx, q, r, nil)
+		return st.ctx.Err() != nil, err
+	})
+	if err != nil {
+		return nil, wire.Errorf(wire.Unavailable, "the store cannot be read: %.200s", wire.ErrorOf(err, wire.Unavailable).Text)
 	}
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
-		r, err := st.askOnce(ctx, q)
-		if err == nil {
-			return r, nil
-		}
-		if st.ctx.Err() != nil || !clock.Sleep(ctx, wait) {
-			return nil, wire.Errorf(wire.Unavailable, "the store cannot be read: %.200s", wire.ErrorOf(err, wire.Unavailable).Text)
-		}
-	}
+	return r, nil
 }
 
 // used reports whether the cluster may have a ledger.

@@ -21,6 +21,7 @@ import (
 	"imroute/node/guard"
 	"imroute/node/history"
 	"imroute/node/internal/ledger"
+	"imroute/node/internal/line"
 	"imroute/node/internal/message"
 	"imroute/node/recent"
 	"imroute/node/trace"
@@ -72,7 +73,7 @@ type Store struct {
 	log   *guard.Log      // for failures that repeat
 	group work.Group
 	start sync.Once
-	asks  chan struct{} // questions in progress
+	reads *line.Reader
 
 	admission *admission
 	scans     scans
@@ -108,10 +109,11 @@ const (
 // New returns a Store that ends with ctx. It has no goroutine before Start or its first use.
 func New(ctx context.Context, cfg Config) *Store {
 	st := &Store{
-		cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), asks: make(chan struct{}, asksAtOnce),
+		cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log),
 		seed: maphash.MakeSeed(), wanted: recent.Map[uint64, time.Duration]{Limit: 1 << 16}, sessions: map[uint64]*Session{},
 		admission: newAdmission(), scans: scans{paid: recent.Map[wire.ClientID, time.Duration]{Limit: maxScanners}},
 	}
+	st.reads = line.NewReader(cfg.Keeper.Writer, st.call)
 	// A session is in each queue once at most. Publishes are limited by their bytes.
 	st.jobs = work.Queue[*job]{Group: &st.group, Limit: math.MaxInt, Batch: 4096, Do: st.submit}
 	st.acks = work.Queue[*Session]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: sendAcks}

@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"errors"
@@ -12,10 +12,10 @@ import (
 // reads the line owns it.
 type arrivals struct {
 	wants    *wants
-	dispatch func(*live)
+	dispatch func(*history.Change)
 	skip     func(history.At) // nothing up to this position concerns the node
 
-	current live
+	current history.Change
 	held    []arrival
 	bytes   int // of held
 	joins   []joined
@@ -30,7 +30,7 @@ type arrival struct {
 // joined is a group that this node wants until it has dispatched a Join. Then the user's sessions
 // are members, and want it themselves.
 type joined struct {
-	group interest
+	group Interest
 	at    history.At
 }
 
@@ -44,12 +44,12 @@ func (a arrival) cost() int { return 64 + len(a.change) }
 // change takes the body of a frameChange.
 func (a *arrivals) change(body []byte) error {
 	c := &a.current
-	*c = live{}
+	*c = history.Change{}
 	if err := c.Share(body); err != nil {
 		return err
 	}
 	if c.Kind == history.Join {
-		group := messagesOf(groupOf(&c.Change))
+		group := MessagesOf(groupOf(c))
 		a.wants.addAfter(group, c.At)
 		a.joins = append(a.joins, joined{group, c.At})
 	}
@@ -98,7 +98,7 @@ func (a *arrivals) release(limit history.At) error {
 			a.skip(one.at)
 			continue
 		}
-		a.current = live{}
+		a.current = history.Change{}
 		if err := a.current.Share(one.change); err != nil {
 			return err
 		}

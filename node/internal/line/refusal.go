@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"bufio"
@@ -38,14 +38,14 @@ func readRefusal(b []byte) (refusal, error) {
 // failed handles an op whose batch has failed. Unless the database has rejected it, the line ends,
 // and the node repeats the op at the next writer.
 func (s *served) failed(ref uint64, err error) {
-	f := failureOf(err)
-	if f == nil || !f.Refused || !s.w.k.revised() {
+	cause, rejected := s.w.writer.Rejection(err)
+	if !rejected {
 		s.end(err)
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.refusals = append(s.refusals, refusal{ref, f.Cause})
+	s.refusals = append(s.refusals, refusal{ref, cause})
 }
 
 // writeRefusals writes those that wait. The next flush returns the error.
@@ -60,7 +60,7 @@ func (s *served) writeRefusals() {
 }
 
 // refused answers a request that the database has rejected.
-func (l *line) refused(frame []byte) error {
+func (l *Client) refused(frame []byte) error {
 	refusal, err := readRefusal(frame)
 	if err != nil {
 		return err
@@ -95,17 +95,17 @@ type heard struct {
 // the line breaks and is made again more often.
 const causeLasts = 5 * time.Second
 
-func (l *line) hear(cause string) {
+func (l *Client) hear(cause string) {
 	if cause != "" {
 		l.heard.Store(&heard{fmt.Sprintf("%.*s", maxCause, cause), clock.Now()})
 	}
 }
 
 // cause returns why ops get no answer, as far as this node knows.
-func (l *line) cause() string {
+func (l *Client) cause() string {
 	var latest string
 	if h := l.heard.Load(); h != nil && clock.Now()-h.at < causeLasts {
 		latest = h.cause
 	}
-	return cmp.Or(latest, l.k.cause())
+	return cmp.Or(latest, l.cfg.Cause())
 }

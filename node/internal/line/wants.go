@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"bufio"
@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/history"
 	"imroute/node/work"
@@ -20,7 +19,7 @@ type wants struct {
 	news chan struct{} // of the line; gets a token when something must be sent
 
 	mu         sync.Mutex
-	needed     map[interest]need
+	needed     map[Interest]need
 	connection uint64 // rises with each restart
 
 	// The following fields belong to the present connection.
@@ -39,28 +38,15 @@ type need struct {
 	since history.At // the writer leaves out none of its changes after this one; never: not known
 }
 
-// Opened makes the writer send this node the messages for a session. Call it before the session
-// is registered, and Closed after its end.
-func (k *Keeper) Opened(s Session) { k.line.wants.add(inboxOf(s.Client())) }
-
-// Occupied notes that a topic has got its first member on this node, or has lost its last one. It
+// Want makes the writer send this node the changes of an interest that are stored from now on. It
 // does not block.
-func (k *Keeper) Occupied(t wire.Topic, occupied bool) {
-	wanted := messagesOf(t)
-	if t.Kind == wire.TopicFilter {
-		wanted = groupsOf(t.Tenant)
-	}
-	switch {
-	case t.Kind != wire.TopicGroup && t.Kind != wire.TopicFilter:
-	case occupied:
-		k.line.wants.add(wanted)
-	default:
-		k.line.wants.remove(wanted)
-	}
-}
+func (l *Client) Want(i Interest) { l.wants.add(i) }
+
+// Unwant undoes one Want.
+func (l *Client) Unwant(i Interest) { l.wants.remove(i) }
 
 // add asks for the changes of an interest that are stored from now on, until remove is called.
-func (w *wants) add(i interest) {
+func (w *wants) add(i Interest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.countLocked(i).count == 1 && w.selective {
@@ -69,7 +55,7 @@ func (w *wants) add(i interest) {
 }
 
 // addAfter is add for all changes after since. This node must not have dispatched a later one.
-func (w *wants) addAfter(i interest, since history.At) {
+func (w *wants) addAfter(i Interest, since history.At) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	n := w.countLocked(i)
@@ -79,13 +65,13 @@ func (w *wants) addAfter(i interest, since history.At) {
 	}
 }
 
-func (w *wants) countLocked(i interest) need {
+func (w *wants) countLocked(i Interest) need {
 	n, known := w.needed[i]
 	if !known {
 		n.since = never
 	}
 	if w.needed == nil {
-		w.needed = map[interest]need{}
+		w.needed = map[Interest]need{}
 	}
 	n.count++
 	w.needed[i] = n
@@ -93,7 +79,7 @@ func (w *wants) countLocked(i interest) need {
 }
 
 // remove undoes one add. The writer learns of it with the next frames; there is no hurry.
-func (w *wants) remove(i interest) {
+func (w *wants) remove(i Interest) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if n := w.needed[i]; n.count > 1 {

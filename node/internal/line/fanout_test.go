@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"bufio"
@@ -19,7 +19,6 @@ import (
 
 // listStore has changes in memory. Feed returns few at a time, so that catching up takes steps.
 type listStore struct {
-	history.Store
 	changes []history.Change
 	onFeed  func() // runs once, during the next Feed
 }
@@ -56,10 +55,10 @@ func inGroup(kind history.Kind, from, group string) history.Op {
 	return history.Op{Kind: kind, From: from, To: history.Address{Kind: wire.ToGroup, Name: group}}
 }
 
-func inbox(name string) interest { return inboxOf(wire.ClientID{ID: name}) }
+func inbox(name string) Interest { return InboxOf(wire.ClientID{ID: name}) }
 
-func group(name string) interest {
-	return messagesOf(wire.Topic{Kind: wire.TopicGroup, Name: name})
+func group(name string) Interest {
+	return MessagesOf(wire.Topic{Kind: wire.TopicGroup, Name: name})
 }
 
 // lineRig is both ends of a line, with the frames that are on their way. The test moves each frame.
@@ -74,11 +73,11 @@ type lineRig struct {
 	got        []history.At // dispatched
 	gaps       int          // that dispatch has seen
 	sent       int          // changes that the writer has written
-	onDispatch func(*live)
+	onDispatch func(*history.Change)
 }
 
 func newLineRig(t *testing.T, f *fanout) *lineRig {
-	r := &lineRig{t: t, position: f.at, onDispatch: func(*live) {}}
+	r := &lineRig{t: t, position: f.at, onDispatch: func(*history.Change) {}}
 	r.connect(f)
 	r.settle()
 	return r
@@ -97,7 +96,7 @@ func (r *lineRig) connect(f *fanout) {
 	r.wants.selectOnly()
 }
 
-func (r *lineRig) dispatch(c *live) {
+func (r *lineRig) dispatch(c *history.Change) {
 	if c.At <= r.position {
 		r.t.Fatalf("change %d comes at position %d", c.At, r.position)
 	}
@@ -264,8 +263,8 @@ func TestMessageOvertakesWant(t *testing.T) {
 func TestJoinElsewhere(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, s *listStore, f *fanout) {
 		r := newLineRig(t, f)
-		r.wants.add(changesOf(wire.ClientID{ID: "bob"}))
-		r.onDispatch = func(c *live) {
+		r.wants.add(ChangesOf(wire.ClientID{ID: "bob"}))
+		r.onDispatch = func(c *history.Change) {
 			if c.Kind == history.Join {
 				r.wants.add(group("team"))
 			}
@@ -344,8 +343,8 @@ func TestNothingMissed(t *testing.T) {
 
 func interleave(t *testing.T, random *rand.Rand, s *listStore, f *fanout) {
 	r, other := newLineRig(t, f), newLineRig(t, f)
-	since := map[interest]history.At{} // sessions need the changes after these
-	begin := func(i interest, at history.At) {
+	since := map[Interest]history.At{} // sessions need the changes after these
+	begin := func(i Interest, at history.At) {
 		if old, has := since[i]; has {
 			since[i] = min(old, at)
 			return
@@ -353,7 +352,7 @@ func interleave(t *testing.T, random *rand.Rand, s *listStore, f *fanout) {
 		since[i] = at
 		r.wants.add(i)
 	}
-	verify := func(i interest) {
+	verify := func(i Interest) {
 		for _, c := range s.changes {
 			needed := c.At > since[i] && c.At <= r.position && slices.Contains(audienceOf(&c, nil).interests, i)
 			if needed && !slices.Contains(r.got, c.At) {
@@ -361,14 +360,14 @@ func interleave(t *testing.T, random *rand.Rand, s *listStore, f *fanout) {
 			}
 		}
 	}
-	r.onDispatch = func(c *live) {
+	r.onDispatch = func(c *history.Change) {
 		if c.Kind == history.Join {
 			begin(group(c.To.Name), c.At)
 		}
 	}
 	for range 600 {
 		name := fmt.Sprint(random.IntN(4))
-		one := []interest{inbox(name), changesOf(wire.ClientID{ID: name}), group(name)}[random.IntN(3)]
+		one := []Interest{inbox(name), ChangesOf(wire.ClientID{ID: name}), group(name)}[random.IntN(3)]
 		switch step := random.IntN(100); {
 		case step < 10:
 			begin(one, s.Last())
@@ -421,13 +420,13 @@ func TestHeldIsBounded(t *testing.T) {
 	w.add(inbox("bob"))
 	a := arrivals{wants: &w}
 	c := history.Change{Op: toUser("carol")}
-	c.Payload = make([]byte, maxStored)
+	c.Payload = make([]byte, MaxPayload)
 	for c.At = 1; a.change(c.AppendTo(nil)) == nil; c.At++ {
 		if a.bytes > maxHeld {
 			t.Fatalf("%d bytes are held", a.bytes)
 		}
 	}
-	if c.At < maxHeld/maxStored {
+	if c.At < maxHeld/MaxPayload {
 		t.Errorf("the line ends at change %d already", c.At)
 	}
 }

@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // fanout reads each change of the store once, and gives it to the lines that need it. The writer has
 // one for each term. DESIGN.md says why no session misses a change.
 type fanout struct {
-	store history.Store
+	store Feed
 	term  uint64
 	began history.At    // nothing is known of the changes up to here
 	turn  chan struct{} // held by the goroutine in route; capacity 1
@@ -46,7 +46,7 @@ type outlet struct {
 	f    *fanout
 	news chan struct{} // of the line
 
-	interests map[interest]struct{}
+	interests map[Interest]struct{}
 	selective bool       // the node needs only its interests
 	ready     []routed   // has all that the node needs after sent, up to upto
 	bytes     int        // of ready
@@ -72,7 +72,7 @@ type delivery struct {
 	more       bool // the next delivery need not wait
 }
 
-func newFanout(store history.Store, term uint64) *fanout {
+func newFanout(store Feed, term uint64) *fanout {
 	last := store.Last()
 	return &fanout{
 		store: store, term: term, began: last, turn: make(chan struct{}, 1),
@@ -90,7 +90,7 @@ func (f *fanout) serves(term uint64) bool {
 
 // open adds a line whose node has the changes up to at. At first it gets all later ones.
 func (f *fanout) open(at history.At, news chan struct{}) *outlet {
-	o := &outlet{f: f, news: news, interests: map[interest]struct{}{}, upto: at, sent: at}
+	o := &outlet{f: f, news: news, interests: map[Interest]struct{}{}, upto: at, sent: at}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.outlets = append(f.outlets, o)
@@ -126,12 +126,12 @@ func (f *fanout) route(ctx context.Context, by *outlet) (more bool, err error) {
 
 // routeAtOnce is more changes than the batches in progress have. A restore brings far more, and the
 // lines must not fall silent meanwhile.
-const routeAtOnce = 4 * batchOps
+const routeAtOnce = 4096
 
 func (f *fanout) distribute(changes []history.Change, by *outlet) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var buf [2]interest
+	var buf [2]Interest
 	for i := range changes {
 		c := &changes[i]
 		to := audienceOf(c, buf[:0])
@@ -157,7 +157,7 @@ func (f *fanout) distribute(changes []history.Change, by *outlet) {
 }
 
 // offerLocked takes the change that follows upto. Every node must learn of a gap in the numbers,
-// see Keeper.begins.
+// so that its sessions read the store again.
 func (o *outlet) offerLocked(c *history.Change, to audience) {
 	if !o.selective || to.all || c.At != o.upto+1 || o.hasAnyLocked(to.interests) {
 		o.ready = append(o.ready, routed{o.upto, *c})
@@ -166,7 +166,7 @@ func (o *outlet) offerLocked(c *history.Change, to audience) {
 	o.upto = c.At
 }
 
-func (o *outlet) hasAnyLocked(interests []interest) bool {
+func (o *outlet) hasAnyLocked(interests []Interest) bool {
 	for _, i := range interests {
 		if _, has := o.interests[i]; has {
 			return true
@@ -206,7 +206,7 @@ func (o *outlet) want(w want) {
 	}
 }
 
-func (o *outlet) unwant(i interest) {
+func (o *outlet) unwant(i Interest) {
 	o.f.mu.Lock()
 	defer o.f.mu.Unlock()
 	delete(o.interests, i)
@@ -260,7 +260,7 @@ func (o *outlet) catchUp(ctx context.Context) (moved bool, err error) {
 	if o.upto != from { // a want has set it back meanwhile
 		return true, nil
 	}
-	var buf [2]interest
+	var buf [2]Interest
 	for i := 0; i < len(changes) && o.upto < f.at; i++ {
 		c := &changes[i]
 		if c.At > f.at { // the changes up to f.at were deleted; later ones come from distribute

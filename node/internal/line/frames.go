@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"bufio"
@@ -21,7 +21,7 @@ import (
 //	refusal number of the op, eight bytes · why the database rejected it; from feature level 8 on
 //	change  a change as package history encodes it
 //	room    one byte: 1 if the node's disk has room for more messages
-//	alive   nothing; from the writer, see lineSilence
+//	alive   nothing; from the writer, see Silence
 //
 // From feature level 8 on, a node says which changes it needs. All numbers have eight bytes:
 //
@@ -75,17 +75,20 @@ type answered struct {
 	history.Answer
 }
 
-// maxFrame bounds what a peer can make this node allocate: the largest message with its refs.
-const maxFrame = 2 * maxStored
+// MaxPayload is the largest payload of a stored message. It must fit an answer between nodes.
+const MaxPayload = 1 << 20
 
-// lineWait bounds each write, and the writer's wait for a hello.
-const lineWait = 10 * time.Second
+// maxFrame bounds what a peer can make this node allocate: the largest message with its refs.
+const maxFrame = 2 * MaxPayload
+
+// writeWait bounds each write, and the writer's wait for a hello.
+const writeWait = 10 * time.Second
 
 // patient is a connection whose writes have a deadline each.
 type patient struct{ net.Conn }
 
 func (p patient) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(lineWait))
+	_ = p.SetWriteDeadline(time.Now().Add(writeWait))
 	return p.Conn.Write(b)
 }
 

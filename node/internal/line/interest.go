@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"encoding/binary"
@@ -10,21 +10,21 @@ import (
 	"imroute/node/history"
 )
 
-// interest names a set of changes that a node can ask the writer for. It is a hash. Two sets that
+// Interest names a set of changes that a node can ask the writer for. It is a hash. Two sets that
 // share one only cost traffic, because dispatch goes by names.
-type interest uint64
+type Interest uint64
 
-// inboxOf stands for the direct messages to a user. Every session needs them.
-func inboxOf(user wire.ClientID) interest { return interest(user.Hash()) }
+// InboxOf stands for the direct messages to a user. Every session needs them.
+func InboxOf(user wire.ClientID) Interest { return Interest(user.Hash()) }
 
-// changesOf stands for everything else that a user's readers get, except for what groups say.
-func changesOf(user wire.ClientID) interest { return ^inboxOf(user) }
+// ChangesOf stands for everything else that a user's readers get, except for what groups say.
+func ChangesOf(user wire.ClientID) Interest { return ^InboxOf(user) }
 
-// messagesOf stands for the messages of a group.
-func messagesOf(group wire.Topic) interest { return interest(group.HashID()) }
+// MessagesOf stands for the messages of a group.
+func MessagesOf(group wire.Topic) Interest { return Interest(group.HashID()) }
 
-// groupsOf stands for the messages of all groups of a tenant. A node with a filter needs them.
-func groupsOf(tenant string) interest { return ^messagesOf(wire.Topic{Tenant: tenant}) }
+// GroupsOf stands for the messages of all groups of a tenant. A node with a filter needs them.
+func GroupsOf(tenant string) Interest { return ^MessagesOf(wire.Topic{Tenant: tenant}) }
 
 func groupOf(c *history.Change) wire.Topic {
 	return wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
@@ -33,11 +33,11 @@ func groupOf(c *history.Change) wire.Topic {
 // audience says which nodes need a change: all, or those with one of the interests.
 type audience struct {
 	all       bool
-	interests []interest
+	interests []Interest
 }
 
-// audienceOf must cover every session that dispatch gives c to. It appends the interests to buf.
-func audienceOf(c *history.Change, buf []interest) audience {
+// audienceOf must cover every session that the Receiver gives c to. It appends the interests to buf.
+func audienceOf(c *history.Change, buf []Interest) audience {
 	from := wire.ClientID{Tenant: c.Tenant, ID: c.From}
 	to := wire.ClientID{Tenant: c.Tenant, ID: c.To.Name}
 	inGroup := c.To.Kind == wire.ToGroup
@@ -46,9 +46,9 @@ func audienceOf(c *history.Change, buf []interest) audience {
 		return audience{}
 	case history.Send:
 		if inGroup {
-			return audience{interests: append(buf, messagesOf(groupOf(c)), groupsOf(c.Tenant))}
+			return audience{interests: append(buf, MessagesOf(groupOf(c)), GroupsOf(c.Tenant))}
 		}
-		return audience{interests: append(buf, changesOf(from), inboxOf(to))}
+		return audience{interests: append(buf, ChangesOf(from), InboxOf(to))}
 	case history.Recall, history.Forget:
 		if inGroup { // former members need these too, and they are rare
 			return audience{all: true}
@@ -57,9 +57,9 @@ func audienceOf(c *history.Change, buf []interest) audience {
 	default:
 		return audience{all: true}
 	}
-	buf = append(buf, changesOf(from))
+	buf = append(buf, ChangesOf(from))
 	if !inGroup {
-		buf = append(buf, changesOf(to))
+		buf = append(buf, ChangesOf(to))
 	}
 	return audience{interests: buf}
 }
@@ -70,7 +70,7 @@ const never = history.At(math.MaxUint64)
 // want is the body of frameWant. The node needs the changes of an interest that come after since,
 // and that were not yet stored at the time when.
 type want struct {
-	interest interest
+	interest Interest
 	since    history.At
 	when     time.Duration // by the writer's clock; 0: only since counts
 }
@@ -103,7 +103,7 @@ func readNumbers(body []byte, count int) (numbers [3]uint64, err error) {
 
 func readWant(body []byte) (want, error) {
 	n, err := readNumbers(body, 3)
-	return want{interest(n[0]), history.At(n[1]), time.Duration(n[2])}, err
+	return want{Interest(n[0]), history.At(n[1]), time.Duration(n[2])}, err
 }
 
 func readProgress(body []byte) (progress, error) {

@@ -1,4 +1,4 @@
-package keep
+package line
 
 import (
 	"bufio"
@@ -14,19 +14,19 @@ import (
 // This file has the writer's side of a line, in the direction to the node.
 
 // outlet adds a line to the fanout of a term.
-func (w *writer) outlet(c *home, term uint64, at history.At, news chan struct{}) *outlet {
+func (w *Server) outlet(term *Term, at history.At, news chan struct{}) *outlet {
 	for {
 		f := w.fanout.Load()
-		if f != nil && f.serves(term) {
+		if f != nil && f.serves(term.Number) {
 			return f.open(at, news)
 		}
-		w.fanout.CompareAndSwap(f, newFanout(c, term))
+		w.fanout.CompareAndSwap(f, newFanout(term.Store, term.Number))
 	}
 }
 
-// wakeLines follows a batch. It wakes the lines that have answers, and that of this node, which no
+// Wake follows a batch. It wakes the lines that have answers, and that of this node, which no
 // network can hold up. The first of them routes the changes, and so wakes the others that get some.
-func (w *writer) wakeLines() {
+func (w *Server) Wake() {
 	for line := range w.lines.Range {
 		s := line.(*served)
 		s.mu.Lock()
@@ -67,7 +67,7 @@ func (s *served) feed() (err error) {
 		}
 		s.writeRefusals()
 		_ = writeBlock(s.out, frameAlive, nil)
-		err = cmp.Or(s.out.Flush(), s.w.k.cutOff()) // Flush also returns the errors of earlier writes
+		err = cmp.Or(s.out.Flush(), s.w.writer.CutOff()) // Flush also returns the errors of earlier writes
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func (o *outlet) read(kind byte, body []byte) error {
 		if err != nil {
 			return err
 		}
-		o.unwant(interest(n[0]))
+		o.unwant(Interest(n[0]))
 	case frameOnly:
 		o.selectOnly()
 	}
