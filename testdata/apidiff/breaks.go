@@ -40,6 +40,18 @@ func (m *module) packageBreaks(file txtar.File) (breaks []string) {
 	if err != nil {
 		return []string{err.Error()}
 	}
+	moved := movesOf(old, now)
+	breaks = moved.breaks(old)
+	if old, err = moved.follow(&config, now.Path(), fset, source); err != nil {
+		return append(breaks, err.Error())
+	}
+	breaks = append(breaks, incompatible(old, now)...)
+	slices.Sort(breaks)
+	return breaks
+}
+
+// incompatible lists the changes from old to now that would break a program.
+func incompatible(old, now *types.Package) (breaks []string) {
 	for _, change := range apidiff.Changes(old, now).Changes {
 		name, what, _ := strings.Cut(change.Message, ": ")
 		if change.Compatible || strings.HasPrefix(what, "value changed") && rose(name, old, now) {
@@ -50,7 +62,6 @@ func (m *module) packageBreaks(file txtar.File) (breaks []string) {
 		}
 		breaks = append(breaks, change.Message)
 	}
-	slices.Sort(breaks)
 	return breaks
 }
 

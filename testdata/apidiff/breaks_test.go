@@ -95,3 +95,28 @@ func TestBreaks(t *testing.T) {
 		t.Errorf("without the packages: %q", got)
 	}
 }
+
+// TestMovedTypes: a type may move behind an alias, and is still compared.
+func TestMovedTypes(t *testing.T) {
+	baseline, err := compile(t, released).baseline()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const (
+		id  = "type ID struct { Name string; hash int }\n"
+		set = "type Set[K comparable] struct { keys map[K]bool }\nfunc (*Set[K]) Has(K) bool\n"
+	)
+	moved := strings.NewReplacer(id, "type ID = q.ID\n", set, "type Set[K comparable] = q.Set[K]\n").Replace(released) + id + set
+	for _, c := range []struct{ was, is, want string }{
+		{"", "", ""},
+		{"Name string;", "User string;", "ID.Name: removed"},
+		{"hash int", "hash []byte", "ID: old is comparable"},
+		{"Has(K) bool", "Has(K) int", "Has: changed"},
+		{"Send(to ID", "Send(to *ID", "Send: changed"},
+	} {
+		got := strings.Join(compile(t, strings.Replace(moved, c.was, c.is, 1)).breaks(baseline), "\n")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("with %q: %q, want %q", c.is, got, c.want)
+		}
+	}
+}
