@@ -22,7 +22,7 @@ test: ## every package and the main stories; needs only Go
 
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
 # These tests must be done within a time-out of the node, such as the seconds that it gives its clients
 # to move. Beside other tests they may not get the processor.
 ALONE = TestRollingRestartBehindProxy|TestScripts/p4_restart|TestLimits/calls_in_flight

@@ -29,8 +29,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet"),
-		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "guard"),
+		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet"),
+		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
 		"imroute/node/lead":     parts("quorum", "clock"),
@@ -40,8 +40,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/hold":     parts("client", "quorum", "clock"),
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history":  {"imroute/node/history", "imroute/node/recent", "imroute/raftfsm/store", "imroute/node/internal/ledger"},
-		"imroute/node/keep":     parts("history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger", "internal/line"),
+		"imroute/node/history":  {"imroute/node/internal/history", "imroute/raftfsm/store", "imroute/node/internal/ledger"},
+		"imroute/node/keep":     parts("history", "internal/history", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger", "internal/line"),
 		"imroute/node/observe":  all,
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook"),
 		"imroute/node/clock":    {},
@@ -80,10 +80,10 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/message": {},
 		"imroute/node/internal/ledger":  {"imroute/node/internal/filter", "imroute/node/internal/ledger", "imroute/node/internal/message"},
 
-		"imroute/node/internal/mqtt/stored": parts("history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
-		"imroute/node/internal/line":        parts("history", "clock"),
+		"imroute/node/internal/mqtt/stored": parts("history", "internal/history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
+		"imroute/node/internal/line":        parts("history", "internal/history", "clock"),
 
-		"imroute/node/history/postgres": {"imroute/node/history", "imroute/node/internal/ledger"},
+		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 	}
 	seen := 0

@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/node/internal/history/historytest"
 )
 
 // inEachStore runs a test with a new, empty store of each kind.
@@ -87,7 +88,7 @@ func TestQuota(t *testing.T) {
 func TestUsageIsWhatIsStored(t *testing.T) {
 	inEachStore(t, func(t *testing.T, s history.Store) {
 		random := rand.New(rand.NewPCG(1, 2))
-		next := history.Chatter(random)
+		next := historytest.Chatter(random)
 		const upgradeAt = 20
 		for round := range 150 {
 			var ops []history.Op

@@ -22,6 +22,7 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/node/internal/history/historytest"
 	"imroute/raftfsm/store"
 	"imroute/testdata/seed"
 )
@@ -175,7 +176,7 @@ func sameAnswers(t *testing.T, upgrade bool) {
 	defer g.Close()
 	seed := seed.Of(t)
 	random := rand.New(rand.NewPCG(seed, 1))
-	op := history.Chatter(random)
+	op := historytest.Chatter(random)
 	for round := range 100 {
 		var ops []history.Op
 		for range random.IntN(20) {

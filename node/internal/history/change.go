@@ -1,0 +1,145 @@
+package history
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// A change has the same form in the Raft log, on the disk and on the way to other nodes:
+//
+//	kind · flags · kind of the conversation · lengths of tenant, from and to   one byte each
+//	number of refs                                                              two bytes
+//	seq · time in ms · sender · id · before                                     eight bytes each
+//	tenant · from · to · refs: kind, length, name, seq · payload
+const (
+	changeHead   = 8 + 5*8
+	flagGone     = 1
+	flagWithheld = 2
+	flagProps    = 4
+)
+
+// ErrDamaged marks bytes that no store has written.
+var ErrDamaged = errors.New("the stored conversations are damaged")
+
+// Size returns how many bytes AppendChange appends.
+func Size(c *Change) int {
+	n := changeHead + len(c.Tenant) + len(c.From) + len(c.To.Name) + len(c.Payload)
+	for _, r := range c.Refs {
+		n += 10 + len(r.To)
+	}
+	return n
+}
+
+// AppendChange appends a change without its At.
+func AppendChange(b []byte, c *Change) []byte {
+	flags := byte(0)
+	if c.Gone {
+		flags = flagGone
+	}
+	if c.Withheld {
+		flags |= flagWithheld
+	}
+	if c.HasProps {
+		flags |= flagProps
+	}
+	b = append(b, byte(c.Kind), flags, byte(c.To.Kind), byte(len(c.Tenant)), byte(len(c.From)), byte(len(c.To.Name)))
+	b = binary.BigEndian.AppendUint16(b, uint16(len(c.Refs)))
+	ms := int64(0)
+	if !c.Time.IsZero() {
+		ms = c.Time.UnixMilli()
+	}
+	for _, n := range [...]uint64{uint64(c.Seq), uint64(ms), c.Sender, c.ID, uint64(c.before)} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	b = append(append(append(b, c.Tenant...), c.From...), c.To.Name...)
+	for _, r := range c.Refs {
+		b = append(append(b, byte(r.Kind), byte(len(r.To))), r.To...)
+		b = binary.BigEndian.AppendUint64(b, r.Seq)
+	}
+	return append(b, c.Payload...)
+}
+
+// DecodeChange reads what AppendChange wrote. The payload shares memory with b.
+func DecodeChange(c *Change, b []byte) error {
+	if len(b) < changeHead {
+		return ErrDamaged
+	}
+	*c = Change{Gone: b[1]&flagGone != 0, Op: Op{Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}}
+	c.Withheld, c.HasProps = b[1]&flagWithheld != 0, b[1]&flagProps != 0
+	tenant, from, to, refs := int(b[3]), int(b[4]), int(b[5]), int(binary.BigEndian.Uint16(b[6:]))
+	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[8+8*i:]) }
+	c.Seq, c.Sender, c.ID, c.before = Seq(n(0)), n(2), n(3), At(n(4))
+	if ms := int64(n(1)); ms != 0 {
+		c.Time = time.UnixMilli(ms)
+	}
+	b = b[changeHead:]
+	if len(b) < tenant+from+to {
+		return ErrDamaged
+	}
+	names := string(b[:tenant+from+to])
+	c.Tenant, c.From, c.To.Name, b = names[:tenant], names[tenant:tenant+from], names[tenant+from:], b[len(names):]
+	for range refs {
+		if len(b) < 10 || len(b) < 10+int(b[1]) {
+			return ErrDamaged
+		}
+		end := 2 + int(b[1])
+		c.Refs = append(c.Refs, Ref{Kind: wire.Kind(b[0]), To: string(b[2:end]), Seq: binary.BigEndian.Uint64(b[end:])})
+		b = b[end+8:]
+	}
+	if len(b) > 0 {
+		c.Payload = b[:len(b):len(b)]
+	}
+	return nil
+}
+
+// Previous returns the sender's message before c, or the change of a membership before c.
+func Previous(c *Change) At { return c.before }
+
+// MarshalBinary gives a Change its form in answers between nodes.
+func (c Change) MarshalBinary() ([]byte, error) { return c.AppendTo(make([]byte, 0, 8+Size(&c))), nil }
+
+// AppendTo appends the result of MarshalBinary.
+func (c *Change) AppendTo(b []byte) []byte {
+	return AppendChange(binary.BigEndian.AppendUint64(b, uint64(c.At)), c)
+}
+
+// UnmarshalBinary reads the result of MarshalBinary.
+func (c *Change) UnmarshalBinary(b []byte) error { return c.Share(bytes.Clone(b)) }
+
+// Share is UnmarshalBinary, but the payload shares memory with b.
+func (c *Change) Share(b []byte) error {
+	if len(b) < 8 {
+		return ErrDamaged
+	}
+	err := DecodeChange(c, b[8:])
+	c.At = At(binary.BigEndian.Uint64(b))
+	return err
+}
+
+// Check tells what is wrong with an Op. Append takes checked ops only.
+func (o *Op) Check() error {
+	switch {
+	case o.Kind > Forget: // the store's own; no client frame becomes one
+		return nil
+	case o.To.Kind != wire.ToClient && o.To.Kind != wire.ToGroup:
+		return fmt.Errorf("kind is %s: only messages to a user or a group can be stored", o.To.Kind)
+	case o.To.Kind == wire.ToClient && UserOf(o.To.Name) != o.To.Name:
+		return fmt.Errorf("%q names a device: a stored message goes to the user, and so to all devices", o.To.Name)
+	case (o.Kind == Join || o.Kind == Leave) && o.To.Kind != wire.ToGroup:
+		return errors.New("only groups have members")
+	}
+	if err := (wire.ClientID{Tenant: o.Tenant, ID: o.From}).Validate(); err != nil {
+		return err
+	}
+	for _, r := range o.Refs {
+		if err := (&Op{Kind: Send, From: "x", To: Address{r.Kind, r.To}}).Check(); err != nil {
+			return fmt.Errorf("refs: %w", err)
+		}
+	}
+	return errors.Join(wire.CheckRefs(o.Refs), o.To.Kind.ValidateTo(o.To.Name))
+}

@@ -1,0 +1,254 @@
+package embedded
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// batch is what one entry of the log changes.
+type batch struct {
+	*history.Draft[hash]
+	ops []history.Op
+	s   *State
+	b   *pebble.Batch
+	progress
+	tally tally
+
+	rows    [][2][]byte // keys and values of new rows, see finish
+	repeats repeats
+	check   bool
+	renewed uint16               // the generation from the next entry on
+	begins  bool                 // a life begins after this entry
+	lost    bool                 // the cluster was recovered, so it may have lost messages
+	gone    map[history.At]bool  // earlier messages that lose their payload; true: they are deleted
+	renamed []history.At         // changes whose author is Nobody now
+	deleted map[hash]history.Seq // see noteDeletion
+}
+
+// Only batches with an index refuse rows, and this one has none.
+
+func (b *batch) set(k, v []byte) {
+	if rowFormats[k[0]] == 0 {
+		panic(fmt.Sprintf("rowFormats lacks the row %q, so the next start would refuse the state", k[0]))
+	}
+	b.format = max(b.format, rowFormats[k[0]])
+	_ = b.b.Set(k, v, nil)
+}
+
+func (b *batch) delete(k []byte) { _ = b.b.Delete(k, nil) }
+
+// load reads the rows that the ops concern.
+func (b *batch) load() error {
+	s := b.s
+	b.repeats.b = b
+	return errors.Join(
+		b.loadUsage(),
+		fill(b.Tops, s.top),
+		fill(b.Senders, s.latest),
+		fill(b.Members, func(k [2]hash) (*history.Membership, error) { return s.membership(k[0], k[1]) }),
+		fill(b.Named, b.named()),
+		fill(b.Sent, b.repeats.find),
+	)
+}
+
+// named returns the reader for Draft.Named. A small frame can name 100 large messages. So a message
+// is read only if it was recalled or withheld, or if its author recalls it now. Any other is an
+// empty Change.
+func (b *batch) named() func(history.Place[hash]) (*history.Change, error) {
+	type recall struct {
+		history.Place[hash]
+		by [4]byte
+	}
+	recalls := map[recall]bool{}
+	for i := range b.ops {
+		if o := &b.ops[i]; o.Kind == history.Recall {
+			by := hashOfUser(o.Tenant, history.UserOf(o.From))
+			recalls[recall{history.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}, [4]byte(by[:])}] = true
+		}
+	}
+	return func(p history.Place[hash]) (*history.Change, error) {
+		at, v, err := b.s.indexed(p.Conversation, p.Seq)
+		switch {
+		case at <= b.s.first:
+			return nil, err
+		case len(v) == indexBytes && !bytes.Equal(v[1:], nobody) && !recalls[recall{p, [4]byte(v[1:])}]:
+			return &history.Change{}, nil
+		}
+		c, err := b.s.change(at)
+		if c != nil {
+			c.Payload = nil // a batch may recall a thousand large messages
+		}
+		return c, err
+	}
+}
+
+func fill[K comparable, V any](rows map[K]V, read func(K) (V, error)) error {
+	for k := range rows {
+		v, err := read(k)
+		if err != nil {
+			return err
+		}
+		rows[k] = v
+	}
+	return nil
+}
+
+func (b *batch) apply(i int) (history.Answer, error) {
+	o, ok := &b.ops[i], history.Answer{Code: wire.OK}
+	switch o.Kind {
+	case history.Forget:
+		if b.Remembers { // finish deletes the messages
+			return b.Apply(i), nil
+		}
+		return ok, b.forget(conversationOf(o), o.Seq)
+	case history.Expire:
+		if at := history.At(o.Seq); at > b.first && at <= b.s.last {
+			b.first = at
+			_ = b.b.DeleteRange(key(rowChange, nil), key(rowChange, nil, uint64(at)+1), nil)
+		}
+	case history.Pushed:
+		b.pushed = max(b.pushed, history.At(o.Seq))
+	case history.Rule:
+		if k := append([]byte{rowRules}, o.Scope()...); len(o.Payload) == 0 {
+			b.delete(k)
+		} else {
+			b.set(k, o.Payload)
+		}
+	case history.Renew, history.Begin:
+		b.renew(o)
+	case history.Upgrade: // the format of its entry has done that
+	case history.Command: // see applyLedger
+	case history.Quota:
+		return ok, b.setQuota(o)
+	case history.Retire:
+		return ok, b.retire(o)
+	case history.Check:
+		b.check = true
+		return history.Answer{Code: wire.OK, Seq: history.Seq(b.index)}, nil
+	default:
+		return b.repeats.correct(o, b.Apply(i)), nil
+	}
+	return ok, nil
+}
+
+func (b *batch) list(at history.Place[hash], c history.At, v []byte) {
+	b.rows = append(b.rows, [2][]byte{key(rowIndex, []hash{at.Conversation}, uint64(at.Seq), uint64(c)), v})
+}
+
+// indexValue is the kind of a change, who made it, and the size of its payload. So unread messages
+// and the size of a conversation are counted without reading messages. A recalled message was made
+// by nobody.
+func indexValue(k history.Kind, who hash, size int) []byte {
+	return binary.BigEndian.AppendUint32(append([]byte{byte(k)}, who[:4]...), uint32(size))
+}
+
+// nobody takes the place of the author and the size.
+var nobody = make([]byte, 8)
+
+func (s *State) latest(sender uint64) (history.Latest, error) {
+	if l, ok := s.senders.Get(sender); ok {
+		return l, nil
+	}
+	b, err := s.get(key(rowSender, nil, sender)) // no row counts as zeros
+	return history.Latest{ID: number(b, 1), At: history.At(number(b, 0))}, err
+}
+
+// forget deletes the messages of a conversation up to seq. The index keeps its last row, so that
+// numbers go on, but no longer as a message.
+func (b *batch) forget(conv hash, seq history.Seq) (err error) {
+	var last []byte
+	for k, v := range b.s.rows(key(rowIndex, []hash{conv}), key(rowIndex, []hash{conv}, uint64(seq), math.MaxUint64), false, &err) {
+		if last != nil {
+			b.delete(last)
+		}
+		last = bytes.Clone(k)
+		if at := history.At(number(last, 0)); at > b.first {
+			b.gone[at] = true
+			b.noteDeleted(conv, at, v)
+			b.delete(key(rowChange, nil, uint64(at)))
+		}
+	}
+	if last != nil {
+		b.set(last, indexValue(0, hashOfUser("", ""), 0))
+	}
+	return err
+}
+
+// finish writes the new rows in the order of their keys. Pebble then finds the place of each from
+// that of the one before.
+func (b *batch) finish() error {
+	var row []byte // Pebble copies it
+	b.rows = make([][2][]byte, 0, len(b.Fresh)+len(b.Senders)+len(b.Members))
+	for i := range b.Fresh {
+		c, at := &b.Fresh[i], b.Places[i]
+		row = history.AppendChange(row[:0], c)
+		b.set(key(rowChange, nil, uint64(c.At)), row)
+		user := hashOfUser(c.Tenant, history.UserOf(c.From))
+		switch c.Kind {
+		case history.Send, history.Recall:
+			b.list(at, c.At, withRecipient(indexValue(c.Kind, user, len(c.Payload)), c))
+			if c.To.Kind == wire.ToGroup {
+				b.set(key(rowWritten, []hash{user, at.Conversation}), []byte(c.To.Name))
+			}
+		case history.Join:
+			b.set(key(rowMember, []hash{at.Conversation, user}), []byte(history.UserOf(c.From)))
+		case history.Leave:
+			b.delete(key(rowMember, []hash{at.Conversation, user}))
+			left := history.Membership{To: history.Address{Kind: c.To.Kind | leftBit, Name: c.To.Name}, Changed: c.At}
+			b.set(key(rowMembership, []hash{user, at.Conversation}), encodeMembership(&left))
+		}
+		if c.Kind == history.Leave || c.Kind == history.Forget || c.Kind == history.Erase {
+			if err := b.remember(c, at); err != nil {
+				return err
+			}
+		}
+	}
+	for _, c := range b.Recalled {
+		if !b.gone[c.At] {
+			b.gone[c.At] = false
+			b.set(key(rowChange, nil, uint64(c.At)), history.AppendChange(nil, c))
+			b.list(history.Place[hash]{Conversation: conversationOf(&c.Op), Seq: c.Seq}, c.At, withRecipient(append([]byte{byte(history.Send)}, nobody...), c))
+		}
+	}
+	for sender, l := range b.Senders {
+		if l.At > b.s.last {
+			b.rows = append(b.rows, [2][]byte{key(rowSender, nil, sender), b.senderValue(l)})
+			b.s.senders.Put(sender, l)
+		}
+	}
+	for k, m := range b.Members {
+		if m != nil && m.Dirty {
+			b.rows = append(b.rows, [2][]byte{key(rowMembership, k[:]), encodeMembership(m)})
+		}
+	}
+	slices.SortStableFunc(b.rows, func(x, y [2][]byte) int { return bytes.Compare(x[0], y[0]) })
+	for _, row := range b.rows {
+		b.set(row[0], row[1])
+	}
+	if err := b.writeUsage(); err != nil {
+		return err
+	}
+	b.last, b.generation = b.Last, max(b.generation, b.renewed)
+	if b.begins {
+		b.begin(b.life.Next(b.last, 0, b.generation, b.Time, b.lost))
+	}
+	return b.commit()
+}
+
+// commit writes the progress with everything else.
+func (b *batch) commit() error {
+	p := &b.progress
+	b.set([]byte{rowProgress}, binary.BigEndian.AppendUint64(
+		numbers(p.index, uint64(p.last), uint64(p.first), uint64(p.pushed)), uint64(p.renewal)<<16|uint64(p.generation)))
+	b.set([]byte{rowFormat}, []byte{p.format})
+	return b.b.Commit(pebble.NoSync)
+}

@@ -1,0 +1,329 @@
+package embedded
+
+import (
+	"bytes"
+	"math"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// Ask answers a question, see Store. A state that lags behind known returns ErrBehind.
+func (s *State) Ask(q history.Question, known history.At) (r history.Reply, err error) {
+	if r.At = s.Last(); r.At < known {
+		return r, history.ErrBehind
+	}
+	q.Limit = min(max(q.Limit, 0), history.MaxPage)
+	switch {
+	case q.Rules:
+		r.Life = s.now().life.From
+		r.Changes, err = s.allRules()
+	case q.Feed:
+		err = s.feed(&q, &r)
+	case q.Past:
+		err = s.past(&q, &r)
+	case q.List:
+		err = s.list(&q, &r)
+	case q.Tops:
+		r.Heads, err = s.tops(&q)
+	case q.Usage:
+		r.Usage, err = s.allUsage()
+	case q.Members:
+		r.Members, err = s.names(rowMember, conversation(q.Tenant, "", q.With), q.Most)
+	case q.Written && q.With == (history.Address{}):
+		r.Members, err = s.names(rowWritten, hashOfUser(q.Tenant, q.User), 0)
+	case q.With != (history.Address{}):
+		err = s.page(&q, &r)
+	default:
+		if r.Void, err = s.skipped(q.Since); err == nil {
+			err = s.catchUp(&q, &r)
+		}
+	}
+	return r, err
+}
+
+// names returns the values of the rows that belong to a group or a user. most 0: all of them.
+func (s *State) names(kind byte, of hash, most int) (names []string, err error) {
+	in := key(kind, []hash{of})
+	for _, name := range s.rows(in, after(in), false, &err) {
+		if names = append(names, string(name)); len(names) == most {
+			break
+		}
+	}
+	return names, err
+}
+
+// message returns a message of a conversation, or nil if that was deleted or never stored.
+func (s *State) message(conv hash, seq history.Seq) (*history.Change, error) {
+	at, _, err := s.indexed(conv, seq)
+	if at == 0 {
+		return nil, err
+	}
+	return s.change(at)
+}
+
+// indexed returns the At and indexValue of a message. At is 0 if there is no such message.
+func (s *State) indexed(conv hash, seq history.Seq) (history.At, []byte, error) {
+	in := key(rowIndex, []hash{conv}, uint64(seq))
+	k, v, err := s.row(in, after(in), false)
+	if k == nil || err != nil || v[0] != byte(history.Send) {
+		return 0, nil, err
+	}
+	return history.At(number(k, 0)), v, nil
+}
+
+// page answers a question about one conversation.
+func (s *State) page(q *history.Question, r *history.Reply) error {
+	conv := conversation(q.Tenant, q.User, q.With)
+	user := hashOfUser(q.Tenant, q.User)
+	m, err := s.membership(user, conv)
+	if m != nil {
+		var h history.Head
+		h, err = s.headFor(user, conv, m, r.At)
+		r.Heads = []history.Head{h}
+	}
+	if q.Written || q.Former {
+		m = &history.Membership{To: q.With}
+	}
+	if err != nil || m == nil {
+		return err
+	}
+	if q.Refs != 0 {
+		if q.Refs <= m.Joined {
+			return nil
+		}
+		return s.refs(q, conv, r)
+	}
+	in, size := key(rowIndex, []hash{conv}), 0
+	from, to, back := key(rowIndex, []hash{conv}, uint64(max(q.After, m.Joined)), math.MaxUint64), after(in), q.After == 0 && !q.Forward
+	if q.Former {
+		back = !q.Forward
+	}
+	if q.Before != 0 && (back || q.Former) {
+		to = key(rowIndex, []hash{conv}, uint64(q.Before))
+	}
+	for k, v := range s.rows(from, to, back, &err) {
+		if len(r.Changes) == q.Limit || size >= history.MaxReply {
+			break
+		}
+		at := history.At(number(k, 0))
+		if v[0] != byte(history.Send) || at > r.At || hiddenFrom(v, user) || q.Written && !bytes.Equal(v[1:5], user[:4]) {
+			continue
+		}
+		c, err := s.change(at)
+		if err != nil {
+			return err
+		}
+		// The index has only part of the author's hash.
+		if c != nil && (!q.Written || history.UserOf(c.From) == q.User) {
+			r.Changes = append(r.Changes, *c)
+			size += history.Weight(c)
+		}
+	}
+	if back {
+		slices.Reverse(r.Changes)
+	}
+	return err
+}
+
+// refs adds the messages that a message passes on. Its sender could read them.
+func (s *State) refs(q *history.Question, conv hash, r *history.Reply) error {
+	c, err := s.message(conv, q.Refs)
+	if err != nil || c == nil || history.WithheldFrom(&c.Op, q.User) {
+		return err
+	}
+	size := 0
+	for _, ref := range c.Refs {
+		if size >= history.MaxPassedOn {
+			break
+		}
+		named, err := s.message(conversation(c.Tenant, history.UserOf(c.From), history.Address{Kind: ref.Kind, Name: ref.To}), history.Seq(ref.Seq))
+		if err != nil {
+			return err
+		}
+		if named != nil {
+			size += len(named.Payload)
+			r.Changes = append(r.Changes, *named)
+		}
+	}
+	return nil
+}
+
+// catchUp answers what is new for a user.
+func (s *State) catchUp(q *history.Question, r *history.Reply) (err error) {
+	user := hashOfUser(q.Tenant, q.User)
+	var missed []history.At
+	last := r.At // missed may lower r.At
+	in := key(rowMembership, []hash{user})
+	for k, v := range s.rows(in, after(in), false, &err) {
+		if v[32]&leftBit != 0 {
+			if q.Since > 0 && history.At(number(v[:32], 0)) > q.Since {
+				r.Heads = append(r.Heads, history.Head{To: history.Address{Kind: wire.ToGroup, Name: string(v[33:])}, Left: true})
+			}
+			continue
+		}
+		if q.Groups && wire.Kind(v[32]) == wire.ToGroup {
+			r.Members = append(r.Members, string(v[33:]))
+		}
+		conv := hash(k[17:33])
+		top, lately, back := s.heads.get(conv)
+		if !lately && q.Since < back { // otherwise nothing was said behind q.Since
+			if top, err = s.findHead(conv); err != nil {
+				return err
+			}
+		}
+		if max(top.At, history.At(number(v[:32], 0))) <= q.Since {
+			continue
+		}
+		m, err := decodeMembership(v)
+		if err != nil {
+			return err
+		}
+		if missed, err = s.missed(q, user, conv, m, last, r, missed); err != nil {
+			return err
+		}
+		head, err := s.headFor(user, conv, m, last)
+		if err != nil {
+			return err
+		}
+		if history.IsErased(m, head.Seq) {
+			continue
+		}
+		if r.Heads = append(r.Heads, head); len(r.Heads) == q.Most {
+			break
+		}
+	}
+	if err != nil {
+		return err
+	}
+	defer r.NoteFirst(q.User)
+	return s.collect(missed, r)
+}
+
+// missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
+// many for one reply, it adds the earliest, and lowers r.At.
+func (s *State) missed(q *history.Question, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At) (_ []history.At, err error) {
+	if q.Limit == 0 {
+		return list, nil
+	}
+	begin, n, since := len(list), 0, max(q.Since, s.now().first)
+	in := key(rowIndex, []hash{conv})
+	for k, v := range s.rows(in, after(in), true, &err) {
+		at := history.At(number(k, 0))
+		if at > last || v[0] == 0 { // 0: a deleted change, see forget
+			continue
+		}
+		// Only messages count. So a recall is left out only if a later message is, too.
+		shown := !hiddenFrom(v, user)
+		if shown && v[0] == byte(history.Send) && (q.Whole == 0 || at <= q.Whole) {
+			n++
+		}
+		if n > q.Limit || at <= since || history.Seq(number(k, 1)) <= m.Joined {
+			break
+		}
+		if shown {
+			list = append(list, at)
+		}
+		if len(list)-begin == 2*mostOfOne {
+			list = slices.Delete(list, begin, begin+mostOfOne)
+		}
+	}
+	if len(list)-begin >= mostOfOne {
+		r.At, r.More = min(r.At, list[len(list)-mostOfOne]), true
+	}
+	return list, err
+}
+
+// mostOfOne bounds the changes of one conversation in a reply.
+const mostOfOne = 2 * history.MaxPage
+
+// collect reads the missed changes in their order, until the reply is full.
+func (s *State) collect(missed []history.At, r *history.Reply) error {
+	slices.Sort(missed)
+	size := 0
+	for _, at := range missed {
+		if at > r.At {
+			break
+		}
+		c, err := s.change(at)
+		if err != nil {
+			return err
+		}
+		if c == nil {
+			continue
+		}
+		if size >= history.MaxReply {
+			r.At, r.More = r.Changes[len(r.Changes)-1].At, true
+			return nil
+		}
+		size += history.Weight(c)
+		r.Changes = append(r.Changes, *c)
+	}
+	return nil
+}
+
+// headFor describes a conversation for one of its users.
+func (s *State) headFor(user, conv hash, m *history.Membership, last history.At) (h history.Head, err error) {
+	h = history.Head{To: m.To, Read: max(m.Read, m.Joined), Seen: m.Seen}
+	expired := s.now().first
+	lastShown, topHidden := h.Read, false
+	in := key(rowIndex, []hash{conv})
+	for k, v := range s.rows(in, after(in), true, &err) { // a user's own messages are not counted
+		seq, at := history.Seq(number(k, 1)), history.At(number(k, 0))
+		if at > last {
+			continue
+		}
+		h.Seq = max(h.Seq, seq)
+		if seq <= h.Read || at <= expired || h.Unread == history.MaxUnread {
+			break
+		}
+		if v[0] != byte(history.Send) {
+			continue
+		}
+		if hiddenFrom(v, user) {
+			topHidden = topHidden || seq == h.Seq
+			continue
+		}
+		lastShown = max(lastShown, seq)
+		if !bytes.Equal(v[1:5], user[:4]) && !bytes.Equal(v[1:indexBytes], nobody) {
+			h.Unread++
+		}
+	}
+	if topHidden {
+		h.Seq = lastShown
+	}
+	return h, err
+}
+
+// Feed returns changes in their order, see Store.
+func (s *State) Feed(after history.At) (some []history.Change, err error) {
+	s.mu.RLock()
+	last, some := s.last, s.tail.After(after)
+	s.mu.RUnlock()
+	if len(some) == 0 && after < last {
+		some, err = s.between(after, last)
+	}
+	return some, err
+}
+
+// between reads changes behind after, up to last, from the disk.
+func (s *State) between(after, last history.At) (some []history.Change, err error) {
+	size := 0
+	for k, v := range s.rows(key(rowChange, nil, uint64(after)+1), key(rowChange, nil, uint64(last)+1), false, &err) {
+		if len(some) == history.MaxFeed || size >= history.MaxReply {
+			return some, err
+		}
+		c := history.Change{}
+		if err := history.DecodeChange(&c, bytes.Clone(v)); err != nil {
+			return nil, err
+		}
+		c.At = history.At(number(k, 0))
+		some = append(some, c)
+		size += history.Size(&c)
+	}
+	if len(some) == 0 || some[len(some)-1].At < last {
+		some = append(some, history.Change{At: last}) // the others were deleted
+	}
+	return some, err
+}

@@ -1,0 +1,169 @@
+package embedded
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"imroute/node/internal/history"
+)
+
+// A copy of a state is one stream of bytes: the last entry of the log that the state can have, the
+// number of files, and for each file the length of its name, the name, its size and its content.
+// The end is a checksum of everything behind the first number. All numbers have eight bytes.
+
+// copyTo writes the files of a state to a new folder, as hard links. It returns an entry of the log
+// behind which the copy has nothing. Entries may be applied meanwhile, and the copy has some of
+// them.
+func (s *State) copyTo(dir string) (index uint64, err error) {
+	if err := s.Flush(); err != nil { // Checkpoint takes only what was flushed
+		return 0, err
+	}
+	err = s.db.Checkpoint(dir)
+	return max(s.Index(), s.begun.Load()), err
+}
+
+// copyReader reads a copy of a state. Close deletes its files.
+type copyReader struct {
+	io.Reader
+	fs   vfs.FS
+	dir  string
+	file vfs.File // nil: none is open
+}
+
+// openCopy makes a stream of a state's files. Each file is open only while it is read.
+func openCopy(fs vfs.FS, dir string, index uint64) (_ io.ReadCloser, size int64, err error) {
+	names, err := fs.List(dir)
+	if err != nil {
+		return nil, 0, err
+	}
+	r := &copyReader{fs: fs, dir: dir}
+	parts := []io.Reader{bytes.NewReader(numbers(uint64(len(names))))}
+	size = 3 * 8
+	for _, name := range names {
+		path := fs.PathJoin(dir, name)
+		st, err := fs.Stat(path)
+		if err != nil {
+			return nil, 0, err
+		}
+		head := append(numbers(uint64(len(name))), name...)
+		parts = append(parts, bytes.NewReader(binary.BigEndian.AppendUint64(head, uint64(st.Size()))),
+			&late{open: func() (_ io.Reader, err error) {
+				err = r.closeFile()
+				if err == nil {
+					r.file, err = fs.Open(path)
+				}
+				return r.file, err
+			}})
+		size += 16 + int64(len(name)) + st.Size()
+	}
+	sum := crc64.New(table)
+	end := &late{open: func() (io.Reader, error) { return bytes.NewReader(numbers(sum.Sum64())), nil }}
+	r.Reader = io.MultiReader(bytes.NewReader(numbers(index)), io.TeeReader(io.MultiReader(parts...), sum), end)
+	return r, size, nil
+}
+
+// late is a reader that is opened when it is read first.
+type late struct {
+	open func() (io.Reader, error)
+	io.Reader
+}
+
+func (l *late) Read(b []byte) (n int, err error) {
+	if l.Reader == nil {
+		if l.Reader, err = l.open(); err != nil {
+			return 0, err
+		}
+	}
+	return l.Reader.Read(b)
+}
+
+func (r *copyReader) closeFile() error {
+	f := r.file
+	if r.file = nil; f == nil {
+		return nil
+	}
+	return f.Close()
+}
+
+func (r *copyReader) Close() error {
+	return errors.Join(r.closeFile(), r.fs.RemoveAll(r.dir))
+}
+
+// maxName and maxFiles bound what a malformed copy can cause.
+const (
+	maxName  = 255
+	maxFiles = 1 << 20
+)
+
+// unpack writes the files of a copy, behind its first number, to a new folder.
+func unpack(fs vfs.FS, dir string, r io.Reader) error {
+	if err := errors.Join(fs.RemoveAll(dir), fs.MkdirAll(dir, 0o700)); err != nil {
+		return err
+	}
+	sum := crc64.New(table)
+	r = io.TeeReader(r, sum)
+	read := func(most uint64) (n uint64, err error) {
+		var b [8]byte
+		_, err = io.ReadFull(r, b[:])
+		if n = binary.BigEndian.Uint64(b[:]); err == nil && n > most {
+			err = history.ErrDamaged
+		}
+		return n, err
+	}
+	files, err := read(maxFiles)
+	if err != nil {
+		return err
+	}
+	for range files {
+		length, err := read(maxName)
+		if err != nil {
+			return err
+		}
+		name := make([]byte, length)
+		if _, err := io.ReadFull(r, name); err != nil {
+			return err
+		}
+		size, err := read(1 << 62)
+		if err != nil {
+			return err
+		}
+		if base := fs.PathBase(string(name)); base != string(name) {
+			return fmt.Errorf("%w: a file is called %q", history.ErrDamaged, name)
+		}
+		if err := unpackFile(fs, fs.PathJoin(dir, string(name)), io.LimitReader(r, int64(size)), int64(size)); err != nil {
+			return err
+		}
+	}
+	want := sum.Sum64()
+	if got, err := read(math.MaxUint64); err != nil || got != want {
+		return errors.Join(err, fmt.Errorf("%w: its checksum is %x, not %x", history.ErrDamaged, want, got))
+	}
+	return syncFolder(fs, dir)
+}
+
+func unpackFile(fs vfs.FS, path string, r io.Reader, size int64) error {
+	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	n, err := io.Copy(f, r)
+	if err == nil && n < size {
+		err = io.ErrUnexpectedEOF
+	}
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func syncFolder(fs vfs.FS, dir string) error {
+	d, err := fs.OpenDir(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

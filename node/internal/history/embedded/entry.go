@@ -1,0 +1,55 @@
+package embedded
+
+import (
+	"encoding/binary"
+	"time"
+
+	"imroute/node/internal/history"
+)
+
+// timeMask selects the time from the first eight bytes of an entry.
+const timeMask = 1<<56 - 1
+
+// encodeOps makes the entry of the Raft log for ops that the writer got at that time:
+//
+//	format, one byte; 0 stands for format 2 · time in ms, seven bytes · each op after its length
+func encodeOps(at time.Time, ops []history.Op) []byte {
+	size := 8
+	for i := range ops {
+		size += 4 + history.Size(&history.Change{Op: ops[i]})
+	}
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, size), uint64(at.UnixMilli())&timeMask)
+	if format := formatOf(ops); format > format2 {
+		b[0] = format
+	}
+	for i := range ops {
+		start := len(b)
+		b = history.AppendChange(append(b, 0, 0, 0, 0), &history.Change{Op: ops[i]})
+		binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
+	}
+	return b
+}
+
+// decodeOps reads the result of encodeOps. The ops share memory with into, their payloads with b.
+func decodeOps(into []history.Op, b []byte) (at time.Time, ops []history.Op, err error) {
+	if len(b) < 8 {
+		return at, nil, history.ErrDamaged
+	}
+	if b[0] > newestFormat {
+		return at, nil, newer("the entry", uint64(b[0]), newestFormat)
+	}
+	at, b = time.UnixMilli(int64(binary.BigEndian.Uint64(b)&timeMask)), b[8:]
+	ops = into[:0]
+	for len(b) > 0 {
+		if len(b) < 4 || uint64(len(b)-4) < uint64(binary.BigEndian.Uint32(b)) {
+			return at, nil, history.ErrDamaged
+		}
+		end := 4 + int(binary.BigEndian.Uint32(b))
+		var c history.Change
+		if err := history.DecodeChange(&c, b[4:end]); err != nil {
+			return at, nil, err
+		}
+		ops, b = append(ops, c.Op), b[end:]
+	}
+	return at, ops, nil
+}

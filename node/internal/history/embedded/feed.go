@@ -1,0 +1,21 @@
+package embedded
+
+import "imroute/node/internal/history"
+
+// feed answers a question with Feed.
+func (s *State) feed(q *history.Question, r *history.Reply) (err error) {
+	if r.Void, err = s.skipped(q.Since); err != nil {
+		return err
+	}
+	some, err := s.Feed(max(q.Since, s.now().first))
+	if err != nil {
+		return err
+	}
+	// An Expire may have come meanwhile. It changes this row with the others, and progress later.
+	row, err := s.get([]byte{rowProgress})
+	r.FillFeed(q, some, history.At(number(row, progressFirst)), r.At)
+	return err
+}
+
+// progressFirst is the place of progress.first in its row, counted from the end.
+const progressFirst = 2

@@ -1,0 +1,138 @@
+package embedded
+
+import (
+	"bytes"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// A format names the rows and ops that a state may have. Members of two releases share a group
+// during a rolling upgrade, so a state keeps its format until the log has an entry of a later one.
+// The writer appends such an entry, an Upgrade, once the cluster has agreed on the feature level.
+//
+// To add a row, list it in rowFormats. To change what an existing op writes, make that depend on
+// batch.format. A change of an existing row needs a new format and a migration.
+const (
+	format2 = 2 // the first one with conversations; its states and entries may lack a version
+	format3 = 3 // from raftfsm.RevisionFeatureLevel on
+	// format4 begins with the first Command or message with HasProps, from raftfsm.FilterFeatureLevel
+	// on. It changes no existing row, so it needs no Upgrade.
+	format4 = 4
+
+	newestFormat = format4
+)
+
+// rowFormats has the format that introduced each kind of row. 0: there is no such row.
+var rowFormats = [256]uint8{
+	rowFormat:     format2,
+	rowProgress:   format2,
+	rowChange:     format2,
+	rowIndex:      format2,
+	rowSender:     format2,
+	rowMembership: format2,
+	rowMember:     format2,
+	rowWritten:    format2,
+	rowRules:      format2,
+	rowDeletion:   format3,
+	rowSpan:       format3,
+	rowOpenSpan:   format3,
+	rowUsage:      format3,
+	rowUpgraded:   format3,
+	rowLife:       format3,
+	rowLedger:     format4,
+}
+
+// formatOf returns the oldest format that has all of these ops.
+func formatOf(ops []history.Op) uint8 {
+	format := uint8(format2)
+	for i := range ops {
+		switch {
+		case ops[i].Kind == history.Command || ops[i].HasProps:
+			return format4
+		case ops[i].Kind > history.Check || ops[i].Withheld:
+			format = format3
+		}
+	}
+	return format
+}
+
+// pebbleFormat is the format of Pebble's own files. Pebble raises a database to the format that it
+// is opened with, and older programs cannot open it afterwards. So this changes only with a new
+// format of ours, and not with the library.
+const pebbleFormat = pebble.FormatValueSeparation
+
+func newer(what string, found, known uint64) error {
+	return fmt.Errorf("%s has format %d, and this program reads up to %d: %w", what, found, known, wire.ErrNewer)
+}
+
+// checkPebbleFormat refuses files of a newer Pebble, which Pebble reports only as a text. The name
+// of a marker file ends with the format.
+func checkPebbleFormat(fs vfs.FS, dir string) error {
+	names, _ := fs.List(dir) // Pebble makes a missing folder, and reports other errors
+	for _, name := range names {
+		if !strings.HasPrefix(name, "marker.format-version.") {
+			continue
+		}
+		found, err := strconv.ParseUint(name[strings.LastIndexByte(name, '.')+1:], 10, 64)
+		if err == nil && found > uint64(pebbleFormat) {
+			return newer("the Pebble database", found, uint64(pebbleFormat))
+		}
+	}
+	return nil
+}
+
+// readFormat returns the format of the rows. It refuses rows that this program would overlook: it
+// would serve such a state as if they had never been stored.
+func (s *State) readFormat() (uint8, error) {
+	v, err := s.get([]byte{rowFormat})
+	format := uint8(format2)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(v) > 0 && v[0] > newestFormat:
+		return 0, newer("the state", uint64(v[0]), newestFormat)
+	case len(v) > 0:
+		format = v[0]
+	}
+	kinds, err := s.rowKinds()
+	if err != nil {
+		return 0, err
+	}
+	for _, kind := range kinds {
+		if rowFormats[kind] == 0 {
+			return 0, fmt.Errorf("the state has rows of the unknown kind %q: %w", kind, wire.ErrNewer)
+		}
+	}
+	if len(kinds) > 0 && !bytes.Contains(kinds, []byte{rowProgress}) {
+		return 0, fmt.Errorf("%w: the row with the progress is missing", history.ErrDamaged)
+	}
+	return format, nil
+}
+
+// rowKinds returns the first bytes of all keys. It seeks once for each kind.
+func (s *State) rowKinds() (kinds []byte, err error) {
+	it, err := s.db.NewIter(nil)
+	if err != nil {
+		return nil, err
+	}
+	for ok := it.SeekGE([]byte{0}); ok; {
+		kind := it.Key()[0]
+		kinds = append(kinds, kind)
+		ok = kind < 0xff && it.SeekGE([]byte{kind + 1})
+	}
+	return kinds, it.Close()
+}
+
+// NeedsUpgrade tells whether an Upgrade would change the format of the state.
+func (g *Group) NeedsUpgrade() bool {
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.now().format < format3
+}

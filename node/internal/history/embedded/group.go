@@ -1,0 +1,353 @@
+package embedded
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+	"imroute/raftfsm/store"
+)
+
+// Group is this node's member of the Raft group that stores conversations. Its leader is the
+// writer.
+type Group struct {
+	*store.Store
+	machine *machine
+}
+
+// GroupConfig says how to open a Group. The zero value of a time means the default of package
+// store.
+type GroupConfig struct {
+	Dir string // required
+	// Founders are the first voters. Each of them founds the same group. Nil: the group exists, and
+	// its leader adds this node.
+	Founders []wire.NodeID
+	// WasMember says that this node has had the folder before. An empty one is damage then.
+	WasMember bool
+	// FS has the state. Default (nil): the operating system. Tests cut the power of others.
+	FS vfs.FS
+
+	Raft store.Config // all fields but Dir, FSM and RequireState
+}
+
+// openMachine opens the state, and completes the configuration of its Raft group.
+func openMachine(cfg *GroupConfig) (*machine, error) {
+	m := &machine{StateConfig: StateConfig{
+		Dir: filepath.Join(cfg.Dir, "state"), FS: cmp.Or(cfg.FS, vfs.Default), Log: cfg.Raft.Logger, Fatal: cfg.Raft.Fatal,
+	}, replaced: make(chan struct{})}
+	err := m.tidy()
+	if err == nil {
+		m.state, err = OpenState(m.StateConfig)
+	}
+	cfg.Raft.Dir, cfg.Raft.FSM, cfg.Raft.RequireState = filepath.Join(cfg.Dir, logDir), m, cfg.WasMember
+	// An entry has up to half a megabyte, so a few of them fill a request.
+	cfg.Raft.MaxAppendEntries, cfg.Raft.Overlap = 16, true
+	cfg.Raft.TrailingLogs, cfg.Raft.SegmentBytes = cmp.Or(cfg.Raft.TrailingLogs, 128), cmp.Or(cfg.Raft.SegmentBytes, segmentBytes)
+	return m, err
+}
+
+// Recover makes a stopped member the member of a group that has only these voters, after a majority
+// was lost for good. See store.Recover. Raft needs only Local and Logger.
+func Recover(cfg GroupConfig, voters []wire.NodeID) error {
+	cfg.Raft.Fatal = func(error) {} // failures are returned
+	m, err := openMachine(&cfg)
+	if err != nil {
+		return err
+	}
+	var members []store.Member
+	for _, id := range voters {
+		members = append(members, store.Member{ID: id, Voter: true})
+	}
+	_, err = store.Recover(cfg.Raft, members, nil)
+	return errors.Join(err, m.state.Close())
+}
+
+// OpenGroup opens a folder, or makes it.
+func OpenGroup(cfg GroupConfig) (*Group, error) {
+	m, err := openMachine(&cfg)
+	if err != nil {
+		return nil, errors.Join(err, cfg.Raft.Layer.Close())
+	}
+	g := &Group{machine: m}
+	if g.Store, err = store.Open(cfg.Raft); err != nil {
+		return nil, errors.Join(err, m.state.Close())
+	}
+	m.started.Store(true)
+	if len(cfg.Founders) > 0 {
+		if err := g.Bootstrap(cfg.Founders...); err != nil && !errors.Is(err, store.ErrHasState) {
+			return nil, errors.Join(err, g.Close())
+		}
+	}
+	return g, nil
+}
+
+// Close ends the member. What it stored stays.
+func (g *Group) Close() error {
+	err := g.Store.Close()
+	close(g.machine.replaced) // Raft has ended, so nothing else closes it
+	g.machine.mu.RLock()
+	g.machine.state.fs.end(errClosing) // a flush that waits for room has a read lock
+	g.machine.mu.RUnlock()
+	g.machine.mu.Lock()
+	defer g.machine.mu.Unlock()
+	g.machine.state.flushWithin(closeWait)
+	return errors.Join(err, g.machine.state.Close())
+}
+
+// closeWait bounds a flush at the end. A disk may hang.
+const closeWait = 5 * time.Second
+
+// Append implements Store.
+func (g *Group) Append(ops []history.Op, done func([]history.Answer, error)) {
+	g.ProposeNext(encodeOps(time.Now(), ops), func(result any, err error) {
+		answers, _ := result.([]history.Answer)
+		switch failed, _ := result.(error); {
+		case errors.Is(err, store.ErrNotLeader):
+			err = history.ErrNotWriter
+		case err == nil && failed != nil:
+			err = failed
+		case err == nil && len(answers) != len(ops):
+			err = fmt.Errorf("%d answers to %d ops", len(answers), len(ops))
+		}
+		done(answers, err)
+	})
+}
+
+// Ask implements Store.
+func (g *Group) Ask(_ context.Context, q history.Question, known history.At) (r history.Reply, err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Ask(q, known)
+}
+
+// Feed implements Store.
+func (g *Group) Feed(_ context.Context, after history.At) (some []history.Change, err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Feed(after)
+}
+
+// Last implements Store.
+func (g *Group) Last() history.At {
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Last()
+}
+
+// machine is the State as a state machine of Raft.
+type machine struct {
+	StateConfig
+
+	mu       sync.RWMutex // held to replace state; readers hold it while they read
+	state    *State
+	replaced chan struct{} // closed before state is replaced, and replaced with it
+	copies   atomic.Uint32 // made so far
+	started  atomic.Bool   // Open has returned, so each later Restore comes from a leader
+
+	// Owned by the goroutine that applies.
+	failed error
+	ops    []history.Op // of the last entry; the next one takes their memory
+}
+
+var _ store.OnDisk = (*machine)(nil)
+
+// segmentBytes is the size of a file of the log. The disk reserves it at once, and gets it back only
+// as a whole, so it must be small beside a small disk.
+const segmentBytes = 16 << 20
+
+// logDir is the folder of the Raft log, beside the state.
+const logDir = "raft"
+
+// tidy makes the folders, and deletes copies that a former process was sending or unpacking.
+func (m *machine) tidy() error {
+	parent := m.FS.PathDir(m.Dir)
+	err := errors.Join(m.FS.MkdirAll(m.Dir, 0o700), m.FS.MkdirAll(m.FS.PathJoin(parent, logDir), 0o700))
+	if err == nil { // a power cut must not take new folders with all that was synced in them
+		err = errors.Join(syncFolder(m.FS, parent), syncFolder(m.FS, m.FS.PathDir(parent)))
+	}
+	if err != nil {
+		return fmt.Errorf("the folder for stored conversations: %w", err)
+	}
+	names, err := m.FS.List(parent)
+	for _, name := range names {
+		if strings.HasPrefix(name, m.FS.PathBase(m.Dir)+".") {
+			err = errors.Join(err, m.FS.RemoveAll(m.FS.PathJoin(parent, name)))
+		}
+	}
+	return err
+}
+
+// Apply implements raft.FSM.
+func (m *machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
+
+// ApplyBatch implements raft.BatchingFSM.
+func (m *machine) ApplyBatch(logs []*raft.Log) []any {
+	out := make([]any, len(logs))
+	for i, l := range logs {
+		if l.Type == raft.LogCommand && m.failed == nil {
+			if out[i], m.failed = m.apply(l); m.failed != nil {
+				m.failed = fmt.Errorf("entry %d of the stored conversations: %w", l.Index, m.failed)
+				m.Fatal(m.failed)
+			}
+		}
+		if m.failed != nil {
+			out[i] = m.failed
+		}
+	}
+	return out
+}
+
+// judge ends the node if a failure shows damage on its disk. It is to be deferred. Pebble panics
+// over some damage.
+func (m *machine) judge(err *error) {
+	if p := recover(); p != nil {
+		if _, bug := p.(runtime.Error); bug {
+			panic(p)
+		}
+		*err = fmt.Errorf("%w: %v", history.ErrDamaged, p)
+	}
+	if errors.Is(*err, history.ErrDamaged) || pebble.IsCorruptionError(*err) {
+		m.Fatal(fmt.Errorf("%w; %s", *err, replaceCopy))
+	}
+}
+
+func (m *machine) apply(l *raft.Log) (answers any, err error) {
+	defer m.judge(&err)
+	at, ops, err := decodeOps(m.ops, l.Data)
+	if m.ops = ops; err != nil {
+		return nil, err
+	}
+	return m.state.Apply(l.Index, at, ops) // only this goroutine replaces state
+}
+
+// Index implements store.OnDisk.
+func (m *machine) Index() uint64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.Index()
+}
+
+// Snapshot implements raft.FSM.
+func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	return store.Mark{Index: m.state.Index(), Flush: func() error {
+		m.mu.RLock() // a later state has more
+		defer m.mu.RUnlock()
+		return m.state.Flush()
+	}}, nil
+}
+
+// Copy implements store.OnDisk.
+func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
+	dir := fmt.Sprintf("%s.copy%d", m.Dir, m.copies.Add(1))
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	index, err := m.state.copyTo(dir)
+	if err == nil {
+		r, size, err = openCopy(m.FS, dir, index)
+	}
+	if err != nil {
+		return nil, 0, errors.Join(err, m.FS.RemoveAll(dir))
+	}
+	return r, size, nil
+}
+
+// Restore implements raft.FSM. A mark only says what the state must have. At the start, a copy
+// replaces only a state that is behind. Later a copy always replaces the state: after a recovery,
+// the state may have entries that no other member has.
+func (m *machine) Restore(r io.ReadCloser) error {
+	var b [store.MarkSize]byte
+	if _, err := io.ReadFull(r, b[:]); err != nil {
+		return err
+	}
+	index := binary.BigEndian.Uint64(b[:])
+	if m.Index() >= index && !m.started.Load() {
+		return nil
+	}
+	var first [1]byte
+	if _, err := io.ReadFull(r, first[:]); errors.Is(err, io.EOF) {
+		return fmt.Errorf("the stored conversations end at entry %d, and entry %d was on the disk: %w", m.Index(), index, store.ErrDamaged)
+	} else if err != nil {
+		return err
+	}
+	fresh := m.Dir + ".new"
+	if err := unpack(m.FS, fresh, io.MultiReader(bytes.NewReader(first[:]), r)); err != nil {
+		return err
+	}
+	close(m.replaced) // those who read for long give way
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.replaced = make(chan struct{})
+	// The process may end at any moment. A state without some of its files would count as damaged.
+	// One that is missing is made from the snapshot again.
+	old := m.Dir + ".old"
+	if err := errors.Join(m.state.Close(), m.FS.Rename(m.Dir, old)); err != nil {
+		return err
+	}
+	if err := errors.Join(m.FS.Rename(fresh, m.Dir), syncFolder(m.FS, m.FS.PathDir(m.Dir))); err != nil {
+		return err
+	}
+	next, err := OpenState(m.StateConfig)
+	if err != nil {
+		return err // the node ends; until then, readers get errors from the closed state
+	}
+	m.state = next
+	if err := m.FS.RemoveAll(old); err != nil {
+		return err
+	}
+	m.Log.Info("got the stored conversations from another member", slog.Uint64("index", m.state.Index()))
+	return nil
+}
+
+// Size returns the bytes that the state takes on the disk. The log beside it is bounded, and has
+// what was deleted for a while.
+func (g *Group) Size() uint64 {
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Size()
+}
+
+// Free gives back the room of what was deleted.
+func (g *Group) Free(ctx context.Context) (err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Free(ctx)
+}
+
+// Outdated implements Store.
+func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.Outdated(now, from)
+}
+
+// Pushed implements Store.
+func (g *Group) Pushed(_ context.Context, since time.Time) (at history.At, err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	if at = g.machine.state.now().pushed; at > 0 {
+		return at, nil
+	}
+	return g.machine.state.before(since)
+}

@@ -1,0 +1,69 @@
+package embedded
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// hash names a conversation or a user in few bytes.
+type hash [16]byte
+
+func hashOf(kind wire.Kind, names ...string) hash {
+	var b [256]byte
+	s := append(b[:0], byte(kind))
+	for _, n := range names {
+		s = binary.BigEndian.AppendUint32(s, uint32(len(n))) // ("ab", "c") is not ("a", "bc")
+		s = append(s, n...)
+	}
+	sum := sha256.Sum256(s)
+	return hash(sum[:16])
+}
+
+func hashOfUser(tenant, user string) hash { return hashOf(wire.ToUser, tenant, user) }
+
+// conversation names the conversation that a user sees at an address.
+func conversation(tenant, user string, with history.Address) hash {
+	if with.Kind == wire.ToGroup {
+		return hashOf(wire.ToGroup, tenant, with.Name)
+	}
+	return hashOf(wire.ToClient, tenant, min(user, with.Name), max(user, with.Name))
+}
+
+func conversationOf(o *history.Op) hash { return conversation(o.Tenant, history.UserOf(o.From), o.To) }
+
+// A key is a letter, hashes and numbers. Numbers are big-endian, so that rows are in their order.
+func key(kind byte, of []hash, numbers ...uint64) []byte {
+	b := make([]byte, 1, 1+16*len(of)+8*len(numbers))
+	b[0] = kind
+	for i := range of {
+		b = append(b, of[i][:]...)
+	}
+	for _, n := range numbers {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+// after is the end of the range of all keys that begin with k.
+func after(k []byte) []byte {
+	end := append([]byte(nil), k...)
+	for i := len(end) - 1; i >= 0; i-- {
+		if end[i]++; end[i] != 0 {
+			return end[:i+1]
+		}
+	}
+	return nil
+}
+
+func numbers(all ...uint64) []byte { return key(0, nil, all...)[1:] }
+
+// number returns the i-th number from the end of a key or value.
+func number(b []byte, fromEnd int) uint64 {
+	if at := len(b) - 8*(fromEnd+1); at >= 0 {
+		return binary.BigEndian.Uint64(b[at:])
+	}
+	return 0
+}

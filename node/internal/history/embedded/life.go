@@ -1,0 +1,48 @@
+package embedded
+
+import "imroute/node/internal/history"
+
+// Life returns the present life of this copy.
+func (g *Group) Life() history.Life {
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.now().life
+}
+
+// renew applies a Renew or a Begin. Both take effect after the other ops of their entry.
+func (b *batch) renew(o *history.Op) {
+	recoveries := uint16(o.Seq)
+	recovered := recoveries > b.renewal
+	b.renewal = max(b.renewal, recoveries)
+	switch {
+	case o.Kind == history.Begin || b.life.From != 0:
+		b.lost = b.lost || recovered
+		b.begins = b.lost || b.life.From == 0
+	case recovered: // a restored backup may have a higher generation
+		b.renewed = max(b.generation+1, recoveries)
+	}
+}
+
+// begin makes a life the present one.
+func (b *batch) begin(l history.Life) {
+	b.life, b.last = l, l.From
+	b.set(key(rowLife, nil, uint64(l.From)), numbers(uint64(l.After), uint64(l.Seq), l.Changes))
+}
+
+// readLife returns the first of the lives that begin after a number, or with back the last one.
+func (s *State) readLife(at history.At, back bool) (history.Life, error) {
+	k, v, err := s.row(key(rowLife, nil, uint64(at)+1), []byte{rowLife + 1}, back)
+	if k != nil && (len(k) != 1+8 || len(v) != 3*8) {
+		return history.Life{}, history.ErrDamaged
+	}
+	return history.Life{From: history.At(number(k, 0)), After: history.At(number(v, 2)), Seq: history.Seq(number(v, 1)), Changes: number(v, 0)}, err
+}
+
+// skipped tells whether a number lies between two lives of this store.
+func (s *State) skipped(at history.At) (bool, error) {
+	if at == 0 || at >= s.now().life.From {
+		return false, nil
+	}
+	next, err := s.readLife(at, false)
+	return at > next.After, err
+}

@@ -1,0 +1,70 @@
+package embedded
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/node/internal/history"
+)
+
+// senderValue is the row of a sender. Format 3 puts the time of its message in front.
+func (b *batch) senderValue(l history.Latest) []byte {
+	if b.format < format3 {
+		return numbers(l.ID, uint64(l.At))
+	}
+	return numbers(uint64(b.Time.UnixMilli()), l.ID, uint64(l.At))
+}
+
+// retire deletes the row of a sender, unless the sender has stored a message since the search.
+func (b *batch) retire(o *history.Op) error {
+	l, err := b.s.latest(o.Sender)
+	if err == nil && l.ID == o.ID {
+		b.delete(key(rowSender, nil, o.Sender))
+		b.s.senders.Put(o.Sender, history.Latest{})
+	}
+	return err
+}
+
+// IdleSenders looks at up to MaxOutdated senders, beginning with from. It finds none before an
+// Upgrade.
+func (g *Group) IdleSenders(_ context.Context, now time.Time, from uint64) (page history.IdleSenders, err error) {
+	defer g.machine.judge(&err)
+	g.machine.mu.RLock()
+	defer g.machine.mu.RUnlock()
+	return g.machine.state.idleSenders(now, from)
+}
+
+func (s *State) idleSenders(now time.Time, from uint64) (page history.IdleSenders, err error) {
+	upgraded, err := s.get([]byte{rowUpgraded})
+	if upgraded == nil || err != nil {
+		return page, err
+	}
+	changes, err := s.db.NewIter(&pebble.IterOptions{ // its keys are enough, so it reads no payload
+		LowerBound: key(rowChange, nil, uint64(s.now().first)+1), UpperBound: []byte{rowChange + 1},
+	})
+	if err != nil {
+		return page, err
+	}
+	defer func() { err = errors.Join(err, changes.Close()) }()
+	stored := func(at uint64) bool { return changes.SeekGE(key(rowChange, nil, at)) && number(changes.Key(), 0) == at }
+	for k, v := range s.rows(key(rowSender, nil, from), []byte{rowSender + 1}, false, &err) {
+		if len(page.Ops)+page.Kept == history.MaxOutdated {
+			page.Next = number(k, 0)
+			break
+		}
+		sent := time.UnixMilli(int64(cmp.Or(number(v, 2), number(upgraded, 0)))) // rows of format 2 have no time
+		if now.Sub(sent) < history.SenderMemory || stored(number(v, 0)) {
+			page.Kept++
+			continue
+		}
+		if err := changes.Error(); err != nil {
+			return history.IdleSenders{}, err
+		}
+		page.Ops = append(page.Ops, history.Op{Kind: history.Retire, Sender: number(k, 0), ID: number(v, 1)})
+	}
+	return page, err
+}

@@ -1,0 +1,26 @@
+package history
+
+// FillFeed answers a question with Feed. some are the changes that follow both q.Since and expired,
+// as Store.Feed returns them. last is the last change of the store, and every change up to expired
+// has been deleted for its age.
+func (r *Reply) FillFeed(q *Question, some []Change, expired, last At) {
+	r.At = last
+	if q.Since > 0 && q.Since < expired {
+		r.Expired = expired
+		return
+	}
+	size := 0
+	for i := range some {
+		c := &some[i]
+		r.At = c.At
+		if c.Kind == 0 || c.Withheld || !q.AllTenants && c.Tenant != q.Tenant {
+			continue
+		}
+		r.Changes = append(r.Changes, *c)
+		size += Weight(c)
+		if len(r.Changes) >= q.Limit || size >= MaxReply {
+			break
+		}
+	}
+	r.More = r.At < last
+}

@@ -1,0 +1,90 @@
+package history
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/ledger"
+)
+
+// Both stores also keep the rows of a ledger of sessions, whose rules are in a package of their own.
+// A Command has these fields: Tenant and From name the client, Sender and ID are its place in a
+// stream, Seq is NoRoom or 0, and Payload is the command. The Seq of its Answer has the following
+// bits.
+const (
+	answerFound   = 1
+	answerRepeat  = 2
+	answerDropped = 4
+	vacantShift   = 3 // the others
+)
+
+// NoRoom is the Seq that the writer gives each Command while the store is full.
+const NoRoom Seq = 1
+
+// CommandOf returns the Op that carries a command to the ledger.
+func CommandOf(op ledger.Op) Op {
+	return Op{Kind: Command, Tenant: op.Client.Tenant, From: op.Client.ID, Sender: op.Stream, ID: op.ID, Payload: op.Command}
+}
+
+// OfCommand returns the ledger's answer to a Command.
+func (a Answer) OfCommand() ledger.Answer {
+	return ledger.Answer{
+		Code: a.Code, At: uint64(a.At),
+		Found: a.Seq&answerFound != 0, Repeat: a.Seq&answerRepeat != 0, Dropped: a.Seq&answerDropped != 0,
+		Vacant: uint64(a.Seq >> vacantShift),
+	}
+}
+
+func answerOf(a ledger.Answer) Answer {
+	answer := Answer{Code: a.Code, At: At(a.At), Seq: Seq(a.Vacant << vacantShift)}
+	if a.Found {
+		answer.Seq |= answerFound
+	}
+	if a.Repeat {
+		answer.Seq |= answerRepeat
+	}
+	if a.Dropped {
+		answer.Seq |= answerDropped
+	}
+	return answer
+}
+
+// Kept returns a change as the ledger sees it, or nil unless it is a message that may be delivered.
+// c may be nil.
+func (c *Change) Kept() *ledger.Kept {
+	if c == nil || c.Kind != Send || c.Gone || c.Withheld {
+		return nil
+	}
+	props, payload := c.Content()
+	return &ledger.Kept{
+		At: uint64(c.At), Tenant: c.Tenant, From: c.From, To: c.To.Name, ToGroup: c.To.Kind == wire.ToGroup,
+		Sender: c.Sender, ID: c.ID, Props: props, Payload: payload,
+	}
+}
+
+// ApplyLedger follows Apply. It gives the ledger the commands among the ops, and the fresh messages,
+// and fills in its answers. It calls commit once, which must write all that the ops have changed.
+func (d *Draft[K]) ApplyLedger(l *ledger.Ledger, rows ledger.Rows, answers []Answer, commit func(*ledger.Effects) error) error {
+	var ops []ledger.Op
+	var places []int
+	for i := range d.ops {
+		if o := &d.ops[i]; o.Kind == Command {
+			client := wire.ClientID{Tenant: o.Tenant, ID: o.From}
+			ops = append(ops, ledger.Op{Client: client, Stream: o.Sender, ID: o.ID, NoRoom: o.Seq == NoRoom, Command: o.Payload})
+			places = append(places, i)
+		}
+	}
+	if len(ops) == 0 && l.Idle() {
+		return commit(&ledger.Effects{})
+	}
+	in := ledger.Input{Time: d.Time, Ops: ops, Take: d.take}
+	for i := range d.Fresh {
+		if k := d.Fresh[i].Kept(); k != nil {
+			in.Kept = append(in.Kept, *k)
+		}
+	}
+	return l.Apply(rows, &in, func(e *ledger.Effects) error {
+		for i, place := range places {
+			answers[place] = answerOf(e.Answers[i])
+		}
+		return commit(e)
+	})
+}

@@ -1,0 +1,269 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// batch applies ops in one transaction. After the begin it needs two round trips: load reads and
+// locks what the ops concern, and finish writes.
+type batch struct {
+	*history.Draft[string]
+	ctx  context.Context
+	conn *pgxpool.Conn
+	progress
+	totals *[]byte // see loadTotals; nil: they were not read
+	booked bool    // the ledger has written rows
+}
+
+// The fields of the following types are columns.
+
+type progress struct {
+	Term   uint64
+	Before history.At // the last change of earlier batches
+	Pushed history.At
+	Next   uint16 // the generation of the next batch
+
+	Version int // of the tables, see migrations
+	Life    life
+}
+
+type head struct {
+	Name string `json:"name"`
+	history.Top
+}
+
+// message is what its sender calls a message.
+type message struct {
+	Sender int64 `json:"sender"`
+	ID     int64 `json:"id"`
+}
+
+type membership struct {
+	Who          string `json:"who"`
+	Conversation string `json:"conversation"`
+	history.Membership
+}
+
+// apply applies ops in one transaction.
+func (s *Store) apply(ops []history.Op) (answers []history.Answer, err error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	answers, err = s.attemptLocked(ops)
+	if errors.Is(err, errOutdated) { // the attempt has shown the version of the tables
+		answers, err = s.attemptLocked(ops)
+	}
+	return answers, err
+}
+
+// attemptLocked prepares the tables and the ledger for ops, and applies them.
+func (s *Store) attemptLocked(ops []history.Op) (answers []history.Answer, err error) {
+	if needed := s.versionFor(ops); needed != 0 {
+		if err := s.migrateLocked(needed); err != nil {
+			return nil, err
+		}
+	}
+	if s.hasLedger { // outside the transaction, whose time is short
+		if _, err := s.ledgerLocked(s.ctx); err != nil {
+			return nil, err
+		}
+	}
+	err = s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		answers, err = s.applyLocked(ctx, conn, ops)
+		return err
+	})
+	return answers, err
+}
+
+// applyLocked applies ops in a transaction that has begun, and commits it.
+func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []history.Op) ([]history.Answer, error) {
+	b := &batch{Draft: history.NewDraft(ops, conversation, who), ctx: ctx, conn: conn}
+	known := s.Last()
+	if err := s.loadAll(b); err != nil {
+		return nil, err
+	}
+	if b.Term > s.term {
+		return nil, history.ErrNotWriter
+	}
+	if err := checkVersion(b.Version); err != nil {
+		return nil, err
+	}
+	b.Term = s.term
+	b.Time, b.Last = time.UnixMilli(time.Now().UnixMilli()), b.Before
+	if err := s.renew(b, ops, known); err != nil {
+		return nil, err
+	}
+	b.Generation, b.Floor = b.Next, b.Life.Seq
+	b.Remembers = b.Version >= version2
+	answers := make([]history.Answer, len(ops))
+	for i := range ops {
+		answers[i] = b.Apply(i)
+	}
+	if err := s.applyLedger(b, ops, answers); err != nil {
+		return nil, err
+	}
+	if len(b.Fresh) > 0 || b.booked {
+		s.health.stored()
+	}
+	deletes := func(o history.Op) bool { return Trims(&o) || o.Kind == history.Erase }
+	s.noteLife(b.Life)
+	s.reached(b.Last, b.Fresh, len(b.Recalled) > 0 || slices.ContainsFunc(ops, deletes))
+	return answers, nil
+}
+
+// load adds the queries for what the ops concern. The lock of the row with the numbers lets one
+// transaction write at a time.
+func (b *batch) load(q *pgx.Batch) {
+	q.Queue(byIndex)
+	q.Queue("select term, last, pushed, generation, version, " + lifeColumn + " from imroute.progress for update").
+		Query(each(func(p *progress) { b.progress = *p }))
+	q.Queue("select name, seq, at from imroute.conversation where name = any($1)", slices.Collect(maps.Keys(b.Tops))).
+		Query(each(func(h *head) { b.Tops[h.Name] = h.Top }))
+	var senders []int64
+	for sender := range b.Senders {
+		senders = append(senders, int64(sender))
+	}
+	q.Queue("select sender, id from imroute.sender where sender = any($1)", senders).
+		Query(each(func(m *message) { b.Senders[uint64(m.Sender)] = history.Latest{ID: uint64(m.ID)} }))
+	q.Queue(`select who, conversation, joined, read, seen, changed
+		from jsonb_array_elements($1::jsonb) as k join imroute.member on who = k ->> 0 and conversation = k ->> 1`, slices.Collect(maps.Keys(b.Members))).
+		Query(each(func(m *membership) { b.Members[[2]string{m.Who, m.Conversation}] = &m.Membership }))
+	var sent []message
+	for id := range b.Sent {
+		sent = append(sent, message{int64(id.Instance), int64(id.Counter)})
+	}
+	const stored = `select c.at, c.conversation, c.place, c.kind, c.author, c.seq, c.sender, c.id, c.time, c.gone, null::jsonb, null::bytea, 0
+		from jsonb_populate_recordset(null::imroute.change, $1) as k
+		cross join lateral (select * from imroute.change where kind = 1 and %s limit 1) as c`
+	q.Queue(fmt.Sprintf(stored, "sender = k.sender and id = k.id"), sent).Query(each(func(r *row) {
+		b.Sent[wire.MessageID{Instance: uint64(r.Sender), Counter: uint64(r.ID)}] = r.change()
+	}))
+	if named := slices.Collect(maps.Keys(b.Named)); len(named) > 0 {
+		for i := range named { // clients choose these numbers
+			named[i].Seq = min(named[i].Seq, math.MaxInt64)
+		}
+		q.Queue(fmt.Sprintf(stored, "conversation = k.conversation and place = k.place"), named).Query(each(func(r *row) {
+			b.Named[history.Place[string]{Conversation: r.Conversation, Seq: r.Seq}] = r.change()
+		}))
+	}
+}
+
+// each returns a callback that passes on the rows which a query of a batch returns.
+func each[T any](use func(*T)) func(pgx.Rows) error {
+	return func(r pgx.Rows) error {
+		all, err := pgx.CollectRows(r, pgx.RowToAddrOfStructByPos[T])
+		for _, one := range all {
+			use(one)
+		}
+		return err
+	}
+}
+
+// finish writes what the ops changed, and ends the transaction.
+func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
+	b.insert(q)
+	if len(b.Recalled) > 0 {
+		var recalled []int64
+		for _, c := range b.Recalled {
+			recalled = append(recalled, num(c.At))
+		}
+		q.Queue("update imroute.change set gone = true, refs = null, payload = null where at = any($1)", recalled)
+	}
+	var heads []head
+	for name, top := range b.Tops {
+		if top.At > b.Before {
+			heads = append(heads, head{name, top})
+		}
+	}
+	upsert(q, "conversation", "name", "seq, at", heads)
+	b.writeSenders(q)
+	var members []membership
+	for k, m := range b.Members {
+		if m != nil && m.Dirty {
+			members = append(members, membership{k[0], k[1], *m})
+		}
+	}
+	upsert(q, "member", "who, conversation", "joined, read, seen, changed", members)
+	b.remember(q)
+	for i := range ops {
+		b.own(q, &ops[i])
+	}
+	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4", num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
+	q.Queue("commit")
+	return b.conn.SendBatch(b.ctx, q).Close()
+}
+
+// insert adds the statement that writes the changes. Payloads do not go through JSON.
+func (b *batch) insert(q *pgx.Batch) {
+	fresh, payloads := make([]row, len(b.Fresh)), make([][]byte, len(b.Fresh))
+	for i, c := range b.Fresh {
+		at := b.Places[i]
+		fresh[i] = row{
+			At: c.At, Conversation: at.Conversation, Place: at.Seq, Kind: c.Kind, Author: authorOf(&b.Fresh[i]), Seq: c.Seq,
+			Sender: int64(c.Sender), ID: int64(c.ID), Time: c.Time, Gone: c.Gone, Refs: c.Refs,
+		}
+		payloads[i] = c.Payload
+		if c.Kind == history.Leave {
+			q.Queue("delete from imroute.member where who = $1 and conversation = $2", who(c.Tenant, history.UserOf(c.From)), at.Conversation)
+		}
+	}
+	if len(fresh) > 0 {
+		q.Queue(`insert into imroute.change (at, conversation, place, kind, author, seq, sender, id, time, gone, refs, payload)
+			select at, conversation, place, kind, author, seq, sender, id, time, gone, refs, ($2::bytea[])[ordinality]
+			from jsonb_populate_recordset(null::imroute.change, $1) with ordinality`, fresh, payloads)
+	}
+}
+
+// upsert adds the statement that writes rows of a table.
+func upsert[T any](q *pgx.Batch, table, key, columns string, rows []T) {
+	if len(rows) > 0 {
+		q.Queue(fmt.Sprintf(`insert into imroute.%[1]s select * from jsonb_populate_recordset(null::imroute.%[1]s, $1)
+			on conflict (%[2]s) do update set (%[3]s) = row (%[4]s)`, table, key, columns, "excluded."+strings.ReplaceAll(columns, ", ", ", excluded.")), rows)
+	}
+}
+
+// own adds what an op of the store itself changes.
+func (b *batch) own(q *pgx.Batch, o *history.Op) {
+	switch o.Kind {
+	case history.Forget:
+		if b.Remembers { // it is a change then
+			return
+		}
+		q.Queue("delete from imroute.change where conversation = $1 and place between 1 and $2", conversation(o.Tenant, history.UserOf(o.From), o.To), num(o.Seq))
+	case history.Expire:
+		if history.At(o.Seq) <= b.Before {
+			q.Queue("delete from imroute.change where at <= $1", num(o.Seq))
+			if b.Remembers {
+				q.Queue(noteExpired, num(o.Seq))
+			}
+		}
+	case history.Quota:
+		setQuota(q, o)
+	case history.Retire:
+		q.Queue("delete from imroute.sender where sender = $1 and id = $2", int64(o.Sender), int64(o.ID))
+	case history.Pushed:
+		b.Pushed = max(b.Pushed, history.At(o.Seq))
+	case history.Rule:
+		if len(o.Payload) == 0 {
+			q.Queue("delete from imroute.rule where scope = $1", o.Scope())
+		} else {
+			q.Queue("insert into imroute.rule values ($1, $2) on conflict (scope) do update set rules = excluded.rules", o.Scope(), o.Payload)
+		}
+	case history.Renew:
+		if b.Life.From == 0 { // otherwise see Store.renew
+			b.Next = max(b.Next, uint16(o.Seq))
+		}
+	}
+}

@@ -1,0 +1,251 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// byIndex makes the rest of a transaction look rows up one by one. Without statistics, as in a new
+// or restored database, the planner takes the messages for a tiny part of the changes, and would
+// read all of them for each look-up. Compiling a query takes longer than any of them runs.
+const byIndex = `select set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)`
+
+// snapshot runs queries that all see the same state, in one round trip. It returns the last change.
+func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last history.At, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	b := &pgx.Batch{}
+	b.Queue("begin isolation level repeatable read read only")
+	b.Queue(byIndex)
+	var present life
+	b.Queue("select last, " + lifeColumn + " from imroute.progress").QueryRow(func(r pgx.Row) error { return r.Scan(&last, &present) })
+	add(b)
+	b.Queue("commit")
+	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		return 0, s.explain(err)
+	}
+	s.noteLife(present)
+	s.reached(last, nil, false)
+	return last, nil
+}
+
+// behind reads changes behind a number. There must be some, unless the database was set back.
+func (s *Store) behind(ctx context.Context, after history.At) ([]history.Change, error) {
+	var rows []row
+	last, err := s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue(some("select * from imroute.change where at > $1 order by at limit $2", "asc"), num(after), history.MaxFeed).Query(into(&rows, pgx.RowToStructByPos))
+	})
+	if err != nil || last <= after {
+		return nil, cmp.Or(err, history.ErrBehind)
+	}
+	list := changes(rows)
+	if n := len(rows); n == 0 || n == rows[0].Found && n < history.MaxFeed && rows[n-1].At < last {
+		list = append(list, history.Change{At: last}) // the others were deleted
+	}
+	return list, nil
+}
+
+// Ask implements history.Store.
+func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (r history.Reply, err error) {
+	q.Limit = min(max(q.Limit, 0), history.MaxPage)
+	switch {
+	case q.Rules:
+		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue("select scope, rules from imroute.rule order by scope").Query(into(&r.Changes, ruleOf))
+		})
+	case q.Feed:
+		r, err = s.feed(ctx, &q, known)
+	case q.Past:
+		r, err = s.past(ctx, &q)
+	case q.List:
+		r, err = s.list(ctx, &q)
+	case q.Tops:
+		r, err = s.tops(ctx, &q)
+	case q.Usage:
+		r, err = s.allUsage(ctx)
+	case q.Members:
+		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue("select substr(who, $2) from imroute.member where conversation = $1 limit nullif($3::bigint, 0)",
+				conversation(q.Tenant, "", q.With), utf8.RuneCountInString(q.Tenant)+2, q.Most).Query(into(&r.Members, pgx.RowTo[string]))
+		})
+	case q.Written && q.With == (history.Address{}):
+		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue(written, q.User, q.Tenant+":").Query(into(&r.Members, pgx.RowTo[string]))
+		})
+	case q.With != (history.Address{}):
+		r, err = s.page(ctx, &q)
+	default:
+		if r, err = s.catchUp(ctx, &q); err == nil {
+			r.Void, err = s.skipped(ctx, q.Since)
+		}
+	}
+	if err == nil && r.At < known && (!r.More || q.List) {
+		err = history.ErrBehind // the address names a server that only reads along
+	}
+	return r, err
+}
+
+// written selects the groups in which user $1 has written. Their conversations begin with $2. It
+// jumps from group to group, so it reads one row of each.
+const written = `
+	with recursive found (name) as (
+		select $2::text collate "C"
+		union all
+		select (select conversation from imroute.change
+			where kind = 1 and ` + isGroup + ` and split_part(author, '/', 1) = $1 and conversation > name order by conversation limit 1)
+		from found where starts_with(name, $2)
+	)
+	select substr(name, length($2) + 1) from found where starts_with(name, $2) and name <> $2`
+
+// heads selects the conversations of user $1, whose name is $2, that changed behind $3.
+const heads = `
+	select m.conversation, ` + lastShown + `, greatest(m.read, m.joined), m.seen, unread.n
+	from imroute.member m left join imroute.conversation c on c.name = m.conversation
+	cross join lateral (select count(*) as n from (
+		select 1 from imroute.change
+		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and split_part(author, '/', 1) <> $2
+			and split_part(author, '/', 3) = ''
+		limit 1000) as few) as unread
+	where m.who = $1 and greatest(coalesce(c.at, 0), m.changed) > $3`
+
+// headOf reads a row of heads.
+func headOf(user string) pgx.RowToFunc[history.Head] {
+	return func(r pgx.CollectableRow) (h history.Head, err error) {
+		var conv string
+		err = r.Scan(&conv, &h.Seq, &h.Read, &h.Seen, &h.Unread)
+		_, h.To = address(conv, user)
+		return h, err
+	}
+}
+
+// page answers a question about one conversation.
+func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+	conv, me := conversation(q.Tenant, q.User, q.With), who(q.Tenant, q.User)
+	after, before, order, limit := q.After, history.Seq(math.MaxInt64), "asc", q.Limit
+	switch {
+	case q.Refs != 0:
+		after, before, limit = q.Refs-1, q.Refs+1, 1
+	case q.Former:
+		before = q.Before
+		if !q.Forward {
+			order = "desc"
+		}
+	case q.After == 0 && !q.Forward:
+		order = "desc"
+		if q.Before != 0 {
+			before = q.Before
+		}
+	}
+	which, whose := "place > (select joined from imroute.member where who = $2 and conversation = $1) and "+isShownTo2, me
+	if q.Written {
+		which, whose = isGroup+" and split_part(author, '/', 1) = $2 and not gone", q.User
+	}
+	if q.Former {
+		which = "$2::text is not null" // every parameter needs a use
+	}
+	var rows []row
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue(heads+" and m.conversation = $4", me, q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
+		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which+`
+			order by place `+order+` limit $5`, order), conv, whose, num(after), num(before), limit).Query(into(&rows, pgx.RowToStructByPos))
+	})
+	rows = fitting(rows)
+	if order == "desc" {
+		slices.Reverse(rows)
+	}
+	if err == nil && q.Refs != 0 {
+		rows, err = s.refs(ctx, q.Tenant, rows)
+	}
+	r.Changes = changes(rows)
+	return r, err
+}
+
+// refs returns the messages that a message passes on. Its sender could read them.
+func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, err error) {
+	if len(of) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	size, message := 0, some("select * from imroute.change where conversation = $1 and place = $2 and kind = 1", "asc")
+	for _, ref := range of[0].Refs { // one at a time: all of them could have 100 MiB
+		conv := conversation(tenant, history.UserOf(of[0].Author), history.Address{Kind: ref.Kind, Name: ref.To})
+		// AppendRows returns the error.
+		found, _ := s.pool.Query(ctx, message, conv, num(ref.Seq))
+		n := len(rows)
+		if rows, err = pgx.AppendRows(rows, found, pgx.RowToStructByPos[row]); len(rows) > n {
+			size += len(rows[n].Payload)
+		}
+		if err != nil || size >= history.MaxPassedOn {
+			break
+		}
+	}
+	return rows, s.explain(err)
+}
+
+// catchUp answers what is new for a user. In a conversation, at and place rise together. So the
+// latest rows are found by place. They follow cut, the last message that the limit leaves out.
+func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+	me := who(q.Tenant, q.User)
+	var rows []row
+	var gone []string
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue(heads+" and not "+isErased+" limit nullif($4::bigint, 0)", me, q.User, num(q.Since), q.Most).
+			Query(into(&r.Heads, headOf(q.User)))
+		if q.Limit > 0 {
+			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
+				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
+					and kind = 1 and ($4::bigint = 0 or at <= $4) and `+isShown+` order by place desc offset $3 limit 1) as cut on true
+				cross join lateral (select * from imroute.change where conversation = m.conversation
+					and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 and `+isShown+`
+					order by place, at limit $5) as latest
+				where m.who = $1 and c.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
+		}
+		if q.Since > 0 {
+			b.Queue(left, me, q.User, num(q.Since), utf8.RuneCountInString(q.Tenant)+1, q.Tenant+":").Query(into(&gone, pgx.RowTo[string]))
+		}
+		if q.Groups {
+			b.Queue("select substr(conversation, $2 + 1) from imroute.member where who = $1 and substr(conversation, $2, 1) = ':'",
+				me, utf8.RuneCountInString(q.Tenant)+1).Query(into(&r.Members, pgx.RowTo[string]))
+		}
+	})
+	for _, group := range gone {
+		r.Heads = append(r.Heads, history.Head{To: history.Address{Kind: wire.ToGroup, Name: group}, Left: true})
+	}
+	rows = fitting(rows)
+	r.Changes = changes(rows)
+	if n := len(rows); n > 0 && n < rows[0].Found {
+		r.At, r.More = rows[n-1].At, true
+	}
+	endEarly(rows, &r)
+	r.NoteFirst(q.User)
+	return r, err
+}
+
+// left selects the groups that user $1, whose name is $2, has left behind $3.
+const left = `
+	select distinct substr(conversation, $4 + 1) from imroute.change c
+	where kind = 5 and split_part(author, '/', 1) = $2 and at > $3 and left(conversation, $4) = $5
+	and not exists (select 1 from imroute.member where who = $1 and conversation = c.conversation)`
+
+// mostOfOne bounds the changes of one conversation in a reply.
+const mostOfOne = 2 * history.MaxPage
+
+// endEarly ends a reply where a conversation may have more changes than the query returned.
+func endEarly(rows []row, r *history.Reply) {
+	count := map[string]int{}
+	for i := range rows {
+		if count[rows[i].Conversation]++; count[rows[i].Conversation] == mostOfOne {
+			r.Changes, r.At, r.More = r.Changes[:i+1], rows[i].At, true
+			return
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/history"
+)
+
+// The row of imroute.deletion without a name stands for all conversations: every change up to its
+// number has expired.
+const (
+	noteExpired = `insert into imroute.deletion values ('', 0, $1) on conflict (conversation) do update set at = greatest(deletion.at, excluded.at)`
+	lastExpired = `coalesce((select at from imroute.deletion where conversation = ''), 0)`
+)
+
+// feed answers a question with Feed. It does not use the tail, which learns nothing of the recalls
+// that another writer makes.
+func (s *Store) feed(ctx context.Context, q *history.Question, known history.At) (r history.Reply, err error) {
+	remembers, err := s.remembers(ctx)
+	if err != nil {
+		return r, err
+	}
+	expiredUpTo := "0::bigint"
+	if remembers {
+		expiredUpTo = lastExpired
+	}
+	limit := history.MaxFeed
+	if q.AllTenants {
+		limit = min(max(q.Limit, 1), limit)
+	}
+	var rows []row
+	var expired history.At
+	last, err := s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue("select " + expiredUpTo).QueryRow(func(r pgx.Row) error { return r.Scan(&expired) })
+		b.Queue(some("select * from imroute.change where at > greatest($1, "+expiredUpTo+") order by at limit $2", "asc"), num(q.Since), limit).
+			Query(into(&rows, pgx.RowToStructByPos))
+	})
+	if err != nil {
+		return r, err
+	}
+	if last < known {
+		return r, history.ErrBehind
+	}
+	r.FillFeed(q, changes(rows), expired, last)
+	r.Void, err = s.skipped(ctx, q.Since)
+	return r, err
+}
+
+// expiredBy returns the change up to which ops delete everything, or 0.
+func expiredBy(ops []history.Op, last history.At) (expired int64) {
+	for i := range ops {
+		if o := &ops[i]; o.Kind == history.Expire && history.At(o.Seq) <= last {
+			expired = max(expired, num(o.Seq))
+		}
+	}
+	return expired
+}

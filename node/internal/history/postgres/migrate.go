@@ -1,0 +1,119 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// Versions of the tables. Nodes of two releases share a database during a rolling upgrade, and a
+// program refuses tables of a later version. So tables are always made in version 1, and only a
+// history.Upgrade migrates them. The writer appends one once the cluster has agreed on the feature
+// level.
+const (
+	version1 = 1
+	version2 = 2 // from raftfsm.RevisionFeatureLevel on
+	// version3 begins with the first history.Command or message with HasProps, from
+	// raftfsm.FilterFeatureLevel on. So a cluster without MQTT has no table for it.
+	version3 = 3
+
+	version = version3 // the newest
+)
+
+// migrations has the statements that lead to each version. A released list never changes.
+var migrations = map[int][]string{
+	version2: {addLife, createLives, removalTables, usageTables, senderTimes},
+	version3: {ledgerTable},
+}
+
+// migrationWait bounds a migration, which may read all changes.
+const migrationWait = time.Hour
+
+// checkVersion refuses tables that this program cannot know.
+func checkVersion(found int) error {
+	if found <= version {
+		return nil
+	}
+	return unfit("the tables in the database have version %d, and this program reads up to %d: %v", found, version, wire.ErrNewer)
+}
+
+// versionFor returns the version to which ops must first bring the tables, or 0. The caller holds
+// s.writing.
+func (s *Store) versionFor(ops []history.Op) (needed int) {
+	for i := range ops {
+		switch {
+		case (ops[i].Kind == history.Command || ops[i].HasProps) && !s.hasLedger:
+			return version3
+		case ops[i].Kind == history.Upgrade:
+			needed = version2
+		}
+	}
+	return needed
+}
+
+// migrateLocked brings the tables to a version, in one transaction. The caller holds s.writing.
+func (s *Store) migrateLocked(version int) error {
+	// Most Upgrades find nothing to do. They must not get the time of a migration.
+	var found int
+	patience := s.patience
+	err := s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) (err error) {
+		if found, _, err = readProgress(ctx, conn); err == nil {
+			_, err = conn.Exec(ctx, "rollback")
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	s.patience = patience // a quick read says nothing about the time that a commit takes
+	if found >= version {
+		return nil
+	}
+	err = s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
+		return s.whileReachable(ctx, conn.Conn().PgConn().Conn().RemoteAddr(), func(ctx context.Context) error {
+			err := s.migrate(ctx, conn, version)
+			if err != nil && !conn.Conn().IsClosed() {
+				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
+			}
+			return err
+		})
+	})
+	if s.ctx.Err() == nil {
+		s.health.wrote(err)
+	}
+	return err
+}
+
+func (s *Store) migrate(ctx context.Context, conn *pgxpool.Conn, version int) error {
+	if _, err := conn.Exec(ctx, begin+"; set local statement_timeout = 0"); err != nil {
+		return err
+	}
+	var found int
+	var term uint64
+	if err := conn.QueryRow(ctx, "select version, term from imroute.progress for update").Scan(&found, &term); err != nil {
+		return err
+	}
+	if term > s.term {
+		return history.ErrNotWriter
+	}
+	for next := found + 1; next <= version; next++ {
+		for _, statement := range migrations[next] {
+			if _, err := conn.Exec(ctx, statement); err != nil {
+				return fmt.Errorf("bring the tables to version %d, for which the user must own them: %w", next, err)
+			}
+		}
+		if _, err := conn.Exec(ctx, "update imroute.progress set version = $1", next); err != nil {
+			return err
+		}
+	}
+	_, err := conn.Exec(ctx, "commit")
+	if err == nil && found < version {
+		s.log.Info("upgraded the tables for stored conversations", "from", found, "to", version)
+	}
+	return err
+}

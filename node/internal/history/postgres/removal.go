@@ -1,0 +1,168 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// removalTables outlive the changes that they stand for. See history.Span and history.Deletion.
+const removalTables = `
+create table if not exists imroute.deletion (
+	conversation text collate "C" primary key,
+	seq          bigint not null,            -- the messages up to here are deleted
+	at           bigint not null
+);
+create table if not exists imroute.span (
+	who          text collate "C" not null,
+	conversation text collate "C" not null,
+	joined       bigint not null,            -- the messages after this one
+	until        bigint not null,            -- up to this one were for the user
+	left_at      bigint not null,
+	cleared      bigint not null,            -- the change that deleted the last of them; 0: none
+	primary key (who, conversation, joined)
+);
+create index if not exists span_open on imroute.span (conversation, until) where ` + isOpen + `;
+`
+
+// isOpen is true for spans that may still have messages.
+const isOpen = "cleared = 0 and until > joined"
+
+// isErased is true for a member m of a conversation c that lists leave out: see
+// history.Deletion.Erased.
+const isErased = "(m.joined > 0 and m.joined >= c.seq and m.conversation !~ '^[^/]*:')"
+
+// remember adds the statements for leaves and deletions.
+func (b *batch) remember(q *pgx.Batch) {
+	for i := range b.Fresh {
+		c, conv := &b.Fresh[i], b.Places[i].Conversation
+		switch {
+		case c.Kind == history.Leave && b.Remembers:
+			setSpan(q, c, conv, b.Ended[c.At])
+		case c.Kind == history.Erase && c.To.Kind == wire.ToGroup:
+			eraseMember(q, c, conv)
+		case c.Kind == history.Erase:
+			q.Queue("delete from imroute.change where conversation = $1 and at < $2", conv, num(c.At))
+			noteDeletion(q, c, conv)
+		case c.Kind == history.Forget:
+			q.Queue("delete from imroute.change where conversation = $1 and place between 1 and $2 and at <= $3", conv, num(c.Seq), num(b.Before))
+			noteDeletion(q, c, conv)
+		}
+	}
+}
+
+func setSpan(q *pgx.Batch, c *history.Change, conv string, s history.Span) {
+	q.Queue(`insert into imroute.span values ($1, $2, $3, $4, $5, $6) on conflict (who, conversation, joined)
+		do update set (until, left_at, cleared) = row (excluded.until, excluded.left_at, excluded.cleared)`,
+		who(c.Tenant, history.UserOf(c.From)), conv, num(s.Joined), num(s.Until), num(s.Left), num(s.Cleared))
+}
+
+func noteDeletion(q *pgx.Batch, c *history.Change, conv string) {
+	q.Queue(`insert into imroute.deletion values ($1, $2, $3) on conflict (conversation)
+		do update set seq = greatest(deletion.seq, excluded.seq), at = excluded.at`, conv, num(c.Seq), num(c.At))
+	if c.To.Kind == wire.ToGroup {
+		q.Queue("update imroute.span set cleared = $3 where conversation = $1 and until <= $2 and "+isOpen, conv, num(c.Seq), num(c.At))
+	}
+}
+
+// eraseMember takes a deleted user's name from the marks, joins and recalls of a group.
+func eraseMember(q *pgx.Batch, c *history.Change, conv string) {
+	const byUser = " where conversation = $1 and split_part(author, '/', 1) = $2 and "
+	user := history.UserOf(c.From)
+	q.Queue("delete from imroute.change"+byUser+"place = 0 and kind in (3, 4) and at < $3", conv, user, num(c.At))
+	q.Queue("update imroute.change set author = $3"+byUser+"(kind = 1 and gone or kind = 2)", conv, user, history.Nobody)
+	q.Queue("delete from imroute.span where who = $1 and conversation = $2", who(c.Tenant, user), conv)
+	setSpan(q, c, conv, history.Span{Until: c.Seq, Cleared: c.At})
+}
+
+// These select the ranges of messages that are or were for user $1. In the latter, the user is
+// also to get the messages.
+const (
+	presentRanges = "select conversation, joined, 9223372036854775807 as until, false as ended from imroute.member where who = $1"
+	endedRanges   = "select conversation, joined, until, true from imroute.span where who = $1 and " + isOpen
+)
+
+// missedIn selects the recalls after $2 within some ranges, and the messages of those that have
+// ended. At and place rise together, so the search goes back to the last row that is not newer.
+func missedIn(ranges string) string {
+	return `select x.* from (` + ranges + `) as r join imroute.conversation c on c.name = r.conversation and c.at > $2
+		left join lateral (select place from imroute.change where conversation = r.conversation and place > r.joined and at <= $2
+			order by place desc, at desc limit 1) as known on true
+		cross join lateral (select * from imroute.change where conversation = r.conversation and place >= coalesce(known.place, r.joined + 1)
+			and at > $2 and (kind = 2 or kind = 1 and r.ended) and seq > r.joined and seq <= r.until and ` + isShown + `
+			order by place, at limit $3) as x
+		order by x.at limit $3`
+}
+
+const deletions = `
+	select d.conversation, d.seq, d.at, coalesce(` + isErased + `, false)
+	from (select distinct conversation from (` + presentRanges + " union all " + endedRanges + `) as ranges) as r
+	join imroute.deletion d using (conversation) join imroute.conversation c on c.name = d.conversation
+	left join imroute.member m on m.who = $1 and m.conversation = d.conversation
+	where d.at > $2`
+
+// past answers a question with Past.
+func (s *Store) past(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+	me, since, ranges := who(q.Tenant, q.User), num(q.Since), presentRanges
+	remembers, err := s.remembers(ctx)
+	if err != nil {
+		return r, err
+	}
+	var rows []row
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		if remembers {
+			ranges += " union all " + endedRanges
+			b.Queue("select conversation, joined, until, left_at, cleared from imroute.span where who = $1", me).Query(into(&r.Spans, spanOf))
+			b.Queue(deletions, me, since).Query(into(&r.Deletions, deletionOf(q.User)))
+		}
+		if q.Limit > 0 {
+			b.Queue(some(missedIn(ranges), "asc"), me, since, mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
+		}
+	})
+	if err != nil { // the database may have been set back to an earlier version
+		s.hasRemovals.Store(false)
+	}
+	rows = fitting(rows)
+	r.Changes = changes(rows)
+	if n := len(rows); n > 0 && (n < rows[0].Found || n == mostOfOne) {
+		r.At, r.More = rows[n-1].At, true
+	}
+	return r, err
+}
+
+// remembers tells whether the database has removalTables.
+func (s *Store) remembers(ctx context.Context) (bool, error) {
+	if s.hasRemovals.Load() {
+		return true, nil
+	}
+	var found int
+	_, err := s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue("select version from imroute.progress").QueryRow(func(r pgx.Row) error { return r.Scan(&found) })
+	})
+	s.hasRemovals.Store(found >= version2)
+	return found >= version2, err
+}
+
+func spanOf(r pgx.CollectableRow) (s history.Span, err error) {
+	var conv string
+	if err := r.Scan(&conv, &s.Joined, &s.Until, &s.Left, &s.Cleared); err != nil {
+		return s, err
+	}
+	_, group := address(conv, "")
+	s.Group = group.Name
+	return s, nil
+}
+
+func deletionOf(user string) pgx.RowToFunc[history.Deletion] {
+	return func(r pgx.CollectableRow) (d history.Deletion, err error) {
+		var conv string
+		if err := r.Scan(&conv, &d.Seq, &d.At, &d.Erased); err != nil {
+			return d, err
+		}
+		_, d.To = address(conv, user)
+		return d, nil
+	}
+}

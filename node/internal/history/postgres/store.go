@@ -1,0 +1,139 @@
+// Package postgres stores conversations in a PostgreSQL database, for operators who have one. It
+// gives the same answers as the store of package embedded.
+//
+// Any number of nodes may ask. One of them writes, see Store.Lead. DESIGN.md of package history
+// explains the tables.
+package postgres
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"imroute/node/internal/history"
+	"imroute/node/internal/ledger"
+)
+
+// Store is a history.Store. Its methods are safe for concurrent use.
+type Store struct {
+	pool   *pgxpool.Pool // for questions
+	writer *pgxpool.Pool // has one connection, so that no number of questions delays a write
+	link   link
+	health health
+	hide   *strings.Replacer // see hider
+	log    *slog.Logger
+	ctx    context.Context // of each Append
+
+	stop    context.CancelFunc // ends watch
+	watcher sync.WaitGroup
+
+	writing   sync.Mutex    // held while writer is used
+	term      uint64        // of this writer, see Lead; guarded by writing
+	hasUsage  bool          // see loadAll; guarded by writing
+	hasLedger bool          // likewise
+	patience  time.Duration // for the next transaction, see silence; guarded by writing
+
+	hasRemovals atomic.Bool                   // see remembers
+	ledger      atomic.Pointer[ledger.Ledger] // nil: it must be loaded; changed under writing
+
+	mu   sync.Mutex
+	last history.At
+	life history.Life
+	tail history.Tail // of what this node wrote
+}
+
+var _ history.Store = (*Store)(nil)
+
+const (
+	// askWait and writeWait bound what the database may take for a question and for a batch.
+	askWait   = 10 * time.Second
+	writeWait = 30 * time.Second
+)
+
+// Open connects to a database and makes the tables if there are none. Once ctx has ended, nothing
+// is stored any more. The url has the form postgres://user:password@host:port/database, or another
+// one that libpq knows. Of several hosts, the primary is used. The parameter pool_max_conns limits
+// the connections, of which there are at least 2; the default is 4, or one for each core.
+func Open(ctx context.Context, url string, log *slog.Logger) (*Store, error) {
+	cfg, err := configure(url)
+	if err != nil {
+		return nil, err
+	}
+	s := &Store{log: log, ctx: ctx, hide: hider(url, cfg), patience: silence}
+	s.link.sockets, s.health.log = map[*socket]struct{}{}, log
+	one := cfg.Copy()
+	one.MaxConns, one.MinConns, one.MinIdleConns = 1, 0, 0
+	one.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false } // watch does
+	if s.writer, err = s.link.pool(ctx, one, false); err != nil {
+		return nil, s.explain(err)
+	}
+	cfg.MaxConns, cfg.PingTimeout = max(cfg.MaxConns-1, 1), silence
+	if s.pool, err = s.link.pool(ctx, cfg, true); err != nil {
+		s.writer.Close()
+		return nil, s.explain(err)
+	}
+	ctx, s.stop = context.WithCancel(ctx)
+	if err := s.prepare(ctx); err != nil {
+		s.Close()
+		return nil, s.explain(err)
+	}
+	s.watcher.Go(func() { s.watch(ctx) })
+	return s, nil
+}
+
+// Close closes all connections. It waits for calls in progress, whose contexts should have ended.
+func (s *Store) Close() {
+	s.stop()
+	s.watcher.Wait()
+	s.writer.Close()
+	s.pool.Close()
+}
+
+// Append implements history.Store. It returns when the ops are stored. The store keeps payloads.
+// A large deletion takes several transactions, so a part of it may remain after an error.
+func (s *Store) Append(ops []history.Op, done func([]history.Answer, error)) {
+	for small := false; !small; {
+		var err error
+		if small, err = s.Trim(ops); err != nil {
+			done(nil, err)
+			return
+		}
+	}
+	answers, err := s.apply(ops)
+	done(answers, err)
+}
+
+// reached notes the last change. fresh are changes of this node. With rewritten, earlier ones have
+// lost something.
+func (s *Store) reached(last history.At, fresh []history.Change, rewritten bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tail.Add(fresh); rewritten {
+		s.tail.Clear()
+	}
+	s.last = max(s.last, last)
+}
+
+// Last returns the last change that this node knows of. It learns of those by other nodes from Ask
+// and Lead.
+func (s *Store) Last() history.At {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.last
+}
+
+// Feed implements history.Store.
+func (s *Store) Feed(ctx context.Context, after history.At) ([]history.Change, error) {
+	s.mu.Lock()
+	last, known := s.last, s.tail.After(after)
+	s.mu.Unlock()
+	if len(known) > 0 || after >= last {
+		return known, nil
+	}
+	return s.behind(ctx, after)
+}

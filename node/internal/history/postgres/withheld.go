@@ -1,0 +1,70 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/history"
+)
+
+// The author of a change with history.Op.Withheld has a third part, which no client id has:
+// bob/phone/withheld, or bob//withheld. The index of a conversation includes the author, so unread
+// messages are still counted without reading the table.
+//
+// With history.Op.HasProps it has a fourth part: bob/phone//props, or bob//withheld/props.
+const (
+	withheldPart = "withheld"
+	propsPart    = "props"
+)
+
+// authorOf returns the column author of a change.
+func authorOf(c *history.Change) string {
+	if !c.Withheld && !c.HasProps {
+		return c.From
+	}
+	user, device, _ := strings.Cut(c.From, "/")
+	parts := []string{user, device, ""}
+	if c.Withheld {
+		parts[2] = withheldPart
+	}
+	if c.HasProps {
+		parts = append(parts, propsPart)
+	}
+	return strings.Join(parts, "/")
+}
+
+// parseAuthor is the reverse of authorOf.
+func parseAuthor(author string) (from string, withheld, hasProps bool) {
+	if strings.Count(author, "/") < 2 {
+		return author, false, false
+	}
+	parts := strings.Split(author, "/")
+	return strings.TrimSuffix(parts[0]+"/"+parts[1], "/"), parts[2] == withheldPart, len(parts) > 3
+}
+
+// isShown is true for changes that user $1 may learn of. isShownTo2 is the same for user $2.
+const (
+	isShown    = "(split_part(author, '/', 3) = '' or split_part(author, '/', 1) = split_part($1, '/', 2))"
+	isShownTo2 = "(split_part(author, '/', 3) = '' or split_part(author, '/', 1) = split_part($2, '/', 2))"
+)
+
+// lastShown is the last message of a conversation c as its member m, user $1, sees it.
+const lastShown = `case
+	when c.seq is null then 0
+	when c.seq <= greatest(m.read, m.joined) then c.seq
+	when not exists (select 1 from imroute.change where conversation = m.conversation and place = c.seq and kind = 1 and not ` + isShown + `) then c.seq
+	else greatest(m.read, m.joined, (select place from imroute.change
+		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and ` + isShown + ` order by place desc limit 1))
+	end`
+
+// tops answers a question with Tops.
+func (s *Store) tops(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue(`select m.conversation, coalesce(c.seq, 0), 0, 0, 0
+			from imroute.member m left join imroute.conversation c on c.name = m.conversation
+			where m.who = $1 and (m.read < m.joined or not `+isErased+`)`, who(q.Tenant, q.User)).Query(into(&r.Heads, headOf(q.User)))
+	})
+	return r, err
+}
