@@ -104,7 +104,9 @@ func TestBrowserConsole(t *testing.T) {
 	p.sees("#figures", "OK")
 	p.sees("#nodes", "n3")
 	p.sees("#link-rows", "ms")
+	p.sees("#figures", "1 node")
 	p.pictures("cluster")
+	t.Run("phone", func(t *testing.T) { navigationStays(t, p) })
 
 	// A client whose id looks like markup is found by its beginning, and has a page.
 	p.click(`nav a[href="#clients"]`)
@@ -162,6 +164,21 @@ func TestBrowserConsole(t *testing.T) {
 	p.pictures("quorum")
 	c.Nodes[0].Start(t)
 	p.sees("#figures", "Degraded")
+}
+
+// navigationStays scrolls to the end of a long view on a phone.
+func navigationStays(t *testing.T, p *tab) {
+	p.do(chromedp.EmulateViewport(360, 640))
+	defer p.do(chromedp.EmulateViewport(1200, 900))
+	hidden := p.eval(`(() => {
+		scrollTo(0, document.body.scrollHeight);
+		if (scrollY === 0) return "the page does not scroll";
+		const outside = ({ top, left, right }) => top < 0 || left < 0 || right > innerWidth;
+		return [...document.querySelectorAll("nav a")].filter((a) => outside(a.getBoundingClientRect())).join(" ");
+	})()`)
+	if hidden != "" {
+		t.Errorf("out of view: %s", hidden)
+	}
 }
 
 // traceMessage follows what becomes of a message to the client whose page is open.

@@ -11,7 +11,7 @@ import { $, Refusal, call, clock, element, number, show, withSilent, write } fro
  * @property {string} title
  * @property {((step: Step, seconds: number) => number | undefined)[]} series undefined leaves a gap
  * @property {(value: number) => string} format
- * @property {(values: string[]) => string} [label] of the values of one step
+ * @property {string[]} [names] of the series, for the legend
  */
 
 const HOUR = 3_600_000; // milliseconds
@@ -33,7 +33,7 @@ const CHARTS = [
     title: "Delivery time",
     series: [(s) => s.p50_us || undefined, (s) => s.p99_us || undefined],
     format: duration,
-    label: ([median, slow]) => `median ${median}, p99 ${slow}`,
+    names: ["median", "p99"],
   },
   { title: "Failures", series: [(s, seconds) => s.failures / seconds], format: (n) => `${decimal(n)}/s` },
 ];
@@ -111,10 +111,19 @@ function build(figure, chart) {
   });
   const caption = element("figcaption");
   caption.append(element("span", chart.title), element("span", "", { className: "when" }));
+  const values = element("p", "", { className: "value" });
+  chart.series.forEach((_, i) => {
+    const entry = element("span");
+    if (chart.names) entry.append(element("span", chart.names[i], { className: i ? "legend second" : "legend" }), " ");
+    entry.append(element("b"));
+    values.append(entry);
+  });
+  const axis = element("p", "", { className: "scale axis" });
+  axis.append(element("span", "", { className: "top" }), element("span", "0"));
   const times = element("p", "", { className: "scale" });
   times.append(element("span", "", { className: "from" }), element("span", "", { className: "until" }));
   figure.className = "chart";
-  figure.append(caption, element("p", "", { className: "value" }), element("p", "", { className: "scale top" }), svg, times);
+  figure.append(caption, values, svg, axis, times);
 }
 
 /**
@@ -153,10 +162,12 @@ function fill(figure, chart, all) {
   // Without a pointer, the caption has the latest step with a value.
   const target = pointed;
   const chosen = target === null ? series[0].findLastIndex((v) => v !== undefined) : times.findIndex((t) => Math.abs(t - target) <= seconds * 500);
-  const values = series.flatMap((s) => s[chosen] ?? []).map(chart.format);
   const text = (/** @type {string} */ selector, /** @type {string} */ value) => write(figure.querySelector(selector), value);
   figure.querySelector(".cursor")?.setAttribute("d", target !== null && chosen >= 0 ? `M${x(chosen)} 0V${HEIGHT}` : "");
-  text(".value", values.length === 0 ? "–" : (chart.label?.(values) ?? values[0]));
+  figure.querySelectorAll(".value b").forEach((b, n) => {
+    const value = series[n][chosen];
+    write(b, value === undefined ? "–" : chart.format(value));
+  });
   text(".when", chosen < 0 ? "" : clock(times[chosen]));
   text(".top", top ? chart.format(top) : "");
   text(".from", clock(end - length).slice(0, 5));

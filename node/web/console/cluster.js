@@ -36,7 +36,7 @@ function draw(mayDrain) {
     ["Clients", number(sum((n) => n.clients))],
     ["Messages/s", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
     ["Nodes up", `${c.nodes_up} of ${nodes.length || c.nodes_up + c.nodes_down}`],
-    ["More may fail", c.may_fail],
+    ["Can survive losing", `${c.may_fail} ${c.may_fail === 1 ? "node" : "nodes"}`],
     ["Leader", c.leader || "none"],
   ]);
 

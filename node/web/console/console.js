@@ -164,6 +164,7 @@ $("find").addEventListener("input", () => {
   typing = setTimeout(() => shown.view === "clients" && follow(may("read")), 300);
 });
 window.addEventListener("hashchange", () => caller && turnTo(chosen()));
+$("nav").addEventListener("click", () => scrollTo(0, 0)); // on a phone it stays in view, far down the page
 document.addEventListener("visibilitychange", () => {
   if (document.hidden) unfollow(); // a hidden page costs the cluster nothing
   else if (caller) show();
