@@ -25,7 +25,10 @@ log_dest none
 func mqttRows(natsServer string) (rows []row) {
 	const pairs, fanOut, shared = "mqtt --pattern pairs", "mqtt --pattern fan-out", "mqtt --pattern shared"
 	for _, args := range []string{pairs, fanOut, shared} {
-		rows = append(rows, benchRow(args+" --nodes 1", "Mosquitto", mosquittoSide(args)))
+		// A flood rewards batching. Most devices have only one message in flight.
+		for _, load := range []string{args, args + " --window 1"} {
+			rows = append(rows, benchRow(load+" --nodes 1", "Mosquitto", mosquittoSide(load)))
+		}
 	}
 	for _, args := range []string{pairs, fanOut, pairs + " --qos 1 --persistent --clients 100 --warm 1.5s"} {
 		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(natsServer, args)))
