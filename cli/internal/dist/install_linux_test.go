@@ -31,6 +31,7 @@ func TestInstallFromDeb(t *testing.T) {
 	root := t.TempDir()
 	must(t, root, nil, "dpkg-deb", "--extract", released(t, ".deb"), root)
 	hasFiles(t, root, append(packaged, "usr/share/zsh/vendor-completions/_imctl")...)
+	hasWholeManual(t, filepath.Join(root, "usr/share/doc/imroute"))
 
 	underRoot := strings.NewReplacer(" /", " "+root+"/")
 	config := underRoot.Replace(readText(t, root, "etc/imroute/imroute.yaml"))

@@ -21,6 +21,7 @@ func TestInstallFromArchive(t *testing.T) {
 	must(t, dir, nil, "tar", "-xzf", archive)
 	dir = filepath.Join(dir, strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
 	hasFiles(t, dir, "README.md", "THIRD-PARTY.txt", "docs/install.md", "man/man1/imctl.1", "completions/imctl.zsh")
+	hasWholeManual(t, dir)
 	installedAt(t, filepath.Join(dir, "imctl")).doesItsJob(t, "dev")
 }
 

@@ -22,6 +22,9 @@ func (r *release) writePackages(t target, stage, name string) error {
 	if err := os.CopyFS(stage, packageFiles); err != nil {
 		return err
 	}
+	if err := writeManual(os.DirFS("."), filepath.Join(stage, "package", "manual")); err != nil {
+		return err
+	}
 	unit := filepath.Join(stage, "package", "imroute.service")
 	if err := r.save(unit, "deploy", "systemd", "--binary", "/usr/bin/imctl", "--config", "/etc/imroute/imroute.yaml"); err != nil {
 		return err

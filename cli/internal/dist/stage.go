@@ -45,7 +45,7 @@ func (r *release) writeShared() error {
 		return err
 	}
 	shared := filepath.Join(r.work, "shared")
-	if err := os.CopyFS(filepath.Join(shared, "docs"), os.DirFS("docs")); err != nil {
+	if err := writeManual(os.DirFS("."), shared); err != nil {
 		return err
 	}
 	if _, err := output(exec.Command(host.imctl(r.work), "man", filepath.Join(shared, "man", "man1"))); err != nil {
@@ -58,7 +58,7 @@ func (r *release) writeShared() error {
 		}
 	}
 	licences, _ := filepath.Glob("LICEN[CS]E*") // the pattern is valid
-	for _, name := range append(licences, "README.md") {
+	for _, name := range licences {
 		b, err := os.ReadFile(name)
 		if err != nil {
 			return err
