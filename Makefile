@@ -2,7 +2,12 @@
 GO ?= go
 STATICCHECK := $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+# The version is the commit's tag. Without one, it is a pre-release of the next release, and sorts by
+# the commit's time.
+UNTAGGED = $(shell sed -n 's/^const untagged = "\(.*\)"/\1/p' node/version.go)
+COMMIT_TIME = $(shell TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --format=.%cd.g 2>/dev/null)
+COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
+VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 
 .PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim sim-large tools tools-conda tools-python lint-examples mutations module figures compare compare-release
@@ -164,7 +169,7 @@ module: ## rename the Go module before publishing: make module MODULE=example.or
 compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
 
-RELEASE ?= c7b7aa7
+RELEASE ?= 9e2e7384
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

@@ -47,7 +47,7 @@ func (m *Mesh) explainVersion(peer wire.NodeID, err error) error {
 	ours := fmt.Sprintf("node %v runs imroute %s (mesh protocol 2)", m.self, m.cfg.Version)
 	switch {
 	case errors.Is(err, errOlderPeer):
-		return refuse(errOlderPeer, "node %v runs imroute ba99026 (mesh protocol 1) and %s, which cannot talk to each other: "+
+		return refuse(errOlderPeer, "node %v runs imroute 0.1.0 (mesh protocol 1) and %s, which cannot talk to each other: "+
 			"stop all nodes, then start them all with the newer version and their data folders as they are", peer, ours)
 	case errors.Is(err, errNewerPeer):
 		return refuse(errNewerPeer, "%s, and node %v runs a newer imroute that no longer speaks that protocol: "+

@@ -45,7 +45,7 @@ func TestOlderPeerIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-conn.Context().Done()
-	wantTexts(t, context.Cause(conn.Context()), "ba99026 (mesh protocol 1)", "v9.9 (mesh protocol 2)", "stop all nodes")
+	wantTexts(t, context.Cause(conn.Context()), "0.1.0 (mesh protocol 1)", "v9.9 (mesh protocol 2)", "stop all nodes")
 }
 
 func TestNewerPeerIsNamed(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 )
 
 // Version names the build. The linker sets it for releases. Otherwise it is the version of the
-// module as the go command recorded it, or "dev".
-var Version = unknownVersion
+// module as the go command recorded it. A commit without a tag is a pre-release of the next release.
+var Version = untagged
 
 // Bind is the address of a listener, and the address that others are told.
 type Bind struct {

@@ -63,7 +63,7 @@ func (m *Member) checkJoinerFormat(q *mesh.JoinRequest) error {
 	if len(q.Flags) > 0 || q.Features >= raftfsm.TrustFeatureLevel {
 		return nil
 	}
-	return wire.Errorf(wire.Refused, "this program (version %s) is imroute ba99026 with mesh protocol 1, and the cluster runs version %s "+
+	return wire.Errorf(wire.Refused, "this program (version %s) is imroute 0.1.0 with mesh protocol 1, and the cluster runs version %s "+
 		"with mesh protocol 2: install that version, then join again", q.Version, m.self.cfg.Version)
 }
 
@@ -73,7 +73,7 @@ func (s *Self) checkClusterFormat() error {
 	if s.Shared.Timings != (Timings{}) {
 		return nil
 	}
-	return fmt.Errorf("join: %w", wire.Errorf(wire.Refused, "the cluster runs imroute ba99026 with mesh protocol 1, and this node runs version %s "+
+	return fmt.Errorf("join: %w", wire.Errorf(wire.Refused, "the cluster runs imroute 0.1.0 with mesh protocol 1, and this node runs version %s "+
 		"with mesh protocol 2: stop all its nodes and start them with this version, then start this node again. "+
 		"Until then the cluster lists this node as down", s.cfg.Version))
 }

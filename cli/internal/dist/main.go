@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"imroute/node"
 )
 
 // release is one run of the command.
@@ -29,7 +31,7 @@ type target struct{ os, arch string }
 
 func main() {
 	log.SetFlags(0)
-	version := flag.String("version", "dev", "version of the release, as git describe prints it")
+	version := flag.String("version", node.Version, "version of the release, such as v1.2.0")
 	out := flag.String("out", "dist", "folder for the files")
 	npm := flag.Bool("npm", false, "write only the npm package")
 	flag.Parse()
@@ -40,7 +42,16 @@ func main() {
 
 var validVersion = regexp.MustCompile(`^[0-9A-Za-z][-+.0-9A-Za-z]{0,63}$`)
 
+// numbered makes a name without a release's number, such as a commit, a pre-release of the next release.
+func numbered(version string) string {
+	if described.MatchString(version) {
+		return version
+	}
+	return node.Version + "." + version
+}
+
 func run(version, out string, onlyNPM bool, names []string) (err error) {
+	version = numbered(version)
 	if !validVersion.MatchString(version) {
 		return fmt.Errorf("version %q: want at most 64 letters, digits, dots, hyphens and plus signs", version)
 	}

@@ -69,14 +69,12 @@ func npmManifest(version string) ([]byte, error) {
 var digits = regexp.MustCompile(`^\d+$`)
 
 // npmVersion returns a semantic version. npm drops what follows a plus sign, so commits after a
-// release become a pre-release part: v1.2.3-4-gabc is 1.2.3-4.gabc.
+// release become a pre-release part: v1.2.3-4-gabc is 1.2.3-4.gabc. version must be numbered.
 func npmVersion(version string) string {
-	release, rest := []string{"0", "0", "0"}, version
-	if m := described.FindStringSubmatch(version); m != nil {
-		rest = m[2] + m[3]
-		for i, number := range strings.Split(m[1], ".") {
-			release[i] = strings.TrimLeft(number[:len(number)-1], "0") + number[len(number)-1:]
-		}
+	m := described.FindStringSubmatch(version)
+	release, rest := []string{"0", "0", "0"}, m[2]+m[3]
+	for i, number := range strings.Split(m[1], ".") {
+		release[i] = strings.TrimLeft(number[:len(number)-1], "0") + number[len(number)-1:]
 	}
 	parts := strings.FieldsFunc(rest, func(r rune) bool { return strings.ContainsRune("-+.", r) })
 	for i, part := range parts {

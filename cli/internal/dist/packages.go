@@ -71,13 +71,10 @@ func compressAll(dir string) error {
 var described = regexp.MustCompile(`^v?(\d+\.\d+(?:\.\d+)?)(-.+?)??((?:-\d+-g[0-9a-f]+)?(?:-dirty)?)$`)
 
 // packageVersion returns a version that dpkg and rpm accept and sort rightly: a pre-release comes
-// before its release, and later commits come after it.
+// before its release, and later commits come after it. version must be numbered.
 func packageVersion(version string) string {
 	dotted := func(s string) string { return strings.ReplaceAll(strings.TrimPrefix(s, "-"), "-", ".") }
 	m := described.FindStringSubmatch(version)
-	if m == nil {
-		return "0.0.0+" + dotted(version)
-	}
 	out := m[1]
 	if m[2] != "" {
 		out += "~" + dotted(m[2])

@@ -9,7 +9,13 @@ import (
 
 func TestPackageVersion(t *testing.T) {
 	ascending := []struct{ described, want string }{
-		{"c7b7aa7-dirty", "0.0.0+c7b7aa7.dirty"},
+		{"v0.3.0", "0.3.0"},
+		{"v0.4.0-dev", "0.4.0~dev"},
+		{"v0.4.0-dev.20261227070800.gf234567", "0.4.0~dev.20261227070800.gf234567"},
+		{"v0.4.0-dev.20261228010000.g0123456-dirty", "0.4.0~dev.20261228010000.g0123456+dirty"},
+		{"c7b7aa7", "0.4.0~dev.c7b7aa7"},
+		{"v0.4.0-rc.1", "0.4.0~rc.1"},
+		{"v0.4.0", "0.4.0"},
 		{"v1.2.0-rc.1", "1.2.0~rc.1"},
 		{"v1.2.0-rc.1-3-gc7b7aa7", "1.2.0~rc.1+3.gc7b7aa7"},
 		{"v1.2.0", "1.2.0"},
@@ -18,7 +24,7 @@ func TestPackageVersion(t *testing.T) {
 		{"1.2.1", "1.2.1"},
 	}
 	for _, c := range ascending {
-		if got := packageVersion(c.described); got != c.want {
+		if got := packageVersion(numbered(c.described)); got != c.want {
 			t.Errorf("%s: %s, want %s", c.described, got, c.want)
 		}
 	}
