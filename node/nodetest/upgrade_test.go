@@ -11,19 +11,29 @@ import (
 	"imroute/raftfsm"
 )
 
-// A cluster of the last release is upgraded node by node while clients of both releases send, and
+// A cluster of an earlier release is upgraded node by node while clients of both releases send, and
 // store, messages. One node also goes back for a while. Then the feature level is raised, and all
 // nodes restart once more.
 func TestRollingUpgrade(t *testing.T) {
-	old := release.Binary(t, release.Format2)
-	t.Run("built-in store", func(t *testing.T) { rollingUpgrade(t, old) })
-	t.Run("PostgreSQL", func(t *testing.T) { rollingUpgrade(t, old, "--store", pgtest.Start(t).URL()) })
+	for _, from := range []struct {
+		name, commit string
+		mqtt         bool
+	}{
+		{"0.2.0", release.Format2, false},
+		{"0.3.0", release.Format3, true},
+	} {
+		t.Run(from.name, func(t *testing.T) {
+			old := release.Binary(t, from.commit)
+			t.Run("built-in store", func(t *testing.T) { rollingUpgrade(t, old, from.mqtt) })
+			t.Run("PostgreSQL", func(t *testing.T) { rollingUpgrade(t, old, from.mqtt, "--store", pgtest.Start(t).URL()) })
+		})
+	}
 }
 
-func rollingUpgrade(t *testing.T, old string, args ...string) {
+func rollingUpgrade(t *testing.T, old string, mqtt bool, args ...string) {
 	current := Binary(t)
-	c := Start(t, Options{Binary: old, Timings: CalmTimings(), Args: args})
-	w := c.Load(t, LoadOptions{Clients: 6, Writers: 2, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second})
+	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: mqtt, Args: args})
+	w := c.Load(t, LoadOptions{Clients: 6, Writers: 2, MQTT: mqtt, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second})
 	clients := startOldClients(t, c, old)
 	step := func(name string, do func()) {
 		w.Inject(t, Fault{Name: name, Do: func(testing.TB, *Cluster) time.Duration {
@@ -50,7 +60,7 @@ func rollingUpgrade(t *testing.T, old string, args ...string) {
 		})
 	})
 	c.AwaitAgreement(t, startWait)
-	restart(first, old, "the last release")
+	restart(first, old, "the earlier release")
 	for _, n := range c.Nodes {
 		restart(n, current, "this version")
 	}

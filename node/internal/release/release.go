@@ -1,4 +1,4 @@
-// Package release gives tests the imctl binaries of earlier releases.
+// Package release gives tests the source and the imctl binaries of earlier releases.
 package release
 
 import (
@@ -11,8 +11,11 @@ import (
 
 // The commits that were released, by the format that they write.
 const (
-	Format1 = "ba99026"
-	Format2 = "c7b7aa7"
+	Format1 = "ba99026"  // 0.1.0
+	Format2 = "c7b7aa7"  // 0.2.0
+	Format3 = "9e2e7384" // 0.3.0
+
+	Last = Format3
 )
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
@@ -29,17 +32,26 @@ func Binary(t testing.TB, commit string) string {
 			return path
 		}
 	}
-	root, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
-	if err != nil || exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		t.Skipf("needs git and a clone with commit %s, or IMROUTE_RELEASES with imctl-%[1]s", commit)
-	}
-	dir := t.TempDir()
-	archive, path := filepath.Join(dir, "source.tar"), filepath.Join(dir, "imctl-"+commit)
-	run(t, strings.TrimSpace(string(root)), "git", "archive", "-o", archive, commit)
-	run(t, dir, "tar", "-xf", archive)
+	dir := Source(t, commit)
+	path := filepath.Join(dir, "imctl-"+commit)
 	// With -trimpath the build cache serves the next test, although its folder is another one.
 	run(t, dir, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
 	return path
+}
+
+// Source returns a temporary folder with the files of a release. It skips the test if the git
+// history lacks the commit.
+func Source(t testing.TB, commit string) string {
+	t.Helper()
+	root, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	if err != nil || exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Skipf("needs git and a clone with commit %s", commit)
+	}
+	dir := t.TempDir()
+	archive := filepath.Join(t.TempDir(), "source.tar")
+	run(t, strings.TrimSpace(string(root)), "git", "archive", "-o", archive, commit)
+	run(t, dir, "tar", "-xf", archive)
+	return dir
 }
 
 func run(t testing.TB, dir string, command ...string) {

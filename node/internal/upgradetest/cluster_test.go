@@ -29,7 +29,9 @@ const ready = "msg=ready"
 func found(t *testing.T, commit string) *cluster {
 	m := &machine{t: t, dir: t.TempDir()}
 	c := &cluster{t: t, old: imctl{m, release.Binary(t, commit)}, new: imctl{m, nodetest.Binary(t)}}
-	m.knowsMQTT = c.new.path
+	if commit == release.Format1 || commit == release.Format2 {
+		m.lacksMQTT = c.old.path
+	}
 	n1 := newMember(t, "n1", "--bootstrap")
 	n1.start(c.old).prints(ready)
 	c.nodes = []*member{n1}
@@ -57,7 +59,7 @@ func found(t *testing.T, commit string) *cluster {
 	c.apiKey = c.old.run("api", "key", "create", "--scope", "admin")
 	c.joinToken = c.old.run("cluster", "token", "create", "-q")
 	c.loginTokens = map[string]string{}
-	for _, id := range []string{"ann", "bob"} {
+	for _, id := range []string{"ann", "bob", "meter"} {
 		c.loginTokens[id] = c.old.run("client", "token", id)
 	}
 	return c
@@ -140,7 +142,7 @@ func (c *cluster) joiner(name string) *member {
 // talk to each other, and say so.
 func TestClusterOfFormat1(t *testing.T) {
 	c := found(t, release.Format1)
-	versions := []string{"imroute ba99026", "mesh protocol 1", "mesh protocol 2"}
+	versions := []string{"imroute 0.1.0", "mesh protocol 1", "mesh protocol 2"}
 
 	t.Log("a new node cannot join the old cluster")
 	n4 := c.joiner("n4")
@@ -199,4 +201,28 @@ func TestClusterOfFormat2(t *testing.T) {
 	if bans := c.new.run("route", "bans"); !strings.Contains(bans, "banned by the old release") {
 		t.Errorf("bans: %s", bans)
 	}
+}
+
+// A cluster of format 3 is upgraded node by node, with a persistent MQTT session and a retained
+// message that the old release stored.
+func TestClusterOfFormat3(t *testing.T) {
+	c := found(t, release.Format3)
+	c.old.run(c.as("ann", c.nodes[0], "client", "send", "--to", "bob", "--keep", "stored by the old release")...)
+	c.leaveMQTTSession()
+	for _, with := range []imctl{c.new, c.old, c.new} { // there is a way back
+		for _, n := range c.nodes {
+			stop(n.process)
+			n.start(with).prints(ready)
+			c.resumeMQTTSession(n)
+		}
+		c.works(raftfsm.FilterFeatureLevel)
+	}
+
+	c.new.run("cluster", "upgrade")
+	joiner := c.joiner("n4")
+	joiner.start(c.new).prints(ready)
+	c.nodes = append(c.nodes, joiner)
+	c.works(raftfsm.MaxFeatureLevel)
+	c.resumeMQTTSession(joiner)
+	c.old.background(c.as("bob", joiner, "client", "connect", "--missed")...).prints("ann: stored by the old release")
 }

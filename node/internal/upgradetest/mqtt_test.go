@@ -46,3 +46,37 @@ func (c *cluster) servesMQTT(level uint32) {
 	ann.Disconnect()
 	bob.Disconnect()
 }
+
+// meter connects a client with a persistent session.
+func (c *cluster) meter(at *member) (*mqtttest.Client, *packet.Connack) {
+	hello := c.hello("meter")
+	hello.CleanStart, hello.SessionExpiry = false, packet.NeverExpires
+	meter := mqtttest.Dial(c.t, at.mqtt, packet.V5)
+	return meter, meter.Login(hello)
+}
+
+// leaveMQTTSession stores a session and a retained message.
+func (c *cluster) leaveMQTTSession() {
+	c.t.Helper()
+	meter, _ := c.meter(c.nodes[0])
+	meter.Subscribe("orders/#", 2)
+	meter.PublishWith(packet.Publish{Topic: "state/meter", Payload: []byte("on"), QoS: 1, Retain: true})
+	meter.Disconnect()
+}
+
+// resumeMQTTSession has the first node queue a message for the session, and takes it at another one.
+func (c *cluster) resumeMQTTSession(at *member) {
+	c.t.Helper()
+	ann := mqtttest.Connect(c.t, c.nodes[0].mqtt, c.hello("ann"))
+	ann.Subscribe("state/#", 1)
+	ann.Take("state/meter", "on")
+	ann.Publish("orders/1", "for "+at.name, 2)
+	ann.Disconnect()
+
+	meter, ack := c.meter(at)
+	if !ack.SessionPresent {
+		c.t.Fatalf("the session at %s: %+v", at.name, ack)
+	}
+	meter.Take("orders/1", "for "+at.name)
+	meter.Disconnect()
+}

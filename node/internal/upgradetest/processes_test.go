@@ -24,7 +24,7 @@ type machine struct {
 	t   *testing.T
 	dir string
 
-	knowsMQTT string // the path of the program that gets --mqtt
+	lacksMQTT string // the path of a program that does not know --mqtt
 }
 
 // imctl is a path of the program on a machine.
@@ -165,7 +165,7 @@ func newMember(t *testing.T, name string, flags ...string) *member {
 func (m *member) start(c imctl) *process {
 	c.t.Helper()
 	flags := m.flags
-	m.listensForMQTT = c.path == c.knowsMQTT
+	m.listensForMQTT = c.path != c.lacksMQTT
 	if m.listensForMQTT {
 		flags = append([]string{"--mqtt", m.mqtt}, flags...)
 	}
