@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/dev"
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -50,8 +51,8 @@ func (o *runOptions) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes of its own cluster")
 	f.IntVar(&o.portBase, "port-base", 18900, "first port of its own cluster; if a port is taken, the node gets a free one")
-	f.StringVar(&o.logLevel, "log-level", "error", "log level of its own nodes; the logs are shown if the nodes do not start")
-	f.StringVar(&o.transport, "transport", "tcp", "how clients connect: tcp or ws (WebSocket)")
+	flagkind.Text(f, &o.logLevel, "log-level", "error", "log level of its own nodes; the logs are shown if the nodes do not start")
+	flagkind.Text(f, &o.transport, "transport", "tcp", "how clients connect: tcp or ws (WebSocket)")
 	f.IntSliceVar(&o.pids, "pids", nil, "process ids of the nodes at --addr, in the same order, to read their CPU time and memory")
 	f.BoolVar(&o.tokens, "tokens", false, "with --addr: get a login token for each client through the admin API (not needed in development mode)")
 	f.DurationVar(&o.duration, "duration", 5*time.Second, "how long to measure")

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/dev"
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 )
 
@@ -63,7 +64,7 @@ the run.`,
 	o.flags(c)
 	o.tlsFlag(c)
 	f := c.Flags()
-	f.StringVar(&o.pattern, "pattern", patternPairs, "who sends to whom: pairs, fan-out, shared or idle")
+	flagkind.Text(f, &o.pattern, "pattern", patternPairs, "who sends to whom: pairs, fan-out, shared or idle")
 	f.IntVar(&o.clients, "clients", 1000, "number of pairs, subscribers, publishers or connections, as the pattern says")
 	f.IntVar(&o.workers, "workers", 5, "members of the shared subscription")
 	f.IntVar(&o.filters, "filters", 0, "further wildcard filters, which match no message")
@@ -72,8 +73,8 @@ the run.`,
 	f.IntVar(&o.size, "size", 128, "payload size in bytes")
 	f.IntVar(&o.window, "window", 0, "messages in flight per publisher (default: at most 32768 in all, and 16 each with QoS 1 or 2)")
 	f.Float64Var(&o.rate, "rate", 0, "publishes per second over all publishers (0: as fast as possible)")
-	f.StringVar(&o.userName, "username", "", "user name of all clients")
-	f.StringVar(&o.password, "password", "", "password of all clients")
+	flagkind.Text(f, &o.userName, "username", "", "user name of all clients")
+	flagkind.Secret(f, &o.password, "password", "password of all clients")
 	c.MarkFlagsMutuallyExclusive("tokens", "password")
 	kit.OneOf(c, "pattern", patternPairs, patternFanOut, patternShared, patternIdle)
 	return c

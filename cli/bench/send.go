@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/dev"
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -44,7 +45,8 @@ second, latency and CPU time.
 	f.BoolVar(&o.load.Spread, "spread", false, "each sender sends to all recipients in turn, not only to its own")
 	f.IntVar(&o.load.Window, "window", 0, "messages in flight per pair (default: 32768 shared among the pairs, fewer for large messages; 1 with --ack owner or client)")
 	f.Float64Var(&o.load.Rate, "rate", 0, "messages per second over all pairs (0: as fast as possible)")
-	f.StringVar(&o.ack, "ack", "none", "what senders wait for: none, owner (written to the recipient's connection), client (acknowledged by the client) or stored")
+	flagkind.Text(f, &o.ack, "ack", "none",
+		"what senders wait for: none, owner (written to the recipient's connection), client (acknowledged by the client) or stored")
 	f.BoolVar(&o.local, "local", false, "senders and recipients on the same node")
 	f.BoolVar(&o.mix, "mix", false, "senders and recipients spread over all nodes")
 	c.MarkFlagsMutuallyExclusive("local", "mix")

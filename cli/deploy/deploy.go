@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node"
 )
@@ -59,14 +60,14 @@ type values struct {
 
 func (v *values) flags() *pflag.FlagSet {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.StringVar(&v.Name, "name", "imroute", "name of the cluster")
-	f.StringVar(&v.Namespace, "namespace", "imroute", "namespace of the objects")
+	flagkind.Text(f, &v.Name, "name", "imroute", "name of the cluster")
+	flagkind.Text(f, &v.Namespace, "namespace", "imroute", "namespace of the objects")
 	f.IntVar(&v.Nodes, "nodes", 3, "number of nodes")
-	f.StringVar(&v.Image, "image", "", "image of imctl (default imroute:VERSION)")
-	f.StringVar(&v.Host, "host", "", "name under which clients outside of Kubernetes reach the cluster, with TLS (default: only other pods reach it)")
-	f.StringSliceVar(&v.Hosts, "hosts", nil, "`names` of the machines as hostname prints them, separated by commas, spaces or lines")
-	f.StringVar(&v.Config, "config", "", "instead of --hosts: path of a file on the machines that has the node's settings")
-	f.StringVar(&v.Binary, "binary", "/usr/local/bin/imctl", "path of imctl on the machines")
+	flagkind.Text(f, &v.Image, "image", "", "image of imctl (default imroute:VERSION)")
+	flagkind.Text(f, &v.Host, "host", "", "name under which clients outside of Kubernetes reach the cluster, with TLS (default: only other pods reach it)")
+	flagkind.Addresses(f, &v.Hosts, "hosts", "`names` of the machines as hostname prints them, separated by commas, spaces or lines")
+	flagkind.Text(f, &v.Config, "config", "", "instead of --hosts: path of a file on the machines that has the node's settings")
+	flagkind.Text(f, &v.Binary, "binary", "/usr/local/bin/imctl", "path of imctl on the machines")
 	f.BoolVar(&v.MQTT, "mqtt", false, "also serve MQTT: on port 8883 with TLS, and otherwise on 1883")
 	return f
 }

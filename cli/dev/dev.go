@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 	"imroute/node/datadir"
@@ -59,11 +60,11 @@ context as it is.`,
 		},
 	}
 	c.Flags().IntVar(&o.nodes, "nodes", 3, "number of nodes")
-	c.Flags().StringVar(&o.data, "data", "", "keep the data in this folder, and start from the data that is there")
+	flagkind.Folder(c.Flags(), &o.data, "data", "", "keep the data in this folder, and start from the data that is there")
 	c.Flags().IntVar(&o.portBase, "port-base", 7900, "first port of the first node; if a port is taken, the node gets a free one")
 	c.Flags().BoolVar(&o.restart, "restart", false, "start nodes again when they die")
 	c.Flags().BoolVar(&o.noContext, "no-context", false, "do not make this cluster the current context")
-	c.Flags().StringVar(&o.logLevel, "log-level", "error", "show logs of the nodes from this level on: debug, info, warn or error")
+	flagkind.Text(c.Flags(), &o.logLevel, "log-level", "error", "show logs of the nodes from this level on: debug, info, warn or error")
 	return c
 }
 

@@ -182,6 +182,9 @@ func Args(min int, names ...string) cobra.PositionalArgs {
 		switch {
 		case len(got) < min:
 			return Usage("usage: "+cmd.UseLine(), "%s is missing", names[len(got)])
+		case len(got) > len(names) && givenSecrets(cmd) != "": // the shell may have split the secret
+			return Usage("put the value of "+givenSecrets(cmd)+" in quotes; usage: "+cmd.UseLine(),
+				"there is one argument too many, which may contain a password: %q takes %d", cmd.CommandPath(), len(names))
 		case len(got) > len(names):
 			return Usage("usage: "+cmd.UseLine(), "%q is one argument too many: %q takes %d", got[len(names)], cmd.CommandPath(), len(names))
 		}

@@ -1,7 +1,6 @@
 package kit
 
 import (
-	"encoding/csv"
 	"errors"
 	"os"
 	"path/filepath"
@@ -11,10 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"imroute/cli/internal/flagkind"
 )
 
 // readAsTyped makes the flags of a command, and of those below it, read values as people type them.
-// Flags are declared with pflag's own types, so a new flag cannot miss this.
+// It goes by their type and, for text and lists, by the kind that package flagkind has given them.
 func readAsTyped(c *cobra.Command) {
 	c.Flags().VisitAll(wrapFlag)
 	c.PersistentFlags().VisitAll(wrapFlag)
@@ -28,6 +29,7 @@ func wrapFlag(f *pflag.Flag) {
 	case typedValue, *listValue:
 		return
 	}
+	declared := flagkind.Of(f)
 	switch kind := f.Value.Type(); {
 	case kind == "duration":
 		f.Value = typedValue{Value: f.Value, plain: plainDuration}
@@ -35,10 +37,10 @@ func wrapFlag(f *pflag.Flag) {
 		f.Value = typedValue{Value: f.Value, plain: plainBool}
 	case strings.HasPrefix(kind, "int"), strings.HasPrefix(kind, "uint"):
 		f.Value = typedValue{Value: f.Value, plain: plainNumber, want: "want a whole number in range, without separators, such as 5000"}
-	case kind == "string" && pathFlag.MatchString(f.Name):
-		f.Value = typedValue{Value: f.Value, plain: plainPath}
+	case declared == flagkind.IsFile, declared == flagkind.IsFolder:
+		f.Value = typedValue{Value: f.Value, plain: ExpandHome}
 	case kind == "stringSlice":
-		f.Value = &listValue{sliceValue: f.Value.(sliceValue), names: f.Annotations[namesAnnotation] != nil}
+		f.Value = &listValue{sliceValue: f.Value.(sliceValue), kind: declared}
 	default:
 		return
 	}
@@ -89,11 +91,6 @@ func plainNumber(text string) (string, error) {
 	return leadingZeros.ReplaceAllString(strings.TrimSpace(text), "$1"), nil
 }
 
-// pathFlag matches the names of flags that take a file or a folder.
-var pathFlag = regexp.MustCompile(`^(data|config|ca|tenants|peers|audit-log)$|-(file|cert|key|keys)$`)
-
-func plainPath(text string) (string, error) { return ExpandHome(text) }
-
 // ExpandHome replaces a leading ~ by the home folder. A shell does not do that after "=", and
 // nothing does in a configuration file. A path that exists as it is written stays, because it may
 // be the data folder of a node.
@@ -112,14 +109,23 @@ func ExpandHome(path string) (string, error) {
 	return filepath.Join(home, rest), nil
 }
 
-const namesAnnotation = "imctl-names"
-
 // ListOfNames marks list flags whose items may contain spaces. The items of other lists, such as
 // addresses, are also separated by spaces and semicolons.
 func ListOfNames(f *pflag.FlagSet, flags ...string) {
 	for _, name := range flags {
-		_ = f.SetAnnotation(name, namesAnnotation, []string{"true"}) // the flag exists
+		flagkind.Declare(f, name, flagkind.IsNames)
 	}
+}
+
+// givenSecrets names the flags of the command line that hold secrets.
+func givenSecrets(cmd *cobra.Command) string {
+	var names []string
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if flagkind.Of(f) == flagkind.IsSecret {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return strings.Join(names, " and ")
 }
 
 type sliceValue interface {
@@ -131,12 +137,12 @@ type sliceValue interface {
 // all lines but the first.
 type listValue struct {
 	sliceValue
-	names bool // items may contain spaces
+	kind  flagkind.Kind
 	given bool // the default has been replaced
 }
 
 func (v *listValue) Set(text string) error {
-	items, err := v.split(text)
+	items, err := v.kind.Split(text)
 	if err != nil {
 		return err
 	}
@@ -144,33 +150,5 @@ func (v *listValue) Set(text string) error {
 		items = slices.Concat(v.GetSlice(), items)
 	}
 	v.given = true
-	return v.sliceValue.Replace(items)
-}
-
-func (v *listValue) Replace(texts []string) error {
-	items, err := v.split(strings.Join(texts, "\n"))
-	if err != nil {
-		return err
-	}
-	return v.sliceValue.Replace(items)
-}
-
-// split never returns nil: an empty list that was given differs from none.
-func (v *listValue) split(text string) ([]string, error) {
-	reader := csv.NewReader(strings.NewReader(text))
-	reader.FieldsPerRecord, reader.TrimLeadingSpace = -1, true
-	lines, err := reader.ReadAll()
-	if err != nil {
-		return nil, err
-	}
-	items := []string{}
-	for _, item := range slices.Concat(lines...) {
-		item = strings.TrimSpace(item)
-		if !v.names {
-			items = append(items, SplitAddrs(item)...)
-		} else if item != "" {
-			items = append(items, item)
-		}
-	}
-	return items, nil
+	return v.Replace(items)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"imroute/cli/internal/flagkind"
 )
 
 func typedCommand() *cobra.Command {
@@ -16,7 +18,9 @@ func typedCommand() *cobra.Command {
 	f.Duration("ttl", 0, "")
 	f.Bool("dev", false, "")
 	f.Int("rate", 0, "")
-	f.String("data", "", "")
+	flagkind.Folder(f, new(string), "data", "", "")
+	flagkind.File(f, new(string), "roots", "")
+	flagkind.Text(f, new(string), "sort-key", "", "")
 	f.String("name", "", "")
 	f.StringSlice("hosts", []string{"default"}, "")
 	f.StringSlice("group", nil, "")
@@ -49,6 +53,8 @@ func TestFlagsAsTyped(t *testing.T) {
 		{"rate", "1,000", "want a whole number"},
 		{"data", "~/imdata", filepath.Join(home, "imdata")},
 		{"data", "~other", "~other"},
+		{"roots", "~/ca.pem", filepath.Join(home, "ca.pem")},
+		{"sort-key", "~/x", "~/x"},
 		{"name", "~/x", "~/x"},
 		{"hosts", "a\r\nb\r\n\r\nc\r\n", "[a,b,c]"},
 		{"hosts", "a, b c;d,", "[a,b,c,d]"},

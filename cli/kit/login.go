@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
@@ -28,10 +29,11 @@ type LoginOptions struct {
 }
 
 func (o *LoginOptions) Flags(c *cobra.Command) {
-	c.Flags().StringVar(&o.As, "as", "", "client id to log in as")
-	c.Flags().StringVar(&o.Tenant, "tenant", "", "tenant of the client")
-	c.Flags().StringSliceVar(&o.assignFrom, "assign-from", nil, "ask these nodes first where to connect: addresses of WebSocket ports, http://HOST:PORT")
-	c.Flags().StringVar(&o.clientToken, "client-token", "", "login token (default: imctl gets one through the admin API; none is needed in development mode)")
+	flagkind.Text(c.Flags(), &o.As, "as", "", "client id to log in as")
+	flagkind.Text(c.Flags(), &o.Tenant, "tenant", "", "tenant of the client")
+	flagkind.Addresses(c.Flags(), &o.assignFrom, "assign-from", "ask these nodes first where to connect: addresses of WebSocket ports, http://HOST:PORT")
+	flagkind.Secret(c.Flags(), &o.clientToken, "client-token",
+		"login token (default: imctl gets one through the admin API; none is needed in development mode)")
 }
 
 // clientTokenTTL is how long a token lasts that imctl gets for its own login. Each reconnect gets

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
@@ -34,7 +35,7 @@ func ClientID(tenant, id string) (wire.ClientID, error) {
 // AboutClient completes a command about one client: it takes CLIENT and --tenant.
 func AboutClient(c *cobra.Command, run func(context.Context, wire.ClientID) error) *cobra.Command {
 	var tenant string
-	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the client")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the client")
 	c.Args = Args(1, "CLIENT")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := ClientID(tenant, args[0])

@@ -7,6 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"imroute/cli/internal/flagkind"
 )
 
 const rootLong = `imctl runs a node of an imroute cluster and operates the cluster.
@@ -26,13 +28,14 @@ func NewRoot(a *App) *cobra.Command {
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.checkGlobals() },
 	}
 	f := root.PersistentFlags()
-	f.StringSliceVar(&a.Addrs, "addr", nil, "addresses of nodes, tried in order: admin addresses, or client addresses for \"client\", \"chat\" and \"bench\"")
+	flagkind.Addresses(f, &a.Addrs, "addr", "addresses of nodes, tried in order: admin addresses, or client addresses for \"client\", \"chat\" and \"bench\"")
 	f.StringVarP(&a.output, "output", "o", outputTable, "output format: table or json")
+	flagkind.Declare(f, "output", flagkind.IsText)
 	f.DurationVar(&a.Timeout, "timeout", defaultTimeout, "time limit of the command")
 	f.BoolVarP(&a.Yes, "yes", "y", false, "answer yes to every question")
-	f.StringVar(&a.token, "token", "", "token for the admin API")
-	f.StringVar(&a.tokenFile, "token-file", "", "file that holds the token for the admin API")
-	f.StringVar(&a.CA, "ca", "", "file with the certificate authority of the admin API or of the client ports (PEM)")
+	flagkind.Secret(f, &a.token, "token", "token for the admin API")
+	flagkind.File(f, &a.tokenFile, "token-file", "file that holds the token for the admin API")
+	flagkind.File(f, &a.CA, "ca", "file with the certificate authority of the admin API or of the client ports (PEM)")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the flag belongs to a misspelt command
 			return unknownCommand(cmd, words[0])

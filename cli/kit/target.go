@@ -10,10 +10,10 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
@@ -78,10 +78,9 @@ func (a *App) AdminTarget(useFlag bool) (Target, error) {
 
 // SplitAddrs returns the addresses of lists that commas, semicolons or white space separate.
 func SplitAddrs(lists ...string) []string {
-	separates := func(r rune) bool { return r == ',' || r == ';' || r == '\uFEFF' || unicode.IsSpace(r) }
 	var out []string
 	for _, l := range lists {
-		out = append(out, strings.FieldsFunc(l, separates)...)
+		out = append(out, flagkind.Words(l)...)
 	}
 	return out
 }

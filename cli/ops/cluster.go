@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -143,7 +144,7 @@ class. Turning the setting on ends no session; it applies from the next login of
 			})
 		},
 	}
-	c.Flags().StringVar(&duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject")
+	flagkind.Text(c.Flags(), &duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject")
 	c.Flags().BoolVar(&onePerClass, "one-per-class", false, "allow each user one session per class of device (ids like user/class:device or user/class)")
 	c.Flags().Uint32Var(&voters, "target-voters", 0, "number of voters to aim for: 1, 3, 5 or 7")
 	kit.OneOf(c, "duplicate-login", admin.DuplicateReplace, admin.DuplicateReject)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -74,7 +75,7 @@ The exit code is 0 if nothing is worse than a warning, and 2 if there is a probl
 			return d.report()
 		},
 	}
-	c.Flags().StringVar(&data, "data", ".", "folder for the data of the node")
+	flagkind.Folder(c.Flags(), &data, "data", ".", "folder for the data of the node")
 	c.Flags().IntVar(&clients, "clients", 10_000, "how many clients a node should have room for")
 	return c
 }

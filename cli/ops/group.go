@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -60,7 +61,7 @@ type pageFunc func(c *admin.Client, ctx context.Context, q admin.GroupQuery, arg
 func byPage(a *kit.App, c *cobra.Command, ask pageFunc, list any, text func()) *cobra.Command {
 	var q admin.GroupQuery
 	var limit int
-	c.Flags().StringVar(&q.Tenant, "tenant", "", "tenant to list")
+	flagkind.Text(c.Flags(), &q.Tenant, "tenant", "", "tenant to list")
 	c.Flags().IntVar(&limit, "limit", 0, "most rows to list (0: all)")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 0 {
@@ -173,11 +174,12 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 			return kit.CodeError(r.Code, r.Text, "")
 		},
 	}
-	c.Flags().StringVar(&q.Tenant, "tenant", "", "tenant of the group")
-	c.Flags().StringVar(&q.From, "from", "", "sender of the message (default \"api\")")
-	c.Flags().StringVar(&q.Ack, "ack", "owner", "when a member counts as reached: owner (written to the connection), client (acknowledged by the client) or none (not counted)")
+	flagkind.Text(c.Flags(), &q.Tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &q.From, "from", "", "sender of the message (default \"api\")")
+	flagkind.Text(c.Flags(), &q.Ack, "ack", "owner",
+		"when a member counts as reached: owner (written to the connection), client (acknowledged by the client) or none (not counted)")
 	c.Flags().BoolVar(&q.Keep, "keep", false, "store the message, so that persistent members who are away get it later")
-	c.Flags().StringVar(&q.Key, "key", "", "a name for this message, such as order-17, so that it is stored only once; implies --keep")
+	flagkind.Text(c.Flags(), &q.Key, "key", "", "a name for this message, such as order-17, so that it is stored only once; implies --keep")
 	c.MarkFlagsMutuallyExclusive("keep", "ack")
 	c.MarkFlagsMutuallyExclusive("key", "ack")
 	return c
@@ -198,7 +200,7 @@ the group, too. "group members --lasting" lists these users, and "group remove" 
 			})
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the group")
-	c.Flags().StringVar(&reason, "reason", "", "reason to tell the members")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the members")
 	return c
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -68,7 +69,7 @@ func newGroupShowCmd(a *kit.App) *cobra.Command {
 			}, func(g admin.GroupSettings) { printGroup(a, g) })
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the group")
 	return c
 }
 
@@ -101,8 +102,8 @@ With --announcements, only back ends and the users of "group add-writer" may sen
 			}, func(g admin.GroupSettings) { printGroup(a, g) })
 		},
 	}
-	c.Flags().StringVar(&change.Tenant, "tenant", "", "tenant of the group")
-	c.Flags().StringVar(&change.Access, "access", "", "who has access: members, open (every client) or default (see \"group default\")")
+	flagkind.Text(c.Flags(), &change.Tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &change.Access, "access", "", "who has access: members, open (every client) or default (see \"group default\")")
 	c.Flags().BoolVar(&announcements, "announcements", false, "only writers and back ends may send")
 	return c
 }
@@ -144,7 +145,7 @@ the default is for the whole cluster. A tenant's own default comes before it, an
 			})
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", `the default is for this tenant; "" is the default tenant`)
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", `the default is for this tenant; "" is the default tenant`)
 	return c
 }
 
@@ -169,6 +170,6 @@ func newGroupUserCmd(a *kit.App, change groupUserChange) *cobra.Command {
 			}, func(map[string]any) { a.Printf(change.done, user, group) })
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the group")
 	return c
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -45,7 +46,7 @@ A message is stored if its sender asks for that: "client send --keep".`,
 	c.Flags().Uint64Var(&o.q.RefsOf, "passed-on", 0, "the messages that the message with this number passes on")
 	c.MarkFlagsMutuallyExclusive("before", "after", "passed-on")
 	c.Flags().IntVar(&o.q.Limit, "limit", admin.DefaultPage, "most messages to show")
-	c.PersistentFlags().StringVar(&o.of.Tenant, "tenant", "", "tenant of the user")
+	flagkind.Text(c.PersistentFlags(), &o.of.Tenant, "tenant", "", "tenant of the user")
 	c.AddCommand(newHistoryForgetCmd(a, &o.of.Tenant),
 		o.newMessageCmd("recall", "Delete the text of a message that the user sent", "%s has recalled message %d\n", (*admin.Client).Recall),
 		o.newMessageCmd("read", "Mark a message and all earlier ones as read", "%s has read everything up to message %d\n", (*admin.Client).MarkRead))
@@ -53,8 +54,8 @@ A message is stored if its sender asks for that: "client send --keep".`,
 }
 
 func (o *historyOptions) conversationFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.of.With, "with", "", "the conversation with this other user")
-	c.Flags().StringVar(&o.group, "group", "", "what was said in this group since the user joined it for good")
+	flagkind.Text(c.Flags(), &o.of.With, "with", "", "the conversation with this other user")
+	flagkind.Text(c.Flags(), &o.group, "group", "", "what was said in this group since the user joined it for good")
 }
 
 // conversation completes o.of from the flags.
@@ -198,7 +199,7 @@ get the stored messages that they missed. "group members --lasting" lists them.`
 			a.Printf(done, user.ID, group)
 		})
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "tenant of the group")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "tenant of the group")
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -73,7 +74,7 @@ func newRetainedCmd(a *kit.App) *cobra.Command {
 		}
 		a.Print(t.String())
 	})
-	cmd.Flags().StringVar(&filter, "filter", "", "only topics that match, such as 'devices/+/state' (default: all)")
+	flagkind.Text(cmd.Flags(), &filter, "filter", "", "only topics that match, such as 'devices/+/state' (default: all)")
 	return cmd
 }
 
@@ -87,6 +88,6 @@ func newDeleteRetainedCmd(a *kit.App) *cobra.Command {
 			}, func(map[string]any) { a.Printf("deleted the retained message of %q\n", args[0]) })
 		},
 	}
-	cmd.Flags().StringVar(&tenant, "tenant", "", "tenant of the topic")
+	flagkind.Text(cmd.Flags(), &tenant, "tenant", "", "tenant of the topic")
 	return cmd
 }

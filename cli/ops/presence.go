@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -51,7 +52,7 @@ names them. With --group it prints the users who are in a group, then who joins 
 	o.Flags(c)
 	c.Flags().Lookup("as").Usage = "client id to log in as (default: a random one)"
 	c.Flags().BoolVar(&o.friends, "friends", false, "watch the friends of the client --as")
-	c.Flags().StringVar(&o.group, "group", "", "watch the members of this group")
+	flagkind.Text(c.Flags(), &o.group, "group", "", "watch the members of this group")
 	c.Flags().IntVar(&o.count, "count", 0, "end after this many lines (0: never)")
 	return c
 }
@@ -180,6 +181,6 @@ may be some seconds old.`,
 			})
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "count only this tenant; \"\" is the default tenant (default: all tenants)")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "count only this tenant; \"\" is the default tenant (default: all tenants)")
 	return c
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -51,7 +52,7 @@ has none of its own.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.tenant, "tenant", "", `the quota is for this tenant; "" is the default tenant`)
+	flagkind.Text(f, &o.tenant, "tenant", "", `the quota is for this tenant; "" is the default tenant`)
 	f.Var(kit.Size[uint64]{To: &o.max}, "max", "how much a tenant may store, such as 10GB")
 	f.BoolVar(&o.unlimited, "unlimited", false, "no limit, whatever the quota of other tenants is")
 	f.BoolVar(&o.unset, "unset", false, "remove the quota")

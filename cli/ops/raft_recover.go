@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/member"
 )
@@ -64,8 +65,8 @@ FILE may also be the output of "imctl raft peers --output json", without the los
 			return o.run(cmd.Context())
 		},
 	}
-	c.Flags().StringVar(&o.data, "data", "", "data folder of the stopped node")
-	c.Flags().StringVar(&o.peers, "peers", "", "file with the names of the remaining nodes")
+	flagkind.Folder(c.Flags(), &o.data, "data", "", "data folder of the stopped node")
+	flagkind.File(c.Flags(), &o.peers, "peers", "file with the names of the remaining nodes")
 	c.Flags().Uint16Var(&o.generation, "generation", 0, "number of this recovery; needed if another remaining node printed a higher one")
 	return c
 }

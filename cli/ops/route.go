@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -45,7 +46,7 @@ code is 3 if the client is not connected.`,
 		}
 		return kit.NotFound("the client is not connected; connect it with \""+a.Program()+" client connect --as "+id.ID+"\"\n\""+a.Program()+" route bans\" shows whether it is banned", "%s has no route (%s)", id, howKnown(r))
 	})
-	c.Flags().StringVar(&consistency, "consistency", admin.Linearizable, "linearizable (proven) or local (fast, may be out of date)")
+	flagkind.Text(c.Flags(), &consistency, "consistency", admin.Linearizable, "linearizable (proven) or local (fast, may be out of date)")
 	c.Flags().BoolVar(&allNodes, "all-nodes", false, "also show what each node knows")
 	kit.OneOf(c, "consistency", admin.Linearizable, admin.Local)
 	return c
@@ -162,7 +163,7 @@ that user, such as bob/phone. The client may log in again; "route ban" prevents 
 			a.Printf("%s was kicked: it was on %s at epoch %d\n", id.String(), r.Node, r.Epoch)
 		})
 	})
-	c.Flags().StringVar(&reason, "reason", "", "reason to tell the client")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the client")
 	return c
 }
 
@@ -229,9 +230,9 @@ func newRouteListCmd(a *kit.App) *cobra.Command {
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error { return listRoutes(ctx, a, c, q) })
 		},
 	}
-	c.Flags().StringVar(&q.Node, "node", "", "only clients of this node")
-	c.Flags().StringVar(&tenant, "tenant", "", "only clients of this tenant (\"\" is the default tenant)")
-	c.Flags().StringVar(&q.Prefix, "prefix", "", "only client ids that begin with this")
+	flagkind.Text(c.Flags(), &q.Node, "node", "", "only clients of this node")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "only clients of this tenant (\"\" is the default tenant)")
+	flagkind.Text(c.Flags(), &q.Prefix, "prefix", "", "only client ids that begin with this")
 	c.Flags().IntVar(&q.Limit, "limit", 0, "most rows to list (0: all)")
 	_ = c.RegisterFlagCompletionFunc("node", a.CompleteNodes(1)) // the flag exists
 	return c
@@ -299,8 +300,8 @@ between are not shown.`,
 			return kit.UnlessInterrupted(err)
 		},
 	}
-	c.Flags().StringVar(&tenant, "tenant", "", "only clients of this tenant (\"\" is the default tenant)")
-	c.Flags().StringVar(&q.Prefix, "prefix", "", "only client ids that begin with this")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "only clients of this tenant (\"\" is the default tenant)")
+	flagkind.Text(c.Flags(), &q.Prefix, "prefix", "", "only client ids that begin with this")
 	c.Flags().IntVar(&count, "count", 0, "end after this many changes (0: never)")
 	return c
 }
@@ -380,7 +381,7 @@ the same client replaces the first one.`,
 		})
 	})
 	c.Flags().DurationVar(&ttl, "for", 0, "how long, for example 1h (default: until the ban is lifted)")
-	c.Flags().StringVar(&reason, "reason", "", "reason to tell the client")
+	flagkind.Text(c.Flags(), &reason, "reason", "", "reason to tell the client")
 	return c
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -147,9 +148,9 @@ good, on all nodes, within some minutes.`,
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&o.rule.Tenant, "tenant", "", "the rule is for this tenant, or for its --group")
-	f.StringVar(&o.rule.Group, "group", "", "the rule is for this group")
-	f.StringVar(&o.age, "age", "", "delete older messages: 12h, 30d, 1y")
+	flagkind.Text(f, &o.rule.Tenant, "tenant", "", "the rule is for this tenant, or for its --group")
+	flagkind.Text(f, &o.rule.Group, "group", "", "the rule is for this group")
+	flagkind.Text(f, &o.age, "age", "", "delete older messages: 12h, 30d, 1y")
 	f.Uint32Var(&o.rule.Count, "count", 0, "most messages of each conversation")
 	f.Var(kit.Size[uint32]{To: &o.rule.Bytes}, "bytes", "payload bytes to keep in each conversation, such as 10MB; at most 4GB")
 	f.BoolVar(&o.forever, "forever", false, "delete nothing, whatever wider rules say")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -51,8 +52,8 @@ texts are not shown. The command fails if the position is void, or if retention 
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&since, "since", "0", "print the changes after this one; 0: all that are left; now: only new ones")
-	f.StringVar(&tenant, "tenant", "", `only the changes of this tenant; "" is the default tenant (default: all tenants)`)
+	flagkind.Text(f, &since, "since", "0", "print the changes after this one; 0: all that are left; now: only new ones")
+	flagkind.Text(f, &tenant, "tenant", "", `only the changes of this tenant; "" is the default tenant (default: all tenants)`)
 	f.BoolVar(&o.follow, "follow", false, "wait for new changes until Ctrl-C")
 	f.IntVar(&o.limit, "limit", 0, "most changes to print (0: all)")
 	return c

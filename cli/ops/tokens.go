@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
 )
@@ -82,7 +83,7 @@ func newTokenCreateCmd(a *kit.App) *cobra.Command {
 	}
 	c.Flags().DurationVar(&ttl, "ttl", admin.DefaultTokenTTL, "how long the token is valid")
 	c.Flags().Uint32Var(&q.Uses, "uses", 1, "how many nodes may join with it")
-	c.Flags().StringVar(&q.Name, "name", "", "let only a node with this name join")
+	flagkind.Text(c.Flags(), &q.Name, "name", "", "let only a node with this name join")
 	c.Flags().BoolVar(&q.NonVoter, "non-voter", false, "let the node join, but never vote")
 	c.Flags().BoolVarP(&quiet, "quiet", "q", false, "leave out the note on how to use the token")
 	return c
@@ -131,9 +132,11 @@ its hash. A back end sends the key to the admin port of any node, in the header
 			}, func(k admin.APIKey) { a.Printf("%s\n", k.Key) })
 		},
 	}
-	c.Flags().StringSliceVar(&q.Scopes, "scope", nil, "what the key may do: send, presence, groups, kick, assign, read (see the cluster), metrics, tokens (sign login tokens), history (stored messages), admin (everything)")
-	c.Flags().StringVar(&q.Name, "name", "", "a label for people")
-	c.Flags().StringVar(&tenant, "tenant", "", "restrict the key to this tenant; \"\" is the default tenant (default: all tenants)")
+	flagkind.Keywords(c.Flags(), &q.Scopes, "scope",
+		"what the key may do: send, presence, groups, kick, assign, read (see the cluster), metrics, tokens (sign login tokens), "+
+			"history (stored messages), admin (everything)")
+	flagkind.Text(c.Flags(), &q.Name, "name", "", "a label for people")
+	flagkind.Text(c.Flags(), &tenant, "tenant", "", "restrict the key to this tenant; \"\" is the default tenant (default: all tenants)")
 	c.Flags().DurationVar(&ttl, "ttl", 0, "how long the key is valid (default: forever)")
 	_ = c.MarkFlagRequired("scope") // the flag exists
 	return c

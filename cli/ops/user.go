@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -24,7 +25,7 @@ on every node.`,
 	})
 	c := kit.Group("user", "Show and change whom a user blocks", block, unblock, newUserBlockedCmd(a, &tenant))
 	c.SuggestFor = []string{"block", "unblock", "blocked"}
-	c.PersistentFlags().StringVar(&tenant, "tenant", "", "tenant of the users")
+	flagkind.Text(c.PersistentFlags(), &tenant, "tenant", "", "tenant of the users")
 	return c
 }
 

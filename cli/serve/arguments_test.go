@@ -8,13 +8,16 @@ import (
 )
 
 func TestStrayArgumentShowsNoPassword(t *testing.T) {
-	for _, line := range []string{"--store host=db password=secret", "--store postgres://me:my secret word@db/chat", "postgres://me:secret@db/chat"} {
+	for _, line := range []string{
+		"--store host=db password=hush", "--store postgres://me:my hush word@db/chat", "postgres://me:hush@db/chat",
+		"--secret my hush", "--webhook-secret my hush", "--token my hush",
+	} {
 		cmd := &cobra.Command{Use: "start"}
-		cmd.Flags().String("store", "", "")
+		new(settings).flags(cmd.Flags())
 		if err := cmd.ParseFlags(strings.Fields(line)); err != nil {
 			t.Fatal(err)
 		}
-		if err := noArguments(cmd, cmd.Flags().Args()); err == nil || strings.Contains(err.Error(), "secret") {
+		if err := noArguments(cmd, cmd.Flags().Args()); err == nil || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v", line, err)
 		}
 	}

@@ -46,7 +46,11 @@ func (s *sources) applyFile(b []byte) error {
 	for _, key := range slices.Sorted(maps.Keys(file)) {
 		value := file[key]
 		if err := s.applyKey(key, &value); err != nil {
-			return fmt.Errorf("line %d: %w", value.Line, err)
+			line := value.Line
+			if item, is := errors.AsType[*itemError](err); is {
+				line = item.line
+			}
+			return fmt.Errorf("line %d: %w", line, err)
 		}
 	}
 	return nil
@@ -82,30 +86,47 @@ func (s *sources) applyKey(key string, n *yaml.Node) error {
 		}
 		return fmt.Errorf("unknown key %q", key)
 	}
-	var value string
-	var values []string
-	_, isList := flag.Value.(pflag.SliceValue)
-	switch {
-	case n.ShortTag() != "!!null" && n.Decode(&value) == nil:
-		values = []string{value}
-	case !isList:
-		return fmt.Errorf("%s: want a plain value", key)
-	case n.Decode(&values) != nil || values == nil:
-		return fmt.Errorf("%s: want a plain value or a list of plain values", key)
-	}
-	if s.taken[setting(key)] {
-		return nil // its variables need not be set
-	}
-	for i := range values {
-		var err error
-		if values[i], err = s.expand(values[i]); err != nil {
-			return fmt.Errorf("%s: %w", key, err)
-		}
-	}
-	if err := s.set(flag, values...); err != nil {
+	if err := s.applyValue(flag, n); err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
 	return nil
+}
+
+func (s *sources) applyValue(flag *pflag.Flag, n *yaml.Node) error {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	_, isList := flag.Value.(pflag.SliceValue)
+	if isList && n.Kind == yaml.SequenceNode {
+		return s.applyItems(flag, n.Content)
+	}
+	text, plain := plainValue(n)
+	switch {
+	case !plain && isList:
+		return errors.New("want a plain value or a list of plain values" + quoteHint)
+	case !plain:
+		return errors.New("want a plain value" + quoteHint)
+	case isList && endsInComment(n):
+		return errEmptyItem
+	case s.overridden(flag):
+		return nil // its variables need not be set
+	}
+	text, err := s.expand(text)
+	if err != nil {
+		return err
+	}
+	return set(flag, text)
+}
+
+const quoteHint = "; put null, and text that begins with #, ! or &, in quotes"
+
+// plainValue returns the text of a scalar. It refuses those of which YAML leaves nothing: null, a
+// comment, or a word that it takes for a tag or an anchor.
+func plainValue(n *yaml.Node) (text string, ok bool) {
+	if n.ShortTag() == "!!null" || n.Decode(&text) != nil {
+		return "", false
+	}
+	return text, text != "" || n.ShortTag() == "!!str"
 }
 
 var (

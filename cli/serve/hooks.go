@@ -1,19 +1,23 @@
 package serve
 
-import "github.com/spf13/pflag"
+import (
+	"github.com/spf13/pflag"
+
+	"imroute/cli/internal/flagkind"
+)
 
 // hookFlags name the back ends that decide on messages and joins.
 func (s *settings) hookFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.Webhook.MessageURL, "message-webhook", "",
+	flagkind.Text(f, &s.Webhook.MessageURL, "message-webhook", "",
 		`ask this URL before each message of a client: POST {"message":{"id","tenant","from","user","node","kind","to","keep","payload"}}, `+
 			`signed with --webhook-secret. The answer is 204 to allow, {"payload":"…"} to change the payload, or 403 with {"error":"…"} to refuse`)
-	f.StringSliceVar(&s.Hooks.Kinds, "message-webhook-kinds", nil,
+	flagkind.Keywords(f, &s.Hooks.Kinds, "message-webhook-kinds",
 		"ask only about messages to these kinds of recipients: client, user, group, prefix, all, others, service. "+
 			"Either of client and user selects both (default: every kind)")
-	f.StringVar(&s.Webhook.JoinURL, "join-webhook", "",
+	flagkind.Text(f, &s.Webhook.JoinURL, "join-webhook", "",
 		`ask this URL before a client joins a group: POST {"join":{"tenant","client","user","node","group","keep"}}, `+
 			`signed with --webhook-secret. The answer is 204 to allow, or 403 with {"error":"…"} to refuse`)
 	f.DurationVar(&s.Hooks.Timeout, "hook-timeout", 0, "time for one answer of --message-webhook or --join-webhook (default 2s)")
-	f.StringVar(&s.Hooks.OnFailure, "hook-failure", "",
+	flagkind.Text(f, &s.Hooks.OnFailure, "hook-failure", "",
 		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse)")
 }

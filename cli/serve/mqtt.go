@@ -3,17 +3,24 @@ package serve
 import (
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 )
 
 // mqttFlags are the settings of the MQTT listener.
 func (s *settings) mqttFlags(f *pflag.FlagSet) {
 	o := &s.MQTTOptions
-	f.StringVar(&s.MQTT.Bind, "mqtt", "", "address for MQTT clients, such as 127.0.0.1:1883, or :8883 with --client-cert. The WebSocket port then takes them too, at /mqtt (default: no MQTT)")
-	f.StringVar(&s.MQTT.Advertise, "advertise-mqtt", "", "as --advertise, for MQTT clients only: host or host:port")
-	f.StringVar(&o.ClientCA, "mqtt-client-ca", "", "file with the authorities (PEM) whose certificates log MQTT clients in. The common name is the client id")
-	f.StringSliceVar(&o.CertTopics, "mqtt-cert-topics", nil, "topic filters to which such clients are confined, such as devices/%c/#; %c is the client id (default: all that --login-webhook allows)")
-	f.StringSliceVar(&o.RefuseFilters, "mqtt-refuse-filters", nil, "topic filters to which no MQTT client may subscribe, such as #. They are compared as text, so other filters may still match the same topics")
+	flagkind.Text(f, &s.MQTT.Bind, "mqtt", "",
+		"address for MQTT clients, such as 127.0.0.1:1883, or :8883 with --client-cert. The WebSocket port then takes them too, at "+
+			"/mqtt (default: no MQTT)")
+	flagkind.Text(f, &s.MQTT.Advertise, "advertise-mqtt", "", "as --advertise, for MQTT clients only: host or host:port")
+	flagkind.File(f, &o.ClientCA, "mqtt-client-ca", "file with the authorities (PEM) whose certificates log MQTT clients in. The common name is the client id")
+	flagkind.Names(f, &o.CertTopics, "mqtt-cert-topics",
+		"topic filters to which such clients are confined, such as devices/%c/#; %c is the client id (default: all that "+
+			"--login-webhook allows)")
+	flagkind.Names(f, &o.RefuseFilters, "mqtt-refuse-filters",
+		"topic filters to which no MQTT client may subscribe, such as #. They are compared as text, so other filters may still match "+
+			"the same topics")
 	_ = f.MarkHidden("mqtt-refuse-filters") // the flag exists
 	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive that an MQTT 5 client may ask for (default: no limit)")
 	f.DurationVar(&o.MaxSessionExpiry, "mqtt-max-session-expiry", 0, "longest time that a persistent MQTT session waits for its client, such as 720h; also for MQTT 3.1.1 (default: no limit)")

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node"
 	"imroute/node/trace"
@@ -39,47 +40,54 @@ func (s settings) nodeConfig() node.Config {
 var notInFile = map[string]bool{"config": true, "parent-pipe": true, "help": true}
 
 func (s *settings) flags(f *pflag.FlagSet) {
-	f.StringVar(&s.Name, "name", "", "name of the node, unique in the cluster (required at the first start)")
-	f.StringVar(&s.Data, "data", "", "data folder")
+	flagkind.Text(f, &s.Name, "name", "", "name of the node, unique in the cluster (required at the first start)")
+	flagkind.Folder(f, &s.Data, "data", "", "data folder")
 	f.BoolVar(&s.Bootstrap, "bootstrap", false, "found a new cluster")
-	f.StringSliceVar(&s.Join, "join", nil, "join the cluster of these nodes, tried in turn: mesh addresses HOST:PORT, or dns:NAME[:PORT] for all nodes in the SRV (_imroute._udp.NAME), A and AAAA records of a name")
+	flagkind.Addresses(f, &s.Join, "join",
+		"join the cluster of these nodes, tried in turn: mesh addresses HOST:PORT, or dns:NAME[:PORT] for all nodes in the SRV "+
+			"(_imroute._udp.NAME), A and AAAA records of a name")
 	f.DurationVar(&s.JoinWait, "join-wait", 0, "how long to try to join while no member answers (default 30s)")
-	f.StringVar(&s.Token, "token", "", "join token")
-	f.StringVar(&s.joinTokenFile, "token-file", "", "file with the join token")
-	f.StringVar(&s.Discover.Mode, "discover", "", "lan: find the cluster on the local network by --cluster and --secret, or found it; off: do not announce this node there")
-	f.StringVar(&s.Discover.Cluster, "cluster", "", "name of the cluster, with --secret")
-	f.StringVar(&s.Discover.Secret, "secret", "", "secret that all nodes of the cluster share, at least 16 characters (better: --secret-file)")
-	f.StringVar(&s.secretFile, "secret-file", "", "file with the secret, which other users of this machine cannot read")
+	flagkind.Secret(f, &s.Token, "token", "join token")
+	flagkind.File(f, &s.joinTokenFile, "token-file", "file with the join token")
+	flagkind.SameSetting(f, "token-file", "token")
+	flagkind.Text(f, &s.Discover.Mode, "discover", "",
+		"lan: find the cluster on the local network by --cluster and --secret, or found it; off: do not announce this node there")
+	flagkind.Text(f, &s.Discover.Cluster, "cluster", "", "name of the cluster, with --secret")
+	flagkind.Secret(f, &s.Discover.Secret, "secret", "secret that all nodes of the cluster share, at least 16 characters (better: --secret-file)")
+	flagkind.File(f, &s.secretFile, "secret-file", "file with the secret, which other users of this machine cannot read")
+	flagkind.SameSetting(f, "secret-file", "secret")
 	f.IntVar(&s.Discover.Expect, "bootstrap-expect", 0, "with --secret: found a cluster only when this many nodes see each other. More than half of all planned nodes prevents two clusters in a split network (default: more than half of the --join addresses; with --discover lan 1)")
 	f.DurationVar(&s.Discover.Wait, "discover-wait", 0, "with --secret: how long to look for a cluster before founding one (default 3s)")
-	f.StringSliceVar(&s.Discover.Interfaces, "discover-interface", nil, "with --discover: use only these network interfaces (default: all)")
-	kit.ListOfNames(f, "discover-interface")
+	flagkind.Names(f, &s.Discover.Interfaces, "discover-interface", "with --discover: use only these network interfaces (default: all)")
 	f.IntVar(&s.Discover.Port, "discover-port", 0, "with --discover: UDP port of the announcements (default 7904)")
 	f.BoolVar(&s.NonVoter, "non-voter", false, "never make this node a voter automatically")
 	f.BoolVar(&s.Dev, "dev", false, "development mode: no tokens, and only programs on this machine can connect")
 
-	f.StringVar(&s.Mesh.Bind, "mesh", "", "address for other nodes, UDP (default \""+defaultBinds.Mesh+"\", or a free port if that one is taken)")
-	f.StringVar(&s.ClientTCP.Bind, "client", "", "address for clients, TCP (default \""+defaultBinds.ClientTCP+"\")")
-	f.StringVar(&s.ClientTCP.Bind, "client-tcp", "", "same as --client")
-	f.StringVar(&s.ClientWS.Bind, "client-ws", "", "address for WebSocket clients (default \""+defaultBinds.ClientWS+"\")")
-	f.StringVar(&s.Admin.Bind, "admin", "", "address of the admin API (default \""+defaultBinds.Admin+"\")")
+	flagkind.Text(f, &s.Mesh.Bind, "mesh", "", "address for other nodes, UDP (default \""+defaultBinds.Mesh+"\", or a free port if that one is taken)")
+	flagkind.Text(f, &s.ClientTCP.Bind, "client", "", "address for clients, TCP (default \""+defaultBinds.ClientTCP+"\")")
+	flagkind.Text(f, &s.ClientTCP.Bind, "client-tcp", "", "same as --client")
+	flagkind.SameSetting(f, "client-tcp", "client")
+	flagkind.Text(f, &s.ClientWS.Bind, "client-ws", "", "address for WebSocket clients (default \""+defaultBinds.ClientWS+"\")")
+	flagkind.Text(f, &s.Admin.Bind, "admin", "", "address of the admin API (default \""+defaultBinds.Admin+"\")")
 	_ = f.MarkHidden("client-tcp") // the flag exists
-	f.StringVar(&s.advertise, "advertise", "", "host name or address that others use to reach this node (default: where it listens)")
-	f.StringVar(&s.Mesh.Advertise, "advertise-mesh", "", "the same for other nodes only: host or host:port")
-	f.StringVar(&s.ClientTCP.Advertise, "advertise-client-tcp", "", "the same for clients only: host or host:port")
-	f.StringVar(&s.ClientWS.Advertise, "advertise-client-ws", "", "the same for WebSocket clients only: host, host:port, or a proxy's URL such as wss://example.com/chat/v1/ws")
-	f.StringVar(&s.Admin.Advertise, "advertise-admin", "", "the same for the admin API only: host or host:port")
+	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node (default: where it listens)")
+	flagkind.Text(f, &s.Mesh.Advertise, "advertise-mesh", "", "the same for other nodes only: host or host:port")
+	flagkind.Text(f, &s.ClientTCP.Advertise, "advertise-client-tcp", "", "the same for clients only: host or host:port")
+	flagkind.Text(f, &s.ClientWS.Advertise, "advertise-client-ws", "",
+		"the same for WebSocket clients only: host, host:port, or a proxy's URL such as wss://example.com/chat/v1/ws")
+	flagkind.Text(f, &s.Admin.Advertise, "advertise-admin", "", "the same for the admin API only: host or host:port")
 
-	f.StringVar(&s.AdminTLS.CertFile, "admin-cert", "", "certificate of the admin API (PEM)")
-	f.StringVar(&s.AdminTLS.KeyFile, "admin-key", "", "key of the admin API (PEM)")
+	flagkind.File(f, &s.AdminTLS.CertFile, "admin-cert", "certificate of the admin API (PEM)")
+	flagkind.File(f, &s.AdminTLS.KeyFile, "admin-key", "key of the admin API (PEM)")
 	f.BoolVar(&s.AdminTLS.NodeCert, "admin-node-cert", false, "use a certificate of the cluster's own CA for the admin API; clients verify it with identity/ca.crt of the data folder")
-	f.StringSliceVar(&s.AdminNames, "admin-names", nil, "with --admin-node-cert: further host names and IP addresses for that certificate, such as those of a load balancer")
-	f.StringVar(&s.ClientTLS.CertFile, "client-cert", "", "certificate for client connections (PEM); without it the client ports must stay on this machine")
-	f.StringVar(&s.ClientTLS.KeyFile, "client-key", "", "key for client connections (PEM)")
+	flagkind.Addresses(f, &s.AdminNames, "admin-names",
+		"with --admin-node-cert: further host names and IP addresses for that certificate, such as those of a load balancer")
+	flagkind.File(f, &s.ClientTLS.CertFile, "client-cert", "certificate for client connections (PEM); without it the client ports must stay on this machine")
+	flagkind.File(f, &s.ClientTLS.KeyFile, "client-key", "key for client connections (PEM)")
 	f.BoolVar(&s.ClientTLS.ByProxy, "behind-tls-proxy", false, "a proxy in front of this node encrypts client connections: lets the client ports listen on the network without --client-cert")
 	s.loginFlags(f)
 	s.mqttFlags(f)
-	f.StringVar(&s.Duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject. Only the founding node uses this")
+	flagkind.Text(f, &s.Duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject. Only the founding node uses this")
 	f.BoolVar(&s.OnePerClass, "one-per-class", false, "allow each user one session per class of device (ids like user/class:device or user/class). Only the founding node uses this")
 	f.Uint32Var(&s.Voters, "target-voters", 0, "number of voters to aim for. Only the founding node uses this (default 5)")
 	s.limitFlags(f)
@@ -87,12 +95,19 @@ func (s *settings) flags(f *pflag.FlagSet) {
 
 // loginFlags say which login tokens are valid, and how they name a client.
 func (s *settings) loginFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.ClientKeys, "client-keys", "", "file with the keys that verify login tokens: public keys or certificates in PEM, a JSON Web Key Set, or a JSON list of {\"kid\",\"alg\",\"key\"} (default: the cluster's own keys)")
-	f.StringVar(&s.ClientJWKS, "client-jwks", "", "address from which your issuer's keys are read instead, for example https://id.example.com/.well-known/jwks.json")
-	f.StringVar(&s.ClientIssuer, "client-issuer", "", "accept only login tokens of this issuer (claim iss)")
-	f.StringVar(&s.ClientAudience, "client-audience", "", "accept only login tokens for one of these comma-separated audiences (claim aud, else client_id), or \"any\". Without this and --client-issuer, a new cluster refuses tokens that name an audience")
-	f.StringVar(&s.ClientUserClaim, "client-user-claim", "", "claim of login tokens that names the user, such as oid or preferred_username (default sub)")
-	f.StringVar(&s.ClientTenantClaim, "client-tenant-claim", "", "claim that names the tenant, such as org_id or app_metadata.org. Every token must then have it (default tenant, which is optional)")
+	flagkind.File(f, &s.ClientKeys, "client-keys",
+		"file with the keys that verify login tokens: public keys or certificates in PEM, a JSON Web Key Set, or a JSON list of "+
+			"{\"kid\",\"alg\",\"key\"} (default: the cluster's own keys)")
+	flagkind.Text(f, &s.ClientJWKS, "client-jwks", "",
+		"address from which your issuer's keys are read instead, for example https://id.example.com/.well-known/jwks.json")
+	flagkind.Text(f, &s.ClientIssuer, "client-issuer", "", "accept only login tokens of this issuer (claim iss)")
+	flagkind.Text(f, &s.ClientAudience, "client-audience", "",
+		"accept only login tokens for one of these comma-separated audiences (claim aud, else client_id), or \"any\". Without this and "+
+			"--client-issuer, a new cluster refuses tokens that name an audience")
+	flagkind.Text(f, &s.ClientUserClaim, "client-user-claim", "", "claim of login tokens that names the user, such as oid or preferred_username (default sub)")
+	flagkind.Text(f, &s.ClientTenantClaim, "client-tenant-claim", "",
+		"claim that names the tenant, such as org_id or app_metadata.org. Every token must then have it (default tenant, which is "+
+			"optional)")
 	f.BoolVar(&s.ClientSubIsUser, "client-sub-is-user", false, "the user's claim always names a person and never USER/DEVICE: its /, * and % become %2F, %2A and %25 in client ids")
 }
 
@@ -116,36 +131,46 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.IntVar(&s.Limits.TenantLogins, "tenant-logins", 0, "most logins per second of one tenant in the cluster (default: no limit)")
 	f.IntVar(&s.Limits.TenantGroups, "tenant-groups", 0, "most groups of one tenant with members on this node (default: no limit)")
 	f.DurationVar(&s.Limits.Burst, "limit-burst", 0, "how much unused rate may be saved for a burst (default 1s)")
-	f.StringVar(&s.Limits.File, "tenants", "", "file with the limits of single tenants: a YAML mapping of tenants to the limits that differ")
+	flagkind.File(f, &s.Limits.File, "tenants", "file with the limits of single tenants: a YAML mapping of tenants to the limits that differ")
 	f.IntVar(&s.TakeoverBurst, "takeover-burst", 0, "how often in a row another device may take over a client id (default 5)")
 	f.DurationVar(&s.TakeoverEvery, "takeover-every", 0, "after that, time between two takeovers (default 2s)")
 	f.DurationVar(&s.CheckEvery, "check-every", 0, "time between two checks of the sessions against the table of routes (default 5m)")
 	f.DurationVar(&s.DiskTimeout, "disk-timeout", 0, "stop the node when a write to the log takes longer than this (default 10s)")
-	f.StringVar(&s.Store, "store", "", "store conversations in this PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE. Give all nodes the same one (default: the nodes store them; a program argument shows the password to other users, so prefer IMROUTE_STORE or IMROUTE_STORE_FILE)")
+	flagkind.Secret(f, &s.Store, "store",
+		"store conversations in this PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE. Give all nodes the same one "+
+			"(default: the nodes store them; a program argument shows the password to other users, so prefer IMROUTE_STORE or "+
+			"IMROUTE_STORE_FILE)")
 	f.Var(kit.Size[uint64]{To: &s.StoreMax}, "store-max", "room for stored conversations on this node, such as 100GB, and at least 64MiB. Beyond it, messages to be stored are refused as full. The log takes up to 400 MB more (default: as the disk allows)")
 	f.IntVar(&s.Lanes, "lanes", 0, "parallel streams to each other node (default 4)")
 	f.BoolVar(&s.AnyOrigin, "any-origin", false, "allow WebSocket connections from web pages of any origin")
 	s.proxyFlags(f)
 
-	f.StringVar(&s.AssignPolicy, "assign-policy", "", "how nodes are assigned to clients that ask: min-clients, round-robin or hash (default min-clients)")
+	flagkind.Text(f, &s.AssignPolicy, "assign-policy", "", "how nodes are assigned to clients that ask: min-clients, round-robin or hash (default min-clients)")
 
-	f.StringVar(&s.Webhook.URL, "webhook", "", "send events about clients to this URL (https, or http on this machine)")
+	flagkind.Text(f, &s.Webhook.URL, "webhook", "", "send events about clients to this URL (https, or http on this machine)")
 	f.BoolVar(&s.Webhook.PlainHTTP, "webhook-plain-http", false, "allow http in the URLs of all webhooks, for a back end on a private network")
-	f.StringVar(&s.Webhook.Secret, "webhook-secret", "", "secret that signs webhook requests, at least 16 characters (better: --webhook-secret-file)")
-	f.StringVar(&s.webhookSecretFile, "webhook-secret-file", "", "file with the webhook secret, which other users of this machine cannot read")
-	f.StringVar(&s.Webhook.LoginURL, "login-webhook", "", "ask this URL at each login what the client may do: POST {\"login\":{\"client\",\"tenant\",\"user\",\"node\"}}, signed with --webhook-secret. The answer is {\"send\":[…],\"join\":[…]} with patterns as in tokens (both must allow an action), or a 4xx status to refuse the login. An MQTT client may bring \"username\" and \"password\"; the answer must then name its \"client\" id")
-	f.StringVar(&s.Webhook.FriendsURL, "friends-webhook", "", "ask this URL for a client's friends when it watches them: POST {\"friends_of\":{\"client\",\"tenant\",\"user\"}}, signed with --webhook-secret. The answer is {\"friends\":[ids…]}, or 404 for none")
+	flagkind.Secret(f, &s.Webhook.Secret, "webhook-secret", "secret that signs webhook requests, at least 16 characters (better: --webhook-secret-file)")
+	flagkind.File(f, &s.webhookSecretFile, "webhook-secret-file", "file with the webhook secret, which other users of this machine cannot read")
+	flagkind.SameSetting(f, "webhook-secret-file", "webhook-secret")
+	flagkind.Text(f, &s.Webhook.LoginURL, "login-webhook", "",
+		"ask this URL at each login what the client may do: POST {\"login\":{\"client\",\"tenant\",\"user\",\"node\"}}, signed with "+
+			"--webhook-secret. The answer is {\"send\":[…],\"join\":[…]} with patterns as in tokens (both must allow an action), or a 4xx "+
+			"status to refuse the login. An MQTT client may bring \"username\" and \"password\"; the answer must then name its \"client\" "+
+			"id")
+	flagkind.Text(f, &s.Webhook.FriendsURL, "friends-webhook", "",
+		"ask this URL for a client's friends when it watches them: POST {\"friends_of\":{\"client\",\"tenant\",\"user\"}}, signed with "+
+			"--webhook-secret. The answer is {\"friends\":[ids…]}, or 404 for none")
 	f.DurationVar(&s.Webhook.FriendsTTL, "friends-ttl", 0, "how long an answer of --friends-webhook is valid (default 30s)")
-	f.StringSliceVar(&s.Webhook.Events, "webhook-events", nil, "events to send: connected, disconnected, undeliverable, kept, change (default: all but change)")
+	flagkind.Keywords(f, &s.Webhook.Events, "webhook-events", "events to send: connected, disconnected, undeliverable, kept, change (default: all but change)")
 	s.hookFlags(f)
 
-	f.StringVar(&s.Journal, "journal", "", "write every delivery to this file, for tests")
+	flagkind.File(f, &s.Journal, "journal", "write every delivery to this file, for tests")
 	f.IntVar(&s.StoreLog, "store-log", 0, "bytes of the log of stored conversations between two snapshots, for tests")
 	for _, name := range []string{"journal", "store-log"} {
 		_ = f.MarkHidden(name) // the flag exists
 	}
 
-	f.StringVar(&s.AuditLog, "audit-log", "", "write who changed what to this file, to stdout or to syslog, one JSON object a line (default: with the log)")
-	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
+	flagkind.File(f, &s.AuditLog, "audit-log", "write who changed what to this file, to stdout or to syslog, one JSON object a line (default: with the log)")
+	flagkind.Text(f, &s.logLevel, "log-level", "info", "debug, info, warn or error")
+	flagkind.Text(f, &s.logFormat, "log-format", "text", "text or json")
 }

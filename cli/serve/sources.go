@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 )
 
@@ -26,31 +27,27 @@ func newSources(flags *pflag.FlagSet, env func(string) (string, bool)) *sources 
 	s := &sources{flags: flags, env: env, taken: map[string]bool{}}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
-			s.taken[setting(f.Name)] = true
+			s.taken[flagkind.Setting(f)] = true
 		}
 	})
 	return s
 }
 
-// setting returns one name for all flags that give the same setting, such as --secret and
-// --secret-file.
-func setting(flag string) string {
-	if flag == "client-tcp" {
-		return "client"
-	}
-	return strings.TrimSuffix(flag, "-file")
-}
+// overridden reports whether a stronger source has given the setting of a flag.
+func (s *sources) overridden(f *pflag.Flag) bool { return s.taken[flagkind.Setting(f)] }
 
-// set gives a flag its value, unless a stronger source has. It does not call flags.Set, because the
-// flag must not count as given on the command line.
-func (s *sources) set(f *pflag.Flag, values ...string) error {
-	if s.taken[setting(f.Name)] {
-		return nil
+// set gives a flag the value that text has on the command line. It does not call FlagSet.Set,
+// because the flag must not count as given there.
+func set(f *pflag.Flag, text string) error {
+	list, is := f.Value.(pflag.SliceValue)
+	if !is {
+		return f.Value.Set(text)
 	}
-	if list, is := f.Value.(pflag.SliceValue); is {
-		return list.Replace(values)
+	items, err := flagkind.Of(f).Split(text)
+	if err != nil {
+		return err
 	}
-	return f.Value.Set(values[0])
+	return list.Replace(items)
 }
 
 func (s *sources) readEnvironment() error {
@@ -62,10 +59,10 @@ func (s *sources) readEnvironment() error {
 	})
 	var given []string
 	for _, f := range all {
-		name, value, err := s.variable(f.Name)
+		name, value, err := s.variable(f)
 		if err == nil && value != "" {
-			err = s.set(f, value)
-			given = append(given, setting(f.Name))
+			err = set(f, value)
+			given = append(given, flagkind.Setting(f))
 		}
 		if err != nil {
 			return kit.Fail("config", "the variable sets --"+f.Name+" of \"node start\"", "%s: %w", name, err)
@@ -76,10 +73,6 @@ func (s *sources) readEnvironment() error {
 	}
 	return nil
 }
-
-// takesFile matches the flags whose value is a file already. IMROUTE_CLIENT_KEY_FILE names that file
-// itself: its content is a key, which must not be taken for a path and quoted in an error.
-var takesFile = regexp.MustCompile(`^(config|tenants|audit-log)$|-(cert|key|keys)$`)
 
 // warnOfTypos names variables that almost set a flag. Others are none of its business: Kubernetes
 // makes many with this prefix for a Service named imroute.
@@ -105,24 +98,26 @@ func variableOf(flag string) string {
 
 // variable returns the value that the environment has for a flag, and the name of its variable. An
 // empty variable counts as unset, because Compose passes unset ones on like that.
-func (s *sources) variable(flag string) (name, value string, err error) {
-	if s.taken[setting(flag)] {
+func (s *sources) variable(f *pflag.Flag) (name, value string, err error) {
+	if s.overridden(f) {
 		return "", "", nil
 	}
-	name = variableOf(flag)
+	name = variableOf(f.Name)
 	value = s.trimmed(name)
 	// Kubernetes sets NAME_PORT=tcp://… for each Service of the namespace.
 	if strings.HasSuffix(name, "_PORT") && strings.Contains(value, "://") {
 		return name, "", nil
 	}
 	file := s.trimmed(name + "_FILE")
-	if file == "" || s.flags.Lookup(flag+"-file") != nil {
+	if file == "" || s.flags.Lookup(f.Name+"-file") != nil { // the variable belongs to that flag
 		return name, value, nil
 	}
 	if value != "" {
 		return name, "", fmt.Errorf("%s_FILE is set too: use one of them", name)
 	}
-	if takesFile.MatchString(flag) && s.flags.Lookup(flag).Value.Type() == "string" {
+	// IMROUTE_CLIENT_KEY_FILE names the file itself: its content is a key, which must not be taken for
+	// a path and quoted in an error.
+	if flagkind.Of(f) == flagkind.IsFile {
 		return name + "_FILE", file, nil
 	}
 	file, err = kit.ExpandHome(file)

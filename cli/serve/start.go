@@ -19,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/auth"
 	"imroute/node/datadir"
@@ -94,7 +95,7 @@ Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws
 		},
 	}
 	o.flags(c.Flags())
-	c.Flags().StringVar(&o.config, "config", "", "YAML file that sets flags by their names")
+	flagkind.File(c.Flags(), &o.config, "config", "YAML file that sets flags by their names")
 	c.Flags().BoolVar(&o.noContext, "no-context", false, "do not remember this cluster as the current one")
 	c.Flags().BoolVar(&o.parentPipe, "parent-pipe", false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden("parent-pipe") // the flag exists

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -36,7 +37,7 @@ json, each event is one JSON object a line.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd.Context()) },
 	}
 	o.Flags(c)
-	c.Flags().StringVar(&o.room, "room", "lobby", "room to join")
+	flagkind.Text(c.Flags(), &o.room, "room", "lobby", "room to join")
 	c.Flags().BoolVar(&o.stay, "stay", false, "stay when the input ends, until Ctrl-C")
 	_ = c.MarkFlagRequired("as") // the flag exists
 	return c

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -45,7 +46,7 @@ the same without a token: GET /v1/assign?client=ID at the WebSocket port of any 
 			a.Printf("%s  %s  (%s, %d clients)\n", to.Node, to.URL, to.Policy, to.Clients)
 		})
 	})
-	c.Flags().StringVar(&transport, "transport", "tcp", "tcp or ws")
+	flagkind.Text(c.Flags(), &transport, "transport", "tcp", "tcp or ws")
 	return c
 }
 
@@ -78,9 +79,8 @@ Without --watch, it may watch everybody's presence; --watch "" forbids that.`,
 		}, func(t admin.ClientToken) { a.Printf("%s\n", t.Token) })
 	})
 	c.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the token is valid")
-	c.Flags().StringSliceVar(&send, "send", nil, "what the client may send to, for example user:* or group:room-*")
-	c.Flags().StringSliceVar(&join, "join", nil, "groups to join and services to serve, for example group:room-*")
-	c.Flags().StringSliceVar(&watch, "watch", nil, "whose presence the client may watch, for example user:* or group:room-*")
-	kit.ListOfNames(c.Flags(), "send", "join", "watch")
+	flagkind.Names(c.Flags(), &send, "send", "what the client may send to, for example user:* or group:room-*")
+	flagkind.Names(c.Flags(), &join, "join", "groups to join and services to serve, for example group:room-*")
+	flagkind.Names(c.Flags(), &watch, "watch", "whose presence the client may watch, for example user:* or group:room-*")
 	return c
 }

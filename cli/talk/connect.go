@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -37,8 +38,7 @@ or restored from a backup that lacks that position, the event reset comes, and a
 	}
 	o.Flags(c)
 	c.Flags().IntVar(&o.count, "count", 0, "end after this many messages (0: never)")
-	c.Flags().StringSliceVar(&o.groups, "group", nil, "groups to join")
-	kit.ListOfNames(c.Flags(), "group")
+	flagkind.Names(c.Flags(), &o.groups, "group", "groups to join")
 	c.Flags().BoolVar(&o.missed, "missed", false, "also print stored messages that came while this client was away")
 	c.Flags().Uint64Var(&o.sync.Since, "since", 0, "like --missed, but only what was stored after this position")
 	c.Flags().BoolVar(&o.read, "read", false, "like --missed, and mark each message as read after printing it")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -87,16 +88,18 @@ accepted; with --keep: if it is stored), 3 if the recipient is offline, 4 if the
 		},
 	}
 	o.Flags(c)
-	c.Flags().StringVar(&o.to, "to", "", "client id of the recipient; a user id stands for all devices of the user")
-	c.Flags().StringVar(&o.user, "user", "", "all devices of this user")
-	c.Flags().StringVar(&o.group, "group", "", "all members of this group")
-	c.Flags().StringVar(&o.prefix, "prefix", "", "all clients whose ids begin with this prefix")
+	flagkind.Text(c.Flags(), &o.to, "to", "", "client id of the recipient; a user id stands for all devices of the user")
+	flagkind.Text(c.Flags(), &o.user, "user", "", "all devices of this user")
+	flagkind.Text(c.Flags(), &o.group, "group", "", "all members of this group")
+	flagkind.Text(c.Flags(), &o.prefix, "prefix", "", "all clients whose ids begin with this prefix")
 	c.Flags().BoolVar(&o.all, "all", false, "all clients")
 	c.Flags().BoolVar(&o.others, "others", false, "all clients but the sender")
-	c.Flags().StringVar(&o.ack, "ack", "owner", "what to wait for: none, owner (written to the recipient's connection) or client (acknowledged by the client)")
+	flagkind.Text(c.Flags(), &o.ack, "ack", "owner",
+		"what to wait for: none, owner (written to the recipient's connection) or client (acknowledged by the client)")
 	c.Flags().BoolVar(&o.keep, "keep", false, "store the message; needs --as")
-	c.Flags().StringVar(&o.key, "key", "", "with --keep: a name for this message, such as order-17")
+	flagkind.Text(c.Flags(), &o.key, "key", "", "with --keep: a name for this message, such as order-17")
 	c.Flags().StringArrayVar(&o.passOn, "pass-on", nil, "with --keep: forward a stored message, such as user/alice/412 or group/lobby/7; may be repeated")
+	flagkind.Declare(c.Flags(), "pass-on", flagkind.IsText)
 	c.MarkFlagsMutuallyExclusive("keep", "ack")
 	kit.OneOf(c, "ack", "none", "owner", "client")
 	_ = c.RegisterFlagCompletionFunc("to", a.CompleteClients(1)) // the flag exists

@@ -1,0 +1,70 @@
+package serve
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
+
+	"imroute/cli/internal/flagkind"
+)
+
+var errEmptyItem = errors.New("an item of the list is empty" + quoteHint)
+
+// itemError is an error in a list whose items may have lines of their own.
+type itemError struct {
+	line int
+	error
+}
+
+// applyItems sets a list flag from a YAML sequence.
+func (s *sources) applyItems(flag *pflag.Flag, nodes []*yaml.Node) error {
+	all := []string{}
+	for _, n := range nodes {
+		items, err := s.itemsOf(flag, n)
+		if err != nil {
+			return &itemError{n.Line, err}
+		}
+		all = append(all, items...)
+	}
+	if s.overridden(flag) {
+		return nil
+	}
+	return flag.Value.(pflag.SliceValue).Replace(all)
+}
+
+// itemsOf reads one entry of a sequence. A name is taken whole, because it may contain commas. An
+// entry with a variable, and one with addresses or keywords, may hold several items.
+func (s *sources) itemsOf(flag *pflag.Flag, n *yaml.Node) ([]string, error) {
+	written, plain := plainValue(n)
+	written = strings.TrimSpace(written)
+	switch {
+	case !plain && (n.Kind == yaml.SequenceNode || n.Kind == yaml.MappingNode):
+		return nil, errors.New("want a plain value or a list of plain values")
+	case written == "", endsInComment(n):
+		return nil, errEmptyItem
+	case s.overridden(flag):
+		return nil, nil // its variables need not be set
+	}
+	text, err := s.expand(written)
+	if err != nil {
+		return nil, err
+	}
+	kind := flagkind.Of(flag)
+	hasVariable := strings.Contains(strings.ReplaceAll(written, "$${", ""), "${")
+	if kind == flagkind.IsNames && !hasVariable && !strings.Contains(text, "\n") {
+		return []string{text}, nil
+	}
+	items, err := kind.Split(text)
+	optional := strings.HasSuffix(written, ":-}") // ${NAME:-}
+	if err == nil && len(items) == 0 && !optional {
+		return nil, errors.New("an item of the list is empty; write ${NAME:-} for a variable that may be empty")
+	}
+	return items, err
+}
+
+// endsInComment recognises a list such as "+/+, #", whose last item YAML takes for a comment.
+func endsInComment(n *yaml.Node) bool {
+	return n.Style == 0 && strings.HasSuffix(n.Value, ",") && n.LineComment != ""
+}
