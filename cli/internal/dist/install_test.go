@@ -22,7 +22,7 @@ func TestInstallFromArchive(t *testing.T) {
 	dir = filepath.Join(dir, strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
 	hasFiles(t, dir, "README.md", "THIRD-PARTY.txt", "docs/install.md", "man/man1/imctl.1", "completions/imctl.zsh")
 	hasWholeManual(t, dir)
-	installedAt(t, filepath.Join(dir, "imctl")).doesItsJob(t, "v0.4.0-dev")
+	installedAt(t, filepath.Join(dir, "imctl")).doesItsJob(t, "dev")
 }
 
 func TestChecksums(t *testing.T) {
