@@ -15,6 +15,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/testdata/wait"
 )
 
 // loadMain sends messages between pairs of clients until SIGINT: "load ADDR…". Half of them are
@@ -108,13 +109,7 @@ func (p *loadPair) run(ctx context.Context, i int, addrs []string, begun func())
 		}
 		time.Sleep(loadPause)
 	}
-	for end := time.Now().Add(scriptWait); ; time.Sleep(loadPause) {
-		if missing := p.missing(); missing == "" {
-			return nil
-		} else if time.Now().After(end) {
-			return errors.New(missing)
-		}
-	}
+	return wait.Within(scriptWait, p.missing)
 }
 
 // dial logs in with a token of the remembered cluster, if that needs one.
@@ -129,15 +124,15 @@ func (p *loadPair) dial(id string, addrs []string, sync *client.Sync, got func(c
 }
 
 // missing names a message that has not arrived, or arrived too often.
-func (p *loadPair) missing() string {
+func (p *loadPair) missing() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for text, sent := range p.sent {
 		if n := p.got[text]; n < 1 || n > sent {
-			return fmt.Sprintf("%q was sent %d times and arrived %d times", text, sent, n)
+			return fmt.Errorf("%q was sent %d times and arrived %d times", text, sent, n)
 		}
 	}
-	return ""
+	return nil
 }
 
 // watch measures how long a client has no connection.

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -20,6 +21,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"imroute/testdata/wait"
 )
 
 // TestScripts runs the stories in testdata/script. They use real processes and show what a user
@@ -180,16 +183,14 @@ func scriptEnded(ts *testscript.TestScript, neg bool, args []string) {
 
 // eventually calls try until it returns ok or a deadline passes.
 func eventually(ts *testscript.TestScript, try func() (ok bool, state string)) {
-	deadline := time.Now().Add(scriptWait)
-	for {
-		ok, state := try()
-		if ok {
-			return
+	err := wait.Within(scriptWait, func() error {
+		if ok, state := try(); !ok {
+			return errors.New(state)
 		}
-		if time.Now().After(deadline) {
-			ts.Fatalf("did not come about within %s; last:\n%s", scriptWait, state)
-		}
-		<-time.After(50 * time.Millisecond)
+		return nil
+	})
+	if err != nil {
+		ts.Fatalf("did not come about within %s; last:\n%s", scriptWait, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestCallsBetweenThree(t *testing.T) {
@@ -33,7 +34,7 @@ func TestCallsBetweenThree(t *testing.T) {
 	}
 	wg.Wait()
 	for id, m := range meshes {
-		waitFor(t, "two peers connected", func() bool {
+		wait.Until(t, "two peers connected", func() bool {
 			n := 0
 			for _, p := range m.Peers() {
 				if p.DataUp && m.Connected(p.ID) {
@@ -162,7 +163,7 @@ func TestTooManyCallsAreOverloaded(t *testing.T) {
 	c := newCluster(t)
 	release := make(chan struct{})
 	entered := make(chan struct{}, 8)
-	wait := func(ctx context.Context, _ wire.NodeID, _ []byte) ([]byte, error) {
+	hang := func(ctx context.Context, _ wire.NodeID, _ []byte) ([]byte, error) {
 		entered <- struct{}{}
 		select {
 		case <-release:
@@ -171,7 +172,7 @@ func TestTooManyCallsAreOverloaded(t *testing.T) {
 		return nil, nil
 	}
 	a := c.start(1)
-	c.start(2, handle(wire.CallHash, wait), limited(func(l *limits) { l.maxCalls = 2 }))
+	c.start(2, handle(wire.CallHash, hang), limited(func(l *limits) { l.maxCalls = 2 }))
 	var wg sync.WaitGroup
 	for range 2 {
 		wg.Go(func() {
@@ -188,7 +189,7 @@ func TestTooManyCallsAreOverloaded(t *testing.T) {
 	}
 	close(release)
 	wg.Wait()
-	waitFor(t, "room again", func() bool { _, err := a.Call(testContext(t), 2, wire.CallRenew, nil); return err == nil })
+	wait.Until(t, "room again", func() bool { _, err := a.Call(testContext(t), 2, wire.CallRenew, nil); return err == nil })
 }
 
 func TestCallToNobody(t *testing.T) {
@@ -215,13 +216,13 @@ func TestCallToNobody(t *testing.T) {
 func TestCloseWithCallsInFlight(t *testing.T) {
 	c := newCluster(t)
 	entered := make(chan struct{}, 4)
-	wait := func(ctx context.Context, _ wire.NodeID, _ []byte) ([]byte, error) {
+	hang := func(ctx context.Context, _ wire.NodeID, _ []byte) ([]byte, error) {
 		entered <- struct{}{}
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	a := c.start(1, handle(wire.CallHash, wait))
-	b := c.start(2, handle(wire.CallHash, wait))
+	a := c.start(1, handle(wire.CallHash, hang))
+	b := c.start(2, handle(wire.CallHash, hang))
 	c.dir.set(3, deadPort(t))
 	results := make(chan error, 4)
 	call := func(m *Mesh, to wire.NodeID) {
@@ -235,7 +236,7 @@ func TestCloseWithCallsInFlight(t *testing.T) {
 		<-entered
 	}
 	go call(a, 3)
-	waitFor(t, "a dial under way", func() bool { return a.peer(3) != nil })
+	wait.Until(t, "a dial under way", func() bool { return a.peer(3) != nil })
 	closeMesh(t, a)
 	var closed, broken int
 	for range 4 {

@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // Both sides dial at the same moment, many times. They must agree on one working connection per
@@ -30,7 +31,7 @@ func TestSimultaneousDialSettles(t *testing.T) {
 			wg.Go(func() { _, _ = b.Call(testContext(t), 1, kind, nil) })
 		}
 		wg.Wait()
-		waitFor(t, "one connection per kind, the same on both sides", func() bool {
+		wait.Until(t, "one connection per kind, the same on both sides", func() bool {
 			return agree(a, b) && !dialling(a, b) && !dialling(b, a) && agree(a, b)
 		})
 		for _, kind := range []wire.CallKind{wire.CallDetail, wire.CallRenew} {
@@ -89,7 +90,7 @@ func TestIncomingBeatsHangingDial(t *testing.T) {
 	a := c.start(1)
 	c.dir.set(2, deadPort(t))
 	a.Connect(2)
-	waitFor(t, "a dial under way", func() bool {
+	wait.Until(t, "a dial under way", func() bool {
 		s := a.peer(2).slots[kindData]
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -121,9 +122,9 @@ func TestPeerRestarts(t *testing.T) {
 		callUntilAnswered(t, a, 2)
 		before := a.Peers()[0].Traffic
 		closeMesh(t, b)
-		waitFor(t, "the end of the connections", func() bool { return !a.Connected(2) })
+		wait.Until(t, "the end of the connections", func() bool { return !a.Connected(2) })
 		c.start(2, configure(func(c *Config) { c.Bind = bind }))
-		waitFor(t, "reconnected without being asked", func() bool { return a.Connected(2) })
+		wait.Until(t, "reconnected without being asked", func() bool { return a.Connected(2) })
 		callUntilAnswered(t, a, 2)
 		if now := a.Peers()[0].Traffic; before.Sent == 0 || before.Received == 0 || now.Sent <= before.Sent || now.Received <= before.Received {
 			t.Errorf("traffic of all connections went from %+v to %+v", before, now)
@@ -144,7 +145,7 @@ func TestKilledPeerIsNoticed(t *testing.T) {
 	_ = b.udp.Close()
 	_ = b.Close()
 	c.start(2, configure(func(c *Config) { c.Bind = bind }))
-	waitFor(t, "new connections", func() bool {
+	wait.Until(t, "new connections", func() bool {
 		l := a.peer(2).slots[kindData].current()
 		return a.Connected(2) && l != nil && l != old
 	})
@@ -238,7 +239,7 @@ func TestRemovedMemberIsCutOff(t *testing.T) {
 	if a.Connected(2) || len(a.Peers()) != 0 {
 		t.Error("still there")
 	}
-	waitFor(t, "the removed one notices", func() bool { return !b.Connected(1) })
+	wait.Until(t, "the removed one notices", func() bool { return !b.Connected(1) })
 	if _, err := a.Call(testContext(t), 2, wire.CallRenew, nil); !errors.Is(err, ErrNotMember) {
 		t.Errorf("call to a removed member: %v", err)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // TestMain makes all meshes patient. On a busy machine, a handshake under the race detector can
@@ -208,20 +209,6 @@ func testContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func waitFor(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.After(testWait)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("waited %v in vain: %s", testWait, what)
-		}
-	}
-}
-
 func mustCall(t *testing.T, from *Mesh, to wire.NodeID, kind wire.CallKind, text string) {
 	t.Helper()
 	b, err := from.Call(testContext(t), to, kind, []byte(text))
@@ -234,7 +221,7 @@ func mustCall(t *testing.T, from *Mesh, to wire.NodeID, kind wire.CallKind, text
 func callUntilAnswered(t *testing.T, from *Mesh, to wire.NodeID) {
 	t.Helper()
 	for _, kind := range []wire.CallKind{wire.CallDetail, wire.CallRenew} {
-		waitFor(t, "an answer", func() bool {
+		wait.Until(t, "an answer", func() bool {
 			b, err := from.Call(testContext(t), to, kind, []byte("ping"))
 			return err == nil && string(b) == "ping"
 		})

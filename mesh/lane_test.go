@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // sink accepts every message and remembers their order.
@@ -46,7 +47,7 @@ func withLanes(k *sink, n int) func(*Config, *Mesh) {
 func send(t *testing.T, s *lane.Session, counter uint64, payload []byte) {
 	t.Helper()
 	m := &wire.Forward{To: "bob", Incarnation: 1, Epoch: 1, Instance: 1, Counter: counter, Payload: payload}
-	waitFor(t, "room in the lane", func() bool {
+	wait.Until(t, "room in the lane", func() bool {
 		_, err := s.Send(m, nil)
 		if err != nil && !errors.Is(err, lane.ErrOverloaded) {
 			t.Fatal(err)
@@ -67,7 +68,7 @@ func TestLanesSurviveConnections(t *testing.T) {
 		send(t, b.Lane(1, 0), i, []byte("to a"))
 		send(t, b.Lane(1, 2), i, []byte("to a"))
 		if i%60 == 30 {
-			waitFor(t, "something arrived", func() bool { return sb.count(b.Lane(1, 0)) > int(i)-30 })
+			wait.Until(t, "something arrived", func() bool { return sb.count(b.Lane(1, 0)) > int(i)-30 })
 			if l := a.peer(2).slots[kindData].current(); l != nil {
 				_ = l.conn.CloseWithError(closeBye, "test")
 			}
@@ -77,7 +78,7 @@ func TestLanesSurviveConnections(t *testing.T) {
 		k *sink
 		l *lane.Session
 	}{{sb, b.Lane(1, 0)}, {sa, a.Lane(2, 0)}, {sa, a.peer(2).lane(2)}} {
-		waitFor(t, "all of a lane", func() bool { return e.k.count(e.l) >= n })
+		wait.Until(t, "all of a lane", func() bool { return e.k.count(e.l) >= n })
 		e.k.mu.Lock()
 		for i, got := range e.k.got[e.l] {
 			if got != uint64(i) {
@@ -129,7 +130,7 @@ func TestCallsPassSaturatedLanes(t *testing.T) {
 			}
 		})
 	}
-	waitFor(t, "full lanes", func() bool {
+	wait.Until(t, "full lanes", func() bool {
 		return a.Lane(2, 0).Stats().QueuedBytes > 7<<20 && b.Lane(1, 0).Stats().QueuedBytes > 7<<20
 	})
 	for i := range 200 {

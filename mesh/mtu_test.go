@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // tunnel drops, without a word, each packet that exceeds an MTU of 1,280 over IPv6.
@@ -31,7 +32,7 @@ func TestJoinAndTalkWithSmallMTU(t *testing.T) {
 	token := identity.NewToken(c.ca.Hash())
 	narrow := configure(func(cfg *Config) { cfg.Listen, cfg.Join = listenBehindTunnel, joinPolicy(c, token.Hash()) })
 	a := c.start(1, narrow)
-	waitFor(t, "a join", func() bool { // on a busy machine, the handshake of a join may take too long
+	wait.Until(t, "a join", func() bool { // on a busy machine, the handshake of a join may take too long
 		_, err := Join(testContext(t), JoinConfig{
 			Addrs: []string{a.Addr().String()}, Token: token, Key: identity.NewKey(), Listen: listenBehindTunnel, Timeout: time.Minute,
 			Request: JoinRequest{Node: 2, Name: "n2", Addrs: wire.Addrs{Mesh: "127.0.0.1:9"}},

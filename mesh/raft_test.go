@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // recorder is a state machine that records the applied commands.
@@ -104,7 +105,7 @@ func TestRaftThroughElections(t *testing.T) {
 	apply := func(s string) *raftNode {
 		t.Helper()
 		var leader *raftNode
-		waitFor(t, fmt.Sprintf("a leader that applies %.10s", s), func() bool {
+		wait.Until(t, fmt.Sprintf("a leader that applies %.10s", s), func() bool {
 			for _, n := range nodes {
 				if n.raft.State() == raft.Leader && n.raft.Apply([]byte(s), time.Second).Error() == nil {
 					leader = n
@@ -114,7 +115,7 @@ func TestRaftThroughElections(t *testing.T) {
 			return false
 		})
 		for id, n := range nodes {
-			waitFor(t, "applied by "+id.String(), func() bool { return n.fsm.has(s) })
+			wait.Until(t, "applied by "+id.String(), func() bool { return n.fsm.has(s) })
 		}
 		return leader
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // A copy of a node's data folder starts while the original node runs. Every peer refuses the
@@ -45,7 +46,7 @@ func TestCopyOfRunningNodeIsTurnedAway(t *testing.T) {
 	}
 	closeMesh(t, twice)
 	for _, m := range []*Mesh{a, b} {
-		waitFor(t, "the original connected", func() bool { return m.Connected(2) && original.Connected(m.self) })
+		wait.Until(t, "the original connected", func() bool { return m.Connected(2) && original.Connected(m.self) })
 		mustCall(t, m, 2, wire.CallDetail, "still there")
 	}
 	if len(told["original"]) > 0 {

@@ -17,6 +17,7 @@ import (
 	"imroute/node/admin/server"
 	"imroute/node/client"
 	"imroute/raftfsm"
+	"imroute/testdata/wait"
 )
 
 // fast has timings that keep leaders and leases on a busy machine. Tests in which a lease must end
@@ -240,25 +241,7 @@ func (c *cluster) stop(n *Node) {
 // until polls cond until cond returns nil. The error of cond says what is missing.
 func (c *cluster) until(what string, cond func() error) {
 	c.t.Helper()
-	untilOr(c.t, what, cond)
-}
-
-func untilOr(t testing.TB, what string, cond func() error) {
-	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	late := time.After(patience)
-	for {
-		err := cond()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("%s: %v after %v", what, err, patience)
-		}
-	}
+	wait.For(c.t, what, cond)
 }
 
 // leader waits until every given node agrees on one of them as leader.

@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/internal/release"
+	"imroute/testdata/wait"
 )
 
 // oldCommand is a running command of a release's imctl. It collects its output.
@@ -32,7 +33,7 @@ func (c *oldCommand) Write(b []byte) (int, error) {
 func (c *oldCommand) prints(pattern string) {
 	c.t.Helper()
 	want := regexp.MustCompile(pattern)
-	untilOr(c.t, "output "+pattern, func() error {
+	wait.For(c.t, "output "+pattern, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if want.Match(c.out.Bytes()) {

@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/testdata/wait"
 )
 
 // sightings are the presence events of a watcher.
@@ -49,7 +50,7 @@ func (s *sightings) saw(p client.Presence) {
 
 func (s *sightings) sees(what string, want func(last map[string]client.Presence) bool) {
 	s.t.Helper()
-	untilOr(s.t, what, func() error {
+	wait.For(s.t, what, func() error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if !want(s.last) {

@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/testdata/wait"
 )
 
 // roomView is what a watcher of a group was told.
@@ -54,7 +55,7 @@ func (v *roomView) saw(m client.Members) {
 func (v *roomView) sees(want ...string) {
 	v.t.Helper()
 	slices.Sort(want)
-	untilOr(v.t, fmt.Sprintf("members %v", want), func() error {
+	wait.For(v.t, fmt.Sprintf("members %v", want), func() error {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		if got := slices.Sorted(maps.Keys(v.members)); v.calls == 0 || !slices.Equal(got, want) {

@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/testdata/wait"
 )
 
 // proxyConfigs are configurations by the program and the way in which it names the client. Each
@@ -72,7 +73,7 @@ func startProxy(t *testing.T, program, config string, n *Node) (front wire.Addrs
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // killed with the test's context
-	untilOr(t, "the proxy listens", func() error {
+	wait.For(t, "the proxy listens", func() error {
 		conn, err := net.Dial("tcp", front.Admin)
 		if err == nil {
 			_ = conn.Close()

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"imroute/cli/kit"
+	"imroute/testdata/wait"
 )
 
 func TestMQTTUsage(t *testing.T) {
@@ -56,16 +56,14 @@ func startMosquitto(t *testing.T, settings string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	wait.For(t, "Mosquitto", func() error {
 		conn, err := net.Dial("tcp", addr.String())
-		if err == nil {
-			_ = conn.Close()
-			return addr.String()
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return conn.Close()
+	})
+	return addr.String()
 }
 
 func TestMQTTAgainstMosquitto(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
+	"imroute/testdata/wait"
 )
 
 func TestLogMux(t *testing.T) {
@@ -64,7 +65,7 @@ func startDevIn(t *testing.T, w *clitest.World, base int, mode string, args ...s
 // ready waits until "imctl dev" reports that it is ready, and reads cluster.json.
 func (d *runningDev) ready(t *testing.T, data string) {
 	t.Helper()
-	clitest.WaitUntil(t, "ready", func() bool {
+	wait.Until(t, "ready", func() bool {
 		select {
 		case code := <-d.code:
 			t.Fatalf("ended with %d:\n%s%s", code, d.out.String(), d.errs.String())
@@ -126,8 +127,8 @@ func TestDev(t *testing.T) {
 	// The report of a dead node includes the command to restart it. The node does not restart by
 	// itself.
 	crash(d.cluster.Nodes[1])
-	clitest.WaitUntil(t, "the report", d.logged("dev | n2 ended: exit status 7"))
-	clitest.WaitUntil(t, "the advice", d.logged("dev | start it again with: imctl node start --dev --name n2 --data "+filepath.Join(d.cluster.Data, "n2")))
+	wait.Until(t, "the report", d.logged("dev | n2 ended: exit status 7"))
+	wait.Until(t, "the advice", d.logged("dev | start it again with: imctl node start --dev --name n2 --data "+filepath.Join(d.cluster.Data, "n2")))
 
 	d.end(t)
 	if _, err := os.Stat(d.cluster.Data); !os.IsNotExist(err) {
@@ -181,7 +182,7 @@ func TestDevData(t *testing.T) {
 	}
 	before := d.cluster.Nodes[2].PID
 	crash(d.cluster.Nodes[2])
-	clitest.WaitUntil(t, "the restart", func() bool {
+	wait.Until(t, "the restart", func() bool {
 		c, err := readCluster(filepath.Join(data, "cluster.json"))
 		return err == nil && c.Nodes[2].PID != before && strings.Count(d.errs.String(), "n3 | level=INFO msg=up") == 2
 	})

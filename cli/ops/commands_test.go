@@ -18,6 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/testdata/wait"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -306,7 +307,7 @@ func TestExitCodes(t *testing.T) {
 			w.Env["IMCTL_ADDR"] = api.Addr()
 			args := strings.Split(c.args, " ")
 			if args[0] == "__complete" { // completion gives up after half a second
-				clitest.WaitUntil(t, c.out, func() bool { _, out, _ := w.Run(args...); return strings.Contains(out, c.out) })
+				wait.Until(t, c.out, func() bool { _, out, _ := w.Run(args...); return strings.Contains(out, c.out) })
 				return
 			}
 			code, out, errs := w.Run(args...)

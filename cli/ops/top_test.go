@@ -12,6 +12,7 @@ import (
 
 	"imroute/cli/clitest"
 	"imroute/node/admin"
+	"imroute/testdata/wait"
 )
 
 // busyCluster answers with another second of work each time. n2 does not answer the others.
@@ -60,9 +61,9 @@ func TestTopLeavesTheTerminalClean(t *testing.T) {
 	a.IO.OutTTY = true
 	code := make(chan int, 1)
 	go func() { code <- w.Execute(a, "top", "--addr", srv.URL) }()
-	clitest.WaitUntil(t, "a rate", func() bool { return strings.Contains(out.String(), "512 messages/s") })
+	wait.Until(t, "a rate", func() bool { return strings.Contains(out.String(), "512 messages/s") })
 	srv.Close()
-	clitest.WaitUntil(t, "the loss of the cluster", func() bool { return strings.Contains(out.String(), "no answer since ") })
+	wait.Until(t, "the loss of the cluster", func() bool { return strings.Contains(out.String(), "no answer since ") })
 	w.Signals <- os.Interrupt
 	if got := <-code; got != 0 || errs.String() != "" {
 		t.Errorf("exit %d: %s", got, errs.String())

@@ -9,6 +9,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/testdata/wait"
 )
 
 // TestCheckExits: a remaining difference or a missing answer means a degraded cluster.
@@ -80,7 +81,7 @@ func TestDrainWait(t *testing.T) {
 		return func(n int) {
 			t.Helper()
 			before := len(api.Requests())
-			clitest.WaitUntil(t, "it is asked", func() bool {
+			wait.Until(t, "it is asked", func() bool {
 				k := 0
 				for _, q := range api.Requests()[before:] {
 					if strings.HasPrefix(q, "GET /v1/nodes/") && strings.HasSuffix(q, "000000000000a1") { // the path may be escaped

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // TestClosedConnectionEndsLogin: a login that waits for a fence ends with its connection.
@@ -28,7 +29,7 @@ func TestClosedConnectionEndsLogin(t *testing.T) {
 			t.Error("abandoned while the client waits")
 		}
 		c.hangUp()
-		eventually(t, "the login ends", s.gone)
+		wait.Until(t, "the login ends", s.gone)
 
 		if runtime.GOOS != "linux" {
 			return // only there the end of a connection shows before its last bytes are read
@@ -38,7 +39,7 @@ func TestClosedConnectionEndsLogin(t *testing.T) {
 		c.send(&wire.Frame{Type: wire.TypeSend, To: "x", ID: 1})
 		expect(t, c, wire.TypeWaiting)
 		c.hangUp()
-		eventually(t, "the end shows after a frame that waits", r.node.session(t, "eve").Abandoned)
+		wait.Until(t, "the end shows after a frame that waits", r.node.session(t, "eve").Abandoned)
 	})
 }
 
@@ -59,7 +60,7 @@ func TestReplacedSessionSendsNothing(t *testing.T) {
 	}
 	c.write(frames)
 	expectKick(t, c, wire.Replaced)
-	eventually(t, "the session ends", s.gone)
+	wait.Until(t, "the session ends", s.gone)
 	if n := sent.Load(); n != 1 {
 		t.Errorf("%d messages were sent on, want only the one before the takeover", n)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/guard"
+	"imroute/testdata/wait"
 )
 
 // TestEveryRefusalIsAnswered: a crowd at a full node is larger than the spare places.
@@ -69,7 +70,7 @@ func TestSilentConnectionsAreTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silentHTTP.Close()
-	eventually(t, "the silent one is accepted", func() bool { return r.Stats().Connections.Load() == 1 })
+	wait.Until(t, "the silent one is accepted", func() bool { return r.Stats().Connections.Load() == 1 })
 	r.login(r.dialWS(), "a")
 	r.login(r.dial(), "b")
 	expectKick(t, silent, wire.Busy)

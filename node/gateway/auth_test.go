@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/testdata/wait"
 )
 
 var testKey = auth.Key{ID: "k", Alg: auth.AlgHS256, Key: make([]byte, 32)}
@@ -50,7 +51,7 @@ func TestSessionLines(t *testing.T) {
 			expectKick(t, c, wire.BadToken)
 		}
 	}
-	eventually(t, "three lines", func() bool { return strings.Count(log.String(), `"msg":"session `) == 3 })
+	wait.Until(t, "three lines", func() bool { return strings.Count(log.String(), `"msg":"session `) == 3 })
 	for _, want := range []string{
 		`"session login","client":"bob"`, `"session close","client":"bob"`, `"reason":"kicked"`,
 		`"session login","client":"carol"`, `"reason":"bad_token"`,

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/recent"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 func TestRepeatedMessages(t *testing.T) {
@@ -171,7 +172,7 @@ func TestQueueBound(t *testing.T) {
 		t.Errorf("too large: %v", code)
 	}
 	s.Close(wire.Kicked, "")
-	eventually(t, "all receipts", func() bool { k, _ := rc.count(); return k == n+1 })
+	wait.Until(t, "all receipts", func() bool { k, _ := rc.count(); return k == n+1 })
 	rc.wait(t, 3, wire.NotOwner)
 	expectKick(t, c, wire.Kicked)
 }
@@ -194,7 +195,7 @@ func TestUnackedBound(t *testing.T) {
 		t.Fatalf("third without an ack: %v", code)
 	}
 	clock.advance(2 * time.Second)
-	eventually(t, "room", func() bool { return s.Deliver(message(3, wire.AckClient, ""), &rc, nil) == wire.None })
+	wait.Until(t, "room", func() bool { return s.Deliver(message(3, wire.AckClient, ""), &rc, nil) == wire.None })
 	rc.wait(t, 1, wire.Timeout)
 	rc.wait(t, 2, wire.Timeout)
 	expect(t, c, wire.TypeDeliver) // a disconnect before the write would give another result

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // A client that logs in again still owes what it used up before.
@@ -84,7 +85,7 @@ func TestPingAfterSilence(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dialWS()
 	s := r.login(c, "bob")
-	eventually(t, "the end of the writer", func() bool { return r.writers() == 0 })
+	wait.Until(t, "the end of the writer", func() bool { return r.writers() == 0 })
 	s.mu.Lock()
 	s.writeBy = longAgo // the deadline of the last write
 	s.conn.setWriteDeadline(longAgo)
@@ -101,7 +102,7 @@ func TestPingBeforeWriterRuns(t *testing.T) {
 	r := newRig(t, nil)
 	c := r.dialWS()
 	s := r.login(c, "bob")
-	eventually(t, "the end of the writer", func() bool { return r.writers() == 0 })
+	wait.Until(t, "the end of the writer", func() bool { return r.writers() == 0 })
 	s.mu.Lock()
 	s.writeBy = longAgo
 	s.conn.setWriteDeadline(longAgo)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // fill delivers messages until the client's socket and the session's queue are full. fill
@@ -277,7 +278,7 @@ func TestLeaseEndsDuringAWrite(t *testing.T) {
 		}
 		renew()
 		next := uint64(1)
-		eventually(t, "the end of the session", func() bool {
+		wait.Until(t, "the end of the session", func() bool {
 			next = topUp(s, &receipts{}, next)
 			s.mu.Lock()
 			if s.parked { // the lease ended before a write blocked
@@ -309,7 +310,7 @@ func TestWriteGoesOnUnderARenewedLease(t *testing.T) {
 	const left = 100 * time.Millisecond
 	r.node.lease.Store(new(func() time.Duration { return left }))
 	next := uint64(1)
-	eventually(t, "a write that outlasts its first deadline", func() bool {
+	wait.Until(t, "a write that outlasts its first deadline", func() bool {
 		next = topUp(s, &receipts{}, next)
 		s.mu.Lock()
 		defer s.mu.Unlock()

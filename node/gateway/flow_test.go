@@ -22,6 +22,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestFlow(t *testing.T) {
@@ -215,8 +216,8 @@ func TestManyMessages(t *testing.T) {
 				t.Fatalf("message %d: got %d with %d bytes", i, f.ID, len(f.Payload))
 			}
 		}
-		eventually(t, "all receipts", func() bool { n, _ := rc.count(); return n == 300 })
-		eventually(t, "the writer's end", func() bool { return r.writers() == 0 })
+		wait.Until(t, "all receipts", func() bool { n, _ := rc.count(); return n == 300 })
+		wait.Until(t, "the writer's end", func() bool { return r.writers() == 0 })
 	})
 }
 

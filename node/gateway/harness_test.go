@@ -15,22 +15,12 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const patience = 3 * time.Minute
-
-// eventually waits until cond is true.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !cond(); {
-		if time.Now().After(end) {
-			t.Fatalf("never: %s", what)
-		}
-		<-time.After(time.Millisecond)
-	}
-}
 
 // manualClock moves only by advance and jump.
 type manualClock struct {
@@ -242,7 +232,7 @@ func (r *receipts) count() (n, twice int) {
 
 func (r *receipts) wait(t *testing.T, ref uint64, want wire.Code) {
 	t.Helper()
-	eventually(t, "a receipt", func() bool { return r.of(ref) != wire.None })
+	wait.Until(t, "a receipt", func() bool { return r.of(ref) != wire.None })
 	if got := r.of(ref); got != want {
 		t.Fatalf("receipt %d is %v, want %v", ref, got, want)
 	}

@@ -15,6 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/front"
+	"imroute/testdata/wait"
 )
 
 // lines is a protocol of text lines. The first names the client. Each further one lets the node
@@ -107,7 +108,7 @@ func loginByLines(t *testing.T, unwritten chan int) (r *rig, s *Session, exchang
 func TestAnswersOutlastAnInterruptedWrite(t *testing.T) {
 	r, s, exchange := loginByLines(t, make(chan int, 1))
 	exchange("credit\n", "credit\n")
-	eventually(t, "the writer has ended", func() bool { return r.writers() == 0 })
+	wait.Until(t, "the writer has ended", func() bool { return r.writers() == 0 })
 	locked := func(f func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -143,10 +144,10 @@ func TestLetters(t *testing.T) {
 		t.Errorf("a repeat is answered with %v", code)
 	}
 
-	eventually(t, "the writer waits", func() bool { return r.writers() == 0 })
+	wait.Until(t, "the writer waits", func() bool { return r.writers() == 0 })
 	r.node.mayNot.Store(true)
 	exchange("no lease\n", "no lease\n")
-	eventually(t, "the letter waits for the lease", r.parked.Load)
+	wait.Until(t, "the letter waits for the lease", r.parked.Load)
 	if code := got.of(2); code != wire.None {
 		t.Errorf("without a lease the outcome is %v", code)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestConfig(t *testing.T) {
@@ -85,8 +86,8 @@ func TestIdleCostsNothing(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	eventually(t, "all receipts", func() bool { k, _ := rc.count(); return k == n })
-	eventually(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= before+n })
+	wait.Until(t, "all receipts", func() bool { k, _ := rc.count(); return k == n })
+	wait.Until(t, "few goroutines", func() bool { return runtime.NumGoroutine() <= before+n })
 	for _, s := range sessions {
 		s.mu.Lock()
 		if s.writing || s.dlv.chunks != nil || s.dlv.cost != 0 || s.ctl.chunks != nil || s.ctl.cost != 0 || len(s.unacked) != 0 {
@@ -139,7 +140,7 @@ func TestCloseWaits(t *testing.T) {
 	last := fill(t, r.login(full, "full"), &rc, wire.AckOwner)
 	waits.send(loginFrame("waits"))
 	<-began
-	eventually(t, "all connections", func() bool { return r.Stats().Connections.Load() == 5 })
+	wait.Until(t, "all connections", func() bool { return r.Stats().Connections.Load() == 5 })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := r.Close(ctx); err != nil {

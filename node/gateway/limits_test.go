@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // In any period, a bucket accepts at most its savings plus the rate times the period. A constant
@@ -199,7 +200,7 @@ func TestLimitedLogins(t *testing.T) {
 		}
 		expect(t, in("other", "a"), wire.TypeWelcome)
 		few[0].hangUp()
-		eventually(t, "it has left", func() bool {
+		wait.Until(t, "it has left", func() bool {
 			r.tenants.mu.Lock()
 			defer r.tenants.mu.Unlock()
 			return r.tenants.all["few"].sessions == 2
@@ -261,7 +262,7 @@ func TestAnswersHoldUpSender(t *testing.T) {
 				c.send(&wire.Frame{Type: wire.TypeSend, To: "x", ID: i})
 			}
 		}()
-		eventually(t, "it is held up", func() bool { return r.Stats().HeldUp.Load() > 0 })
+		wait.Until(t, "it is held up", func() bool { return r.Stats().HeldUp.Load() > 0 })
 		for i := uint64(1); i <= n; i++ {
 			if f := expect(t, c, wire.TypeResult); f.ID != i || f.Code != wire.Offline {
 				t.Fatalf("answer %d: %+v", i, f)

@@ -15,6 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestRefusedLogins(t *testing.T) {
@@ -66,7 +67,7 @@ func TestRefusedLogins(t *testing.T) {
 		if k := expectKick(t, c, wire.Draining); len(k.Addrs) == 0 {
 			t.Error("no alternatives while draining")
 		}
-		eventually(t, "all counted", func() bool {
+		wait.Until(t, "all counted", func() bool {
 			n := uint64(0)
 			for _, k := range r.Stats().Logins.Read() {
 				n += k
@@ -119,7 +120,7 @@ func TestMalformedTCP(t *testing.T) {
 	if k := expectKick(t, cut, wire.ProtocolError); !strings.Contains(k.Text, "inside a frame") {
 		t.Errorf("cut short: told %q", k.Text)
 	}
-	eventually(t, "all counted", func() bool { return r.Stats().Logins.Read()[wire.ProtocolError] == uint64(len(malformed))+1 })
+	wait.Until(t, "all counted", func() bool { return r.Stats().Logins.Read()[wire.ProtocolError] == uint64(len(malformed))+1 })
 	well.send(&wire.Frame{Type: wire.TypePing}) // other connections continue
 	expect(t, well, wire.TypePong)
 }
@@ -168,7 +169,7 @@ func TestOutOfPlace(t *testing.T) {
 				t.Errorf("%s: told nothing", name)
 			}
 		}
-		eventually(t, "all counted", func() bool { return r.Stats().Closes.Read()[wire.ProtocolError] == 4 })
+		wait.Until(t, "all counted", func() bool { return r.Stats().Closes.Read()[wire.ProtocolError] == 4 })
 	})
 }
 
@@ -185,7 +186,7 @@ func TestAdmission(t *testing.T) {
 		clock.now = clock.now.Add(time.Second)
 		clock.mu.Unlock()
 		r.login(dial(), "c")
-		eventually(t, "three logins and one refusal to be counted", func() bool {
+		wait.Until(t, "three logins and one refusal to be counted", func() bool {
 			st := r.Stats()
 			return st.Drops()[DropAdmission] == 1 && st.Logins[wire.Busy].Load() == 1 && st.Logins[wire.OK].Load() == 3
 		})

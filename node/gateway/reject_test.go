@@ -9,6 +9,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // echoSize answers a message with the size and the start of its payload.
@@ -85,7 +86,7 @@ func TestWrongJSONCostsOneFrame(t *testing.T) {
 	if n := r.Stats().Drops()[DropMalformed]; n != 13 {
 		t.Errorf("%d wrong frames were counted", n)
 	}
-	eventually(t, "the room is free again", func() bool { return r.reserve.Free() == defaultTuning.queueReserve })
+	wait.Until(t, "the room is free again", func() bool { return r.reserve.Free() == defaultTuning.queueReserve })
 }
 
 func TestInvalidRequestCostsOneFrame(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	sdk "imroute/node/client"
+	"imroute/testdata/wait"
 )
 
 // TestRepeatedIDs shows to whom a repeated message id delivers nothing twice: to every client on
@@ -50,7 +51,7 @@ func TestRepeatedIDs(t *testing.T) {
 		var s *Session
 		for last := uint64(2); last <= 3; last++ { // over two connections
 			old := s
-			eventually(t, "a session", func() bool { s = r.node.session(t, "bob"); return s != old && s.Epoch() != 0 })
+			wait.Until(t, "a session", func() bool { s = r.node.session(t, "bob"); return s != old && s.Epoch() != 0 })
 			for _, counter := range []uint64{1, 1, last} {
 				send(t, s, counter)
 			}

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/own"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 // TestReserveBalance: the free reserve plus the loans of all sessions always equals the whole
@@ -61,7 +62,7 @@ func TestReserveBalance(t *testing.T) {
 				m.Kind, m.To = wire.ToGroup, "g"
 				s.DeliverCast(own.NewCast(m, ref, &rc))
 			}
-			eventually(t, "the writers to end", func() bool { return r.writers() == 0 })
+			wait.Until(t, "the writers to end", func() bool { return r.writers() == 0 })
 			balance("filled")
 			clock.advance(3500 * time.Millisecond) // a part expires
 			balance("expired")
@@ -90,7 +91,7 @@ func TestReserveBalance(t *testing.T) {
 				}()
 			}
 			clock.advance(tick)
-			eventually(t, "the queues to be written", func() bool {
+			wait.Until(t, "the queues to be written", func() bool {
 				for _, s := range sessions {
 					s.mu.Lock()
 					n := s.dlv.cost

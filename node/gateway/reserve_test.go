@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // TestReserve: clients that do not read share the memory beyond QueueBytes, and return it later.
@@ -65,6 +66,6 @@ func TestReserveGivenBack(t *testing.T) {
 				t.Fatalf("message %d, want %d", f.ID, n)
 			}
 		}
-		eventually(t, "the loan is given back", func() bool { return r.reserve.Free() == 4<<20 })
+		wait.Until(t, "the loan is given back", func() bool { return r.reserve.Free() == 4<<20 })
 	})
 }

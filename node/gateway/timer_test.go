@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func manual(clock *manualClock, more func(c *Config, n *fakeNode)) func(c *Config, n *fakeNode) {
@@ -73,7 +74,7 @@ func TestHandshakeTimeout(t *testing.T) {
 			dial = func() client { return r.dialWS() }
 		}
 		c := dial()
-		eventually(t, "the session's timer", func() bool {
+		wait.Until(t, "the session's timer", func() bool {
 			return slices.ContainsFunc(r.snapshot(), func(s *Session) bool {
 				s.mu.Lock()
 				defer s.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // TestFramesUnderWay: clients that each send most of a large message take no more memory than the
@@ -25,7 +26,7 @@ func TestFramesUnderWay(t *testing.T) {
 		c.write(large[:last])
 		all = append(all, c)
 	}
-	eventually(t, "no room for another one", func() bool { return r.reserve.Free() < 1<<20 })
+	wait.Until(t, "no room for another one", func() bool { return r.reserve.Free() < 1<<20 })
 	codes := map[wire.Code]int{}
 	for _, c := range all {
 		c.write(large[last:])
@@ -38,7 +39,7 @@ func TestFramesUnderWay(t *testing.T) {
 	if codes[wire.Delivered] == 0 || codes[wire.Overloaded] == 0 || len(codes) != 2 {
 		t.Errorf("results %v, want some delivered and the others overloaded", codes)
 	}
-	eventually(t, "the room is free again", func() bool { return r.reserve.Free() == reserve })
+	wait.Until(t, "the room is free again", func() bool { return r.reserve.Free() == reserve })
 }
 
 // TestLongLogin: before the login, a client can make the node keep no more than a header.

@@ -20,6 +20,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 // Timings sets the timings of leases and of Raft; see node.Timings.
@@ -277,9 +278,6 @@ func freeAddr(t testing.TB, network string) string {
 	return ""
 }
 
-// poll is the interval between two checks of a condition.
-const poll = 20 * time.Millisecond
-
 // Await calls f until f returns nil, and fails the test after timeout. The context of f limits
 // one call.
 func (c *Cluster) Await(t testing.TB, what string, timeout time.Duration, f func(ctx context.Context) error) {
@@ -292,24 +290,20 @@ func (c *Cluster) Await(t testing.TB, what string, timeout time.Duration, f func
 func awaitErr(timeout time.Duration, f func(ctx context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	tick := time.NewTicker(poll)
-	defer tick.Stop()
-	for why := error(nil); ; {
+	var why error
+	err := wait.Within(timeout, func() error {
 		look, stop := context.WithTimeout(ctx, 5*time.Second)
+		defer stop()
 		err := f(look)
-		stop()
-		if err == nil {
-			return nil
-		}
 		if why == nil || ctx.Err() == nil { // the last try may only report the deadline
 			why = err
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return why
-		}
+		return err
+	})
+	if err != nil {
+		return why
 	}
+	return nil
 }
 
 // Wait sleeps for the length of a fault. Use Await to wait for a condition.

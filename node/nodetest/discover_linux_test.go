@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"imroute/testdata/wait"
 )
 
 // lan is a group of machines on one LAN. Each machine is a network namespace on a shared bridge
@@ -117,17 +119,19 @@ func (l *lan) says(n *Node, args ...string) (out string, code int) {
 func (l *lan) until(n *Node, code int, want string, args ...string) string {
 	l.t.Helper()
 	re := regexp.MustCompile("(?s)" + want)
-	deadline := time.Now().Add(lanWait)
-	for {
-		out, got := l.says(n, args...)
-		if got == code && re.MatchString(out) {
-			return out
+	var out string
+	err := wait.Within(lanWait, func() error {
+		var got int
+		out, got = l.says(n, args...)
+		if got != code || !re.MatchString(out) {
+			return fmt.Errorf("exit code %d, want %d and %s", got, code, want)
 		}
-		if time.Now().After(deadline) {
-			l.t.Fatalf("imctl %s on %s: exit code %d, want %d and %s; last:\n%s", strings.Join(args, " "), n.Name, got, code, want, out)
-		}
-		<-time.After(100 * time.Millisecond)
+		return nil
+	})
+	if err != nil {
+		l.t.Fatalf("imctl %s on %s: %v; last:\n%s", strings.Join(args, " "), n.Name, err, out)
 	}
+	return out
 }
 
 // cluster returns the id of the node's cluster.
@@ -140,17 +144,10 @@ func (l *lan) cluster(n *Node) string {
 func (l *lan) logs(n *Node, want string) {
 	l.t.Helper()
 	re := regexp.MustCompile(want)
-	deadline := time.Now().Add(lanWait)
-	for {
+	wait.Until(l.t, n.Name+" to log "+want, func() bool {
 		b, err := os.ReadFile(l.log(n))
-		if err == nil && re.Match(b) {
-			return
-		}
-		if time.Now().After(deadline) {
-			l.t.Fatalf("%s does not log %s", n.Name, want)
-		}
-		<-time.After(50 * time.Millisecond)
-	}
+		return err == nil && re.Match(b)
+	})
 }
 
 func (l *lan) must(err error) {

@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/testdata/wait"
 )
 
 // moving has two clients. The first message of alice to bob is at another node, and bob has just
@@ -26,7 +27,7 @@ func moving(t *testing.T, first wire.AckMode) (g *routerRig, alice, bob *fakeSes
 
 func delivered(t *testing.T, s *fakeSession, want ...uint64) {
 	t.Helper()
-	until(t, "the messages", func() error {
+	wait.For(t, "the messages", func() error {
 		if got := s.took(); !slices.Equal(got, want) {
 			return fmt.Errorf("took %v, want %v", got, want)
 		}
@@ -39,7 +40,7 @@ func delivered(t *testing.T, s *fakeSession, want ...uint64) {
 func held(t *testing.T, g *routerRig, s *fakeSession) {
 	t.Helper()
 	deadline := clock.Now() + 20*behindTick
-	until(t, "the retry queue to check", func() error {
+	wait.For(t, "the retry queue to check", func() error {
 		if clock.Now() < deadline {
 			return fmt.Errorf("not yet")
 		}
@@ -74,7 +75,7 @@ func TestOrderHoldsUntilAnAnswer(t *testing.T) {
 	alice.wants(t, "1 delivered n2")
 	alice.wants(t, "2 delivered n1")
 	delivered(t, bob, 2)
-	until(t, "the retry queue to end", func() error {
+	wait.For(t, "the retry queue to end", func() error {
 		if !g.retriesEmpty() {
 			return fmt.Errorf("not yet")
 		}

@@ -16,6 +16,7 @@ import (
 	"imroute/node/own"
 	"imroute/node/topic"
 	"imroute/raftfsm"
+	"imroute/testdata/wait"
 )
 
 // publishRig is a router on a real table. Node 2 is up too, but nobody reads the lane to it.
@@ -213,7 +214,7 @@ func TestGroupMessagesReachFilters(t *testing.T) {
 	}
 	member := g.subscribe("member", "stored", "+")
 	g.ToFilters(wire.Topic{Name: "stored"}, func() *wire.Shared { return wire.NewShared(&wire.Frame{To: "stored"}) })
-	until(t, "both messages", func() error {
+	wait.For(t, "both messages", func() error {
 		if len(all.topics()) < 2 || g.FanoutBytes() > 0 {
 			return fmt.Errorf("%q", all.topics())
 		}

@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/quorum"
+	"imroute/testdata/wait"
 )
 
 // Messages from a back end to an unreachable node must not wait in the lane. Without a quorum every
@@ -37,7 +38,7 @@ func TestRouterUnreachableOwner(t *testing.T) {
 	}
 	g.set(func() { g.truth = truth })
 	send(9, patience)
-	until(t, "the message is in the lane", func() error {
+	wait.For(t, "the message is in the lane", func() error {
 		if l2.Stats().LastSeq != 2 {
 			return errors.New("it is not")
 		}

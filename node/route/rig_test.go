@@ -139,25 +139,6 @@ func (g *routerRig) end() {
 	<-g.ended
 }
 
-// until waits for a condition.
-func until(t testing.TB, what string, cond func() error) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	late := time.After(patience)
-	for {
-		err := cond()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("%s: %v after %v", what, err, patience)
-		}
-	}
-}
-
 func (g *routerRig) set(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/quorum"
+	"imroute/testdata/wait"
 )
 
 func TestRouterLocal(t *testing.T) {
@@ -93,7 +94,7 @@ func TestRouterOrder(t *testing.T) {
 	})
 	delete(g.routes, "bob") // no route in the table, so a read is needed
 	g.sendMsg(alice, "bob", 1, wire.AckOwner, patience)
-	until(t, "the read", func() error {
+	wait.For(t, "the read", func() error {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if g.reads == 0 {
@@ -111,7 +112,7 @@ func TestRouterOrder(t *testing.T) {
 		t.Error("carol did not get her message")
 	}
 	close(free)
-	until(t, "all are there", func() error {
+	wait.For(t, "all are there", func() error {
 		if got := bob.took(); len(got) != 29 {
 			return fmt.Errorf("%v", got)
 		}
@@ -120,7 +121,7 @@ func TestRouterOrder(t *testing.T) {
 	if got := bob.took(); !slices.IsSorted(got) {
 		t.Errorf("out of order: %v", got)
 	}
-	until(t, "the flow ends", func() error {
+	wait.For(t, "the flow ends", func() error {
 		if !g.retriesEmpty() {
 			return errors.New("not yet")
 		}
@@ -165,7 +166,7 @@ func TestRouterNack(t *testing.T) {
 	g.Status(l2, wire.Status{Seq: 4, Code: wire.NotOwner, Index: 9}, &wire.Forward{
 		To: "bob", From: "alice", Instance: alice.instance, Counter: 4, LeftMS: 9000, Payload: []byte("x"),
 	})
-	until(t, "4 arrives", func() error {
+	wait.For(t, "4 arrives", func() error {
 		if len(bob.took()) == 0 {
 			return errors.New("not yet")
 		}
@@ -285,7 +286,7 @@ func TestRouterLateFlow(t *testing.T) {
 	g.finish(f.ref, 0, wire.Outcome{Code: wire.Timeout})
 	alice.wants(t, "1 timeout")
 	g.retries.add(g.Router, f, 0, nil)
-	until(t, "the flow ends", func() error {
+	wait.For(t, "the flow ends", func() error {
 		if !g.retriesEmpty() {
 			return errors.New("not yet")
 		}

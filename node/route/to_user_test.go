@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // A sender that asks how many devices were reached must also reach devices that this node's table
@@ -35,7 +36,7 @@ func TestSearchFindsLateDevices(t *testing.T) {
 		g.Send(alice, nil, alice.message(wire.ToUser, "eve", counter, ack), timeout)
 	}
 	quiet := func() {
-		until(t, "nothing is kept", func() error {
+		wait.For(t, "nothing is kept", func() error {
 			if g.searches.Load() != 0 || g.inFlight.bytes.Load() != 0 {
 				return fmt.Errorf("%d running, %d bytes", g.searches.Load(), g.inFlight.bytes.Load())
 			}
@@ -97,7 +98,7 @@ func TestShortTimeoutEndsNoOtherSearch(t *testing.T) {
 		g.Send(from, nil, from.message(wire.ToUser, "eve", counter, wire.AckOwner), timeout)
 	}
 	send(patient, 1, patience)
-	until(t, "the first read", func() error {
+	wait.For(t, "the first read", func() error {
 		if reads.Load() == 0 {
 			return errors.New("nobody reads")
 		}

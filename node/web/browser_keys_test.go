@@ -1,7 +1,6 @@
 package web_test
 
 import (
-	"context"
 	"crypto/tls"
 	"os"
 	"path/filepath"
@@ -10,28 +9,17 @@ import (
 
 	"github.com/chromedp/chromedp"
 
-	"imroute/node"
 	"imroute/node/admin"
+	"imroute/testdata/testcluster"
 )
 
 // TestBrowserConsoleKeys: the console shows what the scopes of a key allow, and nothing else.
 func TestBrowserConsoleKeys(t *testing.T) {
 	browser := startBrowser(t)
-	data, at := t.TempDir(), node.Bind{Bind: "127.0.0.1:0"}
-	cfg := node.Config{Name: "n1", Data: data, Bootstrap: true, Mesh: at, ClientTCP: at, ClientWS: at, Admin: at}
-	cfg.AdminTLS.NodeCert = true // as in the files of imctl deploy
-	n, err := node.Start(t.Context(), cfg, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		if err := n.Close(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	token, err := os.ReadFile(filepath.Join(data, "secrets", "admin.token"))
+	cfg := testcluster.Config(t)
+	cfg.Dev, cfg.AdminTLS.NodeCert = false, true // as in the files of imctl deploy
+	n := testcluster.StartNode(t, cfg)
+	token, err := os.ReadFile(filepath.Join(cfg.Data, "secrets", "admin.token"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -172,7 +173,7 @@ func TestBounded(t *testing.T) {
 	b := newBackend(t, func(int) (int, bool) { return 503, false })
 	s := open(t, b.URL, 40)
 	s.Emit(session(Connected, 1, 1))
-	wait(t, func() bool { return s.Stats().Failing }) // the first event is in a request
+	wait.Until(t, "a failed request", func() bool { return s.Stats().Failing }) // the first event is in a request
 	for i := range 29 {
 		s.Emit(session(Connected, 1, i+2)) // one client uses one queue, which has room for ten
 	}
@@ -198,7 +199,7 @@ func TestUndeliverableLeavesRoom(t *testing.T) {
 	b := newBackend(t, func(int) (int, bool) { return 503, false })
 	s := open(t, b.URL, 40)
 	s.Emit(session(Connected, 1, 1))
-	wait(t, func() bool { return s.Stats().Failing })
+	wait.Until(t, "a failed request", func() bool { return s.Stats().Failing })
 	for i := range 20 {
 		e := session(Undeliverable, 1, i+2)
 		s.Emit(e)
@@ -212,16 +213,6 @@ func TestUndeliverableLeavesRoom(t *testing.T) {
 	closeAll(t, s, time.Millisecond)
 }
 
-func wait(t *testing.T, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !cond(); {
-		if time.Now().After(deadline) {
-			t.Fatal("not within 10 s")
-		}
-		<-time.After(time.Millisecond)
-	}
-}
-
 // TestRefusedForGood: an event that the back end always refuses must not block later events.
 func TestRefusedForGood(t *testing.T) {
 	b := newBackend(t, func(n int) (int, bool) {
@@ -233,7 +224,7 @@ func TestRefusedForGood(t *testing.T) {
 	s := open(t, b.URL, maxQueue, Disconnected)
 	s.Emit(session(Connected, 1, 1)) // this kind of event is not enabled
 	s.Emit(session(Disconnected, 1, 1))
-	wait(t, func() bool { return s.Stats().Refused == 1 })
+	wait.Until(t, "a refused event", func() bool { return s.Stats().Refused == 1 })
 	s.Emit(session(Disconnected, 1, 2))
 	closeAll(t, s, time.Minute)
 	if got := b.events(); len(got) != 1 || got[0].Epoch != 2 {

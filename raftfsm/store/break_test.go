@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 // breaking is a layer whose streams can break.
@@ -117,8 +118,8 @@ func breakStreams(t *testing.T, r *rand.Rand) {
 	for _, l := range layers {
 		l.cut(false)
 	}
-	eventually(t, "a leader", func() bool { return propose(time.Second) })
-	eventually(t, "all have applied the same", func() bool {
+	wait.Until(t, "a leader", func() bool { return propose(time.Second) })
+	wait.Until(t, "all have applied the same", func() bool {
 		var sums, last [4]uint64
 		for id, n := range nodes {
 			sums[id], _ = n.fsm.read()

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // badDB is a disk that fails or hangs on demand.
@@ -116,7 +117,7 @@ func TestFollowerWithFailingDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		sick := open(t, h, old.id, dir, withBadDB(&bad))
-		eventually(t, "it follows", func() bool { return sick.CommitIndex() >= lead.CommitIndex() && sick.CommitIndex() > 0 })
+		wait.Until(t, "it follows", func() bool { return sick.CommitIndex() >= lead.CommitIndex() && sick.CommitIndex() > 0 })
 		last, err := sick.disk.db.LastIndex()
 		if err != nil {
 			t.Fatal(err)

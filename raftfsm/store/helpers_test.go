@@ -17,6 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -195,17 +196,6 @@ func within(t testing.TB) context.Context {
 	return ctx
 }
 
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
-}
-
 func waitLeads(t testing.TB, n *node) {
 	t.Helper()
 	var l Leadership
@@ -253,7 +243,7 @@ func cluster(t testing.TB, h *hub, opts ...option) []*node {
 		if err := lead.AddNonvoter(within(t), n.id); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the joiner has caught up", func() bool { return n.CommitIndex() >= lead.CommitIndex() })
+		wait.Until(t, "the joiner has caught up", func() bool { return n.CommitIndex() >= lead.CommitIndex() })
 		if err := lead.Promote(within(t), n.id); err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +254,7 @@ func cluster(t testing.TB, h *hub, opts ...option) []*node {
 func leaderOf(t testing.TB, nodes ...*node) *node {
 	t.Helper()
 	var lead *node
-	eventually(t, "somebody leads and the others know", func() bool {
+	wait.Until(t, "somebody leads and the others know", func() bool {
 		lead = nil
 		for _, n := range nodes {
 			if n.IsLeader() {

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // absence is a Config.Await for members that the test marks as unreachable.
@@ -75,7 +76,7 @@ func TestReplicationFollowsReconnection(t *testing.T) {
 		if err := gone.Close(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "replication and heartbeats wait for the member", func() bool { return a.count(gone.id) == 2 })
+		wait.Until(t, "replication and heartbeats wait for the member", func() bool { return a.count(gone.id) == 2 })
 		if err := lead.TransferLeadership(within(t), gone.id); !errors.Is(err, ErrNoTarget) {
 			t.Errorf("leadership was to go to a member that is away: %v", err)
 		}
@@ -85,7 +86,7 @@ func TestReplicationFollowsReconnection(t *testing.T) {
 		back := open(t, h, gone.id, gone.cfg.Dir, func(c *Config) { c.Await = a.await })
 		began := time.Now()
 		a.comeBack(gone.id)
-		eventually(t, "the member has what it missed", func() bool { return back.CommitIndex() >= index })
+		wait.Until(t, "the member has what it missed", func() bool { return back.CommitIndex() >= index })
 		if took := time.Since(began); took > 20*time.Second {
 			t.Errorf("that took %v", took)
 		}
@@ -94,11 +95,11 @@ func TestReplicationFollowsReconnection(t *testing.T) {
 		if err := back.Close(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "they wait again", func() bool { return a.count(gone.id) == 2 })
+		wait.Until(t, "they wait again", func() bool { return a.count(gone.id) == 2 })
 		if err := lead.TransferLeadership(within(t), others(others(nodes, lead), gone)[0].id); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "only the new leader waits", func() bool { return a.count(gone.id) == 2 && !lead.IsLeader() })
+		wait.Until(t, "only the new leader waits", func() bool { return a.count(gone.id) == 2 && !lead.IsLeader() })
 	})
 }
 
@@ -114,7 +115,7 @@ func TestReachEnds(t *testing.T) {
 		defer close(ended)
 		n.reach(raft.ServerAddress(wire.NodeID(9).String()), n.Term())
 	}()
-	eventually(t, "it waits", func() bool { return a.count(9) == 1 })
+	wait.Until(t, "it waits", func() bool { return a.count(9) == 1 })
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +142,7 @@ func TestTransferToSilentMember(t *testing.T) {
 		if err := silent.Close(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "requests to the member hang", func() bool { return a.count(silent.id) == 2 })
+		wait.Until(t, "requests to the member hang", func() bool { return a.count(silent.id) == 2 })
 		mustPropose(t, lead, 1)
 		for range 2 {
 			if err := lead.TransferLeadership(within(t), silent.id); err == nil || errors.Is(err, ErrNoTarget) {

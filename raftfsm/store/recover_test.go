@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func recoverConfig(id wire.NodeID, dir string) Config {
@@ -28,7 +29,7 @@ func lost(t *testing.T, h *hub, snapshot bool) []*node {
 		mustPropose(t, lead, v)
 	}
 	for _, n := range nodes {
-		eventually(t, "applied", func() bool { s, _ := n.fsm.read(); return s == 10 })
+		wait.Until(t, "applied", func() bool { s, _ := n.fsm.read(); return s == 10 })
 		if snapshot {
 			if err := n.Snapshot(within(t)); err != nil {
 				t.Fatal(err)
@@ -98,7 +99,7 @@ func TestRecoverAlone(t *testing.T) {
 				if err := one.AddNonvoter(within(t), 4); err != nil {
 					t.Fatal(err)
 				}
-				eventually(t, "the joiner has it all", func() bool { s, _ := fresh.fsm.read(); return s == 17 })
+				wait.Until(t, "the joiner has it all", func() bool { s, _ := fresh.fsm.read(); return s == 17 })
 				if err := one.Promote(within(t), 4); err != nil {
 					t.Fatal(err)
 				}
@@ -121,7 +122,7 @@ func TestEntriesAfterSnapshotRepeated(t *testing.T) {
 		if err := lead.AddNonvoter(within(t), 4); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the joiner has it all", func() bool { return late.raft.AppliedIndex() == lead.raft.LastIndex() })
+		wait.Until(t, "the joiner has it all", func() bool { return late.raft.AppliedIndex() == lead.raft.LastIndex() })
 		snap, last := late.snaps.last(), late.raft.LastIndex()
 		if snap == nil || snap.Index >= last {
 			t.Fatalf("snapshot %+v, last entry %d", snap, last)
@@ -152,7 +153,7 @@ func TestRecoverTwoThatDiffer(t *testing.T) {
 		rest := others(nodes, lead)
 		mustPropose(t, lead, 1)
 		for _, n := range nodes {
-			eventually(t, "applied", func() bool { s, _ := n.fsm.read(); return s == 1 })
+			wait.Until(t, "applied", func() bool { s, _ := n.fsm.read(); return s == 1 })
 		}
 		if err := rest[1].Close(); err != nil {
 			t.Fatal(err)
@@ -179,7 +180,7 @@ func TestRecoverTwoThatDiffer(t *testing.T) {
 			t.Fatalf("sum %d, want 7: the longer log was lost", sum)
 		}
 		for _, n := range up {
-			eventually(t, "both have the same", func() bool { s, _ := n.fsm.read(); return s == 7 })
+			wait.Until(t, "both have the same", func() bool { s, _ := n.fsm.read(); return s == 7 })
 		}
 	})
 }

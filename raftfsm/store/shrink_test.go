@@ -2,6 +2,8 @@ package store
 
 import (
 	"testing"
+
+	"imroute/testdata/wait"
 )
 
 func TestShrinkKeepsWhatAFollowerLacks(t *testing.T) {
@@ -15,7 +17,7 @@ func TestShrinkKeepsWhatAFollowerLacks(t *testing.T) {
 		}
 	}
 	fill()
-	eventually(t, "the followers have everything", func() bool { return lead.neededEntries() == 1 })
+	wait.Until(t, "the followers have everything", func() bool { return lead.neededEntries() == 1 })
 	if err := lead.Shrink(within(t)); err != nil {
 		t.Fatal(err)
 	}

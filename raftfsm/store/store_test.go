@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 func TestThreeMembers(t *testing.T) {
@@ -22,7 +23,7 @@ func TestThreeMembers(t *testing.T) {
 			t.Fatalf("sum %d, index %d, commit %d, last %d", sum, index, lead.CommitIndex(), lead.LastIndex())
 		}
 		for _, n := range nodes {
-			eventually(t, "every member applied it", func() bool { s, _ := n.fsm.read(); return s == 5 })
+			wait.Until(t, "every member applied it", func() bool { s, _ := n.fsm.read(); return s == 5 })
 			members, at, err := n.Members()
 			if want := []Member{{1, true}, {2, true}, {3, true}}; err != nil || at == 0 || !slices.Equal(members, want) {
 				t.Fatalf("members of %v: %v at %d, %v", n.id, members, at, err)
@@ -102,7 +103,7 @@ func TestMembership(t *testing.T) {
 		must("add again", lead.AddNonvoter(within(t), 4))
 		want(4, "nonvoter")
 		mustPropose(t, lead, 3)
-		eventually(t, "the new member applied it", func() bool { s, _ := fourth.fsm.read(); return s == 3 })
+		wait.Until(t, "the new member applied it", func() bool { s, _ := fourth.fsm.read(); return s == 3 })
 		if _, ok := fourth.Leader(); !ok {
 			t.Fatal("the new member knows no leader")
 		}
@@ -120,7 +121,7 @@ func TestMembership(t *testing.T) {
 		must("remove the leader", lead.Remove(within(t), lead.id))
 		rest := others(nodes, lead)
 		next := leaderOf(t, rest...)
-		eventually(t, "the removed leader has stepped down", func() bool { return !lead.Leadership().Leading })
+		wait.Until(t, "the removed leader has stepped down", func() bool { return !lead.Leadership().Leading })
 		must("remove", next.Remove(within(t), others(rest, next)[0].id))
 		for _, f := range []func(context.Context, wire.NodeID) error{next.Remove, next.Demote} {
 			if err := f(within(t), next.id); !errors.Is(err, ErrLastVoter) {
@@ -262,7 +263,7 @@ func installSnapshot(t *testing.T, segmentBytes int) {
 		}
 		seen := lead.LastIndex()
 		var first uint64
-		eventually(t, "the log no longer reaches back", func() bool {
+		wait.Until(t, "the log no longer reaches back", func() bool {
 			mustPropose(t, lead, 1)
 			// The limit follows the largest distance so far and never shrinks, so the test sets a
 			// fixed limit.
@@ -272,15 +273,15 @@ func installSnapshot(t *testing.T, segmentBytes int) {
 		sum, _ := mustPropose(t, lead, 1)
 		// With the usual limit, the member takes no snapshot of its own.
 		back := open(t, h, away.id, dir, func(c *Config) { c.SegmentBytes = segmentBytes })
-		eventually(t, "the member that was away has caught up", func() bool { s, _ := back.fsm.read(); return s >= sum })
-		eventually(t, "it has got a snapshot", func() bool { return back.Stats().SnapshotIndex > seen })
+		wait.Until(t, "the member that was away has caught up", func() bool { s, _ := back.fsm.read(); return s >= sum })
+		wait.Until(t, "it has got a snapshot", func() bool { return back.Stats().SnapshotIndex > seen })
 		m1, i1, _ := lead.Members()
-		eventually(t, "it knows the members", func() bool { m2, i2, _ := back.Members(); return slices.Equal(m1, m2) && i1 == i2 })
+		wait.Until(t, "it knows the members", func() bool { m2, i2, _ := back.Members(); return slices.Equal(m1, m2) && i1 == i2 })
 		if err := back.Close(); err != nil {
 			t.Fatal(err)
 		}
 		back = open(t, h, away.id, dir, small)
-		eventually(t, "and after one more start", func() bool { s, _ := back.fsm.read(); return s >= sum })
+		wait.Until(t, "and after one more start", func() bool { s, _ := back.fsm.read(); return s >= sum })
 		for _, n := range append(nodes, back) {
 			if err := n.fail.hasFailed(); err != nil {
 				t.Fatal(err)
@@ -371,7 +372,7 @@ func TestProposeIsUnknownWithoutQuorum(t *testing.T) {
 		if !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrNotLeader) {
 			t.Fatalf("without a quorum: %v", err)
 		}
-		eventually(t, "it steps down", func() bool { return !lead.Leadership().Leading })
+		wait.Until(t, "it steps down", func() bool { return !lead.Leadership().Leading })
 		if _, _, err := lead.Propose(within(t), num(1)); !errors.Is(err, ErrNotLeader) {
 			t.Fatalf("after it stepped down: %v", err)
 		}
@@ -393,7 +394,7 @@ func TestCloseAnswersWhatIsUnderWay(t *testing.T) {
 			results <- err
 		}()
 	}
-	eventually(t, "proposals are under way", func() bool { return n.LastIndex() > 10 })
+	wait.Until(t, "proposals are under way", func() bool { return n.LastIndex() > 10 })
 	closed := make(chan error, 1)
 	go func() { closed <- n.Close() }()
 	<-n.ctx.Done()

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"imroute/testdata/wait"
 )
 
 // Member 3 was away when member 4 became a voter. The two are a majority, and elect a leader.
@@ -13,7 +15,7 @@ func TestVoteForUnknownVoter(t *testing.T) {
 		h := newHub()
 		nodes := cluster(t, h)
 		lead, away, fresh := nodes[0], nodes[2], open(t, h, 4, t.TempDir())
-		eventually(t, "member 3 knows of its vote", func() bool { return away.LastIndex() == lead.LastIndex() })
+		wait.Until(t, "member 3 knows of its vote", func() bool { return away.LastIndex() == lead.LastIndex() })
 		if err := errors.Join(away.Close(), lead.AddNonvoter(within(t), 4), lead.Promote(within(t), 4), lead.Remove(within(t), 2)); err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +40,7 @@ func TestVoteOfUnknowingVoter(t *testing.T) {
 		if err := lead.AddNonvoter(within(t), 4); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "member 4 has the log", func() bool { return away.LastIndex() == lead.LastIndex() })
+		wait.Until(t, "member 4 has the log", func() bool { return away.LastIndex() == lead.LastIndex() })
 		ctx := within(t)
 		if err := errors.Join(away.Close(), lead.AddNonvoter(ctx, 5), lead.Promote(ctx, 4), lead.Promote(ctx, 5), lead.Remove(ctx, 2), lead.Remove(ctx, 3),
 			lead.Close(), nodes[1].Close(), nodes[2].Close()); err != nil {

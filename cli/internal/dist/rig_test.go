@@ -3,7 +3,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"imroute/cli/clitest"
+	"imroute/testdata/wait"
 )
 
 const (
@@ -181,17 +181,19 @@ func (imctl installed) start(t *testing.T, args ...string) *running {
 
 func (r *running) waitFor(t *testing.T, want string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for !strings.Contains(r.out.String(), want) {
+	wait.For(t, "the command's output", func() error {
 		select {
-		case <-time.After(20 * time.Millisecond):
 		case <-r.ended:
-			t.Fatalf("the command ended without %q:\n%s", want, r.out.String())
-		case <-ctx.Done():
-			t.Fatalf("no %q in:\n%s", want, r.out.String())
+			if !strings.Contains(r.out.String(), want) {
+				t.Fatalf("the command ended without %q:\n%s", want, r.out.String())
+			}
+		default:
 		}
-	}
+		if out := r.out.String(); !strings.Contains(out, want) {
+			return fmt.Errorf("no %q in:\n%s", want, out)
+		}
+		return nil
+	})
 }
 
 // doesItsJob starts a cluster, and has it deliver a stored message and a live one.

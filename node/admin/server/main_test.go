@@ -476,18 +476,3 @@ func raw(t testing.TB, s *Server, method, path, body string, header ...string) (
 	}
 	return resp.StatusCode, string(b), resp.Header
 }
-
-// eventually waits for a condition.
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	end := time.After(patience)
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatalf("%s: did not happen in time", what)
-		}
-	}
-}

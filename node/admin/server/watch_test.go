@@ -15,6 +15,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/testdata/wait"
 )
 
 func TestWatch(t *testing.T) {
@@ -98,8 +99,8 @@ func TestWatchEndsWithItsReader(t *testing.T) {
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		t.Errorf("WatchRoutes = %v", err)
 	}
-	eventually(t, "the backend's watch ends", func() bool { return open.Load() == 0 })
-	eventually(t, "the slot is free", func() bool { return len(s.watches) == 0 })
+	wait.Until(t, "the backend's watch ends", func() bool { return open.Load() == 0 })
+	wait.Until(t, "the slot is free", func() bool { return len(s.watches) == 0 })
 }
 
 // TestWatchEndsWithTheServer: readers get a last line with the reason, and Close returns at once.

@@ -14,6 +14,8 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	cdpruntime "github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"imroute/testdata/wait"
 )
 
 func browserProgram() string { return cmp.Or(os.Getenv("IMROUTE_BROWSER"), "chromium") }
@@ -26,7 +28,7 @@ func startBrowser(t *testing.T) context.Context {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		await(t, "the browser's last write", func() error { return os.RemoveAll(dir) })
+		wait.For(t, "the browser's last write", func() error { return os.RemoveAll(dir) })
 	})
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(browserProgram()), chromedp.DisableGPU,
 		chromedp.UserDataDir(dir), chromedp.WindowSize(1000, 640), chromedp.WSURLReadTimeout(patience))
@@ -97,7 +99,7 @@ func (p *tab) eval(js string) (string, error) {
 // shows waits until good accepts the texts of the elements, which are joined with "|".
 func (p *tab) shows(selector, what string, good func(string) bool) (got string) {
 	p.t.Helper()
-	await(p.t, fmt.Sprintf("%s in %s of %s", what, selector, p.url), func() (err error) {
+	wait.For(p.t, fmt.Sprintf("%s in %s of %s", what, selector, p.url), func() (err error) {
 		got, err = p.eval(fmt.Sprintf(`[...document.querySelectorAll(%q)].map((e) => e.textContent).join("|")`, selector))
 		if err == nil && !good(got) {
 			page, _ := p.eval("document.body.innerText") // only for the report
@@ -132,7 +134,7 @@ func (p *tab) click(selector string) {
 func (p *tab) submit(form, text, button string) {
 	p.t.Helper()
 	field := form + " input:not([readonly])"
-	await(p.t, field, func() error {
+	wait.For(p.t, field, func() error {
 		_, err := p.eval(fmt.Sprintf(`document.querySelector(%q).select(), ""`, field))
 		return err
 	})

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"imroute/testdata/wait"
 )
 
 func TestPythonClient(t *testing.T) {
@@ -130,7 +132,7 @@ func (s *story) survivesTheDeathOf(node string) {
 }
 
 func (s *story) rejoinedLobby() {
-	await(s.t, "bob in the lobby", func() error {
+	wait.For(s.t, "bob in the lobby", func() error {
 		s.ann.write(frame{"type": "send", "kind": "group", "to": "lobby", "ack": "owner", "payload": "anybody here?"})
 		if result := s.ann.read(); result["reason"] != "delivered" {
 			return fmt.Errorf("%v", result)
@@ -193,7 +195,7 @@ func (c *terminal) typeIn(line string) {
 
 func (c *terminal) nextLine() (line string) {
 	c.t.Helper()
-	await(c.t, "a line of the client", func() error {
+	wait.For(c.t, "a line of the client", func() error {
 		lines := strings.Split(c.text(), "\n")
 		if c.lines == len(lines)-1 {
 			return errors.New("it prints nothing")

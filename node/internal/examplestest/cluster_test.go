@@ -19,6 +19,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/nodetest"
+	"imroute/testdata/wait"
 )
 
 // cluster is the nodes n1 to n3, which require tokens.
@@ -41,7 +42,7 @@ func startCluster(t *testing.T) *cluster {
 			"--mesh", c.addr(name, 0), "--client", c.addr(name, 1), "--client-ws", c.addr(name, 2), "--admin", c.addr(name, 3)))
 	}
 	var token []byte
-	await(t, "the admin token", func() (err error) {
+	wait.For(t, "the admin token", func() (err error) {
 		token, err = os.ReadFile(filepath.Join(dir, "n1", "secrets", "admin.token"))
 		return err
 	})
@@ -51,7 +52,7 @@ func startCluster(t *testing.T) *cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.admin.Close)
-	await(t, "three voters", func() error {
+	wait.For(t, "three voters", func() error {
 		status, err := c.admin.ClusterStatus(t.Context())
 		if err == nil && status.MayFail == 0 {
 			err = fmt.Errorf("%d voters", status.Voters)
@@ -70,7 +71,7 @@ func (c *cluster) url(node string) string { return "ws://" + c.addr(node, 2) + "
 
 func (c *cluster) token(user string) (token string) {
 	c.t.Helper()
-	await(c.t, "a login token", func() error {
+	wait.For(c.t, "a login token", func() error {
 		made, err := c.admin.ClientToken(c.t.Context(), wire.ClientID{ID: user}, time.Hour, auth.Lists{})
 		token = made.Token
 		return err
@@ -80,7 +81,7 @@ func (c *cluster) token(user string) (token string) {
 
 func (c *cluster) drain(node string, cancel bool) {
 	c.t.Helper()
-	await(c.t, "a change of the node's state", func() error {
+	wait.For(c.t, "a change of the node's state", func() error {
 		_, err := c.admin.Drain(c.t.Context(), node, cancel)
 		return err
 	})
@@ -100,7 +101,7 @@ func (c *cluster) connectPeer() *peer {
 	c.t.Helper()
 	p := &peer{t: c.t}
 	attempt := 0
-	await(c.t, "the login of ann", func() (err error) {
+	wait.For(c.t, "the login of ann", func() (err error) {
 		p.conn, _, err = websocket.Dial(c.t.Context(), c.url("n1"), &websocket.DialOptions{Subprotocols: []string{"imroute.v1.json"}})
 		if err != nil {
 			return err

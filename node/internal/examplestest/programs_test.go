@@ -54,20 +54,6 @@ func writeText(t *testing.T, name, text string) {
 	}
 }
 
-// await repeats try until it returns nil.
-func await(t *testing.T, what string, try func() error) {
-	t.Helper()
-	tick, late := time.NewTicker(25*time.Millisecond), time.After(patience)
-	defer tick.Stop()
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("waited for %s: %v", what, err)
-		}
-	}
-}
-
 var takenBlocks sync.Map
 
 // freePortBlock returns an address that lacks the last two digits of its port. All hundred ports

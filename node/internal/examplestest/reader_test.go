@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"imroute/node/nodetest"
+	"imroute/testdata/wait"
 )
 
 const (
@@ -127,7 +128,7 @@ func (r *reader) run(script string) {
 
 func (r *reader) seesInTerminal(text string) {
 	r.t.Helper()
-	await(r.t, "the terminal", func() error {
+	wait.For(r.t, "the terminal", func() error {
 		select {
 		case <-r.shell.exited:
 			r.t.Fatal("a command has failed")
@@ -148,7 +149,7 @@ func (r *reader) site(digits, user string) string {
 	if link == nil {
 		r.t.Fatalf("the tutorial has no link to a port that ends in %s", digits)
 	}
-	await(r.t, link[1], func() error {
+	wait.For(r.t, link[1], func() error {
 		response, err := http.Get(link[1])
 		if err != nil {
 			return err

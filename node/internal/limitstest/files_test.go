@@ -11,6 +11,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/mesh/identity"
 	"imroute/node"
+	"imroute/testdata/testcluster"
 )
 
 var fileTrials = map[string]trial{
@@ -31,7 +32,7 @@ func padded(t *testing.T, content []byte, n int) string {
 func tryStart(t *testing.T, cfg node.Config) error {
 	n, err := node.Start(t.Context(), cfg, nil)
 	if err == nil {
-		stop(t, n)
+		testcluster.Stop(t, n)
 	}
 	return err
 }

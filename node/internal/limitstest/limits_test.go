@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/node"
+	"imroute/testdata/testcluster"
 )
 
 const (
@@ -169,33 +170,18 @@ type rig struct {
 // start runs a node until the test ends. change may be nil.
 func start(t *testing.T, change func(*node.Config)) *node.Node {
 	t.Helper()
-	cfg := config(t)
-	if change != nil {
-		change(&cfg)
-	}
-	n, err := node.Start(t.Context(), cfg, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stop(t, n) })
-	return n
+	return testcluster.Start(t, 1, electSoon, change).Nodes[0]
 }
 
 func config(t *testing.T) node.Config {
-	free := node.Bind{Bind: "127.0.0.1:0"}
-	return node.Config{
-		Name: "n1", Data: t.TempDir(), Bootstrap: true, Dev: true, MinFreeDisk: 1,
-		Mesh: free, ClientTCP: free, ClientWS: free, Admin: free,
-		Timings: node.Timings{Heartbeat: 100 * time.Millisecond, Election: 100 * time.Millisecond, Lease: 20 * time.Second, Quiet: 30 * time.Second},
-	}
+	cfg := testcluster.Config(t)
+	electSoon(&cfg)
+	return cfg
 }
 
-func stop(t *testing.T, n *node.Node) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := n.Close(ctx); err != nil {
-		t.Error(err)
-	}
+// electSoon shortens the start of a node. It has no peers, so it cannot lose an election.
+func electSoon(cfg *node.Config) {
+	cfg.Timings.Heartbeat, cfg.Timings.Election = 100*time.Millisecond, 100*time.Millisecond
 }
 
 // attempt tries something of size n, or adds item number n.

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"imroute/testdata/wait"
 )
 
 // access is the pg_hba.conf of a server. The user "careful" needs a password.
@@ -182,7 +184,7 @@ func (s *Server) Run() {
 		s.t.Fatal(err)
 	}
 	s.end = func() { _, _ = in.Close(), cmd.Wait() }
-	if !soon(s.ready) {
+	if wait.Within(time.Minute, wait.True(s.ready)) != nil {
 		s.Stop()
 		s.t.Fatalf("the server does not start:\n%s", log.String())
 	}
@@ -198,19 +200,7 @@ func (s *Server) Stop() {
 
 func (s *Server) await(what string, done func() bool) {
 	s.t.Helper()
-	if !soon(done) {
-		s.t.Fatalf("waited in vain until %s", what)
-	}
-}
-
-// soon tells whether a condition holds within a minute.
-func soon(done func() bool) bool {
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
+	wait.Until(s.t, what, done)
 }
 
 // URL is the address at which a user finds the database that each server has.

@@ -17,6 +17,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 )
 
 // patience limits a wait that should end much sooner.
@@ -96,20 +97,15 @@ func (p Proxy) Start(t testing.TB) {
 		cmd.Args = append(cmd.Args, local.Replace(arg))
 	}
 	exited := background(t, cmd)
-	deadline := time.After(patience)
-	for {
-		_, err := p.sdk()
-		if err == nil {
-			return
-		}
+	wait.For(t, p.Name+" to reach a node", func() error {
 		select {
 		case <-exited:
 			t.Fatalf("%s has exited", p.Name)
-		case <-deadline:
-			t.Fatalf("%s does not reach a node: %v", p.Name, err)
-		case <-time.After(20 * time.Millisecond):
+		default:
 		}
-	}
+		_, err := p.sdk()
+		return err
+	})
 }
 
 // localize replaces the addresses and folders of a recipe by those of the test.

@@ -2,15 +2,14 @@ package clustertest
 
 import (
 	"context"
-	"fmt"
 	"testing"
-	"time"
 
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/testcluster"
 )
 
 const patience = mqtttest.Patience
@@ -24,56 +23,14 @@ type cluster struct {
 // start runs a cluster until the test ends. change may be nil.
 func start(t *testing.T, size int, change func(*node.Config)) *cluster {
 	t.Helper()
-	c := &cluster{}
-	for i := range size {
-		free := node.Bind{Bind: "127.0.0.1:0"}
-		cfg := node.Config{
-			Name: fmt.Sprint("n", i+1), Data: t.TempDir(), Bootstrap: i == 0, Dev: true, MinFreeDisk: 1,
-			Mesh: free, ClientTCP: free, ClientWS: free, Admin: free, MQTT: free,
-			Timings: node.Timings{Lease: 20 * time.Second, Quiet: 30 * time.Second},
-		}
-		if i > 0 {
-			token, err := c.api.CreateToken(t.Context(), admin.JoinTokenRequest{})
-			check(t, err)
-			cfg.Join, cfg.Token = []string{c.nodes[0].Addrs().Mesh}, token.Token
-		}
-		if change != nil {
-			change(&cfg)
-		}
-		n, err := node.Start(t.Context(), cfg, nil)
-		check(t, err)
-		t.Cleanup(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), patience)
-			defer cancel()
-			check(t, n.Close(ctx))
-		})
-		c.nodes = append(c.nodes, n)
-		if i == 0 {
-			c.api, err = admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Timeout: patience})
-			check(t, err)
-			t.Cleanup(c.api.Close)
-		}
-	}
-	return c
+	c := testcluster.Start(t, size, testcluster.WithMQTT, change)
+	return &cluster{nodes: c.Nodes, api: c.Admin}
 }
 
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func until(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(patience); !cond(); {
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("gave up waiting for %s", what)
-		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 // granted subscribes to n filters with one packet, and returns how many are granted. All others
@@ -71,7 +72,7 @@ func TestLimitOfSubscriptions(t *testing.T) {
 	d.Publish("19/4999/a", "the last one", 0)
 	d.Take("19/4999/a", "the last one")
 	d.Drop()
-	until(t, "the end of the session", func() bool { // a node that closes would wait only 5 s for it
+	wait.Until(t, "the end of the session", func() bool { // a node that closes would wait only 5 s for it
 		p, err := c.api.Presence(t.Context(), wire.ClientID{ID: "greedy"})
 		check(t, err)
 		return !p.Online

@@ -14,6 +14,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 func (c *cluster) lookingAtAClient(t *testing.T) {
@@ -112,7 +113,7 @@ func (c *cluster) follow(t *testing.T, id string) (shows func(steps ...string)) 
 	shows = func(steps ...string) {
 		t.Helper()
 		for _, step := range steps {
-			until(t, step+" in the trace of "+id, func() bool {
+			wait.Until(t, step+" in the trace of "+id, func() bool {
 				mu.Lock()
 				defer mu.Unlock()
 				return slices.Contains(seen, step)
@@ -144,7 +145,7 @@ func (c *cluster) rebalance(t *testing.T) {
 	for i := range crowd {
 		c.device(t, 0, fmt.Sprint("crowd", i))
 	}
-	until(t, "clients to be sent away", func() bool {
+	wait.Until(t, "clients to be sent away", func() bool {
 		_, err := c.api.Rebalance(t.Context(), 100)
 		check(t, err)
 		page, err := c.api.Routes(t.Context(), admin.RouteListQuery{Prefix: "crowd"})

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 // TestOperatorsAndTheStore follows a session through a check, a backup, a quota and a deletion.
@@ -26,7 +27,7 @@ func TestOperatorsAndTheStore(t *testing.T) {
 	sensor := mqtttest.Connect(t, old.nodes[2].MQTTAddr(), packet.Connect{Version: packet.V5, ClientID: "sensor", Will: will})
 	sensor.PublishWith(packet.Publish{Topic: "news/a", Payload: []byte("kept"), QoS: 2, Retain: true})
 
-	until(t, "the copies to agree", func() bool {
+	wait.Until(t, "the copies to agree", func() bool {
 		copies, err := old.api.VerifyStore(t.Context())
 		return err == nil && copies.Agree && len(copies.Nodes) == 3
 	})
@@ -40,7 +41,7 @@ func TestOperatorsAndTheStore(t *testing.T) {
 
 	c := start(t, 1, nil)
 	check(t, c.api.Restore(t.Context(), bytes.NewReader(backup), size, false))
-	until(t, "the restored cluster to take logins", func() bool {
+	wait.Until(t, "the restored cluster to take logins", func() bool {
 		hello := packet.Connect{Version: packet.V5, ClientID: "probe", CleanStart: true}
 		return mqtttest.Dial(t, c.nodes[0].MQTTAddr(), packet.V5).Login(hello).Reason == packet.Success
 	})

@@ -12,6 +12,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 // Followers apply an entry up to 100 ms after the leader, so without the wait most of these would
@@ -103,7 +104,7 @@ func (c *cluster) mixedShares(t *testing.T) {
 	away.Subscribe("$share/m/mixed", 1)
 	away.Subscribe("end/mixed-away", 1)
 	away.Disconnect()
-	until(t, "the end of the member's row", func() bool {
+	wait.Until(t, "the end of the member's row", func() bool {
 		page, err := c.api.Filters(t.Context(), admin.GroupQuery{})
 		check(t, err)
 		return !slices.ContainsFunc(page.Filters, func(f admin.FilterRow) bool { return f.Filter == "$share/m/mixed" })

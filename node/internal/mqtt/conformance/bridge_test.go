@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 const bridgeConfig = `
@@ -64,14 +64,10 @@ func (r *rig) startBridge() net.Conn {
 		_ = broker.Process.Kill()
 		_ = broker.Wait() // it was killed
 	})
-	tick := time.Tick(10 * time.Millisecond)
-	for end := time.Now().Add(mqtttest.Patience); ; <-tick {
-		conn, err := net.Dial("tcp", free.Addr().String())
-		if err == nil {
-			return conn
-		}
-		if time.Now().After(end) {
-			r.Fatal(err)
-		}
-	}
+	var conn net.Conn
+	wait.For(r, "Mosquitto", func() (err error) {
+		conn, err = net.Dial("tcp", free.Addr().String())
+		return err
+	})
+	return conn
 }

@@ -2,19 +2,15 @@ package fronttest
 
 import (
 	"context"
-	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/node/datadir"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/testcluster"
 )
 
 // cluster is a few nodes in this process.
@@ -29,38 +25,14 @@ func start(t testing.TB, count int, change func(*node.Config)) *cluster {
 	if testing.Short() {
 		t.Skip("long: starts a cluster")
 	}
-	c := &cluster{}
-	for i := range count {
-		cfg := config(t, i)
-		if change != nil {
-			change(&cfg)
-		}
-		if i > 0 {
-			token := must(c.admin.CreateToken(patient(t), admin.JoinTokenRequest{}))(t)
-			cfg.Join, cfg.Token = []string{c.nodes[0].Addrs().Mesh}, token.Token
-		}
-		n := must(node.Start(patient(t), cfg, nil))(t)
-		t.Cleanup(func() {
-			if err := n.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
-		})
-		c.nodes = append(c.nodes, n)
-		if i == 0 {
-			token, _ := os.ReadFile(filepath.Join(cfg.Data, string(datadir.AdminTok))) // development mode needs none
-			c.admin = must(admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Token: strings.TrimSpace(string(token))}))(t)
-		}
-	}
-	return c
+	c := testcluster.Start(t, count, testcluster.WithMQTT, change)
+	return &cluster{nodes: c.Nodes, admin: c.Admin}
 }
 
-func config(t testing.TB, i int) node.Config {
-	free := node.Bind{Bind: "127.0.0.1:0"}
-	return node.Config{
-		Name: fmt.Sprint("n", i+1), Data: t.TempDir(), Dev: true, Bootstrap: i == 0,
-		Mesh: free, ClientTCP: free, ClientWS: free, Admin: free, MQTT: free,
-		Timings: node.Timings{Lease: 20 * time.Second, Quiet: time.Minute}, // no client here reconnects
-	}
+func config(t testing.TB) node.Config {
+	cfg := testcluster.Config(t)
+	testcluster.WithMQTT(&cfg)
+	return cfg
 }
 
 // must returns a function that fails a test if err is not nil, and otherwise returns value.
@@ -78,18 +50,6 @@ func patient(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*mqtttest.Patience)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually waits until a condition holds.
-func eventually(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for ctx := patient(t); !holds(); {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
 }
 
 // hello is a CONNECT of MQTT 5 for a clean session.

@@ -16,6 +16,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 // secured is a node with TLS, a login webhook and an authority for client certificates.
@@ -188,7 +189,7 @@ func (s *secured) refusals(t *testing.T) {
 
 func (s *secured) tokenExpires(t *testing.T) {
 	var c *mqtttest.Client
-	eventually(t, "a login is faster than its token", func() bool {
+	wait.Until(t, "a login is faster than its token", func() bool {
 		c = s.login(t, withPassword(hello("x"), "", s.token(t, "brief", 2*time.Second)))
 		return c.Connack.Reason == packet.Success
 	})
@@ -228,7 +229,7 @@ func TestBadSettings(t *testing.T) {
 			c.ClientTLS.CertFile, c.MQTTOptions = "cert.pem", node.MQTTOptions{ClientCA: "ca.pem", CertTopics: []string{"topic:a"}}
 		},
 	} {
-		cfg := config(t, 0)
+		cfg := config(t)
 		change(&cfg)
 		if _, err := node.New(cfg, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q in it", err, want)

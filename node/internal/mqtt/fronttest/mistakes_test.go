@@ -16,6 +16,7 @@ import (
 	"imroute/node"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 // logText collects a node's log.
@@ -70,7 +71,7 @@ func TestMistakesAreLogged(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			cfg, log := config(t, 0), &logText{}
+			cfg, log := config(t), &logText{}
 			if c.nodeTLS {
 				cfg.ClientTLS.CertFile, cfg.ClientTLS.KeyFile = ours.files(t, "node")
 				cfg.MQTTOptions.ClientCA = ours.file
@@ -86,7 +87,7 @@ func TestMistakesAreLogged(t *testing.T) {
 			_, _ = io.WriteString(conn, c.says) // fails with the handshake
 			_, _ = io.Copy(io.Discard, conn)
 			_ = conn.Close()
-			eventually(t, "the log has "+c.want, func() bool { return log.has(c.want) })
+			wait.Until(t, "the log has "+c.want, func() bool { return log.has(c.want) })
 		})
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
 )
 
 func TestFullQueueIsVisible(t *testing.T) {
@@ -46,13 +47,13 @@ func TestFullQueueIsVisible(t *testing.T) {
 		hints := must(c.admin.ClusterStatus(patient(t)))(t).Hints
 		return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(hint, `"away"`) })
 	}
-	eventually(t, "the health names the session", warned)
-	eventually(t, "the trace shows the loss", traced.Load)
+	wait.Until(t, "the health names the session", warned)
+	wait.Until(t, "the trace shows the loss", traced.Load)
 
 	away = c.device(t, 0, persistent("away"))
 	expect(t, "CONNACK", fmt.Sprint(away.Connack.User), "[{dropped 3}]")
 	away.Take("t", "first")
-	eventually(t, "the warning is gone", func() bool { return !warned() })
+	wait.Until(t, "the warning is gone", func() bool { return !warned() })
 }
 
 // traceOfDrops traces a client. The result becomes true once its full queue has dropped a message.
@@ -69,7 +70,7 @@ func (c *cluster) traceOfDrops(t *testing.T, id string) *atomic.Bool {
 			return nil
 		})
 	})
-	eventually(t, "the trace begins", began.Load)
+	wait.Until(t, "the trace begins", began.Load)
 	return &dropped
 }
 
@@ -148,7 +149,7 @@ func TestOperatorsDeleteWhatIsStored(t *testing.T) {
 		}
 		return fmt.Sprint(err)
 	}
-	eventually(t, "the list has both sessions", func() bool { return fmt.Sprint(sessions()) == "[bob@n2:0 bob/phone@:1]" })
+	wait.Until(t, "the list has both sessions", func() bool { return fmt.Sprint(sessions()) == "[bob@n2:0 bob/phone@:1]" })
 	expect(t, "all retained", retained(""), "$x a/1 a/x b ")
 	expect(t, "by filter", retained("a/+"), "a/1 a/x ")
 
@@ -173,7 +174,7 @@ func TestMaxSessionExpiry(t *testing.T) {
 	expect(t, "above it", greedy.Connack.SessionExpiry, packet.Some[uint32](1))
 	greedy.Send(&packet.Disconnect{SessionExpiry: packet.Some[uint32](packet.NeverExpires)})
 	c.device(t, 1, packet.Connect{Version: packet.V311, ClientID: "old"}).Disconnect()
-	eventually(t, "only the connected session is left", func() bool {
+	wait.Until(t, "only the connected session is left", func() bool {
 		left := must(c.admin.MQTTSessions(patient(t), admin.GroupQuery{}))(t).Sessions
 		return len(left) == 1 && left[0].Client == "brief"
 	})
