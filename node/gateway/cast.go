@@ -18,44 +18,47 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 	if s.spoken != nil {
 		return s.castLetter(c)
 	}
+	f := c.Frame.Frame()
+	o := offer{
+		id: wire.MessageID{Instance: f.Instance, Counter: f.ID}, repeats: inOrder,
+		ack: c.Ack, confirm: confirmOf(c.Ack), waiter: waiter{c.Receipt, c.Ref}, expires: s.expiryOfCast(c),
+	}
+	if c.Ack == wire.AckNone {
+		o.repeats = withoutResult
+	}
+	return s.queueShared(c.Frame, &o, nil)
+}
+
+// expiryOfCast is expiryOf for a cast.
+func (s *Session) expiryOfCast(c *own.Cast) time.Duration {
+	if c.Deadline.IsZero() {
+		return 0
+	}
+	return c.Deadline.Sub(s.g.start)
+}
+
+// queueShared queues a frame by reference, for a session with a codec.
+func (s *Session) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Code {
+	s.describe(o, f.Frame())
 	s.mu.Lock()
-	code, notes := s.castLocked(c, s.g.coarseNow())
+	o.size = s.conn.SharedSize(f, s.epoch)
+	code, admitted := s.admitLocked(o)
+	if admitted {
+		s.dlv.addShared(f, o.size, s.acceptLocked(o))
+		if cork == nil {
+			s.wakeLocked() // also if another sender's cork holds the writer
+		} else {
+			s.wakeOrHoldLocked(cork)
+		}
+	}
 	s.mu.Unlock()
-	tell(notes)
+	tell(o.notes)
 	return code
 }
 
-func (s *Session) castLocked(c *own.Cast, now time.Duration) (wire.Code, []note) {
-	if s.closing || s.epoch == 0 {
-		s.g.st.drop(DropClosed, 1)
-		return wire.NotOwner, nil
+// describe gives an offer what operators see of a frame, if that is a message.
+func (s *Session) describe(o *offer, f *wire.Frame) {
+	if f.Type == wire.TypeDeliver {
+		o.from, o.payload, o.trace = f.From, len(f.Payload), s.stepOf(f)
 	}
-	f := c.Frame.Frame()
-	if f.Instance == 0 || f.ID == 0 || f.From == "" {
-		return wire.BadRequest, nil // clients close the connection over such a frame
-	}
-	w := waiter{c.Receipt, c.Ref}
-	var expires time.Duration
-	if !c.Deadline.IsZero() {
-		expires = c.Deadline.Sub(s.g.start)
-	}
-	state, from, first := s.dedupe.look(f.Instance, f.ID)
-	if state != fresh {
-		return s.notFreshLocked(state, first, c.Ack, w), nil
-	}
-	size := s.conn.SharedSize(c.Frame, s.epoch)
-	code, notes := s.roomLocked(c.Ack, size, now)
-	if code != wire.None {
-		return code, notes
-	}
-	p := s.awaitLocked(wire.MessageID{Instance: f.Instance, Counter: f.ID}, c.Ack, w, expires)
-	if p == nil {
-		s.dedupe.passed(from, f.Instance, f.ID)
-	} else {
-		s.dedupe.took(from, f.Instance, f.ID, p)
-	}
-	s.dlv.addShared(c.Frame, size, p, expires)
-	s.noteFrameLocked(f, p)
-	s.wakeLocked()
-	return wire.None, notes
 }

@@ -1,15 +1,13 @@
 package gateway
 
 import (
+	"cmp"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
-
-// maxRepeats bounds how many repeats of one message wait for its result.
-const maxRepeats = 8
 
 // coarseExpiry is the time-out from which on a message expires by the coarse clock. Reading the
 // real clock costs as much as queueing, and a sender that waits longer loses nothing by a tick.
@@ -43,26 +41,38 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
-	var expires time.Duration
-	coarse := s.g.coarseNow()
-	switch left := time.Duration(m.LeftMS) * time.Millisecond; {
-	case left <= 0:
-	case left < coarseExpiry:
-		expires = s.g.now() + left
-	default:
-		expires = coarse + tick + left
+	o := offer{from: m.From, payload: len(m.Payload), ack: m.Ack, waiter: waiter{to, m.Ref}}
+	if m.Traced {
+		o.trace = new(trace.Of(trace.Queued, m))
 	}
 	if s.spoken != nil {
-		return s.deliverLetter(m, to, expires)
+		return s.deliverLetter(m, &o)
 	}
+	o.epoch, o.id, o.repeats = m.Epoch, wire.MessageID{Instance: m.Instance, Counter: m.Counter}, inOrder
+	if m.Kind == wire.ToService {
+		o.repeats = anyOrder
+	}
+	o.confirm, o.expires = confirmOf(m.Ack), s.expiryOf(m)
 	s.mu.Lock()
-	code, notes := s.deliverLocked(m, waiter{to, m.Ref}, expires, coarse)
+	code := s.deliverLocked(m, &o)
 	if code == wire.None {
 		s.wakeOrHoldLocked(cork)
 	}
 	s.mu.Unlock()
-	tell(notes)
+	tell(o.notes)
 	return code
+}
+
+// expiryOf returns when the sender of m stops waiting, on the clock of Gateway.now; 0: never.
+func (s *Session) expiryOf(m *wire.Forward) time.Duration {
+	left := time.Duration(m.LeftMS) * time.Millisecond
+	switch {
+	case left <= 0:
+		return 0
+	case left < coarseExpiry:
+		return s.g.now() + left
+	}
+	return s.g.coarseNow() + tick + left
 }
 
 // wakeOrHoldLocked starts a writer, or leaves that to a cork.
@@ -85,101 +95,18 @@ func (s *Session) Uncork() {
 	s.wakeLocked()
 }
 
-func (s *Session) deliverLocked(m *wire.Forward, w waiter, expires, now time.Duration) (wire.Code, []note) {
-	epoch := s.epoch
-	if epoch == 0 {
-		epoch = m.Epoch
+func (s *Session) deliverLocked(m *wire.Forward, o *offer) wire.Code {
+	o.size = s.conn.DeliverSize(m)
+	if code, admitted := s.admitLocked(o); !admitted {
+		return code
 	}
-	if s.closing || epoch == 0 || m.Epoch != 0 && m.Epoch != epoch {
-		s.g.st.drop(DropClosed, 1)
-		return wire.NotOwner, nil
-	}
-	if m.Instance == 0 || m.Counter == 0 || m.From == "" {
-		return wire.BadRequest, nil // clients close the connection over such a frame
-	}
-	state, from, first := s.dedupe.look(m.Instance, m.Counter)
-	if m.Kind == wire.ToService && state != repeated {
-		state = fresh // see tookAnyOrder
-	}
-	if state != fresh {
-		return s.notFreshLocked(state, first, m.Ack, w), nil
-	}
-	code, notes := s.roomLocked(m.Ack, s.conn.DeliverSize(m), now)
-	if code != wire.None {
-		return code, notes
-	}
-	c := s.dlv.room(s.conn.DeliverSize(m))
-	before := len(c.buf)
-	b, err := s.conn.AppendDeliver(c.buf, m, epoch)
+	c := s.dlv.room(o.size)
+	b, err := s.conn.AppendDeliver(c.buf, m, cmp.Or(s.epoch, m.Epoch))
 	if err != nil {
 		s.g.st.drop(DropTooLarge, 1)
-		return wire.BadRequest, notes
+		return wire.BadRequest
 	}
-	c.buf = b
-	p := s.awaitLocked(wire.MessageID{Instance: m.Instance, Counter: m.Counter}, m.Ack, w, expires)
-	if m.Kind == wire.ToService {
-		s.dedupe.tookAnyOrder(from, m.Instance, m.Counter, p)
-	} else {
-		s.dedupe.took(from, m.Instance, m.Counter, p)
-	}
-	s.dlv.added(c, before, p, expires)
-	s.latest.add(m.From, len(m.Payload), now)
-	if m.Traced {
-		s.traceLocked(trace.Of(trace.Queued, m), p)
-	}
-	return wire.None, notes
-}
-
-// roomLocked reports whether a deliver frame of size bytes fits the session's queues: None or
-// Overloaded.
-func (s *Session) roomLocked(ack wire.AckMode, size int, now time.Duration) (wire.Code, []note) {
-	var notes []note
-	if ack == wire.AckClient && len(s.unacked) >= s.g.cfg.maxUnacked {
-		if notes = s.expireUnackedLocked(now, nil); len(notes) == 0 {
-			s.g.st.drop(DropUnacked, 1)
-			return wire.Overloaded, nil
-		}
-	}
-	if !s.fitsLocked(size) {
-		s.g.st.drop(DropQueueFull, 1)
-		return wire.Overloaded, notes
-	}
-	return wire.None, notes
-}
-
-// awaitLocked notes that w waits for the outcome of a message that is about to be queued. Without
-// ack it returns nil.
-func (s *Session) awaitLocked(id wire.MessageID, ack wire.AckMode, w waiter, expires time.Duration) *awaited {
-	if ack == wire.AckNone {
-		return nil
-	}
-	p := &awaited{id: id, first: w, expires: expires, client: ack == wire.AckClient}
-	if p.client {
-		if s.unacked == nil {
-			s.unacked = make(map[wire.MessageID]*awaited)
-		}
-		s.unacked[id] = p
-	}
-	return p
-}
-
-func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w waiter) wire.Code {
-	if state == overtaken {
-		s.g.st.drop(DropOutOfOrder, 1)
-		return wire.OutOfOrder
-	}
-	s.g.st.drop(DropDuplicate, 1)
-	switch {
-	case ack == wire.AckNone:
-		return wire.None
-	case state == forgotten:
-		return wire.Unknown
-	case first.p == nil:
-		return first.code
-	case len(first.p.more) >= maxRepeats:
-		return wire.Overloaded
-	}
-	first.p.more = append(first.p.more, w)
+	s.dlv.added(c, b, s.acceptLocked(o))
 	return wire.None
 }
 

@@ -209,9 +209,7 @@ func TestRemoveExpired(t *testing.T) {
 	var want strings.Builder
 	c := q.room(1000)
 	for i := range 20 {
-		before := len(c.buf)
 		text := fmt.Sprintf("<%d>", i)
-		c.buf = append(c.buf, text...)
 		var expires time.Duration
 		if i%3 == 0 {
 			expires = time.Duration(i + 1)
@@ -219,7 +217,7 @@ func TestRemoveExpired(t *testing.T) {
 		if expires == 0 || expires > 10 {
 			want.WriteString(text)
 		}
-		q.added(c, before, &awaited{first: waiter{ref: uint64(i)}}, expires)
+		q.added(c, append(c.buf, text...), item{p: &awaited{first: waiter{ref: uint64(i)}}, expires: expires})
 	}
 	if n := c.removeExpired(10, func(p *awaited) { gone = append(gone, p.first.ref) }); n != 4 || fmt.Sprint(gone) != "[0 3 6 9]" {
 		t.Errorf("%d gone: %v", n, gone)

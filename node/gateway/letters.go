@@ -21,22 +21,8 @@ type letter struct {
 	trace   *trace.Step   // nil: the message is not traced
 }
 
-// ampleTimes queueMost is the room of front.Ample.
-const ampleTimes = 8
-
-// envelope is what the session knows about the message in a parcel.
-type envelope struct {
-	id      wire.MessageID // zero: the message is never repeated
-	from    string
-	size    int // of the payload
-	ack     wire.AckMode
-	waiter  waiter
-	expires time.Duration
-	trace   *trace.Step
-}
-
 // deliverLetter is Deliver for a session with a protocol.
-func (s *Session) deliverLetter(m *wire.Forward, to own.Receipt, expires time.Duration) wire.Code {
+func (s *Session) deliverLetter(m *wire.Forward, o *offer) wire.Code {
 	if m.Epoch != 0 && m.Epoch != s.Epoch() {
 		return wire.NotOwner
 	}
@@ -47,15 +33,10 @@ func (s *Session) deliverLetter(m *wire.Forward, to own.Receipt, expires time.Du
 		}
 		return code
 	}
-	e := envelope{from: m.From, size: len(m.Payload), ack: m.Ack, waiter: waiter{to, m.Ref}}
 	if m.Kind == wire.ToClient {
-		e.id, e.expires = wire.MessageID{Instance: m.Instance, Counter: m.Counter}, expires
+		o.id, o.expires = wire.MessageID{Instance: m.Instance, Counter: m.Counter}, s.expiryOf(m)
 	}
-	if m.Traced {
-		step := trace.Of(trace.Queued, m)
-		e.trace = &step
-	}
-	return s.post(parcel, &e)
+	return s.post(parcel, o)
 }
 
 // castLetter is DeliverCast and QueueShared for a session with a protocol.
@@ -65,91 +46,38 @@ func (s *Session) castLetter(c *own.Cast) wire.Code {
 		return code
 	}
 	f := c.Frame.Frame()
-	e := envelope{from: f.From, size: len(f.Payload), ack: c.Ack, waiter: waiter{c.Receipt, c.Ref}, trace: s.stepOf(f)}
+	o := offer{ack: c.Ack, waiter: waiter{c.Receipt, c.Ref}}
+	s.describe(&o, f)
 	if c.Ack != wire.AckNone { // only a sender that waits repeats its message, or gives it up
-		e.id = wire.MessageID{Instance: f.Instance, Counter: f.ID}
-		if !c.Deadline.IsZero() {
-			e.expires = c.Deadline.Sub(s.g.start)
-		}
+		o.id, o.expires = wire.MessageID{Instance: f.Instance, Counter: f.ID}, s.expiryOfCast(c)
 	}
-	return s.post(parcel, &e)
+	return s.post(parcel, &o)
 }
 
 func (h host) Post(p front.Parcel, from string) wire.Code {
-	return h.post(p, &envelope{from: from, size: p.Size})
+	return h.post(p, &offer{from: from, payload: p.Size})
 }
 
 // post queues a parcel, with the codes and receipts of Deliver.
-func (s *Session) post(parcel front.Parcel, e *envelope) wire.Code {
+func (s *Session) post(parcel front.Parcel, o *offer) wire.Code {
+	o.size, o.room, o.confirm = parcel.Size, parcel.Room, parcel.Confirm
+	if o.id.Instance != 0 {
+		o.repeats = inOrder
+	}
 	s.mu.Lock()
-	code, notes := s.postLocked(parcel, e)
+	code, admitted := s.admitLocked(o)
+	if admitted {
+		it := s.acceptLocked(o)
+		s.spoken.letters = append(s.spoken.letters, letter{parcel.Letter, o.size, it.p, it.expires, it.trace})
+		s.dlv.cost += o.size + itemCost
+		s.wakeLocked()
+	}
 	s.mu.Unlock()
-	tell(notes)
-	if code == wire.Overloaded && parcel.Room == front.Ample && e.ack == wire.AckNone {
+	tell(o.notes)
+	if code == wire.Overloaded && parcel.Room == front.Ample && o.ack == wire.AckNone {
 		s.Close(wire.SlowReader, "too many messages wait for this client, and none of them may be dropped")
 	}
 	return code
-}
-
-func (s *Session) postLocked(parcel front.Parcel, e *envelope) (wire.Code, []note) {
-	if s.closing || s.epoch == 0 {
-		s.g.st.drop(DropClosed, 1)
-		return wire.NotOwner, nil
-	}
-	var from *peer
-	if e.id.Instance != 0 {
-		state, known, first := s.dedupe.look(e.id.Instance, e.id.Counter)
-		if state != fresh {
-			return s.notFreshLocked(state, first, e.ack, e.waiter), nil
-		}
-		from = known
-	}
-	if !s.parcelFitsLocked(parcel) {
-		s.refused = parcel.Size
-		if parcel.Room != front.Spare {
-			s.g.st.drop(DropQueueFull, 1)
-		}
-		return wire.Overloaded, nil
-	}
-	l := letter{Letter: parcel.Letter, size: parcel.Size, expires: e.expires, trace: e.trace}
-	var notes []note
-	switch {
-	case e.ack == wire.AckNone:
-	case parcel.Confirm == front.WhenQueued:
-		notes = []note{{e.waiter, wire.Delivered, s.client}}
-	case parcel.Confirm == front.WhenAcked:
-		l.p = s.awaitLocked(e.id, wire.AckClient, e.waiter, e.expires)
-	default:
-		l.p = s.awaitLocked(e.id, wire.AckOwner, e.waiter, e.expires)
-	}
-	if e.id.Instance != 0 {
-		s.dedupe.took(from, e.id.Instance, e.id.Counter, l.p)
-	}
-	if l.trace != nil {
-		l.trace.Client, l.trace.Epoch = s.client.ID, s.epoch
-		s.g.cfg.Trace.Add(*l.trace)
-		if l.p != nil {
-			l.p.trace = l.trace
-		}
-	}
-	s.latest.add(e.from, e.size, s.g.coarseNow())
-	s.spoken.letters = append(s.spoken.letters, l)
-	s.dlv.cost += l.size + itemCost
-	s.wakeLocked()
-	return wire.None, notes
-}
-
-func (s *Session) parcelFitsLocked(parcel front.Parcel) bool {
-	cfg := &s.g.cfg
-	switch parcel.Room {
-	case front.Spare:
-		return s.dlv.cost == 0 || s.dlv.cost+parcel.Size+itemCost <= cfg.queueBytes
-	case front.Ample:
-		return s.fitsWithinLocked(parcel.Size, ampleTimes*cfg.queueMost)
-	case front.Wide:
-		return s.fitsWithinLocked(parcel.Size, ampleTimes*cfg.queueMost/2)
-	}
-	return s.fitsLocked(parcel.Size)
 }
 
 func (h host) Resume() {

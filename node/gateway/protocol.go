@@ -183,9 +183,7 @@ func (h host) Reply(packet []byte) {
 	full := s.ctl.cost >= answersAtMost*s.g.cfg.queueBytes
 	if !s.closing && !full {
 		c := s.ctl.room(len(packet))
-		before := len(c.buf)
-		c.buf = append(c.buf, packet...)
-		s.ctl.added(c, before, nil, 0)
+		s.ctl.added(c, append(c.buf, packet...), item{})
 		s.crowdedLocked()
 		s.wakeLocked()
 	}

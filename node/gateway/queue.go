@@ -171,31 +171,31 @@ func (q *queue) room(n int) *chunk {
 // add encodes f at the end of the queue.
 func (q *queue) add(by front.Codec, f *wire.Frame) error {
 	c := q.room(by.Size(f))
-	before := len(c.buf)
 	b, err := by.Append(c.buf, f)
 	if err == nil {
-		c.buf = b
-		q.added(c, before, nil, 0)
+		q.added(c, b, item{})
 	}
 	return err
 }
 
-// added notes the frame that was just encoded at the end of c, which had `before` bytes.
-func (q *queue) added(c *chunk, before int, p *awaited, expires time.Duration) {
-	c.add(item{end: len(c.buf), p: p, expires: expires})
-	q.cost += len(c.buf) - before + itemCost
+// added notes a frame that was just encoded. buf is c.buf with that frame at its end.
+func (q *queue) added(c *chunk, buf []byte, it item) {
+	q.cost += len(buf) - len(c.buf) + itemCost
+	c.buf, it.end = buf, len(buf)
+	c.add(it)
 }
 
 // addShared queues a shared frame of that size. The frame counts in full, because each of its
 // sessions keeps it in memory.
-func (q *queue) addShared(sh *wire.Shared, size int, p *awaited, expires time.Duration) {
+func (q *queue) addShared(sh *wire.Shared, size int, it item) {
 	k := len(q.chunks)
 	if k == 0 || q.chunks[k-1].lazy == 0 || q.chunks[k-1].lazy+size > largeChunk {
 		q.chunks = append(q.chunks, spare.Get().(*chunk))
 		k++
 	}
 	c := q.chunks[k-1]
-	c.add(item{end: size, p: p, expires: expires, shared: sh})
+	it.end, it.shared = size, sh
+	c.add(it)
 	c.lazy += size
 	q.cost += size + itemCost
 }
@@ -218,14 +218,11 @@ func (q *queue) take() *chunk {
 const loan = 64 << 10
 
 // fitsLocked reports whether a deliver frame of size bytes may be queued. Each session may queue
-// queueBytes, and borrows from the reserve up to queueMost. So a client that falls behind for a
+// queueBytes, and borrows from the reserve up to most. So a client that falls behind for a
 // moment loses nothing. Clients that do not read take no more than queueBytes each and the reserve
 // together. One message may exceed that: an empty queue accepts any, and the size of JSON is an
 // estimate.
-func (s *Session) fitsLocked(size int) bool { return s.fitsWithinLocked(size, s.g.cfg.queueMost) }
-
-// fitsWithinLocked is fitsLocked with another limit than queueMost.
-func (s *Session) fitsWithinLocked(size, most int) bool {
+func (s *Session) fitsLocked(size, most int) bool {
 	cfg := &s.g.cfg
 	more := s.dlv.cost + size + itemCost - cfg.queueBytes - s.borrowed
 	if s.dlv.cost == 0 || more <= 0 {

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	"imroute/node/own"
 )
 
@@ -17,18 +18,17 @@ func (s *Session) Queue(f *wire.Frame) wire.Code {
 	if f.Type == wire.TypeDeliver {
 		f.Epoch = s.epoch
 	}
-	size := s.conn.Size(f)
-	if s.dlv.cost > 0 && s.dlv.cost+size+itemCost > s.g.cfg.queueBytes {
-		s.refused = size
-		return wire.Overloaded
-	}
-	if code := s.mayQueueLocked(size); code != wire.None {
+	o := offer{size: s.conn.Size(f), room: front.Spare, stored: true}
+	if code, admitted := s.admitLocked(&o); !admitted {
 		return code
 	}
-	if s.dlv.add(s.conn.Codec, f) != nil {
+	c := s.dlv.room(o.size)
+	b, err := s.conn.Append(c.buf, f)
+	if err != nil {
 		return wire.BadRequest
 	}
-	s.noteFrameLocked(f, nil)
+	s.describe(&o, f)
+	s.dlv.added(c, b, s.acceptLocked(&o))
 	s.wakeLocked()
 	return wire.None
 }
@@ -41,27 +41,7 @@ func (s *Session) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
 	if s.spoken != nil {
 		return s.castLetter(&own.Cast{Frame: f})
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	size := s.conn.SharedSize(f, s.epoch)
-	if code := s.mayQueueLocked(size); code != wire.None {
-		return code
-	}
-	s.dlv.addShared(f, size, nil, 0)
-	s.noteFrameLocked(f.Frame(), nil)
-	s.wakeOrHoldLocked(cork)
-	return wire.None
-}
-
-func (s *Session) mayQueueLocked(size int) wire.Code {
-	switch {
-	case s.closing || s.epoch == 0:
-		return wire.NotOwner
-	case !s.fitsLocked(size):
-		s.refused = size
-		return wire.Overloaded
-	}
-	return wire.None
+	return s.queueShared(f, &offer{stored: true}, cork)
 }
 
 // Drained returns a channel that is closed once the frame that was refused last fits, and half of

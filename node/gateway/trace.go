@@ -5,30 +5,6 @@ import (
 	"imroute/node/trace"
 )
 
-// traceLocked records that a message was queued, and keeps its step for those that follow. The
-// message is the last one in the queue.
-func (s *Session) traceLocked(step trace.Step, p *awaited) {
-	step.Client, step.Epoch = s.client.ID, s.epoch
-	s.g.cfg.Trace.Add(step)
-	c := s.dlv.chunks[len(s.dlv.chunks)-1]
-	c.items[len(c.items)-1].trace = &step
-	if p != nil {
-		p.trace = &step
-	}
-}
-
-// noteFrameLocked notes a message that did not come as a wire.Forward. If the sender or this client
-// is traced, it calls traceLocked.
-func (s *Session) noteFrameLocked(f *wire.Frame, p *awaited) {
-	if f.Type != wire.TypeDeliver {
-		return
-	}
-	s.latest.add(f.From, len(f.Payload), s.g.coarseNow())
-	if step := s.stepOf(f); step != nil {
-		s.traceLocked(*step, p)
-	}
-}
-
 // stepOf returns the step in which a deliver frame is queued, or nil if the message is not traced.
 func (s *Session) stepOf(f *wire.Frame) *trace.Step {
 	if !s.g.cfg.Trace.Follows(s.client.Tenant, f.From, s.client.ID, f.Trace) {

@@ -1,0 +1,175 @@
+package gateway
+
+import (
+	"cmp"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/trace"
+)
+
+// Every message enters a session's queue in the same three steps, under one hold of Session.mu:
+// admitLocked decides, acceptLocked records the message, and the caller appends it in its own form:
+// encoded, shared, or as a letter.
+
+// offer is a message that asks for a place in a session's queue.
+type offer struct {
+	epoch   wire.Epoch // of the session that it is for; 0: any
+	id      wire.MessageID
+	repeats repeats
+	from    string // empty: the frame is no message
+	payload int    // its length
+	size    int    // in the queue
+	room    front.Room
+	stored  bool // the store keeps the message, so a refusal loses nothing
+
+	ack     wire.AckMode  // AckNone: nobody waits for the outcome
+	confirm front.Confirm // when the waiter gets Delivered
+	waiter  waiter
+	expires time.Duration // on the clock of Gateway.now; 0: never
+	trace   *trace.Step   // nil: the message is not traced
+
+	sender *peer  // set by admitLocked
+	notes  []note // receipts that the caller must give once it has released the lock
+}
+
+// repeats says how a session recognises a message that comes again.
+type repeats uint8
+
+const (
+	neverRepeated repeats = iota
+	inOrder               // see dedupe.took
+	anyOrder              // see dedupe.tookAnyOrder
+	withoutResult         // see dedupe.passed
+)
+
+// maxRepeats bounds how many repeats of one message wait for its result.
+const maxRepeats = 8
+
+// ampleTimes queueMost is the room of front.Ample.
+const ampleTimes = 8
+
+// confirmOf says when a client with a codec has a message.
+func confirmOf(ack wire.AckMode) front.Confirm {
+	if ack == wire.AckClient {
+		return front.WhenAcked
+	}
+	return front.WhenWritten
+}
+
+// admitLocked reports whether a message is to be queued. If not, code is the result for its sender,
+// which is None for some repeats.
+func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
+	epoch := cmp.Or(s.epoch, o.epoch)
+	if s.closing || epoch == 0 || o.epoch != 0 && o.epoch != epoch {
+		if !o.stored {
+			s.g.st.drop(DropClosed, 1)
+		}
+		return wire.NotOwner, false
+	}
+	if o.repeats != neverRepeated {
+		if s.spoken == nil && (o.id.Instance == 0 || o.id.Counter == 0 || o.from == "") {
+			return wire.BadRequest, false // clients close the connection over such a frame
+		}
+		state, sender, first := s.dedupe.look(o.id.Instance, o.id.Counter)
+		if o.repeats == anyOrder && state != repeated {
+			state = fresh
+		}
+		if state != fresh {
+			return s.notFreshLocked(state, first, o.ack, o.waiter), false
+		}
+		o.sender = sender
+	}
+	// A protocol bounds the unacknowledged messages by its own flow control.
+	if o.ack == wire.AckClient && s.spoken == nil && len(s.unacked) >= s.g.cfg.maxUnacked {
+		o.notes = s.expireUnackedLocked(s.g.coarseNow(), o.notes)
+		if len(s.unacked) >= s.g.cfg.maxUnacked {
+			s.g.st.drop(DropUnacked, 1)
+			return wire.Overloaded, false
+		}
+	}
+	switch {
+	case s.hasRoomLocked(o.size, o.room):
+		return wire.None, true
+	case o.stored || o.room == front.Spare: // the caller waits for Drained
+		s.refused = o.size
+	default:
+		s.g.st.drop(DropQueueFull, 1)
+	}
+	return wire.Overloaded, false
+}
+
+func (s *Session) hasRoomLocked(size int, room front.Room) bool {
+	cfg := &s.g.cfg
+	switch room {
+	case front.Spare:
+		return s.dlv.cost == 0 || s.dlv.cost+size+itemCost <= cfg.queueBytes
+	case front.Ample:
+		return s.fitsLocked(size, ampleTimes*cfg.queueMost)
+	case front.Wide:
+		return s.fitsLocked(size, ampleTimes*cfg.queueMost/2)
+	}
+	return s.fitsLocked(size, cfg.queueMost)
+}
+
+func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w waiter) wire.Code {
+	if state == overtaken {
+		s.g.st.drop(DropOutOfOrder, 1)
+		return wire.OutOfOrder
+	}
+	s.g.st.drop(DropDuplicate, 1)
+	switch {
+	case ack == wire.AckNone:
+		return wire.None
+	case state == forgotten:
+		return wire.Unknown
+	case first.p == nil:
+		return first.code
+	case len(first.p.more) >= maxRepeats:
+		return wire.Overloaded
+	}
+	first.p.more = append(first.p.more, w)
+	return wire.None
+}
+
+// acceptLocked records an admitted message for its sender, for repeats and for operators. It returns
+// the item that the caller must queue.
+func (s *Session) acceptLocked(o *offer) item {
+	it := item{expires: o.expires, trace: o.trace}
+	switch {
+	case o.ack == wire.AckNone:
+	case o.confirm == front.WhenQueued:
+		o.notes = append(o.notes, note{o.waiter, wire.Delivered, s.client})
+	default:
+		it.p = s.awaitLocked(o)
+	}
+	switch o.repeats {
+	case inOrder:
+		s.dedupe.took(o.sender, o.id.Instance, o.id.Counter, it.p)
+	case anyOrder:
+		s.dedupe.tookAnyOrder(o.sender, o.id.Instance, o.id.Counter, it.p)
+	case withoutResult:
+		s.dedupe.passed(o.sender, o.id.Instance, o.id.Counter)
+	}
+	if o.from != "" {
+		s.latest.add(o.from, o.payload, s.g.coarseNow())
+	}
+	if o.trace != nil {
+		o.trace.Client, o.trace.Epoch = s.client.ID, s.epoch
+		s.g.cfg.Trace.Add(*o.trace)
+	}
+	return it
+}
+
+// awaitLocked notes that the sender of a message waits for its outcome.
+func (s *Session) awaitLocked(o *offer) *awaited {
+	p := &awaited{id: o.id, first: o.waiter, expires: o.expires, client: o.confirm == front.WhenAcked, trace: o.trace}
+	if p.client {
+		if s.unacked == nil {
+			s.unacked = make(map[wire.MessageID]*awaited)
+		}
+		s.unacked[o.id] = p
+	}
+	return p
+}
