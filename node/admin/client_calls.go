@@ -99,9 +99,10 @@ func (c *Client) ChangeSettings(ctx context.Context, ch SettingsChange) (Setting
 	return ask[Settings](ctx, c, call{method: http.MethodPut, path: "/v1/cluster/settings", in: ch})
 }
 
-// RaiseFeatureLevel agrees on the highest feature level that every node knows.
+// RaiseFeatureLevel agrees on the highest feature level that every node knows. It changes nothing
+// if the stored conversations cannot be migrated, and returns when they are. That may take LongCall.
 func (c *Client) RaiseFeatureLevel(ctx context.Context) (UpgradeResult, error) {
-	return post[UpgradeResult](ctx, c, "/v1/cluster/upgrade", nil)
+	return ask[UpgradeResult](ctx, c, call{method: http.MethodPost, path: "/v1/cluster/upgrade", long: true})
 }
 
 // Rotate has every node replace a secret, which is one of Secrets. The former ones end at once.

@@ -80,6 +80,8 @@ const maxLag = 1 << 32
 // copy as it was at that entry of the log.
 type careRequest struct {
 	Check uint64 `cbor:"1,keyasint,omitempty"`
+	// Upgrade asks for what would keep the node from migrating the store, in Copy.Problem.
+	Upgrade bool `cbor:"2,keyasint,omitempty"`
 }
 
 // Copy is what a node says of its part in stored conversations.
@@ -115,6 +117,9 @@ func (k *Keeper) problem(ctx context.Context) string {
 }
 
 func (k *Keeper) handleCare(ctx context.Context, _ wire.NodeID, q *careRequest) (r *Copy, err error) {
+	if q.Upgrade {
+		return &Copy{Problem: k.upgradeProblem(ctx)}, nil
+	}
 	r = &Copy{Problem: k.problem(ctx), Status: k.Status()}
 	if c := k.copy.Load(); q.Check != 0 && c != nil && c.group != nil {
 		r.Sum, r.Rows, err = c.group.Checksum(ctx, q.Check)

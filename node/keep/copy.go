@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history/postgres"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -125,7 +125,7 @@ func (k *Keeper) keepRoom() {
 	for clock.Sleep(k.ctx, copyTick) {
 		c, next := k.copy.Load(), &k.writer.tidyAt
 		if c != nil && c.IsLeader() && k.writer.mustBegin() {
-			_, _ = k.writer.lead(c) // the next tick tries again
+			k.writer.finishUpgrade(c)
 		}
 		if c != nil && c.IsLeader() && int64(clock.Now()) >= next.Load() {
 			next.Store(int64(clock.Now() + tidyEvery))

@@ -10,8 +10,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/postgres"
 	"imroute/raftfsm"
 )
 
@@ -43,13 +43,13 @@ func (k *Keeper) DatabaseGeneration(ctx context.Context) (uint16, error) {
 	return wire.Epoch(term).Generation(), err
 }
 
-func failureOf(err error) *postgres.Failure {
-	f, _ := errors.AsType[*postgres.Failure](err)
+func failureOf(err error) *history.Failure {
+	f, _ := errors.AsType[*history.Failure](err)
 	return f
 }
 
 // trouble returns why this node cannot store messages in its database, or nil.
-func (k *Keeper) trouble() *postgres.Failure {
+func (k *Keeper) trouble() *history.Failure {
 	switch c := k.copy.Load(); {
 	case c == nil:
 		return k.writer.unopened.Load()
@@ -107,7 +107,7 @@ func (k *Keeper) keepWriter() {
 	}
 }
 
-func (k *Keeper) handOver(why *postgres.Failure) {
+func (k *Keeper) handOver(why *history.Failure) {
 	voters, err := k.cfg.Routing.Voters()
 	if err != nil {
 		return

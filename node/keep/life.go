@@ -28,7 +28,7 @@ func (c *home) distance(from, to history.At) uint64 {
 // must jump. The caller holds w.leads.
 func (w *writer) begin(c *home) error {
 	op := history.Op{Kind: history.Renew, Seq: history.Seq(w.k.cfg.Generation())}
-	lives := w.k.revised()
+	lives := w.k.revised() && !w.unmigrated(c)
 	if lives {
 		op.Kind, op.Sender, op.ID = history.Begin, w.k.cfg.Table.ClusterID(), w.k.position.Load()
 	}

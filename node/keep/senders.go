@@ -23,7 +23,7 @@ var _, _ senderSearch = (*history.Group)(nil), (*postgres.Store)(nil)
 // the one before stopped.
 func (w *writer) retireSenders(ctx context.Context, c *home, now time.Time) error {
 	search, ok := c.Store.(senderSearch)
-	if !ok || !w.k.revised() {
+	if !ok || !w.k.revised() || w.unmigrated(c) {
 		return nil
 	}
 	for kept := 0; kept < keptPerRound; {

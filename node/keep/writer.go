@@ -30,6 +30,9 @@ type writer struct {
 
 	unopened atomic.Pointer[postgres.Failure] // why the last attempt to open the database failed
 
+	migrated atomic.Bool                      // the tables are those of the agreed level, see upgrade
+	obstacle atomic.Pointer[postgres.Failure] // why they are not
+
 	fenced atomic.Bool // the database has refused this node as its writer
 	begun  atomic.Bool // this node has sent the store a history.Begin
 
@@ -114,7 +117,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	for i := range batch {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
-	batch = w.deferDeletions(slices.DeleteFunc(batch, w.refuse))
+	batch = w.refuseUnmigrated(w.deferDeletions(slices.DeleteFunc(batch, w.refuse)))
 	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
 	for i := range batch {
 		ops[i] = batch[i].op
@@ -202,7 +205,7 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	switch {
 	case !now.Leading:
 		return 0, history.ErrNotWriter
-	case now.Term == w.term && !w.fenced.Load() && !w.mustBegin():
+	case now.Term == w.term && !w.fenced.Load() && (!w.mustBegin() || w.unmigrated(c)):
 		return w.term, nil
 	}
 	if c.sql != nil {

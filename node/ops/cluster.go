@@ -3,9 +3,7 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"imroute/mesh/identity"
@@ -13,7 +11,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/clock"
-	"imroute/node/lead"
 	"imroute/raftfsm"
 )
 
@@ -46,56 +43,6 @@ func (o *Ops) ChangeSettings(ctx context.Context, c admin.SettingsChange) (admin
 		return admin.Settings{}, err
 	}
 	return o.settings(), nil
-}
-
-// levels compares the feature levels that the leader reported last.
-func (o *Ops) levels() lead.Levels {
-	loads := o.heard.Load().loads
-	return lead.CompareLevels(o.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
-		if node.ID == o.Self {
-			return o.Build.FeatureLevel, true
-		}
-		v, ok := loads[node.ID]
-		return v.Features, ok && v.Incarnation == node.Incarnation
-	})
-}
-
-func (o *Ops) RaiseFeatureLevel(ctx context.Context) (admin.UpgradeResult, error) {
-	if err := o.Quorum.Refresh(ctx); err != nil {
-		return admin.UpgradeResult{}, err
-	}
-	levels := o.levels()
-	for len(levels.Silent) > 0 { // a new leader hears from every node within a renewal
-		if !clock.Sleep(ctx, poll) {
-			return admin.UpgradeResult{}, admin.Errorf(admin.StatusUnavailable,
-				"the feature level of %s is not known", strings.Join(levels.Silent, ", ")).
-				WithHint("`imctl node list` shows whether it is up")
-		}
-		levels = o.levels()
-	}
-	const hint = "upgrade these nodes, then repeat this"
-	now := o.Table.FeatureLevel()
-	out := admin.UpgradeResult{From: now, Level: max(now, levels.Possible), HeldBackBy: levels.HeldBack}
-	if levels.Possible <= now {
-		if len(levels.HeldBack) > 0 {
-			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d: %s supports no higher level", now, strings.Join(levels.HeldBack, ", ")).
-				WithHint(hint)
-		}
-		return out, nil
-	}
-	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: levels.Possible}
-	if now < raftfsm.TrustFeatureLevel && raise.Level >= raftfsm.TrustFeatureLevel {
-		if raise.Level < raftfsm.RevisionFeatureLevel {
-			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d: with the version that %s runs, raising it would end all tokens",
-				now, strings.Join(levels.HeldBack, ", ")).WithHint(hint)
-		}
-		raise.Inherited = o.Member.Inherited()
-	}
-	_, err := o.propose(ctx, raise)
-	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
-		return out, admin.Errorf(admin.StatusConflict, "%s", e.Text).WithHint(hint)
-	}
-	return out, err
 }
 
 // Rotate returns when every node that is up has a new secret. A new CA takes longer: see

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/migration"
 	"imroute/raftfsm"
 )
 
@@ -71,6 +72,9 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 // ownProblems lists what only this node knows, for example of its disk and its certificates.
 func (o *Ops) ownProblems() []string {
 	out := o.Problems()
+	if err := migration.StoreOf(o.Keeper).Obstacle(); err != nil {
+		out = append(out, "the stored conversations are not migrated yet: "+err.Error())
+	}
 	if _, led := o.Store.Leader(); !led {
 		return out // judge tells why
 	}

@@ -95,7 +95,7 @@ func TestFewestRights(t *testing.T) {
 		t.Fatal(err)
 	}
 	warned.Close()
-	if !strings.Contains(log.String(), "owner to USER") {
+	if !strings.Contains(log.String(), "alter table imroute.change owner to guest") {
 		t.Errorf("the log has %q", &log)
 	}
 }

@@ -18,6 +18,7 @@ const (
 	codeReadOnly  = "25006"
 	codeForbidden = "42501"
 	codeLocked    = "55P03"
+	codeCanceled  = "57014"
 )
 
 const (

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,9 +26,10 @@ const (
 	version = version3 // the newest
 )
 
-// migrations has the statements that lead to each version. A released list never changes.
+// migrations has the statements that lead to each version. What a released list makes never
+// changes. "alter table" locks readers out until the commit, so it follows everything slow.
 var migrations = map[int][]string{
-	version2: {addLife, createLives, removalTables, usageTables, senderTimes},
+	version2: {createLives, removalTables, usageTables, countUsage, addLife, senderTimes},
 	version3: {ledgerTable},
 }
 
@@ -83,10 +85,39 @@ func (s *Store) migrateLocked(version int) error {
 			return err
 		})
 	})
-	if s.ctx.Err() == nil {
+	s.noteMigration(version, err)
+	return err
+}
+
+// noteMigration notes how a migration ended, see Trouble. Messages are stored without version 2,
+// too, so a refusal of that is no trouble.
+func (s *Store) noteMigration(version int, err error) {
+	f, failed := errors.AsType[*history.Failure](err)
+	if s.ctx.Err() == nil && (!failed || f.Unreachable || version > version2) {
 		s.health.wrote(err)
 	}
-	return err
+}
+
+// rehearse runs the migrations without counting the messages. The caller must roll back.
+func rehearse(ctx context.Context, conn *pgxpool.Conn) error {
+	if _, err := conn.Exec(ctx, begin+"; set local statement_timeout = 2000"); err != nil {
+		return err
+	}
+	var found int
+	if err := conn.QueryRow(ctx, "select version from imroute.progress for update").Scan(&found); err != nil {
+		return err
+	}
+	for next := found + 1; next <= version; next++ {
+		for _, statement := range migrations[next] {
+			if statement == countUsage {
+				continue
+			}
+			if _, err := conn.Exec(ctx, statement); err != nil {
+				return fmt.Errorf("the migration to version %d would fail: %w", next, err)
+			}
+		}
+	}
+	return nil
 }
 
 func (s *Store) migrate(ctx context.Context, conn *pgxpool.Conn, version int) error {

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -107,19 +108,16 @@ func (s *Store) prepare(ctx context.Context) error {
 
 // checkOwner warns if the tables await a migration for which the user lacks the rights.
 func (s *Store) checkOwner(ctx context.Context, c *pgxpool.Conn, found int) error {
-	if found >= version2 { // version 3 needs no other rights
+	if found >= version {
 		return nil
 	}
-	var may bool
-	err := c.QueryRow(ctx, `select has_schema_privilege('imroute', 'create') and bool_and(pg_has_role(tableowner, 'usage'))
-		from pg_tables where schemaname = 'imroute'`).Scan(&may)
-	if err == nil && !may {
-		s.log.Warn("this user cannot migrate the tables, so nothing can be stored once the cluster is upgraded", "hint", ownTables)
+	err := checkRights(ctx, c, found)
+	if f, ok := errors.AsType[*history.Failure](err); ok {
+		s.log.Warn("this user cannot migrate the tables, which `imctl cluster upgrade` and MQTT's stored data need", "hint", f.Error())
+		return nil
 	}
 	return err
 }
-
-const ownTables = "grant create on schema imroute to USER; and for each of its tables: alter table imroute.TABLE owner to USER"
 
 func readProgress(ctx context.Context, c *pgxpool.Conn) (version int, last history.At, err error) {
 	err = c.QueryRow(ctx, "select version, last from imroute.progress").Scan(&version, &last)

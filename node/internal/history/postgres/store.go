@@ -32,6 +32,8 @@ type Store struct {
 	stop    context.CancelFunc // ends watch
 	watcher sync.WaitGroup
 
+	preparing sync.Mutex // keeps one migration from being the obstacle of another; taken before writing
+
 	writing   sync.Mutex    // held while writer is used
 	term      uint64        // of this writer, see Lead; guarded by writing
 	hasUsage  bool          // see loadAll; guarded by writing

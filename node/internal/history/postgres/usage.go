@@ -38,9 +38,11 @@ create trigger usage_update after update on imroute.change referencing old table
 	for each statement execute function imroute.count_usage();
 create trigger usage_delete after delete on imroute.change referencing old table as old_rows
 	for each statement execute function imroute.count_usage();
-insert into imroute.usage (tenant, bytes, messages)
-	select ` + tenantOf + `, sum(size), count(*) from imroute.change where kind = 1 group by 1;
 `
+
+// countUsage reads all messages, which may take long.
+const countUsage = `insert into imroute.usage (tenant, bytes, messages)
+	select ` + tenantOf + `, sum(size), count(*) from imroute.change where kind = 1 group by 1`
 
 // tenantOf is the tenant in the name of a conversation.
 const tenantOf = "split_part(split_part(conversation, '/', 1), ':', 1)"

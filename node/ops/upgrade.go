@@ -1,0 +1,97 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/clock"
+	"imroute/node/internal/migration"
+	"imroute/node/lead"
+	"imroute/raftfsm"
+)
+
+// levels compares the feature levels that the leader reported last.
+func (o *Ops) levels() lead.Levels {
+	loads := o.heard.Load().loads
+	return lead.CompareLevels(o.Table.Nodes(), func(node raftfsm.Node) (uint32, bool) {
+		if node.ID == o.Self {
+			return o.Build.FeatureLevel, true
+		}
+		v, ok := loads[node.ID]
+		return v.Features, ok && v.Incarnation == node.Incarnation
+	})
+}
+
+// RaiseFeatureLevel agrees on the highest level that all nodes know, and returns when the stored
+// conversations have the format of that level.
+func (o *Ops) RaiseFeatureLevel(ctx context.Context) (admin.UpgradeResult, error) {
+	out, err := o.raise(ctx)
+	if err != nil {
+		return out, err
+	}
+	err = migration.StoreOf(o.Keeper).Await(ctx)
+	switch {
+	case err == nil:
+		return out, nil
+	case ctx.Err() != nil:
+		return out, admin.Errorf(admin.StatusTimeout, "the feature level is %d, and the stored conversations are not migrated yet", out.Level).
+			WithHint("the migration continues: repeat this to wait for its end")
+	}
+	return out, admin.Errorf(admin.StatusConflict, "the feature level is %d, but the stored conversations are not migrated: %v", out.Level, err).
+		WithHint("the cluster migrates them as soon as it can: repeat this to wait for that")
+}
+
+// raiseWait bounds everything but the migration.
+const raiseWait = 25 * time.Second
+
+// raise cannot be undone, so it first checks that the store can follow.
+func (o *Ops) raise(ctx context.Context) (admin.UpgradeResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, raiseWait)
+	defer cancel()
+	if err := o.Quorum.Refresh(ctx); err != nil {
+		return admin.UpgradeResult{}, err
+	}
+	levels := o.levels()
+	for len(levels.Silent) > 0 { // a new leader hears from every node within a renewal
+		if !clock.Sleep(ctx, poll) {
+			return admin.UpgradeResult{}, admin.Errorf(admin.StatusUnavailable,
+				"the feature level of %s is not known", strings.Join(levels.Silent, ", ")).
+				WithHint("`imctl node list` shows whether it is up")
+		}
+		levels = o.levels()
+	}
+	const hint = "upgrade these nodes, then repeat this"
+	now := o.Table.FeatureLevel()
+	out := admin.UpgradeResult{From: now, Level: max(now, levels.Possible), HeldBackBy: levels.HeldBack}
+	if levels.Possible <= now {
+		if len(levels.HeldBack) > 0 {
+			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d: %s supports no higher level", now, strings.Join(levels.HeldBack, ", ")).
+				WithHint(hint)
+		}
+		return out, nil
+	}
+	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: levels.Possible}
+	if now < raftfsm.TrustFeatureLevel && raise.Level >= raftfsm.TrustFeatureLevel {
+		if raise.Level < raftfsm.RevisionFeatureLevel {
+			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d: with the version that %s runs, raising it would end all tokens",
+				now, strings.Join(levels.HeldBack, ", ")).WithHint(hint)
+		}
+		raise.Inherited = o.Member.Inherited()
+	}
+	if raise.Level >= raftfsm.RevisionFeatureLevel {
+		if err := migration.StoreOf(o.Keeper).Check(ctx); err != nil {
+			out.Level = now
+			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d, because the stored conversations cannot be migrated: %v", now, err).
+				WithHint("nothing was changed: remove the cause, then repeat this")
+		}
+	}
+	_, err := o.propose(ctx, raise)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
+		return out, admin.Errorf(admin.StatusConflict, "%s", e.Text).WithHint(hint)
+	}
+	return out, err
+}
