@@ -186,6 +186,26 @@ func TestREADME(t *testing.T) {
 	}
 }
 
+// Authors of binary clients copy the numbers of types and fields from docs/protocol.md.
+func TestProtocolPageHasEveryNumber(t *testing.T) {
+	page, err := os.ReadFile("../../docs/protocol.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, binary, _ := strings.Cut(string(page), "\n## The binary form")
+	for kind := range typeRules {
+		if name := Type(kind).name(); name != "" && !strings.Contains(binary, fmt.Sprintf(" %d `%s`", kind, name)) {
+			t.Errorf("the table of types lacks %d %s", kind, name)
+		}
+	}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[Frame]()) {
+		key, _, numbered := strings.Cut(field.Tag.Get("cbor"), ",keyasint")
+		if numbered && !strings.Contains(binary, "\n| "+key+" | `") {
+			t.Errorf("the table of keys lacks %s, which is %s", key, field.Name)
+		}
+	}
+}
+
 func TestForwardVectors(t *testing.T) {
 	var out strings.Builder
 	out.WriteString("# Between nodes: forwards (header, payload) and statuses, without the lane's framing.\n")
