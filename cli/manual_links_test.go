@@ -86,3 +86,19 @@ func TestManualLinks(t *testing.T) {
 		}
 	}
 }
+
+// README may only quote figures. They stand, with their method, on the page on performance.
+func TestReadmeQuotesMeasuredFigures(t *testing.T) {
+	_, section, _ := strings.Cut(readText(t, "../README.md"), "\n## Headline figures\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	figures := regexp.MustCompile(`\| [\d,]+ \|`).FindAllString(section, -1)
+	if len(figures) == 0 {
+		t.Fatal("README has no headline figures")
+	}
+	measured := readText(t, "../docs/performance.md")
+	for _, figure := range figures {
+		if !strings.Contains(measured, figure) {
+			t.Errorf("README has the figure %s, and docs/performance.md does not", strings.Trim(figure, "| "))
+		}
+	}
+}
