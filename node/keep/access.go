@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // IsMember reports whether a user is a persistent member of a group. The answer reflects every op
@@ -40,7 +40,7 @@ func (k *Keeper) Flush(ctx context.Context) error {
 	if k.line.Waiting() == 0 {
 		return nil
 	}
-	_, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Pushed}) // it changes nothing
+	_, err := k.DoAll(ctx, defaultTimeout, history.PushMark{}.Op()) // it changes nothing
 	return err
 }
 

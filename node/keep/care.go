@@ -11,7 +11,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
 

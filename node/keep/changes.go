@@ -8,7 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // feedSteps bounds the replies that one page may take while other tenants' changes fill them.
@@ -46,15 +46,9 @@ func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.C
 	return page, nil
 }
 
-// changeTypes names the changes that the feed has.
-var changeTypes = map[history.Kind]string{
-	history.Send: admin.ChangeMessage, history.Recall: admin.ChangeRecall, history.Read: admin.ChangeRead,
-	history.Join: admin.ChangeJoin, history.Leave: admin.ChangeLeave, history.Forget: admin.ChangeDelete, history.Erase: admin.ChangeErase,
-}
-
 func describeAll(changes []history.Change) (out []admin.Change) {
 	for i := range changes {
-		if c := &changes[i]; changeTypes[c.Kind] != "" {
+		if c := &changes[i]; history.TraitsOf(c.Kind).InFeed != "" {
 			out = append(out, describe(c))
 		}
 	}
@@ -64,7 +58,7 @@ func describeAll(changes []history.Change) (out []admin.Change) {
 // describe returns a change as back ends see it.
 func describe(c *history.Change) admin.Change {
 	out := admin.Change{
-		At: uint64(c.At), Type: changeTypes[c.Kind], Time: c.Time.UTC(), Tenant: c.Tenant,
+		At: uint64(c.At), Type: history.TraitsOf(c.Kind).InFeed, Time: c.Time.UTC(), Tenant: c.Tenant,
 		Kind: kindForBackEnds(c.To.Kind), To: c.To.Name, From: c.From, Seq: uint64(c.Seq),
 	}
 	if c.Kind == history.Forget { // nobody made it

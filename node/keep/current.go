@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/node/work"
@@ -126,7 +126,7 @@ func (p *prover) askWriter() proof {
 	if !k.revised() {
 		// Older nodes do not know the calls. But only the real writer can store an op, and this one
 		// changes nothing.
-		_, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Pushed})
+		_, err := k.DoAll(ctx, defaultTimeout, history.PushMark{}.Op())
 		return proof{onlyWriter: true, err: err}
 	}
 	var last history.At

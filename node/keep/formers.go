@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // formers has the readers whose users have left a group. They get none of its messages, but their
@@ -40,11 +40,12 @@ func (f *formers) add(r *Reader, group string, until history.Seq) bool {
 func (f *formers) concerned(t wire.Topic, c *history.Change) (readers []*Reader) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	all := history.TraitsOf(c.Kind).Removes == history.EarlierMessages
 	for r, until := range f.groups[t] {
-		if c.Kind == history.Forget || c.Seq <= until {
+		if all || c.Seq <= until {
 			readers = append(readers, r)
 		}
-		if c.Kind == history.Forget && c.Seq >= until { // nothing is left to lose
+		if all && c.Seq >= until { // nothing is left to lose
 			f.removeLocked(r, t)
 		}
 	}

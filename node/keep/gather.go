@@ -2,7 +2,7 @@ package keep
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/own"
 	"imroute/node/route"
 )

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/own"
 	"imroute/node/route"
 )

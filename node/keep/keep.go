@@ -17,7 +17,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/guard"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/node/route"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 	"imroute/node/quorum"
 	"imroute/raftfsm"

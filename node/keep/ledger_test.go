@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/ledger/ledgertest"
 	"imroute/node/internal/message"

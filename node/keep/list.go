@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // Sizes of a page of conversations.

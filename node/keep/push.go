@@ -14,7 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/webhook"
 )
 
@@ -114,7 +114,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 			}
 			if err == nil && settled != nil && settled() && ctx.Err() == nil { // see stillDue
 				noted, settled = sent, nil
-				err = k.writer.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(noted)})
+				err = k.writer.do(c, history.PushMark{UpTo: noted}.Op())
 			}
 			reviewed = clock.Now()
 		case !k.cfg.Webhook.Wants(webhook.Kept):

@@ -10,7 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/webhook"
 )
 
@@ -34,7 +34,7 @@ func (k *Keeper) startFeeder(ctx context.Context, c *home, from history.At, lead
 		from = max(from, life.From)
 	}
 	// Without a noted position, the next writer would begin with the changes of its last hour.
-	if err := k.writer.do(c, history.Op{Kind: history.Pushed, Seq: history.Seq(from)}); err != nil {
+	if err := k.writer.do(c, history.PushMark{UpTo: from}.Op()); err != nil {
 		return nil, nil, err
 	}
 	f = &feeder{k: k, c: c, leads: leads}

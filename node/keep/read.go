@@ -7,7 +7,7 @@ import (
 	"log/slog"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
 
@@ -87,7 +87,7 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
 	if q.Since > 0 && !k.stores() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
-		if _, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Renew}); err != nil {
+		if _, err := k.DoAll(ctx, defaultTimeout, history.Renewal{}.Op()); err != nil {
 			return history.Reply{}, 0, errNoWriter
 		}
 	}

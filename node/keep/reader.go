@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 )
 
@@ -38,7 +38,7 @@ type live struct {
 // messages have none on a node.
 func (l *live) encoded() *live {
 	if l.shared == nil && l.Kind == history.Send {
-		l.shared = wire.NewShared(frameOf(&l.Change, ""))
+		l.shared = wire.NewShared(history.FrameOf(&l.Change, ""))
 	}
 	return l
 }
@@ -210,7 +210,7 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 	case c.shared != nil:
 		code = c.gather.queue(r.s, c.shared)
 	default:
-		code = r.s.Queue(frameOf(&c.Change, r.s.Client().User()))
+		code = r.s.Queue(history.FrameOf(&c.Change, r.s.Client().User()))
 	}
 	if code == wire.None {
 		r.at = c.At

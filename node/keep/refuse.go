@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/route"
 )
 

@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // removes tells whether a change takes texts away.
 func removes(c *history.Change) bool {
-	return c.Kind == history.Recall || c.Kind == history.Forget || c.Kind == history.Erase
+	return history.TraitsOf(c.Kind).Removes != history.NoMessage
 }
 
 // removal is a recall or deletion as one user sees it.
@@ -54,7 +54,7 @@ func (r *Reader) watchRemovals() (since *removals, stop func()) {
 // noteRemovalLocked applies a removal to all that waits for the client.
 func (r *Reader) noteRemovalLocked(c *history.Change) {
 	user := r.s.Client().User()
-	gone := removal{with: c.Seen(user), seq: c.Seq, all: c.Kind != history.Recall}
+	gone := removal{with: c.Seen(user), seq: c.Seq, all: history.TraitsOf(c.Kind).Removes == history.EarlierMessages}
 	for _, l := range r.later {
 		gone.apply(&l.Change, user)
 		if l.Gone {
@@ -104,7 +104,7 @@ func (r *Reader) tryStored(c *history.Change, since *removals, fetch uint64) (wi
 	for _, gone := range since.list {
 		gone.apply(c, user)
 	}
-	f := frameOf(c, user)
+	f := history.FrameOf(c, user)
 	if fetch != 0 {
 		f.Type, f.Re = wire.TypeEntry, fetch
 	} else if c.Kind == history.Send {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // notingSession is bob's session. It notes the payloads of messages, and "-" for one that is gone.

@@ -2,7 +2,7 @@ package keep
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // resets says how a client deals with a void position. It is owned by the goroutine that catches

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/line"
 	"imroute/node/own"
@@ -101,14 +101,14 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 	k.line.Add(op, timeout, answer)
 }
 
-// withholds reports whether a block keeps an op from the other user. Read marks pass in neither
-// direction, because somebody who is away reads nothing.
+// withholds reports whether a block keeps an op from the other user.
 func (k *Keeper) withholds(op *history.Op) bool {
-	if op.To.Kind != wire.ToClient || op.Kind != history.Send && op.Kind != history.Read {
+	blocks := history.TraitsOf(op.Kind).Blocks
+	if op.To.Kind != wire.ToClient || blocks == history.NoBlock {
 		return false
 	}
 	from, to := wire.ClientID{Tenant: op.Tenant, ID: op.From}, wire.ClientID{Tenant: op.Tenant, ID: op.To.Name}
-	return k.cfg.Table.Blocks(to, from.ID) || op.Kind == history.Read && k.cfg.Table.Blocks(from, to.ID)
+	return k.cfg.Table.Blocks(to, from.ID) || blocks == history.EitherBlock && k.cfg.Table.Blocks(from, to.ID)
 }
 
 // DoAll carries out ops at the same time, and returns their answers. It returns after the first
@@ -140,17 +140,12 @@ func opOf(s Session, f *wire.Frame, kind history.Kind) history.Op {
 	return history.Op{Kind: kind, Tenant: s.Client().Tenant, From: s.Client().ID, Sender: senderOf(s), To: to, Seq: history.Seq(f.Seq)}
 }
 
-// opKinds says which frames are ops.
-var opKinds = map[wire.Type]history.Kind{
-	wire.TypeMark: history.Read, wire.TypeRecall: history.Recall, wire.TypeJoin: history.Join, wire.TypeLeave: history.Leave,
-}
-
 // Handle answers every frame about stored conversations but send. groups are those of the session.
 // f is valid during the call only. Handle does not block.
 func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	id := f.ID
-	if kind, is := opKinds[f.Type]; is {
-		if kind == history.Join || kind == history.Leave {
+	if kind, is := history.KindOfFrame(f.Type); is {
+		if history.TraitsOf(kind).In == history.OnlyGroups {
 			// PostgreSQL would fail the whole batch for a huge Seq.
 			f.Kind, f.Seq = wire.ToGroup, 0
 		}
@@ -198,41 +193,6 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	}
 }
 
-// frameOf makes the frame in which a user learns of a change. It returns nil for changes that are
-// not for clients. A message names its recipient. All other frames name the conversation as the
-// user sees it.
-func frameOf(c *history.Change, user string) *wire.Frame {
-	to := c.To
-	if c.Kind != history.Send {
-		to = c.Seen(user)
-	}
-	f := &wire.Frame{Kind: to.Kind, To: to.Name, Seq: uint64(c.Seq), At: uint64(c.At)}
-	switch c.Kind {
-	case history.Send:
-		f.Type, f.From, f.Instance, f.ID, f.Time, f.Refs = wire.TypeDeliver, c.From, c.Sender, c.ID, uint64(c.Time.UnixMilli()), c.Refs
-		f.Props, f.Payload = c.Content()
-		if c.Gone {
-			f.Code = wire.Gone
-		}
-	case history.Recall:
-		f.Type, f.Client = wire.TypeRecall, c.From
-	case history.Forget, history.Erase: // all messages up to Seq
-		f.Type, f.First = wire.TypeRecall, 1
-		if c.Kind == history.Erase && to.Kind == wire.ToClient {
-			f.Code = wire.Gone
-		}
-	case history.Read:
-		f.Type, f.Client = wire.TypeMark, c.From
-	case history.Join:
-		f.Type = wire.TypeHead
-	case history.Leave:
-		f.Type, f.Code = wire.TypeLeave, wire.Left
-	default:
-		return nil
-	}
-	return f
-}
-
 // dispatch gives a change to the sessions here that it concerns.
 func (k *Keeper) dispatch(c *live) {
 	k.gathered.before(c)
@@ -240,17 +200,18 @@ func (k *Keeper) dispatch(c *live) {
 		k.gathered.endRun()
 		k.begins(c.At) // a restore changes memberships without Join or Leave changes
 	}
-	k.position.Store(uint64(c.At))                            // first, so that a new reader asks the store for this change
-	if c.Kind == 0 || c.Kind == history.Erase && c.Seq == 0 { // that group had no messages
+	k.position.Store(uint64(c.At)) // first, so that a new reader asks the store for this change
+	audience := history.TraitsOf(c.Kind).Audience
+	if audience == history.Unheard || c.Kind == history.Erase && c.Seq == 0 { // that group had no messages
 		return
 	}
 	l := k.cfg.Life()
-	if c.To.Kind == wire.ToGroup && (c.Kind == history.Send || c.Kind == history.Recall || c.Kind == history.Forget) {
+	if c.To.Kind == wire.ToGroup && audience != history.Parties {
 		if l == nil {
 			return
 		}
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
-		if c.Kind == history.Send {
+		if audience == history.Recipients {
 			k.gathered.add(c, l.Topics.Members(group))
 			if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil {
 				k.cfg.ToFilters(group, func() *wire.Shared { return c.encoded().shared })
@@ -278,7 +239,7 @@ func (k *Keeper) dispatch(c *live) {
 				r.offer(c.encoded())
 			}
 		}
-		if l == nil || c.Kind != history.Send || user != c.To.Name {
+		if l == nil || audience != history.Recipients || user != c.To.Name {
 			continue
 		}
 		// Clients that do not use sync. The table here may not have a login of a moment ago.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // tidyEvery is the longest time between two searches for messages that the rules no longer keep.

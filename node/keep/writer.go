@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
 	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 	"imroute/node/work"
 	"imroute/raftfsm"
@@ -121,8 +121,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
 	for i := range batch {
 		ops[i] = batch[i].op
-		if ops[i].Kind == history.Command && w.lines.Full() {
-			ops[i].Seq = history.NoRoom // only the ledger knows which commands need room
+		if history.TraitsOf(ops[i].Kind).Room == history.LedgerDecides && w.lines.Full() {
+			history.WithoutRoom(&ops[i])
 		}
 	}
 	done := func(answers []history.Answer, err error) {
@@ -172,9 +172,11 @@ func (w *writer) refuse(r written) bool {
 	switch {
 	case r.line.Err() != nil: // an earlier op of the line may have failed, and this one must not overtake it
 		r.done(history.Answer{}, context.Cause(r.line))
+	case !history.Known(r.op.Kind):
+		r.done(history.Answer{Code: wire.BadRequest}, nil)
 	case w.k.joinsPrivateGroup(&r.op):
 		r.done(history.Answer{Code: wire.Forbidden}, nil)
-	case w.lines.Full() && (r.op.Kind == history.Send || r.op.Kind == history.Join) && !w.repeats(&r.op):
+	case w.lines.Full() && history.TraitsOf(r.op.Kind).Room == history.NeedsRoom && !w.repeats(&r.op):
 		r.done(history.Answer{Code: wire.Full}, nil)
 	default:
 		return false

@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // flaky is a store that fails once.
@@ -95,7 +95,7 @@ func TestPauses(t *testing.T) {
 			k.copy.Store(&home{Store: s})
 			for _, o := range ops {
 				<-time.After(time.Duration(o.ms)*time.Millisecond - time.Since(s.began))
-				op := history.Op{From: fmt.Sprint("sender", o.sender), Payload: make([]byte, o.size)}
+				op := history.Op{Kind: history.Send, From: fmt.Sprint("sender", o.sender), Payload: make([]byte, o.size)}
 				if err := k.writer.add(written{op, func(history.Answer, error) {}, t.Context()}); err != nil {
 					t.Fatal(err)
 				}

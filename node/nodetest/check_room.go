@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // fill is the evidence of one tenant. An author fills its quota and is deleted. Then another author

@@ -17,7 +17,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )
@@ -178,7 +178,7 @@ func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size i
 
 // storeLife waits until a majority follows a writer, and returns a number that each restore raises.
 func (o *Ops) storeLife(ctx context.Context, wait time.Duration) (history.At, error) {
-	if _, err := o.Keeper.DoAll(ctx, wait, history.Op{Kind: history.Renew}); err != nil { // it changes nothing
+	if _, err := o.Keeper.DoAll(ctx, wait, history.Renewal{}.Op()); err != nil { // it changes nothing
 		return 0, err
 	}
 	r, err := o.askHistory(ctx, history.Question{Rules: true})
@@ -302,6 +302,6 @@ func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
 	if h.Conversations == 0 && !o.Keeper.InDatabase() {
 		return nil
 	}
-	_, err = o.Keeper.DoAll(ctx, restoreWait, history.Op{Kind: history.Renew, Seq: history.Seq(o.Table.Generation())})
+	_, err = o.Keeper.DoAll(ctx, restoreWait, history.Renewal{Recoveries: o.Table.Generation()}.Op())
 	return err
 }

@@ -6,8 +6,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
 	"imroute/node/internal/access"
+	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
 

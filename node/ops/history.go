@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // erase is the last part of ForgetUser. ends are the ops that delete the user's direct messages and

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // StoreQuotas lists what each tenant has stored, and may store.
@@ -56,7 +56,7 @@ func (o *Ops) setQuota(ctx context.Context, tenant string, quota uint64) error {
 		return err
 	}
 	upgrade := history.Op{Kind: history.Upgrade} // the writer may not have noticed the level yet
-	_, err := o.Keeper.DoAll(ctx, 3*historyWait, upgrade, history.Op{Kind: history.Quota, Tenant: tenant, Seq: history.Seq(quota)})
+	_, err := o.Keeper.DoAll(ctx, 3*historyWait, upgrade, history.QuotaSetting{Tenant: tenant, Bytes: int64(quota)}.Op())
 	return err
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )
@@ -114,7 +114,6 @@ func (o *Ops) RemoveStoreRule(ctx context.Context, tenant, group string) error {
 
 // setRules may have to wait until the nodes have made the store.
 func (o *Ops) setRules(ctx context.Context, tenant, group string, rules []byte) error {
-	to := history.Address{Kind: wire.ToGroup, Name: group} // no name: the whole tenant
-	_, err := o.Keeper.DoAll(ctx, 3*historyWait, history.Op{Kind: history.Rule, Tenant: tenant, To: to, Payload: rules})
+	_, err := o.Keeper.DoAll(ctx, 3*historyWait, history.RuleSetting{Tenant: tenant, Group: group, Rules: rules}.Op())
 	return err
 }

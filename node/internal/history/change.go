@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"time"
 
 	"imroute/mesh/wire"
@@ -119,27 +118,4 @@ func (c *Change) Share(b []byte) error {
 	err := DecodeChange(c, b[8:])
 	c.At = At(binary.BigEndian.Uint64(b))
 	return err
-}
-
-// Check tells what is wrong with an Op. Append takes checked ops only.
-func (o *Op) Check() error {
-	switch {
-	case o.Kind > Forget: // the store's own; no client frame becomes one
-		return nil
-	case o.To.Kind != wire.ToClient && o.To.Kind != wire.ToGroup:
-		return fmt.Errorf("kind is %s: only messages to a user or a group can be stored", o.To.Kind)
-	case o.To.Kind == wire.ToClient && UserOf(o.To.Name) != o.To.Name:
-		return fmt.Errorf("%q names a device: a stored message goes to the user, and so to all devices", o.To.Name)
-	case (o.Kind == Join || o.Kind == Leave) && o.To.Kind != wire.ToGroup:
-		return errors.New("only groups have members")
-	}
-	if err := (wire.ClientID{Tenant: o.Tenant, ID: o.From}).Validate(); err != nil {
-		return err
-	}
-	for _, r := range o.Refs {
-		if err := (&Op{Kind: Send, From: "x", To: Address{r.Kind, r.To}}).Check(); err != nil {
-			return fmt.Errorf("refs: %w", err)
-		}
-	}
-	return errors.Join(wire.CheckRefs(o.Refs), o.To.Kind.ValidateTo(o.To.Name))
 }

@@ -26,7 +26,7 @@ func (q Question) Answer(ctx context.Context, s Store, known At) (Reply, error) 
 		return r, err
 	}
 	// The deletions stand for these changes, which a later deletion may have taken away.
-	r.Changes = slices.DeleteFunc(r.Changes, func(c Change) bool { return c.Kind == Forget || c.Kind == Erase })
+	r.Changes = slices.DeleteFunc(r.Changes, func(c Change) bool { return kinds[c.Kind].Removes == EarlierMessages })
 	since := max(q.Since, q.Begun)
 	if q.Begun == NotBegun {
 		return r, nil

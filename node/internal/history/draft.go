@@ -34,6 +34,7 @@ type Draft[K comparable] struct {
 
 	ops          []Op
 	in           []K // the conversation of each op
+	conv         K   // that of the op in hand
 	conversation func(tenant, user string, with Address) K
 	user         func(tenant, user string) K
 }
@@ -77,64 +78,98 @@ func NewDraft[K comparable](ops []Op, conversation func(tenant, user string, wit
 	}
 	for i := range ops {
 		o := &ops[i]
-		if o.Kind > Forget && o.Kind != Erase {
-			continue
-		}
-		from := UserOf(o.From)
-		conv := conversation(o.Tenant, from, o.To)
-		d.in[i], d.Tops[conv] = conv, Top{}
-		if o.Kind == Send {
-			d.Senders[o.Sender], d.Sent[wire.MessageID{Instance: o.Sender, Counter: o.ID}] = Latest{}, nil
-			if o.Withheld {
-				d.Members[[2]K{user(o.Tenant, o.To.Name), conv}] = nil
-			}
-			for _, r := range o.Refs {
-				of := conversation(o.Tenant, from, Address{r.Kind, r.To})
-				d.Members[[2]K{user(o.Tenant, from), of}], d.Named[Place[K]{of, Seq(r.Seq)}] = nil, nil
-			}
-			continue
-		}
-		d.Members[[2]K{user(o.Tenant, from), conv}] = nil
-		if o.Kind == Recall {
-			d.Named[Place[K]{conv, o.Seq}] = nil
-		} else if o.To.Kind == wire.ToClient {
-			d.Members[[2]K{user(o.Tenant, o.To.Name), conv}] = nil
+		if need := kinds[o.Kind].need; need != nil {
+			d.conv = conversation(o.Tenant, UserOf(o.From), o.To)
+			d.in[i], d.Tops[d.conv] = d.conv, Top{}
+			need(d, o)
 		}
 	}
 	return d
 }
 
-// Apply carries out an op of a user. Ops of the store itself are left to the store.
+// drafting is the methods of a Draft that the table of kinds names. The table cannot name those of a
+// generic type. Each gets an op in the conversation Draft.conv.
+type drafting interface {
+	needSend(*Op)
+	needMessage(*Op)
+	needMembers(*Op)
+
+	send(*Op) Answer
+	recall(*Op) Answer
+	read(*Op) Answer
+	join(*Op) Answer
+	leave(*Op) Answer
+	forget(*Op) Answer
+	erase(*Op) Answer
+}
+
+// maker is the key in Members of the user who makes an op.
+func (d *Draft[K]) maker(o *Op) [2]K { return [2]K{d.user(o.Tenant, UserOf(o.From)), d.conv} }
+
+// other is the key in Members of the other user of a direct conversation.
+func (d *Draft[K]) other(o *Op) [2]K { return [2]K{d.user(o.Tenant, o.To.Name), d.conv} }
+
+// needSend names the rows that tell a repeat, and the messages that the op passes on.
+func (d *Draft[K]) needSend(o *Op) {
+	d.Senders[o.Sender], d.Sent[wire.MessageID{Instance: o.Sender, Counter: o.ID}] = Latest{}, nil
+	if o.Withheld {
+		d.Members[d.other(o)] = nil
+	}
+	from := UserOf(o.From)
+	for _, r := range o.Refs {
+		of := d.conversation(o.Tenant, from, Address{r.Kind, r.To})
+		d.Members[[2]K{d.user(o.Tenant, from), of}], d.Named[Place[K]{of, Seq(r.Seq)}] = nil, nil
+	}
+}
+
+// needMessage names message Seq, and the maker's membership.
+func (d *Draft[K]) needMessage(o *Op) {
+	d.Members[d.maker(o)], d.Named[Place[K]{d.conv, o.Seq}] = nil, nil
+}
+
+// needMembers names the maker's membership, and in a direct conversation that of the other user.
+func (d *Draft[K]) needMembers(o *Op) {
+	d.Members[d.maker(o)] = nil
+	if o.To.Kind == wire.ToClient {
+		d.Members[d.other(o)] = nil
+	}
+}
+
+// Apply carries out an op in a conversation. Any other known op is left to the store, see Maintain.
 func (d *Draft[K]) Apply(i int) Answer {
-	o, conv, from := &d.ops[i], d.in[i], UserOf(d.ops[i].From)
-	if o.Kind == Send {
-		return d.send(o, from, conv)
+	o := &d.ops[i]
+	traits := &kinds[o.Kind]
+	switch {
+	case !Known(o.Kind):
+		return Answer{Code: wire.BadRequest}
+	case traits.rule == nil:
+		return Answer{Code: wire.OK}
 	}
-	me := [2]K{d.user(o.Tenant, from), conv}
-	m, top := d.Members[me], d.Tops[conv].Seq
-	switch o.Kind {
-	case Recall:
-		return d.recall(o, me)
-	case Read:
-		return d.read(o, conv, m)
-	case Join:
-		if m != nil {
-			return Answer{Code: wire.Joined}
-		}
-		if !d.fits(o.Tenant, MessageBytes) {
-			return Answer{Code: wire.Full}
-		}
-		at := d.add(*o, Place[K]{Conversation: conv}).At
-		d.Members[me] = &Membership{To: o.To, Joined: top, Read: top, Changed: at, Dirty: true}
-		return Answer{Code: wire.Joined, At: at}
-	case Leave:
-		return d.leave(o, me)
-	case Forget:
-		return d.forget(*o, conv)
-	case Erase:
-		return d.erase(*o, me)
+	d.conv = d.in[i]
+	if code := d.refusal(o, traits.Maker); code != wire.None {
+		return Answer{Code: code}
 	}
-	return Answer{Code: wire.OK}
+	return traits.rule(d, o)
+}
+
+// refusal returns why a user is not the maker that an op needs, or wire.None.
+func (d *Draft[K]) refusal(o *Op, maker Maker) wire.Code {
+	switch maker {
+	case Member:
+		if d.Members[d.maker(o)] == nil {
+			return wire.Forbidden
+		}
+	case Author:
+		c := d.Named[Place[K]{d.conv, o.Seq}]
+		if c != nil && UserOf(c.From) == UserOf(o.From) {
+			return wire.None
+		}
+		if d.visible(d.maker(o), o.Seq) == nil || c.Withheld {
+			return wire.Gone
+		}
+		return wire.Forbidden
+	}
+	return wire.None
 }
 
 // next returns the number that follows n. It has the present generation, at least.
@@ -152,7 +187,8 @@ func (d *Draft[K]) add(o Op, at Place[K]) *Change {
 	return &d.Fresh[len(d.Fresh)-1]
 }
 
-func (d *Draft[K]) send(o *Op, from string, conv K) Answer {
+func (d *Draft[K]) send(o *Op) Answer {
+	from, conv := UserOf(o.From), d.conv
 	id, before := wire.MessageID{Instance: o.Sender, Counter: o.ID}, d.Senders[o.Sender]
 	if o.ID <= before.ID {
 		switch c := d.Sent[id]; {
@@ -201,28 +237,33 @@ func (d *Draft[K]) visible(in [2]K, seq Seq) *Change {
 	return d.Named[Place[K]{in[1], seq}]
 }
 
-func (d *Draft[K]) recall(o *Op, me [2]K) Answer {
-	c := d.Named[Place[K]{me[1], o.Seq}]
-	own := c != nil && UserOf(c.From) == UserOf(o.From) // the author need not be a member
-	switch {
-	case !own && (d.visible(me, o.Seq) == nil || c.Withheld):
-		return Answer{Code: wire.Gone}
-	case !own:
-		return Answer{Code: wire.Forbidden}
-	case c.Gone:
+func (d *Draft[K]) recall(o *Op) Answer {
+	c := d.Named[Place[K]{d.conv, o.Seq}]
+	if c.Gone {
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	}
 	c.Gone, c.Payload, c.Refs = true, nil, nil
 	d.Recalled = append(d.Recalled, c)
-	recall := d.add(*o, Place[K]{me[1], d.Tops[me[1]].Seq})
+	recall := d.add(*o, Place[K]{d.conv, d.Tops[d.conv].Seq})
 	recall.Withheld = c.Withheld
 	return Answer{wire.OK, o.Seq, recall.At}
 }
 
-func (d *Draft[K]) read(o *Op, conv K, m *Membership) Answer {
-	if m == nil {
-		return Answer{Code: wire.Forbidden}
+func (d *Draft[K]) join(o *Op) Answer {
+	me, top := d.maker(o), d.Tops[d.conv].Seq
+	if d.Members[me] != nil {
+		return Answer{Code: wire.Joined}
 	}
+	if !d.fits(o.Tenant, MessageBytes) {
+		return Answer{Code: wire.Full}
+	}
+	at := d.add(*o, Place[K]{Conversation: d.conv}).At
+	d.Members[me] = &Membership{To: o.To, Joined: top, Read: top, Changed: at, Dirty: true}
+	return Answer{Code: wire.Joined, At: at}
+}
+
+func (d *Draft[K]) read(o *Op) Answer {
+	conv, m := d.conv, d.Members[d.maker(o)]
 	c := *o
 	if c.Seq = min(o.Seq, d.Tops[conv].Seq); c.Seq <= max(m.Read, m.Joined) {
 		return Answer{Code: wire.OK, Seq: m.Read}
@@ -234,7 +275,7 @@ func (d *Draft[K]) read(o *Op, conv K, m *Membership) Answer {
 	at := mark.At
 	m.Read, m.Changed, m.Dirty = c.Seq, at, true
 	if o.To.Kind == wire.ToClient && o.To.Name != UserOf(o.From) && !o.Withheld {
-		if other := d.Members[[2]K{d.user(o.Tenant, o.To.Name), conv}]; other != nil {
+		if other := d.Members[d.other(o)]; other != nil {
 			other.Seen, other.Changed, other.Dirty = c.Seq, at, true
 		}
 	}

@@ -49,45 +49,6 @@ func AddressOf(kind wire.Kind, to string) Address {
 // Ref names a message of a conversation.
 type Ref = wire.Ref
 
-// Kind says what an Op does. Numbers are append-only.
-type Kind uint8
-
-const (
-	Send   Kind = 1 // a message: Sender, ID, Payload, [Refs]
-	Recall Kind = 2 // the payload of message Seq goes. Only its sender may do that
-	Read   Kind = 3 // the user has read everything up to message Seq
-	Join   Kind = 4 // the user becomes a member of the group, until Leave
-	Leave  Kind = 5
-
-	// The following ops are the store's own. They are no changes, except that a Forget is one
-	// from format 3 on.
-	Forget Kind = 6  // the messages up to Seq are deleted
-	Expire Kind = 7  // everything up to the change Seq is deleted, in all conversations
-	Pushed Kind = 8  // the webhook has heard of everything up to the change Seq
-	Rule   Kind = 9  // Payload: how long to keep messages, see Rules; empty: as usual
-	Check  Kind = 11 // members keep their state as it is now, to compare it: see Group.Checksum
-	// Seq: recoveries of the cluster so far. More than before make all numbers jump.
-	Renew Kind = 10
-
-	// The following ops belong to format 3. They need raftfsm.RevisionFeatureLevel.
-	Upgrade Kind = 12 // the rows of the embedded store take the format of this program
-	// Begin is a Renew that also gives the store its first Life. Sender: the id of the cluster.
-	// ID: the last change that the writer's node has seen, or 0.
-	Begin Kind = 13
-	// Erase is a change that deletes the user From. A direct conversation loses its messages up to
-	// Seq and its marks, and leaves all lists. In a group, which the user must have left, the user's
-	// name goes from marks and recalled messages.
-	Erase Kind = 14
-	// Quota sets how many bytes Tenant may store, to Seq. 0 removes the quota. See Usage.
-	Quota Kind = 15
-	// Retire deletes what is known of Sender, if ID is still its highest. See SenderMemory.
-	Retire Kind = 16
-
-	// Command is for the ledger of sessions, see ledger.go. It is no change. It belongs to format 4,
-	// and needs raftfsm.FilterFeatureLevel.
-	Command Kind = 17
-)
-
 // Op is something that a user wants of a conversation. A change is an Op that took effect.
 type Op struct {
 	Kind   Kind
@@ -99,7 +60,7 @@ type Op struct {
 	// message is recognised. Sender is the instance of a program, see wire.Sender.
 	Sender, ID uint64
 
-	Seq     Seq
+	Seq     Seq   // a message of the conversation; for other ops, see upkeep.go
 	Refs    []Ref // the messages that this one passes on
 	Payload []byte
 
@@ -126,6 +87,7 @@ type Change struct {
 type Answer struct {
 	// Stored, Joined, Left, or OK for the other kinds. OutOfOrder: a later message of the sender is
 	// stored already. Gone: there is no such message any more. Forbidden: it is not for this user.
+	// BadRequest: the id names another message, or the kind is unknown.
 	Code wire.Code `cbor:"1,keyasint"`
 	// Of the message; a repeated one has its first number.
 	Seq Seq `cbor:"2,keyasint,omitempty"`

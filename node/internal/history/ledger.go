@@ -19,6 +19,9 @@ const (
 // NoRoom is the Seq that the writer gives each Command while the store is full.
 const NoRoom Seq = 1
 
+// WithoutRoom marks a Command for a full store. Only the ledger knows which commands need room.
+func WithoutRoom(o *Op) { o.Seq = NoRoom }
+
 // CommandOf returns the Op that carries a command to the ledger.
 func CommandOf(op ledger.Op) Op {
 	return Op{Kind: Command, Tenant: op.Client.Tenant, From: op.Client.ID, Sender: op.Stream, ID: op.ID, Payload: op.Command}

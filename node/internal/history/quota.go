@@ -28,7 +28,7 @@ func (d *Draft[K]) Tenants() []string {
 	names, seen := []string{EveryTenant}, map[string]bool{}
 	for i := range d.ops {
 		o := &d.ops[i]
-		if (o.Kind == Send || o.Kind == Join || o.Kind == Command) && !seen[o.Tenant] {
+		if kinds[o.Kind].Room != NeedsNoRoom && !seen[o.Tenant] {
 			names, seen[o.Tenant] = append(names, o.Tenant), true
 		}
 	}

@@ -40,8 +40,9 @@ func IsErased(m *Membership, top Seq) bool {
 }
 
 // leave ends a membership.
-func (d *Draft[K]) leave(o *Op, me [2]K) Answer {
-	m, conv := d.Members[me], me[1]
+func (d *Draft[K]) leave(o *Op) Answer {
+	me := d.maker(o)
+	m, conv := d.Members[me], d.conv
 	if m == nil {
 		return Answer{Code: wire.Left}
 	}
@@ -58,7 +59,8 @@ func (d *Draft[K]) leave(o *Op, me [2]K) Answer {
 }
 
 // forget makes a change of a deletion. The store deletes the messages.
-func (d *Draft[K]) forget(o Op, conv K) Answer {
+func (d *Draft[K]) forget(op *Op) Answer {
+	o, conv := *op, d.conv
 	top := d.Tops[conv].Seq
 	o.Seq = min(o.Seq, top)
 	if !d.Remembers || o.Seq == 0 {
@@ -68,19 +70,19 @@ func (d *Draft[K]) forget(o Op, conv K) Answer {
 }
 
 // erase takes a user out of a conversation. The store deletes messages and marks.
-func (d *Draft[K]) erase(o Op, me [2]K) Answer {
-	conv, top := me[1], d.Tops[me[1]].Seq
+func (d *Draft[K]) erase(op *Op) Answer {
+	o, conv, top := *op, d.conv, d.Tops[d.conv].Seq
 	switch {
-	case !d.Remembers, o.To.Kind == wire.ToGroup && d.Members[me] != nil:
+	case !d.Remembers, o.To.Kind == wire.ToGroup && d.Members[d.maker(op)] != nil:
 		return Answer{Code: wire.Refused}
 	case o.To.Kind == wire.ToGroup:
 		o.Seq = top
 		return Answer{Code: wire.OK, At: d.add(o, Place[K]{Conversation: conv}).At}
 	case o.Seq != top: // a message has come since, and begins the conversation anew
 		o.Kind = Forget
-		return d.forget(o, conv)
+		return d.forget(&o)
 	}
-	a := d.forget(o, conv)
+	a := d.forget(&o)
 	if a.At == 0 {
 		return a
 	}

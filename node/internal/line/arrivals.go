@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // arrivals passes on what one connection brings from the writer, in the order of at. A change waits

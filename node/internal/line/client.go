@@ -19,7 +19,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/work"
 )
 
@@ -385,7 +385,8 @@ func (r *request) refusedBy(code wire.Code) bool {
 	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest:
 		return false
 	}
-	return r.op.Kind != history.Recall // its refusals stay true: the message is gone, or another user's
+	// The refusals of an author stay true: the message is gone, or another user's.
+	return history.TraitsOf(r.op.Kind).Maker != history.Author
 }
 
 const perhapsStored = "the message may be stored: repeat it with the same id"

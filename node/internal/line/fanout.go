@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/work"
 )
 

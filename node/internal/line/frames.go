@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // A line carries frames in both directions. A frame is a length of four bytes, a type, and:

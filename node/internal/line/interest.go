@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // Interest names a set of changes that a node can ask the writer for. It is a hash. Two sets that
@@ -41,21 +41,19 @@ func audienceOf(c *history.Change, buf []Interest) audience {
 	from := wire.ClientID{Tenant: c.Tenant, ID: c.From}
 	to := wire.ClientID{Tenant: c.Tenant, ID: c.To.Name}
 	inGroup := c.To.Kind == wire.ToGroup
-	switch c.Kind {
-	case 0: // deleted since
+	switch history.TraitsOf(c.Kind).Audience {
+	case history.Unheard: // deleted since
 		return audience{}
-	case history.Send:
+	case history.Recipients:
 		if inGroup {
 			return audience{interests: append(buf, MessagesOf(groupOf(c)), GroupsOf(c.Tenant))}
 		}
 		return audience{interests: append(buf, ChangesOf(from), InboxOf(to))}
-	case history.Recall, history.Forget:
+	case history.Holders:
 		if inGroup { // former members need these too, and they are rare
 			return audience{all: true}
 		}
-	case history.Read, history.Join, history.Leave, history.Erase:
-	default:
-		return audience{all: true}
+	case history.Parties:
 	}
 	buf = append(buf, ChangesOf(from))
 	if !inGroup {

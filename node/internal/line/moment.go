@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // Moment is a point in time that can later be turned into a position. The node's own position will

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 )
 
 // TestPositionAtLogin: a sync from now begins between the messages before and after the login,

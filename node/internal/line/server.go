@@ -13,7 +13,7 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/work"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/work"
 )
 

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 )
 
@@ -70,7 +69,7 @@ func (b *batch) named() func(history.Place[hash]) (*history.Change, error) {
 	}
 	recalls := map[recall]bool{}
 	for i := range b.ops {
-		if o := &b.ops[i]; o.Kind == history.Recall {
+		if o := &b.ops[i]; history.TraitsOf(o.Kind).Maker == history.Author {
 			by := hashOfUser(o.Tenant, history.UserOf(o.From))
 			recalls[recall{history.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}, [4]byte(by[:])}] = true
 		}
@@ -103,41 +102,12 @@ func fill[K comparable, V any](rows map[K]V, read func(K) (V, error)) error {
 }
 
 func (b *batch) apply(i int) (history.Answer, error) {
-	o, ok := &b.ops[i], history.Answer{Code: wire.OK}
-	switch o.Kind {
-	case history.Forget:
-		if b.Remembers { // finish deletes the messages
-			return b.Apply(i), nil
-		}
-		return ok, b.forget(conversationOf(o), o.Seq)
-	case history.Expire:
-		if at := history.At(o.Seq); at > b.first && at <= b.s.last {
-			b.first = at
-			_ = b.b.DeleteRange(key(rowChange, nil), key(rowChange, nil, uint64(at)+1), nil)
-		}
-	case history.Pushed:
-		b.pushed = max(b.pushed, history.At(o.Seq))
-	case history.Rule:
-		if k := append([]byte{rowRules}, o.Scope()...); len(o.Payload) == 0 {
-			b.delete(k)
-		} else {
-			b.set(k, o.Payload)
-		}
-	case history.Renew, history.Begin:
-		b.renew(o)
-	case history.Upgrade: // the format of its entry has done that
-	case history.Command: // see applyLedger
-	case history.Quota:
-		return ok, b.setQuota(o)
-	case history.Retire:
-		return ok, b.retire(o)
-	case history.Check:
-		b.check = true
-		return history.Answer{Code: wire.OK, Seq: history.Seq(b.index)}, nil
-	default:
-		return b.repeats.correct(o, b.Apply(i)), nil
+	o := &b.ops[i]
+	a := b.repeats.correct(o, b.Apply(i))
+	if o.Kind == history.Check { // see Group.Checksum
+		a.Seq = history.Seq(b.index)
 	}
-	return ok, nil
+	return a, history.Maintain(b, o)
 }
 
 func (b *batch) list(at history.Place[hash], c history.At, v []byte) {
@@ -189,28 +159,12 @@ func (b *batch) finish() error {
 	var row []byte // Pebble copies it
 	b.rows = make([][2][]byte, 0, len(b.Fresh)+len(b.Senders)+len(b.Members))
 	for i := range b.Fresh {
-		c, at := &b.Fresh[i], b.Places[i]
+		c := &b.Fresh[i]
 		row = history.AppendChange(row[:0], c)
 		b.set(key(rowChange, nil, uint64(c.At)), row)
-		user := hashOfUser(c.Tenant, history.UserOf(c.From))
-		switch c.Kind {
-		case history.Send, history.Recall:
-			b.list(at, c.At, withRecipient(indexValue(c.Kind, user, len(c.Payload)), c))
-			if c.To.Kind == wire.ToGroup {
-				b.set(key(rowWritten, []hash{user, at.Conversation}), []byte(c.To.Name))
-			}
-		case history.Join:
-			b.set(key(rowMember, []hash{at.Conversation, user}), []byte(history.UserOf(c.From)))
-		case history.Leave:
-			b.delete(key(rowMember, []hash{at.Conversation, user}))
-			left := history.Membership{To: history.Address{Kind: c.To.Kind | leftBit, Name: c.To.Name}, Changed: c.At}
-			b.set(key(rowMembership, []hash{user, at.Conversation}), encodeMembership(&left))
-		}
-		if c.Kind == history.Leave || c.Kind == history.Forget || c.Kind == history.Erase {
-			if err := b.remember(c, at); err != nil {
-				return err
-			}
-		}
+	}
+	if err := history.WriteChanges(b, b.Fresh); err != nil {
+		return err
 	}
 	for _, c := range b.Recalled {
 		if !b.gone[c.At] {

@@ -19,7 +19,7 @@ func encodeOps(at time.Time, ops []history.Op) []byte {
 		size += 4 + history.Size(&history.Change{Op: ops[i]})
 	}
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, size), uint64(at.UnixMilli())&timeMask)
-	if format := formatOf(ops); format > format2 {
+	if format := history.FormatOf(ops); format > history.Format2 {
 		b[0] = format
 	}
 	for i := range ops {
@@ -35,8 +35,8 @@ func decodeOps(into []history.Op, b []byte) (at time.Time, ops []history.Op, err
 	if len(b) < 8 {
 		return at, nil, history.ErrDamaged
 	}
-	if b[0] > newestFormat {
-		return at, nil, newer("the entry", uint64(b[0]), newestFormat)
+	if b[0] > history.NewestFormat {
+		return at, nil, newer("the entry", uint64(b[0]), history.NewestFormat)
 	}
 	at, b = time.UnixMilli(int64(binary.BigEndian.Uint64(b)&timeMask)), b[8:]
 	ops = into[:0]

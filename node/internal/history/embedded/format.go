@@ -13,54 +13,30 @@ import (
 	"imroute/node/internal/history"
 )
 
-// A format names the rows and ops that a state may have. Members of two releases share a group
-// during a rolling upgrade, so a state keeps its format until the log has an entry of a later one.
-// The writer appends such an entry, an Upgrade, once the cluster has agreed on the feature level.
+// A state keeps its format until the log has an entry of a later one, see history.FormatOf. States and
+// entries of history.Format2 may lack a version.
 //
 // To add a row, list it in rowFormats. To change what an existing op writes, make that depend on
 // batch.format. A change of an existing row needs a new format and a migration.
-const (
-	format2 = 2 // the first one with conversations; its states and entries may lack a version
-	format3 = 3 // from raftfsm.RevisionFeatureLevel on
-	// format4 begins with the first Command or message with HasProps, from raftfsm.FilterFeatureLevel
-	// on. It changes no existing row, so it needs no Upgrade.
-	format4 = 4
-
-	newestFormat = format4
-)
 
 // rowFormats has the format that introduced each kind of row. 0: there is no such row.
 var rowFormats = [256]uint8{
-	rowFormat:     format2,
-	rowProgress:   format2,
-	rowChange:     format2,
-	rowIndex:      format2,
-	rowSender:     format2,
-	rowMembership: format2,
-	rowMember:     format2,
-	rowWritten:    format2,
-	rowRules:      format2,
-	rowDeletion:   format3,
-	rowSpan:       format3,
-	rowOpenSpan:   format3,
-	rowUsage:      format3,
-	rowUpgraded:   format3,
-	rowLife:       format3,
-	rowLedger:     format4,
-}
-
-// formatOf returns the oldest format that has all of these ops.
-func formatOf(ops []history.Op) uint8 {
-	format := uint8(format2)
-	for i := range ops {
-		switch {
-		case ops[i].Kind == history.Command || ops[i].HasProps:
-			return format4
-		case ops[i].Kind > history.Check || ops[i].Withheld:
-			format = format3
-		}
-	}
-	return format
+	rowFormat:     history.Format2,
+	rowProgress:   history.Format2,
+	rowChange:     history.Format2,
+	rowIndex:      history.Format2,
+	rowSender:     history.Format2,
+	rowMembership: history.Format2,
+	rowMember:     history.Format2,
+	rowWritten:    history.Format2,
+	rowRules:      history.Format2,
+	rowDeletion:   history.Format3,
+	rowSpan:       history.Format3,
+	rowOpenSpan:   history.Format3,
+	rowUsage:      history.Format3,
+	rowUpgraded:   history.Format3,
+	rowLife:       history.Format3,
+	rowLedger:     history.Format4,
 }
 
 // pebbleFormat is the format of Pebble's own files. Pebble raises a database to the format that it
@@ -92,12 +68,12 @@ func checkPebbleFormat(fs vfs.FS, dir string) error {
 // would serve such a state as if they had never been stored.
 func (s *State) readFormat() (uint8, error) {
 	v, err := s.get([]byte{rowFormat})
-	format := uint8(format2)
+	format := uint8(history.Format2)
 	switch {
 	case err != nil:
 		return 0, err
-	case len(v) > 0 && v[0] > newestFormat:
-		return 0, newer("the state", uint64(v[0]), newestFormat)
+	case len(v) > 0 && v[0] > history.NewestFormat:
+		return 0, newer("the state", uint64(v[0]), history.NewestFormat)
 	case len(v) > 0:
 		format = v[0]
 	}
@@ -134,5 +110,5 @@ func (s *State) rowKinds() (kinds []byte, err error) {
 func (g *Group) NeedsUpgrade() bool {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
-	return g.machine.state.now().format < format3
+	return g.machine.state.now().format < history.Format3
 }

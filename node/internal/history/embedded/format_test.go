@@ -46,7 +46,7 @@ func TestPebbleFormatIsPinned(t *testing.T) {
 func TestNewerStateIsRefused(t *testing.T) {
 	for name, change := range map[string]func(*pebble.DB, vfs.FS) error{
 		"format": func(db *pebble.DB, _ vfs.FS) error {
-			return db.Set([]byte{rowFormat}, []byte{newestFormat + 1}, pebble.NoSync)
+			return db.Set([]byte{rowFormat}, []byte{history.NewestFormat + 1}, pebble.NoSync)
 		},
 		"row between known ones": func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte("m\xff"), nil, pebble.NoSync) },
 		"first row":              func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte{0}, nil, pebble.NoSync) },
@@ -89,7 +89,7 @@ func TestNewerEntryStopsTheMember(t *testing.T) {
 	m := &machine{StateConfig: StateConfig{Fatal: func(err error) { fatal = err }}, state: openState(t, vfs.NewMem())}
 	defer m.state.Close()
 	entry := encodeOps(time.UnixMilli(1000), []history.Op{hello})
-	entry[0] = newestFormat + 1
+	entry[0] = history.NewestFormat + 1
 	m.Apply(&raft.Log{Index: 1, Data: entry})
 	wantNewer(t, fatal)
 	if m.state.Index() != 0 {
@@ -104,7 +104,7 @@ func TestOnlyAnUpgradeRaisesTheFormat(t *testing.T) {
 	for _, step := range []struct {
 		op            history.Op
 		entry, format uint8
-	}{{hello, 0, format2}, {history.Op{Kind: history.Upgrade}, format3, format3}, {hello, 0, format3}} {
+	}{{hello, 0, history.Format2}, {history.Op{Kind: history.Upgrade}, history.Format3, history.Format3}, {hello, 0, history.Format3}} {
 		entry := encodeOps(at, []history.Op{step.op})
 		when, ops, err := decodeOps(nil, entry)
 		if err != nil || !when.Equal(at) || entry[0] != step.entry {
@@ -122,7 +122,7 @@ func TestOnlyAnUpgradeRaisesTheFormat(t *testing.T) {
 }
 
 func TestOnlyPropsNeedFormat4(t *testing.T) {
-	for props, want := range map[string]byte{"": 0, "props": format4} {
+	for props, want := range map[string]byte{"": 0, "props": history.Format4} {
 		op := history.Op{Kind: history.Send}
 		op.SetContent([]byte(props), []byte("text"))
 		if got := encodeOps(time.Now(), []history.Op{op})[0]; got != want {

@@ -9,18 +9,18 @@ func (g *Group) Life() history.Life {
 	return g.machine.state.now().life
 }
 
-// renew applies a Renew or a Begin. Both take effect after the other ops of their entry.
-func (b *batch) renew(o *history.Op) {
-	recoveries := uint16(o.Seq)
-	recovered := recoveries > b.renewal
-	b.renewal = max(b.renewal, recoveries)
+// Renew implements history.Upkeep. It takes effect after the other ops of its entry.
+func (b *batch) Renew(r history.Renewal) error {
+	recovered := r.Recoveries > b.renewal
+	b.renewal = max(b.renewal, r.Recoveries)
 	switch {
-	case o.Kind == history.Begin || b.life.From != 0:
+	case r.Begins || b.life.From != 0:
 		b.lost = b.lost || recovered
 		b.begins = b.lost || b.life.From == 0
 	case recovered: // a restored backup may have a higher generation
-		b.renewed = max(b.generation+1, recoveries)
+		b.renewed = max(b.generation+1, r.Recoveries)
 	}
+	return nil
 }
 
 // begin makes a life the present one.

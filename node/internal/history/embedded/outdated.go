@@ -65,7 +65,7 @@ func (s *State) expired(rules map[string]rule) []history.Op {
 	if old <= s.now().first {
 		return nil
 	}
-	return []history.Op{{Kind: history.Expire, Seq: history.Seq(old)}}
+	return []history.Op{history.Expiry{UpTo: old}.Op()}
 }
 
 // before returns the last change before a time.

@@ -9,29 +9,41 @@ import (
 	"imroute/node/internal/history"
 )
 
-// remember writes the rows for a change of removal.go. Like forget, it does not see the rows of its
-// own batch.
-func (b *batch) remember(c *history.Change, at history.Place[hash]) error {
-	conv, user := at.Conversation, hashOfUser(c.Tenant, history.UserOf(c.From))
-	switch {
-	case c.Kind == history.Leave:
-		if span, ok := b.Ended[c.At]; ok {
-			b.setSpan(user, conv, span)
-		}
-		return nil
-	case c.Kind == history.Erase && c.To.Kind == wire.ToGroup:
-		return errors.Join(b.eraseSpans(c, user, conv), b.eraseAuthor(c, user, conv))
-	case c.Kind == history.Erase:
-		m, err := b.s.membership(user, conv)
-		if m != nil {
-			err = b.eraseMarks(m.Changed)
-		}
-		if err != nil {
-			return err
-		}
+// The methods for removals, like forget, do not see the rows of their own batch.
+
+// AddLeave implements history.Rows.
+func (b *batch) AddLeave(c *history.Change, i int) error {
+	conv, user := b.Places[i].Conversation, authorOf(c)
+	b.delete(key(rowMember, []hash{conv, user}))
+	left := history.Membership{To: history.Address{Kind: c.To.Kind | leftBit, Name: c.To.Name}, Changed: c.At}
+	b.set(key(rowMembership, []hash{user, conv}), encodeMembership(&left))
+	if span, ok := b.Ended[c.At]; ok {
+		b.setSpan(user, conv, span)
 	}
-	b.list(at, c.At, indexValue(c.Kind, hash{}, 0))
+	return nil
+}
+
+// AddForget implements history.Rows.
+func (b *batch) AddForget(c *history.Change, i int) error {
+	conv := b.Places[i].Conversation
+	b.list(b.Places[i], c.At, indexValue(c.Kind, hash{}, 0))
 	return errors.Join(b.forget(conv, c.Seq), b.noteDeletion(c, conv), b.clearSpans(c, conv))
+}
+
+// AddErase implements history.Rows.
+func (b *batch) AddErase(c *history.Change, i int) error {
+	conv, user := b.Places[i].Conversation, authorOf(c)
+	if c.To.Kind == wire.ToGroup {
+		return errors.Join(b.eraseSpans(c, user, conv), b.eraseAuthor(c, user, conv))
+	}
+	m, err := b.s.membership(user, conv)
+	if m != nil {
+		err = b.eraseMarks(m.Changed)
+	}
+	if err != nil {
+		return err
+	}
+	return b.AddForget(c, i)
 }
 
 func (b *batch) noteDeletion(c *history.Change, conv hash) error {

@@ -13,18 +13,18 @@ import (
 
 // senderValue is the row of a sender. Format 3 puts the time of its message in front.
 func (b *batch) senderValue(l history.Latest) []byte {
-	if b.format < format3 {
+	if b.format < history.Format3 {
 		return numbers(l.ID, uint64(l.At))
 	}
 	return numbers(uint64(b.Time.UnixMilli()), l.ID, uint64(l.At))
 }
 
-// retire deletes the row of a sender, unless the sender has stored a message since the search.
-func (b *batch) retire(o *history.Op) error {
-	l, err := b.s.latest(o.Sender)
-	if err == nil && l.ID == o.ID {
-		b.delete(key(rowSender, nil, o.Sender))
-		b.s.senders.Put(o.Sender, history.Latest{})
+// Retire implements history.Upkeep. It keeps the row of a sender that has stored a message since the search.
+func (b *batch) Retire(r history.Retirement) error {
+	l, err := b.s.latest(r.Sender)
+	if err == nil && l.ID == r.ID {
+		b.delete(key(rowSender, nil, r.Sender))
+		b.s.senders.Put(r.Sender, history.Latest{})
 	}
 	return err
 }
@@ -64,7 +64,7 @@ func (s *State) idleSenders(now time.Time, from uint64) (page history.IdleSender
 		if err := changes.Error(); err != nil {
 			return history.IdleSenders{}, err
 		}
-		page.Ops = append(page.Ops, history.Op{Kind: history.Retire, Sender: number(k, 0), ID: number(v, 1)})
+		page.Ops = append(page.Ops, history.Retirement{Sender: number(k, 0), ID: number(v, 1)}.Op())
 	}
 	return page, err
 }

@@ -277,8 +277,8 @@ func (s *State) Apply(index uint64, at time.Time, ops []history.Op) ([]history.A
 	b := &batch{Draft: history.NewDraft(ops, conversation, hashOfUser), ops: ops, s: s, b: s.db.NewBatch(), progress: s.progress, gone: map[history.At]bool{}}
 	defer b.b.Close()
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
-	b.format = max(b.format, formatOf(ops))
-	b.Remembers = b.format >= format3
+	b.format = max(b.format, history.FormatOf(ops))
+	b.Remembers = b.format >= history.Format3
 	b.Floor = s.life.Seq
 	if err := b.load(); err != nil {
 		return nil, err

@@ -76,7 +76,7 @@ func (b *batch) count(tenant string, messages, payload int64) error {
 
 // loadUsage gives the Draft its quotas. The first batch of format 3 counts what is stored.
 func (b *batch) loadUsage() error {
-	if b.format < format3 {
+	if b.format < history.Format3 {
 		return nil
 	}
 	b.tally = tally{counts: true, before: map[string]history.Usage{}, usage: map[string]*history.Usage{}, deleted: map[history.At]deleted{}}
@@ -140,9 +140,10 @@ func (b *batch) noteDeleted(conv hash, at history.At, indexValue []byte) {
 	}
 }
 
-func (b *batch) setQuota(o *history.Op) error {
-	u, err := b.usageOf(o.Tenant)
-	u.Quota = int64(min(o.Seq, history.Unlimited))
+// SetQuota implements history.Upkeep.
+func (b *batch) SetQuota(q history.QuotaSetting) error {
+	u, err := b.usageOf(q.Tenant)
+	u.Quota = q.Bytes
 	return err
 }
 

@@ -117,7 +117,7 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []histo
 	if len(b.Fresh) > 0 || b.booked {
 		s.health.stored()
 	}
-	deletes := func(o history.Op) bool { return Trims(&o) || o.Kind == history.Erase }
+	deletes := func(o history.Op) bool { return Trims(&o) }
 	s.noteLife(b.Life)
 	s.reached(b.Last, b.Fresh, len(b.Recalled) > 0 || slices.ContainsFunc(ops, deletes))
 	return answers, nil
@@ -196,9 +196,8 @@ func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
 		}
 	}
 	upsert(q, "member", "who, conversation", "joined, read, seen, changed", members)
-	b.remember(q)
-	for i := range ops {
-		b.own(q, &ops[i])
+	if err := (statements{b, q}).add(ops); err != nil {
+		return err
 	}
 	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4", num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
 	q.Queue("commit")
@@ -215,9 +214,6 @@ func (b *batch) insert(q *pgx.Batch) {
 			Sender: int64(c.Sender), ID: int64(c.ID), Time: c.Time, Gone: c.Gone, Refs: c.Refs,
 		}
 		payloads[i] = c.Payload
-		if c.Kind == history.Leave {
-			q.Queue("delete from imroute.member where who = $1 and conversation = $2", who(c.Tenant, history.UserOf(c.From)), at.Conversation)
-		}
 	}
 	if len(fresh) > 0 {
 		q.Queue(`insert into imroute.change (at, conversation, place, kind, author, seq, sender, id, time, gone, refs, payload)
@@ -231,39 +227,5 @@ func upsert[T any](q *pgx.Batch, table, key, columns string, rows []T) {
 	if len(rows) > 0 {
 		q.Queue(fmt.Sprintf(`insert into imroute.%[1]s select * from jsonb_populate_recordset(null::imroute.%[1]s, $1)
 			on conflict (%[2]s) do update set (%[3]s) = row (%[4]s)`, table, key, columns, "excluded."+strings.ReplaceAll(columns, ", ", ", excluded.")), rows)
-	}
-}
-
-// own adds what an op of the store itself changes.
-func (b *batch) own(q *pgx.Batch, o *history.Op) {
-	switch o.Kind {
-	case history.Forget:
-		if b.Remembers { // it is a change then
-			return
-		}
-		q.Queue("delete from imroute.change where conversation = $1 and place between 1 and $2", conversation(o.Tenant, history.UserOf(o.From), o.To), num(o.Seq))
-	case history.Expire:
-		if history.At(o.Seq) <= b.Before {
-			q.Queue("delete from imroute.change where at <= $1", num(o.Seq))
-			if b.Remembers {
-				q.Queue(noteExpired, num(o.Seq))
-			}
-		}
-	case history.Quota:
-		setQuota(q, o)
-	case history.Retire:
-		q.Queue("delete from imroute.sender where sender = $1 and id = $2", int64(o.Sender), int64(o.ID))
-	case history.Pushed:
-		b.Pushed = max(b.Pushed, history.At(o.Seq))
-	case history.Rule:
-		if len(o.Payload) == 0 {
-			q.Queue("delete from imroute.rule where scope = $1", o.Scope())
-		} else {
-			q.Queue("insert into imroute.rule values ($1, $2) on conflict (scope) do update set rules = excluded.rules", o.Scope(), o.Payload)
-		}
-	case history.Renew:
-		if b.Life.From == 0 { // otherwise see Store.renew
-			b.Next = max(b.Next, uint16(o.Seq))
-		}
 	}
 }

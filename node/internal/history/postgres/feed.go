@@ -51,8 +51,8 @@ func (s *Store) feed(ctx context.Context, q *history.Question, known history.At)
 // expiredBy returns the change up to which ops delete everything, or 0.
 func expiredBy(ops []history.Op, last history.At) (expired int64) {
 	for i := range ops {
-		if o := &ops[i]; o.Kind == history.Expire && history.At(o.Seq) <= last {
-			expired = max(expired, num(o.Seq))
+		if e, ok := history.ExpiryOf(&ops[i]); ok && e.UpTo <= last {
+			expired = max(expired, num(e.UpTo))
 		}
 	}
 	return expired

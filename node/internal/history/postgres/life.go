@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -50,9 +49,15 @@ func (s *Store) noteLife(l life) {
 // renew makes the numbers jump before the ops are applied, if some may have been given out that the
 // database lacks. known is the last change that this node has seen there.
 func (s *Store) renew(b *batch, ops []history.Op, known history.At) error {
-	var begin *history.Op
-	if i := slices.IndexFunc(ops, func(o history.Op) bool { return o.Kind == history.Begin }); i >= 0 && b.Version >= version2 {
-		begin, known = &ops[i], max(known, history.At(ops[i].ID))
+	var begin *history.Renewal
+	recoveries := b.Life.Recoveries
+	for i := range ops {
+		switch r, ok := history.RenewalOf(&ops[i]); {
+		case ok && !r.Begins:
+			recoveries = max(recoveries, r.Recoveries)
+		case ok && begin == nil && b.Version >= version2:
+			begin, known = new(r), max(known, r.Seen)
+		}
 	}
 	hasLives, setBack := begin != nil || b.Life.From != 0, b.Before < known
 	if setBack && (hasLives || b.Next <= wire.Epoch(known).Generation()) {
@@ -64,14 +69,8 @@ func (s *Store) renew(b *batch, ops []history.Op, known history.At) error {
 	if !hasLives {
 		return nil
 	}
-	recoveries := b.Life.Recoveries
-	for i := range ops {
-		if ops[i].Kind == history.Renew {
-			recoveries = max(recoveries, uint16(ops[i].Seq))
-		}
-	}
 	if begin != nil { // another cluster may have had more
-		recoveries = uint16(begin.Seq)
+		recoveries = begin.Recoveries
 	}
 	lost := setBack || recoveries > max(b.Life.Recoveries, b.legacyRecoveries())
 	if begin == nil && !lost {
@@ -99,7 +98,7 @@ type origin struct {
 // nextLife begins a life unless the writer's node has followed the changes up to the present one.
 // A node that has just started cannot know whether the database was set back, so the numbers of
 // changes jump. Those of messages jump only if there is a sign of a loss. begin may be nil.
-func (b *batch) nextLife(begin *history.Op, known history.At, lost bool) error {
+func (b *batch) nextLife(begin *history.Renewal, known history.At, lost bool) error {
 	var was origin
 	err := b.conn.QueryRow(b.ctx, `select coalesce(max(cluster), 0), coalesce(max(timeline), ''), coalesce(bool_or(xid <> xmin), true)
 		from imroute.life where began = $1`, num(b.Life.From)).Scan(&was.cluster, &was.timeline, &was.copied)
@@ -112,7 +111,7 @@ func (b *batch) nextLife(begin *history.Op, known history.At, lost bool) error {
 	}
 	unsure := false
 	if begin != nil {
-		now.cluster, unsure = int64(begin.Sender), begin.ID == 0
+		now.cluster, unsure = int64(begin.Cluster), begin.Seen == 0
 	}
 	lost = lost || unsure && b.Before > 0 && was != now
 	if lost || unsure || b.Life.From == 0 {

@@ -35,25 +35,6 @@ const isOpen = "cleared = 0 and until > joined"
 // history.Deletion.Erased.
 const isErased = "(m.joined > 0 and m.joined >= c.seq and m.conversation !~ '^[^/]*:')"
 
-// remember adds the statements for leaves and deletions.
-func (b *batch) remember(q *pgx.Batch) {
-	for i := range b.Fresh {
-		c, conv := &b.Fresh[i], b.Places[i].Conversation
-		switch {
-		case c.Kind == history.Leave && b.Remembers:
-			setSpan(q, c, conv, b.Ended[c.At])
-		case c.Kind == history.Erase && c.To.Kind == wire.ToGroup:
-			eraseMember(q, c, conv)
-		case c.Kind == history.Erase:
-			q.Queue("delete from imroute.change where conversation = $1 and at < $2", conv, num(c.At))
-			noteDeletion(q, c, conv)
-		case c.Kind == history.Forget:
-			q.Queue("delete from imroute.change where conversation = $1 and place between 1 and $2 and at <= $3", conv, num(c.Seq), num(b.Before))
-			noteDeletion(q, c, conv)
-		}
-	}
-}
-
 func setSpan(q *pgx.Batch, c *history.Change, conv string, s history.Span) {
 	q.Queue(`insert into imroute.span values ($1, $2, $3, $4, $5, $6) on conflict (who, conversation, joined)
 		do update set (until, left_at, cleared) = row (excluded.until, excluded.left_at, excluded.cleared)`,

@@ -204,7 +204,7 @@ func expired(rules map[string]rule) []history.Op {
 	if old == 0 {
 		return nil
 	}
-	return []history.Op{{Kind: history.Expire, Seq: history.Seq(old)}}
+	return []history.Op{history.Expiry{UpTo: old}.Op()}
 }
 
 // opOf makes an op on a conversation of its name.

@@ -78,9 +78,7 @@ func (r *ranges) add(o *history.Op) {
 }
 
 // Trims tells whether Trim looks at an op.
-func Trims(o *history.Op) bool {
-	return o.Kind == history.Forget || o.Kind == history.Expire || o.Kind == history.Erase
-}
+func Trims(o *history.Op) bool { return history.TraitsOf(o.Kind).Bulk }
 
 // Trim deletes a bounded part of what ops delete, the oldest rows first. It returns true, and
 // deletes nothing, once the rest is small enough for one transaction. Append calls it until then. A

@@ -83,10 +83,6 @@ func (s *Store) loadAll(b *batch) error {
 	return b.conn.SendBatch(b.ctx, q).Close()
 }
 
-func setQuota(q *pgx.Batch, o *history.Op) {
-	q.Queue("insert into imroute.usage (tenant, quota) values ($1, $2) on conflict (tenant) do update set quota = excluded.quota", o.Tenant, num(o.Seq))
-}
-
 // allUsage answers a question with Usage. Tables of version 1 have none.
 func (s *Store) allUsage(ctx context.Context) (r history.Reply, err error) {
 	migrated, err := s.remembers(ctx)
@@ -122,7 +118,7 @@ func (s *Store) IdleSenders(ctx context.Context, now time.Time, from uint64) (pa
 		case i == history.MaxOutdated:
 			page.Next = uint64(r.Sender) ^ flip
 		case r.Idle:
-			page.Ops = append(page.Ops, history.Op{Kind: history.Retire, Sender: uint64(r.Sender), ID: uint64(r.ID)})
+			page.Ops = append(page.Ops, history.Retirement{Sender: uint64(r.Sender), ID: uint64(r.ID)}.Op())
 		default:
 			page.Kept++
 		}

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/ledger/ledgertest"
 	"imroute/node/internal/message"

@@ -19,7 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/guard"
-	"imroute/node/history"
+	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/line"
 	"imroute/node/internal/message"

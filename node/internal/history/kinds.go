@@ -1,0 +1,105 @@
+package history
+
+import "imroute/mesh/wire"
+
+// Kind says what an Op does. The numbers are stored, so they are append-only. Their order means
+// nothing: what is true of a kind stands in the table below.
+type Kind uint8
+
+const (
+	Send   Kind = 1 // a message: Sender, ID, Payload, [Refs]
+	Recall Kind = 2 // the payload of message Seq goes
+	Read   Kind = 3 // the user has read everything up to message Seq
+	Join   Kind = 4 // the user becomes a member of the group, until Leave
+	Leave  Kind = 5
+	Forget Kind = 6 // the messages up to Seq are deleted; a change from format 3 on
+
+	Expire  Kind = 7  // see Expiry
+	Pushed  Kind = 8  // see PushMark
+	Rule    Kind = 9  // see RuleSetting
+	Renew   Kind = 10 // see Renewal
+	Check   Kind = 11 // members keep their state as it is now, to compare checksums
+	Upgrade Kind = 12 // the rows take format 3
+	Begin   Kind = 13 // see Renewal
+	// Erase deletes the user From. A direct conversation loses its messages up to Seq and its marks,
+	// and leaves all lists. In a group, which the user must have left, the user's name goes from
+	// marks and recalled messages.
+	Erase   Kind = 14
+	Quota   Kind = 15 // see QuotaSetting
+	Retire  Kind = 16 // see Retirement
+	Command Kind = 17 // for the ledger of sessions, see CommandOf
+)
+
+// kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
+// everywhere. docs/contributing.md says how to add one.
+var kinds = [256]Traits{
+	Send: {
+		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,
+		need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
+		Audience: Recipients, tell: tellMessage, InFeed: "message",
+	},
+	Recall: {
+		Maker: Author, Frame: wire.TypeRecall, In: AnyConversation, Format: Format2,
+		need: drafting.needMessage, rule: drafting.recall, write: Rows.AddRecall,
+		Audience: Holders, Removes: OneMessage, tell: tellRecall, InFeed: "recall",
+	},
+	Read: {
+		Maker: Member, Frame: wire.TypeMark, In: AnyConversation, Blocks: EitherBlock, Format: Format2,
+		need: drafting.needMembers, rule: drafting.read, write: Rows.AddMark,
+		Audience: Parties, tell: tellMark, InFeed: "read",
+	},
+	Join: {
+		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Room: NeedsRoom,
+		need: drafting.needMembers, rule: drafting.join, write: Rows.AddJoin,
+		Audience: Parties, tell: tellJoin, InFeed: "join",
+	},
+	Leave: {
+		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
+		need: drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
+		Audience: Parties, tell: tellLeave, InFeed: "leave",
+	},
+	Forget: {
+		Maker: Operator, In: AnyConversation, Format: Format2, Bulk: true,
+		need: drafting.needMembers, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
+		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete",
+	},
+	Erase: {
+		Maker: Operator, In: AnyConversation, Format: Format3, Bulk: true,
+		need: drafting.needMembers, rule: drafting.erase, write: Rows.AddErase,
+		Audience: Parties, Removes: EarlierMessages, tell: tellErase, InFeed: "erase",
+	},
+
+	// The following ops are no changes: they get no number, and nobody hears of them.
+	Rule:    {Maker: Operator, Format: Format2, maintain: setRule},
+	Quota:   {Maker: Operator, Format: Format3, maintain: setQuota},
+	Check:   {Maker: Operator, Format: Format2, maintain: check},
+	Expire:  {Maker: Node, Format: Format2, Bulk: true, maintain: expire},
+	Pushed:  {Maker: Node, Format: Format2, maintain: notePushed},
+	Renew:   {Maker: Node, Format: Format2, maintain: renew},
+	Begin:   {Maker: Node, Format: Format3, maintain: renew},
+	Retire:  {Maker: Node, Format: Format3, maintain: retire},
+	Upgrade: {Maker: Node, Format: Format3},                      // its format is all that it does
+	Command: {Maker: Node, Format: Format4, Room: LedgerDecides}, // see Draft.ApplyLedger
+}
+
+// TraitsOf returns the entry of a kind, which must not be changed. That of an unknown kind is zero.
+func TraitsOf(k Kind) *Traits { return &kinds[k] }
+
+// Known reports whether the table has a kind.
+func Known(k Kind) bool { return kinds[k].Maker != 0 }
+
+// KindOfFrame returns the kind of op that a client's frame asks for. Send has a path of its own.
+func KindOfFrame(t wire.Type) (kind Kind, isOp bool) {
+	kind, isOp = kindsByFrame[t]
+	return kind, isOp
+}
+
+var kindsByFrame = func() map[wire.Type]Kind {
+	byFrame := map[wire.Type]Kind{}
+	for kind := range kinds {
+		if frame := kinds[kind].Frame; frame != 0 {
+			byFrame[frame] = Kind(kind)
+		}
+	}
+	return byFrame
+}()

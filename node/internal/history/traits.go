@@ -1,0 +1,156 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"imroute/mesh/wire"
+)
+
+// Traits are what is true of all ops of a Kind. kinds.go has the table.
+type Traits struct {
+	// Who may make it.
+	Maker  Maker
+	Frame  wire.Type // with which a client asks for it; 0: there is none
+	In     Scope
+	Blocks Blocks
+
+	// What it needs of the store.
+	Format uint8 // the oldest one that has the kind
+	Room   Room
+	Bulk   bool // it may delete any number of rows
+
+	// Its rows. An op in a conversation has the first three functions.
+	need     func(drafting, *Op)            // names the rows that rule reads
+	rule     func(drafting, *Op) Answer     // changes them in memory, and may make a change
+	write    func(Rows, *Change, int) error // has the store write the rows of that change
+	maintain func(Upkeep, *Op) error        // has the store do what is no change
+
+	// Who hears of it.
+	Audience Audience
+	Removes  Removal
+	tell     func(*wire.Frame, *Change) // fills in the frame for clients
+	InFeed   string                     // its type in the feed for back ends
+}
+
+// Maker says who may make an op. The Draft checks Member and Author. No client's frame becomes an op
+// of an Operator or a Node.
+type Maker uint8
+
+const (
+	AnyUser  Maker = iota + 1 // a client, or a back end in a user's name
+	Member                    // a user of the conversation
+	Author                    // the user who sent message Seq, also after leaving the group
+	Operator                  // the admin API, and the rules that were set through it
+	Node                      // the cluster itself
+)
+
+// Scope says what the To of an op may name.
+type Scope uint8
+
+const (
+	NoConversation Scope = iota
+	AnyConversation
+	OnlyGroups
+)
+
+// Blocks says which blocks between the users of a direct conversation make an op Withheld.
+type Blocks uint8
+
+const (
+	NoBlock         Blocks = iota
+	RecipientsBlock        // the other user blocks the maker
+	EitherBlock            // or the maker blocks the other user, and so seems to be away
+)
+
+// Room says whether an op counts against quotas, and what a full store does with it.
+type Room uint8
+
+const (
+	NeedsNoRoom   Room = iota
+	NeedsRoom          // it is answered wire.Full
+	LedgerDecides      // see WithoutRoom
+)
+
+// Audience says which sessions get a change. In a direct conversation, each of them includes the
+// sessions of both users that use sync.
+type Audience uint8
+
+const (
+	Unheard    Audience = iota
+	Recipients          // the members of the group, or the other user; also sessions without sync
+	Holders             // the members of the group, and former ones who may have the message
+	Parties             // in a group, only the maker's sessions
+)
+
+// Removal says which texts a change takes away.
+type Removal uint8
+
+const (
+	NoMessage       Removal = iota
+	OneMessage              // message Seq
+	EarlierMessages         // all messages up to Seq
+)
+
+// Formats name the ops and rows that a store may have. Nodes of two releases share a store during a
+// rolling upgrade, so it keeps its format until an op of a later one comes.
+const (
+	Format2 = 2 // the first one with conversations
+	Format3 = 3 // from raftfsm.RevisionFeatureLevel on; the writer appends an Upgrade then
+	// Format4 begins with the first Command or message with HasProps, from raftfsm.FilterFeatureLevel
+	// on. It changes no existing row, so it needs no Upgrade.
+	Format4 = 4
+
+	NewestFormat = Format4
+)
+
+// FormatOf returns the oldest format that has all of these ops.
+func FormatOf(ops []Op) uint8 {
+	format := uint8(Format2)
+	for i := range ops {
+		o := &ops[i]
+		format = max(format, kinds[o.Kind].Format)
+		if o.Withheld {
+			format = max(format, Format3)
+		}
+		if o.HasProps {
+			format = max(format, Format4)
+		}
+	}
+	return format
+}
+
+// Check tells what is wrong with an Op. Append takes checked ops only.
+func (o *Op) Check() error {
+	in := kinds[o.Kind].In
+	switch {
+	case !Known(o.Kind):
+		return fmt.Errorf("the kind of op %d is unknown", o.Kind)
+	case in != NoConversation:
+		return o.checkConversation(in)
+	case max(len(o.Tenant), len(o.From), len(o.To.Name)) > math.MaxUint8: // their lengths are stored in one byte
+		return fmt.Errorf("a name has more than %d bytes", math.MaxUint8)
+	}
+	return nil
+}
+
+func (o *Op) checkConversation(in Scope) error {
+	switch {
+	case o.To.Kind != wire.ToClient && o.To.Kind != wire.ToGroup:
+		return fmt.Errorf("kind is %s: only messages to a user or a group can be stored", o.To.Kind)
+	case o.To.Kind == wire.ToClient && UserOf(o.To.Name) != o.To.Name:
+		return fmt.Errorf("%q names a device: a stored message goes to the user, and so to all devices", o.To.Name)
+	case in == OnlyGroups && o.To.Kind != wire.ToGroup:
+		return errors.New("only groups have members")
+	}
+	if err := (wire.ClientID{Tenant: o.Tenant, ID: o.From}).Validate(); err != nil {
+		return err
+	}
+	for _, r := range o.Refs {
+		if err := (&Op{Kind: Send, From: "x", To: Address{r.Kind, r.To}}).Check(); err != nil {
+			return fmt.Errorf("refs: %w", err)
+		}
+	}
+	return errors.Join(wire.CheckRefs(o.Refs), o.To.Kind.ValidateTo(o.To.Name))
+}
