@@ -14,15 +14,23 @@ import (
 // handled the stored messages before it. Otherwise the application would remove a text that it does
 // not have yet, and then keep it. Later changes wait behind such a one.
 //
+// An application need not take messages at all. While it does not, changes pass the messages in the
+// inbox, and a recall removes its texts from there.
+//
 // A nil *changes stands for a Client without OnChange.
 type changes struct {
 	report func(Change)
+	recall func(*Mark)     // removes texts from the inbox; nil: OnMessage takes all messages
 	done   <-chan struct{} // closed when the Client has ended
 	room   chan struct{}   // capacity 1: waiting may have room again
 
 	mu      sync.Mutex // also held during report, so that one runs at a time
 	waiting []waitingChange
 	timer   *time.Timer // see handlingTime; nil: none runs
+	absence *time.Timer // see absenceTime; nil: none runs
+	// Calls of Receive in progress, and when the last one ended or the Client began.
+	receiving int
+	received  time.Time
 	// Stored messages so far: put into the inbox, returned by Receive, and handled.
 	arrived, taken, handled uint64
 }
@@ -35,15 +43,21 @@ type waitingChange struct {
 const (
 	// A message counts as handled when the application calls Receive again, or after handlingTime.
 	handlingTime = 100 * time.Millisecond
+	// An application that has not been in Receive for absenceTime counts as taking no messages.
+	absenceTime = 2 * time.Second
 	// With maxWaiting changes, the Client reads no more from its connection.
 	maxWaiting = 1 << 14
 )
 
-func newChanges(cfg *Sync, done <-chan struct{}) *changes {
-	if cfg == nil || cfg.OnChange == nil {
+func newChanges(c *Client) *changes {
+	if c.cfg.Sync.OnChange == nil {
 		return nil
 	}
-	return &changes{report: cfg.OnChange, done: done, room: make(chan struct{}, 1)}
+	q := &changes{report: c.cfg.Sync.OnChange, done: c.done, room: make(chan struct{}, 1), received: time.Now()}
+	if c.cfg.OnMessage == nil {
+		q.recall = func(m *Mark) { c.in.recall(m, userOf(c.cfg.Client)) }
+	}
+	return q
 }
 
 // update runs count, and then reports the changes that are due.
@@ -51,8 +65,11 @@ func (q *changes) update(count func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	count()
-	for len(q.waiting) > 0 && q.waiting[0].after <= q.handled {
+	for len(q.waiting) > 0 && (q.waiting[0].after <= q.handled || q.mayPassLocked()) {
 		next := q.waiting[0].Change
+		if next.Recalled != nil && q.waiting[0].after > q.handled {
+			q.recall(next.Recalled)
+		}
 		q.waiting = q.waiting[1:]
 		work.Wake(q.room)
 		q.report(next)
@@ -61,6 +78,24 @@ func (q *changes) update(count func()) {
 		taken := q.taken
 		q.timer = time.AfterFunc(handlingTime, func() { q.update(func() { q.timeIsUpLocked(taken) }) })
 	}
+}
+
+// mayPassLocked tells whether the application takes no messages. If that is not yet certain, it
+// arranges for another update.
+func (q *changes) mayPassLocked() bool {
+	if q.recall == nil || q.receiving > 0 {
+		return false
+	}
+	select {
+	case <-q.done: // only Receive reports now
+		return false
+	default:
+	}
+	left := absenceTime - time.Since(q.received)
+	if left > 0 && q.absence == nil {
+		q.absence = time.AfterFunc(left, func() { q.update(func() { q.absence = nil }) })
+	}
+	return left <= 0
 }
 
 func (q *changes) timeIsUpLocked(taken uint64) {
@@ -117,26 +152,64 @@ func (q *changes) wasHandled(m *Message) {
 	}
 }
 
-// receiveBegins is called before Receive takes a message, and receiveReturns after it has.
+// receiveBegins is called before Receive takes a message, and receiveReturns after it has or has
+// given up.
 func (q *changes) receiveBegins() {
 	if q != nil {
-		q.update(func() { q.handled = q.taken })
+		q.update(func() { q.handled, q.receiving = q.taken, q.receiving+1 })
 	}
 }
 
 func (q *changes) receiveReturns(m *Message) {
-	if q != nil && m.At != 0 {
-		q.update(func() { q.taken++ })
+	if q == nil {
+		return
 	}
+	q.update(func() {
+		q.receiving, q.received = q.receiving-1, time.Now()
+		if m.At != 0 {
+			q.taken++
+		}
+	})
 }
+
+// recalls tells whether a recall concerns a stored message of the conversation with.
+func (m *Mark) recalls(with Address, e *Message) bool {
+	same := with.IsGroup() == m.With.IsGroup() && with.to == m.With.to
+	return same && (e.Seq == m.Seq || m.All && e.Seq < m.Seq)
+}
+
+// recall takes recalled texts out of the messages that user has not received yet.
+func (q *inbox) recall(m *Mark, user string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for b := q.first; b != nil; b = b.next {
+		for i := b.from; i < b.to; i++ {
+			if e := &b.m[i]; e.At != 0 && m.recalls(e.conversation(user), e) {
+				q.bytes.Add(-int64(len(e.Payload)))
+				e.Payload, e.Refs, e.Recalled = nil, nil, true
+			}
+		}
+	}
+	work.Wake(q.room)
+}
+
+// conversation returns the conversation of a stored message, as user sees it.
+func (m *Message) conversation(user string) Address {
+	switch from := userOf(m.From); {
+	case m.Kind == wire.ToGroup:
+		return ToGroup(m.Group)
+	case from != user:
+		return ToClient(from)
+	}
+	return ToClient(userOf(m.To))
+}
+
+func userOf(client string) string { return wire.ClientID{ID: client}.User() }
 
 // recall takes recalled texts out of a page that History has not returned yet.
 func (p *page) recall(m *Mark) {
 	for i := range p.messages {
-		e := &p.messages[i]
-		with := p.conversationOf(e)
-		same := with.IsGroup() == m.With.IsGroup() && with.to == m.With.to
-		if same && (e.Seq == m.Seq || m.All && e.Seq < m.Seq) {
+		if e := &p.messages[i]; m.recalls(p.conversationOf(e), e) {
 			e.Payload, e.Refs, e.Recalled = nil, nil, true
 		}
 	}

@@ -96,7 +96,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	if cfg.Sync != nil {
 		c.in.at = cfg.Sync.Since
-		c.changes = newChanges(cfg.Sync, c.done)
+		c.changes = newChanges(c)
 	}
 	for _, g := range cfg.Groups {
 		c.groups[g] = &membership{} // no other goroutine has c yet

@@ -121,9 +121,13 @@ type Sync struct {
 	Limit int
 	// OnChange gets other news about conversations. A recall or a leave follows the messages
 	// before it: it waits until OnMessage has returned, or until Receive has returned them and is
-	// called again or 100 ms have passed. Other news waits only behind such a change. One call runs
-	// at a time, on any goroutine. It must return soon, and must not call the Client except to send
-	// with AckNone. May be nil.
+	// called again or 100 ms have passed. Other news waits only behind such a change.
+	//
+	// Without OnMessage, nothing waits once the application has not been in Receive for 2 s, counted
+	// from Dial at first. Receive then returns recalled messages with Recalled set and no payload.
+	//
+	// One call runs at a time, on any goroutine. It must return soon, and must not call the Client
+	// except to send with AckNone. May be nil.
 	OnChange func(Change)
 	// OnReset reports that the position is void, because the store was wiped, restored or recovered.
 	// Forget the saved position and all cached conversations: they come again, as with a Since of 0.

@@ -57,6 +57,7 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 	c.changes.receiveBegins()
 	m, ok := c.in.take(ctx.Done())
 	if !ok {
+		c.changes.receiveReturns(&m)
 		if err := context.Cause(ctx); err != nil {
 			return Message{}, err
 		}
