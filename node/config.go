@@ -13,6 +13,7 @@ import (
 	"imroute/node/backend"
 	"imroute/node/discover"
 	"imroute/node/gateway"
+	"imroute/node/internal/nostore"
 	"imroute/node/member"
 	"imroute/node/presence"
 	"imroute/node/trace"
@@ -201,6 +202,8 @@ func (c *Config) validate() error {
 		return errors.New("a node with the cluster's name and secret finds or founds it by itself: leave --bootstrap and --token out")
 	case c.Discover.Seeks() && (c.Discover.Mode == member.DiscoverJoin) != (len(c.Join) > 0):
 		return errors.New("a cluster is found on the LAN (--discover lan) or at addresses (--join): give one of them")
+	case nostore.Built && (c.Store != "" || c.StoreMax != 0 || c.StoreLog != 0):
+		return errors.New(nostore.Why + ": leave out --store and --store-max, or build it without the tag")
 	case c.Store != "" && !strings.HasPrefix(c.Store, "postgres://") && !strings.HasPrefix(c.Store, "postgresql://"):
 		return errors.New("store: want the address of a PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE, or nothing")
 	case c.ClientKeys != "" && c.ClientJWKS != "":

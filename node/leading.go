@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/nostore"
 	"imroute/node/lead"
 	"imroute/raftfsm"
 )
@@ -32,7 +33,7 @@ func (n *Node) founding() ([]*raftfsm.Command, error) {
 		Settings: raftfsm.SettingsChange{Duplicate: &policy, OnePerClass: &n.cfg.OnePerClass, Voters: &n.cfg.Voters},
 		Level:    min(n.cfg.FeatureLevel, raftfsm.MaxFeatureLevel),
 	}
-	me := &raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: n.id, Name: n.name, Addrs: n.Addrs(), Version: Version}
+	me := &raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: n.id, Name: n.name, Addrs: n.Addrs(), Version: nostore.Version(Version)}
 	if first.Level < raftfsm.FilterFeatureLevel {
 		me.Addrs.MQTT = "" // see announceLateAddress
 	}

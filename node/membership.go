@@ -8,6 +8,7 @@ import (
 	"net"
 
 	"imroute/node/gateway"
+	"imroute/node/internal/nostore"
 	"imroute/node/member"
 	"imroute/node/own"
 	"imroute/raftfsm"
@@ -20,7 +21,7 @@ func (n *Node) becomeMember(ctx context.Context) (err error) {
 		Dir: n.dir, Table: n.fsm, Log: n.log,
 		Name: n.cfg.Name, Bootstrap: n.cfg.Bootstrap, Join: n.cfg.Join, JoinWait: n.cfg.JoinWait, Token: n.cfg.Token,
 		Discover: n.cfg.Discover, NonVoter: n.cfg.NonVoter, Dev: n.cfg.Dev, Timings: n.cfg.Timings,
-		Version: Version, FeatureLevel: n.cfg.FeatureLevel, CertValidity: n.cfg.CertValidity,
+		Version: nostore.Version(Version), FeatureLevel: n.cfg.FeatureLevel, CertValidity: n.cfg.CertValidity,
 		Mesh: advertised(n.cfg.Mesh, n.cfg.Mesh.Bind), Bind: n.cfg.Mesh.Bind, ListenPacket: n.cfg.Host.ListenPacket, TryListeners: n.tryListeners,
 	})
 	if err != nil {

@@ -26,6 +26,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/nostore"
 	"imroute/node/internal/session"
 	"imroute/node/keep"
 	"imroute/node/lead"
@@ -143,6 +144,9 @@ func (n *Node) Open(ctx context.Context) (err error) {
 		return err
 	}
 	if err := n.dir.CheckCopy(); err != nil {
+		return err
+	}
+	if err := nostore.CheckFolder(n.dir); err != nil {
 		return err
 	}
 	n.id = n.dir.ID()

@@ -8,6 +8,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/guest"
+	"imroute/node/internal/nostore"
 	"imroute/node/internal/session"
 	"imroute/node/own"
 	"imroute/node/route"
@@ -30,7 +31,7 @@ func (n *Node) newOwner() *own.Owner {
 	}
 	return own.New(own.Config{
 		HeldUntil: heldUntil,
-		Node:      n.id, Name: n.name, Version: Version,
+		Node:      n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,
 		Lease: n.lease, Renew: t.Renew, Quiet: t.Quiet, Election: t.Election,
 		TakeoverBurst: n.cfg.TakeoverBurst, TakeoverEvery: n.cfg.TakeoverEvery, CheckEvery: n.cfg.CheckEvery,

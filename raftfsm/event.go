@@ -13,7 +13,7 @@ const (
 	IncarnationEnded EventKind = 5  // Route.Node, Route.Incarnation: everything that it owned is void; there is no event for each route
 	Resync           EventKind = 6  // events were lost: read the table, then continue
 	ClientBanned     EventKind = 7  // Route.Client: see Ban
-	HistoryFounded   EventKind = 8  // Settings.History was set
+	HistoryFounded   EventKind = 8  // Settings.History or Settings.Database was set
 	TopicChanged     EventKind = 9  // Topic: a node now holds it, or no longer does
 	BlocksChanged    EventKind = 10 // Route.Client: the user whose BlockList may have changed
 

@@ -168,7 +168,7 @@ func (t *Table) change(index, term uint64, c *Command) (Result, []Event) {
 		return t.changeGroupRules(c.GroupRules)
 	case KindSetSettings:
 		var events []Event
-		if len(t.Settings.History) == 0 && len(c.Settings.History) > 0 {
+		if len(t.Settings.History) == 0 && len(c.Settings.History) > 0 || !t.Settings.Database && c.Settings.Database {
 			events = []Event{{Kind: HistoryFounded}}
 		}
 		t.Settings.change(c.Settings)

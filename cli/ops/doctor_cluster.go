@@ -81,12 +81,15 @@ func (d *doctor) health(s admin.ClusterStatus) {
 	}
 }
 
+// release returns the version of a node, whether or not it was built with the store.
+func release(n admin.NodeDetail) string { return strings.TrimSuffix(n.Version, "+nostore") }
+
 func (d *doctor) versions(s admin.ClusterStatus, nodes []admin.NodeDetail) {
 	var of []string
 	differ := false
 	for _, n := range nodes {
 		of = append(of, n.Name+" has "+n.Version)
-		differ = differ || n.Version != nodes[0].Version
+		differ = differ || release(n) != release(nodes[0])
 	}
 	switch {
 	case differ:
@@ -94,7 +97,7 @@ func (d *doctor) versions(s admin.ClusterStatus, nodes []admin.NodeDetail) {
 	case s.PossibleLevel > s.FeatureLevel:
 		d.say("versions", warning, "the cluster does not use what its version can do: run \"%s cluster upgrade\"", d.Program())
 	case len(nodes) > 0:
-		d.say("versions", fine, "%s on all nodes", nodes[0].Version)
+		d.say("versions", fine, "%s on all nodes", release(nodes[0]))
 	}
 }
 

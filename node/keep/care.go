@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 )
 
@@ -98,6 +99,7 @@ type Copy struct {
 // problem returns Copy.Problem. It asks the database if there is one.
 func (k *Keeper) problem(ctx context.Context) string {
 	switch c, wrong, trouble := k.copy.Load(), k.wrongStore(), k.trouble(); {
+	case nostore.Built: // nobody expects it to store
 	case wrong != nil:
 		return wrong.Text
 	case trouble != nil:
@@ -187,7 +189,9 @@ func plain(err error) error {
 }
 
 // InDatabase tells whether conversations are in a database that the nodes do not look after.
-func (k *Keeper) InDatabase() bool { return k.cfg.Database != "" }
+func (k *Keeper) InDatabase() bool {
+	return k.cfg.Database != "" || nostore.Built && k.cfg.Table.Settings().Database
+}
 
 var (
 	errNoWriter = wire.Errorf(wire.Unavailable, "no node writes to the stored conversations: start enough nodes to have a majority of the copies")

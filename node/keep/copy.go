@@ -13,6 +13,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/history"
 	"imroute/node/internal/history/postgres"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -54,7 +55,7 @@ func (k *Keeper) tend() error {
 	if k.InDatabase() {
 		return k.openDatabase()
 	}
-	voters, err := k.cfg.Routing.Voters()
+	voters, err := k.storeVoters()
 	if err != nil {
 		return err
 	}
@@ -238,7 +239,7 @@ func (k *Keeper) caughtUp(ctx context.Context, c *home, id wire.NodeID) bool {
 func (k *Keeper) Needed() bool {
 	c := k.copy.Load()
 	if c == nil || c.group == nil {
-		return !k.InDatabase() && (k.hasFolder() || slices.Contains(k.cfg.Table.Settings().History, k.cfg.Self))
+		return !nostore.Built && !k.InDatabase() && (k.hasFolder() || slices.Contains(k.cfg.Table.Settings().History, k.cfg.Self))
 	}
 	members, index, err := c.Members()
 	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: k.cfg.Self, Voter: true})
@@ -254,6 +255,6 @@ func (k *Keeper) GoesOnWithout(ctx context.Context, id wire.NodeID) bool {
 // the loss of another copy can end the store. The founders of the store had a copy from the start.
 func (k *Keeper) Filling() bool {
 	founders := k.cfg.Table.Settings().History
-	ids, err := k.cfg.Routing.Voters()
+	ids, err := k.storeVoters()
 	return k.cfg.Database == "" && len(founders) > 0 && !slices.Contains(founders, k.cfg.Self) && err == nil && slices.Contains(ids, k.cfg.Self) && !k.Status().Votes
 }

@@ -12,6 +12,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/postgres"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 )
 
@@ -34,6 +35,9 @@ func (k *Keeper) openDatabase() error {
 func (k *Keeper) DatabaseGeneration(ctx context.Context) (uint16, error) {
 	if !k.InDatabase() {
 		return 0, nil
+	}
+	if nostore.Built {
+		return 0, nostore.ErrRefused
 	}
 	c := k.copy.Load()
 	if c == nil {

@@ -19,6 +19,7 @@ import (
 	"imroute/node/guard"
 	"imroute/node/internal/history"
 	"imroute/node/internal/line"
+	"imroute/node/internal/nostore"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/webhook"
@@ -123,9 +124,14 @@ func (k *Keeper) Start() {
 	}
 	k.begin.Do(func() {
 		all := k.cfg.Life() != nil
-		k.group.Go(k.keepCopy)
-		k.group.Go(k.keepRoom)
-		k.group.Go(k.keepPushing)
+		if !nostore.Built {
+			k.group.Go(k.keepCopy)
+			k.group.Go(k.keepRoom)
+			k.group.Go(k.keepPushing)
+		}
+		if k.cfg.Database != "" {
+			k.group.Go(k.announceDatabase)
+		}
 		k.group.Go(func() { k.writer.lines.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.line.Run(all) })
 	})
@@ -133,7 +139,7 @@ func (k *Keeper) Start() {
 
 // stores tells whether there is a store. The nodes have none before the first message.
 func (k *Keeper) stores() bool {
-	return k.cfg.Database != "" || len(k.cfg.Table.Settings().History) > 0
+	return k.InDatabase() || len(k.cfg.Table.Settings().History) > 0
 }
 
 // wrongStore tells if this node was started for another store than the cluster has. Such a node
@@ -198,12 +204,13 @@ func (k *Keeper) found() *wire.Error {
 		return errStarting
 	case k.cfg.Table.FeatureLevel() < raftfsm.HistoryFeatureLevel:
 		return wire.Errorf(wire.Refused, "this cluster does not store messages yet: once all nodes run this version, `imctl cluster upgrade`")
-	case !k.founding.CompareAndSwap(false, true):
-		return nil
+	}
+	if why := k.cannotFound(); why != nil || !k.founding.CompareAndSwap(false, true) {
+		return why
 	}
 	k.group.Go(func() {
 		defer k.founding.Store(false)
-		voters, err := k.cfg.Routing.Voters()
+		voters, err := k.storeVoters()
 		if err == nil {
 			err = k.choose(raftfsm.SettingsChange{History: voters})
 		}

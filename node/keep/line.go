@@ -16,7 +16,7 @@ func (k *Keeper) newLine() *line.Client {
 	return line.NewClient(k.ctx, line.ClientConfig{
 		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
 		Local: k.writer.lines, Receiver: &receiver{k: k},
-		Leader: k.leaderOfCopy, Voters: k.cfg.Routing.Voters,
+		Leader: k.leaderOfCopy, Voters: k.storeVoters,
 		Selective: k.revised, Full: k.full.Load, Cause: k.cause,
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 )
 
@@ -88,6 +89,9 @@ func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Rep
 	if q.Since > 0 && !k.stores() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
 		if _, err := k.DoAll(ctx, defaultTimeout, history.Renewal{}.Op()); err != nil {
+			if nostore.Built {
+				return history.Reply{}, 0, err
+			}
 			return history.Reply{}, 0, errNoWriter
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/line"
+	"imroute/node/internal/nostore"
 	"imroute/node/own"
 	"imroute/node/route"
 )
@@ -94,6 +95,10 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		return
 	}
 	op.Withheld = k.withholds(&op)
+	if refusedHere(&op) {
+		answer(history.Answer{}, nostore.ErrRefused)
+		return
+	}
 	if why := k.found(); why != nil {
 		answer(history.Answer{}, why)
 		return

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -44,11 +45,14 @@ const (
 //     is promoted only when a third one is ready, too.
 //   - A voter that is lost counts as none, so a non-voter that is ready takes its place. The lost
 //     voter keeps its vote until the cluster survives more failures without that vote.
+//   - Once the cluster has a store, a node without one is not promoted. If it votes already, a
+//     non-voter with a store takes its place.
 //   - A role that an operator asked for goes before the target. But a voter keeps its vote while the
 //     voters without it could decide nothing.
 //   - A node that is to be removed first loses its vote. Then the others do not need it to agree on
 //     its removal. It leaves the table once its incarnation has ended.
-func planMembership(config []store.Member, nodes []raftfsm.Node, target int, ready, lost func(wire.NodeID) bool) plan {
+func planMembership(config []store.Member, nodes []raftfsm.Node, s raftfsm.Settings, ready, lost func(wire.NodeID) bool) plan {
+	target := int(s.Voters)
 	inConfig := map[wire.NodeID]store.Member{}
 	voters := 0
 	var lostVoters []wire.NodeID
@@ -69,7 +73,7 @@ func planMembership(config []store.Member, nodes []raftfsm.Node, target int, rea
 			up++
 		}
 	}
-	var candidates []wire.NodeID
+	var candidates, unfit []wire.NodeID
 	for _, n := range nodes {
 		m, ok := inConfig[n.ID]
 		others := up
@@ -85,6 +89,10 @@ func planMembership(config []store.Member, nodes []raftfsm.Node, target int, rea
 			return plan{planDemote, n.ID}
 		case n.Role == raftfsm.RoleVoter && !m.Voter && ready(n.ID):
 			return plan{planPromote, n.ID}
+		case n.Role == raftfsm.RoleAuto && nostore.Unfit(n, s):
+			if m.Voter {
+				unfit = append(unfit, n.ID)
+			}
 		case n.Role == raftfsm.RoleAuto && !m.Voter && ready(n.ID):
 			candidates = append(candidates, n.ID)
 		}
@@ -101,7 +109,28 @@ func planMembership(config []store.Member, nodes []raftfsm.Node, target int, rea
 	if majority(live) < majority(voters) {
 		return plan{planDemote, slices.Min(lostVoters)}
 	}
+	switch {
+	case len(unfit) == 0 || up < voters: // an exchange must not put the majority at risk
+	case voters > target || voters%2 == 0 && len(unfit) < voters:
+		return plan{planDemote, slices.Min(unfit)}
+	case len(candidates) > 0:
+		return plan{planPromote, slices.Min(candidates)}
+	}
 	return plan{}
+}
+
+// successor returns the voter to which a leader without a store hands over, or 0. With a database,
+// only the leader writes.
+func successor(self wire.NodeID, config []store.Member, nodes []raftfsm.Node, s raftfsm.Settings, ready func(wire.NodeID) bool) wire.NodeID {
+	if !slices.ContainsFunc(nodes, func(n raftfsm.Node) bool { return n.ID == self && nostore.Unfit(n, s) }) {
+		return 0
+	}
+	for _, n := range nodes {
+		if !nostore.Is(n) && n.State == raftfsm.Up && slices.Contains(config, store.Member{ID: n.ID, Voter: true}) && ready(n.ID) {
+			return n.ID
+		}
+	}
+	return 0
 }
 
 func majority(voters int) int { return voters/2 + 1 }
@@ -118,8 +147,11 @@ func (l *Leader) keepVoters(ctx context.Context, t *tenure) error {
 		return err
 	}
 	lost := t.lost(clock.Now(), table.Nodes(), lostAfter*l.cfg.Lease)
-	p := planMembership(config, table.Nodes(), int(table.Settings().Voters), l.ready, lost)
+	p := planMembership(config, table.Nodes(), table.Settings(), l.ready, lost)
 	if p == (plan{}) {
+		if to := successor(l.cfg.Self, config, table.Nodes(), table.Settings(), l.ready); to != 0 {
+			return l.cfg.Store.TransferLeadership(ctx, to)
+		}
 		return nil
 	}
 	if p.what == planDemote && p.node == l.cfg.Self { // the next leader demotes this one

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 	"time"
+	"unicode"
 
 	"imroute/mesh/wire"
 	"imroute/raftfsm"
@@ -29,7 +30,7 @@ func TestPlanMembership(t *testing.T) {
 		name   string
 		config members
 		nodes  []raftfsm.Node
-		target int
+		target uint32
 		ready  []wire.NodeID
 		want   plan
 		lost   []wire.NodeID
@@ -72,11 +73,65 @@ func TestPlanMembership(t *testing.T) {
 			among := func(list []wire.NodeID) func(wire.NodeID) bool {
 				return func(id wire.NodeID) bool { return slices.Contains(list, id) }
 			}
-			got := planMembership(c.config, c.nodes, c.target, among(c.ready), among(c.lost))
+			got := planMembership(c.config, c.nodes, raftfsm.Settings{Voters: c.target}, among(c.ready), among(c.lost))
 			if got != c.want {
 				t.Errorf("got %v %v, want %v %v", got.what, got.node, c.want.what, c.want.node)
 			}
 		})
+	}
+}
+
+// TestVotersWithoutStore follows the plans to their end. In each cluster, "s" is a node with a store
+// and "n" one without. Capital letters vote.
+func TestVotersWithoutStore(t *testing.T) {
+	yes, no := func(wire.NodeID) bool { return true }, func(wire.NodeID) bool { return false }
+	for _, c := range []struct {
+		from, want string
+		target     uint32
+		stores     bool
+		successor  wire.NodeID // of node 1
+	}{
+		{"Nnn", "NNN", 3, false, 0},
+		{"NNSs", "NNSs", 3, false, 0},
+		{"Snn", "Snn", 3, true, 0},
+		{"NSS", "NSS", 3, true, 2},
+		{"NNS", "NNS", 3, true, 3},
+		{"NSSs", "nSSS", 3, true, 2},
+		{"NSSs", "nSSS", 5, true, 2},
+		{"NNNsss", "nnnSSS", 3, true, 4},
+		{"NNNs", "nNNS", 3, true, 4},
+		{"Ns", "nS", 1, true, 2},
+		{"Ns", "nS", 3, true, 2},
+	} {
+		s := raftfsm.Settings{Voters: c.target, Database: c.stores}
+		var config []store.Member
+		var nodes []raftfsm.Node
+		for i, letter := range c.from {
+			id, version := wire.NodeID(i+1), "v1"
+			if unicode.ToLower(letter) == 'n' {
+				version += "+nostore"
+			}
+			config = append(config, store.Member{ID: id, Voter: unicode.IsUpper(letter)})
+			nodes = append(nodes, raftfsm.Node{ID: id, State: raftfsm.Up, Version: version})
+		}
+		got := []rune(c.from)
+		for steps := 0; ; steps++ {
+			p := planMembership(config, nodes, s, yes, no)
+			if p == (plan{}) {
+				break
+			}
+			if steps > 2*len(nodes) {
+				t.Fatalf("%s: the plans do not end", c.from)
+			}
+			i := p.node - 1
+			config[i].Voter, got[i] = false, unicode.ToLower(got[i])
+			if p.what == planPromote {
+				config[i].Voter, got[i] = true, unicode.ToUpper(got[i])
+			}
+		}
+		if to := successor(1, config, nodes, s, yes); string(got) != c.want || to != c.successor {
+			t.Errorf("%s becomes %s, and node 1 hands over to %d; want %s and %d", c.from, string(got), to, c.want, c.successor)
+		}
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/history"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -87,6 +88,9 @@ func Recover(cfg RecoverConfig) (plan RecoverPlan, err error) {
 		return plan, err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+	if err := nostore.CheckFolder(dir); err != nil {
+		return plan, err
+	}
 	former, err := dir.Recovered()
 	if err != nil {
 		return plan, err
@@ -127,7 +131,7 @@ func Recover(cfg RecoverConfig) (plan RecoverPlan, err error) {
 		return dir.SetRecovered(pending)
 	})
 	if err == nil && len(table.Settings().History) > 0 {
-		err = recoverHistory(dir, members, log)
+		err = recoverHistory(dir, table, members, log)
 	}
 	if err == nil {
 		err = dir.SetRecovered(recovered)
@@ -135,12 +139,16 @@ func Recover(cfg RecoverConfig) (plan RecoverPlan, err error) {
 	return plan, err
 }
 
-// recoverHistory does the same for the stored conversations. All peers vote there at first, because
-// the only copy may be on one that has no vote on routes.
-func recoverHistory(dir *datadir.Dir, members []store.Member, log *slog.Logger) error {
+// recoverHistory does the same for the stored conversations. All peers with a store vote there at
+// first, because the only copy may be on one that has no vote on routes.
+func recoverHistory(dir *datadir.Dir, table *raftfsm.FSM, members []store.Member, log *slog.Logger) error {
 	var voters []wire.NodeID
 	for _, m := range members {
 		voters = append(voters, m.ID)
+	}
+	voters = nostore.Able(table, voters)
+	if nostore.Built || !slices.Contains(voters, dir.ID()) {
+		return nil
 	}
 	err := history.Recover(history.GroupConfig{Dir: dir.HistoryDir(), WasMember: dir.HasSecret(datadir.History), Raft: store.Config{Local: dir.ID(), Logger: log}}, voters)
 	if err != nil {

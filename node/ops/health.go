@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/migration"
+	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 )
 
@@ -138,7 +139,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 				signers++
 			}
 		}
-		if node.Role != raftfsm.RoleNonVoter {
+		if node.Role != raftfsm.RoleNonVoter && !nostore.Unfit(node, o.Table.Settings()) {
 			eligible++
 		}
 		if node.State == raftfsm.Draining {

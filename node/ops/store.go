@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/history"
+	"imroute/node/internal/nostore"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )
@@ -57,6 +58,9 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 		case c.Full:
 			f.add(admin.HealthDegraded, "no message can be stored: node %s has no room for stored conversations. "+
 				"Free disk space there, raise its --store-max, or delete messages with `imctl store keep` or `imctl history forget`", c.Node.Name)
+		case nostore.Is(c.Node) && slices.Contains(voters, c.Node.ID):
+			f.add(admin.HealthDegraded, "node %s votes, but was built without the store, so the store survives fewer failures. "+
+				"Add a node that has the store: it takes over that vote", c.Node.Name)
 		case !c.Copy && c.Node.State != raftfsm.Down && slices.Contains(voters, c.Node.ID):
 			f.add(admin.HealthDegraded, "node %s has no copy of the stored conversations yet. It gets one by itself; if this continues, its log says why", c.Node.Name)
 		case c.Behind > lagging:

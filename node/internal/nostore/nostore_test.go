@@ -1,0 +1,163 @@
+package nostore_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/client"
+	"imroute/node/history/postgres/pgtest"
+	"imroute/node/internal/mqtt/mqtttest"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/testcluster"
+	"imroute/testdata/wait"
+)
+
+func namesTag(t *testing.T, what string, why any) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(why), tag) {
+		t.Errorf("%s: %v; want an error that names %s", what, why, tag)
+	}
+}
+
+// refusesToStore tries all that a node without a store must refuse, and what must work all the same.
+func refusesToStore(t *testing.T, at wire.Addrs, data string) {
+	t.Helper()
+	carol := dial(t, at, "carol")
+	namesTag(t, "a stored message", keep(t, carol, "refused"))
+	if r, err := carol.Send(patient(t), "room", []byte("live")); err != nil || r.Code != wire.Delivered {
+		t.Errorf("a live message: %v, %v", r.Code, err)
+	}
+
+	for what, hello := range map[string]packet.Connect{
+		"session": {SessionExpiry: 60},
+		"will":    {CleanStart: true, Will: &packet.Will{Topic: "gone"}},
+	} {
+		hello.Version, hello.ClientID = packet.V5, what
+		namesTag(t, "a stored "+what, mqtttest.Dial(t, at.MQTT, packet.V5).Login(hello).ReasonString)
+	}
+	device := mqtttest.Connect(t, at.MQTT, packet.Connect{Version: packet.V5, ClientID: "device", CleanStart: true})
+	device.Subscribe("state", 1)
+	device.Publish("state", "live", 1)
+	device.Take("state", "live")
+	device.Send(&packet.Publish{Topic: "state", Payload: []byte("refused"), Retain: true, QoS: 1, PacketID: device.NewID()})
+	namesTag(t, "a retained message", device.Expect(packet.DISCONNECT).(*packet.Disconnect).ReasonString)
+
+	if _, err := os.Stat(filepath.Join(data, "history")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the node has a folder for a copy: %v", err)
+	}
+}
+
+func TestClusterThatStoresNothing(t *testing.T) {
+	t.Parallel()
+	at, api, data := found(t)
+	refusesToStore(t, at, data)
+	namesTag(t, "a rule for the store", api.SetStoreRule(patient(t), admin.StoreRule{Count: 1}))
+	wait.For(t, "a healthy cluster", func() error { return api.Healthy(patient(t)) })
+	backup, _, err := api.Backup(patient(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = backup.Close()
+
+	namesTag(t, "a stored message while no voter has a store", keep(t, dial(t, join(t, at, "n2", ""), "alice"), "refused"))
+}
+
+func TestSettingsOfStoreAreRefused(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*node.Config){
+		"Store":    func(c *node.Config) { c.Store = "postgres://127.0.0.1:1/none" },
+		"StoreMax": func(c *node.Config) { c.StoreMax = 1 << 30 },
+	} {
+		cfg := testcluster.Config(t)
+		change(&cfg)
+		_, err := start(t, cfg)
+		namesTag(t, name, err)
+	}
+}
+
+func TestFolderWithCopyIsRefused(t *testing.T) {
+	t.Parallel()
+	cfg := testcluster.Config(t)
+	n := testcluster.StartNode(t, cfg)
+	if err := keep(t, dial(t, n.Addrs(), "alice"), "kept"); err != nil {
+		t.Fatal(err)
+	}
+	testcluster.Stop(t, n)
+	_, err := start(t, cfg)
+	namesTag(t, "a folder with a copy", err)
+	receives(t, dial(t, testcluster.StartNode(t, cfg).Addrs(), "bob"), "kept")
+}
+
+func receives(t *testing.T, c *client.Client, text string) {
+	t.Helper()
+	if m, err := c.Receive(patient(t)); err != nil || string(m.Payload) != text {
+		t.Fatalf("got %q, want %q: %v", m.Payload, text, err)
+	}
+}
+
+// TestAmongNodesWithStore: the node without a store founds the cluster, so it votes and leads.
+func TestAmongNodesWithStore(t *testing.T) {
+	t.Parallel()
+	t.Run("embedded", func(t *testing.T) { amongNodesWithStore(t, "") })
+	t.Run("postgres", func(t *testing.T) { amongNodesWithStore(t, pgtest.Start(t).URL()) })
+}
+
+func amongNodesWithStore(t *testing.T, database string) {
+	at, api, data := found(t)
+	voters := func(want ...string) {
+		t.Helper()
+		wait.For(t, "the voters", func() error {
+			nodes, err := api.Nodes(patient(t))
+			var got []string
+			for _, n := range nodes {
+				if n.Voter {
+					got = append(got, n.Name)
+				}
+			}
+			if err == nil && !slices.Equal(got, want) {
+				err = fmt.Errorf("they are %v, want %v", got, want)
+			}
+			return err
+		})
+	}
+	n2 := join(t, at, "n2", database)
+	join(t, at, "n3", database)
+	voters("n1", "n2", "n3")
+
+	alice := dial(t, n2, "alice")
+	if err := keep(t, alice, "missed"); err != nil {
+		t.Fatal(err)
+	}
+	bob := dial(t, at, "bob")
+	receives(t, bob, "missed")
+	refusesToStore(t, at, data)
+
+	join(t, at, "n4", database)
+	voters("n2", "n3", "n4")
+	wait.For(t, "a healthy cluster", func() error { return api.Healthy(patient(t)) })
+	if err := keep(t, alice, "new"); err != nil {
+		t.Fatal(err)
+	}
+	receives(t, bob, "new")
+	st, err := api.StoreStatus(patient(t))
+	if err != nil || len(st.Nodes) != 4 || st.Writer == "n1" {
+		t.Fatalf("the store: %+v, %v", st, err)
+	}
+	for _, n := range st.Nodes {
+		if n.Copy == (n.Name == "n1") {
+			t.Errorf("node %s has a copy: %t", n.Name, n.Copy)
+		}
+	}
+	if _, err := api.Leave(patient(t), "n1"); err != nil {
+		t.Errorf("the node cannot leave: %v", err)
+	}
+}
