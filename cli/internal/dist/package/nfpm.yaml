@@ -21,7 +21,8 @@ contents:
   - {src: completions/imctl.fish, dst: /usr/share/fish/vendor_completions.d/imctl.fish, file_info: {mode: 0o644}}
   - {src: completions/imctl.zsh, dst: /usr/share/zsh/vendor-completions/_imctl, packager: deb, file_info: {mode: 0o644}}
   - {src: completions/imctl.zsh, dst: /usr/share/zsh/site-functions/_imctl, packager: rpm, file_info: {mode: 0o644}}
-  - {src: package/manual/*, dst: /usr/share/doc/imroute/, file_info: {mode: 0o644}}
+  # With a slash at the end of dst, nfpm would drop the folders.
+  - {src: package/manual/*, dst: /usr/share/doc/imroute, file_info: {mode: 0o644}}
   - {src: "{THIRD-PARTY,LICEN}*", dst: /usr/share/doc/imroute/, file_info: {mode: 0o644}}
 scripts:
   preinstall: package/preinstall.sh
