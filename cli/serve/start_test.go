@@ -19,6 +19,7 @@ import (
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
 	"imroute/node/datadir"
+	"imroute/testdata/wait"
 )
 
 // TestNodeStartChecks: missing or contradictory flags cause an error with the right command.
@@ -110,7 +111,7 @@ func TestNodeStartLife(t *testing.T) {
 	}
 	code, out := runNode("--name", "n1", "--bootstrap")
 	first := <-servers
-	clitest.WaitUntil(t, "ready", func() bool { return strings.Contains(out.String(), "node n1 is ready: mesh 127.0.0.1:") })
+	wait.Until(t, "ready", func() bool { return strings.Contains(out.String(), "node n1 is ready: mesh 127.0.0.1:") })
 	w.Signals <- os.Interrupt
 	if c := <-code; c != kit.ExitOK {
 		t.Fatalf("exit code %d", c)
@@ -124,7 +125,7 @@ func TestNodeStartLife(t *testing.T) {
 	// cluster.
 	code, out = runNode("--no-context", "--output", "json")
 	second := <-servers
-	clitest.WaitUntil(t, "ready", func() bool { return strings.Contains(out.String(), `"event":"ready"`) })
+	wait.Until(t, "ready", func() bool { return strings.Contains(out.String(), `"event":"ready"`) })
 	if first.Addrs() != second.Addrs() {
 		t.Errorf("listened at %v, now at %v", first.Addrs(), second.Addrs())
 	}
@@ -136,7 +137,7 @@ func TestNodeStartLife(t *testing.T) {
 	if runtime.GOOS != "windows" { // which has no SIGHUP
 		code, out = runNode("--no-context", "--output", "json")
 		<-servers
-		clitest.WaitUntil(t, "ready", func() bool { return strings.Contains(out.String(), `"event":"ready"`) })
+		wait.Until(t, "ready", func() bool { return strings.Contains(out.String(), `"event":"ready"`) })
 		self, err := os.FindProcess(os.Getpid())
 		if err == nil {
 			err = self.Signal(syscall.SIGHUP)

@@ -20,6 +20,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 var errNoPower = errors.New("the power is gone")
@@ -291,12 +292,12 @@ func (g *cutGroup) check() {
 	g.t.Helper()
 	total := 0
 	for i := range g.stored {
-		until(g.t, "messages in doubt are sent again", func() bool { return g.send(leaderOf(g.t, g.members), i, mostAtOnce) == nil })
+		wait.Until(g.t, "messages in doubt are sent again", func() bool { return g.send(leaderOf(g.t, g.members), i, mostAtOnce) == nil })
 		total += len(g.stored[i])
 	}
 	var want []history.Change
 	for i, m := range g.members {
-		until(g.t, fmt.Sprintf("member %d has all messages", i+1), func() bool { return m.Last() >= history.At(total) })
+		wait.Until(g.t, fmt.Sprintf("member %d has all messages", i+1), func() bool { return m.Last() >= history.At(total) })
 		got := everything(g.t, m)
 		if i == 0 {
 			want = got

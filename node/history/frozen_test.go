@@ -23,6 +23,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/testdata/wait"
 )
 
 // The samples were written by releases, see testdata/formats/freeze-conversations.sh. If one of
@@ -288,7 +289,7 @@ func openGroupAs(t *testing.T, dir string, id wire.NodeID) *history.Group {
 		cfg.Dir, cfg.Founders, cfg.WasMember = dir, nil, true
 		cfg.Raft.Heartbeat, cfg.Raft.Election = 20*time.Millisecond, 20*time.Millisecond
 	})
-	until(t, "the member leads", g.IsLeader)
+	wait.Until(t, "the member leads", g.IsLeader)
 	appendOps(t, g)
 	return g
 }

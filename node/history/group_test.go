@@ -15,6 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/raftfsm/store"
+	"imroute/testdata/wait"
 )
 
 // hub connects the members of a group in memory.
@@ -77,18 +78,6 @@ func (h *hub) member(t *testing.T, dir string, id wire.NodeID, change ...func(*h
 	return g
 }
 
-// patience is much longer than any step takes on a busy machine.
-const patience = 2 * time.Minute
-
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
-}
-
 // TestMemberFarBehind: the log that a member needs is gone, so it gets the files of the state. It
 // goes on from there, also if its process ends right after that.
 func TestMemberFarBehind(t *testing.T) {
@@ -128,7 +117,7 @@ func TestMemberFarBehind(t *testing.T) {
 		t.Helper()
 		var want []history.Change
 		for id, g := range members {
-			until(t, fmt.Sprintf("member %d has all messages", id), func() bool { return g.Last() == history.At(last) })
+			wait.Until(t, fmt.Sprintf("member %d has all messages", id), func() bool { return g.Last() == history.At(last) })
 			got := everything(t, g)
 			if want == nil {
 				want = got
@@ -198,7 +187,7 @@ func TestMinority(t *testing.T) {
 
 func leaderOf(t *testing.T, members []*history.Group) (leader *history.Group) {
 	t.Helper()
-	until(t, "a leader", func() bool {
+	wait.Until(t, "a leader", func() bool {
 		for _, g := range members {
 			if g.IsLeader() {
 				leader = g
@@ -222,7 +211,7 @@ func TestRecoverDropsOverruled(t *testing.T) {
 	}
 	storeAlone := func(id wire.NodeID, messages uint64) {
 		g, done := recovered(id, id), make(chan error, 1)
-		until(t, "a writer", g.IsLeader)
+		wait.Until(t, "a writer", g.IsLeader)
 		for n := range messages {
 			op := history.Op{Kind: history.Send, From: "alice", To: history.Address{Name: "bob"}, Sender: uint64(id), ID: n + 1}
 			g.Append([]history.Op{op}, func(_ []history.Answer, err error) { done <- err })
@@ -238,7 +227,7 @@ func TestRecoverDropsOverruled(t *testing.T) {
 	storeAlone(2, 0) // so its next term is higher
 	storeAlone(2, 2)
 	deposed, successor := recovered(1, 1, 2), recovered(2, 1, 2)
-	until(t, "the deposed writer has the state of its successor", func() bool { return deposed.Last() == 2 })
+	wait.Until(t, "the deposed writer has the state of its successor", func() bool { return deposed.Last() == 2 })
 	if err := errors.Join(deposed.Close(), successor.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -67,7 +67,7 @@ type Options struct {
 	Nodes   int      // default 3
 	Timings Timings  // default FastTimings()
 	Seed    uint64   // seed of all random choices; default: IMROUTE_SEED, else random. The log shows the seed
-	Args    []string // more flags of "imctl node start", for every node
+	Args    []string // more flags of "imctl node start", for every node; "--dev=false" makes it require tokens
 
 	Spare      int      // number of extra nodes that are prepared but neither run nor join yet
 	DiskBytes  int64    // size of each node's in-memory data file system; see NeedsDisks. 0: none
@@ -139,9 +139,7 @@ func Start(t testing.TB, o Options) *Cluster {
 		if o.MQTT {
 			n.MQTT = freeAddr(t, "tcp")
 		}
-		if n.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{n.AdminAddr}, DialTimeout: time.Second, Timeout: 5 * time.Second}); err != nil {
-			t.Fatal(err)
-		}
+		n.dialAdmin(t, "")
 		c.Nodes = append(c.Nodes, n)
 		inner = append(inner, netip.MustParseAddrPort(n.mesh))
 		if o.DiskBytes > 0 {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/datadir"
 )
 
 // Node is one imctl process and its data, which remain while the process is down. Only the
@@ -180,6 +181,24 @@ func (n *Node) AwaitReady(t testing.TB) {
 		}
 		return err
 	})
+	if slices.Contains(n.c.args, "--dev=false") {
+		token, err := os.ReadFile(filepath.Join(n.data, string(datadir.AdminTok)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.admin.Close()
+		n.dialAdmin(t, strings.TrimSpace(string(token)))
+	}
+}
+
+// dialAdmin makes the client that Admin returns. A node in development mode needs no token.
+func (n *Node) dialAdmin(t testing.TB, token string) {
+	t.Helper()
+	cfg := admin.ClientConfig{Addrs: []string{n.AdminAddr}, Token: token, DialTimeout: time.Second, Timeout: 5 * time.Second}
+	var err error
+	if n.admin, err = admin.NewClient(cfg); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Kill kills the process (SIGKILL) and waits for its end.

@@ -17,6 +17,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/nodetest"
+	"imroute/testdata/wait"
 )
 
 // hostile is a client id that harms a page which takes it for markup, or which expects short ids.
@@ -232,13 +233,10 @@ func thousandMove(t *testing.T, p *tab, c *nodetest.Cluster) {
 		return err
 	})
 	// The list shows where the clients are now, and goes on.
-	at := ""
-	if !eventually(func() bool {
-		at = p.eval(`[...new Set([...document.querySelectorAll("#online-list td:nth-child(2)")].map((td) => td.textContent))].sort().join(" ")`)
+	wait.Until(t, "the list shows no client at n2", func() bool {
+		at := p.eval(`[...new Set([...document.querySelectorAll("#online-list td:nth-child(2)")].map((td) => td.textContent))].sort().join(" ")`)
 		return at != "" && !strings.Contains(at, "n2")
-	}) {
-		t.Errorf("the list still shows clients at %s", at)
-	}
+	})
 	p.find("user-last")
 	p.sees("#online-note", "nobody")
 	connect(t, c.Nodes[0], "user-last")

@@ -21,6 +21,7 @@ import (
 
 	"imroute/node/nodetest"
 	"imroute/node/web"
+	"imroute/testdata/wait"
 )
 
 // The tests of this file use a real browser: IMROUTE_BROWSER, or the first of these in the PATH.
@@ -52,7 +53,7 @@ func startBrowser(t *testing.T) context.Context {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { // the browser's child processes may still write for a moment
-		eventually(func() bool { return os.RemoveAll(dir) == nil })
+		_ = wait.Within(patience, func() error { return os.RemoveAll(dir) })
 	})
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.IgnoreCertErrors, chromedp.UserDataDir(dir), chromedp.WindowSize(1200, 780))
 	if os.Getuid() == 0 { // the sandbox does not run as root
@@ -159,28 +160,13 @@ func (p *tab) text(selector string) string {
 // sees waits until an element shows want, or shows nothing if want is empty.
 func (p *tab) sees(selector, want string) {
 	p.t.Helper()
-	got := ""
-	shown := eventually(func() bool {
-		got = p.text(selector)
-		return want == "" && strings.TrimSpace(got) == "" || want != "" && strings.Contains(got, want)
-	})
-	if !shown {
-		p.t.Fatalf("%s: %s shows %q, want %q", p.name, selector, got, want)
-	}
-}
-
-// eventually repeats cond until it returns true, for patience at most.
-func eventually(cond func() bool) bool {
-	tick, late := time.NewTicker(20*time.Millisecond), time.After(patience)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-late:
-			return false
+	wait.For(p.t, p.name+": "+selector, func() error {
+		got := p.text(selector)
+		if want == "" && strings.TrimSpace(got) == "" || want != "" && strings.Contains(got, want) {
+			return nil
 		}
-	}
-	return true
+		return fmt.Errorf("it shows %q, want %q", got, want)
+	})
 }
 
 func (p *tab) say(text string) {
@@ -318,10 +304,7 @@ func TestBrowserChat(t *testing.T) {
 	dot := func(who, want string) {
 		t.Helper()
 		js := fmt.Sprintf(`[...document.querySelectorAll("#people li")].find((li) => li.title.startsWith(%q))?.dataset.online ?? "nobody"`, who+" ")
-		got := ""
-		if !eventually(func() bool { got = bob.eval(js); return got == want }) {
-			t.Fatalf("%s's dot is %s, want %s", who, got, want)
-		}
+		wait.Until(t, who+"'s dot is "+want, func() bool { return bob.eval(js) == want })
 	}
 	dot("ann", "true")
 	ann.eval(fmt.Sprintf(`import("/v1/imroute.js").then(async (m) => {

@@ -8,6 +8,7 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres"
 	"imroute/node/internal/pgrig"
+	"imroute/testdata/wait"
 )
 
 // beginUpgrade appends an Upgrade in the background, and returns a function that waits for its result.
@@ -68,7 +69,7 @@ func holdMigrations(server *pgrig.Server) (release func()) {
 func awaitMigration(t *testing.T, server *pgrig.Server, interval string) {
 	t.Helper()
 	query := "select count(*) from pg_stat_activity where wait_event = 'PgSleep' and xact_start <= now() - interval '" + interval + "'"
-	eventually(t, "a migration that waits", func() error {
+	wait.For(t, "a migration that waits", func() error {
 		if server.Value(query) == "0" {
 			return errors.New("there is none")
 		}
@@ -92,7 +93,7 @@ func TestSilenceDuringMigration(t *testing.T) {
 	}
 	way.Silence(false)
 	release()
-	eventually(t, "the next upgrade", func() error { return beginUpgrade(t, s)() })
+	wait.For(t, "the next upgrade", func() error { return beginUpgrade(t, s)() })
 	persist(t, s, 1)
 }
 
@@ -126,5 +127,5 @@ func TestUpgradeWithSlowCommits(t *testing.T) {
 		begin perform pg_sleep(3.2); return null; end $$;
 		create constraint trigger slow after update on imroute.progress
 		deferrable initially deferred for each row execute function public.slow()`)
-	eventually(t, "an upgrade", func() error { return beginUpgrade(t, s)() })
+	wait.For(t, "an upgrade", func() error { return beginUpgrade(t, s)() })
 }

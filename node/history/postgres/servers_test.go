@@ -17,6 +17,7 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres"
 	"imroute/node/internal/pgrig"
+	"imroute/testdata/wait"
 )
 
 func start(t *testing.T) *pgrig.Server {
@@ -30,7 +31,7 @@ func start(t *testing.T) *pgrig.Server {
 // persist stores a message, and returns how many attempts failed.
 func persist(t *testing.T, s *postgres.Store, id uint64) (failures int) {
 	t.Helper()
-	eventually(t, fmt.Sprint("store message ", id), func() error {
+	wait.For(t, fmt.Sprint("store message ", id), func() error {
 		a, err := say(s, id)
 		if err != nil {
 			failures++
@@ -45,7 +46,7 @@ func persist(t *testing.T, s *postgres.Store, id uint64) (failures int) {
 // troubled waits until a store's trouble has a text, or until it has none if want is empty.
 func troubled(t *testing.T, s *postgres.Store, want string) {
 	t.Helper()
-	eventually(t, "trouble: "+want, func() error {
+	wait.For(t, "trouble: "+want, func() error {
 		f := s.Trouble()
 		if f == nil && want == "" || f != nil && want != "" && strings.Contains(f.Error(), want) {
 			return nil

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"go.uber.org/goleak"
@@ -16,6 +15,7 @@ import (
 	"imroute/node/history"
 	"imroute/node/history/postgres"
 	"imroute/node/history/postgres/pgtest"
+	"imroute/testdata/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -48,18 +48,6 @@ func must(t *testing.T, s *postgres.Store, id uint64) history.Answer {
 		t.Fatal(err)
 	}
 	return a
-}
-
-// eventually repeats a call until it succeeds.
-func eventually(t *testing.T, what string, f func() error) {
-	t.Helper()
-	err := f()
-	for end := time.Now().Add(time.Minute); err != nil; err = f() {
-		if time.Now().After(end) {
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
 }
 
 // TestSetBack: the database loses what it had confirmed. No number comes twice.
@@ -119,7 +107,7 @@ func TestWriters(t *testing.T) {
 	}
 	led := make(chan error, 1)
 	go func() { led <- b.Lead(t.Context(), 2) }()
-	eventually(t, "the second writer waits", func() error {
+	wait.For(t, "the second writer waits", func() error {
 		n := 0
 		err := c.QueryRow(t.Context(), "select count(*) from pg_locks where not granted").Scan(&n)
 		if err == nil && n == 0 {
@@ -153,7 +141,7 @@ func TestRestart(t *testing.T) {
 		t.Error("a message was stored without a server")
 	}
 	server.Run()
-	eventually(t, "store a message after a restart", func() error { _, err := say(s, 2); return err })
+	wait.For(t, "store a message after a restart", func() error { _, err := say(s, 2); return err })
 	if got := must(t, s, 1); got != first {
 		t.Errorf("the first message was %+v and is %+v", first, got)
 	}

@@ -120,7 +120,7 @@ func (s *story) survivesTheDeathOf(node string) {
 	s.bob.typeIn("send ann under way")
 	unacknowledged := s.ann.expect("payload", "under way")
 
-	s.nodes[node].kill()
+	s.nodes[node].Kill(s.t)
 	s.bob.awaitNode()
 	s.ann.acknowledge(unacknowledged)
 	s.bob.expect("result: delivered") // of his repeat, which ann's node knows by its id

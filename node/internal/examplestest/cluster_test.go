@@ -5,10 +5,6 @@ package examplestest
 import (
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -25,49 +21,23 @@ import (
 // cluster is the nodes n1 to n3, which require tokens.
 type cluster struct {
 	t     *testing.T
-	ports string
-	nodes map[string]*program
+	nodes map[string]*nodetest.Node
 	admin *admin.Client // of n1
 }
 
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
-	c := &cluster{t: t, ports: freePortBlock(t), nodes: map[string]*program{}}
-	dir := t.TempDir()
-	meshes := strings.Join([]string{c.addr("n1", 0), c.addr("n2", 0), c.addr("n3", 0)}, ",")
-	for _, name := range []string{"n1", "n2", "n3"} {
-		c.nodes[name] = startProgram(t, exec.Command(nodetest.Binary(t), "node", "start", "--no-context",
-			"--name", name, "--data", filepath.Join(dir, name), "--quiet", "1m",
-			"--join", meshes, "--cluster", "examples", "--secret", "correct horse battery",
-			"--mesh", c.addr(name, 0), "--client", c.addr(name, 1), "--client-ws", c.addr(name, 2), "--admin", c.addr(name, 3)))
+	timings := nodetest.DefaultTimings()
+	timings.Quiet = time.Minute
+	started := nodetest.Start(t, nodetest.Options{Timings: timings, Args: []string{"--dev=false"}})
+	c := &cluster{t: t, nodes: map[string]*nodetest.Node{}, admin: started.Nodes[0].Admin()}
+	for _, n := range started.Nodes {
+		c.nodes[n.Name] = n
 	}
-	var token []byte
-	wait.For(t, "the admin token", func() (err error) {
-		token, err = os.ReadFile(filepath.Join(dir, "n1", "secrets", "admin.token"))
-		return err
-	})
-	var err error
-	c.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{c.addr("n1", 3)}, Token: strings.TrimSpace(string(token))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.admin.Close)
-	wait.For(t, "three voters", func() error {
-		status, err := c.admin.ClusterStatus(t.Context())
-		if err == nil && status.MayFail == 0 {
-			err = fmt.Errorf("%d voters", status.Voters)
-		}
-		return err
-	})
 	return c
 }
 
-// addr returns the address of a node whose port ends in the digit.
-func (c *cluster) addr(node string, digit int) string {
-	return fmt.Sprintf("%s%s%d", c.ports, strings.TrimPrefix(node, "n"), digit)
-}
-
-func (c *cluster) url(node string) string { return "ws://" + c.addr(node, 2) + "/v1/ws" }
+func (c *cluster) url(node string) string { return "ws://" + c.nodes[node].ClientWS + "/v1/ws" }
 
 func (c *cluster) token(user string) (token string) {
 	c.t.Helper()

@@ -11,6 +11,7 @@ import (
 	"imroute/node/internal/release"
 	"imroute/node/nodetest"
 	"imroute/raftfsm"
+	"imroute/testdata/wait"
 )
 
 // cluster is three nodes that an earlier release founded, with the credentials that it issued.
@@ -37,7 +38,7 @@ func found(t *testing.T, commit string) *cluster {
 	c.nodes = []*member{n1}
 	for _, name := range []string{"n2", "n3"} {
 		var token string
-		until(t, "the context", func() (err error) {
+		wait.For(t, "the context", func() (err error) {
 			token, err = c.old.try("cluster", "token", "create", "-q")
 			return err
 		})

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/identity"
 	"imroute/raftfsm"
+	"imroute/testdata/wait"
 )
 
 // The certificates in the samples expire 90 days after they were frozen. A voter renews its own,
@@ -25,7 +26,7 @@ func TestFrozenFolderWithExpiredCertificate(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(s.data(), "identity/node.crt"), expired, 0o600))
 
 	start(t, config(s.data())).with(s.oldCredentials()).accepts(s)
-	until(t, "a new certificate", func() error {
+	wait.For(t, "a new certificate", func() error {
 		if s.read("n1/identity/node.crt")+"\n" == string(expired) {
 			return errors.New("it is still the expired one")
 		}

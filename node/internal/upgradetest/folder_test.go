@@ -16,6 +16,8 @@ import (
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/raftfsm"
+	"imroute/testdata/testcluster"
+	"imroute/testdata/wait"
 )
 
 // running is a node of this program, with the credentials of a sample's release.
@@ -36,16 +38,10 @@ func config(data string) node.Config {
 
 func start(t *testing.T, cfg node.Config) *running {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	n, err := node.Start(ctx, cfg, nil)
-	check(t, err)
-	r := &running{Node: n, t: t}
-	t.Cleanup(r.stop)
-	return r
+	return &running{Node: testcluster.StartNode(t, cfg), t: t}
 }
 
-func (r *running) stop() { check(r.t, r.Close(context.Background())) }
+func (r *running) stop() { testcluster.Stop(r.t, r.Node) }
 
 func (r *running) as(token string) *admin.Client {
 	c, err := admin.NewClient(admin.ClientConfig{Addrs: []string{r.Addrs().Admin}, Token: token, Timeout: patience})
@@ -109,7 +105,7 @@ func (r *running) upgrade(s *sample) {
 	u, err := r.admin.RaiseFeatureLevel(r.t.Context())
 	check(r.t, err)
 	same(r.t, "levels", [2]uint32{u.From, u.Level}, [2]uint32{s.Level, raftfsm.MaxFeatureLevel})
-	until(r.t, "the folder's new version and the node's own login key", func() error {
+	wait.For(r.t, "the folder's new version and the node's own login key", func() error {
 		version, key := s.read("n1/node.json"), s.read("n1/secrets/client.key")
 		if !strings.Contains(version, `"version":3`) || !strings.Contains(key, `"node-`) {
 			return fmt.Errorf("node.json is %s", version)

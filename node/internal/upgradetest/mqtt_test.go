@@ -7,6 +7,7 @@ import (
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/raftfsm"
+	"imroute/testdata/wait"
 )
 
 func (c *cluster) hello(id string) packet.Connect {
@@ -31,7 +32,7 @@ func (c *cluster) servesMQTT(level uint32) {
 	}
 	bob := mqtttest.Connect(c.t, c.nodes[len(c.nodes)-1].mqtt, c.hello("bob")) // its table may be behind
 	for _, n := range c.nodes {
-		until(c.t, "the MQTT address of "+n.name, func() error {
+		wait.For(c.t, "the MQTT address of "+n.name, func() error {
 			if list := c.new.run("node", "list"); !strings.Contains(list, n.mqtt) {
 				return fmt.Errorf("not in\n%s", list)
 			}

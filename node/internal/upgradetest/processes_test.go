@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"imroute/node/admin"
+	"imroute/testdata/wait"
 )
 
 // machine runs imctl as an operator would: in one folder, with one context file, and with tokens.
@@ -64,7 +65,7 @@ func (c imctl) run(args ...string) string {
 // awaitNodes waits until that many nodes are up, and three of them vote.
 func (c imctl) awaitNodes(up uint32) (status admin.ClusterStatus) {
 	c.t.Helper()
-	until(c.t, fmt.Sprint(up, " nodes"), func() error {
+	wait.For(c.t, fmt.Sprint(up, " nodes"), func() error {
 		out, err := c.try("cluster", "status", "-o", "json")
 		if err == nil {
 			err = json.Unmarshal([]byte(out), &status)
@@ -115,7 +116,7 @@ func (p *process) output() string {
 func (p *process) prints(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
-		until(p.t, fmt.Sprintf("%q from %s", text, p.cmd), func() error {
+		wait.For(p.t, fmt.Sprintf("%q from %s", text, p.cmd), func() error {
 			ended := p.ended()
 			switch out := p.output(); {
 			case strings.Contains(out, text):

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"imroute/node/internal/history"
+	"imroute/testdata/wait"
 )
 
 // blobFaults fails writes and syncs of blob files, beginning with the one at a position.
@@ -149,9 +150,13 @@ func TestFreeAfterSmallDeletion(t *testing.T) {
 	}
 	want := s.Size() - 40*10_000
 	applyNext(t, s, history.Op{Kind: history.Forget, From: "alice", To: history.Address{Name: "carol"}, Seq: 50})
-	for end := time.Now().Add(time.Minute); s.Size() > want; time.Sleep(10 * time.Millisecond) {
-		if err := s.Free(t.Context()); err != nil || time.Now().After(end) {
-			t.Fatalf("%d bytes, want at most %d: %v", s.Size(), want, err)
+	wait.For(t, "free room", func() error {
+		if err := s.Free(t.Context()); err != nil {
+			t.Fatal(err)
 		}
-	}
+		if size := s.Size(); size > want {
+			return fmt.Errorf("%d bytes, want at most %d", size, want)
+		}
+		return nil
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/historytest"
 	"imroute/testdata/seed"
+	"imroute/testdata/wait"
 )
 
 func openState(t testing.TB, fs vfs.FS) *State {
@@ -245,12 +246,12 @@ func TestDeletingFreesRoom(t *testing.T) {
 	if err := s.Free(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(15 * time.Second); s.Size() > full/4; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Log(s.db.Metrics())
-			t.Fatalf("%d of %d bytes are left", s.Size(), full)
+	wait.For(t, "a compaction", func() error {
+		if size := s.Size(); size > full/4 {
+			return fmt.Errorf("%d of %d bytes are left", size, full)
 		}
-	}
+		return nil
+	})
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
