@@ -84,7 +84,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/mqtt/stored": parts("history", "internal/history", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
 		"imroute/node/internal/line":        parts("history", "internal/history", "clock"),
 
-		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger"),
+		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger", "internal/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 	}
 	seen := 0

@@ -11,7 +11,7 @@ import (
 // IsMember reports whether a user is a persistent member of a group. The answer reflects every op
 // that any node answered before the call.
 func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (bool, error) {
-	if !k.stores() { // the first member may have founded the store a moment ago
+	if !k.home.Exists() { // the first member may have founded the store a moment ago
 		if err := k.cfg.Quorum.Refresh(ctx); err != nil {
 			return false, err
 		}

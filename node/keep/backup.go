@@ -14,7 +14,7 @@ import (
 // Backup returns everything that is stored as one stream, and its size. The stream ends with ctx.
 // It is nil if the nodes store nothing.
 func (k *Keeper) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
-	if !k.stores() || k.InDatabase() {
+	if !k.home.OnNodes() {
 		return nil, 0, nil
 	}
 	if err := k.awaitWriter(ctx, 0); err != nil {
@@ -48,35 +48,23 @@ func (k *Keeper) awaitWriter(ctx context.Context, except wire.NodeID) error {
 
 var errNewWriter = wire.Errorf(wire.Unavailable, "another node has just begun to write to the stored conversations: try again")
 
-// leadingCopy returns this node's copy if it can make or restore a backup.
-func (w *writer) leadingCopy() (*home, error) {
-	c := w.k.copy.Load()
-	switch {
-	case c != nil && c.group == nil:
-		return nil, errDatabase
-	case c == nil || !c.IsLeader():
-		return nil, errNewWriter
-	}
-	return c, nil
-}
-
 // Backup implements line.Writer.
 func (w *writer) Backup() (io.ReadCloser, int64, error) {
-	c, err := w.leadingCopy()
-	if err != nil {
-		return nil, 0, err
+	c := w.k.elected()
+	if c == nil {
+		return nil, 0, errNewWriter
 	}
-	return c.group.Backup()
+	return c.Backup()
 }
 
 // Restore implements line.Writer.
 func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
-	c, err := w.leadingCopy()
-	if err != nil {
-		return err
+	c := w.k.elected()
+	if c == nil {
+		return errNewWriter
 	}
 	if _, err := w.lead(c); err != nil { // the store may not have its first life yet
 		return errNewWriter
 	}
-	return c.group.RestoreBackup(ctx, backup)
+	return c.RestoreBackup(ctx, backup)
 }

@@ -40,9 +40,9 @@ func (p *prover) init(k *Keeper) {
 	p.confirm = quorum.NewConfirmer(k.ctx, quorum.ConfirmConfig{
 		Self: k.cfg.Self, Timeout: proofWait, Took: func(time.Duration) {},
 		// Only writing asks for a confirmation, and it has found a copy.
-		Voters: func() ([]wire.NodeID, error) { return k.copy.Load().Voters() },
+		Voters: func() ([]wire.NodeID, error) { return k.home.Election().Voters() },
 		Leading: func() (uint64, bool) {
-			now := k.copy.Load().Leadership()
+			now := k.home.Election().Leadership()
 			return now.Term, now.Leading
 		},
 		Ask: func(ctx context.Context, to wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
@@ -67,10 +67,10 @@ func (k *Keeper) Read(ctx context.Context, q history.Question) (history.Reply, e
 func (k *Keeper) readProven(ctx context.Context, q history.Question) (r history.Reply, last history.At, err error) {
 	err = line.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
 		r, last, err = k.readOnce(ctx, q)
-		return err != nil && k.wrongStore() != nil, err
+		return err != nil && k.home.Mismatch() != nil, err
 	})
 	if err != nil {
-		return history.Reply{}, 0, cmp.Or(k.wrongStore(), notCurrent(err))
+		return history.Reply{}, 0, cmp.Or(k.home.Mismatch(), notCurrent(err))
 	}
 	return r, last, nil
 }
@@ -85,7 +85,7 @@ func notCurrent(cause error) *wire.Error {
 
 func (k *Keeper) readOnce(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
 	var p proof
-	if k.wrongStore() == nil && k.stores() { // otherwise ask has the answer
+	if k.home.Mismatch() == nil && k.home.Exists() { // otherwise ask has the answer
 		p = k.prover.prove(ctx)
 	}
 	if p.err != nil {
@@ -145,8 +145,8 @@ func (p *prover) handleLast(ctx context.Context, _ wire.NodeID, _ *struct{}) (*h
 }
 
 // writing returns this node's copy if the node writes. With proven, a majority must confirm that.
-func (p *prover) writing(ctx context.Context, proven bool) (*home, error) {
-	c := p.k.copy.Load()
+func (p *prover) writing(ctx context.Context, proven bool) (history.Storage, error) {
+	c := p.k.home.Storage()
 	if c == nil {
 		return nil, errNoWriter
 	}
@@ -162,13 +162,9 @@ func (p *prover) writing(ctx context.Context, proven bool) (*home, error) {
 
 // handleTerm returns this voter's term in the Raft group that elects the writer.
 func (p *prover) handleTerm(_ context.Context, _ wire.NodeID, q *wire.ConfirmRequest) (*wire.ConfirmReply, error) {
-	group := p.k.cfg.Routing
-	if !p.k.InDatabase() {
-		c := p.k.copy.Load()
-		if c == nil {
-			return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
-		}
-		group = c.leadership
+	group := p.k.home.Election()
+	if group == nil {
+		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
 	}
 	return &wire.ConfirmReply{Nonce: q.Nonce, Term: group.Term()}, nil
 }

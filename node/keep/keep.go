@@ -18,8 +18,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/history"
+	"imroute/node/internal/history/homes"
 	"imroute/node/internal/line"
-	"imroute/node/internal/nostore"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/webhook"
@@ -71,7 +71,7 @@ type Keeper struct {
 	group    work.Group
 	begin    sync.Once
 	founding atomic.Bool
-	copy     atomic.Pointer[home] // this node's copy; nil: it has none
+	home     history.Home
 	line     *line.Client
 	reads    *line.Reader
 	gathered gathering // owned by the goroutine that reads the line
@@ -81,12 +81,8 @@ type Keeper struct {
 	feeder   atomic.Pointer[feeder] // nil: this node posts no changes
 	position atomic.Uint64          // the last change that the sessions here have got
 	told     atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
-	full     atomic.Bool            // this node's copy has no room
-	wanted   history.At             // owned by keepCopy: a position that the copy did not have, see tend
-	isMember bool                   // likewise: NoteMember was called
-	keptUp   atomic.Int64           // when the copy last reached wanted, by clock.Now
 
-	nextSender uint64 // owned by keepRoom, see retireSenders
+	nextSender uint64 // owned by keepWriting, see retireSenders
 
 	mu      sync.Mutex
 	readers map[wire.ClientID][]*Reader // by user
@@ -95,6 +91,7 @@ type Keeper struct {
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), readers: map[wire.ClientID][]*Reader{}}
+	k.home = homes.Choose(k.host())
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.line = k.newLine()
@@ -119,39 +116,17 @@ func whileOpen[Q, R any](k *Keeper, f func(context.Context, wire.NodeID, Q) (R, 
 
 // Start takes part in the store from now on. It may be repeated.
 func (k *Keeper) Start() {
-	if !k.stores() {
+	if !k.home.Exists() {
 		return
 	}
 	k.begin.Do(func() {
 		all := k.cfg.Life() != nil
-		if !nostore.Built {
-			k.group.Go(k.keepCopy)
-			k.group.Go(k.keepRoom)
-			k.group.Go(k.keepPushing)
-		}
-		if k.cfg.Database != "" {
-			k.group.Go(k.announceDatabase)
-		}
+		k.group.Go(k.keepHome)
+		k.group.Go(k.keepWriting)
+		k.group.Go(k.keepPushing)
 		k.group.Go(func() { k.writer.lines.Accept(k.cfg.Mesh) })
 		k.group.Go(func() { k.line.Run(all) })
 	})
-}
-
-// stores tells whether there is a store. The nodes have none before the first message.
-func (k *Keeper) stores() bool {
-	return k.InDatabase() || len(k.cfg.Table.Settings().History) > 0
-}
-
-// wrongStore tells if this node was started for another store than the cluster has. Such a node
-// must neither store nor read, or the conversations would be in two places.
-func (k *Keeper) wrongStore() *wire.Error {
-	switch s := k.cfg.Table.Settings(); {
-	case s.Database && !k.InDatabase():
-		return wire.Errorf(wire.Refused, "the conversations of this cluster are in a database: restart this node with --store")
-	case len(s.History) > 0 && k.InDatabase():
-		return wire.Errorf(wire.Refused, "the conversations of this cluster are on its nodes: restart this node without --store")
-	}
-	return nil
 }
 
 // choose notes in the routing table where the conversations are. Only the first choice counts.
@@ -174,31 +149,13 @@ func (k *Keeper) nudge() {
 func (k *Keeper) Close() error {
 	k.group.Wait()
 	k.prover.confirm.Wait()
-	c := k.copy.Load()
-	if c == nil {
-		return nil
-	}
-	if c.sql != nil {
-		c.sql.Close()
-		return nil
-	}
-	if c.IsLeader() { // the next writer then need not wait until this one is missed
-		ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
-		defer cancel()
-		if err := c.TransferLeadership(ctx, 0); err != nil {
-			k.cfg.Log.Info("no other node took over the stored conversations at once", "err", err)
-		}
-	}
-	return c.group.Close()
+	return k.home.Close()
 }
-
-// handOverWait bounds the time that a node needs longer to end because it writes.
-const handOverWait = time.Second
 
 // found makes the cluster store messages. It returns why that is impossible.
 func (k *Keeper) found() *wire.Error {
-	switch wrong := k.wrongStore(); {
-	case wrong != nil || k.stores():
+	switch wrong := k.home.Mismatch(); {
+	case wrong != nil || k.home.Exists():
 		return wrong
 	case k.cfg.Life() == nil:
 		return errStarting
@@ -236,10 +193,10 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 
 // ask is Ask for a reply that also has every change up to least.
 func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, fresh bool) (history.Reply, error) {
-	if wrong := k.wrongStore(); wrong != nil {
+	if wrong := k.home.Mismatch(); wrong != nil {
 		return history.Reply{}, wrong
 	}
-	if !k.stores() {
+	if !k.home.Exists() {
 		if k.cfg.Life() == nil {
 			return history.Reply{}, errStarting
 		}
@@ -250,7 +207,7 @@ func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, 
 	var r history.Reply
 	var local bool
 	err := k.reads.Ask(ctx, &askRequest{Question: q, Known: known}, &r, func(writer wire.NodeID) (bool, error) {
-		c := k.copy.Load()
+		c := k.home.Storage()
 		if c == nil || fresh && writer != k.cfg.Self {
 			return false, nil
 		}
@@ -282,7 +239,7 @@ func (k *Keeper) handleAsk(ctx context.Context, _ wire.NodeID, q *askRequest) (*
 	if q.When != 0 {
 		return &history.Reply{At: k.writer.lines.StoredAt(q.When)}, nil
 	}
-	c := k.copy.Load()
+	c := k.home.Storage()
 	if c == nil {
 		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
 	}

@@ -13,7 +13,7 @@ import (
 
 // copyAt is a store that has all changes up to a position.
 type copyAt struct {
-	history.Store
+	ready
 	at history.At
 }
 
@@ -24,6 +24,21 @@ func (c *copyAt) Ask(_ context.Context, _ history.Question, known history.At) (h
 	return history.Reply{At: c.at}, nil
 }
 
+// openHome is a home whose store is open.
+type openHome struct {
+	history.Home
+	storage history.Storage
+}
+
+func (openHome) Exists() bool               { return true }
+func (openHome) Mismatch() *wire.Error      { return nil }
+func (h openHome) Storage() history.Storage { return h.storage }
+
+// ready is the base of a store that takes every batch.
+type ready struct{ history.Storage }
+
+func (ready) Screen([]history.Op) []error { return nil }
+
 // callsTo is a mesh that brings every question to one Keeper.
 type callsTo struct{ *Keeper }
 
@@ -32,15 +47,15 @@ func (k callsTo) Call(ctx context.Context, to wire.NodeID, _ wire.CallKind, req 
 }
 
 // follower returns a Keeper with its own copy, whose line leads to a writer with another.
-func follower(t *testing.T, own, written history.Store) (k, writer *Keeper) {
+func follower(t *testing.T, own, written history.Storage) (k, writer *Keeper) {
 	writer = &Keeper{}
-	writer.copy.Store(&home{Store: written})
+	writer.home = openHome{storage: written}
 	k = &Keeper{cfg: Config{
-		Self: 1, Database: "some", Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
+		Self: 1, Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
 		Quorum: quorum.New(t.Context(), quorum.Config{Mesh: callsTo{writer}}),
 	}}
 	k.reads = line.NewReader(func() wire.NodeID { return 2 }, k.callHistory)
-	k.copy.Store(&home{Store: own})
+	k.home = openHome{storage: own}
 	return k, writer
 }
 
@@ -70,8 +85,8 @@ func TestRepliesNeverGoBack(t *testing.T) {
 	wants(false, 9)
 
 	// A database that was set back must still answer.
-	writer.copy.Store(&home{Store: &copyAt{at: 3}})
-	k.copy.Store(writer.copy.Load())
+	writer.home = openHome{storage: &copyAt{at: 3}}
+	k.home = writer.home
 	k.begins(3)
 	wants(false, 3)
 }

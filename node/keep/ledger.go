@@ -5,15 +5,14 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
-	"imroute/node/history/postgres"
+	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 )
 
 // This file opens the store to the ledger of sessions. Its commands are ops like any other, see Do.
 
 // Stores reports whether the cluster has a store, as far as this node's table knows.
-func (k *Keeper) Stores() bool { return k.stores() || k.cfg.Table.Settings().Database }
+func (k *Keeper) Stores() bool { return k.home.Exists() || k.cfg.Table.Settings().Database }
 
 // Writer returns the node to which this one has a line, or 0.
 func (k *Keeper) Writer() wire.NodeID { return k.line.Writer() }
@@ -23,34 +22,23 @@ func (k *Keeper) Writer() wire.NodeID { return k.line.Writer() }
 func (k *Keeper) ReadLedger(ctx context.Context, proven bool, read func(*ledger.Ledger, ledger.Rows) error) error {
 	var err error = errNoWriter
 	k.group.Run(func() {
-		var c *home
+		var c history.Storage
 		c, err = k.prover.writing(ctx, proven)
 		if err == nil {
-			err = c.Store.(storeWithLedger).ReadLedger(ctx, read)
+			err = c.ReadLedger(ctx, read)
 		}
 	})
 	return err
 }
 
-// storeWithLedger is what both stores can do. history.Store is released, so it cannot get the method.
-type storeWithLedger interface {
-	ReadLedger(context.Context, func(*ledger.Ledger, ledger.Rows) error) error
-}
-
-var _, _ storeWithLedger = (*history.Group)(nil), (*postgres.Store)(nil)
-
 // fitting returns how many ops of a batch stay within ledger.BatchEntries, but at least one.
 func (w *writer) fitting(batch []written) int {
-	n, c := len(batch), w.k.copy.Load()
+	n, c := len(batch), w.k.home.Storage()
 	if n == 1 || c == nil || !slices.ContainsFunc(batch, func(r written) bool { return mayFanOut(&r.op) }) {
 		return n
 	}
-	store, ok := c.Store.(storeWithLedger)
-	if !ok {
-		return n
-	}
 	// After an error, Append meets it again.
-	_ = store.ReadLedger(w.k.ctx, func(l *ledger.Ledger, _ ledger.Rows) error {
+	_ = c.ReadLedger(w.k.ctx, func(l *ledger.Ledger, _ ledger.Rows) error {
 		if l.Subscriptions()*n <= ledger.BatchEntries {
 			return nil
 		}
@@ -78,14 +66,4 @@ func entriesOf(l *ledger.Ledger, op *history.Op) int {
 		return l.Subscribers(op.Tenant, op.To.Name)
 	}
 	return 0
-}
-
-// hasSessions reports whether the ledger of a copy has anything.
-func hasSessions(g *history.Group) bool {
-	var st ledger.Stats
-	err := g.ReadLedger(context.Background(), func(l *ledger.Ledger, _ ledger.Rows) (err error) {
-		st, err = l.Stats()
-		return err
-	})
-	return err == nil && st.Sessions+int(st.Retained) > 0
 }

@@ -15,7 +15,7 @@ import (
 
 // batches is a store that notes the size of each batch.
 type batches struct {
-	history.Store
+	ready
 	ledger *ledger.Ledger
 	sizes  []int
 }
@@ -57,7 +57,7 @@ func TestWideMessagesMakeSmallBatches(t *testing.T) {
 		var k Keeper
 		k.writer.init(&k)
 		s := &batches{ledger: l}
-		k.copy.Store(&home{Store: s})
+		k.home = openHome{storage: s}
 		k.writer.append(slices.Repeat([]written{{c.op, func(history.Answer, error) {}, t.Context()}}, 300))
 		if got := fmt.Sprint(s.sizes); got != c.want {
 			t.Errorf("%s: batches of %s ops, want %s", name, got, c.want)

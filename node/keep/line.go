@@ -17,13 +17,13 @@ func (k *Keeper) newLine() *line.Client {
 		Self: k.cfg.Self, Log: k.cfg.Log, Group: &k.group, Mesh: k.cfg.Mesh,
 		Local: k.writer.lines, Receiver: &receiver{k: k},
 		Leader: k.leaderOfCopy, Voters: k.storeVoters,
-		Selective: k.revised, Full: k.full.Load, Cause: k.cause,
+		Selective: k.revised, Full: k.home.Full, Cause: k.cause,
 	})
 }
 
 func (k *Keeper) leaderOfCopy() wire.NodeID {
-	if c := k.copy.Load(); c != nil {
-		if id, ok := c.Leader(); ok {
+	if k.home.Storage() != nil {
+		if id, ok := k.home.Election().Leader(); ok {
 			return id
 		}
 	}
@@ -84,7 +84,7 @@ func (r *receiver) Dispatch(c *history.Change) {
 
 // Lead implements line.Writer, as do the following methods.
 func (w *writer) Lead() *line.Term {
-	c := w.k.copy.Load()
+	c := w.k.home.Storage()
 	if c == nil {
 		return nil
 	}
@@ -92,8 +92,11 @@ func (w *writer) Lead() *line.Term {
 	if err != nil {
 		return nil
 	}
-	wait := func(ctx context.Context) error { return c.awaitEnd(ctx, term) }
-	return &line.Term{Number: term, Store: c, Distance: c.distance, Wait: wait}
+	return &line.Term{
+		Number: term, Store: c,
+		Distance: func(from, to history.At) uint64 { return distance(c, from, to) },
+		Wait:     func(ctx context.Context) error { return w.awaitEnd(ctx, term) },
+	}
 }
 
 func (w *writer) Guess() wire.NodeID { return w.k.line.Guess() }
@@ -105,7 +108,7 @@ func (w *writer) Add(from context.Context, op history.Op, done func(history.Answ
 }
 
 func (w *writer) Rejection(err error) (cause string, rejected bool) {
-	f := failureOf(err)
+	f := history.FailureOf(err)
 	if f == nil || !f.Refused || !w.k.revised() { // older nodes do not know the frame
 		return "", false
 	}
@@ -114,10 +117,10 @@ func (w *writer) Rejection(err error) (cause string, rejected bool) {
 
 // awaitEnd returns when this node no longer writes in a term. If it leads again, it may have lost some
 // of a line's ops in between.
-func (c *home) awaitEnd(ctx context.Context, term uint64) error {
+func (w *writer) awaitEnd(ctx context.Context, term uint64) error {
 	for l := (store.Leadership{Leading: true, Term: term}); l.Term < term || l.Leading && l.Term == term; {
 		var err error
-		if l, err = c.WaitLeadership(ctx, l); err != nil {
+		if l, err = w.k.home.Election().WaitLeadership(ctx, l); err != nil {
 			return err
 		}
 	}

@@ -2,10 +2,8 @@ package keep
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/history"
 	"imroute/node/internal/nostore"
-	"imroute/raftfsm"
 )
 
 // This file deals with nodes that are built without the store, see package nostore.
@@ -32,17 +30,4 @@ func (k *Keeper) cannotFound() *wire.Error {
 			"give votes to nodes that have it, with `imctl node promote`")
 	}
 	return nil
-}
-
-// announceDatabase notes in the routing table that the cluster uses a database, if the leader cannot.
-// That leader then hands over to a node that can write.
-func (k *Keeper) announceDatabase() {
-	t := k.cfg.Table
-	for !t.Settings().Database && clock.Sleep(k.ctx, copyTick) {
-		id, _ := k.cfg.Routing.Leader()
-		leader, _ := t.Node(id)
-		if nostore.Is(leader) && k.cfg.Life() != nil && k.wrongStore() == nil && t.FeatureLevel() >= raftfsm.BackupFeatureLevel {
-			_ = k.choose(raftfsm.SettingsChange{Database: true}) // the next tick tries again
-		}
-	}
 }

@@ -34,7 +34,7 @@ const (
 // a message is in doubt until the route has outlived any broken connection. The store notes the
 // last change before the first doubt. So the next writer repeats some events, and leaves out none.
 type pusher struct {
-	store     history.Store
+	store     history.Reading
 	node      string        // the name of this node
 	unnoticed time.Duration // see Config.Unnoticed
 	connected func(user wire.ClientID) bool
@@ -61,7 +61,7 @@ type doubt struct {
 func (k *Keeper) keepPushing() {
 	wanted := k.cfg.Webhook.Wants(webhook.Kept) || k.cfg.Webhook.Wants(webhook.Change)
 	for wanted && clock.Sleep(k.ctx, time.Second) {
-		c := k.copy.Load()
+		c := k.home.Storage()
 		if c == nil {
 			continue
 		}
@@ -72,14 +72,14 @@ func (k *Keeper) keepPushing() {
 }
 
 // push runs a pusher until something fails, or another node writes.
-func (k *Keeper) push(ctx context.Context, c *home) error {
+func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	term, err := k.writer.lead(c)
 	if err != nil {
 		return err
 	}
 	noted, err := c.Pushed(ctx, time.Now().Add(-firstPush))
 	leads := func() bool {
-		l := c.Leadership()
+		l := k.home.Election().Leadership()
 		return l.Leading && l.Term == term
 	}
 	var changes *feeder
@@ -90,7 +90,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 		}
 	}
 	p := pusher{
-		store: c.Store, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
+		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
 		silenced:  k.silenced, hidden: k.inBackground,
 		at: noted, doubts: map[wire.ClientID]*doubt{},
@@ -114,7 +114,7 @@ func (k *Keeper) push(ctx context.Context, c *home) error {
 			}
 			if err == nil && settled != nil && settled() && ctx.Err() == nil { // see stillDue
 				noted, settled = sent, nil
-				err = k.writer.do(c, history.PushMark{UpTo: noted}.Op())
+				err = history.AppendAndWait(c, history.PushMark{UpTo: noted}.Op())
 			}
 			reviewed = clock.Now()
 		case !k.cfg.Webhook.Wants(webhook.Kept):

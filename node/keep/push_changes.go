@@ -18,7 +18,7 @@ import (
 // no position beyond the feeder's. So the next writer repeats some changes, and leaves out none.
 type feeder struct {
 	k     *Keeper
-	c     *home
+	c     history.Storage
 	leads func() bool
 
 	at   atomic.Uint64 // the back end has accepted everything up to here
@@ -29,12 +29,12 @@ type feeder struct {
 const feedTick = 25 * time.Millisecond
 
 // startFeeder begins to post the changes after a position. stop returns when that has ended.
-func (k *Keeper) startFeeder(ctx context.Context, c *home, from history.At, leads func() bool) (f *feeder, stop func(), err error) {
-	if life := c.life(); life.After == 0 {
+func (k *Keeper) startFeeder(ctx context.Context, c history.Storage, from history.At, leads func() bool) (f *feeder, stop func(), err error) {
+	if life := c.Life(); life.After == 0 {
 		from = max(from, life.From)
 	}
 	// Without a noted position, the next writer would begin with the changes of its last hour.
-	if err := k.writer.do(c, history.PushMark{UpTo: from}.Op()); err != nil {
+	if err := history.AppendAndWait(c, history.PushMark{UpTo: from}.Op()); err != nil {
 		return nil, nil, err
 	}
 	f = &feeder{k: k, c: c, leads: leads}
@@ -67,7 +67,7 @@ func (k *Keeper) FeedLag() uint64 {
 	if f == nil || !f.leads() {
 		return 0
 	}
-	return f.c.distance(history.At(f.at.Load()), f.c.Last())
+	return distance(f.c, history.At(f.at.Load()), f.c.Last())
 }
 
 // next waits for events, and returns none when this node stops writing. It reads the store for each

@@ -13,15 +13,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/mesh/wire"
-	"imroute/node/history"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
 	"imroute/node/webhook"
 )
 
 // phones is a pusher over a real state. The test sets the time, and who is connected.
 type phones struct {
-	history.Store
+	history.Reading
 	t      *testing.T
-	state  *history.State
+	state  *embedded.State
 	pusher pusher
 	now    time.Duration
 	online map[string]bool
@@ -31,7 +32,7 @@ type phones struct {
 }
 
 func newPhones(t *testing.T) *phones {
-	s, err := history.OpenState(history.StateConfig{Dir: "state", FS: vfs.NewMem(), Log: slog.Default(), Fatal: func(err error) { t.Error(err) }})
+	s, err := embedded.OpenState(embedded.StateConfig{Dir: "state", FS: vfs.NewMem(), Log: slog.Default(), Fatal: func(err error) { t.Error(err) }})
 	if err != nil {
 		t.Fatal(err)
 	}

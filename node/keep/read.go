@@ -86,7 +86,7 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 // readSince is readProven for a question whose Since is a position that a client has saved.
 // Reply.Void is also set if the position is ahead of the store. The reply's At is then below Since.
 func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
-	if q.Since > 0 && !k.stores() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
+	if q.Since > 0 && !k.home.Exists() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
 		if _, err := k.DoAll(ctx, defaultTimeout, history.Renewal{}.Op()); err != nil {
 			if nostore.Built {

@@ -2,16 +2,39 @@ package keep
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"imroute/node/clock"
 	"imroute/node/internal/history"
 )
 
 // tidyEvery is the longest time between two searches for messages that the rules no longer keep.
 const tidyEvery = 10 * time.Minute
 
+// keepWriting does the writer's own work while this node is elected: it follows an upgrade of the
+// cluster, and deletes outdated messages.
+func (k *Keeper) keepWriting() {
+	w := &k.writer
+	for clock.Sleep(k.ctx, history.Tick) {
+		if c := k.elected(); c != nil && w.mustBegin() {
+			w.finishUpgrade(c)
+		}
+		c := k.elected()
+		if c == nil || int64(clock.Now()) < w.tidyAt.Load() {
+			continue
+		}
+		w.tidyAt.Store(int64(clock.Now() + tidyEvery))
+		if err := w.tidy(k.ctx, c); errors.Is(err, history.ErrNotWriter) {
+			w.tidyAt.Store(0)
+		} else if err != nil && k.ctx.Err() == nil {
+			k.cfg.Log.Warn("deleting what is no longer kept failed; trying again later", "err", err)
+		}
+	}
+}
+
 // tidy deletes what the rules no longer keep.
-func (w *writer) tidy(ctx context.Context, c *home) error {
+func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 	if _, err := w.lead(c); err != nil {
 		return err
 	}
@@ -31,17 +54,10 @@ func (w *writer) tidy(ctx context.Context, c *home) error {
 			if len(some) == 0 {
 				continue
 			}
-			if err := w.do(c, some...); err != nil {
+			if err := history.AppendAndWait(c, some...); err != nil {
 				return err
 			}
 		}
 	}
 	return w.retireSenders(ctx, c, now)
-}
-
-// do appends the writer's own ops.
-func (w *writer) do(c *home, ops ...history.Op) error {
-	done := make(chan error, 1)
-	c.Append(ops, func(_ []history.Answer, err error) { done <- err })
-	return <-done
 }

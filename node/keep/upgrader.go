@@ -16,11 +16,11 @@ import (
 
 // upgradeProblem returns Copy.Problem for a node that may have to migrate the store.
 func (k *Keeper) upgradeProblem(ctx context.Context) string {
-	c := k.copy.Load()
-	if c == nil || c.sql == nil || k.wrongStore() != nil {
+	c := k.home.Storage()
+	if c == nil || k.home.Mismatch() != nil {
 		return k.problem(ctx)
 	}
-	if err := c.sql.CheckMigration(ctx); err != nil {
+	if err := c.CheckUpgrade(ctx); err != nil {
 		return err.Error()
 	}
 	return ""
@@ -34,18 +34,15 @@ func init() {
 }
 
 func (u upgrader) Check(ctx context.Context) error {
-	if err := u.askNodes(ctx); err != nil || !u.stores() {
+	if err := u.askNodes(ctx); err != nil || !u.home.Exists() {
 		return err
 	}
 	// This op changes nothing, but only a store that works can take it.
-	if _, err := u.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Pushed}); err != nil {
-		if u.InDatabase() {
-			return fmt.Errorf("the database takes no writes, see `imctl cluster health`: %w", err)
-		}
-		return errNoWriter
+	if _, err := u.DoAll(ctx, defaultTimeout, history.PushMark{}.Op()); err != nil {
+		return fmt.Errorf("the store takes no writes, see `imctl cluster health`: %w", err)
 	}
-	if c := u.copy.Load(); c != nil && c.sql != nil {
-		return c.sql.Rehearse(ctx)
+	if c := u.home.Storage(); c != nil {
+		return c.Rehearse(ctx)
 	}
 	return nil
 }
@@ -65,7 +62,7 @@ func (u upgrader) askNodes(ctx context.Context) error {
 }
 
 func (u upgrader) Await(ctx context.Context) error {
-	if !u.stores() || !u.revised() {
+	if !u.home.Exists() || !u.revised() {
 		return nil
 	}
 	// After a failure, the writer may have to be elected, or to notice that an obstacle is gone.
@@ -83,12 +80,16 @@ func (u upgrader) Await(ctx context.Context) error {
 		case clock.Now() >= deadline:
 			return cmp.Or(u.askNodes(ctx), err) // the nodes know the remedy
 		}
-		clock.Sleep(ctx, copyTick)
+		clock.Sleep(ctx, history.Tick)
 	}
 }
 
 func (u upgrader) Obstacle() error {
-	if c, f := u.copy.Load(), u.writer.obstacle.Load(); f != nil && c.IsLeader() {
+	c := u.elected()
+	if c == nil {
+		return nil
+	}
+	if f := c.Obstacle(); f != nil {
 		return f
 	}
 	return nil

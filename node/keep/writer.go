@@ -3,20 +3,18 @@ package keep
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/history/postgres"
 	"imroute/node/internal/history"
 	"imroute/node/internal/line"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )
 
-// writer stores the ops of all lines in batches, while this node's copy leads.
+// writer stores the ops of all lines in batches, while this node is elected.
 type writer struct {
 	k     *Keeper
 	queue work.Queue[written]
@@ -28,17 +26,11 @@ type writer struct {
 	enough  chan struct{} // gets a token when a pause may end early; capacity 1
 	lines   *line.Server
 
-	unopened atomic.Pointer[postgres.Failure] // why the last attempt to open the database failed
-
-	migrated atomic.Bool                      // the tables are those of the agreed level, see upgrade
-	obstacle atomic.Pointer[postgres.Failure] // why they are not
-
-	fenced atomic.Bool // the database has refused this node as its writer
-	begun  atomic.Bool // this node has sent the store a history.Begin
+	begun atomic.Bool // this node has sent the store a history.Begin
 
 	leads  chan struct{} // full while lead runs, which takes time
 	term   uint64        // owned by lead: this node writes in it
-	tidyAt atomic.Int64  // when keepRoom calls tidy next, by clock.Now; 0 after a new rule
+	tidyAt atomic.Int64  // when keepWriting calls tidy next, by clock.Now; 0 after a new rule
 }
 
 // written is an op on its way to the store.
@@ -117,14 +109,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	for i := range batch {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
-	batch = w.refuseUnmigrated(w.deferDeletions(slices.DeleteFunc(batch, w.refuse)))
-	ops, stored := make([]history.Op, len(batch)), make(chan struct{})
-	for i := range batch {
-		ops[i] = batch[i].op
-		if history.TraitsOf(ops[i].Kind).Room == history.LedgerDecides && w.lines.Full() {
-			history.WithoutRoom(&ops[i])
-		}
-	}
+	c, stored := w.k.home.Storage(), make(chan struct{})
+	batch, ops := w.screen(c, slices.DeleteFunc(batch, w.refuse))
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
 			var a history.Answer
@@ -140,17 +126,44 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		w.lines.Wake()
 	}
-	if c := w.k.copy.Load(); c != nil && len(ops) > 0 {
-		c.Append(ops, func(answers []history.Answer, err error) {
-			if c.sql != nil && errors.Is(err, history.ErrNotWriter) {
-				w.fenced.Store(true) // lead asks the database again
-			}
-			done(answers, err)
-		})
+	if c != nil && len(ops) > 0 {
+		c.Append(ops, done)
 	} else {
 		done(nil, history.ErrNotWriter)
 	}
 	return stored
+}
+
+// screen returns the part of a batch that the store takes now, and its ops. It answers the others, or
+// moves them to the end of the queue. c may be nil.
+func (w *writer) screen(c history.Storage, batch []written) ([]written, []history.Op) {
+	ops := make([]history.Op, len(batch))
+	for i := range batch {
+		ops[i] = batch[i].op
+		if history.TraitsOf(ops[i].Kind).Room == history.LedgerDecides && w.lines.Full() {
+			history.WithoutRoom(&ops[i])
+		}
+	}
+	if c == nil {
+		return batch, ops
+	}
+	verdicts := c.Screen(ops)
+	if verdicts == nil {
+		return batch, ops
+	}
+	n := 0
+	for i, err := range verdicts {
+		later := errors.Is(err, history.ErrLater)
+		switch {
+		case later && w.add(batch[i]) == nil:
+		case err != nil && !later:
+			batch[i].done(history.Answer{}, err)
+		default:
+			batch[n], ops[n] = batch[i], ops[i]
+			n++
+		}
+	}
+	return batch[:n], ops[:n]
 }
 
 // add queues an op for the next batch.
@@ -187,13 +200,13 @@ func (w *writer) refuse(r written) bool {
 // repeats tells whether a message was sent before. It needs no room, and its sender must learn that
 // it is stored.
 func (w *writer) repeats(op *history.Op) bool {
-	c := w.k.copy.Load()
-	return c != nil && c.group != nil && c.group.Repeats(op)
+	c := w.k.home.Storage()
+	return c != nil && c.Repeats(op)
 }
 
 // lead returns the term in which this node writes. It then has applied everything that earlier
 // writers stored.
-func (w *writer) lead(c *home) (term uint64, err error) {
+func (w *writer) lead(c history.Storage) (term uint64, err error) {
 	if err := w.k.cutOff(); err != nil {
 		return 0, err
 	}
@@ -203,32 +216,15 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	case <-time.After(line.Silence / 2): // callers come again, and must not pile up
 		return 0, history.ErrNotWriter
 	}
-	now := c.Leadership()
+	now := w.k.home.Election().Leadership()
 	switch {
 	case !now.Leading:
 		return 0, history.ErrNotWriter
-	case now.Term == w.term && !w.fenced.Load() && (!w.mustBegin() || w.unmigrated(c)):
+	case now.Term == w.term && !c.Fenced() && (!w.mustBegin() || c.Unmigrated()):
 		return w.term, nil
 	}
-	if c.sql != nil {
-		if w.k.cfg.Life() == nil { // a node that is starting has an old table
-			return 0, history.ErrNotWriter
-		}
-		if t := w.k.cfg.Table; !t.Settings().Database && t.FeatureLevel() >= raftfsm.BackupFeatureLevel && w.k.wrongStore() == nil {
-			err = w.k.choose(raftfsm.SettingsChange{Database: true})
-		}
-		if err != nil || w.k.wrongStore() != nil {
-			return 0, errors.Join(history.ErrNotWriter, err)
-		}
-		// A recovered cluster may have lower terms.
-		term := wire.MakeEpoch(w.k.cfg.Generation(), now.Term)
-		err := c.sql.Lead(w.k.ctx, uint64(term))
-		if w.fenced.Store(errors.Is(err, history.ErrNotWriter)); w.fenced.Load() {
-			w.k.log.Write(slog.LevelWarn, "fenced", "this node cannot write to the stored conversations", "err", fencedText)
-		}
-		if err != nil {
-			return 0, err
-		}
+	if err := c.Claim(w.k.ctx, now.Term); err != nil {
+		return 0, err
 	}
 	if err := w.upgrade(c); err != nil {
 		return 0, err
@@ -239,6 +235,3 @@ func (w *writer) lead(c *home) (term uint64, err error) {
 	w.term = now.Term
 	return w.term, nil
 }
-
-const fencedText = "another cluster has written to this database. Give each cluster its own database. " +
-	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"

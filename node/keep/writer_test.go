@@ -16,7 +16,7 @@ import (
 
 // flaky is a store that fails once.
 type flaky struct {
-	history.Store
+	ready
 	err    error
 	stored []uint64
 }
@@ -46,7 +46,7 @@ func TestNoOvertaking(t *testing.T) {
 	var k Keeper
 	k.writer.init(&k)
 	s := &flaky{err: errors.New("no majority")}
-	k.copy.Store(&home{Store: s})
+	k.home = openHome{storage: s}
 	line, end := context.WithCancelCause(t.Context())
 	defer end(nil)
 	failed := 0
@@ -69,7 +69,7 @@ func TestNoOvertaking(t *testing.T) {
 
 // slowDisk is a store that takes 4 ms for a batch. It notes the size and the start of each.
 type slowDisk struct {
-	history.Store
+	ready
 	began   time.Time
 	batches []string
 }
@@ -92,7 +92,7 @@ func TestPauses(t *testing.T) {
 			var k Keeper
 			k.writer.init(&k)
 			s := &slowDisk{began: time.Now()}
-			k.copy.Store(&home{Store: s})
+			k.home = openHome{storage: s}
 			for _, o := range ops {
 				<-time.After(time.Duration(o.ms)*time.Millisecond - time.Since(s.began))
 				op := history.Op{Kind: history.Send, From: fmt.Sprint("sender", o.sender), Payload: make([]byte, o.size)}
@@ -108,15 +108,35 @@ func TestPauses(t *testing.T) {
 	}
 }
 
-// TestLag: a recovered cluster counts on in a new generation.
-func TestLag(t *testing.T) {
-	at := wire.MakeEpoch
-	for _, c := range []struct {
-		copied, position wire.Epoch
-		want             uint64
-	}{{at(0, 7), at(0, 7), 0}, {at(0, 7), at(0, 5), 0}, {0, at(1, 1), 1}, {at(0, 7), at(1, 9), 2}, {at(0, 7), at(1, 3), 1}} {
-		if got := lag(c.copied, c.position); got != c.want {
-			t.Errorf("from %x to %x: %d, want %d", c.copied, c.position, got, c.want)
-		}
+// picky is a store that defers op 1, and refuses op 2.
+type picky struct{ flaky }
+
+func (*picky) Screen(ops []history.Op) (verdicts []error) {
+	for _, op := range ops {
+		verdicts = append(verdicts, map[uint64]error{1: history.ErrLater, 2: &history.Failure{Refused: true}}[op.ID])
+	}
+	return verdicts
+}
+
+// TestOpsFailAlone: an op that is slow, refused or unknown does not hold up its batch.
+func TestOpsFailAlone(t *testing.T) {
+	s := &picky{}
+	k := Keeper{home: openHome{storage: s}}
+	k.writer.init(&k)
+	var failed, deferred []uint64
+	k.writer.queue.Do = func(all []written) { deferred = append(deferred, all[0].op.ID) }
+	var batch []written
+	for id, kind := range []history.Kind{history.Send, history.Forget, history.Quota, 200, history.Send} {
+		op := history.Op{Kind: kind, ID: uint64(id)}
+		batch = append(batch, written{op, func(a history.Answer, err error) {
+			if err != nil || a.Code == wire.BadRequest {
+				failed = append(failed, op.ID)
+			}
+		}, t.Context()})
+	}
+	<-k.writer.store(batch)
+	k.group.Wait()
+	if got := fmt.Sprint(s.stored, deferred, failed); got != "[0 4] [1] [3 2]" {
+		t.Errorf("stored, deferred and failed: %s", got)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
-	"imroute/node/history"
+	"imroute/node/internal/history/homes"
 	"imroute/node/internal/nostore"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -147,10 +147,10 @@ func recoverHistory(dir *datadir.Dir, table *raftfsm.FSM, members []store.Member
 		voters = append(voters, m.ID)
 	}
 	voters = nostore.Able(table, voters)
-	if nostore.Built || !slices.Contains(voters, dir.ID()) {
+	if !slices.Contains(voters, dir.ID()) {
 		return nil
 	}
-	err := history.Recover(history.GroupConfig{Dir: dir.HistoryDir(), WasMember: dir.HasSecret(datadir.History), Raft: store.Config{Local: dir.ID(), Logger: log}}, voters)
+	err := homes.Recover(dir.HistoryDir(), dir.HasSecret(datadir.History), store.Config{Local: dir.ID(), Logger: log}, voters)
 	if err != nil {
 		return fmt.Errorf("stored conversations: %w", err)
 	}

@@ -1,5 +1,7 @@
 package history
 
+import "errors"
+
 // Failure is an error of the database, or of the way to it. Its text is for operators: it names
 // servers and says what to do. It never contains a password.
 type Failure struct {
@@ -22,4 +24,10 @@ func (f *Failure) Unwrap() error { return f.err }
 func Explained(f Failure, text string, err error) *Failure {
 	f.text, f.err = text, err
 	return &f
+}
+
+// FailureOf returns the Failure in an error, or nil.
+func FailureOf(err error) *Failure {
+	f, _ := errors.AsType[*Failure](err)
+	return f
 }

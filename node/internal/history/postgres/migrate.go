@@ -49,7 +49,7 @@ func checkVersion(found int) error {
 func (s *Store) versionFor(ops []history.Op) (needed int) {
 	for i := range ops {
 		switch {
-		case (ops[i].Kind == history.Command || ops[i].HasProps) && !s.hasLedger:
+		case history.FormatOf(ops[i:i+1]) >= history.Format4 && !s.hasLedger:
 			return version3
 		case ops[i].Kind == history.Upgrade:
 			needed = version2

@@ -1,0 +1,231 @@
+package embedded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh"
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history"
+	"imroute/raftfsm"
+	"imroute/raftfsm/store"
+)
+
+// home implements history.Home. It gives this node a copy of the store while the node is a voter of
+// the routing table.
+type home struct {
+	history.Host
+
+	copy   atomic.Pointer[member] // nil: this node has none
+	full   atomic.Bool            // the copy has no room
+	keptUp atomic.Int64           // when the copy last reached wanted, by clock.Now
+
+	// Owned by Tend.
+	wanted   history.At // a position that the copy did not have
+	isMember bool       // NoteMember was called
+}
+
+// NewHome returns the home of conversations that are stored on the nodes. It opens nothing yet.
+func NewHome(host history.Host) history.Home { return &home{Host: host} }
+
+func (h *home) founders() []wire.NodeID { return h.Table.Settings().History }
+
+func (h *home) Exists() bool  { return len(h.founders()) > 0 }
+func (h *home) OnNodes() bool { return h.Exists() }
+func (h *home) Full() bool    { return h.full.Load() }
+
+// A copy that fails ends its node, and it does not outlive its cluster.
+
+func (*home) Trouble() *history.Failure                  { return nil }
+func (*home) Problem(context.Context) string             { return "" }
+func (*home) Verifiable() error                          { return nil }
+func (*home) Generation(context.Context) (uint16, error) { return 0, nil }
+
+func (h *home) Mismatch() *wire.Error {
+	if h.Table.Settings().Database {
+		return wire.Errorf(wire.Refused, "the conversations of this cluster are in a database: restart this node with --store")
+	}
+	return nil
+}
+
+func (h *home) Storage() history.Storage {
+	if c := h.copy.Load(); c != nil {
+		return c
+	}
+	return nil
+}
+
+func (h *home) Election() *store.Store {
+	if c := h.copy.Load(); c != nil {
+		return c.Store
+	}
+	return nil
+}
+
+func (h *home) Copied() history.At {
+	if c := h.copy.Load(); c != nil {
+		return c.Last()
+	}
+	return 0
+}
+
+// Tend implements history.Home. On the leader it keeps the members of the store's group in step with
+// the voters of the routing table.
+func (h *home) Tend(ctx context.Context) error {
+	voters, err := h.Voters()
+	if err != nil {
+		return err
+	}
+	founders, c := h.founders(), h.copy.Load()
+	if c == nil {
+		if h.HasFolder() || slices.Contains(slices.Concat(voters, founders), h.Self) {
+			return h.open(founders)
+		}
+		return nil
+	}
+	h.noteRoom(c, voters)
+	if err := h.noteProgress(c); err != nil {
+		return err
+	}
+	switch {
+	case c.IsLeader():
+		if h.Table.FeatureLevel() >= raftfsm.RevisionFeatureLevel {
+			if err := c.Upgrade(); err != nil && !errors.Is(err, history.ErrNotWriter) {
+				return fmt.Errorf("upgrade the format: %w", err)
+			}
+		}
+		return h.follow(ctx, c, voters)
+	case h.Routing.IsLeader() && h.lost(ctx, c, founders, voters):
+		h.Log.Error("the stored conversations were lost with the nodes that had them; new ones begin", "hint", "`imctl cluster restore` brings back a backup")
+		return c.Bootstrap(voters...)
+	}
+	return nil
+}
+
+// open opens this node's copy. A founder founds the group when it opens it for the first time.
+func (h *home) open(founders []wire.NodeID) error {
+	was := h.WasMember()
+	if was || !slices.Contains(founders, h.Self) {
+		founders = nil
+	}
+	raft := h.Raft
+	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
+	c, err := OpenGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was, Raft: raft})
+	if err != nil {
+		if was || errors.Is(err, store.ErrDamaged) || errors.Is(err, wire.ErrNewer) {
+			h.Raft.Fatal(err)
+		}
+		return err
+	}
+	h.copy.Store(&member{c})
+	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)
+	return nil
+}
+
+func (h *home) noteRoom(c *member, voters []wire.NodeID) {
+	// Only a voter's full disk stops the store. The majority does not need other copies.
+	full := slices.Contains(voters, h.Self) && !h.HasRoom(c.Size())
+	if h.full.Swap(full) == full {
+		return
+	}
+	if full {
+		h.Log.Error("no message can be stored: this node has no room", "hint", "free disk space, raise --store-max, or delete messages")
+	} else {
+		h.Log.Info("this node has room for stored conversations again")
+	}
+	h.FullChanged()
+}
+
+func (h *home) noteProgress(c *member) error {
+	last := c.Last()
+	if !h.isMember && last > 0 { // an empty copy would look damaged after a restart
+		if err := h.NoteMember(); err != nil {
+			return err
+		}
+		h.isMember = true
+	}
+	if last >= h.wanted {
+		h.wanted = h.Position()
+		h.keptUp.Store(int64(clock.Now()))
+	}
+	return nil
+}
+
+// roomRetry is the pause after a failure to make room.
+const roomRetry = 5 * time.Second
+
+// Remedy implements history.Home. It gives back what a full copy no longer needs, which may take
+// minutes.
+func (h *home) Remedy(ctx context.Context) {
+	for clock.Sleep(ctx, history.Tick) {
+		if !h.Full() {
+			continue
+		}
+		c := h.copy.Load()
+		var err error
+		if !h.HasRoom(0) { // the disk is short of room, and not only --store-max
+			err = c.Shrink(ctx)
+		}
+		err = errors.Join(err, c.Free(ctx))
+		if err != nil && ctx.Err() == nil {
+			h.Log.Warn("deleted messages still take room; trying again", "err", err)
+			clock.Sleep(ctx, roomRetry)
+		}
+	}
+}
+
+func (h *home) Status() history.Status {
+	c := h.copy.Load()
+	if c == nil {
+		return history.Status{Opening: h.HasFolder()}
+	}
+	life, last := c.Life(), c.Last()
+	voters, err := c.Voters()
+	st := history.Status{
+		Copy: true, Writes: c.IsLeader(), Votes: err == nil && slices.Contains(voters, h.Self),
+		Changes: life.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
+		Bytes: c.Size(), Full: h.Full(), Fsync: c.Stats().Fsync.Quantile(.99),
+	}
+	if st.Lag > 0 {
+		st.Behind = clock.Now() - time.Duration(h.keptUp.Load())
+	}
+	return st
+}
+
+// lag estimates the changes between two positions. The numbers may have jumped in between, and
+// the copy does not know how far.
+func lag(copied, position wire.Epoch) uint64 {
+	if position <= copied {
+		return 0
+	}
+	if n := max(position.Counter(), copied.Counter()+1) - copied.Counter(); n < maxLag {
+		return n
+	}
+	return 1
+}
+
+// maxLag is more changes than a copy can lag behind. A larger difference is a jump.
+const maxLag = 1 << 32
+
+// handOverWait bounds the time that a node needs longer to end because it writes.
+const handOverWait = time.Second
+
+func (h *home) Close() error {
+	c := h.copy.Load()
+	if c == nil {
+		return nil
+	}
+	if c.IsLeader() { // the next writer then need not wait until this one is missed
+		ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
+		defer cancel()
+		if err := c.TransferLeadership(ctx, 0); err != nil {
+			h.Log.Info("no other node took over the stored conversations at once", "err", err)
+		}
+	}
+	return c.Close()
+}

@@ -1,0 +1,124 @@
+package embedded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history"
+	"imroute/raftfsm"
+	"imroute/raftfsm/store"
+)
+
+// This file decides which nodes have copies.
+
+// follow makes one change that brings the members of the store's group closer to the voters of the
+// routing table. A new member gets its vote once it has caught up. Before that, no other one that
+// is up loses its vote: there would be fewer copies.
+func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	members, _, err := c.Members()
+	if err != nil {
+		return err
+	}
+	down := func(id wire.NodeID) bool {
+		node, in := h.Table.Node(id)
+		return (!in || node.State == raftfsm.Down) && id != h.Self && !h.Mesh.Connected(id)
+	}
+	// First, so that nothing is left to do once a new member has its vote.
+	for _, m := range members {
+		if m.Voter && !slices.Contains(voters, m.ID) && down(m.ID) {
+			return named("demote", m.ID, c.Demote(ctx, m.ID))
+		}
+	}
+	for _, id := range voters {
+		at := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == id })
+		switch {
+		case at >= 0 && members[at].Voter || down(id):
+		case at < 0:
+			return named("add", id, c.AddNonvoter(ctx, id))
+		case h.caughtUp(ctx, c, id):
+			return named("promote", id, c.Promote(ctx, id))
+		default:
+			return nil
+		}
+	}
+	for _, m := range members {
+		_, in := h.Table.Node(m.ID)
+		switch {
+		case slices.Contains(voters, m.ID):
+		case m.Voter && m.ID == h.Self:
+			if err := c.TransferLeadership(ctx, 0); !errors.Is(err, store.ErrNoTarget) {
+				return named("hand over to another node than", m.ID, err)
+			}
+		case m.Voter:
+			return named("demote", m.ID, c.Demote(ctx, m.ID))
+		case !in:
+			// Not earlier: a node that leaves must hear that it has no vote any more.
+			return named("remove", m.ID, c.Remove(ctx, m.ID))
+		}
+	}
+	if id := c.Faster(); id != 0 {
+		if err := c.TransferLeadership(ctx, id); err != nil {
+			return named("hand over to", id, err)
+		}
+		h.Log.Warn("this node's disk is slow, so another node writes the stored conversations", "peer", id, "hint", "check the disk")
+	}
+	return nil
+}
+
+func named(what string, id wire.NodeID, err error) error {
+	if err == nil || errors.Is(err, store.ErrNotLeader) {
+		return nil
+	}
+	return fmt.Errorf("%s node %s: %w", what, id, err)
+}
+
+// caughtUp tells whether a member has everything that was stored before the call. It waits a
+// moment, because a follower learns of each commit only with the next entry. So the follower of a
+// busy store never has the latest change.
+func (h *home) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
+	last := c.Last()
+	return clock.Sleep(ctx, history.Tick) && h.Reached(ctx, id, last)
+}
+
+// lost tells whether no copy is left, because a cluster was recovered from nodes that had none. All
+// nodes must say so. While a founder is a member, the store may be about to be founded.
+func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.NodeID) bool {
+	if c.HasState() {
+		return false
+	}
+	for _, id := range founders {
+		if _, in := h.Table.Node(id); in {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(h.Survey(ctx), func(c history.Copy) bool {
+		starting := c.Opening || !c.Copy && slices.Contains(voters, c.Node.ID)
+		return c.Err != nil || starting || c.Votes || c.Changes > 0
+	})
+}
+
+// Needed implements history.Home. The node's demotion must be committed, or a new leader could undo it.
+func (h *home) Needed() bool {
+	c := h.copy.Load()
+	if c == nil {
+		return h.HasFolder() || slices.Contains(h.founders(), h.Self)
+	}
+	members, index, err := c.Members()
+	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: h.Self, Voter: true})
+}
+
+// Filling implements history.Home. The founders of the store had a copy from the start.
+func (h *home) Filling() bool {
+	if !h.Exists() || slices.Contains(h.founders(), h.Self) {
+		return false
+	}
+	voters, err := h.Voters()
+	return err == nil && slices.Contains(voters, h.Self) && !h.Status().Votes
+}

@@ -1,0 +1,40 @@
+package embedded
+
+import (
+	"context"
+
+	"imroute/node/internal/history"
+	"imroute/node/internal/ledger"
+)
+
+// member completes a Group to a history.Storage.
+type member struct{ *Group }
+
+// The leader of the group is its writer, and Raft refuses any other. No op takes long.
+
+func (*member) Claim(context.Context, uint64) error { return nil }
+func (*member) Fenced() bool                        { return false }
+func (*member) Screen([]history.Op) []error         { return nil }
+
+// Upgrade appends one entry to the log. So nothing can be in its way.
+func (m *member) Upgrade() error {
+	if !m.NeedsUpgrade() {
+		return nil
+	}
+	return history.AppendAndWait(m, history.Op{Kind: history.Upgrade})
+}
+
+func (*member) CheckUpgrade(context.Context) error { return nil }
+func (*member) Rehearse(context.Context) error     { return nil }
+func (*member) Obstacle() *history.Failure         { return nil }
+func (*member) Unmigrated() bool                   { return false }
+
+// hasSessions reports whether the ledger of a copy has anything.
+func (m *member) hasSessions() bool {
+	var st ledger.Stats
+	err := m.ReadLedger(context.Background(), func(l *ledger.Ledger, _ ledger.Rows) (err error) {
+		st, err = l.Stats()
+		return err
+	})
+	return err == nil && st.Sessions+int(st.Retained) > 0
+}

@@ -1,0 +1,61 @@
+//go:build imroute_nostore
+
+package homes
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+	"imroute/node/internal/nostore"
+	"imroute/raftfsm/store"
+)
+
+// Choose returns a home that never opens. The node reads through the writer, if the others have one.
+func Choose(host history.Host) history.Home { return &absent{host} }
+
+// Recover does nothing, because the node has no copy.
+func Recover(string, bool, store.Config, []wire.NodeID) error { return nil }
+
+// absent implements history.Home for a node without a store. It takes the cluster's choice from the
+// routing table.
+type absent struct{ history.Host }
+
+func (a *absent) inDatabase() bool { return a.Table.Settings().Database }
+
+func (a *absent) Exists() bool  { return a.inDatabase() || a.OnNodes() }
+func (a *absent) OnNodes() bool { return len(a.Table.Settings().History) > 0 }
+
+func (a *absent) Election() *store.Store {
+	if a.inDatabase() {
+		return a.Routing
+	}
+	return nil
+}
+
+func (a *absent) Verifiable() error {
+	if a.inDatabase() {
+		return history.ErrDatabase
+	}
+	return nil
+}
+
+func (a *absent) Generation(context.Context) (uint16, error) {
+	if a.inDatabase() {
+		return 0, nostore.ErrRefused
+	}
+	return 0, nil
+}
+
+func (*absent) Mismatch() *wire.Error          { return nil }
+func (*absent) Storage() history.Storage       { return nil }
+func (*absent) Tend(context.Context) error     { return nil }
+func (*absent) Remedy(context.Context)         {}
+func (*absent) Close() error                   { return nil }
+func (*absent) Status() history.Status         { return history.Status{} }
+func (*absent) Full() bool                     { return false }
+func (*absent) Trouble() *history.Failure      { return nil }
+func (*absent) Problem(context.Context) string { return "" }
+func (*absent) Copied() history.At             { return 0 }
+func (*absent) Needed() bool                   { return false }
+func (*absent) Filling() bool                  { return false }

@@ -1,0 +1,25 @@
+//go:build !imroute_nostore
+
+package homes
+
+import (
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/embedded"
+	"imroute/node/internal/history/postgres"
+	"imroute/raftfsm/store"
+)
+
+// Choose returns the home that a node was started for.
+func Choose(host history.Host) history.Home {
+	if host.Database != "" {
+		return postgres.NewHome(host)
+	}
+	return embedded.NewHome(host)
+}
+
+// Recover makes the copy in the folder of a stopped node a member of a group that has only these
+// voters. See store.Recover. raft needs only Local and Logger.
+func Recover(dir string, wasMember bool, raft store.Config, voters []wire.NodeID) error {
+	return embedded.Recover(embedded.GroupConfig{Dir: dir, WasMember: wasMember, Raft: raft}, voters)
+}

@@ -1,0 +1,181 @@
+package postgres
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"imroute/node/internal/nostore"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history"
+	"imroute/raftfsm"
+	"imroute/raftfsm/store"
+)
+
+// home implements history.Home. The leader of the routing table is the writer.
+type home struct {
+	history.Host
+
+	open     atomic.Pointer[storage]         // nil: this node has not connected yet
+	unopened atomic.Pointer[history.Failure] // why the last attempt has failed
+}
+
+// NewHome returns the home of conversations that are stored in host.Database. It does not connect yet.
+func NewHome(host history.Host) history.Home { return &home{Host: host} }
+
+func (*home) Exists() bool             { return true }
+func (h *home) Election() *store.Store { return h.Routing }
+
+// The nodes have no copies.
+
+func (*home) OnNodes() bool      { return false }
+func (*home) Verifiable() error  { return history.ErrDatabase }
+func (*home) Copied() history.At { return 0 }
+func (*home) Needed() bool       { return false }
+func (*home) Filling() bool      { return false }
+func (*home) Full() bool         { return false }
+
+func (h *home) Mismatch() *wire.Error {
+	if len(h.Table.Settings().History) > 0 {
+		return wire.Errorf(wire.Refused, "the conversations of this cluster are on its nodes: restart this node without --store")
+	}
+	return nil
+}
+
+func (h *home) Storage() history.Storage {
+	if s := h.open.Load(); s != nil {
+		return s
+	}
+	return nil
+}
+
+// Tend connects to the database, unless this node has done so.
+func (h *home) Tend(ctx context.Context) error {
+	if h.open.Load() != nil {
+		return nil
+	}
+	db, err := Open(ctx, h.Database, h.Log)
+	if err != nil {
+		h.unopened.Store(history.FailureOf(err))
+		return err
+	}
+	h.open.Store(&storage{Store: db, home: h})
+	return nil
+}
+
+func (h *home) Close() error {
+	if s := h.open.Load(); s != nil {
+		s.Close()
+	}
+	return nil
+}
+
+func (h *home) Status() history.Status {
+	s := h.open.Load()
+	if s == nil {
+		return history.Status{Opening: h.HasFolder()}
+	}
+	return history.Status{Copy: true, Writes: h.Routing.IsLeader(), Changes: s.Life().Count(s.Last())}
+}
+
+func (h *home) Trouble() *history.Failure {
+	if s := h.open.Load(); s != nil {
+		return s.Trouble()
+	}
+	return h.unopened.Load()
+}
+
+func (h *home) Problem(ctx context.Context) string {
+	s := h.open.Load()
+	switch trouble := h.Trouble(); {
+	case trouble != nil:
+		return trouble.Error()
+	case s == nil:
+		return "the node has no connection to the database yet"
+	case s.Fenced() && h.Routing.IsLeader():
+		return fencedText
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if _, err := s.Ask(ctx, history.Question{}, 0); err != nil {
+		return strings.Join(strings.Fields(err.Error()), " ")
+	}
+	return ""
+}
+
+func (h *home) Generation(ctx context.Context) (uint16, error) {
+	s := h.open.Load()
+	if s == nil {
+		return 0, wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log says why")
+	}
+	term, err := s.Term(ctx)
+	return wire.Epoch(term).Generation(), err
+}
+
+// troubleWait is how long a leader has trouble before it hands over. By then the other nodes have
+// noticed a trouble that they share.
+const troubleWait = 1500 * time.Millisecond
+
+// handOverWait bounds one attempt to hand over.
+const handOverWait = 5 * time.Second
+
+// Remedy hands the leadership to another voter while only this node cannot use the database. The
+// leader of the routing table is the writer, so nothing would be stored otherwise.
+func (h *home) Remedy(ctx context.Context) {
+	fine := clock.Now()
+	for clock.Sleep(ctx, history.Tick) {
+		h.announce()
+		f := h.Trouble()
+		switch {
+		case f == nil:
+			fine = clock.Now()
+		case h.Routing.IsLeader() && clock.Now()-fine > troubleWait:
+			h.handOver(ctx, f)
+			fine = clock.Now()
+		}
+	}
+}
+
+func (h *home) handOver(ctx context.Context, why *history.Failure) {
+	voters, err := h.Routing.Voters()
+	if err != nil {
+		return
+	}
+	able := slices.DeleteFunc(h.Survey(ctx), func(c history.Copy) bool {
+		serves := c.Node.ID != h.Self && c.Node.State == raftfsm.Up && slices.Contains(voters, c.Node.ID)
+		return !serves || c.Err != nil || !c.Copy || c.Problem != ""
+	})
+	if len(able) == 0 || h.Trouble() == nil {
+		return
+	}
+	to := able[rand.N(len(able))].Node
+	ctx, cancel := context.WithTimeout(ctx, handOverWait)
+	defer cancel()
+	if err := h.Routing.TransferLeadership(ctx, to.ID); err != nil {
+		h.Log.Warn("this node cannot store messages, and the handover failed; trying again", "peer", to.Name, "err", err)
+		return
+	}
+	h.Log.Warn("this node cannot store messages, so another node leads", "peer", to.Name, "err", why.Error())
+}
+
+// announce notes in the routing table that the cluster uses a database, if the leader was built without
+// the store and so cannot. That leader then hands over to a node that can write.
+func (h *home) announce() {
+	id, _ := h.Routing.Leader()
+	if leader, _ := h.Table.Node(id); nostore.Is(leader) && h.Started() {
+		_ = h.choose() // the next tick tries again
+	}
+}
+
+// choose notes in the routing table that the cluster uses a database, unless it has a choice already.
+func (h *home) choose() error {
+	if h.Table.Settings().Database || h.Mismatch() != nil || h.Table.FeatureLevel() < raftfsm.BackupFeatureLevel {
+		return nil
+	}
+	return h.Choose(raftfsm.SettingsChange{Database: true})
+}

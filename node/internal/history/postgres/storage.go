@@ -1,0 +1,138 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// storage completes a Store to a history.Storage. It has what only a node of a cluster needs.
+type storage struct {
+	*Store
+	home *home
+
+	fenced   atomic.Bool                     // the database has refused this node as its writer
+	migrated atomic.Bool                     // the tables are those of the agreed level, see Upgrade
+	refusal  atomic.Pointer[history.Failure] // why they are not
+}
+
+// Ask implements history.Storage. While this node has no connection to its database, it counts as a
+// copy that lags behind, so that the writer is asked instead.
+func (s *storage) Ask(ctx context.Context, q history.Question, known history.At) (history.Reply, error) {
+	if f := s.Trouble(); f != nil && f.Unreachable {
+		return history.Reply{}, fmt.Errorf("%w: %s", history.ErrBehind, f.Cause)
+	}
+	return s.Store.Ask(ctx, q, known)
+}
+
+// Claim also notes in the routing table that the cluster uses a database.
+func (s *storage) Claim(ctx context.Context, term uint64) error {
+	h := s.home
+	if !h.Started() { // a node that is starting has an old table
+		return history.ErrNotWriter
+	}
+	if err := h.choose(); err != nil || h.Mismatch() != nil {
+		return errors.Join(history.ErrNotWriter, err)
+	}
+	err := s.Lead(ctx, uint64(wire.MakeEpoch(h.Host.Generation(), term))) // a recovered cluster may have lower terms
+	fenced := errors.Is(err, history.ErrNotWriter)
+	s.fenced.Store(fenced)
+	if fenced {
+		h.Seldom.Write(slog.LevelWarn, "fenced", "this node cannot write to the stored conversations", "err", fencedText)
+	}
+	return err
+}
+
+const fencedText = "another cluster has written to this database. Give each cluster its own database. " +
+	"If the other cluster is gone, run in the database: update imroute.progress set term = 0"
+
+func (s *storage) Fenced() bool { return s.fenced.Load() }
+
+func (s *storage) Append(ops []history.Op, done func([]history.Answer, error)) {
+	s.Store.Append(ops, func(answers []history.Answer, err error) {
+		if errors.Is(err, history.ErrNotWriter) {
+			s.fenced.Store(true)
+		}
+		done(answers, err)
+	})
+}
+
+// Screen begins with the deletions of a batch, and defers them if much is left, so that messages do
+// not wait. It refuses the ops for which the database lacks the tables and cannot get them, because
+// the others must not fail with those.
+func (s *storage) Screen(ops []history.Op) []error {
+	small, err := s.Trim(ops)
+	later := !small && err == nil // Append meets an error again
+	refusal := s.prepareFor(ops)
+	if !later && refusal == nil {
+		return nil
+	}
+	verdicts := make([]error, len(ops))
+	for i := range ops {
+		switch o := &ops[i]; {
+		case later && Trims(o):
+			verdicts[i] = history.ErrLater
+		case refusal != nil && migrates(o):
+			verdicts[i] = refusal
+		}
+	}
+	return verdicts
+}
+
+// migrates tells whether an op may need tables that the database lacks.
+func migrates(o *history.Op) bool {
+	return o.Kind == history.Upgrade || o.Kind == history.Quota || history.FormatOf([]history.Op{*o}) > history.Format3
+}
+
+// prepareFor migrates as far as ops require, and returns the refusal of the database, or nil.
+func (s *storage) prepareFor(ops []history.Op) *history.Failure {
+	if !slices.ContainsFunc(ops, func(o history.Op) bool { return migrates(&o) }) {
+		return nil
+	}
+	f := s.refusal.Load()
+	if f == nil {
+		f = history.FailureOf(s.Prepare(ops, func() {}))
+	}
+	if f == nil || !f.Refused { // Append meets other errors again
+		return nil
+	}
+	return f
+}
+
+func (s *storage) CheckUpgrade(ctx context.Context) error { return s.CheckMigration(ctx) }
+func (s *storage) Obstacle() *history.Failure             { return s.refusal.Load() }
+func (s *storage) Unmigrated() bool                       { return !s.migrated.Load() }
+
+func (s *storage) Upgrade() error {
+	// The obstacle is forgotten only once it is gone: the migration may take long.
+	err := s.Prepare([]history.Op{{Kind: history.Upgrade}}, func() { s.refusal.Store(nil) })
+	f := history.FailureOf(err)
+	if err != nil && (f == nil || !f.Refused) {
+		return err
+	}
+	s.migrated.Store(f == nil)
+	s.refusal.Store(f)
+	if f != nil {
+		s.home.Seldom.Write(slog.LevelWarn, "unmigrated", "the tables for stored conversations cannot be migrated yet; trying again", "err", f.Error())
+	}
+	return nil
+}
+
+// A database is never full for the nodes, and has its own tools for backups.
+
+func (*storage) Repeats(*history.Op) bool { return false }
+
+func (*storage) Backup() (io.ReadCloser, int64, error) { return nil, 0, history.ErrDatabase }
+
+func (*storage) RestoreBackup(context.Context, io.Reader) error { return history.ErrDatabase }
+
+func (*storage) Checksum(context.Context, uint64) (uint64, int, error) {
+	return 0, 0, history.ErrDatabase
+}

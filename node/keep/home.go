@@ -1,0 +1,95 @@
+package keep
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history"
+)
+
+// This file joins the Keeper to the home of the conversations.
+
+func (k *Keeper) host() history.Host {
+	cfg := &k.cfg
+	return history.Host{
+		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, Log: cfg.Log, Seldom: k.log,
+		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft,
+		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
+		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
+		Started:     func() bool { return cfg.Life() != nil },
+		FullChanged: func() { k.line.Wake() },
+		Position:    func() history.At { return history.At(k.position.Load()) },
+	}
+}
+
+// reached tells whether the copy of another node has a change.
+func (k *Keeper) reached(ctx context.Context, id wire.NodeID, at history.At) bool {
+	return k.callHistory(ctx, id, &askRequest{Known: at}, &history.Reply{}) == nil
+}
+
+// keepHome opens the store, and looks after it.
+func (k *Keeper) keepHome() {
+	k.group.Go(func() { k.home.Remedy(k.ctx) })
+	said := "" // each reason is logged once
+	for goesOn := true; goesOn; goesOn = clock.Sleep(k.ctx, history.Tick) {
+		text := ""
+		if err := k.home.Tend(k.ctx); err != nil && k.ctx.Err() == nil {
+			text = err.Error()
+		}
+		if text != "" && text != said {
+			k.cfg.Log.Warn("the copies of the stored conversations are not in order; trying again", "err", text)
+		}
+		said = text
+	}
+}
+
+// elected returns the open store if this node leads the election of its writer, and otherwise nil.
+func (k *Keeper) elected() history.Storage {
+	if c := k.home.Storage(); c != nil && k.home.Election().IsLeader() {
+		return c
+	}
+	return nil
+}
+
+// cause is this node's trouble in words for clients, or "".
+func (k *Keeper) cause() string {
+	if f := k.home.Trouble(); f != nil {
+		return f.Cause
+	}
+	return ""
+}
+
+// cutOff returns an error while this node cannot reach the store. It takes no ops then, so that their
+// nodes keep them for the next writer, and know that they are not stored.
+func (k *Keeper) cutOff() error {
+	if f := k.home.Trouble(); f != nil && f.Unreachable {
+		return wire.Errorf(wire.Unavailable, "%s", f.Cause)
+	}
+	return nil
+}
+
+// InDatabase tells whether conversations are in a database that the nodes do not look after.
+func (k *Keeper) InDatabase() bool { return k.home.Exists() && !k.home.OnNodes() }
+
+// DatabaseGeneration returns the generation of the cluster that last wrote to the database. A
+// restored cluster must exceed it, or it cannot write. It is 0 without a database.
+func (k *Keeper) DatabaseGeneration(ctx context.Context) (uint16, error) {
+	return k.home.Generation(ctx)
+}
+
+// Copied returns the last change in this node's copy. It is 0 without one, and with a database.
+func (k *Keeper) Copied() history.At { return k.home.Copied() }
+
+// Needed tells whether the others need this node's copy. A node must not leave before.
+func (k *Keeper) Needed() bool { return k.home.Needed() }
+
+// GoesOnWithout tells whether the store can do without a node that is down. If no other node
+// writes, that node may have the only complete copy.
+func (k *Keeper) GoesOnWithout(ctx context.Context, id wire.NodeID) bool {
+	return !k.home.OnNodes() || k.awaitWriter(ctx, id) == nil
+}
+
+// Filling tells whether this node votes on routes while its copy is still being filled. Until then,
+// the loss of another copy can end the store.
+func (k *Keeper) Filling() bool { return k.home.Filling() }
