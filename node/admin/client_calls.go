@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/apiid"
 )
 
 // ask makes a call and returns its decoded answer.
@@ -248,7 +249,7 @@ func (c *Client) SendMany(ctx context.Context, m SendManyRequest) (SendManyResul
 	return r, err
 }
 
-func newMessageID() string { return wire.MessageID{Instance: wire.NewID(), Counter: 1}.String() }
+func newMessageID() string { return apiid.New().String() }
 
 // Presence asks whether a client is online.
 func (c *Client) Presence(ctx context.Context, client wire.ClientID) (Presence, error) {

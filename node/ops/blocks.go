@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/apiid"
 	"imroute/raftfsm"
 )
 
@@ -13,7 +14,7 @@ import (
 // SetBlocked makes a user block another one, or ends that. It returns once the change holds on
 // every node.
 func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
-	if blocked && other == apiSender {
+	if blocked && other == apiid.DefaultFrom {
 		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
 	}
 	switch revised, err := o.revised(ctx); {

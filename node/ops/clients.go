@@ -10,6 +10,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/auth"
+	"imroute/node/internal/apiid"
 	"imroute/raftfsm"
 )
 
@@ -47,9 +48,6 @@ func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (ad
 	}, nil
 }
 
-// apiSender is the sender of a message whose caller names none.
-const apiSender = "api"
-
 func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, error) {
 	started := time.Now()
 	o.recent.sent.Add(1)
@@ -58,18 +56,17 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace,
 	}
 	if m.From == "" {
-		f.From = apiSender
+		f.From = apiid.DefaultFrom
 	} else if m.Kind == wire.ToOthers {
 		f.Epoch = wire.WholeSender
 	}
-	// The API's message ids must differ from those of every client. No client id has two slashes.
-	f.Instance = wire.Sender(wire.ClientID{Tenant: f.Tenant, ID: f.From + "//api"}, m.ID.Instance)
-	id := wire.MessageID{Instance: f.Instance, Counter: f.Counter} // as recipients see it
+	envelope := apiid.Envelope{Tenant: f.Tenant, From: f.From, Kind: f.Kind, To: f.To, Keep: m.Keep}
+	f.Instance = envelope.Sender(m.ID.Instance)
+	id := envelope.Seen(m.ID)
 	end := make(outcome, 1)
 	if m.Keep {
 		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, id, m.Refs, m.Timeout)
 	} else {
-		id.Instance = wire.CastSender(f.Instance, f.Kind, f.To)
 		o.Router.Send(end, nil, &f, m.Timeout)
 	}
 	out := wire.Outcome{Code: wire.Accepted}

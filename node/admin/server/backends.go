@@ -174,6 +174,8 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 		res.ID = cmp.Or(res.SeenID, res.ID)
 	case q.ID == "":
 		res = res.WithSeenID()
+	case repeatsSeenID(q.ID, &m):
+		res.ID = q.ID
 	}
 	return res, nil
 }
@@ -213,8 +215,14 @@ func sendMany(r *request, q *admin.SendManyRequest) (any, error) {
 			out.Delivered++
 		}
 	}
-	if q.ID == "" {
+	switch {
+	case q.ID == "":
 		out = out.WithSeenID()
+	case repeatsSeenID(q.ID, &m):
+		out.ID = q.ID
+		for i := range out.Results {
+			out.Results[i].ID = q.ID
+		}
 	}
 	r.note("delivered", out.Delivered)
 	return out, nil

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/apiid"
 )
 
 // checkMessage checks a SendRequest field by field. The trace context is that of the HTTP request.
@@ -71,23 +72,38 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 	if m.Timeout > admin.MaxSendTimeout {
 		return m, badRequest("field %q is %d: at most %d", "timeout_ms", q.TimeoutMS, admin.MaxSendTimeout.Milliseconds())
 	}
+	m.ID, err = messageID(q, apiid.Envelope{Tenant: m.To.Tenant, From: m.From, Kind: m.Kind, To: m.To.ID, Keep: m.Keep})
+	return m, err
+}
+
+// messageID returns the id under which a request is sent. The id of an earlier result leads to the
+// id of that request.
+func messageID(q *admin.SendRequest, e apiid.Envelope) (wire.MessageID, error) {
 	if q.Key != "" {
-		if q.ID != "" {
-			return m, badRequest(`fields "key" and "id" are both given`).WithHint("give one of them")
-		}
 		sum := sha256.Sum256([]byte(q.Key)) // as in the SDKs
-		m.ID = wire.MessageID{Instance: binary.BigEndian.Uint64(sum[:]) | 1, Counter: 1}
-		return m, nil
+		id := wire.MessageID{Instance: binary.BigEndian.Uint64(sum[:]) | 1, Counter: 1}
+		if q.ID != "" && q.ID != e.Seen(id).String() {
+			return id, badRequest(`fields "key" and "id" are both given`).WithHint("give one of them")
+		}
+		return id, nil
 	}
 	if q.ID == "" {
-		m.ID = wire.MessageID{Instance: wire.NewID(), Counter: 1}
-		return m, nil
+		return apiid.New(), nil
 	}
-	if m.ID, err = wire.ParseMessageID(q.ID); err != nil || m.ID.Instance == 0 || m.ID.Counter == 0 {
-		return m, badRequest("field %q is %q: want sixteen hex digits, a dot and a number, neither of them zero", "id", q.ID).
-			WithHint("for example 00000000000000a7.1: keep the digits and raise the number with each message; the same id again is the same message, and a lower number is answered out_of_order. A stored message can have any text as its key instead")
+	id, err := wire.ParseMessageID(q.ID)
+	if err != nil || id.Instance == 0 || id.Counter == 0 {
+		return id, badRequest("field %q is %q: want sixteen hex digits, a dot and a number, neither of them zero", "id", q.ID).
+			WithHint("for example 00000000000000a7.1: keep the digits and raise the number with each message; " +
+				"the same id again is the same message, and a lower number is answered out_of_order. " +
+				"A stored message can have any text as its key instead")
 	}
-	return m, nil
+	return e.Original(id), nil
+}
+
+// repeatsSeenID tells whether a request gave the id that recipients see, and is sent under another.
+func repeatsSeenID(given string, m *Message) bool {
+	id, err := wire.ParseMessageID(given)
+	return err == nil && id != m.ID
 }
 
 func payload(q *admin.SendRequest, limit int) (b []byte, err error) {
