@@ -21,15 +21,15 @@ func TestImportRules(t *testing.T) {
 		Imports, TestImports, XTestImports []string
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
-	// applies. Every package may import mesh/wire. Parts of a node may import only parts further
-	// down in this list.
+	// applies. Every package may import mesh/wire, and those of node also node/internal/backoff. Parts
+	// of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
-		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http"},
+		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/wait"},
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/hour", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet", "internal/migration", "internal/nostore", "internal/apiid"),
+		"imroute/node/ops":      parts("member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/hour", "internal/everywhere", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet", "internal/migration", "internal/nostore", "internal/apiid"),
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard", "internal/nostore"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
@@ -70,6 +70,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/mesh/wire":     {},
 
 		"imroute/node/internal/front":          {"imroute/node/auth", "imroute/node/guard", "imroute/node/internal/proxy", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe"},
+		"imroute/node/internal/backoff":        {},
 		"imroute/node/internal/filter":         {},
 		"imroute/node/internal/nostore":        {"imroute/raftfsm", "imroute/node/datadir"},
 		"imroute/node/internal/hour":           {},
@@ -107,7 +108,7 @@ func TestImportRules(t *testing.T) {
 			continue
 		}
 		for _, imp := range p.Imports {
-			if strings.HasPrefix(imp, "imroute/") && !allows(append(allowed[rule], "imroute/mesh/wire"), imp) {
+			if strings.HasPrefix(imp, "imroute/") && !allows(append(allowed[rule], "imroute/mesh/wire", "imroute/node/internal/backoff"), imp) {
 				t.Errorf("%s imports %s, which the rules forbid", p.ImportPath, imp)
 			}
 			if imp == "imroute/cli/clitest" || strings.HasPrefix(imp, "imroute/node/nodetest") && p.ImportPath != "imroute/node/nodetest" {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/backoff"
 )
 
 func newSession(c *Client, a address, attempt uint64) *session {
@@ -135,9 +136,6 @@ func (c *Client) backoff(n int) time.Duration {
 	if n == 0 {
 		return time.Duration(c.cfg.random() * float64(c.cfg.BackoffMin))
 	}
-	d := c.cfg.BackoffMax
-	if shift := n - 1; shift < 32 && c.cfg.BackoffMin<<shift>>shift == c.cfg.BackoffMin {
-		d = min(d, c.cfg.BackoffMin<<shift)
-	}
-	return d/2 + time.Duration(c.cfg.random()*float64(d/2))
+	pauses := backoff.Policy{First: c.cfg.BackoffMin, Max: c.cfg.BackoffMax, Jitter: backoff.Below, Random: c.cfg.random}
+	return pauses.Pause(n - 1)
 }

@@ -19,6 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/quorum"
 )
 
@@ -160,13 +161,14 @@ func (p *Program) HoldIfFree(ctx context.Context, id string, h Handler) (*Held, 
 }
 
 func (p *Program) HoldWhenFree(ctx context.Context, id string, h Handler) (*Held, error) {
-	for pause := dialRetry; ; pause = min(2*pause, time.Second) {
+	pauses := backoff.Policy{First: dialRetry, Max: time.Second}
+	for try := 0; ; try++ {
 		held, err := p.hold(ctx, id, h, true)
 		if refused, ok := errors.AsType[*wire.Error](err); !ok || refused.Code != wire.AlreadyOnline {
 			return held, err
 		}
 		p.awaitFree(ctx, id)
-		if !clock.Sleep(ctx, pause) { // whoever waits as well may be faster
+		if !clock.Sleep(ctx, pauses.Pause(try)) { // whoever waits as well may be faster
 			return nil, fmt.Errorf("waiting for %q: %w", id, context.Cause(ctx))
 		}
 	}

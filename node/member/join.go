@@ -16,6 +16,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/discover"
+	"imroute/node/internal/backoff"
 )
 
 // joinPause is the time between two attempts to join.
@@ -32,7 +33,8 @@ func (s *Self) join(ctx context.Context) error {
 		return fmt.Errorf("--token: %w", err)
 	}
 	end := time.Now().Add(s.cfg.JoinWait)
-	for pause := joinPause; ; pause = min(2*pause, 4*time.Second) {
+	pauses := backoff.Policy{First: joinPause, Max: 4 * time.Second}
+	for try := 0; ; try++ {
 		addrs, err := discover.Expand(ctx, net.DefaultResolver, s.cfg.Join)
 		if len(addrs) > 0 {
 			if err != nil {
@@ -40,6 +42,7 @@ func (s *Self) join(ctx context.Context) error {
 			}
 			err = s.joinAt(ctx, addrs, token)
 		}
+		pause := pauses.Pause(try)
 		if err == nil || isFinal(err) || ctx.Err() != nil || time.Until(end) < pause {
 			return err
 		}

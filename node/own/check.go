@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )
@@ -67,7 +68,8 @@ func (l *Life) keepInStep() {
 	o := l.o
 	every := o.cfg.CheckEvery
 	regular := func() time.Duration { return every*3/4 + rand.N(every/2) } // not all nodes at once
-	wait, again := regular(), checkAgain
+	again := backoff.Policy{First: checkAgain, Max: every, Jitter: backoff.Around}
+	wait, failures := regular(), 0
 	for {
 		due := time.NewTimer(wait)
 		select {
@@ -82,10 +84,10 @@ func (l *Life) keepInStep() {
 		r, err := l.Check(ctx, true)
 		cancel()
 		if wait = regular(); err != nil { // for example because there is no quorum
-			wait = min(wait, again/2+rand.N(again))
-			again = min(2*again, every)
+			wait = min(wait, again.Pause(failures))
+			failures++
 		} else {
-			again = checkAgain
+			failures = 0
 		}
 		switch {
 		case l.ctx.Err() != nil:

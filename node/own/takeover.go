@@ -3,12 +3,12 @@ package own
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )
@@ -46,8 +46,8 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 			waiting(o.cfg.Lease.length + o.cfg.Lease.margin + 4*o.cfg.Election)
 		}
 	}
-	wait := 50 * time.Millisecond
-	for {
+	pauses := backoff.Policy{First: 50 * time.Millisecond, Max: time.Second, Jitter: backoff.Around}
+	for attempt := 0; ; attempt++ {
 		var reply wire.RevokeReply
 		err := turns.take(over, tell)
 		if err == nil {
@@ -65,8 +65,7 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 			return nil
 		}
 		tell()
-		clock.Sleep(over, wait/2+rand.N(wait))
-		wait = min(2*wait, time.Second)
+		clock.Sleep(over, pauses.Pause(attempt))
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -18,6 +17,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -151,8 +151,8 @@ func (c *Client) watchLeader(ctx context.Context, known, to wire.NodeID, end con
 // AskLeader repeats a question until a leader answers it or ctx ends. Each attempt may take perTry.
 // The question may reach the leader more than once, so it must be safe to repeat.
 func (c *Client) AskLeader(ctx context.Context, kind wire.CallKind, req any, reply Reply, perTry time.Duration) error {
-	wait := 5 * time.Millisecond
-	for {
+	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 200 * time.Millisecond, Jitter: backoff.Around}
+	for attempt := 0; ; attempt++ {
 		try, cancel := context.WithTimeout(ctx, perTry)
 		err := c.TryLeader(try, kind, req, reply)
 		cancel()
@@ -165,11 +165,10 @@ func (c *Client) AskLeader(ctx context.Context, kind wire.CallKind, req any, rep
 				return nil
 			}
 		}
-		if ctx.Err() != nil || !clock.Sleep(ctx, wait/2+rand.N(wait)) {
+		if ctx.Err() != nil || !clock.Sleep(ctx, pauses.Pause(attempt)) {
 			return wire.Errorf(wire.Unavailable,
 				"no answer from a leader in time (%v): check `imctl cluster health`", lastCause(ctx, err))
 		}
-		wait = min(2*wait, 200*time.Millisecond)
 	}
 }
 

@@ -3,7 +3,6 @@ package route
 import (
 	"context"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"sort"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/quorum"
 	"imroute/node/trace"
 	"imroute/node/work"
@@ -153,7 +153,7 @@ func (q *retryQueue) next(r *Router) (batch []*inFlight, index uint64, done bool
 // the refused ones. Each message leaves the queue at its deadline at the latest, so run ends.
 func (q *retryQueue) run(r *Router) {
 	var tried wire.Epoch // the refused messages were sent under this epoch
-	var wait time.Duration
+	failures := 0
 	for {
 		batch, index, done := q.next(r)
 		if done {
@@ -171,7 +171,8 @@ func (q *retryQueue) run(r *Router) {
 		}
 		switch {
 		case err != nil: // no quorum: the messages wait for one, or for their time-outs
-			wait = pause(wait)
+			time.Sleep(retryPauses.Pause(failures))
+			failures++
 			continue
 		case !at.Found:
 			for _, f := range batch {
@@ -180,9 +181,10 @@ func (q *retryQueue) run(r *Router) {
 			continue
 		// the proven owner has no lease, or does not know of its ownership yet
 		case at.Route.Epoch == tried:
-			wait = pause(wait)
+			time.Sleep(retryPauses.Pause(failures))
+			failures++
 		default:
-			wait = 0
+			failures = 0
 		}
 		tried = at.Route.Epoch
 		first := true
@@ -309,10 +311,6 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	return true
 }
 
-// pause waits a little, longer each time. It also does so while the router ends: until that has
-// answered the messages, each attempt fails at once.
-func pause(wait time.Duration) time.Duration {
-	wait = min(max(2*wait, 2*time.Millisecond), 50*time.Millisecond)
-	time.Sleep(wait/2 + rand.N(wait/2))
-	return wait
-}
+// retryPauses are also made while the router ends: until that has answered the messages, each
+// attempt fails at once.
+var retryPauses = backoff.Policy{First: 2 * time.Millisecond, Max: 50 * time.Millisecond, Jitter: backoff.Below}

@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/raftfsm"
 )
 
@@ -30,6 +31,7 @@ type request struct {
 	tried   []wire.NodeID  // in this round
 	proven  bool           // a linearizable read proved which nodes have instances
 	refusal wire.Code      // the last one
+	rounds  int
 	pause   time.Duration
 }
 
@@ -172,7 +174,9 @@ func (q *request) wait() {
 		clock.Sleep(r.ctx, min(q.pause, q.deadline-clock.Now()))
 	}
 	// The longer a request waits, the longer are its pauses: thousands may wait for one instance.
-	q.pause = min(max(2*q.pause, 5*time.Millisecond), max(100*time.Millisecond, (clock.Now()-q.began)/4))
+	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: max(100*time.Millisecond, (clock.Now()-q.began)/4)}
+	q.pause = pauses.Pause(q.rounds)
+	q.rounds++
 	if !q.proven {
 		ctx, cancel := context.WithTimeout(r.ctx, q.deadline-clock.Now())
 		q.proven = r.Refresh(ctx) == nil

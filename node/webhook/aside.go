@@ -88,7 +88,7 @@ func (s *Sender) divert(events []Event) (rest []Event, full bool) {
 // accepted events when the first one failed.
 func (s *Sender) repeat(client wire.ClientID, delivered uint64) {
 	tries, failures, proofs := 1, 1, 0
-	s.pause(s.backoff(0))
+	s.pause(s.retry.Pause(0))
 	for e, more := s.aside.first(client), true; more; {
 		a := s.try([]Event{e})
 		now := s.delivered.Load()
@@ -111,7 +111,7 @@ func (s *Sender) repeat(client wire.ClientID, delivered uint64) {
 		case a.verdict == rejected, a.verdict == suspect && hopeless: // the client's next event gets one try
 			s.drop(&e, a.err)
 		default:
-			s.pause(max(a.after, s.backoff(tries)))
+			s.pause(max(a.after, s.retry.Pause(tries)))
 			tries++
 			continue
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
@@ -40,7 +39,7 @@ func (s *Sender) deliver(events []Event) (left int) {
 		var full bool
 		events, full = s.divert(events)
 		switch {
-		case len(events) == 0, full && !s.pause(s.backoffMin):
+		case len(events) == 0, full && !s.pause(s.retry.First):
 			return len(events)
 		case full:
 			continue
@@ -79,10 +78,10 @@ func (s *Sender) deliverBatch(events []Event) (left int) {
 			s.drop(&events[0], a.err)
 			return 0
 		case s.setAside(events[0], a.err):
-			s.pause(s.backoff(0)) // if the back end fails for all events, it must not get them all at once
+			s.pause(s.retry.Pause(0)) // if the back end fails for all events, it must not get them all at once
 			return 0
 		}
-		if !s.pause(max(a.after, s.backoff(try))) {
+		if !s.pause(max(a.after, s.retry.Pause(try))) {
 			return len(events)
 		}
 	}
@@ -111,15 +110,6 @@ func (s *Sender) pause(d time.Duration) bool {
 	case <-s.ctx.Done():
 		return false
 	}
-}
-
-// backoff returns half to all of a time that doubles with each try.
-func (s *Sender) backoff(try int) time.Duration {
-	d := s.backoffMax
-	if try < 20 {
-		d = min(d, s.backoffMin<<try)
-	}
-	return d/2 + rand.N(d/2+1)
 }
 
 // try sends one request, counts its outcome, and fits the size of batches to the back end's speed.
@@ -179,7 +169,7 @@ func (s *Sender) request(events []Event) attempt {
 	}
 	a := attempt{verdict: suspect, err: fmt.Errorf("it answered %s", resp.Status)}
 	if sec, err := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16); err == nil {
-		a.verdict, a.after = down, min(time.Duration(sec)*time.Second, s.backoffMax)
+		a.verdict, a.after = down, min(time.Duration(sec)*time.Second, s.retry.Max)
 	}
 	switch resp.StatusCode {
 	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity:

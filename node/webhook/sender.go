@@ -17,6 +17,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/backoff"
 	"imroute/node/work"
 )
 
@@ -130,8 +131,7 @@ type Sender struct {
 	ctx    context.Context // of the requests
 	cancel context.CancelFunc
 
-	// The pause before the first repetition, which then doubles, and the longest pause.
-	backoffMin, backoffMax time.Duration
+	retry backoff.Policy
 
 	group work.Group
 	batch atomic.Int32 // events in one request; fewer than maxBatch while the back end is slow
@@ -167,7 +167,8 @@ func (o Options) New(url, secret string, events []string, log *slog.Logger) (*Se
 	if err != nil {
 		return nil, err
 	}
-	s := &Sender{target: to, log: log, events: events, backoffMin: 200 * time.Millisecond, backoffMax: 30 * time.Second, dropLine: rate.Sometimes{Interval: 10 * time.Second}}
+	s := &Sender{target: to, log: log, events: events, dropLine: rate.Sometimes{Interval: 10 * time.Second}}
+	s.retry = backoff.Policy{First: 200 * time.Millisecond, Max: 30 * time.Second, Jitter: backoff.Below}
 	s.batch.Store(maxBatch)
 	s.aside.clients = map[wire.ClientID][]held{}
 	s.eventLines = rate.NewLimiter(1, 100)

@@ -89,7 +89,7 @@ func open(t *testing.T, url string, room int, events ...string) *Sender {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.backoffMin, s.backoffMax = time.Millisecond, 5*time.Millisecond
+	s.retry.First, s.retry.Max = time.Millisecond, 5*time.Millisecond
 	s.limit(room)
 	return s
 }

@@ -36,7 +36,7 @@ func (s *Sender) Stream(ctx context.Context, next func(ctx context.Context, most
 			s.logEvent(slog.LevelWarn, "the webhook does not accept a change; it is repeated, and later changes wait", &events[0], a.err)
 		}
 		select {
-		case <-time.After(max(a.after, s.backoff(tries))):
+		case <-time.After(max(a.after, s.retry.Pause(tries))):
 			tries++
 		case <-ctx.Done():
 			return

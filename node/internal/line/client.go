@@ -19,6 +19,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/internal/history"
 	"imroute/node/work"
 )
@@ -160,17 +161,18 @@ func (l *Client) take(ref uint64) *request {
 // store was founded, who get the first change, too.
 func (l *Client) Run(all bool) {
 	started := clock.Now()
-	for wait := 10 * time.Millisecond; ; wait = min(2*wait, 500*time.Millisecond) {
+	pauses := backoff.Policy{First: 10 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: backoff.Around}
+	for try := 0; ; try++ {
 		began := clock.Now()
 		err := l.connect(all)
 		if l.ctx.Err() != nil {
 			return
 		}
 		if clock.Now()-began > time.Second || clock.Now()-started < time.Second { // a new store elects at once
-			wait = 10 * time.Millisecond
+			try = 0
 		}
 		l.cfg.Log.Debug("no line to the writer of stored conversations", "err", err)
-		if !clock.Sleep(l.ctx, wait/2+rand.N(wait)) {
+		if !clock.Sleep(l.ctx, pauses.Pause(try)) {
 			return
 		}
 	}

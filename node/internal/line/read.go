@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 )
 
 // Reader brings queries to the writer. Conversations and the ledger have one each, so that a crowd of
@@ -62,9 +63,10 @@ func (r *Reader) AskNow(ctx context.Context, query, reply any) error {
 // error once that is final, patience is used up, or ctx has ended.
 func Repeat(ctx context.Context, patience time.Duration, attempt func() (final bool, err error)) error {
 	deadline := clock.Now() + patience
-	for wait := 5 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 100 * time.Millisecond}
+	for try := 0; ; try++ {
 		final, err := attempt()
-		if err == nil || final || clock.Now() > deadline || !clock.Sleep(ctx, wait) {
+		if err == nil || final || clock.Now() > deadline || !clock.Sleep(ctx, pauses.Pause(try)) {
 			return err
 		}
 	}

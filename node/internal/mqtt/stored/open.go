@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/message"
 )
@@ -90,12 +91,13 @@ func (st *Store) awaitWill(ctx context.Context, client wire.ClientID) error {
 
 // awaitHead reads the head of a session until it is settled.
 func (st *Store) awaitHead(ctx context.Context, client wire.ClientID, settled func(*ledger.Head) bool) (ledger.Head, error) {
-	for wait := 2 * time.Millisecond; ; wait = min(2*wait, 100*time.Millisecond) {
+	pauses := backoff.Policy{First: 2 * time.Millisecond, Max: 100 * time.Millisecond}
+	for try := 0; ; try++ {
 		h, err := st.Head(ctx, client)
 		if err != nil || settled(&h) {
 			return h, err
 		}
-		if !clock.Sleep(ctx, wait) {
+		if !clock.Sleep(ctx, pauses.Pause(try)) {
 			return h, wire.Errorf(wire.Unavailable, "the will or the end of the former connection is still on its way")
 		}
 	}
