@@ -4,18 +4,15 @@ import (
 	"context"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"imroute/mesh/wire"
-	"imroute/node/clock"
-	"imroute/raftfsm"
+	"imroute/node/internal/everywhere"
 )
 
 type appliedCall struct {
 	Index uint64 `cbor:"1,keyasint"`
 }
 
-// appliedWait limits one question of Everywhere. Between two, it looks whether the node is down.
+// appliedWait limits how long a node holds a query of Everywhere, which then asks again.
 const appliedWait = 500 * time.Millisecond
 
 // Everywhere returns once no node serves clients from a table that lacks an entry: each node has
@@ -24,27 +21,16 @@ func (o *Ops) Everywhere(ctx context.Context, index uint64) error {
 	if err := o.Table.WaitApplied(ctx, index); err != nil {
 		return unconfirmed(o.Name)
 	}
-	var all errgroup.Group
-	for _, node := range o.upNodes() { // later incarnations begin with a later entry
-		if node.ID != o.Self {
-			all.Go(func() error { return o.awaitApplied(ctx, node, index) })
-		}
-	}
-	return all.Wait()
-}
-
-func (o *Ops) awaitApplied(ctx context.Context, node raftfsm.Node, index uint64) error {
-	for {
-		try, cancel := context.WithTimeout(ctx, appliedWait)
-		err := o.ask(try, node.ID, wire.CallApplied, appliedCall{index}, &nothing{})
-		cancel()
-		if inc, live := o.Table.Incarnation(node.ID); err == nil || !live || inc != node.Incarnation {
+	silent := everywhere.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
+		if node == o.Self {
 			return nil
 		}
-		if !clock.Sleep(ctx, poll) {
-			return unconfirmed(node.Name)
-		}
+		return o.ask(ctx, node, wire.CallApplied, appliedCall{index}, &nothing{})
+	})
+	if len(silent) > 0 {
+		return unconfirmed(silent[0].Node.Name)
 	}
+	return nil
 }
 
 func unconfirmed(node string) error {

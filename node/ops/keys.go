@@ -14,6 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/server"
+	"imroute/node/internal/everywhere"
 	"imroute/node/member"
 	"imroute/raftfsm"
 )
@@ -153,13 +154,13 @@ func (o *Ops) RevokeAPIKey(ctx context.Context, id string) (admin.APIKeyRevoked,
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		o.Log.Debug("the list of nodes may be a moment old", "err", err)
 	}
-	nodes := o.upNodes()
-	_, errs := askAll[nothing](ctx, o, nodes, wire.CallKeyRevoked, keyCall{ID: id})
-	for i, err := range errs {
-		if err != nil {
-			o.Log.Warn("a node did not confirm that an API key was revoked", "peer", nodes[i].ID, "key", id, "err", err)
-			out.Unconfirmed = append(out.Unconfirmed, nodes[i].Name)
-		}
+	// Not Everywhere: a revocation must also work in a cluster below its feature level.
+	silent := everywhere.Await(ctx, o.Table, func(ctx context.Context, node wire.NodeID) error {
+		return o.ask(ctx, node, wire.CallKeyRevoked, keyCall{ID: id}, &nothing{})
+	})
+	for _, s := range silent {
+		o.Log.Warn("a node did not confirm that an API key was revoked", "peer", s.Node.ID, "key", id, "err", s.Err)
+		out.Unconfirmed = append(out.Unconfirmed, s.Node.Name)
 	}
 	return out, nil
 }
