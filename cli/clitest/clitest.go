@@ -19,6 +19,7 @@ import (
 
 	"imroute/cli/kit"
 	"imroute/node/admin"
+	"imroute/testdata/wait"
 )
 
 // Patience limits a test that hangs. No test may depend on its length.
@@ -183,11 +184,5 @@ func (s *Buffer) String() string {
 // WaitUntil fails the test if ok stays false.
 func WaitUntil(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(Patience)
-	for !ok() {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", Patience, what)
-		}
-		<-time.After(5 * time.Millisecond)
-	}
+	wait.Until(t, what, ok)
 }
