@@ -27,7 +27,8 @@ test: ## every package and the main stories; needs only Go
 
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest \
+	./node/internal/behaviourtest)
 # These tests must be done within a time-out of the node, such as the seconds that it gives its clients
 # to move. Beside other tests they may not get the processor.
 ALONE = TestRollingRestartBehindProxy|TestScripts/p4_restart|TestLimits/calls_in_flight
@@ -44,7 +45,7 @@ race: ## all tests with the race detector
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 
-FORMATTED = cli mesh node raftfsm testdata/seed testdata/compare testdata/apidiff testdata/formats/*.go
+FORMATTED = cli mesh node raftfsm testdata/seed testdata/promises testdata/compare testdata/apidiff testdata/formats/*.go
 fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
@@ -53,8 +54,8 @@ lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
 lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
-	$(GO) vet ./... ./testdata/seed
-	$(STATICCHECK) ./... ./testdata/seed
+	$(GO) vet ./... ./testdata/seed ./testdata/promises
+	$(STATICCHECK) ./... ./testdata/seed ./testdata/promises
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 

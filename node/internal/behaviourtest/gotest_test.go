@@ -1,0 +1,63 @@
+package behaviourtest
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// today is the root of the module.
+const today = "../../.."
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func copyFile(t *testing.T, from, to string) {
+	t.Helper()
+	b, err := os.ReadFile(from)
+	check(t, err)
+	check(t, os.MkdirAll(filepath.Dir(to), 0o755))
+	check(t, os.WriteFile(to, b, 0o644))
+}
+
+// goTest runs "go test" in a folder, and reports each story that fails. At least one must run.
+func goTest(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	// With -trimpath the build cache serves every folder.
+	flags := []string{"test", "-json", "-vet=off", "-count=1", "-trimpath", "-buildvcs=false", "-timeout=20m"}
+	cmd := exec.CommandContext(t.Context(), "go", append(flags, args...)...)
+	var stderr bytes.Buffer
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+
+	printed, count := map[string]string{}, map[string]int{}
+	for line := range bytes.Lines(out) {
+		var e struct{ Action, Package, Test, Output string }
+		check(t, json.Unmarshal(line, &e))
+		name := strings.TrimSpace(e.Package + " " + e.Test)
+		printed[name] += e.Output
+		if e.Test != "" {
+			count[e.Action]++
+		}
+		if e.Action == "fail" || e.Action == "build-fail" {
+			t.Errorf("%s failed:\n%s", name, printed[name])
+		}
+	}
+	switch {
+	case err != nil:
+		t.Errorf("%s: %v\n%s", cmd, err, &stderr)
+	case count["pass"] == 0 && count["skip"] > 0:
+		t.Skip("the programs that these stories need are not installed")
+	case count["pass"] == 0:
+		t.Errorf("%s found no story", cmd)
+	}
+	t.Logf("%d passed, %d skipped", count["pass"], count["skip"])
+}
