@@ -25,6 +25,8 @@ func (c *conn) Login() error {
 		var p packet.Packet
 		p, err = packet.Decode(h, bytes.Clone(body), 0, packet.FromClient)
 		c.note(p.(*packet.Connect)) // the reader takes no other type
+	} else if _, refused := errors.AsType[*packet.Error](err); refused && h.Type == packet.CONNECT && h.Size > 0 {
+		c.note(&packet.Connect{Version: c.reader.versionOfRefused(h)}) // CONNACK depends on it
 	}
 	if _, refused := errors.AsType[*packet.Error](err); refused {
 		return fmt.Errorf("%w: %s", wire.ErrMalformed, c.violated(err).Text)

@@ -56,6 +56,17 @@ func (r *reader) next() (packet.Header, []byte, error) {
 	}
 }
 
+// versionOfRefused waits for the start of a CONNECT that next has refused, and returns its version or 0.
+func (r *reader) versionOfRefused(h packet.Header) packet.Version {
+	want := min(h.Size+packet.VersionBytes, h.Total())
+	for len(r.unused()) < want {
+		if r.fill(want) != nil {
+			return 0
+		}
+	}
+	return packet.VersionOf(r.unused()[h.Size:want])
+}
+
 func (r *reader) unused() []byte {
 	if r.buf == nil {
 		return nil

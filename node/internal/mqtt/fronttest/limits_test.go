@@ -40,9 +40,14 @@ func largeConnect(t *testing.T, c *cluster) {
 	h.Will = &packet.Will{Topic: field, Payload: []byte(field)}
 	c.device(t, 0, h).Disconnect()
 
-	stranger := mqtttest.Dial(t, c.nodes[0].MQTTAddr(), packet.V5)
-	stranger.SendBytes(hugeHeader(packet.CONNECT))
-	expect(t, "answers", len(stranger.Rest()), 0)
+	refused := mqtttest.Dial(t, c.nodes[0].MQTTAddr(), packet.V5)
+	refused.SendBytes(hugeHeader(packet.CONNECT))
+	refused.SendBytes([]byte("\x00\x04MQTT\x05\x02\x00"))
+	refused.ExpectClose(packet.PacketTooLarge)
+
+	old := mqtttest.Dial(t, c.nodes[0].MQTTAddr(), packet.V311) // that version has no code for it
+	old.SendBytes(append(hugeHeader(packet.CONNECT), "\x00\x04MQTT\x04\x02\x00"...))
+	expect(t, "answers", len(old.Rest()), 0)
 }
 
 func largePacket(t *testing.T, c *cluster) {

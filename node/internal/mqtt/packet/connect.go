@@ -129,6 +129,14 @@ func (p *Connect) decode(h Header, body []byte, from Sender) error {
 	return p.readFields(&d)
 }
 
+// VersionBytes is how much of the body of a CONNECT VersionOf needs.
+const VersionBytes = 2 + len(protocolName31) + 1
+
+// VersionOf returns the version in which to answer a CONNECT whose body begins with start, or 0.
+func VersionOf(start []byte) Version {
+	return new(Connect).readVersion(&decoder{rest: start, typ: CONNECT})
+}
+
 // readFields reads what follows the version.
 func (p *Connect) readFields(d *decoder) error {
 	flags := readConnectFlags(d)
