@@ -20,11 +20,12 @@ type writer struct {
 	queue work.Queue[written]
 	// slots bounds the batches that wait for their disks. While both are taken, the next batch
 	// grows.
-	slots   chan struct{}
-	waiting atomic.Int64  // the weight of the ops in queue
-	awaited atomic.Uint64 // senders of the last batch who have sent nothing since; see bit
-	enough  chan struct{} // gets a token when a pause may end early; capacity 1
-	lines   *line.Server
+	slots    chan struct{}
+	previous <-chan struct{} // closed when the last batch is stored; owned by append
+	waiting  atomic.Int64    // the weight of the ops in queue
+	awaited  atomic.Uint64   // senders of the last batch who have sent nothing since; see bit
+	enough   chan struct{}   // gets a token when a pause may end early; capacity 1
+	lines    *line.Server
 
 	begun atomic.Bool // this node has sent the store a history.Begin
 
@@ -110,7 +111,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
 	c, stored := w.k.home.Storage(), make(chan struct{})
-	batch, ops := w.screen(c, slices.DeleteFunc(batch, w.refuse))
+	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
+	w.previous = stored
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
 			var a history.Answer

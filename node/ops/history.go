@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -134,16 +135,24 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 		return o.removeMember(ctx, group, op)
 	}
 	op.Kind = history.Join
-	// Concurrent calls can exceed the limit a little. Sessions have room for that.
+	// The writer enforces the limit, unless it is of release 0.3.0 or older.
 	r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
 	if err != nil {
 		return err
 	}
 	if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
-		return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
-			WithHint("remove the user from another group first")
+		return tooManyGroups()
 	}
-	return o.store(ctx, op)
+	err = o.store(ctx, op)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
+		return tooManyGroups()
+	}
+	return err
+}
+
+func tooManyGroups() error {
+	return admin.Errorf(admin.StatusConflict, "a user may have %d lasting groups at most", wire.MaxGroups).
+		WithHint("remove the user from another group first")
 }
 
 // lastingMembers reads one page of the users who are members of a group until they leave.
