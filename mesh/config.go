@@ -83,11 +83,13 @@ const (
 	lanePause      = 100 * time.Millisecond // before a lane's stream is opened again
 	streamHeadWait = 5 * time.Second        // for the first bytes of a stream
 	maxCallTimeout = 10 * time.Minute
-	joinRate       = 5   // join requests per second
-	joinBurst      = 20  // join requests at once
-	joinSlots      = 16  // join requests in progress
-	admitSlots     = 256 // accepted connections without hello
-	handshakeRate  = 200 // handshakes per second; above this rate, clients must prove their address first
+	// maxCallBytes has room for a full page of the store whose last message has the largest size.
+	maxCallBytes  = 20 << 20
+	joinRate      = 5   // join requests per second
+	joinBurst     = 20  // join requests at once
+	joinSlots     = 16  // join requests in progress
+	admitSlots    = 256 // accepted connections without hello
+	handshakeRate = 200 // handshakes per second; above this rate, clients must prove their address first
 )
 
 // limits are the same on every node. Tests change them before Open.
@@ -103,7 +105,7 @@ type limits struct {
 
 var defaultLimits = limits{
 	dialTimeout: 2 * time.Second, idleTimeout: 3 * time.Second, twinWait: 1500 * time.Millisecond, retireMin: 500 * time.Millisecond,
-	callTimeout: 5 * time.Second, maxMessage: 4 << 20, maxCalls: 256,
+	callTimeout: 5 * time.Second, maxMessage: maxCallBytes, maxCalls: 256,
 }
 
 // complete sets defaults and checks the fields.

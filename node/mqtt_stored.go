@@ -28,6 +28,8 @@ func (c storedCluster) ID() uint64 { return c.n.fsm.ClusterID() }
 
 func (c storedCluster) Upgraded() bool { return c.n.fsm.FeatureLevel() >= raftfsm.FilterFeatureLevel }
 
+func (c storedCluster) TakesLarge() bool { return c.n.fsm.FeatureLevel() >= raftfsm.SizeFeatureLevel }
+
 func (c storedCluster) Incarnation() wire.Incarnation {
 	if l := c.n.routed(); l != nil {
 		return l.Incarnation()

@@ -31,6 +31,7 @@ func (n *Node) newRouter() *route.Router {
 			n.gateway.Sessions(func(s *gateway.Session) bool { return yield(s) })
 		},
 		MaxBytes:    n.cfg.PendingMax,
+		MaxPayload:  n.cfg.MaxPayload,
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,
 		Blocks:      n.fsm.Blocks,

@@ -156,7 +156,11 @@ const (
 	// between nodes, a node's MQTT address, and the sessions, retained messages and wills in the store.
 	FilterFeatureLevel uint32 = 9
 
-	MaxFeatureLevel uint32 = 9 // the highest this program can read
+	// SizeFeatureLevel covers MQTT messages of the largest size: in the store, and between nodes with
+	// a long topic beside the payload.
+	SizeFeatureLevel uint32 = 10
+
+	MaxFeatureLevel uint32 = 10 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster

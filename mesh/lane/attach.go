@@ -49,7 +49,7 @@ func (s *Session) Attach(ctx context.Context, stream Stream, opener bool) error 
 		s: s, stream: stream, opener: opener,
 		done: make(chan struct{}), ended: make(chan struct{}),
 		timer: time.NewTimer(time.Hour),
-		in:    recordReader{r: stream, maxMessage: wire.MaxHeader + s.cfg.MaxPayload},
+		in:    recordReader{r: stream, maxMessage: maxMessage},
 	}
 	a.timer.Stop()
 	a.try, _ = stream.(tryStream)

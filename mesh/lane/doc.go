@@ -28,7 +28,7 @@
 //
 // # Format of a stream
 //
-// A record is one kind byte, a 24-bit length and a body. record.go lists the kinds.
+// A record is a kind and a length in four bytes, and a body. record.go lists the kinds.
 //
 //	hello   from both sides, the opener first
 //	resume  from both sides, after the peer's hello

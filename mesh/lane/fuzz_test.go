@@ -104,7 +104,7 @@ func TestMalformed(t *testing.T) {
 		"short ack":          append(bytes.Clone(good), record(kindAck, 1, 2)...),
 		"ack of the future":  acked(bytes.Clone(good), 6, 0),
 		"status ack too far": acked(bytes.Clone(good), 0, 1000),
-		"message too large":  append(bytes.Clone(good), head(kindMessage, wire.MaxPayload+wire.MaxHeader+1)...),
+		"message too large":  append(bytes.Clone(good), head(kindMessage, maxMessage+1)...),
 		"status too large":   append(bytes.Clone(good), head(kindStatus, maxStatus+1)...),
 		"damaged message":    append(bytes.Clone(good), record(kindMessage, 0xff)...),
 		"damaged status":     append(bytes.Clone(good), record(kindStatus, 0xa0, 0)...),

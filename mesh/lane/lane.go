@@ -65,26 +65,37 @@ const (
 	ackDelay          = 10 * time.Millisecond // an ack waits this long for something to travel with
 )
 
+const (
+	highestPayload = 16 << 20 // that any node may allow
+	// besidePayload is the room for the topic and the properties of a message with the largest payload.
+	besidePayload = 256 << 10
+	// maxMessage is the largest record that a Session reads. Its own MaxPayload does not count: a peer
+	// with a higher one would repeat the refused record on each new stream, and block the lane.
+	maxMessage = highestPayload + besidePayload + wire.MaxHeader
+	// queuedLargest messages of the largest size fit into the queue. A publish has a copy for each share.
+	queuedLargest = 4
+)
+
 // Config of a Session.
 type Config struct {
 	Peer       wire.NodeID  // node on the other side
 	Lane       int          // number of the lane, for logs
 	Handler    Handler      // required
-	MaxPayload int          // largest payload in bytes, in both directions; 0 means wire.MaxPayload
-	QueueBytes int          // limit for unacknowledged messages in encoded bytes; 0 means 8 MiB
+	MaxPayload int          // largest payload that Send takes, in bytes; 0 means wire.MaxPayload
+	QueueBytes int          // limit for unacknowledged messages in encoded bytes; 0 means 8 MiB, or four of the largest
 	Logger     *slog.Logger // nil: no logs
 }
 
 // complete sets defaults and checks the fields.
 func (c *Config) complete() error {
-	c.QueueBytes = cmp.Or(c.QueueBytes, defaultQueueBytes)
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)
+	c.QueueBytes = cmp.Or(c.QueueBytes, max(defaultQueueBytes, queuedLargest*(c.MaxPayload+besidePayload)))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	switch {
 	case c.Handler == nil:
 		return errors.New("lane: Config.Handler is missing")
-	case c.MaxPayload < 0 || c.MaxPayload > maxBody-wire.MaxHeader:
-		return fmt.Errorf("lane: Config.MaxPayload is %d: want 1 to %d", c.MaxPayload, maxBody-wire.MaxHeader)
+	case c.MaxPayload < 0 || c.MaxPayload > highestPayload:
+		return fmt.Errorf("lane: Config.MaxPayload is %d: want 1 to %d", c.MaxPayload, highestPayload)
 	}
 	return nil
 }

@@ -484,11 +484,38 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
+// The peer has a lower limit, and must take the message all the same.
+func TestLargestMessage(t *testing.T) {
+	ra := newRecorder()
+	a := newSession(t, ra, func(c *Config) { c.MaxPayload = highestPayload })
+	b := newSession(t, newRecorder(), func(c *Config) { c.MaxPayload = 1000 })
+	largest := forward(1, highestPayload)
+	largest.Props = make([]byte, besidePayload)
+	for _, m := range []*wire.Forward{largest, forward(2, 8)} {
+		if _, err := a.Send(m, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	defer link(t, a, b, forever)()
+	ra.awaitAcked(t, 2)
+}
+
+// Releases up to 0.3.0 read the first byte of a head as the kind, and the other three as the length.
+func TestHead(t *testing.T) {
+	for body, want := range map[int]string{1<<24 - 1: "\x03\xff\xff\xff", 1<<24 + 2: "\x83\x00\x00\x02"} {
+		head := make([]byte, headBytes)
+		putHead(head, kindMessage, body)
+		if kind, n := readHead(head); string(head) != want || kind != kindMessage || n != body {
+			t.Errorf("%d bytes: the head %x has kind %d and %d bytes", body, head, kind, n)
+		}
+	}
+}
+
 func TestConfig(t *testing.T) {
 	ok := Config{Handler: newRecorder()}
 	for name, change := range map[string]func(*Config){
 		"Handler":    func(c *Config) { c.Handler = nil },
-		"MaxPayload": func(c *Config) { c.MaxPayload = 1 << 24 },
+		"MaxPayload": func(c *Config) { c.MaxPayload = highestPayload + 1 },
 	} {
 		c := ok
 		change(&c)

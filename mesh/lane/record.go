@@ -22,7 +22,6 @@ const (
 
 const (
 	headBytes  = 4 // kind and length
-	maxBody    = 1<<24 - 1
 	helloBytes = 4 * 8
 	clockBytes = 8
 	pairBytes  = 2 * 8
@@ -30,13 +29,19 @@ const (
 	readBuffer = 64 << 10
 )
 
+// A head has the 25th bit of the length, then seven bits of the kind, then the other bits of the length.
+const (
+	longBit   = 1 << 24
+	longShift = 7
+)
+
 func putHead(b []byte, kind byte, body int) {
-	binary.BigEndian.PutUint32(b, uint32(kind)<<24|uint32(body))
+	binary.BigEndian.PutUint32(b, uint32(body&longBit)<<longShift|uint32(kind)<<24|uint32(body%longBit))
 }
 
 func readHead(b []byte) (kind byte, body int) {
 	h := binary.BigEndian.Uint32(b)
-	return byte(h >> 24), int(h & maxBody)
+	return byte(h << 1 >> 25), int(h>>longShift&longBit | h%longBit)
 }
 
 // appendNumbers appends a record of a kind whose body is a list of numbers.

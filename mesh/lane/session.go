@@ -103,7 +103,7 @@ func (s *Session) Send(m *wire.Forward, c *Context) (seq uint64, err error) {
 	due.LeftMS = s.deadline(m.LeftMS)
 	m = &due
 	size := headBytes + shortFixed + wire.ForwardSize(m)
-	large := len(m.Payload) > s.cfg.MaxPayload || m.Bytes() > s.cfg.MaxPayload+wire.MaxHeader/2
+	large := len(m.Payload) > s.cfg.MaxPayload || m.Bytes() > s.cfg.MaxPayload+besidePayload
 	if large || !m.NamesFit() || size > s.cfg.QueueBytes {
 		return 0, ErrTooLarge
 	}

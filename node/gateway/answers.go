@@ -73,7 +73,8 @@ func (s *Session) mayWait(f *wire.Frame) bool {
 		s.mu.Unlock()
 		return true
 	}
-	may := s.openBytes.Load()+int64(size) <= openMost && (s.tenant == nil || s.tenant.open.Load() <= 2*openMost)
+	most := int64(max(openMost, 2*s.g.cfg.MaxPayload)) // the largest message must not need an idle client
+	may := s.openBytes.Load()+int64(size) <= most && (s.tenant == nil || s.tenant.open.Load() <= 2*most)
 	if may {
 		if s.open == nil {
 			s.open = map[uint64]underWay{}

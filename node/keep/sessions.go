@@ -89,7 +89,7 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		return
 	}
 	_, payload := op.Content()
-	tooLarge := len(payload) > line.MaxPayload || len(op.Payload) > ledger.MaxCommand
+	tooLarge := len(payload) > line.MaxPayload || len(op.Payload) > ledger.MaxOlderCommand
 	if tooLarge && op.Kind != history.Command { // a command has a limit of its own
 		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", line.MaxPayload))
 		return
@@ -155,7 +155,12 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 			f.Kind, f.Seq = wire.ToGroup, 0
 		}
 		op := opOf(s, f, kind)
-		answer := func(a history.Answer, why *wire.Error) { s.Ended(id, outcome(a, why)) }
+		answer := func(a history.Answer, why *wire.Error) {
+			if kind == history.Join && a.Code == wire.Refused {
+				why = wire.Errorf(wire.Refused, "a user may have %d persistent groups at most", wire.MaxGroups)
+			}
+			s.Ended(id, outcome(a, why))
+		}
 		group := wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}
 		switch kind {
 		case history.Join:

@@ -189,9 +189,11 @@ func newInFlightTable(limit int64) *inFlightTable {
 
 func (t *inFlightTable) shard(ref uint64) *inFlightShard { return &t.shards[ref%inFlightShards] }
 
-// reserve counts a message with n bytes of payload. It returns false if the limit is reached.
+// reserve counts a message with n bytes of payload. It returns false if the limit is reached. A
+// single message may exceed the limit, because it could never be sent otherwise.
 func (t *inFlightTable) reserve(n int) bool {
-	if t.bytes.Add(int64(n+inFlightCost)) > t.limit {
+	cost := int64(n + inFlightCost)
+	if all := t.bytes.Add(cost); all > t.limit && all > cost {
 		t.release(n)
 		return false
 	}

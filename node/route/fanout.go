@@ -64,7 +64,7 @@ type fanoutQueue struct {
 
 const (
 	fanoutBytes      = 64 << 20 // of all queues
-	fanoutQueueBytes = 16 << 20 // of one address
+	fanoutQueueBytes = 16 << 20 // of one address, beside a message of the largest size
 	fanoutCost       = 512      // bytes that a message takes in addition to its payload
 	fanoutYield      = 64       // number of sessions after which other goroutines may run
 
@@ -172,7 +172,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 func (f *fanout) reserve(queue address, size int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes+size > fanoutQueueBytes {
+	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes >= fanoutQueueBytes+f.r.MaxPayload {
 		f.r.stats.FanoutRefused.Add(1)
 		return false
 	}

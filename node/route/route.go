@@ -43,7 +43,8 @@ type Config struct {
 
 	Sessions func(yield func(Session) bool) // all that are logged in here
 
-	MaxBytes int64 // memory of all messages that wait on this node
+	MaxBytes   int64 // memory of all messages that wait on this node
+	MaxPayload int   // bytes; 0 means wire.MaxPayload
 
 	Trace *trace.Log // nil: nothing is traced
 

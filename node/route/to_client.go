@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -88,15 +89,18 @@ func (r *Router) hand(
 		c = nil // messages that share a context differ in their ids only
 	}
 	l = r.Lane(route.Node, to)
-	code, seq = put(l, m, c)
+	code, seq = r.put(l, m, c)
 	r.note(trace.Sent, m, route.Node, code)
 	return code, l, seq
 }
 
 // put queues m in a lane. l may be nil.
-func put(l *lane.Session, m *wire.Forward, c *lane.Context) (wire.Code, uint64) {
+func (r *Router) put(l *lane.Session, m *wire.Forward, c *lane.Context) (wire.Code, uint64) {
 	if l == nil {
 		return wire.NotOwner, 0
+	}
+	if r.tooLargeForOlderNodes(m) {
+		return wire.TooLarge, 0
 	}
 	seq, err := l.Send(m, c)
 	switch {
@@ -108,4 +112,11 @@ func put(l *lane.Session, m *wire.Forward, c *lane.Context) (wire.Code, uint64) 
 		return wire.TooLarge, 0
 	}
 	return wire.Overloaded, 0
+}
+
+// tooLargeForOlderNodes reports whether m could end the stream to a node of release 0.3.0, which has
+// little room for a topic and properties beside the largest payload.
+func (r *Router) tooLargeForOlderNodes(m *wire.Forward) bool {
+	const beside = wire.MaxHeader / 2
+	return m.Bytes() > cmp.Or(r.MaxPayload, wire.MaxPayload)+beside && r.Table.FeatureLevel() < raftfsm.SizeFeatureLevel
 }

@@ -264,7 +264,7 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 	if !published(m) {
 		key.ID = strings.ReplaceAll(m.To, "/", "|")
 	}
-	code, _ := put(r.Lane(h.Node, key), m, nil)
+	code, _ := r.put(r.Lane(h.Node, key), m, nil)
 	r.note(trace.Sent, m, h.Node, code)
 	return code
 }

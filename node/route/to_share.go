@@ -186,7 +186,7 @@ func (o *offer) hand(h raftfsm.Holder) (code wire.Code, open bool) {
 	case r.incarnationOver(h.Node, h.Incarnation): // NodeEnded may have come before sending
 		code = wire.NotOwner
 	default:
-		code, _ = put(r.Lane(h.Node, wire.ClientID{Tenant: m.Tenant, ID: m.From}), &m, nil)
+		code, _ = r.put(r.Lane(h.Node, wire.ClientID{Tenant: m.Tenant, ID: m.From}), &m, nil)
 	}
 	return code, code == wire.None || r.inFlight.take(f.ref) == nil
 }

@@ -217,7 +217,7 @@ func (s *Store) raftConfig() *raft.Config {
 }
 
 func (s *Store) startRaft() error {
-	logs, err := raft.NewLogCache(2*s.cfg.MaxAppendEntries, s.disk)
+	logs, err := newLogCache(2*s.cfg.MaxAppendEntries, s.disk)
 	if err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ var elsewhere = map[string]string{
 	"shares whose clean members get a repeated message with QoS 2": "node/route TestLimitOfPins",
 
 	"bytes in the queue of a persistent session":               "node/internal/ledger TestFullQueueDropsOnlyItsOwnMessages",
-	"bytes of a message that is retained or queued":            "node/internal/mqtt/stored TestRefusalsLetThePublisherGoOn",
+	"bytes of a message that is retained or queued":            "node/internal/limitstest TestLargestPayload",
 	"time for which a persistent session waits for its client": "node/internal/mqtt/fronttest TestMaxSessionExpiry",
 	"bytes of a will": "node/internal/mqtt/stored TestLimitOfWills",
 

@@ -11,6 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/node/internal/ledger"
 )
 
 // A line carries frames in both directions. A frame is a length of four bytes, a type, and:
@@ -78,8 +79,8 @@ type answered struct {
 // MaxPayload is the largest payload of a stored message. It must fit an answer between nodes.
 const MaxPayload = 1 << 20
 
-// maxFrame bounds what a peer can make this node allocate: the largest message with its refs.
-const maxFrame = 2 * MaxPayload
+// maxFrame bounds what a peer can make this node allocate: the largest op, which is a command.
+const maxFrame = ledger.MaxCommand + wire.MaxHeader
 
 // writeWait bounds each write, and the writer's wait for a hello.
 const writeWait = 10 * time.Second

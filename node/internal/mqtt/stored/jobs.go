@@ -131,15 +131,24 @@ func (st *Store) currentStream() *stream {
 	return st.stream
 }
 
+// checkSize refuses a command that not all nodes can read. Connections enforce --max-payload.
+func (st *Store) checkSize(size int) *wire.Error {
+	switch {
+	case size > ledger.MaxCommand:
+		return wire.Errorf(wire.TooLarge, "the message takes %d bytes in the store: at most %d", size, ledger.MaxCommand)
+	case size > ledger.MaxOlderCommand && !st.cfg.Cluster.TakesLarge():
+		return wire.Errorf(wire.TooLarge, "a retained or queued message has at most 1.25 MiB until the operator runs `imctl cluster upgrade`")
+	}
+	return nil
+}
+
 func (st *Store) sendNumbered(j *job) {
 	if j.message != nil {
 		j.command.Publish.Message = j.message.Append(make([]byte, 0, j.message.Size()))
 	}
 	encoded, s := j.command.Encode(), st.currentStream()
-	var why *wire.Error
-	if len(encoded) > ledger.MaxCommand {
-		why = wire.Errorf(wire.TooLarge, "a stored message has at most 1 MiB of payload, and 256 KiB for the rest")
-	} else if j.publisher != nil {
+	why := st.checkSize(len(encoded))
+	if why == nil && j.publisher != nil {
 		why = j.publisher.enter(s)
 	}
 	if why != nil {

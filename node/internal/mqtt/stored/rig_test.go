@@ -146,6 +146,7 @@ type view struct {
 func (v view) Stores() bool                      { return v.founded.Load() }
 func (view) Writer() wire.NodeID                 { return 1 }
 func (view) ID() uint64                          { return 1 }
+func (view) TakesLarge() bool                    { return true }
 func (view) Upgraded() bool                      { return true }
 func (view) Incarnation() wire.Incarnation       { return 1 }
 func (view) Refresh(context.Context) error       { return nil }

@@ -42,6 +42,8 @@ type Cluster interface {
 	ID() uint64
 	// Upgraded reports whether all nodes know the ledger.
 	Upgraded() bool
+	// TakesLarge reports whether all nodes can read commands beyond ledger.MaxOlderCommand.
+	TakesLarge() bool
 	// Incarnation returns that of this node, or 0.
 	Incarnation() wire.Incarnation
 	// Alive reports whether the table has a node as up in this incarnation.

@@ -156,9 +156,9 @@ func TestRefusalsLetThePublisherGoOn(t *testing.T) {
 	inWorld(t, func(w *world) {
 		c := w.subscriber("a", "t")
 		c.set(0, false)
-		largest := text("t", 1, strings.Repeat("x", 1<<20))
-		tooLarge := text("t", 1, strings.Repeat("x", 2<<20))
-		unwanted := text("u", 1, strings.Repeat("x", 2<<20))
+		largest := text("t", 1, strings.Repeat("x", 16<<20))
+		tooLarge := text("t", 1, strings.Repeat("x", ledger.MaxCommand))
+		unwanted := text("u", 1, strings.Repeat("x", ledger.MaxCommand))
 		w.want("results", w.publishAll(&Publisher{}, largest, tooLarge, unwanted, text("t", 1, 1)), "[stored too_large live stored]")
 	})
 }
