@@ -23,10 +23,17 @@ type origin struct {
 // syntax is [scheme://]host[:port][/].
 var syntax = regexp.MustCompile(`^(?:([a-z][a-z0-9+.-]*)://)?([a-z0-9*._-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}|\*))?/?$`)
 
+// hostless is an origin such as file://, which Electron and web views send for local pages.
+var hostless = regexp.MustCompile(`^([a-z][a-z0-9+.-]*):///?$`)
+
 var defaultPorts = map[string]string{"http": "80", "https": "443"}
 
 func parse(s string) (o origin, ok bool) {
-	parts := syntax.FindStringSubmatch(strings.ToLower(s))
+	s = strings.ToLower(s)
+	if parts := hostless.FindStringSubmatch(s); parts != nil {
+		return origin{scheme: parts[1]}, defaultPorts[parts[1]] == ""
+	}
+	parts := syntax.FindStringSubmatch(s)
 	if parts == nil {
 		return origin{}, false
 	}
@@ -36,7 +43,7 @@ func parse(s string) (o origin, ok bool) {
 // everything is the pattern "*".
 var everything = origin{host: "*"}
 
-// Parse reads patterns such as https://app.example.com, https://*.example.com, localhost:* and *.
+// Parse reads patterns such as https://app.example.com, https://*.example.com, localhost:*, file:// and *.
 func Parse(patterns []string) (List, error) {
 	var l List
 	for _, pattern := range patterns {
@@ -47,7 +54,7 @@ func Parse(patterns []string) (List, error) {
 		switch {
 		case !ok:
 			return nil, fmt.Errorf("%.80q: want the origin of a page in ASCII and without a path, "+
-				"such as https://app.example.com, https://*.example.com or http://localhost:*", pattern)
+				"such as https://app.example.com, https://*.example.com, http://localhost:* or file://", pattern)
 		case o.scheme == "ws" || o.scheme == "wss":
 			return nil, fmt.Errorf("%.80q: name the page that connects, not the WebSocket: its origin begins with https:// or http://", pattern)
 		}
@@ -93,7 +100,7 @@ func (page origin) portOf(o origin) string {
 // Same reports whether the value of an Origin header names the host that a request was sent to.
 func Same(header, host string) bool {
 	page, ok := parse(header)
-	if !ok || page.scheme == "" {
+	if !ok || page.scheme == "" || page.host == "" {
 		return false
 	}
 	name, port, err := net.SplitHostPort(host)

@@ -15,6 +15,10 @@ func TestAllows(t *testing.T) {
 		"http://localhost:*":            {"http://localhost http://localhost:5173", "https://localhost:5173 http://localhost.evil.test:80"},
 		"http://[::1]:3000":             {"http://[::1]:3000", "http://[::1] http://1:3000"},
 		"capacitor://localhost":         {"capacitor://localhost", "http://localhost"},
+		"file://":                       {"file:// FILE:///", "null file://host app:// https://example.com"},
+		"file://*":                      {"file:// file://host", "null app://"},
+		"app:///":                       {"app://", "file://"},
+		"*:*":                           {"https://example.com:8", "file://"},
 		"null":                          {"null", "https://example.com"},
 		"*":                             {"https://example.com:8 null file://", ""},
 	} {
@@ -36,7 +40,7 @@ func TestAllows(t *testing.T) {
 }
 
 func TestWrongPatterns(t *testing.T) {
-	for _, pattern := range []string{"https://example.com/app", "wss://example.com", "https://", "a b", "https://bücher.example", "example.com:http"} {
+	for _, pattern := range []string{"https://example.com/app", "wss://example.com", "https://", "ws://", "file:///index.html", "a b", "https://bücher.example", "example.com:http"} {
 		if _, err := Parse([]string{pattern}); err == nil || !strings.Contains(err.Error(), pattern) {
 			t.Errorf("%s: %v", pattern, err)
 		}
@@ -54,6 +58,7 @@ func TestSame(t *testing.T) {
 		{"https://example.com:8443", "example.com", false},
 		{"https://example.com", "", false},
 		{"null", "null", false},
+		{"file://", "", false},
 	} {
 		if Same(x.page, x.host) != x.want {
 			t.Errorf("%+v", x)
