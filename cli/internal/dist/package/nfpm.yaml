@@ -29,6 +29,9 @@ scripts:
   postinstall: package/reload.sh
   preremove: package/preremove.sh
   postremove: package/reload.sh
+# What the scripts run. preinstall.sh runs before dpkg looks at plain dependencies. Debian always has
+# sh, id and grep; under rpm the script needs no grep. systemctl is called only where systemd runs.
+deb:
+  predepends: [passwd]
 overrides:
-  deb: {depends: [passwd]}
-  rpm: {depends: [/usr/sbin/useradd]}
+  rpm: {depends: [/bin/sh, /usr/bin/id, /usr/sbin/useradd]}
