@@ -10,7 +10,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
-	"imroute/node/internal/access"
 	"imroute/node/webhook"
 )
 
@@ -19,7 +18,7 @@ func (c *cluster) holdFences(n *Node) (release func()) {
 	entered, released := make(chan struct{}), make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		_ = n.access.Enter(c.ctx, access.SeatOf(wire.ClientID{ID: "slow"}, "lobby"), func(bool) {
+		_ = n.policy.Enter(c.ctx, wire.ClientID{ID: "slow"}, "lobby", func(bool) {
 			close(entered)
 			<-released
 		})

@@ -6,6 +6,7 @@
 //   - own decides which ids this node may deliver to.
 //   - route brings messages to these ids and to other nodes.
 //   - internal/session carries out what connected clients ask for.
+//   - internal/access is the policy: it decides who may do what.
 //   - lead has the duties of the leader.
 //   - quorum sends requests to the leader.
 //   - hold lets the program around the node hold ids. docs/go-programs.md is the guide.

@@ -2,20 +2,15 @@ package node
 
 import (
 	"imroute/node/datadir"
+	"imroute/node/internal/access"
 	"imroute/node/keep"
 	"imroute/raftfsm/store"
 )
 
-// storeReserve times MinFreeDisk is left to the routing table: no message is stored with less.
-const storeReserve = 4
-
 func (n *Node) newKeeper() *keep.Keeper {
 	t := n.cfg.Timings
 	return keep.New(n.ctx, keep.Config{
-		HasRoom: func(size uint64) bool {
-			free, err := n.dir.Free()
-			return (n.cfg.StoreMax == 0 || size < n.cfg.StoreMax) && (err != nil || free >= storeReserve*n.cfg.MinFreeDisk)
-		},
+		HasRoom: access.Room{Max: n.cfg.StoreMax, MinFree: n.cfg.MinFreeDisk, Free: n.dir.Free}.MayGrow,
 		Webhook: n.backends.Sender(), Unnoticed: n.cfg.Idle + 4*t.Lease,
 		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, Log: n.log.With("part", "history"),
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt"
@@ -105,7 +104,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 	return mqtt.Fronts(mqtt.Config{
 		Addr: n.cfg.MQTT.Bind, TLS: encrypt, Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
-		Hooked: n.hooks != nil && n.hooks.WantsMessage(wire.ToGroup),
+		Hooked: n.policy.ScreensPublishes(),
 		Node:   n.sessions.MQTT, Store: func() *stored.Store { return n.stored },
 	}), nil
 }

@@ -75,7 +75,7 @@ type Node struct {
 	program  *hold.Program
 	keep     *keep.Keeper
 	stored   *stored.Store
-	access   *access.Guard
+	policy   *access.Policy
 	sessions *session.Clients
 	audit    *audit.Log
 	trace    trace.Log
@@ -183,7 +183,7 @@ func (n *Node) makeParts() (err error) {
 	n.router = n.newRouter()
 	n.presence = presence.New(n.ctx, presence.Config{
 		Table: n.fsm, Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged, raftfsm.BlocksChanged),
-		Blocks: n.fsm, Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
+		Blocks: n.tableRules(), Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
 		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
 	})
 	if n.mesh, err = mesh.New(mesh.Config{
@@ -221,8 +221,8 @@ func (n *Node) makeParts() (err error) {
 		Self: n.id, Mesh: n.mesh, Raft: n.store, Table: n.fsm, ReadTimeout: n.cfg.Timings.Lease,
 	})
 	n.keep = n.newKeeper()
+	n.policy = n.newPolicy()
 	n.stored = n.newStored()
-	n.access = n.newAccess()
 	n.sessions = n.newSessions()
 	if err := n.newGateway(); err != nil {
 		return err
@@ -275,7 +275,7 @@ func (n *Node) run() {
 		}
 	})
 	for _, run := range []func(context.Context){
-		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.runAccess, n.files.Run, n.program.Run,
+		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })
 	}

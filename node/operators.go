@@ -19,7 +19,7 @@ func (n *Node) newOps() *ops.Ops {
 	return ops.New(ops.Config{
 		Self: n.id, Name: n.name, Build: build, Log: n.log,
 		Table: n.fsm, Store: n.store, Quorum: n.quorum, Mesh: n.mesh, Gateway: n.gateway, Router: n.router, Picker: n.picker,
-		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.access, Stored: n.stored, Steps: &n.trace,
+		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.policy.Guard, Stored: n.stored, Steps: &n.trace,
 		TakesClients: func() bool { return !n.closedToClients() },
 		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
 		Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,

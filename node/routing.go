@@ -7,7 +7,6 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/access"
 	"imroute/node/internal/spread"
 	"imroute/node/quorum"
 	"imroute/node/route"
@@ -34,19 +33,19 @@ func (n *Node) newRouter() *route.Router {
 		MaxPayload:  n.cfg.MaxPayload,
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,
-		Blocks:      n.fsm.Blocks,
+		Blocks:      n.tableRules().Blocks,
 
 		Subscriptions: n.subscriptions(),
 	})
 }
 
-// subscriptions gives the router the filters, and the guard of private groups. Open makes that later.
+// subscriptions gives the router the filters, and the policy. Open makes that later.
 func (n *Node) subscriptions() *route.Subscriptions {
 	return &route.Subscriptions{
 		Filters: n.fsm.Filters,
-		Private: func(group wire.Topic) bool { return n.access.Private(group) },
+		Private: func(group wire.Topic) bool { return n.policy.Private(group.Tenant, group.Name) },
 		Enter: func(ctx context.Context, client wire.ClientID, group string, enter func()) *wire.Error {
-			return n.access.Enter(ctx, access.SeatOf(client, group), func(bool) { enter() })
+			return n.policy.Enter(ctx, client, group, func(bool) { enter() })
 		},
 	}
 }

@@ -4,21 +4,19 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/auth"
 	"imroute/node/internal/history"
 	"imroute/node/internal/message"
 	"imroute/node/internal/session"
 	"imroute/node/presence"
 )
 
-// newSessions makes the part that serves clients. It needs the keeper, the guard of groups and the
-// stored MQTT sessions.
+// newSessions makes the part that serves clients. It needs the keeper, the policy and the stored
+// MQTT sessions.
 func (n *Node) newSessions() *session.Clients {
 	return session.New(n.ctx, session.Config{
 		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
 		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
-		Rules:  auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
-		Access: n.access, Hooks: n.hooks, Backends: n.backends, Blocks: laterParts{n},
+		Policy: n.policy, Hooks: n.hooks, Backends: n.backends, Blocks: laterParts{n},
 		Router: n.router, Presence: n.presence, Keeper: n.keep, Queues: n.stored,
 		Registrations: &n.metrics.registrations,
 	})

@@ -11,6 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	nodeclock "imroute/node/clock"
+	"imroute/node/internal/access"
 	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/recent"
@@ -128,10 +129,7 @@ func (s *Session) RemoteAddr() string { return s.conn.Remote() }
 func (s *Session) Grants() *auth.Grants { return s.grants.Load() }
 
 // MaySendTo reports whether the token lets this client send to another one, by that id.
-func (s *Session) MaySendTo(client string) bool {
-	may, decided, _ := s.Grants().Send(wire.ToClient, client)
-	return may || !decided
-}
+func (s *Session) MaySendTo(client string) bool { return access.MayReach(s.Grants(), client) }
 
 // Restrict adds grants that must allow an action as well. Only Backend.Login may call Restrict,
 // before it opens the session.

@@ -2,11 +2,14 @@ package keep
 
 import (
 	"context"
-	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/internal/history"
 )
+
+// rules is the part of the policy that the keeper asks.
+func (k *Keeper) rules() access.TableRules { return access.TableRules{Table: k.cfg.Table} }
 
 // IsMember reports whether a user is a persistent member of a group. The answer reflects every op
 // that any node answered before the call.
@@ -62,13 +65,12 @@ func (r *Reader) followReply(reply *history.Reply, exclusions int) (news bool) {
 // withheld reports whether a change of a reply is a message of a private group that the user has
 // left. A device does not get those any more, even if it missed them while the user was a member.
 func (r *Reader) withheld(reply *history.Reply, c *history.Change) bool {
-	return c.Kind == history.Send && c.To.Kind == wire.ToGroup &&
-		r.k.cfg.Table.GroupRules().Private(c.Tenant, c.To.Name) && !slices.Contains(reply.Members, c.To.Name)
+	return c.Kind == history.Send && c.To.Kind == wire.ToGroup && !r.k.rules().MayCatchUp(c.Tenant, c.To.Name, reply.Members)
 }
 
 // joinsPrivateGroup reports whether a client makes itself a member of a private group. Its node
 // refuses that, but the op may have waited on a node that was cut off when the group became private.
 // The ops of back ends have no Sender.
 func (k *Keeper) joinsPrivateGroup(op *history.Op) bool {
-	return op.Kind == history.Join && op.Sender != 0 && k.cfg.Table.GroupRules().Private(op.Tenant, op.To.Name)
+	return op.Kind == history.Join && op.Sender != 0 && !k.rules().MayAddItself(op.Tenant, op.To.Name)
 }

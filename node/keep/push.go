@@ -39,7 +39,7 @@ type pusher struct {
 	unnoticed time.Duration // see Config.Unnoticed
 	connected func(user wire.ClientID) bool
 	deliver   func([]webhook.Event) bool
-	silenced  func(user wire.ClientID, from string) bool // nil: nobody is
+	mayNotify func(user wire.ClientID, from string) bool // nil: everybody may
 	// hidden returns those users whose connected devices are all in the background. Nil: nobody's are.
 	hidden func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]bool
 
@@ -92,7 +92,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	p := pusher{
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		silenced:  k.silenced, hidden: k.inBackground,
+		mayNotify: k.rules().MayNotify, hidden: k.inBackground,
 		at: noted, doubts: map[wire.ClientID]*doubt{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -127,14 +127,6 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 		}
 	}
 	return err
-}
-
-// silenced reports whether a sender must not wake a user's phone: one of the two is banned, or the
-// user blocks the sender. That also covers groups, and messages from before the ban or block.
-func (k *Keeper) silenced(user wire.ClientID, from string) bool {
-	_, userBanned := k.cfg.Table.Ban(user)
-	_, senderBanned := k.cfg.Table.Ban(wire.ClientID{Tenant: user.Tenant, ID: from})
-	return userBanned || senderBanned || k.cfg.Table.Blocks(user, from)
 }
 
 // follow handles the next changes.
@@ -270,7 +262,7 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 		read[h.To], unread = h.Read, unread+h.Unread
 	}
 	for _, m := range messages {
-		if p.silenced != nil && p.silenced(user, m.From) {
+		if p.mayNotify != nil && !p.mayNotify(user, m.From) {
 			continue
 		}
 		with := m.Seen(user.ID)

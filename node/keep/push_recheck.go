@@ -26,7 +26,7 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 				return nil, err
 			}
 		}
-		if !intact[e.Message] || k.silenced(wire.ClientID{Tenant: e.Tenant, ID: e.Client}, e.From) {
+		if !intact[e.Message] || !k.rules().MayNotify(wire.ClientID{Tenant: e.Tenant, ID: e.Client}, e.From) {
 			continue
 		}
 		excluded, err := k.excluded(ctx, &e, p.last)
@@ -43,7 +43,7 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 // excluded tells whether an event is for a user who is not in its private group after the change
 // last. The event of a large group names no user.
 func (k *Keeper) excluded(ctx context.Context, e *webhook.Event, last history.At) (bool, error) {
-	if e.Group == "" || e.Client == "" || !k.cfg.Table.GroupRules().Private(e.Tenant, e.Group) {
+	if e.Group == "" || e.Client == "" || !k.rules().Private(e.Tenant, e.Group) {
 		return false, nil
 	}
 	q := history.Question{Tenant: e.Tenant, User: e.Client, With: history.AddressOf(wire.ToGroup, e.Group)}

@@ -2,9 +2,9 @@ package own
 
 import (
 	"context"
-	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/raftfsm"
 )
 
@@ -14,28 +14,17 @@ import (
 // checkBan returns an error if a client is banned. The ban may have been lifted a moment ago at
 // another node, so this node's table must be up to date for a refusal.
 func (o *Owner) checkBan(ctx context.Context, id wire.ClientID) error {
-	if _, ok := o.cfg.Table.Ban(id); !ok {
+	rules := access.TableRules{Table: o.cfg.Table}
+	if rules.MayConnect(id) == nil {
 		return nil
 	}
 	if err := o.cfg.Quorum.Refresh(ctx); err != nil {
 		return wire.Errorf(wire.NoQuorum, "%v", err)
 	}
-	if b, ok := o.cfg.Table.Ban(id); ok {
-		return banned(b)
+	if why := rules.MayConnect(id); why != nil {
+		return why
 	}
 	return nil
-}
-
-// banned tells a client why it may not log in.
-func banned(b raftfsm.Ban) *wire.Error {
-	text := "this client is banned"
-	if b.EndsUnix != 0 {
-		text += " until " + time.Unix(b.EndsUnix, 0).UTC().Format(time.RFC3339)
-	}
-	if b.Reason != "" {
-		text += ": " + b.Reason
-	}
-	return &wire.Error{Code: wire.Kicked, Text: text}
 }
 
 // enforceBans closes the holders of clients that are banned from now on. A holder that registered
@@ -63,8 +52,8 @@ func (l *Life) enforceBans(events *raftfsm.Subscription) {
 
 // closeBanned closes a holder if its client is banned.
 func (l *Life) closeBanned(h Holder) {
-	if b, ok := l.o.cfg.Table.Ban(h.Client()); ok {
-		why := banned(b)
+	rules := access.TableRules{Table: l.o.cfg.Table}
+	if why := rules.MayConnect(h.Client()); why != nil {
 		h.Close(why.Code, why.Text)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/raftfsm"
 )
 
@@ -106,7 +107,7 @@ func (l *Life) begin(h Holder, ifFree bool) (ok bool) {
 func refusal(r raftfsm.OpResult) error {
 	switch {
 	case r.Code == raftfsm.OpBanned:
-		return banned(raftfsm.Ban{}) // the ban is a moment old, and this node's table does not have it yet
+		return access.Banned(raftfsm.Ban{}) // the ban is a moment old, and this node's table does not have it yet
 	case r.Code == raftfsm.OpStale:
 		return wire.Errorf(wire.Superseded, "a later attempt of the same client is logged in")
 	case r.Code == raftfsm.OpRejected && r.HolderClient != (wire.ClientID{}):

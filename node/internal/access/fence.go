@@ -36,19 +36,6 @@ func (s Scope) Covers(t wire.Topic) bool {
 	return t.Kind == wire.TopicGroup && tenant && (s.Group == "" || s.Group == t.Name)
 }
 
-// Host has the sessions of this node.
-type Host interface {
-	// Groups returns the groups that sessions are in, or watch. They may repeat.
-	Groups() []wire.Topic
-	// Users returns the users whose sessions are in a group, or watch it. Names may repeat.
-	Users(group wire.Topic) []string
-	// Expel takes the sessions of users out of a group, and tells them why. In a private group it
-	// also ends their watches.
-	Expel(group wire.Topic, users map[string]bool, why *wire.Error)
-	// Flush returns once the store has answered everything that sessions have asked it to store.
-	Flush(ctx context.Context) error
-}
-
 // FenceRequest asks a node to enforce what was agreed.
 type FenceRequest struct {
 	Index uint64 `cbor:"1,keyasint"`           // of the routing table, which must have applied it

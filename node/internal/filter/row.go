@@ -119,3 +119,9 @@ func Subscription(row wire.Topic) string {
 
 // text makes a string that shares memory with b.
 func text(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// StoredRow is Stored for the row of a share.
+func StoredRow(share wire.Topic) wire.Topic {
+	share.Name = Stored(share.Name)
+	return share
+}

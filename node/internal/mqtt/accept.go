@@ -111,7 +111,7 @@ func (r *receiver) Stored(m *message.Message, how message.Match, packetID uint16
 	c := (*conn)(r)
 	if strings.HasPrefix(m.Topic, directPrefix) {
 		m = c.asDirect(m, m.Topic, nil, 0)
-	} else if may, decided, _ := c.host.Grants().Subscribe(m.Topic); decided && !may { // an earlier login could
+	} else if !c.node.MayDequeue(m.Topic) {
 		c.session.Acked(packetID)
 		return true
 	}

@@ -82,6 +82,9 @@ type Node interface {
 	IDOfSend(f *wire.Frame) wire.MessageID
 	IDOfPublish(counter uint64) wire.MessageID
 
+	// MayDequeue reports whether the client may get a message of its queue. It does not wait.
+	MayDequeue(topic string) bool
+
 	// Excluded reports whether the rules of a group now forbid the client to publish to a topic.
 	Excluded(topic string) bool
 

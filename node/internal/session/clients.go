@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/auth"
 	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
@@ -36,9 +35,8 @@ type Config struct {
 	Life   func() *Life // the present incarnation; nil: the node is not up
 	Member Member
 
-	Rules    auth.Rules
-	Access   *access.Guard
-	Hooks    *hook.Hooks
+	Policy   *access.Policy
+	Hooks    *hook.Hooks // has the queues in which frames wait for the policy
 	Backends *backend.Backends
 	Blocks   BlockLists
 

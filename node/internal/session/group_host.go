@@ -4,18 +4,28 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/access"
 	"imroute/node/keep"
 	"imroute/node/presence"
 	"imroute/node/route"
-	"imroute/raftfsm"
 )
 
 // GroupHost finds and expels the sessions in a group. It implements access.Host.
 type GroupHost struct {
-	Table    *raftfsm.FSM
+	Rules    access.TableRules
 	Presence *presence.Presence
 	Keeper   *keep.Keeper
 	Life     func() *Life // as in Config
+}
+
+func (h GroupHost) HasRoom(topic wire.Topic, most int) bool {
+	l := h.Life()
+	return l == nil || l.Routed.Topics.HasRoom(topic, most)
+}
+
+func (h GroupHost) Has(topic wire.Topic) bool {
+	l := h.Life()
+	return l != nil && l.Routed.Topics.Count(topic) > 0
 }
 
 func (h GroupHost) Groups() []wire.Topic {
@@ -50,7 +60,7 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Erro
 	for user := range users { // the sessions that follow the group
 		h.Keeper.Exclude(group, user)
 	}
-	if h.Table.GroupRules().Private(group.Tenant, group.Name) {
+	if h.Rules.Private(group.Tenant, group.Name) {
 		h.Presence.Expel(group, users, why.Text)
 	}
 }

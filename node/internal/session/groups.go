@@ -3,7 +3,6 @@ package session
 import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/raftfsm"
 )
 
 // groupOf is a group as a session names it.
@@ -28,7 +27,7 @@ func joined(s *gateway.Session, id uint64) func(*wire.Error) {
 }
 
 func (c *Clients) Join(s *gateway.Session, group string, id uint64) {
-	why := c.enterGroup(c.ctx, s, group, func(bool) {
+	why := c.Policy.Join(c.ctx, s, group, func(bool) {
 		stateOf(s).member.Join(groupOf(s, group), joined(s, id))
 	})
 	if why != nil {
@@ -43,11 +42,7 @@ func (c *Clients) Leave(s *gateway.Session, group string, id uint64) {
 }
 
 func (c *Clients) Serve(s *gateway.Session, service string, limit int, id uint64) {
-	why := c.knowsTopics()
-	if why == nil {
-		why = c.Rules.Serve(s.Grants(), s.Client(), service)
-	}
-	if why != nil {
+	if why := c.Policy.MayServe(s, service); why != nil {
 		joined(s, id)(why)
 		return
 	}
@@ -59,25 +54,10 @@ func (c *Clients) Unserve(s *gateway.Session, service string, id uint64) {
 	s.Result(id, wire.Left, "", "")
 }
 
-// mayJoin returns an error if the session's token or a limit forbids a join. See also enterGroup.
-func (c *Clients) mayJoin(s *gateway.Session, group string) *wire.Error {
-	if why := c.knowsTopics(); why != nil {
-		return why
+// closeIfUndecided ends a session that could be neither admitted to a group nor refused. SDKs would
+// give up the group after a refusal, whereas they ask again in their next session.
+func closeIfUndecided(s *gateway.Session, why *wire.Error) {
+	if why != nil && why.Code == wire.Unavailable {
+		s.Close(wire.Overloaded, why.Text)
 	}
-	if may, decided, by := s.Grants().Join(wire.TopicGroup, group); decided && !may {
-		return wire.Errorf(wire.Forbidden, "%s does not let this client join group %q", by, group)
-	}
-	if l := c.Life(); l != nil && !l.Routed.Topics.HasRoom(groupOf(s, group), s.MostGroups()) {
-		return wire.Errorf(wire.Refused, "the tenant has as many groups on this node as it may have")
-	}
-	return nil
-}
-
-// knowsTopics returns nil once all nodes of the cluster can hold groups and services.
-func (c *Clients) knowsTopics() *wire.Error {
-	if c.Table.FeatureLevel() >= raftfsm.TopicFeatureLevel {
-		return nil
-	}
-	return &wire.Error{Code: wire.Refused, Text: "this cluster does not know groups and services yet: " +
-		"once all nodes run this version, `imctl cluster upgrade`"}
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/backend"
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
 )
@@ -25,12 +24,6 @@ func (c *Clients) Backend() gateway.Backend {
 		return c
 	}
 	return hooked{c}
-}
-
-// trusted tells whether a session belongs to a program of the cluster, which is a back end itself.
-func trusted(s *gateway.Session) bool {
-	_, program := s.Program()
-	return program
 }
 
 // queue returns the queue of a session, or nil.
@@ -59,8 +52,7 @@ func (h hooked) mayStillAct(s *gateway.Session) bool {
 		return true
 	case wire.Bye, wire.ConnectionLost:
 		now, found := h.Table.Lookup(s.Client())
-		_, banned := h.Table.Ban(s.Client())
-		return !banned && (!found || now.Epoch <= s.Epoch())
+		return h.Policy.MayConnect(s.Client()) == nil && (!found || now.Epoch <= s.Epoch())
 	}
 	return false
 }
@@ -83,22 +75,14 @@ func (h hooked) inTurn(s *gateway.Session, id uint64, step *hook.Step) {
 	}
 }
 
-// askJoin returns the hook's refusal of a join, or an earlier one of the node.
-func (h hooked) askJoin(ctx context.Context, s *gateway.Session, group string, keep bool) *wire.Error {
-	if may, decided, by := s.Grants().Join(wire.TopicGroup, group); decided && !may {
-		return wire.Errorf(wire.Forbidden, "%s does not let this client join group %q", by, group)
-	}
-	return h.Hooks.Join(ctx, backend.PendingJoin{Client: s.Client(), Group: group, Keep: keep})
-}
-
 // joinStep returns a step that calls join if the hook allows it, and refuse otherwise.
 func (h hooked) joinStep(s *gateway.Session, group string, keep bool, join func(), refuse func(*wire.Error)) *hook.Step {
-	if !h.Hooks.WantsJoins() || trusted(s) {
+	if !h.Policy.ScreensJoins(s) {
 		return &hook.Step{Run: join}
 	}
 	var why *wire.Error
 	return &hook.Step{
-		Ask: func(ctx context.Context) { why = h.askJoin(ctx, s, group, keep) },
+		Ask: func(ctx context.Context) { why = h.Policy.ScreenJoin(ctx, s, group, keep) },
 		Run: func() {
 			if why != nil {
 				refuse(why)
@@ -148,14 +132,14 @@ func (h hooked) Regranted(s *gateway.Session) {
 // Login asks about the groups that the login names. If the hook fails, so does the login: the client
 // then tries again, whereas it would forget a group that was refused.
 func (h hooked) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, waiting func(time.Duration)) (wire.Epoch, error) {
-	if len(f.Groups) == 0 || !h.Hooks.WantsJoins() || trusted(s) {
+	if len(f.Groups) == 0 || !h.Policy.ScreensJoins(s) {
 		return h.Clients.Login(ctx, s, f, waiting)
 	}
 	named := f.Groups
 	refusals := make([]*wire.Error, len(named))
 	var wg sync.WaitGroup
 	for i, group := range named {
-		wg.Go(func() { refusals[i] = h.askJoin(ctx, s, group, false) })
+		wg.Go(func() { refusals[i] = h.Policy.ScreenJoin(ctx, s, group, false) })
 	}
 	wg.Wait()
 	login := *f

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
 	"imroute/node/route"
 )
 
 func (h hooked) Send(s *gateway.Session, f *wire.Frame) {
-	wanted := h.Hooks.WantsMessage(f.Kind) && !trusted(s)
+	wanted := h.Policy.ScreensMessages(s, f.Kind)
 	if !wanted && h.queue(s).Idle() {
 		h.Clients.Send(s, f)
 		return
@@ -87,14 +87,10 @@ func (m *waitingMessage) ask(ctx context.Context) {
 		m.why = errTooLate
 		return
 	}
-	if f.Re == 0 && (f.Kind != wire.ToClient || m.s.Grants() != nil) { // the back end is spared what the token forbids
-		if m.why = m.Rules.Send(m.s.Grants(), f.Kind, f.To); m.why != nil {
-			return
-		}
-	}
-	f.Payload, m.why = m.Hooks.Message(ctx, backend.PendingMessage{
+	pending := access.PendingMessage{
 		ID: m.id(), From: m.s.Client(), Kind: f.Kind, To: f.To, Keep: f.Keep != 0, Refs: f.Refs, Payload: f.Payload,
-	})
+	}
+	f.Payload, m.why = m.Policy.ScreenMessage(ctx, m.s, pending, f.Re != 0)
 }
 
 func (m *waitingMessage) send() {

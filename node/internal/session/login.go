@@ -71,7 +71,7 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 			}
 			close(answered)
 		}
-		why := c.enterGroup(ctx, s, g, func(bool) {
+		why := c.Policy.Join(ctx, s, g, func(bool) {
 			if !a.member.Join(groupOf(s, g), tell) {
 				late = append(late, answered)
 			}

@@ -5,7 +5,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/backend"
 	"imroute/node/gateway"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/hook"
@@ -54,31 +53,13 @@ func (m mqttSession) PermitPublish(topic string, payload []byte, counter uint64)
 }
 
 func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, counter uint64) ([]byte, *wire.Error) {
-	c, from := m.c, m.s.Client()
-	why := m.withID(c.Rules.Send(m.s.Grants(), wire.ToGroup, topic))
-	if why == nil && (c.Hooks == nil || !c.Hooks.WantsMessage(wire.ToGroup)) {
-		return payload, nil
-	}
-	f := &wire.Forward{To: topic, Counter: counter, Payload: payload}
-	m.c.sign(m.s, f)
-	if why == nil {
-		id := wire.MessageID{Instance: f.Instance, Counter: counter}
-		payload, why = c.Hooks.Message(ctx, backend.PendingMessage{ID: id, From: from, Kind: wire.ToGroup, To: topic, Payload: payload})
-	}
+	allowed, why := m.c.Policy.ScreenPublish(ctx, m.s, m.IDOfPublish(counter), topic, payload)
 	if why != nil {
-		c.Router.Refuse(nobody{}, f, why) // for metrics and traces
+		f := &wire.Forward{To: topic, Counter: counter, Payload: payload}
+		m.c.sign(m.s, f)
+		m.c.Router.Refuse(nobody{}, f, why) // for metrics and traces
 	}
-	return payload, why
-}
-
-// withID adds the id of a device to a refusal, which may be nil. Such a client may have asked for
-// another id, and does not know what %c stands for.
-func (m mqttSession) withID(why *wire.Error) *wire.Error {
-	own := m.s.Client()
-	if why == nil || own.ID == own.User() {
-		return why
-	}
-	return wire.Errorf(why.Code, "%s: it is logged in as %q", why.Text, own.ID)
+	return allowed, why
 }
 
 func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, decided func([]byte, *wire.Error)) {
@@ -95,15 +76,10 @@ func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, d
 }
 
 func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
-	c := m.c
-	if may, decided, by := m.s.Grants().Subscribe(filter); decided && !may {
-		return m.withID(wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, filter))
-	}
-	if c.Hooks == nil || !c.Hooks.WantsJoins() {
-		return nil
-	}
-	return c.Hooks.Join(c.ctx, backend.PendingJoin{Client: m.s.Client(), Group: filter})
+	return m.c.Policy.ScreenSubscription(m.c.ctx, m.s, filter)
 }
+
+func (m mqttSession) MayDequeue(topic string) bool { return m.c.Policy.MayDequeue(m.s, topic) }
 
 func (m mqttSession) MayPublish(topic string) *wire.Error      { return m.c.mayPublish(m.s, topic) }
 func (m mqttSession) Publish(to route.Sender, f *wire.Forward) { m.c.publish(m.s, to, f) }
@@ -135,7 +111,7 @@ func (m mqttSession) IDOfPublish(counter uint64) wire.MessageID {
 }
 
 func (m mqttSession) Excluded(topic string) bool {
-	why := m.c.mayLeaveWill(m.c.ctx, m.s.Client(), topic)
+	why := m.c.Policy.MayPublishWill(m.c.ctx, m.s.Client(), topic)
 	return why != nil && why.Code == wire.Forbidden
 }
 

@@ -6,20 +6,10 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
 	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
 	"imroute/node/route"
 )
-
-// mayLeaveWill returns why the rules of a group forbid a will, or nil. Its client may have been
-// removed or muted since the login.
-func (c *Clients) mayLeaveWill(ctx context.Context, client wire.ClientID, topic string) *wire.Error {
-	if !filter.IsGroup(topic) {
-		return nil
-	}
-	return c.Access.MaySend(ctx, client, topic, func() bool { return false })
-}
 
 // sharePatience is how long later wills wait for a share whose members have no room. The router
 // goes on offering the will after that.
@@ -32,7 +22,7 @@ const sharePatience = time.Second
 // last, when no error can follow.
 func (c *Clients) PublishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
 	from := wire.ClientID{Tenant: tenant, ID: m.From}
-	if why := c.mayLeaveWill(ctx, from, m.Topic); why != nil {
+	if why := c.Policy.MayPublishWill(ctx, from, m.Topic); why != nil {
 		return why
 	}
 	var shares []string

@@ -34,13 +34,18 @@ func kindOf(topic string) wire.Kind {
 func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 	a := stateOf(s)
 	now := clock.Now()
-	if !c.owns(a, now) && c.awaitLease(s, a, DefaultTimeout) <= 0 {
-		return ErrNoLease
+	if !c.owns(a, now) {
+		if c.awaitLease(s, a, DefaultTimeout) <= 0 {
+			return ErrNoLease
+		}
+		now = clock.Now()
 	}
-	if c.Table.GroupRules() == nil || !filter.IsGroup(topic) {
-		return nil
+	check := groupCheck{s: s, a: a, group: topic}
+	why := c.Policy.MayPublish(c.ctx, s.Client(), topic, check.joined)
+	if why == nil && check.waited {
+		return c.afterWait(&check, now+DefaultTimeout)
 	}
-	return c.maySendToGroup(s, a, topic, clock.Now()+DefaultTimeout)
+	return why
 }
 
 // publish sends a message that does not pass the store. It waits like mayPublish, and for room.

@@ -20,15 +20,7 @@ func (c *Clients) Permit(ctx context.Context, s *gateway.Session) (*auth.Grants,
 // Regranted applies a session's new permissions to its groups, services and watches.
 func (c *Clients) Regranted(s *gateway.Session) {
 	a := stateOf(s)
-	a.member.Recheck(func(t wire.Topic) *wire.Error {
-		if t.Kind == wire.TopicService {
-			return c.Rules.Serve(s.Grants(), s.Client(), t.Name)
-		}
-		if may, decided, by := s.Grants().Join(wire.TopicGroup, t.Name); decided && !may {
-			return wire.Errorf(wire.Forbidden, "%s no longer lets this client join group %q", by, t.Name)
-		}
-		return nil
-	})
+	a.member.Recheck(func(t wire.Topic) *wire.Error { return c.Policy.MayStay(s, t) })
 	c.Keeper.Regranted(s)
 	if a.watcher != nil && !a.watcher.Recheck() {
 		s.Close(wire.Overloaded, "too many watches wait to apply the new token")

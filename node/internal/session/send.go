@@ -6,6 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/access"
 	"imroute/node/route"
 )
 
@@ -45,24 +46,18 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 			return
 		}
 	}
-	answers := f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient && a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
-	if (f.Kind != wire.ToClient || s.Grants() != nil) && !answers { // an instance may always answer
-		if why := c.Rules.Send(s.Grants(), f.Kind, f.To); why != nil {
-			c.Router.Refuse(s, a.m, why)
-			return
-		}
+	m := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs}
+	if f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient {
+		m.Answer = a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
 	}
-	if f.Kind == wire.ToGroup {
-		if why := c.maySendToGroup(s, a, f.To, deadline); why != nil {
-			c.Router.Refuse(s, a.m, why)
-			return
-		}
+	check := groupCheck{s: s, a: a, group: f.To}
+	why := c.Policy.MaySend(c.ctx, s, m, check.joined)
+	if why == nil && check.waited {
+		why = c.afterWait(&check, deadline)
 	}
-	for _, ref := range f.Refs { // otherwise a client could forward to itself what it may not read
-		if ref.Kind == wire.ToGroup && !(lastingGroups{s: s}).MayRead(ref.To) {
-			c.Router.Refuse(s, a.m, wire.Errorf(wire.Forbidden, "this client may not read group %q", ref.To))
-			return
-		}
+	if why != nil {
+		c.Router.Refuse(s, a.m, why)
+		return
 	}
 	if f.Keep != 0 {
 		c.Keeper.Send(c.Router.Follow(s, a.m, true), a.m, storedID(s, a.sender, f), f.Refs, timeout)
@@ -76,6 +71,39 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 		a.m.Instance = s.ID().Instance // see wire.CastSender
 	}
 	c.Router.Send(from, &a.order, a.m, timeout)
+}
+
+// groupCheck tells the policy whether a sender is in a group. If it is not, the policy may wait for
+// the store.
+type groupCheck struct {
+	s     *gateway.Session
+	a     *state
+	group string
+
+	waited bool
+	closed wire.Code // the session's close code before the wait
+}
+
+func (g *groupCheck) joined() bool {
+	if g.a.member.Has(groupOf(g.s, g.group)) {
+		return true
+	}
+	g.waited, g.closed = true, g.s.CloseCode()
+	return false
+}
+
+// afterWait returns why a message may no longer leave after the policy has waited, or nil. deadline
+// is that of the message, by clock.Now.
+func (c *Clients) afterWait(g *groupCheck, deadline time.Duration) *wire.Error {
+	switch now := clock.Now(); {
+	case now >= deadline:
+		return wire.Errorf(wire.Unavailable, "the members of group %q could not be read within the time-out", g.group)
+	case !c.owns(g.a, now):
+		return ErrNoLease
+	case g.s.CloseCode() != g.closed:
+		return wire.Errorf(wire.Unavailable, "the session has ended")
+	}
+	return nil
 }
 
 // storedID returns the id of a message with keep. sender is the instance in the session's messages.

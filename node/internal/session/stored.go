@@ -32,14 +32,11 @@ type lastingGroups struct {
 	s *gateway.Session
 }
 
-// MayRead implements keep.Groups. Who may join a group may read what is stored of it.
-func (g lastingGroups) MayRead(group string) bool {
-	may, decided, _ := g.s.Grants().Join(wire.TopicGroup, group)
-	return may || !decided
-}
+// MayRead implements keep.Groups.
+func (g lastingGroups) MayRead(group string) bool { return g.c.Policy.MayRead(g.s, group) }
 
 func (g lastingGroups) Join(t wire.Topic, answered func(*wire.Error)) (inOrder bool) {
-	if why := g.c.mayJoin(g.s, t.Name); why != nil {
+	if why := g.c.Policy.MayFollow(g.s, t.Name); why != nil {
 		answered(why)
 		return true
 	}
@@ -54,7 +51,7 @@ func (g lastingGroups) Follow(t wire.Topic) {
 			g.s.Close(wire.Overloaded, fmt.Sprintf("this session cannot follow its group %q: %s", t.Name, why.Text))
 		}
 	}
-	if why := g.c.mayJoin(g.s, t.Name); why != nil {
+	if why := g.c.Policy.MayFollow(g.s, t.Name); why != nil {
 		answered(why)
 		return
 	}
@@ -75,7 +72,7 @@ func (c *Clients) changeMembership(s *gateway.Session, a *state, f *wire.Frame) 
 		}
 		s.Ended(id, o)
 	}
-	why := c.enterGroup(c.ctx, s, f.To, func(private bool) {
+	why := c.Policy.Join(c.ctx, s, f.To, func(private bool) {
 		if private { // the user is a member. An op could undo a removal that comes before it
 			a.member.Join(group, answer)
 			return
@@ -96,15 +93,15 @@ type leaver struct {
 }
 
 func (l leaver) Ended(id uint64, o wire.Outcome) {
-	if o.Code != wire.Left && o.Code != wire.Timeout || !l.c.Access.Private(l.group) {
+	if o.Code != wire.Left && o.Code != wire.Timeout || !l.c.Policy.Private(l.group.Tenant, l.group.Name) {
 		l.Session.Ended(id, o)
 		return
 	}
 	scope := &access.Scope{Tenant: l.group.Tenant, Group: l.group.Name, User: l.Client().User()}
-	fence := func(ctx context.Context) error { return l.c.Access.Fence(ctx, scope) }
-	start := l.c.Access.Start
+	fence := func(ctx context.Context) error { return l.c.Policy.Guard.Fence(ctx, scope) }
+	start := l.c.Policy.Guard.Start
 	if o.At == 0 { // the store has named no change
-		start = l.c.Access.Repeat
+		start = l.c.Policy.Guard.Repeat
 	}
 	start(fence, func(err error) {
 		if err != nil {

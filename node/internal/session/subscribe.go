@@ -3,10 +3,8 @@ package session
 import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/access"
 	"imroute/node/internal/filter"
 	"imroute/node/own"
-	"imroute/raftfsm"
 )
 
 // subscribe gives a session the messages that match a filter, or its part of those of a share. It
@@ -17,11 +15,6 @@ import (
 // published later, at any node, reaches the session. After an error, call unsubscribe.
 func (c *Clients) subscribe(s *gateway.Session, subscription string, stored bool, answered func(*wire.Error)) {
 	a := stateOf(s)
-	row, why := c.rowFor(s, subscription)
-	if why != nil {
-		answered(why)
-		return
-	}
 	joined := func(why *wire.Error) {
 		if why != nil {
 			answered(why)
@@ -29,40 +22,21 @@ func (c *Clients) subscribe(s *gateway.Session, subscription string, stored bool
 		}
 		a.life.Joins.Await(answered)
 	}
-	switch row.Kind {
-	case wire.TopicGroup:
-		enter := func(bool) { a.member.Subscribe(row, joined) }
-		if why := c.Access.Enter(c.ctx, access.SeatOf(s.Client(), row.Name), enter); why != nil {
-			answered(why)
+	why := c.Policy.Subscribe(c.ctx, s, subscription, func(row wire.Topic) {
+		if row.Kind != wire.TopicShare {
+			a.member.Subscribe(row, joined)
+			return
 		}
-	case wire.TopicShare:
-		other := storedRow(row)
+		other := filter.StoredRow(row)
 		if stored {
 			row, other = other, row
 		}
 		a.member.Subscribe(row, joined)
 		a.member.Leave(other)
-	default:
-		a.member.Subscribe(row, joined)
+	})
+	if why != nil {
+		answered(why)
 	}
-}
-
-// rowFor returns the row of a new subscription, or the limit that forbids it.
-func (c *Clients) rowFor(s *gateway.Session, subscription string) (row wire.Topic, why *wire.Error) {
-	if c.Table.FeatureLevel() < raftfsm.FilterFeatureLevel {
-		return row, wire.Errorf(wire.Unavailable,
-			"this cluster does not know filters yet: once all nodes run this version, `imctl cluster upgrade`")
-	}
-	_, text := filter.Split(subscription)
-	if levels := len(filter.ShapeOf(text)); levels > filter.MaxLevels {
-		return row, wire.Errorf(wire.Refused, "a filter with wildcards has %d levels: at most %d", levels, filter.MaxLevels)
-	}
-	row = filter.Row(s.Client().Tenant, subscription)
-	topics := stateOf(s).life.Routed.Topics
-	if !topics.HasRoom(row, s.MostGroups()) && topics.Count(storedRow(row)) == 0 {
-		return row, wire.Errorf(wire.Refused, "the tenant has as many groups and filters on this node as it may have")
-	}
-	return row, nil
 }
 
 // unsubscribe ends a subscription at once, if the session has it.
@@ -71,13 +45,8 @@ func (c *Clients) unsubscribe(s *gateway.Session, subscription string) {
 	row := filter.Row(s.Client().Tenant, subscription)
 	member.Leave(row)
 	if row.Kind == wire.TopicShare {
-		member.Leave(storedRow(row))
+		member.Leave(filter.StoredRow(row))
 	}
-}
-
-func storedRow(share wire.Topic) wire.Topic {
-	share.Name = filter.Stored(share.Name)
-	return share
 }
 
 // TopicsOf is ops.Config.Joined.

@@ -3,7 +3,6 @@ package session
 import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/access"
 	"imroute/node/presence"
 )
 
@@ -14,7 +13,7 @@ func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 	a := stateOf(s)
 	if a.watcher == nil {
 		a.watcher = c.Presence.NewWatcher(s, func(kind wire.Kind, id, list string) *wire.Error {
-			return c.Rules.Watch(s.Grants(), kind, id, list)
+			return c.Policy.MayWatch(s, kind, id, list)
 		})
 	}
 	return a.watcher
@@ -22,7 +21,7 @@ func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 
 // EnterWatch is presence.Config.Enter.
 func (c *Clients) EnterWatch(h presence.Holder, group string, enter func()) *wire.Error {
-	why := c.Access.Enter(c.ctx, access.SeatOf(h.Client(), group), func(bool) { enter() })
+	why := c.Policy.Enter(c.ctx, h.Client(), group, func(bool) { enter() })
 	if s, ok := h.(*gateway.Session); ok {
 		closeIfUndecided(s, why)
 	}

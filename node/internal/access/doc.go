@@ -1,0 +1,21 @@
+// Package access is the policy: it answers who may send, join, read, watch and store. Every way in
+// and out of a node asks it, so a rule is written once.
+//
+//	file       question                                  decided by
+//	send.go    may a client send, publish, leave a will? token, private group, mute, announcements, hook
+//	join.go    may it join, serve, subscribe, watch?     token, private group, the tenant's limit, hook
+//	read.go    may it read what is stored or queued?     token, private group
+//	table.go   is it banned, or blocked by a recipient?  ban, block
+//	store.go   may the store take this?                  private group, quota, room on the disk
+//
+// A refusal is a *wire.Error for the client, and nil allows. Methods named May... decide by what
+// the cluster knows. Methods named Screen... ask the back end's hook, and so may take seconds: a
+// caller screens first, and asks the May method when the action is about to take effect.
+//
+// Back ends that use the HTTP API have no token and pass no hook or rule of a group. Blocks and the
+// limits of the store apply to them too, because the router and the writer ask about those.
+//
+// A session is checked when it enters a group, and never when a message is delivered: whoever is
+// among a group's sessions gets its messages. Guard enforces a change of access on all nodes, and
+// DESIGN.md says why no excluded user slips through.
+package access

@@ -1,0 +1,37 @@
+package access
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+)
+
+// Hooks ask the operator's back end. Package hook implements them. A refusal is the result for the
+// client.
+type Hooks interface {
+	WantsMessage(kind wire.Kind) bool
+	// Message returns the payload to send.
+	Message(ctx context.Context, m PendingMessage) ([]byte, *wire.Error)
+
+	WantsJoins() bool
+	Join(ctx context.Context, j PendingJoin) *wire.Error
+}
+
+// PendingMessage converts to backend.PendingMessage, which describes the fields. This package does
+// not import that one, because the lowest parts of a node ask the policy.
+type PendingMessage struct {
+	ID      wire.MessageID
+	From    wire.ClientID
+	Kind    wire.Kind
+	To      string
+	Keep    bool
+	Refs    []wire.Ref
+	Payload []byte
+}
+
+// PendingJoin converts to backend.PendingJoin.
+type PendingJoin struct {
+	Client wire.ClientID
+	Group  string
+	Keep   bool
+}

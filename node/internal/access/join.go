@@ -1,0 +1,134 @@
+package access
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+	"imroute/raftfsm"
+)
+
+// Join calls enter if a client may join a group, and otherwise returns why not. Every join that a
+// client asks for goes through it. It waits and calls enter like Enter.
+func (p *Policy) Join(ctx context.Context, c Client, group string, enter func(private bool)) *wire.Error {
+	if why := p.MayFollow(c, group); why != nil {
+		return why
+	}
+	return p.Enter(ctx, c.Client(), group, enter)
+}
+
+// MayFollow returns why a session may not be in a group of which the store lists its user as a
+// member, or nil. It does not wait.
+func (p *Policy) MayFollow(c Client, group string) *wire.Error {
+	if why := p.knowsTopics(); why != nil {
+		return why
+	}
+	if why := tokenAllowsJoin(c, group); why != nil {
+		return why
+	}
+	if !p.host.HasRoom(SeatOf(c.Client(), group).Group, c.MostGroups()) {
+		return wire.Errorf(wire.Refused, "the tenant has as many groups on this node as it may have")
+	}
+	return nil
+}
+
+func tokenAllowsJoin(c Client, group string) *wire.Error {
+	if may, decided, by := c.Grants().Join(wire.TopicGroup, group); decided && !may {
+		return wire.Errorf(wire.Forbidden, "%s does not let this client join group %q", by, group)
+	}
+	return nil
+}
+
+// Enter is the last step of every way into a group: a join, a watch, a subscription, and a filter
+// that matches it. It calls enter if the client's user has access, and otherwise returns why not:
+// Forbidden, or Unavailable if the store does not answer. It waits only in a private group, for a
+// user who is not known as a member. enter must not block or call Enter.
+func (p *Policy) Enter(ctx context.Context, client wire.ClientID, group string, enter func(private bool)) *wire.Error {
+	return p.Guard.Enter(ctx, SeatOf(client, group), enter)
+}
+
+// ScreensJoins reports whether a client's joins need ScreenJoin.
+func (p *Policy) ScreensJoins(c Client) bool {
+	return p.hooks != nil && p.hooks.WantsJoins() && !trusted(c)
+}
+
+// ScreenJoin asks the hook about a join, which is persistent with keep. The back end is spared what
+// the token forbids.
+func (p *Policy) ScreenJoin(ctx context.Context, c Client, group string, keep bool) *wire.Error {
+	if why := tokenAllowsJoin(c, group); why != nil {
+		return why
+	}
+	return p.askJoinHook(ctx, c, group, keep)
+}
+
+func (p *Policy) askJoinHook(ctx context.Context, c Client, group string, keep bool) *wire.Error {
+	if !p.ScreensJoins(c) {
+		return nil
+	}
+	return p.hooks.Join(ctx, PendingJoin{Client: c.Client(), Group: group, Keep: keep})
+}
+
+// MayServe returns why a client may not be an instance of a service, or nil.
+func (p *Policy) MayServe(c Client, service string) *wire.Error {
+	if why := p.knowsTopics(); why != nil {
+		return why
+	}
+	return p.defaults.Serve(c.Grants(), c.Client(), service)
+}
+
+// MayStay returns why a client that has renewed its token must leave a group or a service, or nil.
+func (p *Policy) MayStay(c Client, t wire.Topic) *wire.Error {
+	if t.Kind == wire.TopicService {
+		return p.defaults.Serve(c.Grants(), c.Client(), t.Name)
+	}
+	if may, decided, by := c.Grants().Join(wire.TopicGroup, t.Name); decided && !may {
+		return wire.Errorf(wire.Forbidden, "%s no longer lets this client join group %q", by, t.Name)
+	}
+	return nil
+}
+
+// MayWatch returns why a client may not watch the presence of an id, which it named or which came from
+// a list, or nil. The watch of a group needs Enter too.
+func (p *Policy) MayWatch(c Client, kind wire.Kind, id, list string) *wire.Error {
+	return p.defaults.Watch(c.Grants(), kind, id, list)
+}
+
+// ScreenSubscription asks the token and the hook about an MQTT subscription. The hook sees it as a
+// group.
+func (p *Policy) ScreenSubscription(ctx context.Context, c Client, subscription string) *wire.Error {
+	if may, decided, by := c.Grants().Subscribe(subscription); decided && !may {
+		return withID(c, wire.Errorf(wire.Forbidden, "%s does not let this client subscribe to %.200q", by, subscription))
+	}
+	return p.askJoinHook(ctx, c, subscription, false)
+}
+
+// Subscribe calls enter with the table's row for a subscription that has passed ScreenSubscription,
+// or returns why the client may not have it. For a group it waits and calls enter like Enter.
+func (p *Policy) Subscribe(ctx context.Context, c Client, subscription string, enter func(row wire.Topic)) *wire.Error {
+	if p.Table.FeatureLevel() < raftfsm.FilterFeatureLevel {
+		return wire.Errorf(wire.Unavailable,
+			"this cluster does not know filters yet: once all nodes run this version, `imctl cluster upgrade`")
+	}
+	_, text := filter.Split(subscription)
+	if levels := len(filter.ShapeOf(text)); levels > filter.MaxLevels {
+		return wire.Errorf(wire.Refused, "a filter with wildcards has %d levels: at most %d", levels, filter.MaxLevels)
+	}
+	row := filter.Row(c.Client().Tenant, subscription)
+	if !p.host.HasRoom(row, c.MostGroups()) && !p.host.Has(filter.StoredRow(row)) {
+		return wire.Errorf(wire.Refused, "the tenant has as many groups and filters on this node as it may have")
+	}
+	if row.Kind == wire.TopicGroup {
+		return p.Enter(ctx, c.Client(), row.Name, func(bool) { enter(row) })
+	}
+	enter(row)
+	return nil
+}
+
+// knowsTopics returns nil once all nodes of the cluster can hold groups and services.
+func (p *Policy) knowsTopics() *wire.Error {
+	if p.Table.FeatureLevel() >= raftfsm.TopicFeatureLevel {
+		return nil
+	}
+	return &wire.Error{Code: wire.Refused, Text: "this cluster does not know groups and services yet: " +
+		"once all nodes run this version, `imctl cluster upgrade`"}
+}

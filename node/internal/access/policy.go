@@ -1,0 +1,86 @@
+package access
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/raftfsm"
+)
+
+// Client is a session that asks for something. *gateway.Session implements it.
+type Client interface {
+	Client() wire.ClientID
+	// Grants returns the permissions of its token and of the login webhook. Nil leaves all
+	// decisions to the node.
+	Grants() *auth.Grants
+	// Program reports whether the session belongs to a program of the cluster.
+	Program() (owner any, ok bool)
+	// MostGroups returns how many groups the tenant may have on this node, or 0 for any number.
+	MostGroups() int
+}
+
+// Host has the sessions of this node.
+type Host interface {
+	// HasRoom reports whether a tenant that may have most groups and filters here can have a topic.
+	HasRoom(topic wire.Topic, most int) bool
+	// Has reports whether a session is in a topic.
+	Has(topic wire.Topic) bool
+
+	// Groups returns the groups that sessions are in, or watch. They may repeat.
+	Groups() []wire.Topic
+	// Users returns the users whose sessions are in a group, or watch it. Names may repeat.
+	Users(group wire.Topic) []string
+	// Expel takes the sessions of users out of a group, and tells them why. In a private group it
+	// also ends their watches.
+	Expel(group wire.Topic, users map[string]bool, why *wire.Error)
+	// Flush returns once the store has answered everything that sessions have asked it to store.
+	Flush(ctx context.Context) error
+}
+
+// Config is what a Policy works with. Every field but Hooks is required.
+type Config struct {
+	Table    *raftfsm.FSM
+	Defaults auth.Rules // what a client may do where its token does not decide
+	Hooks    Hooks
+	Host     Host
+
+	// IsMember reports whether a user is a persistent member. The answer reflects every change that
+	// any node has acknowledged before the call.
+	IsMember func(ctx context.Context, s Seat) (bool, error)
+	// Wait bounds the time that a client waits for IsMember.
+	Wait time.Duration
+	// Prove returns once Table has every change that was acknowledged before the call.
+	Prove func(ctx context.Context) error
+	// Ask has Guard.HandleFence called on a node, which may be this one.
+	Ask func(ctx context.Context, node wire.NodeID, q *FenceRequest) error
+}
+
+// Policy decides for one node. Its methods are safe for concurrent use.
+type Policy struct {
+	TableRules
+	Guard *Guard
+
+	defaults auth.Rules
+	hooks    Hooks // nil: the node has none
+	host     Host
+}
+
+// New returns a Policy whose work ends with ctx. The Run of its Guard must run too.
+func New(ctx context.Context, cfg Config) *Policy {
+	return &Policy{
+		TableRules: TableRules{Table: cfg.Table},
+		Guard:      newGuard(ctx, cfg),
+		defaults:   cfg.Defaults,
+		hooks:      cfg.Hooks,
+		host:       cfg.Host,
+	}
+}
+
+// trusted reports whether a client is a program of the cluster. It is a back end itself, so no hook
+// is asked about it.
+func trusted(c Client) bool {
+	_, program := c.Program()
+	return program
+}

@@ -1,0 +1,346 @@
+package access
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/raftfsm"
+)
+
+// A door asks the policy as one way into or out of a group does, from the hook to the last check.
+type door func(r *rig, c Client, group string) *wire.Error
+
+var errWithheld = wire.Errorf(wire.Forbidden, "withheld")
+
+func withheldUnless(may bool) *wire.Error {
+	if may {
+		return nil
+	}
+	return errWithheld
+}
+
+// entered checks that a way into a group enters exactly if it allows.
+func entered(r *rig, way func(enter func()) *wire.Error) *wire.Error {
+	count := 0
+	why := way(func() { count++ })
+	if (why == nil) != (count == 1) {
+		r.t.Errorf("entered %d times, and the answer is %v", count, why)
+	}
+	return why
+}
+
+func send(r *rig, c Client, group string) *wire.Error {
+	if _, why := r.ScreenMessage(r.t.Context(), c, PendingMessage{Kind: wire.ToGroup, To: group}, false); why != nil {
+		return why
+	}
+	return r.MaySend(r.t.Context(), c, Message{Kind: wire.ToGroup, To: group}, outside)
+}
+
+func publish(r *rig, c Client, topic string) *wire.Error {
+	if _, why := r.ScreenPublish(r.t.Context(), c, wire.MessageID{}, topic, nil); why != nil {
+		return why
+	}
+	return r.MayPublish(r.t.Context(), c.Client(), topic, outside)
+}
+
+func dueWill(r *rig, c Client, topic string) *wire.Error {
+	return r.MayPublishWill(r.t.Context(), c.Client(), topic)
+}
+
+func join(r *rig, c Client, group string) *wire.Error {
+	if why := r.ScreenJoin(r.t.Context(), c, group, false); why != nil {
+		return why
+	}
+	return entered(r, func(enter func()) *wire.Error { return r.Join(r.t.Context(), c, group, func(bool) { enter() }) })
+}
+
+func subscribe(r *rig, c Client, topic string) *wire.Error {
+	if why := r.ScreenSubscription(r.t.Context(), c, topic); why != nil {
+		return why
+	}
+	return entered(r, func(enter func()) *wire.Error {
+		return r.Subscribe(r.t.Context(), c, topic, func(wire.Topic) { enter() })
+	})
+}
+
+func watch(r *rig, c Client, group string) *wire.Error {
+	if why := r.MayWatch(c, wire.ToGroup, group, ""); why != nil {
+		return why
+	}
+	return entered(r, func(enter func()) *wire.Error {
+		return r.Enter(r.t.Context(), c.Client(), group, func(bool) { enter() })
+	})
+}
+
+func dequeue(r *rig, c Client, topic string) *wire.Error {
+	may, err := r.MayReadTopic(r.t.Context(), c.Client(), topic)
+	if err != nil {
+		return wire.ErrorOf(err, wire.Unavailable)
+	}
+	return withheldUnless(may && r.MayDequeue(c, topic))
+}
+
+func catchUp(r *rig, c Client, group string) *wire.Error {
+	var memberOf []string
+	if c.Client().User() == "ann" {
+		memberOf = []string{group}
+	}
+	return withheldUnless(r.MayRead(c, group) && r.MayCatchUp("", group, memberOf))
+}
+
+// TestEachRuleAtEachDoor has a row for each rule of a group, and a column for each door.
+func TestEachRuleAtEachDoor(t *testing.T) {
+	const ok, no, wait, full = wire.OK, wire.Forbidden, wire.Unavailable, wire.Refused
+	type codes [8]wire.Code
+	doors := [8]struct {
+		name string
+		ask  door
+	}{
+		{"send", send},
+		{"publish", publish},
+		{"due will", dueWill},
+		{"join", join},
+		{"subscribe", subscribe},
+		{"watch", watch},
+		{"queue", dequeue},
+		{"sync", catchUp},
+	}
+	storeDown := func(r *rig) { r.storeDown = true }
+	noRoom := func(r *rig) { r.full = true }
+	closedByDefault := func(r *rig) { r.setRules(raftfsm.GroupRule{Flags: raftfsm.GroupPrivate}) }
+	for _, tc := range []struct {
+		rule   string
+		client Client
+		group  string
+		setUp  func(*rig)
+		want   codes // send, publish, due will, join, subscribe, watch, queue, sync
+	}{
+		{"open group", user("bob"), "park", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"open group, store down", user("bob"), "park", storeDown, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"token names the group", confined("bob", "group:park"), "park", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"token covers the topic", confined("bob", "topic:%u/#"), "bob/x", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"token forbids", confined("bob", "group:pond"), "park", nil, codes{no, no, ok, no, no, no, no, no}},
+		{"private, member", user("ann"), "team", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"private, member's device", user("ann/phone"), "team", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"private, outsider", user("bob"), "team", nil, codes{no, no, no, no, no, no, no, no}},
+		{"private, outsider with a token", confined("bob", "group:team"), "team", nil, codes{no, no, no, no, no, no, no, no}},
+		{"private by default", user("bob"), "park", closedByDefault, codes{no, no, no, no, no, no, no, no}},
+		{"private, store down", user("ann"), "team", storeDown, codes{wait, wait, wait, wait, wait, wait, wait, ok}},
+		{"muted", user("bob/phone"), "lobby", nil, codes{no, no, no, ok, ok, ok, ok, ok}},
+		{"another is muted", user("ann"), "lobby", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"announcements, reader", user("bob"), "news", nil, codes{no, no, no, ok, ok, ok, ok, ok}},
+		{"announcements, writer", user("ann"), "news", nil, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"hook allows", user("bob"), "park", (*rig).withHooks, codes{ok, ok, ok, ok, ok, ok, ok, ok}},
+		{"hook refuses", user("bob"), "vetoed", (*rig).withHooks, codes{no, no, ok, no, no, ok, ok, ok}},
+		{"hook allows a muted user", user("bob"), "lobby", (*rig).withHooks, codes{no, no, no, ok, ok, ok, ok, ok}},
+		{"tenant's limit of groups", user("bob"), "park", noRoom, codes{ok, ok, ok, full, full, ok, ok, ok}},
+	} {
+		for i, d := range doors {
+			t.Run(tc.rule+"/"+d.name, func(t *testing.T) {
+				r := furnished(t)
+				if tc.setUp != nil {
+					tc.setUp(r)
+				}
+				if why := d.ask(r, tc.client, tc.group); codeOf(why) != tc.want[i] {
+					t.Errorf("got %v, want %s", why, tc.want[i])
+				}
+			})
+		}
+	}
+}
+
+func codeOf(why *wire.Error) wire.Code {
+	if why == nil {
+		return wire.OK
+	}
+	return why.Code
+}
+
+func TestMaySend(t *testing.T) {
+	toAnn := confined("bob", "client:ann", "group:park")
+	forwards := func(group string) Message {
+		return Message{To: "ann", Refs: []wire.Ref{{Kind: wire.ToGroup, To: group}}}
+	}
+	for _, tc := range []struct {
+		name   string
+		client Client
+		m      Message
+		want   wire.Code
+	}{
+		{"to a client, no token", user("bob"), Message{To: "eve"}, wire.OK},
+		{"to a client that the token names", toAnn, Message{To: "ann"}, wire.OK},
+		{"to another client", toAnn, Message{To: "eve"}, wire.Forbidden},
+		{"an instance's answer", toAnn, Message{To: "eve", Answer: true}, wire.OK},
+		{"to all, no token", user("bob"), Message{Kind: wire.ToAll}, wire.Forbidden},
+		{"forwards what it may read", toAnn, forwards("park"), wire.OK},
+		{"forwards what it may not read", toAnn, forwards("pond"), wire.Forbidden},
+	} {
+		if why := furnished(t).MaySend(t.Context(), tc.client, tc.m, outside); codeOf(why) != tc.want {
+			t.Errorf("%s: got %v, want %s", tc.name, why, tc.want)
+		}
+	}
+}
+
+func TestServicesAndRenewals(t *testing.T) {
+	r := furnished(t)
+	service := wire.Topic{Kind: wire.TopicService, Name: "echo"}
+	park := SeatOf(id("bob"), "park").Group
+	for _, tc := range []struct {
+		name string
+		got  *wire.Error
+		want wire.Code
+	}{
+		{"serves under its own name", r.MayServe(user("echo/1"), "echo"), wire.OK},
+		{"serves another name", r.MayServe(user("bob"), "echo"), wire.Forbidden},
+		{"serves by its token", r.MayServe(confined("bob", "service:echo"), "echo"), wire.OK},
+		{"the new token has the service", r.MayStay(confined("bob", "service:echo"), service), wire.OK},
+		{"the new token lacks the service", r.MayStay(confined("bob", "group:park"), service), wire.Forbidden},
+		{"the new token has the group", r.MayStay(confined("bob", "group:park"), park), wire.OK},
+		{"the new token lacks the group", r.MayStay(confined("bob", "group:pond"), park), wire.Forbidden},
+	} {
+		if codeOf(tc.got) != tc.want {
+			t.Errorf("%s: got %v, want %s", tc.name, tc.got, tc.want)
+		}
+	}
+}
+
+func TestDefaultsWithoutAToken(t *testing.T) {
+	for _, tc := range []struct {
+		defaults     auth.Rules
+		toAll, watch wire.Code
+	}{
+		{auth.Rules{}, wire.Forbidden, wire.OK},
+		{auth.Rules{FriendsOnly: true}, wire.Forbidden, wire.Forbidden},
+		{auth.Rules{FriendsOnly: true, Dev: true}, wire.OK, wire.OK},
+	} {
+		r := newRig(t, raftfsm.MaxFeatureLevel, func(cfg *Config) { cfg.Defaults = tc.defaults })
+		toAll := r.MaySend(t.Context(), user("bob"), Message{Kind: wire.ToAll}, outside)
+		watch := r.MayWatch(user("bob"), wire.ToClient, "ann", "")
+		if codeOf(toAll) != tc.toAll || codeOf(watch) != tc.watch {
+			t.Errorf("%+v: sending to all gives %v, and a watch %v", tc.defaults, toAll, watch)
+		}
+	}
+}
+
+func TestBansAndBlocks(t *testing.T) {
+	r := furnished(t)
+	for _, tc := range []struct {
+		name      string
+		got, want bool
+	}{
+		{"a client connects", r.MayConnect(id("bob")) == nil, true},
+		{"a banned client connects", r.MayConnect(id("cat")) == nil, false},
+		{"its device connects", r.MayConnect(id("cat/phone")) == nil, false},
+		{"its namesake in another tenant connects", r.MayConnect(wire.ClientID{Tenant: "acme", ID: "cat"}) == nil, true},
+		{"a block covers all devices", r.Blocks(id("ann/phone"), "dan/laptop"), true},
+		{"a block works both ways", r.Blocks(id("dan"), "ann"), false},
+		{"a read mark", r.MayShowRead(id("ann"), "bob"), true},
+		{"a read mark to a blocked user", r.MayShowRead(id("ann"), "dan"), false},
+		{"a read mark from a blocked user", r.MayShowRead(id("dan"), "ann"), false},
+		{"a push", r.MayNotify(id("ann"), "bob"), true},
+		{"a push from a blocked user", r.MayNotify(id("ann"), "dan"), false},
+		{"a push to a blocked user", r.MayNotify(id("dan"), "ann"), true},
+		{"a push from a banned user", r.MayNotify(id("ann"), "cat"), false},
+		{"a push to a banned user", r.MayNotify(id("cat"), "ann"), false},
+		{"a token for a user's id reaches it", MayReach(confined("bob", "client:ann").grants, "ann"), true},
+		{"that token reaches a device", MayReach(confined("bob", "client:ann").grants, "ann/phone"), false},
+	} {
+		if tc.got != tc.want {
+			t.Errorf("%s: got %v", tc.name, tc.got)
+		}
+	}
+	if why := r.MayConnect(id("cat")); why.Code != wire.Kicked || why.Text != "this client is banned: spam" {
+		t.Errorf("a banned client is told %v", why)
+	}
+}
+
+func TestWhatTheStoreTakes(t *testing.T) {
+	r := furnished(t)
+	disk := func(free uint64, err error) func() (uint64, error) {
+		return func() (uint64, error) { return free, err }
+	}
+	for _, tc := range []struct {
+		name      string
+		got, want bool
+	}{
+		{"a client's join of an open group", r.MayAddItself("", "park"), true},
+		{"a client's join of a private group", r.MayAddItself("", "team"), false},
+		{"no limit", Room{Free: disk(0, nil)}.MayGrow(1 << 40), true},
+		{"below the maximum", Room{Max: 100, Free: disk(0, nil)}.MayGrow(99), true},
+		{"at the maximum", Room{Max: 100, Free: disk(0, nil)}.MayGrow(100), false},
+		{"the reserve is free", Room{MinFree: 10, Free: disk(40, nil)}.MayGrow(0), true},
+		{"less is free", Room{MinFree: 10, Free: disk(39, nil)}.MayGrow(0), false},
+		{"the disk cannot be measured", Room{MinFree: 10, Free: disk(0, errors.ErrUnsupported)}.MayGrow(0), true},
+	} {
+		if tc.got != tc.want {
+			t.Errorf("%s: got %v", tc.name, tc.got)
+		}
+	}
+}
+
+func TestHooksAreSpared(t *testing.T) {
+	r := furnished(t)
+	r.withHooks()
+	for _, ask := range []door{send, publish, join, subscribe} {
+		if ask(r, confined("bob", "group:pond"), "park") == nil {
+			t.Error("the token is ignored")
+		}
+	}
+	program := &fakeClient{id: id("worker"), program: true}
+	if why := cmp.Or(send(r, program, "vetoed"), join(r, program, "vetoed")); why != nil {
+		t.Errorf("a program of the cluster is refused: %v", why)
+	}
+	if r.ScreensMessages(user("bob"), wire.ToService) || len(r.asked) > 0 {
+		t.Errorf("a hook is asked in vain; so far about %q", r.asked)
+	}
+}
+
+func TestHookChangesThePayload(t *testing.T) {
+	r := furnished(t)
+	r.withHooks()
+	sent, _ := r.ScreenMessage(t.Context(), user("bob"), PendingMessage{To: "ann", Payload: []byte("x")}, false)
+	published, _ := r.ScreenPublish(t.Context(), user("bob"), wire.MessageID{}, "park", []byte("x"))
+	if string(sent) != "changed" || string(published) != "changed" {
+		t.Errorf("the payloads are %q and %q", sent, published)
+	}
+}
+
+func TestMuteDuringTheWaitCounts(t *testing.T) {
+	r := furnished(t)
+	r.onRead = func() { r.setRules(raftfsm.GroupRule{Group: "team", User: "ann", Flags: raftfsm.GroupMuted}) }
+	if why := send(r, user("ann"), "team"); codeOf(why) != wire.Forbidden {
+		t.Errorf("got %v", why)
+	}
+}
+
+func TestClusterBeforeGroups(t *testing.T) {
+	r := newRig(t, raftfsm.BaseFeatureLevel, nil)
+	for _, why := range []*wire.Error{join(r, user("bob"), "park"), r.MayServe(user("echo"), "echo"), subscribe(r, user("bob"), "#")} {
+		if why == nil || !strings.Contains(why.Text, "imctl cluster upgrade") {
+			t.Errorf("got %v, want the remedy", why)
+		}
+	}
+}
+
+// TestAllowingCostsNothing: the policy is asked before every message.
+func TestAllowingCostsNothing(t *testing.T) {
+	r, ctx := furnished(t), t.Context()
+	ann := confined("ann", "group:team", "client:bob")
+	allocs := testing.AllocsPerRun(100, func() {
+		_, screened := r.ScreenPublish(ctx, ann, wire.MessageID{}, "team", nil)
+		why := cmp.Or(screened,
+			r.MayPublish(ctx, ann.id, "team", inside),
+			r.MaySend(ctx, ann, Message{Kind: wire.ToGroup, To: "team"}, inside),
+			r.MaySend(ctx, ann, Message{To: "bob"}, inside))
+		if why != nil {
+			t.Fatal(why)
+		}
+	})
+	if allocs != 0 || r.reads != 0 {
+		t.Errorf("%v allocations and %d reads of the store", allocs, r.reads)
+	}
+}

@@ -1,0 +1,44 @@
+package access
+
+import (
+	"context"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/filter"
+)
+
+// MayRead reports whether a client's token lets it read what is stored of a group. Who may join a
+// group may read it. The store gives a user only the messages of its own membership.
+func (p *Policy) MayRead(c Client, group string) bool {
+	may, decided, _ := c.Grants().Join(wire.TopicGroup, group)
+	return may || !decided
+}
+
+// MayCatchUp reports whether a device gets a stored message of a group that it has missed. memberOf
+// has the present groups of its user. After leaving a private group, a user no longer gets even
+// what was sent before.
+func (r TableRules) MayCatchUp(tenant, group string, memberOf []string) bool {
+	return !r.Private(tenant, group) || slices.Contains(memberOf, group)
+}
+
+// MayDequeue reports whether a client's token covers the topic of a message in its MQTT session's
+// queue. The subscription may come from an earlier login with another token.
+func (p *Policy) MayDequeue(c Client, topic string) bool {
+	may, decided, _ := c.Grants().Subscribe(topic)
+	return may || !decided
+}
+
+// ForMembers reports whether an MQTT topic is a private group. Only then MayReadTopic has to wait.
+func (r TableRules) ForMembers(tenant, topic string) bool {
+	return r.Private(tenant, topic) && filter.IsGroup(topic)
+}
+
+// MayReadTopic reports whether a client gets the queued and the retained messages of a topic. Those
+// of a private group are only for its members, whatever filter matches.
+func (p *Policy) MayReadTopic(ctx context.Context, client wire.ClientID, topic string) (bool, error) {
+	if !p.ForMembers(client.Tenant, topic) {
+		return true, nil
+	}
+	return p.Guard.cfg.IsMember(ctx, SeatOf(client, topic))
+}

@@ -1,0 +1,147 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/raftfsm"
+)
+
+// rig is a policy with a real routing table, and without a cluster. All tests share these facts:
+//
+//   - The group "team" is private, and ann is its only member. "news" is for announcements, and ann
+//     writes there. In "lobby" bob is muted. Every other group is open.
+//   - cat is banned, and ann blocks dan.
+type rig struct {
+	*Policy
+	t     *testing.T
+	index uint64
+
+	storeDown bool
+	onRead    func() // runs while the store is read; may be nil
+	reads     int
+	full      bool     // the tenant has as many groups as it may have
+	asked     []string // the recipients and groups that the hooks were asked about
+}
+
+func newRig(t *testing.T, level uint32, change func(*Config)) *rig {
+	r := &rig{t: t}
+	cfg := Config{Table: raftfsm.NewFSM(raftfsm.FSMConfig{}), Host: fakeHost{r: r}, IsMember: r.isMember, Wait: time.Minute}
+	if change != nil {
+		change(&cfg)
+	}
+	r.Policy = New(t.Context(), cfg)
+	r.apply(raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 1, Level: level})
+	return r
+}
+
+// furnished returns a rig with the facts above.
+func furnished(t *testing.T) *rig {
+	r := newRig(t, raftfsm.MaxFeatureLevel, nil)
+	r.setRules(
+		raftfsm.GroupRule{Group: "team", Flags: raftfsm.GroupPrivate},
+		raftfsm.GroupRule{Group: "news", Flags: raftfsm.GroupAnnouncements},
+		raftfsm.GroupRule{Group: "news", User: "ann", Flags: raftfsm.GroupWriter},
+		raftfsm.GroupRule{Group: "lobby", User: "bob", Flags: raftfsm.GroupMuted},
+	)
+	r.apply(raftfsm.Command{Kind: raftfsm.KindBan, Ban: raftfsm.Ban{Client: id("cat"), Reason: "spam"}})
+	r.apply(raftfsm.Command{Kind: raftfsm.KindBlock, Blocks: []raftfsm.BlockList{{User: id("ann"), Blocked: []string{"dan"}}}})
+	return r
+}
+
+func (r *rig) setRules(rules ...raftfsm.GroupRule) {
+	r.apply(raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: rules})
+}
+
+func (r *rig) apply(c raftfsm.Command) {
+	r.t.Helper()
+	data, err := raftfsm.Encode(&c)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.index++
+	result := r.Table.Apply(&raft.Log{Index: r.index, Term: 1, Data: data})
+	if got, ok := result.(raftfsm.Result); !ok || got.Code != wire.OK {
+		r.t.Fatalf("%s: %+v", c.Kind, result)
+	}
+}
+
+func (r *rig) isMember(_ context.Context, s Seat) (bool, error) {
+	r.reads++
+	if r.onRead != nil {
+		r.onRead()
+	}
+	if r.storeDown {
+		return false, errors.New("no quorum")
+	}
+	return s.User == "ann", nil
+}
+
+// fakeHost answers about room. The fence, which needs the other methods, is tested in clusters.
+type fakeHost struct {
+	Host
+	r *rig
+}
+
+func (h fakeHost) HasRoom(wire.Topic, int) bool { return !h.r.full }
+func (h fakeHost) Has(wire.Topic) bool          { return false }
+
+// withHooks gives the rig hooks that refuse the name "vetoed", and change each payload.
+func (r *rig) withHooks() { r.hooks = fakeHooks{r} }
+
+type fakeHooks struct{ r *rig }
+
+func (fakeHooks) WantsMessage(kind wire.Kind) bool { return kind != wire.ToService }
+func (fakeHooks) WantsJoins() bool                 { return true }
+
+func (h fakeHooks) Message(_ context.Context, m PendingMessage) ([]byte, *wire.Error) {
+	return []byte("changed"), h.decide(m.To)
+}
+
+func (h fakeHooks) Join(_ context.Context, j PendingJoin) *wire.Error { return h.decide(j.Group) }
+
+func (h fakeHooks) decide(name string) *wire.Error {
+	h.r.asked = append(h.r.asked, name)
+	if name == "vetoed" {
+		return wire.Errorf(wire.Forbidden, "the back end refuses")
+	}
+	return nil
+}
+
+// fakeClient implements Client.
+type fakeClient struct {
+	id      wire.ClientID
+	grants  *auth.Grants
+	program bool
+}
+
+func (c *fakeClient) Client() wire.ClientID { return c.id }
+func (c *fakeClient) Grants() *auth.Grants  { return c.grants }
+func (c *fakeClient) Program() (any, bool)  { return nil, c.program }
+func (c *fakeClient) MostGroups() int       { return 1 }
+
+func id(name string) wire.ClientID { return wire.ClientID{ID: name} }
+
+func user(name string) *fakeClient { return &fakeClient{id: id(name)} }
+
+// confined returns a client whose token lets it send to and join only what the patterns name.
+func confined(name string, patterns ...string) *fakeClient {
+	joinable := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasPrefix(p, "client:") })
+	sendable := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasPrefix(p, "service:") })
+	grants, err := auth.ParseGrants("the token", auth.Lists{Send: &sendable, Join: &joinable})
+	if err != nil {
+		panic(err)
+	}
+	return &fakeClient{id: id(name), grants: grants.For(id(name))}
+}
+
+func outside() bool { return false }
+func inside() bool  { return true }

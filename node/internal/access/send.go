@@ -1,0 +1,137 @@
+package access
+
+import (
+	"context"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/filter"
+	"imroute/raftfsm"
+)
+
+// Message is what the policy needs to know of a message from a client.
+type Message struct {
+	Kind wire.Kind
+	To   string
+	Refs []wire.Ref // the stored messages that it forwards
+	// Answer says that it answers a request that the client got as an instance of a service. That
+	// needs no permission from the token.
+	Answer bool
+}
+
+// MaySend returns why a client may not send a message, or nil. joined reports whether its session is
+// in the group m.To, which proves that it has access. It is called only for a private group. If it
+// returns false, MaySend may wait for the store.
+func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func() bool) *wire.Error {
+	if why := p.tokenAllows(c, m); why != nil {
+		return why
+	}
+	if m.Kind == wire.ToGroup {
+		if why := p.Guard.MaySend(ctx, c.Client(), m.To, joined); why != nil {
+			return why
+		}
+	}
+	for _, ref := range m.Refs { // otherwise a client could forward to itself what it may not read
+		if ref.Kind == wire.ToGroup && !p.MayRead(c, ref.To) {
+			return wire.Errorf(wire.Forbidden, "this client may not read group %q", ref.To)
+		}
+	}
+	return nil
+}
+
+func (p *Policy) tokenAllows(c Client, m Message) *wire.Error {
+	if m.Answer {
+		return nil
+	}
+	return p.defaults.Send(c.Grants(), m.Kind, m.To)
+}
+
+// MayReach reports whether grants let a message to a user reach one of its devices. A token for
+// client:dora does not reach dora/phone, whichever name the message uses.
+func MayReach(grants *auth.Grants, device string) bool {
+	may, decided, _ := grants.Send(wire.ToClient, device)
+	return may || !decided
+}
+
+// ScreensMessages reports whether a client's messages to this kind of recipient need ScreenMessage.
+func (p *Policy) ScreensMessages(c Client, kind wire.Kind) bool {
+	return p.hooks != nil && p.hooks.WantsMessage(kind) && !trusted(c)
+}
+
+// ScreenMessage asks the hook about a message, and returns the payload to send. The back end is
+// spared what the token forbids, unless the message claims to be an answer: MaySend checks that.
+func (p *Policy) ScreenMessage(ctx context.Context, c Client, m PendingMessage, answer bool) ([]byte, *wire.Error) {
+	if why := p.tokenAllows(c, Message{Kind: m.Kind, To: m.To, Answer: answer}); why != nil {
+		return nil, why
+	}
+	if !p.ScreensMessages(c, m.Kind) {
+		return m.Payload, nil
+	}
+	return p.hooks.Message(ctx, m)
+}
+
+// ScreensPublishes reports whether ScreenPublish asks a hook.
+func (p *Policy) ScreensPublishes() bool {
+	return p.hooks != nil && p.hooks.WantsMessage(wire.ToGroup)
+}
+
+// ScreenPublish asks the token and the hook about an MQTT message or will, and returns the payload to
+// publish. Both see its topic as a group.
+func (p *Policy) ScreenPublish(ctx context.Context, c Client, id wire.MessageID, topic string, payload []byte) ([]byte, *wire.Error) {
+	if why := p.tokenAllows(c, Message{Kind: wire.ToGroup, To: topic}); why != nil {
+		return nil, withID(c, why)
+	}
+	if !p.ScreensPublishes() {
+		return payload, nil
+	}
+	return p.hooks.Message(ctx, PendingMessage{ID: id, From: c.Client(), Kind: wire.ToGroup, To: topic, Payload: payload})
+}
+
+// withID adds the id of a device to a refusal. An MQTT client may have asked for another id, and does
+// not know what %c stands for.
+func withID(c Client, why *wire.Error) *wire.Error {
+	own := c.Client()
+	if own.ID == own.User() {
+		return why
+	}
+	return wire.Errorf(why.Code, "%s: it is logged in as %q", why.Text, own.ID)
+}
+
+// MayPublish returns why a message that has passed ScreenPublish may not go to its topic now, or nil.
+// joined is as for MaySend.
+func (p *Policy) MayPublish(ctx context.Context, from wire.ClientID, topic string, joined func() bool) *wire.Error {
+	if p.Table.GroupRules() == nil || !filter.IsGroup(topic) {
+		return nil
+	}
+	return p.Guard.MaySend(ctx, from, topic, joined)
+}
+
+// MayPublishWill returns why a will that is due may not go to its topic, or nil. Its client may have
+// been removed or muted since the login. It may wait for the store.
+func (p *Policy) MayPublishWill(ctx context.Context, from wire.ClientID, topic string) *wire.Error {
+	return p.MayPublish(ctx, from, topic, func() bool { return false })
+}
+
+// MaySend is the part of Policy.MaySend that the rules of a group decide.
+func (g *Guard) MaySend(ctx context.Context, client wire.ClientID, group string, joined func() bool) *wire.Error {
+	rules := g.cfg.Table.GroupRules()
+	if rules == nil {
+		return nil
+	}
+	s, flags := SeatOf(client, group), rules.Of(client.Tenant, group)
+	if flags&raftfsm.GroupPrivate != 0 && !joined() {
+		if why := g.Enter(ctx, s, func(bool) {}); why != nil {
+			return why
+		}
+		rules = g.cfg.Table.GroupRules() // a mute may have come during the wait
+		flags = rules.Of(client.Tenant, group)
+	}
+	flags |= rules.Flags(client.Tenant, group, s.User)
+	switch {
+	case flags&raftfsm.GroupMuted != 0:
+		return wire.Errorf(wire.Forbidden, "this user is muted in group %q", group)
+	case flags&raftfsm.GroupAnnouncements != 0 && flags&raftfsm.GroupWriter == 0:
+		return wire.Errorf(wire.Forbidden, "group %q is for announcements: only its writers and the back end may send", group)
+	}
+	return nil
+}

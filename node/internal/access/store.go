@@ -1,0 +1,26 @@
+package access
+
+// MayAddItself reports whether the writer stores a client's own persistent join. The client's node
+// has checked the join, but that node may have been cut off when the group became private.
+func (r TableRules) MayAddItself(tenant, group string) bool { return !r.Private(tenant, group) }
+
+// storeReserve times Room.MinFree is left to the routing table: no message is stored with less.
+const storeReserve = 4
+
+// Room limits a node's copy of the store. While one copy has no room, the writer refuses whatever
+// would make the store grow.
+type Room struct {
+	Max     uint64                 // bytes of the copy; 0: no limit
+	MinFree uint64                 // bytes on the disk below which the node takes no more clients
+	Free    func() (uint64, error) // bytes on the disk
+}
+
+// MayGrow reports whether a copy of size bytes may store more. A disk that cannot be measured counts
+// as large enough.
+func (r Room) MayGrow(size uint64) bool {
+	if r.Max != 0 && size >= r.Max {
+		return false
+	}
+	free, err := r.Free()
+	return err != nil || free >= storeReserve*r.MinFree
+}
