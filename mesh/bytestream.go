@@ -128,6 +128,12 @@ func answerBytes(st *quic.Stream, conn *streamConn, take Take) {
 	}
 }
 
+// Its users find these methods on a net.Conn. Package mesh cannot import their name, seam.Stream.
+var _ interface {
+	CloseWrite() error
+	Abort()
+} = (*streamConn)(nil)
+
 // CloseWrite says that nothing more comes. The other direction stays open.
 func (c *streamConn) CloseWrite() error {
 	c.write.Lock()

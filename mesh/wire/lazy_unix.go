@@ -36,6 +36,8 @@ func NewLazyConn(c net.Conn) *LazyConn {
 	return l
 }
 
+var _ LazyReader = (*LazyConn)(nil)
+
 // ReadLazily implements LazyReader.
 func (l *LazyConn) ReadLazily(size int) (*Buffer, int, error) {
 	l.size, l.n, l.err = size, 0, nil

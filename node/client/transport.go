@@ -118,6 +118,8 @@ type lazyConn struct {
 	lazy *wire.LazyConn
 }
 
+var _ wire.LazyReader = lazyConn{}
+
 func (c lazyConn) ReadLazily(size int) (*wire.Buffer, int, error) {
 	b, n, err := c.lazy.ReadLazily(size)
 	if n > 0 {

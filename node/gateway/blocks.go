@@ -8,12 +8,6 @@ import (
 	"imroute/node/work"
 )
 
-// blocker is a Backend that knows whom users block. Both methods may wait until ctx ends.
-type blocker interface {
-	SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error
-	Blocked(ctx context.Context, user wire.ClientID) ([]string, error)
-}
-
 const (
 	maxBlockFrames = 64               // that wait in one session
 	blockTimeout   = 15 * time.Second // a change may have to wait for the lease of a dead node
@@ -54,15 +48,13 @@ func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
 	user := wire.ClientID{Tenant: s.client.Tenant, ID: s.client.User()}
 	var list []string
 	var err error
-	switch node, ok := s.g.cfg.Backend.(blocker); {
+	switch {
 	case ctx.Err() != nil: // the session has ended
 		return
-	case !ok:
-		err = wire.Errorf(wire.Refused, "this node does not know blocking")
 	case f.Type == wire.TypeBlocked:
-		list, err = node.Blocked(ctx, user)
+		list, err = s.g.node.Blocked(ctx, user)
 	default:
-		err = node.SetBlocked(ctx, user, f.To, f.Type == wire.TypeBlock)
+		err = s.g.node.SetBlocked(ctx, user, f.To, f.Type == wire.TypeBlock)
 	}
 	if err != nil {
 		why := wire.ErrorOf(err, wire.Unavailable)

@@ -16,6 +16,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/origin"
+	"imroute/node/internal/seam"
 )
 
 // Gateway owns the client listeners and all sessions. Several goroutines may call its methods. Open
@@ -23,6 +24,7 @@ import (
 type Gateway struct {
 	// Fixed after construction.
 	cfg      Config
+	node     seam.Backend[*Session] // the rest of cfg.Backend
 	log      *slog.Logger
 	start    time.Time     // deadlines are counted from here
 	limiter  *rate.Limiter // of logins; nil: no limit
@@ -78,7 +80,7 @@ func New(cfg Config) (*Gateway, error) {
 	}
 	places := cfg.MaxSessions + sparePlaces
 	g := &Gateway{
-		cfg: cfg, log: cfg.Logger, start: cfg.clock.Now(),
+		cfg: cfg, log: cfg.Logger, start: cfg.clock.Now(), node: seam.BackendOf[*Session](cfg.Backend),
 		conns: guard.NewConns(places, places/4), summary: guard.NewLog(cfg.Logger),
 		origins: origins, stop: make(chan struct{}),
 		all: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),

@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/front"
+	"imroute/node/internal/seam"
 )
 
 // spoken is the part of a session whose front has a front.Protocol in place of a codec.
@@ -86,7 +87,7 @@ func (s *Session) OwnTopics() []string {
 	if s.spoken == nil {
 		return nil
 	}
-	if p, ok := s.spoken.Protocol.(interface{ OwnTopics() []string }); ok {
+	if p, ok := s.spoken.Protocol.(seam.Subscriber); ok {
 		return p.OwnTopics()
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	nodeclock "imroute/node/clock"
 	"imroute/node/internal/access"
 	"imroute/node/internal/front"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/recent"
 	"imroute/node/trace"
@@ -27,7 +28,11 @@ const (
 	open                     // welcome is queued
 )
 
-var _ own.Holder = (*Session)(nil)
+var (
+	_ own.Holder             = (*Session)(nil)
+	_ seam.Session           = (*Session)(nil)
+	_ seam.Corked[*own.Cork] = (*Session)(nil)
+)
 
 // Session is one client connection. The Backend knows the session from login on. Several goroutines
 // may call the exported methods. None of them waits for the client.

@@ -14,16 +14,6 @@ import (
 	"imroute/node/auth"
 )
 
-// renewer is a Backend that takes part in renewals. Both methods run on the read goroutine.
-type renewer interface {
-	// Permit returns grants that must allow an action besides the token's, or refuses the renewal
-	// as Backend.Login refuses a login.
-	Permit(ctx context.Context, s *Session) (*auth.Grants, error)
-
-	// Regranted says that s.Grants has changed. It ends what the client may no longer do.
-	Regranted(s *Session)
-}
-
 // How often one session may renew its token. Each renewal may cost a call of the login webhook.
 const (
 	renewalsPerSecond = 2
@@ -85,9 +75,7 @@ func (s *Session) renew(f *wire.Frame) {
 	id.Grants = id.Grants.For(s.client)
 	if former := s.grants.Swap(id.Grants); !reflect.DeepEqual(former, id.Grants) {
 		result.Count = 1
-		if node, ok := s.g.cfg.Backend.(renewer); ok {
-			node.Regranted(s)
-		}
+		s.g.node.Regranted(s)
 	}
 	s.note(true, "renew", "ok", true)
 	s.answer(result)
@@ -108,13 +96,9 @@ func (s *Session) checkRenewal(token string) (auth.Identity, *wire.Error) {
 	if id.Client != s.client {
 		return id, wire.Errorf(wire.BadToken, "token refused: it is for %q, and this session is %q", id.Client, s.client)
 	}
-	node, ok := s.g.cfg.Backend.(renewer)
-	if !ok {
-		return id, nil
-	}
 	ctx, cancel := s.untilClosed()
 	defer cancel()
-	more, err := node.Permit(ctx, s)
+	more, err := s.g.node.Permit(ctx, s)
 	if err != nil {
 		return id, wire.ErrorOf(err, wire.Busy)
 	}

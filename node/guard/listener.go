@@ -7,6 +7,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"imroute/node/internal/seam"
 )
 
 // acceptPause follows a failed Accept, and a look for a free place.
@@ -77,7 +79,7 @@ func (l *Listener) place(raw net.Conn) (net.Conn, error) {
 			time.Sleep(acceptPause)
 			continue
 		}
-		if proxied, ok := raw.(interface{ OnAddress(func(net.Addr)) }); ok {
+		if proxied, ok := raw.(seam.Proxied); ok {
 			proxied.OnAddress(p.move)
 		}
 		return &Conn{Conn: raw, Place: p}, nil
@@ -116,6 +118,12 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
+var (
+	_ seam.Wrapper    = (*Conn)(nil)
+	_ seam.HalfCloser = (*Conn)(nil)
+	_ syscall.Conn    = (*Conn)(nil)
+)
+
 // NetConn returns the connection that c wraps.
 func (c *Conn) NetConn() net.Conn { return c.Conn }
 
@@ -127,7 +135,7 @@ func (c *Conn) Close() error {
 
 // CloseWrite closes one direction, if the connection can do that.
 func (c *Conn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := c.Conn.(seam.HalfCloser); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

@@ -27,6 +27,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/discover"
 	"imroute/node/hold"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"
 )
@@ -353,7 +354,7 @@ func (g *Guest) loseAll() {
 	for _, l := range all {
 		l.ended()
 		if l.conn != nil {
-			l.conn.(interface{ Abort() }).Abort()
+			seam.Abort(l.conn)
 		}
 	}
 }

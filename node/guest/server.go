@@ -14,6 +14,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/clock"
 	"imroute/node/hold"
+	"imroute/node/internal/seam"
 )
 
 // Host is what a node does for its guests. Every field is required.
@@ -161,11 +162,11 @@ func splice(a, b net.Conn) {
 	var both sync.WaitGroup
 	one := func(to, from net.Conn) {
 		if _, err := io.Copy(to, from); err != nil {
-			to.(interface{ Abort() }).Abort()
-			from.(interface{ Abort() }).Abort()
+			seam.Abort(to)
+			seam.Abort(from)
 			return
 		}
-		_ = to.(interface{ CloseWrite() error }).CloseWrite()
+		_ = to.(seam.HalfCloser).CloseWrite()
 	}
 	both.Go(func() { one(a, b) })
 	one(b, a)

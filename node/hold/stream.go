@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/seam"
 )
 
 // Opening asks a node for a stream to an id that is held there.
@@ -82,7 +83,7 @@ func (p *Program) Take(req []byte) (serve func(net.Conn), err error) {
 	}
 	return func(c net.Conn) {
 		p.serve(c, func(c net.Conn) {
-			defer context.AfterFunc(h.ctx, func() { c.(interface{ Abort() }).Abort() })()
+			defer context.AfterFunc(h.ctx, func() { seam.Abort(c) })()
 			h.stream(h.ctx, c)
 		})
 	}, nil
@@ -98,10 +99,12 @@ func (p *Program) serve(c net.Conn, f func(net.Conn)) {
 	}
 	p.streams.Go(func() {
 		defer c.Close()
-		defer context.AfterFunc(p.ctx, func() { c.(interface{ Abort() }).Abort() })()
+		defer context.AfterFunc(p.ctx, func() { seam.Abort(c) })()
 		f(c)
 	})
 }
+
+var _ seam.Stream = (*local)(nil)
 
 // local is one end of a stream within this process. It reads from the embedded connection.
 type local struct {

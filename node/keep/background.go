@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/seam"
 	"imroute/raftfsm"
 )
 
@@ -40,7 +41,7 @@ func (k *Keeper) handleBackground(_ context.Context, _ wire.NodeID, q *backgroun
 		return r, nil
 	}
 	for _, name := range q.Sessions {
-		if s, ok := l.Find(name.Client, name.Epoch).(interface{ InBackground() bool }); ok && s.InBackground() {
+		if seam.SessionOf(l.Find(name.Client, name.Epoch)).InBackground() {
 			r.Epochs = append(r.Epochs, name.Epoch)
 		}
 	}

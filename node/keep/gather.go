@@ -3,6 +3,7 @@ package keep
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/route"
 )
@@ -22,11 +23,6 @@ type gathering struct {
 
 	cork            own.Cork
 	messages, bytes int // since the last flush
-}
-
-// gatherer is a Session that can queue a frame now and write it later. *gateway.Session implements it.
-type gatherer interface {
-	QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code
 }
 
 // Limits of the messages between two flushes. Their bytes are a small part of a session's queue.
@@ -71,7 +67,7 @@ func (g *gathering) endRun() {
 
 // queue is s.QueueShared, but the write waits for flush. With a nil g it does not wait.
 func (g *gathering) queue(s Session, f *wire.Shared) wire.Code {
-	later, can := s.(gatherer)
+	later, can := s.(seam.Corked[*own.Cork])
 	if g == nil || !can {
 		return s.QueueShared(f)
 	}

@@ -6,13 +6,11 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/gateway"
 	"imroute/node/internal/history"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/route"
 )
-
-var _ gatherer = (*gateway.Session)(nil)
 
 // writingSession notes the positions of the messages in each of its writes.
 type writingSession struct {
@@ -36,13 +34,13 @@ func (s *writingSession) Uncork() {
 // keptSession makes a writingSession a Session.
 type keptSession struct {
 	Session
-	gatherer
+	seam.Corked[*own.Cork]
 }
 
 func newGathering() *gathering {
 	return &gathering{give: func(h own.Holder, changes ...*live) {
 		for _, c := range changes {
-			c.gather.queue(keptSession{gatherer: h.(gatherer)}, c.shared)
+			c.gather.queue(keptSession{Corked: h.(seam.Corked[*own.Cork])}, c.shared)
 		}
 	}}
 }

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/seam"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -169,8 +170,8 @@ func (m *Member) StepDown(ctx context.Context) {
 // clientIDs returns who has a session here.
 func (m *Member) clientIDs() (ids []wire.ClientID) {
 	for _, s := range m.Clients.All() {
-		if named, ok := s.(interface{ Client() wire.ClientID }); ok {
-			ids = append(ids, named.Client())
+		if id := seam.SessionOf(s).Client(); id.ID != "" {
+			ids = append(ids, id)
 		}
 	}
 	return ids

@@ -23,6 +23,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/hour"
 	sessions "imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/seam/adminseam"
 	"imroute/node/keep"
 	"imroute/node/member"
 	"imroute/node/own"
@@ -100,7 +101,10 @@ type report struct {
 	at    time.Duration // by clock.Now
 }
 
-var _ server.Backend = (*Ops)(nil)
+var (
+	_ server.Backend    = (*Ops)(nil)
+	_ adminseam.Backend = (*Ops)(nil)
+)
 
 // New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
 func New(cfg Config) *Ops {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/seam"
 )
 
 // takeTurn moves the oldest messages to turn: at least one, and more if they have the same
@@ -103,16 +104,10 @@ func endTurn(turn []*fanoutMessage, decided bool) {
 	}
 }
 
-// storedReader is a session that takes stored messages.
-type storedReader interface {
-	QueueShared(*wire.Shared) wire.Code
-}
-
 // giveTo reports whether s took the message.
 func (m *fanoutMessage) giveTo(s Session) bool {
 	if m.stored {
-		reader, ok := s.(storedReader)
-		return ok && reader.QueueShared(m.cast.Frame) == wire.None
+		return seam.SessionOf(s).QueueShared(m.cast.Frame) == wire.None
 	}
 	if m.reply != nil {
 		m.expect()

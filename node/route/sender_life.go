@@ -5,6 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/seam"
 )
 
 // A message may wait in a queue while its node loses the lease, for example in a pause. Its sender
@@ -35,8 +36,7 @@ func origin(s Sender) Sender {
 // replaced reports whether another program has taken over the id of s. A client that only moves or
 // leaves still wants its messages sent.
 func replaced(s Sender) bool {
-	session, ok := origin(s).(interface{ CloseCode() wire.Code })
-	return ok && session.CloseCode() == wire.Replaced
+	return seam.SessionOf(origin(s)).CloseCode() == wire.Replaced
 }
 
 // awaitSender reports whether a message that has waited may still leave: before its deadline, and

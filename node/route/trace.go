@@ -3,6 +3,7 @@ package route
 import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/seam"
 	"imroute/node/trace"
 )
 
@@ -42,14 +43,13 @@ type followed struct {
 	step trace.Step
 }
 
-// queuer is a Sender whose message may also wait in the store. It is then not lost if nobody gets it live.
-type queuer interface{ Queued() bool }
+var _ Restricted = (*followed)(nil)
 
 // Ended records the outcome and passes it on.
 func (f *followed) Ended(counter uint64, o wire.Outcome) {
 	s := f.step
 	s.Code, s.Text, s.Seq, s.Count = o.Code, o.Text, o.Seq, o.Count
-	if q, ok := f.Sender.(queuer); ok && o.Code == wire.Offline && q.Queued() {
+	if o.Code == wire.Offline && seam.Queued(f.Sender) {
 		s.Code, s.Text = wire.Stored, "for persistent sessions"
 	}
 	f.log.Add(s)

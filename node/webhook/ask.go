@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/seam"
 )
 
 // Asker asks a back end questions. Each is one signed POST, which is not repeated. Several
@@ -90,6 +91,8 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 
 // unusable is the error for an answer that came, but neither allows nor denies.
 type unusable struct{ error }
+
+var _ seam.Answered = unusable{}
 
 func (u unusable) Unwrap() error { return u.error }
 

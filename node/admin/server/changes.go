@@ -10,12 +10,6 @@ import (
 	"imroute/node/admin"
 )
 
-// changeBackend is a Backend that has a feed of stored changes.
-type changeBackend interface {
-	// Changes does not wait. The page includes everything that was stored before the call.
-	Changes(ctx context.Context, q admin.ChangeQuery) (admin.ChangePage, error)
-}
-
 // A request that waits asks again and again, because a node gets only the changes that concern its
 // clients. The pause doubles from the first to the last.
 const (
@@ -24,15 +18,11 @@ const (
 )
 
 func changes(r *request) (any, error) {
-	b, ok := r.s.cfg.Backend.(changeBackend)
-	if !ok {
-		return nil, admin.Errorf(admin.StatusNotFound, "this server has no feed of changes")
-	}
 	q, err := r.changeQuery()
 	if err != nil {
 		return nil, err
 	}
-	page, err := b.Changes(r.ctx, q)
+	page, err := r.s.more.Changes(r.ctx, q)
 	if err != nil || len(page.Changes) > 0 || q.Wait == 0 {
 		return page, err
 	}
@@ -42,11 +32,11 @@ func changes(r *request) (any, error) {
 	default:
 		return nil, admin.Errorf(admin.StatusOverloaded, "too many streams and requests wait at this node").WithHint("try again in a moment")
 	}
-	return r.awaitChanges(b, q, page)
+	return r.awaitChanges(q, page)
 }
 
 // awaitChanges continues after an empty page, and returns the last empty one if no change comes.
-func (r *request) awaitChanges(b changeBackend, q admin.ChangeQuery, page admin.ChangePage) (admin.ChangePage, error) {
+func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admin.ChangePage, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, q.Wait)
 	defer cancel()
 	for pause := firstChangePoll; len(page.Changes) == 0; pause = min(2*pause, lastChangePoll) {
@@ -61,7 +51,7 @@ func (r *request) awaitChanges(b changeBackend, q admin.ChangeQuery, page admin.
 			return page, nil
 		}
 		q.Since, q.Now = page.Next, false
-		next, err := b.Changes(ctx, q)
+		next, err := r.s.more.Changes(ctx, q)
 		switch {
 		case r.who.key != nil && !r.who.holds():
 			return page, errKeyGone

@@ -1,44 +1,22 @@
 package server
 
 import (
-	"context"
 	"strconv"
 
 	"imroute/node/admin"
 )
 
-// quotaBackend is a Backend that has quotas for stored conversations.
-type quotaBackend interface {
-	StoreQuotas(ctx context.Context) (admin.StoreQuotas, error)
-	SetStoreQuota(ctx context.Context, tenant string, maxBytes uint64) error
-	RemoveStoreQuota(ctx context.Context, tenant string) error
-}
-
-func (r *request) quotas() (quotaBackend, error) {
-	b, ok := r.s.cfg.Backend.(quotaBackend)
-	if !ok {
-		return nil, admin.Errorf(admin.StatusNotFound, "this server has no quotas")
-	}
-	return b, nil
-}
-
-// quotasOf is quotas for a call that changes the quota of a tenant.
-func (r *request) quotasOf(tenant string) (quotaBackend, error) {
+// quotaOf checks the tenant whose quota a call changes.
+func (r *request) quotaOf(tenant string) error {
 	r.note("tenant", tenant)
-	if tenant != admin.EveryTenant {
-		if err := checkTenant(tenant); err != nil {
-			return nil, err
-		}
+	if tenant == admin.EveryTenant {
+		return nil
 	}
-	return r.quotas()
+	return checkTenant(tenant)
 }
 
 func storeQuotas(r *request) (any, error) {
-	b, err := r.quotas()
-	if err != nil {
-		return nil, err
-	}
-	return b.StoreQuotas(r.ctx)
+	return r.s.more.StoreQuotas(r.ctx)
 }
 
 var errNoTenant = admin.Errorf(admin.StatusBadRequest, "tenant is missing").
@@ -52,20 +30,18 @@ func setStoreQuota(r *request, q *admin.StoreQuota) (any, error) {
 		return nil, admin.Errorf(admin.StatusBadRequest, "max_bytes is missing").WithHint(`give it as a string, or "0" for no limit`)
 	}
 	r.note("max_bytes", strconv.FormatUint(*q.MaxBytes, 10))
-	b, err := r.quotasOf(*q.Tenant)
-	if err != nil {
+	if err := r.quotaOf(*q.Tenant); err != nil {
 		return nil, err
 	}
-	return done{}, b.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
+	return done{}, r.s.more.SetStoreQuota(r.ctx, *q.Tenant, *q.MaxBytes)
 }
 
 func removeStoreQuota(r *request) (any, error) {
 	if !r.q.Has("tenant") {
 		return nil, errNoTenant
 	}
-	b, err := r.quotasOf(r.q.Get("tenant"))
-	if err != nil {
+	if err := r.quotaOf(r.q.Get("tenant")); err != nil {
 		return nil, err
 	}
-	return done{}, b.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
+	return done{}, r.s.more.RemoveStoreQuota(r.ctx, r.q.Get("tenant"))
 }

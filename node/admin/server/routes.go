@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/seam/adminseam"
 )
 
 // table lists every endpoint. The first match counts, so fixed words come before parameters.
@@ -77,19 +78,19 @@ func table() []route {
 		{method: post, path: "/v1/groups/{group}/close", scope: groups, action: "group.close", handle: body(closeGroup)},
 		{method: get, path: "/v1/groups/{group}", query: "tenant", scope: groups, handle: noBody(showGroup)},
 		{method: put, path: "/v1/groups/{group}", scope: history, action: "group.set", handle: body(setGroup)},
-		{method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.mute", handle: setListed(groupBackend.SetMuted, true)},
-		{method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.unmute", handle: setListed(groupBackend.SetMuted, false)},
-		{method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.add-writer", handle: setListed(groupBackend.SetWriter, true)},
-		{method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.remove-writer", handle: setListed(groupBackend.SetWriter, false)},
+		{method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.mute", handle: setListed(adminseam.Backend.SetMuted, true)},
+		{method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.unmute", handle: setListed(adminseam.Backend.SetMuted, false)},
+		{method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.add-writer", handle: setListed(adminseam.Backend.SetWriter, true)},
+		{method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.remove-writer", handle: setListed(adminseam.Backend.SetWriter, false)},
 		{method: get, path: "/v1/group-defaults", handle: noBody(groupDefaults)},
 		{method: put, path: "/v1/group-defaults", action: "group.default", handle: body(setGroupDefault)},
 		{method: get, path: "/v1/services", query: pageQuery, scope: groups, handle: askPage(Backend.Services)},
-		{method: get, path: "/v1/filters", query: pageQuery, scope: groups, handle: askPage(filters)},
+		{method: get, path: "/v1/filters", query: pageQuery, scope: groups, handle: noBody(filters)},
 
-		{method: get, path: "/v1/mqtt/sessions", query: pageQuery, scope: history, handle: ofMQTT(mqttSessions)},
-		{method: del, path: "/v1/mqtt/sessions/{client}", query: "tenant", scope: history, action: "mqtt.delete-session", handle: ofMQTT(deleteMQTTSession)},
-		{method: get, path: "/v1/mqtt/retained", query: pageQuery + " filter", scope: history, handle: ofMQTT(retained)},
-		{method: del, path: "/v1/mqtt/retained", query: "topic tenant", scope: history, action: "mqtt.delete-retained", handle: ofMQTT(deleteRetained)},
+		{method: get, path: "/v1/mqtt/sessions", query: pageQuery, scope: history, handle: noBody(mqttSessions)},
+		{method: del, path: "/v1/mqtt/sessions/{client}", query: "tenant", scope: history, action: "mqtt.delete-session", handle: noBody(deleteMQTTSession)},
+		{method: get, path: "/v1/mqtt/retained", query: pageQuery + " filter", scope: history, handle: noBody(retained)},
+		{method: del, path: "/v1/mqtt/retained", query: "topic tenant", scope: history, action: "mqtt.delete-retained", handle: noBody(deleteRetained)},
 
 		{method: get, path: "/v1/users/{user}/conversations", query: "since tenant", scope: history, handle: ofUser(conversations)},
 		{method: get, path: conversationPath, query: "before after refs_of former limit tenant", scope: history, handle: ofUser(messages)},
@@ -97,7 +98,7 @@ func table() []route {
 		{method: put, path: conversationPath + "/{seq}/read", query: "tenant", scope: history, action: "message.read", handle: ofMessage(Backend.MarkRead)},
 		{method: del, path: "/v1/users/{user}/history", query: "tenant", scope: history, action: "history.delete", handle: ofUser(forgetUser)},
 
-		{method: get, path: "/v1/users/{user}/blocks", query: "tenant", scope: kicks, handle: ofBlocks(listBlocked)},
+		{method: get, path: "/v1/users/{user}/blocks", query: "tenant", scope: kicks, handle: ofUser(listBlocked)},
 		{method: put, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.block", handle: setBlocked(true)},
 		{method: del, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.unblock", handle: setBlocked(false)},
 

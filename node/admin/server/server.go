@@ -16,6 +16,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/guard"
 	"imroute/node/internal/proxy"
+	"imroute/node/internal/seam/adminseam"
 )
 
 // Server serves the API. Call New, Open and Close in this order, each once. Addr may be called from
@@ -23,6 +24,7 @@ import (
 type Server struct {
 	// Fixed after construction.
 	cfg     config
+	more    adminseam.Backend // the rest of cfg.Backend
 	log     *slog.Logger
 	audit   *slog.Logger
 	routes  []route
@@ -56,7 +58,7 @@ func newServer(cfg config) (*Server, error) {
 	}
 	audit := cmp.Or(cfg.Audit, cfg.Logger)
 	return &Server{
-		cfg: cfg, log: cfg.Logger, audit: audit, routes: table(),
+		cfg: cfg, log: cfg.Logger, audit: audit, routes: table(), more: adminseam.Of(cfg.Backend),
 		calls: make(chan struct{}, cfg.MaxCalls), keyed: make(chan struct{}, cfg.MaxCalls), watches: make(chan struct{}, cfg.MaxWatches),
 		closing: make(chan struct{}), serveErr: make(chan error, 1),
 		summary: guard.NewLog(cfg.Logger), audited: guard.NewLog(audit),

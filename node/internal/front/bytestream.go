@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/seam"
 )
 
 // Certificate implements ByteStream. The name is the subject's common name.
@@ -25,6 +26,8 @@ func (s *Stream) Certificate() (name string, expires time.Time, ok bool) {
 	return leaf.Subject.CommonName, leaf.NotAfter, true
 }
 
+var _ ByteStream = (*Stream)(nil)
+
 // KeepAlive implements ByteStream, with the intervals of package net.
 func (s *Stream) KeepAlive() {
 	conn := s.raw
@@ -33,7 +36,7 @@ func (s *Stream) KeepAlive() {
 		case *net.TCPConn:
 			_ = c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}) // fails only for a closed socket
 			return
-		case interface{ NetConn() net.Conn }:
+		case seam.Wrapper:
 			conn = c.NetConn()
 		default:
 			return
@@ -120,6 +123,8 @@ func (t *webSocketBytes) Read(b []byte) (n int, err error) {
 	}
 	return n, err
 }
+
+var _ wire.LazyReader = (*webSocketBytes)(nil)
 
 // ReadLazily implements wire.LazyReader.
 func (t *webSocketBytes) ReadLazily(size int) (*wire.Buffer, int, error) {

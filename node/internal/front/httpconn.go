@@ -3,6 +3,8 @@ package front
 import (
 	"errors"
 	"net"
+
+	"imroute/node/internal/seam"
 )
 
 // HTTPConn is a client's connection for the HTTP server.
@@ -27,6 +29,8 @@ func (c *HTTPConn) Read(b []byte) (int, error) {
 	}
 	return n, err
 }
+
+var _ seam.Wrapper = (*HTTPConn)(nil)
 
 // NetConn returns the connection below TLS.
 func (c *HTTPConn) NetConn() net.Conn { return c.under }

@@ -126,6 +126,8 @@ type expectingLazily struct {
 	lazy wire.LazyReader
 }
 
+var _ wire.LazyReader = (*expectingLazily)(nil)
+
 func (e *expectingLazily) ReadLazily(size int) (*wire.Buffer, int, error) {
 	buf, n, err := e.lazy.ReadLazily(size)
 	if e.want == unknown || err != nil {

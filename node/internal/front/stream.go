@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/proxy"
+	"imroute/node/internal/seam"
 )
 
 // lingerBytes bounds what is read and dropped from a client that goes on talking after its kick.
@@ -58,6 +59,8 @@ type proxiedReader struct {
 	*wire.LazyConn
 	from *proxy.Conn
 }
+
+var _ wire.LazyReader = (*proxiedReader)(nil)
 
 func (r *proxiedReader) ReadLazily(size int) (*wire.Buffer, int, error) {
 	ahead, err := r.from.Begin()
@@ -128,7 +131,7 @@ func (s *Stream) Linger(code wire.Code, most time.Duration) {
 	}
 	until := time.Now().Add(most)
 	_ = s.raw.SetDeadline(until)
-	if h, ok := s.nc.(interface{ CloseWrite() error }); ok {
+	if h, ok := s.nc.(seam.HalfCloser); ok {
 		_ = h.CloseWrite()
 	}
 	_ = s.raw.SetDeadline(until) // TLS has set its own for its farewell

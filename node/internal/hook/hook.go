@@ -17,6 +17,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/backend"
 	"imroute/node/guard"
+	"imroute/node/internal/seam"
 	"imroute/node/webhook"
 )
 
@@ -203,7 +204,7 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	if h.cfg.OnFailure == "allow" {
 		return false, nil
 	}
-	if _, ok := errors.AsType[badAnswer](err); ok {
+	if _, ok := errors.AsType[seam.Answered](err); ok {
 		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log says why", d.name)
 	}
 	return false, wire.Errorf(d.failure, "the back end must allow each %s, and does not answer: try again later", d.name)

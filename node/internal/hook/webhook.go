@@ -96,12 +96,6 @@ func askJoin(ctx context.Context, asker *webhook.Asker, node string, j backend.P
 	}))
 }
 
-// badAnswer is the error of a webhook whose answer neither allows nor refuses.
-type badAnswer interface {
-	error
-	Answered()
-}
-
 // refusalOf turns a status 4xx into a refusal.
 func refusalOf(err error) error {
 	if denied, ok := errors.AsType[*webhook.Denied](err); ok {

@@ -1,6 +1,13 @@
 package mqtt
 
+import "imroute/node/internal/seam"
+
 // This file has what operators learn about a connection beyond that which the router knows.
+
+var (
+	_ seam.Subscriber = (*conn)(nil)
+	_ seam.Queuer     = (*publication)(nil)
+)
 
 // OwnTopics returns the subscriptions to direct messages and to presence.
 func (c *conn) OwnTopics() (topics []string) {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+
+	"imroute/node/internal/seam"
 )
 
 // Listener returns l, with a *Conn for each connection from a trusted proxy.
@@ -51,13 +53,19 @@ type Conn struct {
 	early []byte // read but not yet returned
 }
 
+var (
+	_ seam.Proxied    = (*Conn)(nil)
+	_ seam.HalfCloser = (*Conn)(nil)
+	_ syscall.Conn    = (*Conn)(nil)
+)
+
 // Of returns the *Conn that c is or wraps, or nil.
 func Of(c net.Conn) *Conn {
 	for {
 		switch outer := c.(type) {
 		case *Conn:
 			return outer
-		case interface{ NetConn() net.Conn }:
+		case seam.Wrapper:
 			c = outer.NetConn()
 		default:
 			return nil
@@ -125,7 +133,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // CloseWrite closes one direction, if the connection can do that.
 func (c *Conn) CloseWrite() error {
-	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+	if half, ok := c.Conn.(seam.HalfCloser); ok {
 		return half.CloseWrite()
 	}
 	return errors.ErrUnsupported

@@ -6,7 +6,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-// SetBlocked and Blocked answer the frames about blocking. The gateway finds them by their names.
+// SetBlocked and Blocked answer the frames about blocking.
 
 func (c *Clients) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
 	return c.Blocks.SetBlocked(ctx, user, other, blocked)

@@ -12,6 +12,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/hook"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/seam"
 	"imroute/node/internal/transports"
 	"imroute/node/keep"
 	"imroute/node/own"
@@ -60,6 +61,15 @@ type Clients struct {
 	Config
 	ctx context.Context
 }
+
+var (
+	_ seam.Backend[*gateway.Session] = (*Clients)(nil)
+
+	// The parts find these on a holder or a sender.
+	_ route.Session    = (*gateway.Session)(nil)
+	_ route.Restricted = (*gateway.Session)(nil)
+	_ keep.Session     = (*gateway.Session)(nil)
+)
 
 // New returns Clients whose waits end with ctx.
 func New(ctx context.Context, cfg Config) *Clients { return &Clients{Config: cfg, ctx: ctx} }

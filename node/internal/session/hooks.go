@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
 	"imroute/node/internal/hook"
+	"imroute/node/internal/seam"
 )
 
 // hooked is the gateway's backend on a node with hooks. A node without any has no such layer, so
@@ -17,6 +18,8 @@ import (
 // it. The methods of clients then run on the goroutine of the session's queue, one at a time. So
 // they check permissions after the hook has answered.
 type hooked struct{ *Clients }
+
+var _ seam.Backend[*gateway.Session] = hooked{}
 
 // Backend returns what the gateway calls for its sessions.
 func (c *Clients) Backend() gateway.Backend {

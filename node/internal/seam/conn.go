@@ -1,0 +1,27 @@
+package seam
+
+import "net"
+
+// Stream completes the net.Conn of a stream between holders. Packages mesh and hold make those.
+type Stream interface {
+	net.Conn
+	HalfCloser
+	aborter
+}
+
+type aborter interface {
+	// Abort ends both directions at once. The other side gets an error.
+	Abort()
+}
+
+// Abort aborts a Stream.
+func Abort(stream net.Conn) { stream.(aborter).Abort() }
+
+// HalfCloser is a connection that can end its own direction, as a *net.TCPConn can.
+type HalfCloser interface{ CloseWrite() error }
+
+// Wrapper is a connection on top of another one, as a *tls.Conn is.
+type Wrapper interface{ NetConn() net.Conn }
+
+// Proxied is a connection that learns its client's address after it was accepted.
+type Proxied interface{ OnAddress(func(net.Addr)) }

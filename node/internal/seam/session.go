@@ -1,0 +1,93 @@
+package seam
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Session completes the interfaces under which the parts know a *gateway.Session: own.Holder,
+// route.Session, keep.Session and member.Client.
+type Session interface {
+	named
+	abandonable
+	forgetful
+	aging
+	describable
+	backgrounded
+	closable
+	storedReader
+}
+
+// The methods of Session, which package gateway describes. A foreign holder may have any of them.
+type (
+	named        interface{ Client() wire.ClientID }
+	abandonable  interface{ Abandoned() bool }
+	forgetful    interface{ Forgetful() bool }
+	aging        interface{ Age() time.Duration }
+	describable  interface{ Describe(*wire.ProbeReply) }
+	backgrounded interface{ InBackground() bool }
+	closable     interface{ CloseCode() wire.Code }
+	storedReader interface{ QueueShared(*wire.Shared) wire.Code }
+)
+
+// SessionOf adapts one of the released interfaces, which may be nil. For a gateway's session it
+// does not allocate.
+func SessionOf(released any) Session {
+	if s, ok := released.(Session); ok {
+		return s
+	}
+	absent := plainSession{}
+	return struct {
+		named
+		abandonable
+		forgetful
+		aging
+		describable
+		backgrounded
+		closable
+		storedReader
+	}{
+		Or[named](released, absent),
+		Or[abandonable](released, absent),
+		Or[forgetful](released, absent),
+		Or[aging](released, absent),
+		Or[describable](released, absent),
+		Or[backgrounded](released, absent),
+		Or[closable](released, absent),
+		Or[storedReader](released, absent),
+	}
+}
+
+// NoAge is the Age of a holder that has none.
+const NoAge time.Duration = -1
+
+// plainSession has the defaults of Session.
+type plainSession struct{}
+
+func (plainSession) Client() wire.ClientID              { return wire.ClientID{} }
+func (plainSession) Abandoned() bool                    { return false }
+func (plainSession) Forgetful() bool                    { return false }
+func (plainSession) Age() time.Duration                 { return NoAge }
+func (plainSession) Describe(*wire.ProbeReply)          {}
+func (plainSession) InBackground() bool                 { return false }
+func (plainSession) CloseCode() wire.Code               { return wire.None }
+func (plainSession) QueueShared(*wire.Shared) wire.Code { return wire.BadRequest }
+
+// Corked completes keep.Session. It can queue a frame now and write it later. Cork is *own.Cork.
+type Corked[Cork any] interface {
+	QueueCorked(f *wire.Shared, cork Cork) wire.Code
+}
+
+// Queuer completes route.Sender for a message that may also wait in the store. Such a message is not
+// lost if nobody gets it live.
+type Queuer interface{ Queued() bool }
+
+// Queued adapts a route.Sender. It reports whether its message waits in the store.
+func Queued(released any) bool {
+	q, ok := released.(Queuer)
+	return ok && q.Queued()
+}
+
+// Subscriber completes front.Protocol for one that serves some subscriptions without the router.
+type Subscriber interface{ OwnTopics() []string }
