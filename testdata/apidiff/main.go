@@ -2,8 +2,9 @@
 //
 //	go run . [-write] MODULE_FOLDER BASELINE
 //
-// It prints each incompatible change and exits with 1 if there is one. With -write it replaces the
-// baseline instead. TestExportedNames in package cli runs it.
+// It prints each incompatible change, and each new name in a package that is not for users, and
+// exits with 1 if there is one. With -write it replaces the baseline instead.
+// TestCompatExportedNames in package cli runs it.
 package main
 
 import (
@@ -50,19 +51,24 @@ func run(dir, file string, write bool) error {
 	if breaks := m.breaks(baseline); len(breaks) > 0 {
 		return fmt.Errorf("incompatible changes:\n%s", strings.Join(breaks, "\n"))
 	}
+	if added := m.forbiddenAdditions(baseline); len(added) > 0 {
+		return fmt.Errorf("packages that are not for users get no new exported names; put them under internal:\n%s",
+			strings.Join(added, "\n"))
+	}
 	return nil
 }
 
 // module is a compiled Go module.
 type module struct {
 	path     string
-	public   []string // paths of the packages that other modules can import
+	public   []string        // paths of the packages that other modules can import
+	closed   map[string]bool // by path: the package says that it is not for users
 	importer types.Importer
 }
 
 // load compiles the module in dir, or takes it from the build cache.
 func load(dir string) (*module, error) {
-	const format = `{{.ImportPath}}	{{.Export}}	{{.Name}}	{{if not .DepOnly}}{{.Module.Path}}{{end}}`
+	const format = `{{.ImportPath}}	{{.Export}}	{{.Name}}	{{if not .DepOnly}}{{.Module.Path}}{{end}}	{{.Doc}}`
 	list := exec.Command("go", "list", "-export", "-deps", "-f", format, "./...")
 	list.Dir = dir
 	list.Stderr = os.Stderr
@@ -70,17 +76,18 @@ func load(dir string) (*module, error) {
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
-	m := &module{}
+	m := &module{closed: map[string]bool{}}
 	exports := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		path, export, name, own := f[0], f[1], f[2], f[3]
+		path, export, name, own, doc := f[0], f[1], f[2], f[3], f[4]
 		exports[path] = export
 		if own == "" || export == "" || name == "main" || strings.Contains(path+"/", "/internal/") {
 			continue
 		}
 		m.path = own
 		m.public = append(m.public, path)
+		m.closed[path] = strings.HasPrefix(doc, "Package "+name+" is not for users")
 	}
 	m.importer = importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		if exports[path] == "" {
