@@ -21,8 +21,8 @@ func TestImportRules(t *testing.T) {
 		Imports, TestImports, XTestImports []string
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
-	// applies. Every package may import mesh/wire, and those of node also node/internal/backoff. Parts
-	// of a node may import only parts further down in this list.
+	// applies. Every package may import mesh/wire, and those of a node also internal/backoff and
+	// internal/seam. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/wait"},
@@ -87,6 +87,10 @@ func TestImportRules(t *testing.T) {
 
 		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger", "internal/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
+
+		"imroute/node/internal/access":         {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/filter"},
+		"imroute/node/internal/seam":           {"imroute/node/auth"},
+		"imroute/node/internal/seam/adminseam": {"imroute/node/admin"},
 	}
 	seen := 0
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
@@ -107,8 +111,12 @@ func TestImportRules(t *testing.T) {
 			t.Errorf("%s: no rule for this package: give it one here", p.ImportPath)
 			continue
 		}
+		common := []string{"imroute/mesh/wire"}
+		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
+			common = append(common, "imroute/node/internal/backoff", "imroute/node/internal/seam")
+		}
 		for _, imp := range p.Imports {
-			if strings.HasPrefix(imp, "imroute/") && !allows(append(allowed[rule], "imroute/mesh/wire", "imroute/node/internal/backoff"), imp) {
+			if strings.HasPrefix(imp, "imroute/") && !allows(allowed[rule], imp) && !allows(common, imp) {
 				t.Errorf("%s imports %s, which the rules forbid", p.ImportPath, imp)
 			}
 			if imp == "imroute/cli/clitest" || strings.HasPrefix(imp, "imroute/node/nodetest") && p.ImportPath != "imroute/node/nodetest" {
@@ -121,10 +129,10 @@ func TestImportRules(t *testing.T) {
 	}
 }
 
-// parts returns packages of a node, plus the packages that all parts may use: table, store and
-// mesh.
+// parts returns packages of a node, plus the packages that all parts may use: table, store,
+// mesh and the policy.
 func parts(names ...string) []string {
-	out := []string{"imroute/raftfsm", "imroute/mesh", "imroute/node/work", "imroute/node/recent"}
+	out := []string{"imroute/raftfsm", "imroute/mesh", "imroute/node/work", "imroute/node/recent", "imroute/node/internal/access"}
 	for _, name := range names {
 		out = append(out, "imroute/node/"+name)
 	}
