@@ -2776,7 +2776,7 @@ paths:
                 $ref: '#/components/schemas/Health'
           description: OK
       security: []
-      summary: Whether a process lives here
+      summary: Whether this node's process is running
       x-scope: none
   /metrics:
     get:
@@ -2877,7 +2877,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Make an API key
+      summary: Create an API key
       x-scope: admin
   /v1/api-keys/{id}:
     delete:
@@ -2914,7 +2914,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: End an API key, on every node that is up
+      summary: Revoke an API key, on every node that is up
       x-scope: admin
   /v1/assign:
     get:
@@ -3150,7 +3150,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: 'The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, up to 60 seconds pass until there is one'
+      summary: 'The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, the call waits up to 60 seconds for one'
       x-scope: history
   /v1/client-tokens:
     post:
@@ -3289,7 +3289,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Bring the backup in the body into an empty cluster; with replace, into any
+      summary: Restore the backup in the body into an empty cluster; with replace, into any
       x-scope: admin
   /v1/cluster/rebalance:
     get:
@@ -3320,7 +3320,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: How far moving clients is
+      summary: The progress of a rebalance
       x-scope: read
     post:
       requestBody:
@@ -3391,7 +3391,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Have every node replace a secret. The former ones end at once
+      summary: Have every node replace a secret. The old ones become invalid at once
       x-scope: admin
   /v1/cluster/settings:
     get:
@@ -3724,7 +3724,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Make a group private, or for announcements; returns once that holds on all nodes
+      summary: Make a group private, or for announcements; returns once that applies on all nodes
       x-scope: history
   /v1/groups/{group}/close:
     post:
@@ -3766,7 +3766,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Remove all but the lasting members of a group
+      summary: Remove all but the persistent members of a group
       x-scope: groups
   /v1/groups/{group}/members:
     get:
@@ -3865,7 +3865,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: End a lasting membership
+      summary: End a persistent membership
       x-scope: history
     put:
       parameters:
@@ -3910,7 +3910,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Make a user a lasting member of a group, online or not
+      summary: Make a user a persistent member of a group, online or not
       x-scope: history
   /v1/groups/{group}/muted/{user}:
     delete:
@@ -4437,7 +4437,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: One node, as it says itself
+      summary: The status that one node reports
       x-scope: read
   /v1/nodes/{node}/demote:
     post:
@@ -4627,7 +4627,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Have a node move its clients and end, so that its supervisor starts it again
+      summary: Have a node move its clients and exit, so that its supervisor starts it again
       x-scope: admin
   /v1/openapi.yaml:
     get:
@@ -5099,7 +5099,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: One page of the table
+      summary: One page of the routing table
       x-scope: read
   /v1/routes/{client}:
     get:
@@ -5263,7 +5263,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Count the table
+      summary: Statistics of the routing table
       x-scope: read
   /v1/routes/watch:
     get:
@@ -5297,7 +5297,7 @@ paths:
           $ref: '#/components/responses/Overloaded'
         "503":
           $ref: '#/components/responses/Unavailable'
-      summary: 'Follow the table: one JSON object a line; the last one, event end, says why it ends, say that the API key was revoked or has expired'
+      summary: 'Follow the table: one JSON object per line. The last one, event end, gives the reason, such as a revoked or expired API key'
       x-scope: read
   /v1/services:
     get:
@@ -5546,7 +5546,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: 'How long messages are kept; without a rule: for ever'
+      summary: How long messages are kept; without a rule, forever
       x-scope: admin
     put:
       requestBody:
@@ -5680,7 +5680,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Make a join token
+      summary: Create a join token
       x-scope: admin
   /v1/tokens/{id}:
     delete:
@@ -5717,7 +5717,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: End a join token
+      summary: Revoke a join token
       x-scope: admin
   /v1/trace:
     get:
@@ -6112,7 +6112,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Note that the user has read everything up to a message
+      summary: Mark everything up to a message as read
       x-scope: history
   /v1/users/{user}/history:
     delete:

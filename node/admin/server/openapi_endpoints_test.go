@@ -29,17 +29,17 @@ type endpoint struct {
 var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 504}
 
 var endpoints = map[string]endpoint{
-	"GET /healthz":    {summary: "Whether a process lives here", out: admin.Health{}, statuses: []int{200}},
+	"GET /healthz":    {summary: "Whether this node's process is running", out: admin.Health{}, statuses: []int{200}},
 	"GET /readyz":     {summary: "Whether this node should be sent clients", out: admin.Readiness{}, statuses: []int{200, 503}},
 	"GET /metrics":    {summary: "Metrics of this node for Prometheus", content: "text/plain", statuses: []int{200, 401, 403}},
 	"GET /v1/version": {summary: "Build and name of this node", out: admin.VersionInfo{}, statuses: []int{200, 400, 401, 403, 413, 429}},
 	"GET /v1/caller":  {summary: "What the caller's token or API key may do", out: admin.Caller{}, statuses: []int{200, 400, 401, 403, 413, 429}},
 
 	"GET /v1/nodes":                 {summary: "List the nodes", out: []admin.Node{}},
-	"GET /v1/nodes/{node}":          {summary: "One node, as it says itself", out: admin.NodeDetail{}},
+	"GET /v1/nodes/{node}":          {summary: "The status that one node reports", out: admin.NodeDetail{}},
 	"POST /v1/nodes/{node}/drain":   {summary: "Empty a node, or cancel that", in: admin.DrainRequest{}, out: admin.Node{}},
 	"POST /v1/nodes/{node}/leave":   {summary: "Have a node leave the cluster", out: admin.Node{}},
-	"POST /v1/nodes/{node}/restart": {summary: "Have a node move its clients and end, so that its supervisor starts it again", out: admin.Node{}},
+	"POST /v1/nodes/{node}/restart": {summary: "Have a node move its clients and exit, so that its supervisor starts it again", out: admin.Node{}},
 	"POST /v1/nodes/{node}/promote": {summary: "Make a node a voter", out: admin.Node{}},
 	"POST /v1/nodes/{node}/demote":  {summary: "Make a node a non-voter", out: admin.Node{}},
 	"DELETE /v1/nodes/{node}":       {summary: "Take a dead node out of the cluster", query: []string{"force:boolean"}, out: done{}},
@@ -49,24 +49,24 @@ var endpoints = map[string]endpoint{
 	"GET /v1/cluster":            {summary: "The cluster as a whole", out: admin.ClusterStatus{}},
 	"GET /v1/cluster/settings":   {summary: "The agreed settings", out: admin.Settings{}},
 	"GET /v1/cluster/backup":     {summary: "Settings, keys, bans, blocks and stored conversations, as one stream", content: "application/octet-stream"},
-	"PUT /v1/cluster/backup":     {summary: "Bring the backup in the body into an empty cluster; with replace, into any", query: []string{"replace:boolean"}, upload: true, out: done{}},
+	"PUT /v1/cluster/backup":     {summary: "Restore the backup in the body into an empty cluster; with replace, into any", query: []string{"replace:boolean"}, upload: true, out: done{}},
 	"PUT /v1/cluster/settings":   {summary: "Change settings", in: admin.SettingsChange{}, out: admin.Settings{}, example: `{"target_voters":3}`},
 	"POST /v1/cluster/upgrade":   {summary: "Raise the feature level to what every node knows", out: admin.UpgradeResult{}},
-	"POST /v1/cluster/rotate":    {summary: "Have every node replace a secret. The former ones end at once", in: admin.RotateRequest{}, out: done{}, example: `{"secret":"admin-token"}`},
-	"GET /v1/cluster/rebalance":  {summary: "How far moving clients is", out: admin.Rebalance{}},
+	"POST /v1/cluster/rotate":    {summary: "Have every node replace a secret. The old ones become invalid at once", in: admin.RotateRequest{}, out: done{}, example: `{"secret":"admin-token"}`},
+	"GET /v1/cluster/rebalance":  {summary: "The progress of a rebalance", out: admin.Rebalance{}},
 	"POST /v1/cluster/rebalance": {summary: "Move clients gently until the nodes have about the same number", in: admin.RebalanceRequest{}, out: admin.Rebalance{}},
-	"POST /v1/tokens":            {summary: "Make a join token", in: admin.JoinTokenRequest{}, out: admin.JoinToken{}},
+	"POST /v1/tokens":            {summary: "Create a join token", in: admin.JoinTokenRequest{}, out: admin.JoinToken{}},
 	"GET /v1/tokens":             {summary: "List join tokens", out: []admin.JoinTokenInfo{}},
-	"DELETE /v1/tokens/{id}":     {summary: "End a join token", out: done{}},
+	"DELETE /v1/tokens/{id}":     {summary: "Revoke a join token", out: done{}},
 
 	"GET /v1/raft/peers":     {summary: "The Raft configuration", out: admin.RaftPeers{}},
 	"POST /v1/raft/transfer": {summary: "Hand leadership over", in: admin.TransferRequest{}, out: admin.TransferResult{}},
 	"POST /v1/raft/verify":   {summary: "Compare the tables of all nodes", out: admin.VerifyResult{}},
 	"POST /v1/raft/snapshot": {summary: "Write a snapshot on this node", out: admin.SnapshotResult{}},
 
-	"GET /v1/routes":       {summary: "One page of the table", out: admin.RoutePage{}, query: []string{"node", "tenant", "prefix", "cursor", "limit:integer", "since:boolean"}},
-	"GET /v1/routes/stats": {summary: "Count the table", out: admin.RouteStats{}},
-	"GET /v1/routes/watch": {summary: "Follow the table: one JSON object a line; the last one, event end, says why it ends, say that the API key was revoked or has expired", content: "application/x-ndjson", statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"tenant", "client", "prefix"}},
+	"GET /v1/routes":       {summary: "One page of the routing table", out: admin.RoutePage{}, query: []string{"node", "tenant", "prefix", "cursor", "limit:integer", "since:boolean"}},
+	"GET /v1/routes/stats": {summary: "Statistics of the routing table", out: admin.RouteStats{}},
+	"GET /v1/routes/watch": {summary: "Follow the table: one JSON object per line. The last one, event end, gives the reason, such as a revoked or expired API key", content: "application/x-ndjson", statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"tenant", "client", "prefix"}},
 	"GET /v1/trace": {
 		summary: "What becomes of the messages from and to a client, of its logins and their ends: one TraceStep a line, for some seconds. The last line, event end, says why the trace ends",
 		content: "application/x-ndjson", line: admin.TraceStep{}, statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"!client", "tenant", "seconds:integer"}, with: "client=bob",
@@ -81,19 +81,19 @@ var endpoints = map[string]endpoint{
 
 	"GET /v1/groups":                 {summary: "One page of a tenant's groups", out: admin.GroupPage{}, query: []string{"tenant", "cursor", "limit:integer"}},
 	"GET /v1/groups/{group}/members": {summary: "One page of a group's members", out: admin.GroupMembers{}, query: []string{"tenant", "cursor", "limit:integer", "lasting:boolean"}},
-	"POST /v1/groups/{group}/close":  {summary: "Remove all but the lasting members of a group", in: admin.GroupCloseRequest{}, out: admin.GroupClosed{}},
+	"POST /v1/groups/{group}/close":  {summary: "Remove all but the persistent members of a group", in: admin.GroupCloseRequest{}, out: admin.GroupClosed{}},
 
-	"PUT /v1/groups/{group}/members/{user}":    {summary: "Make a user a lasting member of a group, online or not", query: []string{"tenant"}, out: done{}},
-	"DELETE /v1/groups/{group}/members/{user}": {summary: "End a lasting membership", query: []string{"tenant"}, out: done{}},
+	"PUT /v1/groups/{group}/members/{user}":    {summary: "Make a user a persistent member of a group, online or not", query: []string{"tenant"}, out: done{}},
+	"DELETE /v1/groups/{group}/members/{user}": {summary: "End a persistent membership", query: []string{"tenant"}, out: done{}},
 
 	"GET /v1/users/{user}/conversations":                          {summary: "A user's stored conversations that changed after since", query: []string{"since", "tenant"}, out: admin.ConversationList{}},
 	"GET /v1/users/{user}/conversations/{kind}/{with}":            {summary: "One page of a conversation; kind is user or group. With former, of the memberships that have ended", query: []string{"before", "after", "refs_of", "former:boolean", "limit:integer", "tenant"}, out: admin.MessagePage{}},
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}":   {summary: "Recall a message that the user has sent", query: []string{"tenant"}, out: done{}},
-	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Note that the user has read everything up to a message", query: []string{"tenant"}, out: done{}},
+	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Mark everything up to a message as read", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/history":                             {summary: "Delete what is stored of a user; may be repeated", query: []string{"tenant"}, out: admin.UserForgotten{}},
 
 	"GET /v1/groups/{group}":                   {summary: "Who has access to a group, and who may write there", query: []string{"tenant"}, out: admin.GroupSettings{}},
-	"PUT /v1/groups/{group}":                   {summary: "Make a group private, or for announcements; returns once that holds on all nodes", in: admin.GroupChange{}, out: admin.GroupSettings{}, example: `{"access":"members"}`},
+	"PUT /v1/groups/{group}":                   {summary: "Make a group private, or for announcements; returns once that applies on all nodes", in: admin.GroupChange{}, out: admin.GroupSettings{}, example: `{"access":"members"}`},
 	"PUT /v1/groups/{group}/muted/{user}":      {summary: "Stop a user from sending to a group", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/groups/{group}/muted/{user}":   {summary: "Let a muted user send again", query: []string{"tenant"}, out: done{}},
 	"PUT /v1/groups/{group}/writers/{user}":    {summary: "Let a user send to a group that is for announcements", query: []string{"tenant"}, out: done{}},
@@ -106,7 +106,7 @@ var endpoints = map[string]endpoint{
 	"DELETE /v1/users/{user}/blocks/{with}": {summary: "End a block, if there is one", query: []string{"tenant"}, out: done{}},
 
 	"GET /v1/changes": {
-		summary: "The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, up to 60 seconds pass until there is one",
+		summary: "The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, the call waits up to 60 seconds for one",
 		query:   []string{"since", "limit:integer", "wait:number", "tenant"}, out: admin.ChangePage{}, gone: true,
 	},
 
@@ -115,7 +115,7 @@ var endpoints = map[string]endpoint{
 	"GET /v1/store/quotas":    {summary: "What each tenant has stored, and may store", out: admin.StoreQuotas{}},
 	"PUT /v1/store/quotas":    {summary: "Limit what a tenant may store", in: admin.StoreQuota{}, required: []string{"tenant", "max_bytes"}, out: done{}, example: `{"tenant":"acme","max_bytes":"1000000000"}`},
 	"DELETE /v1/store/quotas": {summary: "Remove the quota of a tenant, or with * that of each tenant without its own", query: []string{"!tenant"}, with: "tenant=acme", out: done{}},
-	"GET /v1/store/rules":     {summary: "How long messages are kept; without a rule: for ever", out: []admin.StoreRule{}},
+	"GET /v1/store/rules":     {summary: "How long messages are kept; without a rule, forever", out: []admin.StoreRule{}},
 	"PUT /v1/store/rules":     {summary: "Limit how long messages are kept: all, those of a tenant, or those of a group", in: admin.StoreRule{}, out: done{}, example: `{"group":"lobby","age_seconds":2592000}`},
 	"DELETE /v1/store/rules":  {summary: "Remove a rule, so that the next wider one applies", query: []string{"tenant", "group"}, out: done{}},
 
@@ -138,9 +138,9 @@ var endpoints = map[string]endpoint{
 	"GET /v1/assign":            {summary: "Where a client should connect", out: admin.Assignment{}, query: []string{"!client", "tenant", "transport"}, with: "client=bob"},
 	"POST /v1/client-tokens":    {summary: "Sign a login token", in: admin.ClientTokenRequest{}, out: admin.ClientToken{}, required: []string{"client"}, example: `{"client":"bob"}`},
 
-	"POST /v1/api-keys":        {summary: "Make an API key", in: admin.APIKeyRequest{}, out: admin.APIKey{}, required: []string{"scopes"}, example: `{"scopes":["send"]}`},
+	"POST /v1/api-keys":        {summary: "Create an API key", in: admin.APIKeyRequest{}, out: admin.APIKey{}, required: []string{"scopes"}, example: `{"scopes":["send"]}`},
 	"GET /v1/api-keys":         {summary: "List API keys", out: []admin.APIKeyInfo{}},
-	"DELETE /v1/api-keys/{id}": {summary: "End an API key, on every node that is up", out: admin.APIKeyRevoked{}},
+	"DELETE /v1/api-keys/{id}": {summary: "Revoke an API key, on every node that is up", out: admin.APIKeyRevoked{}},
 	"GET /v1/openapi.yaml":     {summary: "This description", content: "application/yaml", statuses: []int{200, 400, 401, 403}},
 }
 
