@@ -3,6 +3,7 @@ package behaviourtest
 import (
 	"bytes"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -28,9 +29,24 @@ func copyFile(t *testing.T, from, to string) {
 	check(t, os.WriteFile(to, b, 0o644))
 }
 
+// dependOnSources keeps "go test" from reusing a result after the code has changed. Its cache
+// watches the files that a test looks at, but not those that the test's commands read.
+func dependOnSources(t *testing.T) {
+	t.Helper()
+	for _, dir := range []string{"cli", "mesh", "node", "raftfsm", promises} {
+		check(t, filepath.WalkDir(filepath.Join(today, dir), func(path string, _ fs.DirEntry, err error) error {
+			if err == nil {
+				_, err = os.Stat(path)
+			}
+			return err
+		}))
+	}
+}
+
 // goTest runs "go test" in a folder, and reports each story that fails. At least one must run.
 func goTest(t *testing.T, dir string, args ...string) {
 	t.Helper()
+	dependOnSources(t)
 	// With -trimpath the build cache serves every folder.
 	flags := []string{"test", "-json", "-vet=off", "-count=1", "-trimpath", "-buildvcs=false", "-timeout=20m"}
 	cmd := exec.CommandContext(t.Context(), "go", append(flags, args...)...)
