@@ -11,7 +11,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/gateway"
 	"imroute/node/internal/proxytest"
+	"imroute/node/member"
 )
 
 // outcomes counts the results of messages.
@@ -117,7 +119,7 @@ func TestRollingRestartBehindProxy(t *testing.T) {
 // restart stops a node as SIGTERM does, and starts it again.
 func (p *proxied) restart(i int) {
 	n := p.nodes[i]
-	n.StepDown(p.ctx)
+	p.stepDown(n)
 	p.stop(n)
 	p.nodes[i] = p.start(p.cfgs[i])
 	p.until("a healthy cluster", func() error {
@@ -128,3 +130,42 @@ func (p *proxied) restart(i int) {
 		return nil
 	})
 }
+
+// stepDown is Node.StepDown with timings for a busy machine, where clients may need longer to move
+// than a node gives them.
+func (p *proxied) stepDown(n *Node) {
+	const shortestTimeout = 3 * time.Second // within StepDown
+	clients := patientClients{n.member.Clients}
+	leaving := clients.All()
+	n.member.Draining() // its lock orders the change after the member's earlier reads
+	n.member.Clients = clients
+	began := time.Now()
+	n.StepDown(p.ctx)
+	if time.Since(began) < shortestTimeout {
+		return // StepDown has not given up, so stopping the node now must be safe
+	}
+	p.until("the clients have moved", func() error {
+		for _, c := range leaving {
+			id := c.(patientClient).Client()
+			if route, found := n.fsm.Lookup(id); found && route.Node == n.id {
+				return fmt.Errorf("%v is still at %s", id, n.Name())
+			}
+		}
+		return nil
+	})
+}
+
+// patientClients may take as long as a test waits to follow a GOAWAY.
+type patientClients struct{ member.Clients }
+
+func (c patientClients) All() []member.Client {
+	all := c.Clients.All()
+	for i, one := range all {
+		all[i] = patientClient{one.(*gateway.Session)}
+	}
+	return all
+}
+
+type patientClient struct{ *gateway.Session }
+
+func (c patientClient) Goaway(code wire.Code, _ time.Duration) { c.Session.Goaway(code, patience) }

@@ -44,7 +44,6 @@ var httpTrials = map[string]trial{
 	"messages of a conversation in one sync or page": request("GET /v1/users/a/conversations/user/api?limit=%s", "", strconv.Itoa),
 
 	"patterns in a permission list":   tryPatterns,
-	"calls in flight at a node":       tryCalls,
 	"event streams at a node":         tryStreams,
 	"clients that are traced at once": tryTraces,
 }
@@ -121,22 +120,6 @@ func tryPatterns(t *testing.T, r *rig) {
 	r.ownNode(t, withTokens)
 	patterns := func(n int) string { return strings.ReplaceAll(list(n), `"u`, `"client:u`) }
 	request("POST /v1/client-tokens", `{"client":"a","send":%s}`, patterns)(t, r)
-}
-
-// tryCalls keeps calls in flight by withholding their bodies. The node asks for a body once the call
-// has its place.
-func tryCalls(t *testing.T, r *rig) {
-	r.ownNode(t, withTokens)
-	var key struct{ Key string }
-	if err := r.call(t.Context(), "POST /v1/api-keys", `{"scopes":["send"]}`, &key); err != nil {
-		t.Fatal(err)
-	}
-	for _, token := range []string{r.AdminToken(), key.Key} {
-		headers := "Authorization: Bearer " + token + "\r\nContent-Length: 10\r\nExpect: 100-continue\r\n"
-		count(t, r.stated[0], func(ctx context.Context, _ int) error {
-			return r.hang(ctx, t, message, headers, http.StatusContinue)
-		})
-	}
 }
 
 func tryStreams(t *testing.T, r *rig) {

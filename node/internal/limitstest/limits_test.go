@@ -56,6 +56,7 @@ var elsewhere = map[string]string{
 	"frames of a session that wait for a [hook](hooks.md)": "node/internal/hook TestQueueLimits",
 	"calls of a hook at once":                              "node/internal/hook TestFunctionMisbehaves",
 	"bytes of the answer to a message or join hook":        "node/internal/hook TestAnswers",
+	"calls in flight at a node":                            "node/admin/server TestCallsInFlight",
 	"seconds that a request waits for a change":            "node/admin/server TestChangeCalls",
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
