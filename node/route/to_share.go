@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/once"
 	"imroute/node/own"
@@ -92,10 +93,10 @@ type offer struct {
 	owned    bool // m is a copy, and its bytes are reserved
 	deadline time.Duration
 
-	pin   *raftfsm.Holder  // the only node to ask, until it has answered; see pin.go
-	next  []raftfsm.Holder // that this round has not tried
-	busy  bool             // a node of this round had members, or may have
-	pause time.Duration
+	pin    *raftfsm.Holder  // the only node to ask, until it has answered; see pin.go
+	next   []raftfsm.Holder // that this round has not tried
+	busy   bool             // a node of this round had members, or may have
+	rounds int
 }
 
 func (r *Router) toShare(g *groupMessage, share string) {
@@ -229,8 +230,9 @@ func (o *offer) settle(code wire.Code) (ended bool) {
 }
 
 func (o *offer) wait() {
-	o.pause = min(max(2*o.pause, 5*time.Millisecond), 250*time.Millisecond)
-	if !clock.Sleep(o.r.ctx, o.pause) {
+	pause := backoff.Policy{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}.Pause(o.rounds)
+	o.rounds++
+	if !clock.Sleep(o.r.ctx, pause) {
 		o.end(wire.Unknown)
 		return
 	}
