@@ -10,7 +10,7 @@ COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster
+TEST_HELPERS = ./testdata/seed ./testdata/promises ./testdata/wait ./testdata/testcluster
 
 .PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim sim-large tools tools-conda tools-python lint-examples mutations module figures compare compare-release
 
@@ -29,15 +29,8 @@ test: ## every package and the main stories; needs only Go
 
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
-<<<<<<< HEAD
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest \
 	./node/internal/behaviourtest)
-# These tests must be done within a time-out of the node, such as the seconds that it gives its clients
-# to move. Beside other tests they may not get the processor.
-ALONE = TestRollingRestartBehindProxy|TestScripts/p4_restart|TestLimits/calls_in_flight
-=======
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest)
->>>>>>> 8c4c2005 (build: run no test alone, and check the shared test helpers)
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 test-long: ## all tests, with the race detector and against the programs of "make tools"
 	@$(GO) run ./testdata/testall \
@@ -50,11 +43,7 @@ race: ## all tests with the race detector
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 
-<<<<<<< HEAD
-FORMATTED = cli mesh node raftfsm testdata/seed testdata/promises testdata/compare testdata/apidiff testdata/formats/*.go
-=======
 FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/compare testdata/apidiff testdata/formats/*.go
->>>>>>> 8c4c2005 (build: run no test alone, and check the shared test helpers)
 fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
@@ -63,13 +52,8 @@ lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
 lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
-<<<<<<< HEAD
-	$(GO) vet ./... ./testdata/seed ./testdata/promises
-	$(STATICCHECK) ./... ./testdata/seed ./testdata/promises
-=======
 	$(GO) vet ./... $(TEST_HELPERS)
 	$(STATICCHECK) ./... $(TEST_HELPERS)
->>>>>>> 8c4c2005 (build: run no test alone, and check the shared test helpers)
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
