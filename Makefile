@@ -10,7 +10,7 @@ COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/seed ./testdata/promises ./testdata/wait ./testdata/testcluster
+TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster
 
 .PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim sim-large tools tools-conda tools-python lint-examples mutations module figures compare compare-release
 
@@ -43,7 +43,7 @@ race: ## all tests with the race detector
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 
-FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/compare testdata/apidiff testdata/formats/*.go
+FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/compare testdata/apidiff testdata/formats/*.go
 fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
@@ -52,8 +52,8 @@ lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
 lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
-	$(GO) vet ./... $(TEST_HELPERS)
-	$(STATICCHECK) ./... $(TEST_HELPERS)
+	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
+	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
