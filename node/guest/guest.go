@@ -27,6 +27,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/discover"
 	"imroute/node/hold"
+	"imroute/node/internal/backoff"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"
@@ -161,7 +162,8 @@ func (g *Guest) Close() {
 // run keeps this guest connected to one node, until Close. refused gets the error if a node refuses
 // the guest, for example because it has another secret.
 func (g *Guest) run(refused chan<- error) {
-	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
+	pauses := backoff.Policy{First: pauseMin, Max: pauseMax, Jitter: backoff.Around}
+	for try := 0; ; try++ {
 		served, err := g.visit()
 		if g.ctx.Err() != nil {
 			return
@@ -177,9 +179,9 @@ func (g *Guest) run(refused chan<- error) {
 		g.mu.Unlock()
 		g.log.Warn("no node serves this program; trying again", "err", err)
 		if served {
-			pause = pauseMin
+			try = 0
 		}
-		clock.Sleep(g.ctx, pause/2+rand.N(pause))
+		clock.Sleep(g.ctx, pauses.Pause(try))
 	}
 }
 

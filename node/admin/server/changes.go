@@ -8,14 +8,12 @@ import (
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/backoff"
 )
 
 // A request that waits asks again and again, because a node gets only the changes that concern its
-// clients. The pause doubles from the first to the last.
-const (
-	firstChangePoll = 10 * time.Millisecond
-	lastChangePoll  = 160 * time.Millisecond
-)
+// clients.
+var changePolls = backoff.Policy{First: 10 * time.Millisecond, Max: 160 * time.Millisecond}
 
 func changes(r *request) (any, error) {
 	q, err := r.changeQuery()
@@ -39,12 +37,12 @@ func changes(r *request) (any, error) {
 func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admin.ChangePage, error) {
 	ctx, cancel := context.WithTimeout(r.ctx, q.Wait)
 	defer cancel()
-	for pause := firstChangePoll; len(page.Changes) == 0; pause = min(2*pause, lastChangePoll) {
+	for try := 0; len(page.Changes) == 0; try++ {
 		if page.More {
-			pause = firstChangePoll
+			try = 0
 		}
 		select {
-		case <-time.After(pause):
+		case <-time.After(changePolls.Pause(try)):
 		case <-ctx.Done():
 			return page, nil
 		case <-r.s.closing:
