@@ -4,18 +4,17 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/raftfsm"
 )
 
 // newStored makes the part for stored MQTT sessions. Every node has it, because any may become the
-// writer. It needs the keeper.
+// writer. It needs the keeper and the policy.
 func (n *Node) newStored() *stored.Store {
 	st := stored.New(n.ctx, stored.Config{
 		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n},
-		Trace: &n.trace, Publish: n.publishWill,
+		Policy: n.policy, Trace: &n.trace, Publish: n.publishWill,
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st
@@ -43,10 +42,6 @@ func (c storedCluster) Alive(o ledger.Owner) bool {
 }
 
 func (c storedCluster) Refresh(ctx context.Context) error { return c.n.quorum.Refresh(ctx) }
-
-func (c storedCluster) Private(tenant, topic string) bool {
-	return c.n.fsm.GroupRules().Private(tenant, topic) && filter.IsGroup(topic)
-}
 
 func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {
 	return c.n.quorum.Ask(ctx, to, wire.CallSessions, question, reply)

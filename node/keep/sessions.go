@@ -112,8 +112,11 @@ func (k *Keeper) withholds(op *history.Op) bool {
 	if op.To.Kind != wire.ToClient || blocks == history.NoBlock {
 		return false
 	}
-	from, to := wire.ClientID{Tenant: op.Tenant, ID: op.From}, wire.ClientID{Tenant: op.Tenant, ID: op.To.Name}
-	return k.cfg.Table.Blocks(to, from.ID) || blocks == history.EitherBlock && k.cfg.Table.Blocks(from, to.ID)
+	to := wire.ClientID{Tenant: op.Tenant, ID: op.To.Name}
+	if blocks == history.EitherBlock {
+		return k.rules().EitherBlocks(to, op.From)
+	}
+	return k.rules().Blocks(to, op.From)
 }
 
 // DoAll carries out ops at the same time, and returns their answers. It returns after the first

@@ -1,8 +1,23 @@
 package access
 
+import "cmp"
+
 // MayAddItself reports whether the writer stores a client's own persistent join. The client's node
 // has checked the join, but that node may have been cut off when the group became private.
 func (r TableRules) MayAddItself(tenant, group string) bool { return !r.Private(tenant, group) }
+
+// Quota limits the bytes that a tenant stores. 0 means that none is set.
+type Quota struct {
+	Own     int64
+	Default int64 // of each tenant without its own
+}
+
+// MayStore reports whether a tenant that has used some bytes may store more. Every copy of the store
+// asks this while it applies its log, so another answer needs a new format of the store.
+func (q Quota) MayStore(used, more int64) bool {
+	most := cmp.Or(q.Own, q.Default)
+	return most == 0 || used+more <= most
+}
 
 // storeReserve times Room.MinFree is left to the routing table: no message is stored with less.
 const storeReserve = 4

@@ -46,10 +46,10 @@ func (r TableRules) Blocks(client wire.ClientID, other string) bool {
 	return r.Table.Blocks(client, other)
 }
 
-// MayShowRead reports whether a user's read mark reaches the other user. With a block it passes in
-// neither direction, because somebody who is away reads nothing.
-func (r TableRules) MayShowRead(reader wire.ClientID, other string) bool {
-	return !r.Blocks(reader, other) && !r.Blocks(wire.ClientID{Tenant: reader.Tenant, ID: other}, reader.ID)
+// EitherBlocks reports whether one of two users blocks the other. Read marks then pass in neither
+// direction, because somebody who is away reads nothing.
+func (r TableRules) EitherBlocks(client wire.ClientID, other string) bool {
+	return r.Blocks(client, other) || r.Blocks(wire.ClientID{Tenant: client.Tenant, ID: other}, client.ID)
 }
 
 // MayNotify reports whether a message may wake a user's phone: neither side is banned, and the user

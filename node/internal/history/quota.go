@@ -1,8 +1,9 @@
 package history
 
 import (
-	"cmp"
 	"math"
+
+	"imroute/node/internal/access"
 )
 
 // Usage is what a tenant has stored, and how much it may store. It exists from format 3 on.
@@ -59,5 +60,6 @@ func (d *Draft[K]) take(tenant string, bytes int) bool {
 
 func (d *Draft[K]) fits(tenant string, bytes int) bool {
 	u := d.usage[tenant]
-	return u.Bytes+int64(bytes) <= cmp.Or(u.Quota, d.usage[EveryTenant].Quota, Unlimited)
+	quota := access.Quota{Own: u.Quota, Default: d.usage[EveryTenant].Quota}
+	return quota.MayStore(u.Bytes, int64(bytes))
 }

@@ -232,13 +232,13 @@ type memberships map[string]bool
 // mayRead reports whether a client gets the messages of a topic. Those of a private group are only for
 // its members, whatever filter matches.
 func (st *Store) mayRead(ctx context.Context, client wire.ClientID, topic string, seats memberships) (bool, error) {
-	if !st.cfg.Cluster.Private(client.Tenant, topic) {
+	if !st.cfg.Policy.ForMembers(client.Tenant, topic) {
 		return true, nil
 	}
 	if member, known := seats[topic]; known {
 		return member, nil
 	}
-	member, err := st.cfg.Keeper.IsMember(ctx, wire.Topic{Tenant: client.Tenant, Kind: wire.TopicGroup, Name: topic}, client.User())
+	member, err := st.cfg.Policy.MayReadTopic(ctx, client, topic)
 	if err == nil {
 		seats[topic] = member
 	}

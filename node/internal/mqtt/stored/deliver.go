@@ -187,7 +187,7 @@ func (s *Session) take(part *ledger.Part, messages []*message.Message) {
 		if item.Step == ledger.Waiting {
 			d.message = messages[item.Message]
 		}
-		list[i], private = d, private || d.message != nil && s.st.cfg.Cluster.Private(s.client.Tenant, d.message.Topic)
+		list[i], private = d, private || d.message != nil && s.st.cfg.Policy.ForMembers(s.client.Tenant, d.message.Topic)
 	}
 	more := part.After+uint64(len(list)) < part.Reach
 	if !private {

@@ -65,7 +65,7 @@ func inWorld(t *testing.T, test func(*world)) {
 		w.line = work.Queue[request]{Group: &w.group, Limit: 1 << 20, Batch: 1024, Do: w.write}
 		for i := range w.nodes {
 			v := view{w, wire.NodeID(i + 1)}
-			w.nodes[i] = New(ctx, Config{Self: v.self, Log: slog.New(slog.DiscardHandler), Keeper: v, Cluster: v, Publish: w.sendWill})
+			w.nodes[i] = New(ctx, Config{Self: v.self, Log: slog.New(slog.DiscardHandler), Keeper: v, Cluster: v, Policy: v, Publish: w.sendWill})
 		}
 		defer func() {
 			cancel()
@@ -143,19 +143,19 @@ type view struct {
 	self wire.NodeID
 }
 
-func (v view) Stores() bool                      { return v.founded.Load() }
-func (view) Writer() wire.NodeID                 { return 1 }
-func (view) ID() uint64                          { return 1 }
-func (view) TakesLarge() bool                    { return true }
-func (view) Upgraded() bool                      { return true }
-func (view) Incarnation() wire.Incarnation       { return 1 }
-func (view) Refresh(context.Context) error       { return nil }
-func (view) Private(_ string, topic string) bool { return topic == "private" }
+func (v view) Stores() bool                         { return v.founded.Load() }
+func (view) Writer() wire.NodeID                    { return 1 }
+func (view) ID() uint64                             { return 1 }
+func (view) TakesLarge() bool                       { return true }
+func (view) Upgraded() bool                         { return true }
+func (view) Incarnation() wire.Incarnation          { return 1 }
+func (view) Refresh(context.Context) error          { return nil }
+func (view) ForMembers(_ string, topic string) bool { return topic == "private" }
 
 func (v view) Alive(o ledger.Owner) bool { return o.Node == 1 || o.Node == 2 && !v.dead.Load() }
 
-func (view) IsMember(_ context.Context, _ wire.Topic, user string) (bool, error) {
-	return user == "member", nil
+func (view) MayReadTopic(_ context.Context, client wire.ClientID, _ string) (bool, error) {
+	return client.User() == "member", nil
 }
 
 func (v view) Do(op history.Op, _ time.Duration, answer func(history.Answer, *wire.Error)) {

@@ -34,7 +34,12 @@ type Keeper interface {
 	Writer() wire.NodeID
 	Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error))
 	ReadLedger(ctx context.Context, proven bool, read func(*ledger.Ledger, ledger.Rows) error) error
-	IsMember(ctx context.Context, group wire.Topic, user string) (bool, error)
+}
+
+// Policy decides who reads what is stored. *access.Policy implements it, and describes the methods.
+type Policy interface {
+	ForMembers(tenant, topic string) bool
+	MayReadTopic(ctx context.Context, client wire.ClientID, topic string) (bool, error)
 }
 
 // Cluster is what the Store must know of the routing table. Only Refresh and Ask may block.
@@ -50,8 +55,6 @@ type Cluster interface {
 	Alive(ledger.Owner) bool
 	// Refresh returns once the table has every change that was acknowledged before the call.
 	Refresh(ctx context.Context) error
-	// Private reports whether a topic is a private group.
-	Private(tenant, topic string) bool
 	// Ask makes a call that reaches Store.Handle of a node.
 	Ask(ctx context.Context, to wire.NodeID, question, reply any) error
 }
@@ -62,6 +65,7 @@ type Config struct {
 	Log     *slog.Logger
 	Keeper  Keeper
 	Cluster Cluster
+	Policy  Policy
 	Trace   *trace.Log
 	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
 	// node has it.
