@@ -7,6 +7,7 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+	"strings"
 
 	"golang.org/x/tools/txtar"
 )
@@ -21,6 +22,7 @@ func (m *module) forbiddenAdditions(baseline []byte) (added []string) {
 	for _, file := range txtar.Parse(baseline).Files {
 		released[file.Name] = file.Data
 	}
+	offered := m.offeredTypes()
 	for _, path := range m.public {
 		if !m.closed[path] {
 			continue
@@ -30,10 +32,31 @@ func (m *module) forbiddenAdditions(baseline []byte) (added []string) {
 			names = []string{err.Error()}
 		}
 		for _, name := range names {
-			added = append(added, m.relative(path)+": "+name)
+			if typ, _, member := strings.Cut(name, "."); !member || !offered[path+"."+typ] {
+				added = append(added, m.relative(path)+": "+name)
+			}
 		}
 	}
 	return slices.DeleteFunc(added, mayBeAdded.MatchString)
+}
+
+// offeredTypes returns the types that packages for users offer under an alias, such as node.Limits.
+// They belong to the users, and may get fields and methods.
+func (m *module) offeredTypes() map[string]bool {
+	offered := map[string]bool{}
+	for _, path := range m.public {
+		pkg, err := m.Import(path)
+		if m.closed[path] || err != nil { // breaks reports the error
+			continue
+		}
+		for _, name := range pkg.Scope().Names() {
+			alias, _ := pkg.Scope().Lookup(name).(*types.TypeName)
+			if alias != nil && alias.Exported() && alias.IsAlias() {
+				offered[types.Unalias(alias.Type()).String()] = true
+			}
+		}
+	}
+	return offered
 }
 
 // newNames compares a package with its declarations in the baseline, which are nil for a new package.

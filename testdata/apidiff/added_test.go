@@ -33,3 +33,18 @@ func TestForbiddenAdditions(t *testing.T) {
 		t.Error("a new package that is not for users passes")
 	}
 }
+
+func TestOfferedTypeMayGrow(t *testing.T) {
+	offering := strings.Replace(released, "var Version", "type Limits = q.Limits\nvar Version", 1)
+	baseline, err := compile(t, released).baseline()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for source, want := range map[string]string{released: "./internal/q: Limits.Burst", offering: ""} {
+		m := compile(t, strings.Replace(source, "Rate int", "Rate, Burst int", 1))
+		m.public, m.closed = []string{"m/p", "m/internal/q"}, map[string]bool{"m/internal/q": true}
+		if got := strings.Join(m.forbiddenAdditions(baseline), "\n"); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
