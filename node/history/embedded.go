@@ -5,6 +5,8 @@ import (
 	"io"
 	"time"
 
+	"imroute/node/internal/history"
+
 	"imroute/mesh/wire"
 	"imroute/node/internal/history/embedded"
 	"imroute/node/internal/ledger"
@@ -54,7 +56,7 @@ func OpenGroup(cfg GroupConfig) (*Group, error) {
 
 // Ask implements Store.
 func (g *Group) Ask(ctx context.Context, q Question, known At) (Reply, error) {
-	return g.group.Ask(ctx, q, known)
+	return g.group.Ask(ctx, history.StoreQueryOf(q), known)
 }
 
 // Close ends the member. What it stored stays.
@@ -92,4 +94,6 @@ func OpenState(cfg StateConfig) (*State, error) {
 }
 
 // Ask answers a question. A state that lags behind known returns ErrBehind.
-func (s *State) Ask(q Question, known At) (Reply, error) { return s.state.Ask(q, known) }
+func (s *State) Ask(q Question, known At) (Reply, error) {
+	return s.state.Ask(history.StoreQueryOf(q), known)
+}

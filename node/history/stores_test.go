@@ -239,7 +239,7 @@ func question(random *rand.Rand, last uint64) history.Question {
 	}
 	q.With = []history.Address{to("#g"), to("u0"), to("u1")}[random.IntN(3)]
 	number := history.Seq(wire.MakeEpoch(uint16(random.IntN(3)), random.Uint64N(300)))
-	switch random.IntN(5) {
+	switch random.IntN(7) {
 	case 0:
 		q.Before = number
 	case 1:
@@ -248,6 +248,10 @@ func question(random *rand.Rand, last uint64) history.Question {
 		q.Refs = number
 	case 3:
 		q.Members = q.With.Kind == wire.ToGroup
+	case 4:
+		q.Former, q.Forward, q.Before = q.With.Kind == wire.ToGroup, random.IntN(2) == 0, number*history.Seq(random.IntN(2))
+	case 5:
+		q.Written, q.Before = q.With.Kind == wire.ToGroup, number
 	}
 	return q
 }

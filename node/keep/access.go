@@ -19,7 +19,7 @@ func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (b
 			return false, err
 		}
 	}
-	r, err := k.Read(ctx, history.Question{Tenant: group.Tenant, User: user, With: history.AddressOf(wire.ToGroup, group.Name)})
+	r, err := k.read(ctx, history.PageQuery{Tenant: group.Tenant, User: user, With: history.AddressOf(wire.ToGroup, group.Name)})
 	return len(r.Heads) > 0, err
 }
 

@@ -18,15 +18,15 @@ const feedSteps = 16
 // needs raftfsm.RevisionFeatureLevel.
 func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.ChangePage, err error) {
 	if q.Now {
-		r, err := k.Read(ctx, history.Question{Feed: true, Since: math.MaxInt64})
+		r, err := k.read(ctx, history.FeedQuery{Since: math.MaxInt64})
 		return admin.ChangePage{Next: uint64(r.At)}, err
 	}
-	ask := history.Question{Feed: true, Since: history.At(q.Since), Limit: q.Limit, AllTenants: q.Tenant == nil}
+	ask := history.FeedQuery{Since: history.At(q.Since), Limit: q.Limit, AllTenants: q.Tenant == nil}
 	if q.Tenant != nil {
 		ask.Tenant = *q.Tenant
 	}
 	for range feedSteps {
-		r, _, err := k.readSince(ctx, ask)
+		r, _, err := k.readSince(ctx, ask, ask.Since)
 		switch {
 		case err != nil:
 			return page, err

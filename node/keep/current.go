@@ -58,13 +58,18 @@ func (p *prover) init(k *Keeper) {
 // Read answers a question. The reply reflects every op that any node answered before the call. If
 // this node cannot prove that within some seconds, the error is wire.Unavailable.
 func (k *Keeper) Read(ctx context.Context, q history.Question) (history.Reply, error) {
+	return k.read(ctx, history.QueryOf(q))
+}
+
+// read is Read for a query.
+func (k *Keeper) read(ctx context.Context, q history.Query) (history.Reply, error) {
 	r, _, err := k.readProven(ctx, q)
 	return r, err
 }
 
 // readProven is Read. It also returns the writer's last change at some moment during the call,
 // which the reply's state has. That is 0 before raftfsm.RevisionFeatureLevel.
-func (k *Keeper) readProven(ctx context.Context, q history.Question) (r history.Reply, last history.At, err error) {
+func (k *Keeper) readProven(ctx context.Context, q history.Query) (r history.Reply, last history.At, err error) {
 	err = line.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
 		r, last, err = k.readOnce(ctx, q)
 		return err != nil && k.home.Mismatch() != nil, err
@@ -83,7 +88,7 @@ func notCurrent(cause error) *wire.Error {
 	return wire.Errorf(wire.Unavailable, "this node cannot read the current state of the stored conversations: %.500s", text)
 }
 
-func (k *Keeper) readOnce(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
+func (k *Keeper) readOnce(ctx context.Context, q history.Query) (history.Reply, history.At, error) {
 	var p proof
 	if k.home.Mismatch() == nil && k.home.Exists() { // otherwise ask has the answer
 		p = k.prover.prove(ctx)

@@ -81,7 +81,7 @@ func (w *writer) groupsOfJoiners(c history.Storage, batch []written) map[wire.Cl
 		groups := &groupsOfUser{}
 		users[user] = groups
 		reads.Go(func() error {
-			r, err := c.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Since: math.MaxInt64, Groups: true}, 0)
+			r, err := c.Ask(ctx, history.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: math.MaxInt64, Groups: true}, 0)
 			groups.names, groups.known = r.Members, err == nil
 			return nil
 		})

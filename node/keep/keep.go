@@ -188,11 +188,11 @@ var errStarting = wire.Errorf(wire.Unavailable, "this node is starting, or cut o
 // that an earlier reply had. With fresh, it comes from the node that this one takes for the writer.
 // Either may be outdated, so use Read for what users get to see.
 func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (history.Reply, error) {
-	return k.ask(ctx, q, 0, fresh)
+	return k.ask(ctx, history.QueryOf(q), 0, fresh)
 }
 
 // ask is Ask for a reply that also has every change up to least.
-func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, fresh bool) (history.Reply, error) {
+func (k *Keeper) ask(ctx context.Context, q history.Query, least history.At, fresh bool) (history.Reply, error) {
 	if wrong := k.home.Mismatch(); wrong != nil {
 		return history.Reply{}, wrong
 	}
@@ -203,15 +203,15 @@ func (k *Keeper) ask(ctx context.Context, q history.Question, least history.At, 
 		return history.Reply{}, nil
 	}
 	known := history.At(max(k.position.Load(), k.told.Load(), uint64(least)))
-	fresh = fresh || q.Rules || q.Usage // rules and quotas are no changes, so known does not cover them
+	fresh = fresh || history.OnlyAtWriter(q)
 	var r history.Reply
 	var local bool
-	err := k.reads.Ask(ctx, &askRequest{Question: q, Known: known}, &r, func(writer wire.NodeID) (bool, error) {
+	err := k.reads.Ask(ctx, &askRequest{Question: history.QuestionOf(q), Known: known}, &r, func(writer wire.NodeID) (bool, error) {
 		c := k.home.Storage()
 		if c == nil || fresh && writer != k.cfg.Self {
 			return false, nil
 		}
-		own, err := q.Answer(ctx, c, known)
+		own, err := c.Ask(ctx, q, known)
 		if errors.Is(err, history.ErrBehind) {
 			return false, nil
 		}
@@ -243,7 +243,7 @@ func (k *Keeper) handleAsk(ctx context.Context, _ wire.NodeID, q *askRequest) (*
 	if c == nil {
 		return nil, wire.Errorf(wire.Unavailable, "this node has no copy of the stored conversations")
 	}
-	r, err := q.Question.Answer(ctx, c, q.Known)
+	r, err := c.Ask(ctx, history.QueryOf(q.Question), q.Known)
 	if err != nil {
 		return nil, wire.Errorf(wire.Unavailable, "%v", err)
 	}

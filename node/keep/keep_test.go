@@ -17,7 +17,7 @@ type copyAt struct {
 	at history.At
 }
 
-func (c *copyAt) Ask(_ context.Context, _ history.Question, known history.At) (history.Reply, error) {
+func (c *copyAt) Ask(_ context.Context, _ history.Query, known history.At) (history.Reply, error) {
 	if known > c.at {
 		return history.Reply{}, history.ErrBehind
 	}

@@ -38,9 +38,9 @@ func (r *Reader) passList(f *wire.Frame) (next history.At, err error) {
 		}
 		return 0, wire.Errorf(wire.Refused, "this cluster does not list conversations yet: once all nodes run this version, `imctl cluster upgrade`")
 	}
-	q := history.Question{
+	q := history.ListQuery{
 		Tenant: r.s.Client().Tenant, User: r.s.Client().User(),
-		List: true, Until: history.At(f.Before), Most: cmp.Or(int(f.Limit), usualListed),
+		Until: history.At(f.Before), Most: cmp.Or(int(f.Limit), usualListed),
 	}
 	if f.To != "" {
 		q.With = history.AddressOf(f.Kind, f.To)
@@ -49,7 +49,7 @@ func (r *Reader) passList(f *wire.Frame) (next history.At, err error) {
 	defer stop()
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
-	reply, err := r.k.Read(ctx, q)
+	reply, err := r.k.read(ctx, q)
 	if err != nil {
 		return 0, err
 	}

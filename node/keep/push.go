@@ -194,7 +194,7 @@ func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, e
 	if m.To.Kind != wire.ToGroup {
 		return []string{m.To.Name}, nil
 	}
-	r, err := p.store.Ask(ctx, history.Question{Tenant: m.Tenant, With: m.To, Members: true, Most: pushMembers + 1}, 0)
+	r, err := p.store.Ask(ctx, history.MembersQuery{Tenant: m.Tenant, Group: m.To, Most: pushMembers + 1}, 0)
 	if len(r.Members) > pushMembers {
 		return []string{""}, nil
 	}
@@ -228,7 +228,7 @@ func (p *pusher) review(ctx context.Context, now time.Duration) (done history.At
 // missed tells of the messages in doubt, because their recipient has left.
 func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error {
 	for d.since < d.last {
-		q := history.Question{Tenant: user.Tenant, User: user.ID, Since: d.since, Limit: history.MaxPage, Whole: 1}
+		q := history.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: d.since, Limit: history.MaxPage, Whole: 1}
 		r, err := p.store.Ask(ctx, q, d.last)
 		if err != nil {
 			return err
@@ -253,7 +253,7 @@ const pushHeads = 5000
 
 // tell adds an event for each message that a user has not read.
 func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
-	r, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Most: pushHeads}, 0)
+	r, err := p.store.Ask(ctx, history.SyncQuery{Tenant: user.Tenant, User: user.ID, Most: pushHeads}, 0)
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 		}
 		with := m.Seen(user.ID)
 		if _, counted := read[with]; !counted && len(r.Heads) == pushHeads {
-			one, err := p.store.Ask(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: with}, 0)
+			one, err := p.store.Ask(ctx, history.PageQuery{Tenant: user.Tenant, User: user.ID, With: with}, 0)
 			if err != nil {
 				return err
 			}

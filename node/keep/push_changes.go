@@ -98,7 +98,7 @@ func (f *feeder) read(ctx context.Context, most int) (events []webhook.Event, er
 		return nil, p.err
 	}
 	since := history.At(f.at.Load())
-	r, err := f.c.Ask(ctx, history.Question{Feed: true, AllTenants: true, Since: since, Limit: most}, p.last)
+	r, err := f.c.Ask(ctx, history.FeedQuery{AllTenants: true, Since: since, Limit: most}, p.last)
 	switch {
 	case err != nil:
 		return nil, err

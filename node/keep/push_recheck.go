@@ -46,7 +46,7 @@ func (k *Keeper) excluded(ctx context.Context, e *webhook.Event, last history.At
 	if e.Group == "" || e.Client == "" || !k.rules().Private(e.Tenant, e.Group) {
 		return false, nil
 	}
-	q := history.Question{Tenant: e.Tenant, User: e.Client, With: history.AddressOf(wire.ToGroup, e.Group)}
+	q := history.PageQuery{Tenant: e.Tenant, User: e.Client, With: history.AddressOf(wire.ToGroup, e.Group)}
 	r, err := k.ask(ctx, q, last, false)
 	return len(r.Heads) == 0, err
 }
@@ -58,9 +58,9 @@ func (k *Keeper) intact(ctx context.Context, e *webhook.Event, last history.At) 
 		with = history.Address{Kind: wire.ToGroup, Name: e.Group}
 	}
 	seq := history.Seq(e.Seq)
-	q := history.Question{
+	q := history.FormerQuery{
 		Tenant: e.Tenant, User: history.UserOf(e.From), With: with,
-		Former: true, Forward: true, After: seq - 1, Before: seq + 1, Limit: 1,
+		Forward: true, After: seq - 1, Before: seq + 1, Limit: 1,
 	}
 	r, err := k.ask(ctx, q, last, false)
 	return len(r.Changes) == 1 && r.Changes[0].Seq == seq && !r.Changes[0].Gone, err

@@ -46,8 +46,8 @@ func newPhones(t *testing.T) *phones {
 	return p
 }
 
-func (p *phones) Ask(_ context.Context, q history.Question, known history.At) (history.Reply, error) {
-	if p.broken != "" && q.User == p.broken {
+func (p *phones) Ask(_ context.Context, q history.Query, known history.At) (history.Reply, error) {
+	if p.broken != "" && history.QuestionOf(q).User == p.broken {
 		return history.Reply{}, errors.New("the database is away")
 	}
 	return p.state.Ask(q, known)

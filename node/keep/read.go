@@ -61,7 +61,7 @@ func (r *Reader) reached(at history.At, more bool) {
 // ask asks what the device has missed. The results are those of readProven.
 func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, error) {
 	id := r.s.Client()
-	q := history.Question{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true, Device: true}
+	q := history.DeviceQuery{SyncQuery: history.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
 	if r.fresh {
 		q.Begun = r.whole
 		if since == 0 {
@@ -70,7 +70,7 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 	}
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
-	reply, proven, err := r.k.readSince(ctx, q)
+	reply, proven, err := r.k.readSince(ctx, q, since)
 	if err == nil {
 		return reply, proven, nil
 	}
@@ -83,10 +83,10 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 	return reply, 0, err
 }
 
-// readSince is readProven for a question whose Since is a position that a client has saved.
-// Reply.Void is also set if the position is ahead of the store. The reply's At is then below Since.
-func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Reply, history.At, error) {
-	if q.Since > 0 && !k.home.Exists() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
+// readSince is readProven for a query that continues at since, a position that a client has saved.
+// Reply.Void is also set if the position is ahead of the store. The reply's At is then below since.
+func (k *Keeper) readSince(ctx context.Context, q history.Query, since history.At) (history.Reply, history.At, error) {
+	if since > 0 && !k.home.Exists() && k.cfg.Table.FeatureLevel() >= raftfsm.HistoryFeatureLevel {
 		// This node's table may lag behind. An empty Renew changes nothing, and finds the store.
 		if _, err := k.DoAll(ctx, defaultTimeout, history.Renewal{}.Op()); err != nil {
 			if nostore.Built {
@@ -96,7 +96,7 @@ func (k *Keeper) readSince(ctx context.Context, q history.Question) (history.Rep
 		}
 	}
 	r, proven, err := k.readProven(ctx, q)
-	r.Void = r.Void || r.At < q.Since
+	r.Void = r.Void || r.At < since
 	return r, proven, err
 }
 
@@ -151,11 +151,7 @@ func (r *Reader) passPage(f *wire.Frame) (history.At, error) {
 	defer stop()
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
-	reply, err := r.k.Read(ctx, history.Question{
-		Tenant: r.s.Client().Tenant, User: r.s.Client().User(), With: opOf(r.s, f, 0).To,
-		Before: history.Seq(f.Before), After: history.Seq(f.After), Forward: f.First != 0,
-		Refs: history.Seq(f.RefsOf), Limit: cmp.Or(int(f.Limit), usualLimit),
-	})
+	reply, err := r.k.read(ctx, queryOf(r.s, f))
 	if err != nil {
 		return 0, err
 	}
@@ -168,4 +164,16 @@ func (r *Reader) passPage(f *wire.Frame) (history.At, error) {
 		}
 	}
 	return reply.At, nil
+}
+
+// queryOf returns what a fetch asks for.
+func queryOf(s Session, f *wire.Frame) history.Query {
+	id, with := s.Client(), history.AddressOf(f.Kind, f.To)
+	if f.RefsOf != 0 {
+		return history.RefsQuery{Tenant: id.Tenant, User: id.User(), With: with, Seq: history.Seq(f.RefsOf)}
+	}
+	return history.PageQuery{
+		Tenant: id.Tenant, User: id.User(), With: with,
+		Before: history.Seq(f.Before), After: history.Seq(f.After), Forward: f.First != 0, Limit: cmp.Or(int(f.Limit), usualLimit),
+	}
 }

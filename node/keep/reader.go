@@ -61,7 +61,7 @@ type Reader struct {
 	synced atomic.Bool   // the client used sync, and not only fetch
 
 	// Owned by the goroutine that has the turn.
-	whole  history.At // see history.Question
+	whole  history.At // see history.SyncQuery
 	resets resets
 	fresh  bool // the device had nothing when it sent sync
 

@@ -181,7 +181,7 @@ func (o *Ops) storeLife(ctx context.Context, wait time.Duration) (history.At, er
 	if _, err := o.Keeper.DoAll(ctx, wait, history.Renewal{}.Op()); err != nil { // it changes nothing
 		return 0, err
 	}
-	r, err := o.askHistory(ctx, history.Question{Rules: true})
+	r, err := o.askHistory(ctx, history.RulesQuery{})
 	if r.Life != 0 {
 		return r.Life, err
 	}

@@ -20,8 +20,8 @@ import (
 const historyWait = 5 * time.Second
 
 // askHistory returns a reply that reflects every change which was answered before.
-func (o *Ops) askHistory(ctx context.Context, q history.Question) (history.Reply, error) {
-	return o.Keeper.Read(ctx, q)
+func (o *Ops) askHistory(ctx context.Context, q history.Query) (history.Reply, error) {
+	return o.Keeper.Read(ctx, history.QuestionOf(q))
 }
 
 // store carries out ops and waits for all of them. It returns the first error.
@@ -65,7 +65,7 @@ func kindOf(k wire.Kind) wire.Kind {
 
 func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
 	out := admin.ConversationList{User: user.ID, Tenant: user.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Since: history.At(since)})
+	r, err := o.askHistory(ctx, history.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: history.At(since)})
 	if err == nil && uint64(r.At) < since { // a caller that ignores Reset must not skip what is there
 		out, err = o.Conversations(ctx, user, 0)
 		out.Reset = true
@@ -91,10 +91,7 @@ func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.Me
 		err := o.addFormer(ctx, &out, q)
 		return out, err
 	}
-	r, err := o.askHistory(ctx, history.Question{
-		Tenant: of.Tenant, User: of.User, With: history.AddressOf(of.Kind, of.With), Before: history.Seq(q.Before), After: history.Seq(q.After), Limit: q.Limit,
-		Forward: q.Forward, Refs: history.Seq(q.RefsOf),
-	})
+	r, err := o.askHistory(ctx, queryOf(of, q))
 	if err == nil && len(r.Heads) == 0 && of.Kind == wire.ToGroup {
 		err = admin.Errorf(admin.StatusNotFound, "%s is no lasting member of %s", of.User, of.With).
 			WithHint("`imctl group add %s %s` makes a lasting member, who can read later messages", admin.ShellWord(of.With), admin.ShellWord(of.User))
@@ -103,6 +100,17 @@ func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.Me
 		out.Messages = append(out.Messages, stored(&r.Changes[i]))
 	}
 	return out, err
+}
+
+func queryOf(of admin.ConversationRef, q admin.MessageQuery) history.Query {
+	with := history.AddressOf(of.Kind, of.With)
+	if q.RefsOf != 0 {
+		return history.RefsQuery{Tenant: of.Tenant, User: of.User, With: with, Seq: history.Seq(q.RefsOf)}
+	}
+	return history.PageQuery{
+		Tenant: of.Tenant, User: of.User, With: with,
+		Before: history.Seq(q.Before), After: history.Seq(q.After), Forward: q.Forward, Limit: q.Limit,
+	}
 }
 
 func stored(c *history.Change) admin.StoredMessage {
@@ -136,7 +144,7 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	}
 	op.Kind = history.Join
 	// The writer enforces the limit, unless it is of release 0.3.0 or older.
-	r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
+	r, err := o.askHistory(ctx, history.SyncQuery{Tenant: group.Tenant, User: user, Since: math.MaxInt64, Groups: true})
 	if err != nil {
 		return err
 	}
@@ -158,7 +166,7 @@ func tooManyGroups() error {
 // lastingMembers reads one page of the users who are members of a group until they leave.
 func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.GroupQuery) (admin.GroupMembers, error) {
 	out := admin.GroupMembers{Group: group.Name, Tenant: group.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: group.Tenant, With: history.Address{Kind: wire.ToGroup, Name: group.Name}, Members: true})
+	r, err := o.askHistory(ctx, history.MembersQuery{Tenant: group.Tenant, Group: history.AddressOf(wire.ToGroup, group.Name)})
 	out.Count = uint32(len(r.Members))
 	r.Members = slices.DeleteFunc(r.Members, func(user string) bool { return user <= q.Cursor })
 	slices.Sort(r.Members)
@@ -176,7 +184,7 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 // lists and marks. A repeated call finds what is left.
 func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
-	r, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Written: true})
+	r, err := o.askHistory(ctx, history.WrittenQuery{Tenant: user.Tenant, User: user.ID})
 	if err != nil {
 		return out, err
 	}
@@ -196,7 +204,7 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 		}
 		out.Recalled += n
 	}
-	if r, err = o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, Tops: true}); err != nil {
+	if r, err = o.askHistory(ctx, history.TopsQuery{Tenant: user.Tenant, User: user.ID}); err != nil {
 		return out, unfinished(err)
 	}
 	var ends []history.Op
@@ -209,7 +217,7 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 		case len(ends) >= history.MaxPage: // an exact count would take too long
 			out.Direct++
 		default:
-			last, err := o.askHistory(ctx, history.Question{Tenant: user.Tenant, User: user.ID, With: h.To, Limit: 1})
+			last, err := o.askHistory(ctx, history.PageQuery{Tenant: user.Tenant, User: user.ID, With: h.To, Limit: 1})
 			if err != nil {
 				return out, unfinished(err)
 			}
@@ -235,7 +243,7 @@ func unfinished(err error) error {
 
 // recallAll recalls all messages that op.From has sent to a group, a page at a time.
 func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error) {
-	q := history.Question{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage, Written: true}
+	q := history.OwnQuery{Tenant: op.Tenant, User: op.From, With: op.To, Limit: history.MaxPage}
 	for op.Kind = history.Recall; ; {
 		r, err := o.askHistory(ctx, q)
 		if err != nil || len(r.Changes) == 0 {

@@ -46,13 +46,13 @@ func (o *Ops) erase(ctx context.Context, user wire.ClientID, ends []history.Op, 
 
 // spans returns the memberships of a user that have ended.
 func (o *Ops) spans(ctx context.Context, tenant, user string) ([]history.Span, error) {
-	r, err := o.askHistory(ctx, history.Question{Tenant: tenant, User: user, Since: math.MaxInt64, Past: true})
+	r, err := o.askHistory(ctx, history.PastQuery{Tenant: tenant, User: user, Since: math.MaxInt64})
 	return r.Spans, err
 }
 
 // addPast adds the deletions and leaves after since to a list.
 func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since history.At) error {
-	r, err := o.askHistory(ctx, history.Question{Tenant: list.Tenant, User: list.User, Since: since, Past: true})
+	r, err := o.askHistory(ctx, history.PastQuery{Tenant: list.Tenant, User: list.User, Since: since})
 	if err != nil {
 		return err
 	}
@@ -106,9 +106,9 @@ func (o *Ops) addFormer(ctx context.Context, page *admin.MessagePage, q admin.Me
 		if after >= before-1 {
 			continue
 		}
-		r, err := o.askHistory(ctx, history.Question{
+		r, err := o.askHistory(ctx, history.FormerQuery{
 			Tenant: page.Tenant, User: page.User, With: history.AddressOf(wire.ToGroup, page.With),
-			Former: true, After: after, Before: before, Forward: forward, Limit: q.Limit,
+			After: after, Before: before, Forward: forward, Limit: q.Limit,
 		})
 		for i := range r.Changes {
 			page.Messages = append(page.Messages, stored(&r.Changes[i]))

@@ -14,7 +14,7 @@ func (o *Ops) StoreQuotas(ctx context.Context) (admin.StoreQuotas, error) {
 	if err := o.hasQuotas(ctx); err != nil {
 		return out, err
 	}
-	r, err := o.askHistory(ctx, history.Question{Usage: true})
+	r, err := o.askHistory(ctx, history.UsageQuery{})
 	var usual int64
 	for _, u := range r.Usage {
 		if u.Tenant == history.EveryTenant {

@@ -90,7 +90,7 @@ func (o *Ops) VerifyStore(ctx context.Context) (admin.StoreCheck, error) {
 }
 
 func (o *Ops) StoreRules(ctx context.Context) ([]admin.StoreRule, error) {
-	r, err := o.askHistory(ctx, history.Question{Rules: true})
+	r, err := o.askHistory(ctx, history.RulesQuery{})
 	out := []admin.StoreRule{}
 	for _, c := range r.Changes {
 		var rule history.Rules

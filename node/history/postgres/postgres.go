@@ -51,7 +51,7 @@ func Open(ctx context.Context, url string, log *slog.Logger) (*Store, error) {
 
 // Ask implements history.Store.
 func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (history.Reply, error) {
-	return s.store.Ask(ctx, q, known)
+	return s.store.Ask(ctx, history.StoreQueryOf(q), known)
 }
 
 // Trims tells whether Trim looks at an op.

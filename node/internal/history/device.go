@@ -2,36 +2,23 @@ package history
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"imroute/mesh/wire"
 )
 
-// Answer asks a store. For a question with Device it adds what the device must learn although no
-// present membership, or no limit, has room for it:
+// complete turns the reply to the SyncQuery into that to q.
 //
-//   - every recall of a message that it may have;
-//   - a Forget or Erase for each conversation in which messages were deleted;
-//   - all messages of memberships that have ended, and a Leave for each. Such a group has no head
-//     with Left.
-//
-// Reply.Spans has the spans in which a message can still be recalled or deleted.
-//
-// The two questions need not see the same state. The second one sees the later state, and what
-// that has beyond the first reply is left to the next question.
-func (q Question) Answer(ctx context.Context, s Store, known At) (Reply, error) {
-	r, err := s.Ask(ctx, q, known)
-	if err != nil || !q.Device {
-		return r, err
-	}
+// The two queries need not see the same state. The second one sees the later state, and what that
+// has beyond the first reply is left to the next sync.
+func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Reply, error) {
 	// The deletions stand for these changes, which a later deletion may have taken away.
 	r.Changes = slices.DeleteFunc(r.Changes, func(c Change) bool { return kinds[c.Kind].Removes == EarlierMessages })
 	since := max(q.Since, q.Begun)
 	if q.Begun == NotBegun {
 		return r, nil
 	}
-	past, err := s.Ask(ctx, Question{Tenant: q.Tenant, User: q.User, Since: since, Limit: q.Limit, Past: true}, r.At)
+	past, err := ask(PastQuery{Tenant: q.Tenant, User: q.User, Since: since, Limit: q.Limit})
 	if err != nil {
 		return Reply{}, err
 	}
@@ -54,7 +41,7 @@ func (q Question) Answer(ctx context.Context, s Store, known At) (Reply, error) 
 }
 
 // notices returns the changes after since for which deletions and spans stand.
-func (q *Question) notices(past *Reply, since At) (list []Change) {
+func (q DeviceQuery) notices(past *Reply, since At) (list []Change) {
 	add := func(kind Kind, to Address, seq Seq, at At) {
 		if at > since {
 			list = append(list, Change{At: at, Op: Op{Kind: kind, Tenant: q.Tenant, From: q.User, To: to, Seq: seq}})

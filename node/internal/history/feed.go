@@ -1,9 +1,9 @@
 package history
 
-// FillFeed answers a question with Feed. some are the changes that follow both q.Since and expired,
-// as Store.Feed returns them. last is the last change of the store, and every change up to expired
+// Fill makes r the reply to q. some are the changes that follow both q.Since and expired,
+// as Reading.Feed returns them. last is the last change of the store, and every change up to expired
 // has been deleted for its age.
-func (r *Reply) FillFeed(q *Question, some []Change, expired, last At) {
+func (q FeedQuery) Fill(r *Reply, some []Change, expired, last At) {
 	r.At = last
 	if q.Since > 0 && q.Since < expired {
 		r.Expired = expired

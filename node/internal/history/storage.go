@@ -22,7 +22,7 @@ type Storage interface {
 // Reading is the part of a Storage that any node may use.
 type Reading interface {
 	// Ask answers a query. The reply contains every change up to known, or the error is ErrBehind.
-	Ask(ctx context.Context, q Question, known At) (Reply, error)
+	Ask(ctx context.Context, q Query, known At) (Reply, error)
 	// Feed returns changes of all conversations in their order, beginning behind after. It returns
 	// none if after is Last. Changes of Kind 0 are deleted ones. The caller must not change the
 	// payloads.

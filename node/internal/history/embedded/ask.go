@@ -2,46 +2,11 @@ package embedded
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 )
-
-// Ask answers a question, see Store. A state that lags behind known returns ErrBehind.
-func (s *State) Ask(q history.Question, known history.At) (r history.Reply, err error) {
-	if r.At = s.Last(); r.At < known {
-		return r, history.ErrBehind
-	}
-	q.Limit = min(max(q.Limit, 0), history.MaxPage)
-	switch {
-	case q.Rules:
-		r.Life = s.now().life.From
-		r.Changes, err = s.allRules()
-	case q.Feed:
-		err = s.feed(&q, &r)
-	case q.Past:
-		err = s.past(&q, &r)
-	case q.List:
-		err = s.list(&q, &r)
-	case q.Tops:
-		r.Heads, err = s.tops(&q)
-	case q.Usage:
-		r.Usage, err = s.allUsage()
-	case q.Members:
-		r.Members, err = s.names(rowMember, conversation(q.Tenant, "", q.With), q.Most)
-	case q.Written && q.With == (history.Address{}):
-		r.Members, err = s.names(rowWritten, hashOfUser(q.Tenant, q.User), 0)
-	case q.With != (history.Address{}):
-		err = s.page(&q, &r)
-	default:
-		if r.Void, err = s.skipped(q.Since); err == nil {
-			err = s.catchUp(&q, &r)
-		}
-	}
-	return r, err
-}
 
 // names returns the values of the rows that belong to a group or a user. most 0: all of them.
 func (s *State) names(kind byte, of hash, most int) (names []string, err error) {
@@ -73,42 +38,32 @@ func (s *State) indexed(conv hash, seq history.Seq) (history.At, []byte, error) 
 	return history.At(number(k, 0)), v, nil
 }
 
-// page answers a question about one conversation.
-func (s *State) page(q *history.Question, r *history.Reply) error {
-	conv := conversation(q.Tenant, q.User, q.With)
-	user := hashOfUser(q.Tenant, q.User)
+// addHead adds the user's head of a conversation, and returns the membership. That is nil if the user
+// is not in the conversation.
+func (s *State) addHead(tenant, name string, with history.Address, r *history.Reply) (*history.Membership, error) {
+	user, conv := hashOfUser(tenant, name), conversation(tenant, name, with)
 	m, err := s.membership(user, conv)
-	if m != nil {
-		var h history.Head
-		h, err = s.headFor(user, conv, m, r.At)
-		r.Heads = []history.Head{h}
+	if m == nil {
+		return nil, err
 	}
-	if q.Written || q.Former {
-		m = &history.Membership{To: q.With}
+	head, err := s.headFor(user, conv, m, r.At)
+	r.Heads = []history.Head{head}
+	return m, err
+}
+
+// page adds messages from a stretch of the conversation of q. With own, they are the user's own.
+func (s *State) page(q history.PageQuery, of history.Stretch, own bool, r *history.Reply) (err error) {
+	user, conv := hashOfUser(q.Tenant, q.User), conversation(q.Tenant, q.User, q.With)
+	from, to, size := indexAfter(conv, of.After), after(key(rowIndex, []hash{conv})), 0
+	if of.Before != 0 {
+		to = key(rowIndex, []hash{conv}, uint64(of.Before))
 	}
-	if err != nil || m == nil {
-		return err
-	}
-	if q.Refs != 0 {
-		if q.Refs <= m.Joined {
-			return nil
-		}
-		return s.refs(q, conv, r)
-	}
-	in, size := key(rowIndex, []hash{conv}), 0
-	from, to, back := key(rowIndex, []hash{conv}, uint64(max(q.After, m.Joined)), math.MaxUint64), after(in), q.After == 0 && !q.Forward
-	if q.Former {
-		back = !q.Forward
-	}
-	if q.Before != 0 && (back || q.Former) {
-		to = key(rowIndex, []hash{conv}, uint64(q.Before))
-	}
-	for k, v := range s.rows(from, to, back, &err) {
+	for k, v := range s.rows(from, to, of.Backward, &err) {
 		if len(r.Changes) == q.Limit || size >= history.MaxReply {
 			break
 		}
 		at := history.At(number(k, 0))
-		if v[0] != byte(history.Send) || at > r.At || hiddenFrom(v, user) || q.Written && !bytes.Equal(v[1:5], user[:4]) {
+		if v[0] != byte(history.Send) || at > r.At || hiddenFrom(v, user) || own && !bytes.Equal(v[1:5], user[:4]) {
 			continue
 		}
 		c, err := s.change(at)
@@ -116,20 +71,20 @@ func (s *State) page(q *history.Question, r *history.Reply) error {
 			return err
 		}
 		// The index has only part of the author's hash.
-		if c != nil && (!q.Written || history.UserOf(c.From) == q.User) {
+		if c != nil && (!own || history.UserOf(c.From) == q.User) {
 			r.Changes = append(r.Changes, *c)
 			size += history.Weight(c)
 		}
 	}
-	if back {
+	if of.Backward {
 		slices.Reverse(r.Changes)
 	}
 	return err
 }
 
 // refs adds the messages that a message passes on. Its sender could read them.
-func (s *State) refs(q *history.Question, conv hash, r *history.Reply) error {
-	c, err := s.message(conv, q.Refs)
+func (s *State) refs(q *history.RefsQuery, r *history.Reply) error {
+	c, err := s.message(conversation(q.Tenant, q.User, q.With), q.Seq)
 	if err != nil || c == nil || history.WithheldFrom(&c.Op, q.User) {
 		return err
 	}
@@ -151,7 +106,7 @@ func (s *State) refs(q *history.Question, conv hash, r *history.Reply) error {
 }
 
 // catchUp answers what is new for a user.
-func (s *State) catchUp(q *history.Question, r *history.Reply) (err error) {
+func (s *State) catchUp(q *history.SyncQuery, r *history.Reply) (err error) {
 	user := hashOfUser(q.Tenant, q.User)
 	var missed []history.At
 	last := r.At // missed may lower r.At
@@ -203,7 +158,7 @@ func (s *State) catchUp(q *history.Question, r *history.Reply) (err error) {
 
 // missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
 // many for one reply, it adds the earliest, and lowers r.At.
-func (s *State) missed(q *history.Question, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At) (_ []history.At, err error) {
+func (s *State) missed(q *history.SyncQuery, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At) (_ []history.At, err error) {
 	if q.Limit == 0 {
 		return list, nil
 	}
@@ -296,7 +251,7 @@ func (s *State) headFor(user, conv hash, m *history.Membership, last history.At)
 	return h, err
 }
 
-// Feed returns changes in their order, see Store.
+// Feed returns changes in their order, see history.Reading.
 func (s *State) Feed(after history.At) (some []history.Change, err error) {
 	s.mu.RLock()
 	last, some := s.last, s.tail.After(after)

@@ -42,7 +42,7 @@ func readFlipped(t *testing.T, dir string) (text string, err error) {
 			}
 		}
 		var r history.Reply
-		r, err = m.state.Ask(history.Question{User: "bob", With: history.Address{Name: "alice"}, Limit: history.MaxPage}, 0)
+		r, err = m.state.Ask(history.PageQuery{User: "bob", With: history.Address{Name: "alice"}, Limit: history.MaxPage}, 0)
 		for _, c := range r.Changes {
 			text += fmt.Sprintf("%d %s\n", c.Seq, c.Payload)
 		}

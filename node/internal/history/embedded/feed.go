@@ -2,8 +2,8 @@ package embedded
 
 import "imroute/node/internal/history"
 
-// feed answers a question with Feed.
-func (s *State) feed(q *history.Question, r *history.Reply) (err error) {
+// feed answers a history.FeedQuery.
+func (s *State) feed(q *history.FeedQuery, r *history.Reply) (err error) {
 	if r.Void, err = s.skipped(q.Since); err != nil {
 		return err
 	}
@@ -13,7 +13,7 @@ func (s *State) feed(q *history.Question, r *history.Reply) (err error) {
 	}
 	// An Expire may have come meanwhile. It changes this row with the others, and progress later.
 	row, err := s.get([]byte{rowProgress})
-	r.FillFeed(q, some, history.At(number(row, progressFirst)), r.At)
+	q.Fill(r, some, history.At(number(row, progressFirst)), r.At)
 	return err
 }
 

@@ -107,7 +107,7 @@ func flushOnFullDisk(t *testing.T, faults *blobFaults, ops []history.Op) {
 	if _, err := s.Apply(1, time.UnixMilli(1000), ops); err != nil { // the log has the entry
 		t.Fatal(err)
 	}
-	r, err := s.Ask(history.Question{User: "bob", With: history.Address{Name: "alice"}, Limit: history.MaxPage}, 0)
+	r, err := s.Ask(history.PageQuery{User: "bob", With: history.Address{Name: "alice"}, Limit: history.MaxPage}, 0)
 	if err != nil || len(r.Changes) != len(ops) {
 		t.Fatalf("%d messages after a restart: %v", len(r.Changes), err)
 	}

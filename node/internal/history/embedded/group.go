@@ -114,7 +114,7 @@ func (g *Group) Close() error {
 // closeWait bounds a flush at the end. A disk may hang.
 const closeWait = 5 * time.Second
 
-// Append implements Store.
+// Append implements history.Storage.
 func (g *Group) Append(ops []history.Op, done func([]history.Answer, error)) {
 	g.ProposeNext(encodeOps(time.Now(), ops), func(result any, err error) {
 		answers, _ := result.([]history.Answer)
@@ -130,15 +130,15 @@ func (g *Group) Append(ops []history.Op, done func([]history.Answer, error)) {
 	})
 }
 
-// Ask implements Store.
-func (g *Group) Ask(_ context.Context, q history.Question, known history.At) (r history.Reply, err error) {
+// Ask implements history.Storage.
+func (g *Group) Ask(_ context.Context, q history.Query, known history.At) (r history.Reply, err error) {
 	defer g.machine.judge(&err)
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
 	return g.machine.state.Ask(q, known)
 }
 
-// Feed implements Store.
+// Feed implements history.Storage.
 func (g *Group) Feed(_ context.Context, after history.At) (some []history.Change, err error) {
 	defer g.machine.judge(&err)
 	g.machine.mu.RLock()
@@ -146,7 +146,7 @@ func (g *Group) Feed(_ context.Context, after history.At) (some []history.Change
 	return g.machine.state.Feed(after)
 }
 
-// Last implements Store.
+// Last implements history.Storage.
 func (g *Group) Last() history.At {
 	g.machine.mu.RLock()
 	defer g.machine.mu.RUnlock()
@@ -333,7 +333,7 @@ func (g *Group) Free(ctx context.Context) (err error) {
 	return g.machine.state.Free(ctx)
 }
 
-// Outdated implements Store.
+// Outdated implements history.Storage.
 func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
 	defer g.machine.judge(&err)
 	g.machine.mu.RLock()
@@ -341,7 +341,7 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []h
 	return g.machine.state.Outdated(now, from)
 }
 
-// Pushed implements Store.
+// Pushed implements history.Storage.
 func (g *Group) Pushed(_ context.Context, since time.Time) (at history.At, err error) {
 	defer g.machine.judge(&err)
 	g.machine.mu.RLock()

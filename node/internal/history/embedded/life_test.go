@@ -36,7 +36,7 @@ func TestLivesOfAnUpgradedStore(t *testing.T) {
 		t.Errorf("after the recovery: %+v in %+v", fourth, s.life)
 	}
 	for since, want := range map[history.At]bool{0: false, 1: false, 2: true, second.At - 2: true, second.At + 1: false, second.At + 2: true, fourth.At - 1: false} {
-		if r, err := s.Ask(history.Question{User: "bob", Since: since}, 0); err != nil || r.Void != want {
+		if r, err := s.Ask(history.SyncQuery{User: "bob", Since: since}, 0); err != nil || r.Void != want {
 			t.Errorf("position %d: void is %t, %v", since, r.Void, err)
 		}
 	}

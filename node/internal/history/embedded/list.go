@@ -16,9 +16,9 @@ type listed struct {
 	message bool       // at is that of a message
 }
 
-// list answers a question with List. It reads one row of each of the user's conversations, and
+// list answers a history.ListQuery. It reads one row of each of the user's conversations, and
 // counts unread messages only for those of the page.
-func (s *State) list(q *history.Question, r *history.Reply) error {
+func (s *State) list(q *history.ListQuery, r *history.Reply) error {
 	user := hashOfUser(q.Tenant, q.User)
 	all, err := s.candidates(q, user, r.At)
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *State) list(q *history.Question, r *history.Reply) error {
 }
 
 // candidates returns the conversations that may be on the page, in any order.
-func (s *State) candidates(q *history.Question, user hash, last history.At) (all []listed, err error) {
+func (s *State) candidates(q *history.ListQuery, user hash, last history.At) (all []listed, err error) {
 	in := key(rowMembership, []hash{user})
 	if q.With != (history.Address{}) {
 		in = key(rowMembership, []hash{user, conversation(q.Tenant, q.User, q.With)})

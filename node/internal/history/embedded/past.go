@@ -35,8 +35,8 @@ func (r *reach) begin() history.Seq {
 	return seq
 }
 
-// past answers a question with Past.
-func (s *State) past(q *history.Question, r *history.Reply) error {
+// past answers a history.PastQuery.
+func (s *State) past(q *history.PastQuery, r *history.Reply) error {
 	changed, err := s.reaches(q, r)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func (s *State) past(q *history.Question, r *history.Reply) error {
 
 // reaches returns the user's present and former conversations that changed after q.Since. It adds
 // all spans to r.
-func (s *State) reaches(q *history.Question, r *history.Reply) (all map[hash]*reach, err error) {
+func (s *State) reaches(q *history.PastQuery, r *history.Reply) (all map[hash]*reach, err error) {
 	all = map[hash]*reach{}
 	find := func(k []byte, to history.Address) (*reach, error) {
 		conv := hash(k[17:33])
@@ -120,7 +120,7 @@ func (s *State) changedSince(conv hash, since history.At) (bool, error) {
 	return top.At > since, err
 }
 
-func (s *State) addDeletion(q *history.Question, conv hash, of *reach, r *history.Reply) error {
+func (s *State) addDeletion(q *history.PastQuery, conv hash, of *reach, r *history.Reply) error {
 	last, err := s.deletion(conv)
 	if err != nil || last.At <= q.Since {
 		return err
@@ -136,7 +136,7 @@ const mostInReply = history.MaxReply/100 + 2
 
 // missedOf adds the recalls of a conversation after q.Since, and the messages of its spans. It
 // reads only the index. If there are more than fit, it adds the first ones and ends r there.
-func (s *State) missedOf(q *history.Question, conv hash, of *reach, r *history.Reply, list []history.At) ([]history.At, error) {
+func (s *State) missedOf(q *history.PastQuery, conv hash, of *reach, r *history.Reply, list []history.At) ([]history.At, error) {
 	user := hashOfUser(q.Tenant, q.User)
 	from, err := s.placeBefore(conv, q.Since, of.begin())
 	if err != nil {

@@ -277,7 +277,7 @@ func TestForgottenHeads(t *testing.T) {
 		}
 		apply(history.Op{Kind: history.Read, From: "dave", To: history.Address{Name: "carol"}, Seq: 1})
 	}
-	if r, err := s.Ask(history.Question{User: "bob", Since: since, Limit: 10}, 0); err != nil || len(r.Changes) != 1 {
+	if r, err := s.Ask(history.SyncQuery{User: "bob", Since: since, Limit: 10}, 0); err != nil || len(r.Changes) != 1 {
 		t.Errorf("bob gets %+v, %v", r, err)
 	}
 }
@@ -352,7 +352,7 @@ func BenchmarkComeBack(b *testing.B) {
 	s = openDisk(b, dir)
 	defer s.Close()
 	ask := func() {
-		r, err := s.Ask(history.Question{User: "bob", Since: since, Limit: 100, Groups: true}, 0)
+		r, err := s.Ask(history.SyncQuery{User: "bob", Since: since, Limit: 100, Groups: true}, 0)
 		if err != nil || len(r.Heads) != 20 || len(r.Changes) != 20 {
 			b.Fatal(len(r.Heads), len(r.Changes), err)
 		}

@@ -29,7 +29,7 @@ func decodeUsage(tenant string, v []byte) history.Usage { // no row counts as ze
 	return history.Usage{Tenant: tenant, Bytes: int64(number(v, 2)), Messages: int64(number(v, 1)), Quota: int64(number(v, 0))}
 }
 
-// allUsage answers a question with Usage.
+// allUsage answers a history.UsageQuery.
 func (s *State) allUsage() (all []history.Usage, err error) {
 	for k, v := range s.rows([]byte{rowUsage}, []byte{rowUsage + 1}, false, &err) {
 		all = append(all, decodeUsage(string(k[1:]), v))

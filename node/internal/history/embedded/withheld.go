@@ -24,8 +24,8 @@ func hiddenFrom(indexValue []byte, user hash) bool {
 	return len(indexValue) > indexBytes && bytes.Equal(indexValue[indexBytes:], user[:4])
 }
 
-// tops answers a question with Tops.
-func (s *State) tops(q *history.Question) (heads []history.Head, err error) {
+// tops answers a history.TopsQuery.
+func (s *State) tops(q *history.TopsQuery) (heads []history.Head, err error) {
 	in := key(rowMembership, []hash{hashOfUser(q.Tenant, q.User)})
 	for k, v := range s.rows(in, after(in), false, &err) {
 		m, err := decodeMembership(v)

@@ -53,46 +53,6 @@ func (s *Store) behind(ctx context.Context, after history.At) ([]history.Change,
 	return list, nil
 }
 
-// Ask implements history.Store.
-func (s *Store) Ask(ctx context.Context, q history.Question, known history.At) (r history.Reply, err error) {
-	q.Limit = min(max(q.Limit, 0), history.MaxPage)
-	switch {
-	case q.Rules:
-		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-			b.Queue("select scope, rules from imroute.rule order by scope").Query(into(&r.Changes, ruleOf))
-		})
-	case q.Feed:
-		r, err = s.feed(ctx, &q, known)
-	case q.Past:
-		r, err = s.past(ctx, &q)
-	case q.List:
-		r, err = s.list(ctx, &q)
-	case q.Tops:
-		r, err = s.tops(ctx, &q)
-	case q.Usage:
-		r, err = s.allUsage(ctx)
-	case q.Members:
-		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-			b.Queue("select substr(who, $2) from imroute.member where conversation = $1 limit nullif($3::bigint, 0)",
-				conversation(q.Tenant, "", q.With), utf8.RuneCountInString(q.Tenant)+2, q.Most).Query(into(&r.Members, pgx.RowTo[string]))
-		})
-	case q.Written && q.With == (history.Address{}):
-		r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-			b.Queue(written, q.User, q.Tenant+":").Query(into(&r.Members, pgx.RowTo[string]))
-		})
-	case q.With != (history.Address{}):
-		r, err = s.page(ctx, &q)
-	default:
-		if r, err = s.catchUp(ctx, &q); err == nil {
-			r.Void, err = s.skipped(ctx, q.Since)
-		}
-	}
-	if err == nil && r.At < known && (!r.More || q.List) {
-		err = history.ErrBehind // the address names a server that only reads along
-	}
-	return r, err
-}
-
 // written selects the groups in which user $1 has written. Their conversations begin with $2. It
 // jumps from group to group, so it reads one row of each.
 const written = `
@@ -126,58 +86,48 @@ func headOf(user string) pgx.RowToFunc[history.Head] {
 	}
 }
 
-// page answers a question about one conversation.
-func (s *Store) page(ctx context.Context, q *history.Question) (r history.Reply, err error) {
-	conv, me := conversation(q.Tenant, q.User, q.With), who(q.Tenant, q.User)
-	after, before, order, limit := q.After, history.Seq(math.MaxInt64), "asc", q.Limit
-	switch {
-	case q.Refs != 0:
-		after, before, limit = q.Refs-1, q.Refs+1, 1
-	case q.Former:
-		before = q.Before
-		if !q.Forward {
-			order = "desc"
-		}
-	case q.After == 0 && !q.Forward:
+// selection is a condition for the messages of a page in conversation $1, and its argument $2.
+type selection struct{ where, arg string }
+
+// forMember selects what a user may read at present.
+func forMember(tenant, user string) selection {
+	return selection{"place > (select joined from imroute.member where who = $2 and conversation = $1) and " + isShownTo2, who(tenant, user)}
+}
+
+// writtenBy selects a user's messages in a group that are not recalled.
+func writtenBy(user string) selection {
+	return selection{isGroup + " and split_part(author, '/', 1) = $2 and not gone", user}
+}
+
+var everything = selection{where: "$2::text is not null"} // every parameter needs a use
+
+// page returns the user's head, and messages from a stretch of the conversation of q.
+func (s *Store) page(ctx context.Context, q history.PageQuery, of history.Stretch, which selection) (r history.Reply, err error) {
+	conv, order := conversation(q.Tenant, q.User, q.With), "asc"
+	if of.Backward {
 		order = "desc"
-		if q.Before != 0 {
-			before = q.Before
-		}
-	}
-	which, whose := "place > (select joined from imroute.member where who = $2 and conversation = $1) and "+isShownTo2, me
-	if q.Written {
-		which, whose = isGroup+" and split_part(author, '/', 1) = $2 and not gone", q.User
-	}
-	if q.Former {
-		which = "$2::text is not null" // every parameter needs a use
 	}
 	var rows []row
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(heads+" and m.conversation = $4", me, q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
-		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which+`
-			order by place `+order+` limit $5`, order), conv, whose, num(after), num(before), limit).Query(into(&rows, pgx.RowToStructByPos))
+		b.Queue(heads+" and m.conversation = $4", who(q.Tenant, q.User), q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
+		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which.where+`
+			order by place `+order+` limit $5`, order), conv, which.arg, num(of.After), num(cmp.Or(of.Before, math.MaxInt64)), q.Limit).
+			Query(into(&rows, pgx.RowToStructByPos))
 	})
-	rows = fitting(rows)
-	if order == "desc" {
-		slices.Reverse(rows)
+	r.Changes = changes(fitting(rows))
+	if of.Backward {
+		slices.Reverse(r.Changes)
 	}
-	if err == nil && q.Refs != 0 {
-		rows, err = s.refs(ctx, q.Tenant, rows)
-	}
-	r.Changes = changes(rows)
 	return r, err
 }
 
 // refs returns the messages that a message passes on. Its sender could read them.
-func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, err error) {
-	if len(of) == 0 {
-		return nil, nil
-	}
+func (s *Store) refs(ctx context.Context, of *history.Change) (rows []row, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
 	size, message := 0, some("select * from imroute.change where conversation = $1 and place = $2 and kind = 1", "asc")
-	for _, ref := range of[0].Refs { // one at a time: all of them could have 100 MiB
-		conv := conversation(tenant, history.UserOf(of[0].Author), history.Address{Kind: ref.Kind, Name: ref.To})
+	for _, ref := range of.Refs { // one at a time: all of them could have 100 MiB
+		conv := conversation(of.Tenant, history.UserOf(of.From), history.Address{Kind: ref.Kind, Name: ref.To})
 		// AppendRows returns the error.
 		found, _ := s.pool.Query(ctx, message, conv, num(ref.Seq))
 		n := len(rows)
@@ -193,7 +143,7 @@ func (s *Store) refs(ctx context.Context, tenant string, of []row) (rows []row, 
 
 // catchUp answers what is new for a user. In a conversation, at and place rise together. So the
 // latest rows are found by place. They follow cut, the last message that the limit leaves out.
-func (s *Store) catchUp(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Reply, err error) {
 	me := who(q.Tenant, q.User)
 	var rows []row
 	var gone []string

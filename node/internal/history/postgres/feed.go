@@ -15,9 +15,9 @@ const (
 	lastExpired = `coalesce((select at from imroute.deletion where conversation = ''), 0)`
 )
 
-// feed answers a question with Feed. It does not use the tail, which learns nothing of the recalls
+// feed answers a history.FeedQuery. It does not use the tail, which learns nothing of the recalls
 // that another writer makes.
-func (s *Store) feed(ctx context.Context, q *history.Question, known history.At) (r history.Reply, err error) {
+func (s *Store) feed(ctx context.Context, q *history.FeedQuery, known history.At) (r history.Reply, err error) {
 	remembers, err := s.remembers(ctx)
 	if err != nil {
 		return r, err
@@ -43,7 +43,7 @@ func (s *Store) feed(ctx context.Context, q *history.Question, known history.At)
 	if last < known {
 		return r, history.ErrBehind
 	}
-	r.FillFeed(q, changes(rows), expired, last)
+	q.Fill(&r, changes(rows), expired, last)
 	r.Void, err = s.skipped(ctx, q.Since)
 	return r, err
 }

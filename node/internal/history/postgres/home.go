@@ -102,7 +102,7 @@ func (h *home) Problem(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if _, err := s.Ask(ctx, history.Question{}, 0); err != nil {
+	if _, err := s.Ask(ctx, history.SyncQuery{}, 0); err != nil {
 		return strings.Join(strings.Fields(err.Error()), " ")
 	}
 	return ""

@@ -24,8 +24,8 @@ const listPage = `
 		order by 2 desc limit $6
 	)`
 
-// list answers a question with List.
-func (s *Store) list(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+// list answers a history.ListQuery.
+func (s *Store) list(ctx context.Context, q *history.ListQuery) (r history.Reply, err error) {
 	only, until := "", q.Until
 	if q.With != (history.Address{}) {
 		only = conversation(q.Tenant, q.User, q.With)

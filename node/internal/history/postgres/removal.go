@@ -85,8 +85,8 @@ const deletions = `
 	left join imroute.member m on m.who = $1 and m.conversation = d.conversation
 	where d.at > $2`
 
-// past answers a question with Past.
-func (s *Store) past(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+// past answers a history.PastQuery.
+func (s *Store) past(ctx context.Context, q *history.PastQuery) (r history.Reply, err error) {
 	me, since, ranges := who(q.Tenant, q.User), num(q.Since), presentRanges
 	remembers, err := s.remembers(ctx)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"imroute/node/internal/history"
 )
 
-// Pushed implements history.Store.
+// Pushed implements history.Storage.
 func (s *Store) Pushed(ctx context.Context, since time.Time) (at history.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
@@ -63,7 +63,7 @@ type rule struct {
 
 // rules returns all rules by scope.
 func (s *Store) rules(ctx context.Context, now time.Time) (map[string]rule, error) {
-	all, err := s.Ask(ctx, history.Question{Rules: true}, 0)
+	all, err := s.Ask(ctx, history.RulesQuery{}, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s *Store) rules(ctx context.Context, now time.Time) (map[string]rule, erro
 	return rules, nil
 }
 
-// Outdated implements history.Store.
+// Outdated implements history.Storage.
 func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
 	rules, err := s.rules(ctx, now)
 	if err != nil || len(rules) == 0 {

@@ -25,7 +25,7 @@ type storage struct {
 
 // Ask implements history.Storage. While this node has no connection to its database, it counts as a
 // copy that lags behind, so that the writer is asked instead.
-func (s *storage) Ask(ctx context.Context, q history.Question, known history.At) (history.Reply, error) {
+func (s *storage) Ask(ctx context.Context, q history.Query, known history.At) (history.Reply, error) {
 	if f := s.Trouble(); f != nil && f.Unreachable {
 		return history.Reply{}, fmt.Errorf("%w: %s", history.ErrBehind, f.Cause)
 	}

@@ -19,7 +19,7 @@ import (
 	"imroute/node/internal/ledger"
 )
 
-// Store is a history.Store. Its methods are safe for concurrent use.
+// Store is the connections of one node to the database. Its methods are safe for concurrent use.
 type Store struct {
 	pool   *pgxpool.Pool // for questions
 	writer *pgxpool.Pool // has one connection, so that no number of questions delays a write
@@ -48,8 +48,6 @@ type Store struct {
 	life history.Life
 	tail history.Tail // of what this node wrote
 }
-
-var _ history.Store = (*Store)(nil)
 
 const (
 	// askWait and writeWait bound what the database may take for a question and for a batch.
@@ -96,7 +94,7 @@ func (s *Store) Close() {
 	s.pool.Close()
 }
 
-// Append implements history.Store. It returns when the ops are stored. The store keeps payloads.
+// Append implements history.Storage. It returns when the ops are stored. The store keeps payloads.
 // A large deletion takes several transactions, so a part of it may remain after an error.
 func (s *Store) Append(ops []history.Op, done func([]history.Answer, error)) {
 	for small := false; !small; {
@@ -129,7 +127,7 @@ func (s *Store) Last() history.At {
 	return s.last
 }
 
-// Feed implements history.Store.
+// Feed implements history.Storage.
 func (s *Store) Feed(ctx context.Context, after history.At) ([]history.Change, error) {
 	s.mu.Lock()
 	last, known := s.last, s.tail.After(after)

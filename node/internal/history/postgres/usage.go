@@ -83,7 +83,7 @@ func (s *Store) loadAll(b *batch) error {
 	return b.conn.SendBatch(b.ctx, q).Close()
 }
 
-// allUsage answers a question with Usage. Tables of version 1 have none.
+// allUsage answers a history.UsageQuery. Tables of version 1 have none.
 func (s *Store) allUsage(ctx context.Context) (r history.Reply, err error) {
 	migrated, err := s.remembers(ctx)
 	if err != nil {

@@ -59,8 +59,8 @@ const lastShown = `case
 		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and ` + isShown + ` order by place desc limit 1))
 	end`
 
-// tops answers a question with Tops.
-func (s *Store) tops(ctx context.Context, q *history.Question) (r history.Reply, err error) {
+// tops answers a history.TopsQuery.
+func (s *Store) tops(ctx context.Context, q *history.TopsQuery) (r history.Reply, err error) {
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(`select m.conversation, coalesce(c.seq, 0), 0, 0, 0
 			from imroute.member m left join imroute.conversation c on c.name = m.conversation

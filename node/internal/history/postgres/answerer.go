@@ -1,0 +1,110 @@
+package postgres
+
+import (
+	"context"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/history"
+)
+
+// Ask implements history.Storage.
+func (s *Store) Ask(ctx context.Context, q history.Query, known history.At) (history.Reply, error) {
+	return history.AskOf(&answerer{s: s, ctx: ctx, known: known}, q)
+}
+
+// answerer implements history.Answerer.
+type answerer struct {
+	s     *Store
+	ctx   context.Context
+	known history.At // the next reply must have this change
+}
+
+// current refuses the reply of a server that only reads along, and lags behind. A reply with More
+// ends before the server's last change.
+func (a *answerer) current(r history.Reply, err error) (history.Reply, error) {
+	if err == nil && r.At < a.known && !r.More {
+		return r, history.ErrBehind
+	}
+	a.known = r.At
+	return r, err
+}
+
+func (a *answerer) Sync(q history.SyncQuery) (history.Reply, error) {
+	r, err := a.s.catchUp(a.ctx, &q)
+	if err == nil {
+		r.Void, err = a.s.skipped(a.ctx, q.Since)
+	}
+	return a.current(r, err)
+}
+
+func (a *answerer) Past(q history.PastQuery) (history.Reply, error) {
+	return a.current(a.s.past(a.ctx, &q))
+}
+
+func (a *answerer) List(q history.ListQuery) (history.Reply, error) {
+	r, err := a.s.list(a.ctx, &q)
+	if err == nil && r.At < a.known { // here, More does not lower At
+		return r, history.ErrBehind
+	}
+	return a.current(r, err)
+}
+
+func (a *answerer) Page(q history.PageQuery) (history.Reply, error) {
+	return a.current(a.s.page(a.ctx, q, q.Stretch(), forMember(q.Tenant, q.User)))
+}
+
+func (a *answerer) Refs(q history.RefsQuery) (history.Reply, error) {
+	one := history.PageQuery{Tenant: q.Tenant, User: q.User, With: q.With, Limit: 1}
+	r, err := a.s.page(a.ctx, one, history.Stretch{After: q.Seq - 1, Before: q.Seq + 1}, forMember(q.Tenant, q.User))
+	if err == nil && len(r.Changes) > 0 {
+		var rows []row
+		rows, err = a.s.refs(a.ctx, &r.Changes[0])
+		r.Changes = changes(rows)
+	}
+	return a.current(r, err)
+}
+
+func (a *answerer) Former(q history.FormerQuery) (history.Reply, error) {
+	return a.current(a.s.page(a.ctx, history.PageQuery(q), q.Stretch(), everything))
+}
+
+func (a *answerer) Own(q history.OwnQuery) (history.Reply, error) {
+	page := history.PageQuery(q)
+	return a.current(a.s.page(a.ctx, page, page.Stretch(), writtenBy(q.User)))
+}
+
+func (a *answerer) Written(q history.WrittenQuery) (r history.Reply, err error) {
+	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
+		b.Queue(written, q.User, q.Tenant+":").Query(into(&r.Members, pgx.RowTo[string]))
+	})
+	return a.current(r, err)
+}
+
+func (a *answerer) Tops(q history.TopsQuery) (history.Reply, error) {
+	return a.current(a.s.tops(a.ctx, &q))
+}
+
+func (a *answerer) Members(q history.MembersQuery) (r history.Reply, err error) {
+	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
+		b.Queue("select substr(who, $2) from imroute.member where conversation = $1 limit nullif($3::bigint, 0)",
+			conversation(q.Tenant, "", q.Group), utf8.RuneCountInString(q.Tenant)+2, q.Most).Query(into(&r.Members, pgx.RowTo[string]))
+	})
+	return a.current(r, err)
+}
+
+func (a *answerer) Feed(q history.FeedQuery) (history.Reply, error) {
+	return a.current(a.s.feed(a.ctx, &q, a.known))
+}
+
+func (a *answerer) Rules(history.RulesQuery) (r history.Reply, err error) {
+	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
+		b.Queue("select scope, rules from imroute.rule order by scope").Query(into(&r.Changes, ruleOf))
+	})
+	return a.current(r, err)
+}
+
+func (a *answerer) Usage(history.UsageQuery) (history.Reply, error) {
+	return a.current(a.s.allUsage(a.ctx))
+}

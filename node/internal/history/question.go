@@ -1,0 +1,176 @@
+package history
+
+import (
+	"context"
+	"time"
+)
+
+// This file is the edge towards the releases. Nothing else reads the fields of a Question.
+
+// Question is a Query as nodes send it to each other, and as the released functions take it. The
+// fields mean what they do in the type that QueryOf chooses.
+type Question struct {
+	Tenant string `cbor:"1,keyasint,omitempty"`
+	User   string `cbor:"2,keyasint"`
+
+	// With makes it a PageQuery. Without With, or any of the choices below, it is a SyncQuery.
+	With   Address `cbor:"3,keyasint,omitzero"`
+	Before Seq     `cbor:"4,keyasint,omitempty"`
+	After  Seq     `cbor:"5,keyasint,omitempty"`
+	Since  At      `cbor:"6,keyasint,omitempty"`
+	Limit  int     `cbor:"7,keyasint,omitempty"`
+	Whole  At      `cbor:"11,keyasint,omitempty"`
+
+	Refs    Seq  `cbor:"8,keyasint,omitempty"` // the Seq of a RefsQuery
+	Members bool `cbor:"9,keyasint,omitempty"` // a MembersQuery for the group With
+	Groups  bool `cbor:"10,keyasint,omitempty"`
+	Rules   bool `cbor:"12,keyasint,omitempty"` // a RulesQuery
+	Forward bool `cbor:"13,keyasint,omitempty"`
+	Written bool `cbor:"14,keyasint,omitempty"` // a WrittenQuery, or with With an OwnQuery
+	Most    int  `cbor:"15,keyasint,omitempty"`
+
+	List  bool `cbor:"50,keyasint,omitempty"` // a ListQuery
+	Until At   `cbor:"51,keyasint,omitempty"`
+
+	Device bool `cbor:"20,keyasint,omitempty"` // a DeviceQuery
+	Begun  At   `cbor:"21,keyasint,omitempty"`
+	Past   bool `cbor:"22,keyasint,omitempty"` // a PastQuery
+	Former bool `cbor:"23,keyasint,omitempty"` // a FormerQuery
+	Usage  bool `cbor:"24,keyasint,omitempty"` // a UsageQuery
+
+	Feed       bool `cbor:"60,keyasint,omitempty"` // a FeedQuery
+	AllTenants bool `cbor:"61,keyasint,omitempty"`
+	Tops       bool `cbor:"40,keyasint,omitempty"` // a TopsQuery
+}
+
+// QueryOf returns what a question asks. Of several choices, the first one here counts.
+func QueryOf(q Question) Query {
+	page := PageQuery{Tenant: q.Tenant, User: q.User, With: q.With, Before: q.Before, After: q.After, Forward: q.Forward, Limit: q.Limit}
+	switch inOne := q.With != (Address{}); {
+	case q.Rules:
+		return RulesQuery{}
+	case q.Feed:
+		return q.feed()
+	case q.Past:
+		return PastQuery{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit}
+	case q.List:
+		return ListQuery{Tenant: q.Tenant, User: q.User, With: q.With, Until: q.Until, Most: q.Most}
+	case q.Tops:
+		return TopsQuery{Tenant: q.Tenant, User: q.User}
+	case q.Usage:
+		return UsageQuery{}
+	case q.Members:
+		return MembersQuery{Tenant: q.Tenant, Group: q.With, Most: q.Most}
+	case inOne && q.Refs != 0:
+		return RefsQuery{Tenant: q.Tenant, User: q.User, With: q.With, Seq: q.Refs}
+	case inOne && q.Former:
+		return FormerQuery(page)
+	case inOne && q.Written:
+		return OwnQuery(page)
+	case inOne:
+		return page
+	case q.Written:
+		return WrittenQuery{Tenant: q.Tenant, User: q.User}
+	case q.Device:
+		return q.device()
+	}
+	return q.device().SyncQuery
+}
+
+// StoreQueryOf is QueryOf for Store.Ask, which leaves Device to Question.Answer.
+func StoreQueryOf(q Question) Query {
+	q.Device = false
+	return QueryOf(q)
+}
+
+func (q *Question) feed() FeedQuery {
+	return FeedQuery{Tenant: q.Tenant, AllTenants: q.AllTenants, Since: q.Since, Limit: q.Limit}
+}
+
+func (q *Question) device() DeviceQuery {
+	sync := SyncQuery{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups}
+	return DeviceQuery{SyncQuery: sync, Begun: q.Begun}
+}
+
+// QuestionOf is the reverse of QueryOf.
+func QuestionOf(q Query) Question { return q.question() }
+
+func (q SyncQuery) question() Question {
+	return Question{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups}
+}
+
+func (q DeviceQuery) question() Question {
+	out := q.SyncQuery.question()
+	out.Device, out.Begun = true, q.Begun
+	return out
+}
+
+func (q PastQuery) question() Question {
+	return Question{Past: true, Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit}
+}
+
+func (q ListQuery) question() Question {
+	return Question{List: true, Tenant: q.Tenant, User: q.User, With: q.With, Until: q.Until, Most: q.Most}
+}
+
+func (q PageQuery) question() Question {
+	return Question{Tenant: q.Tenant, User: q.User, With: q.With, Before: q.Before, After: q.After, Forward: q.Forward, Limit: q.Limit}
+}
+
+func (q RefsQuery) question() Question {
+	return Question{Tenant: q.Tenant, User: q.User, With: q.With, Refs: q.Seq}
+}
+
+func (q FormerQuery) question() Question {
+	out := PageQuery(q).question()
+	out.Former = true
+	return out
+}
+
+func (q OwnQuery) question() Question {
+	out := PageQuery(q).question()
+	out.Written = true
+	return out
+}
+
+func (q WrittenQuery) question() Question {
+	return Question{Written: true, Tenant: q.Tenant, User: q.User}
+}
+
+func (q TopsQuery) question() Question { return Question{Tops: true, Tenant: q.Tenant, User: q.User} }
+
+func (q MembersQuery) question() Question {
+	return Question{Members: true, Tenant: q.Tenant, With: q.Group, Most: q.Most}
+}
+
+func (q FeedQuery) question() Question {
+	return Question{Feed: true, Tenant: q.Tenant, AllTenants: q.AllTenants, Since: q.Since, Limit: q.Limit}
+}
+
+func (RulesQuery) question() Question { return Question{Rules: true} }
+func (UsageQuery) question() Question { return Question{Usage: true} }
+
+// Store is the released part of a Storage, with questions for queries. It cannot grow, so nodes do
+// not use it.
+type Store interface {
+	Append(ops []Op, done func([]Answer, error))
+	Ask(ctx context.Context, q Question, known At) (Reply, error)
+	Feed(ctx context.Context, after At) ([]Change, error)
+	Last() At
+	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
+	Pushed(ctx context.Context, since time.Time) (At, error)
+}
+
+// Answer asks a store. With Device, the reply is that to a DeviceQuery.
+func (q Question) Answer(ctx context.Context, s Store, known At) (Reply, error) {
+	r, err := s.Ask(ctx, q, known)
+	if err != nil || !q.Device {
+		return r, err
+	}
+	return q.device().complete(r, func(past PastQuery) (Reply, error) { return s.Ask(ctx, past.question(), r.At) })
+}
+
+// FillFeed is FeedQuery.Fill for a question.
+func (r *Reply) FillFeed(q *Question, some []Change, expired, last At) {
+	q.feed().Fill(r, some, expired, last)
+}
