@@ -7,16 +7,27 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/internal/seam"
 	"imroute/node/internal/spread"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/raftfsm"
 )
 
+// routerTable is the routing table, with the setting that the router needs beside it.
+type routerTable struct {
+	*raftfsm.FSM
+	maxPayload int
+}
+
+var _ seam.Table = routerTable{}
+
+func (t routerTable) MaxPayload() int { return t.maxPayload }
+
 // newRouter gives the router access to the parts that it uses. Open makes most of them later.
 func (n *Node) newRouter() *route.Router {
 	return route.New(n.ctx, route.Config{
-		Self: n.id, Table: n.fsm,
+		Self: n.id, Table: routerTable{n.fsm, n.cfg.MaxPayload},
 		Locate:   func(ctx context.Context, c wire.ClientID) (quorum.Location, error) { return n.quorum.Locate(ctx, c) },
 		Refresh:  n.refresh,
 		Life:     n.routed,
@@ -30,7 +41,6 @@ func (n *Node) newRouter() *route.Router {
 			n.gateway.Sessions(func(s *gateway.Session) bool { return yield(s) })
 		},
 		MaxBytes:    n.cfg.PendingMax,
-		MaxPayload:  n.cfg.MaxPayload,
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,
 		Blocks:      n.tableRules().Blocks,

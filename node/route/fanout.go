@@ -172,7 +172,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 func (f *fanout) reserve(queue address, size int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes >= fanoutQueueBytes+f.r.MaxPayload {
+	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes >= fanoutQueueBytes+f.r.maxPayload {
 		f.r.stats.FanoutRefused.Add(1)
 		return false
 	}

@@ -16,6 +16,7 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"
 	"imroute/node/trace"
@@ -43,8 +44,7 @@ type Config struct {
 
 	Sessions func(yield func(Session) bool) // all that are logged in here
 
-	MaxBytes   int64 // memory of all messages that wait on this node
-	MaxPayload int   // bytes; 0 means wire.MaxPayload
+	MaxBytes int64 // memory of all messages that wait on this node
 
 	Trace *trace.Log // nil: nothing is traced
 
@@ -96,8 +96,9 @@ type Session interface {
 // clients here. It handles the mesh's lanes. All methods are safe for concurrent use.
 type Router struct {
 	Config
-	ctx       context.Context
-	replyHere func(wire.Status) // answers a message to many from this node
+	maxPayload int // bytes
+	ctx        context.Context
+	replyHere  func(wire.Status) // answers a message to many from this node
 
 	inFlight  *inFlightTable
 	retries   retryQueues
@@ -117,6 +118,7 @@ type Router struct {
 // New returns a router that works until ctx ends. The caller must also call Run.
 func New(ctx context.Context, cfg Config) *Router {
 	r := &Router{Config: cfg, ctx: ctx, inFlight: newInFlightTable(cfg.MaxBytes)}
+	r.maxPayload = seam.TableOf(cfg.Table).MaxPayload()
 	r.retries.by = map[pair]*retryQueue{}
 	r.groups.by = map[uint64][]*groupMessage{}
 	r.replyHere = func(st wire.Status) { r.answered(r.Self, st) }

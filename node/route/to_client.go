@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"errors"
 	"time"
 
@@ -118,5 +117,5 @@ func (r *Router) put(l *lane.Session, m *wire.Forward, c *lane.Context) (wire.Co
 // little room for a topic and properties beside the largest payload.
 func (r *Router) tooLargeForOlderNodes(m *wire.Forward) bool {
 	const beside = wire.MaxHeader / 2
-	return m.Bytes() > cmp.Or(r.MaxPayload, wire.MaxPayload)+beside && r.Table.FeatureLevel() < raftfsm.SizeFeatureLevel
+	return m.Bytes() > r.maxPayload+beside && r.Table.FeatureLevel() < raftfsm.SizeFeatureLevel
 }
