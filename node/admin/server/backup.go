@@ -17,6 +17,7 @@ func (s *Server) backup(r *request, w http.ResponseWriter) {
 	start, size := time.Now(), int64(0)
 	var backup io.ReadCloser
 	err := cmp.Or(r.readQuery(), r.body(&struct{}{}))
+	r.bodyRoom.Release()
 	if err == nil {
 		backup, size, err = s.cfg.Backend.Backup(r.ctx)
 	}

@@ -38,6 +38,7 @@ func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admi
 	ctx, cancel := context.WithTimeout(r.ctx, q.Wait)
 	defer cancel()
 	for try := 0; len(page.Changes) == 0; try++ {
+		r.pageRoom.Release()
 		if page.More {
 			try = 0
 		}
@@ -47,6 +48,9 @@ func (r *request) awaitChanges(q admin.ChangeQuery, page admin.ChangePage) (admi
 			return page, nil
 		case <-r.s.closing:
 			return page, nil
+		}
+		if r.roomForPage(ctx) != nil {
+			continue
 		}
 		q.Since, q.Now = page.Next, false
 		next, err := r.s.more.Changes(ctx, q)

@@ -67,6 +67,7 @@ type config struct {
 	HeaderTimeout time.Duration // of reading a request's head and, anew, its body
 	IdleTimeout   time.Duration // of an unused connection
 	WriteTimeout  time.Duration // of one write to a slow reader
+	RoomWait      time.Duration // for the memory of a large body or a page
 	Heartbeat     time.Duration // longest silence of a watch; far below admin.MaxSilence
 	MaxConns      int           // open connections; a new one takes the place of an idle one
 	MaxCalls      int           // in-flight calls of operators, and as many of others; more are refused
@@ -76,7 +77,8 @@ type config struct {
 func withLimits(cfg Config) config {
 	return config{
 		Config: cfg, CallTimeout: 30 * time.Second, HeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute,
-		WriteTimeout: 10 * time.Second, Heartbeat: admin.MaxSilence / 4, MaxConns: 1024, MaxCalls: 256, MaxWatches: 64,
+		RoomWait: 10 * time.Second, WriteTimeout: 10 * time.Second,
+		Heartbeat: admin.MaxSilence / 4, MaxConns: 1024, MaxCalls: 256, MaxWatches: 64,
 	}
 }
 

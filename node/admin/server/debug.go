@@ -18,6 +18,7 @@ const maxProfile = 5 * time.Minute
 
 func (s *Server) openAPI(r *request, w http.ResponseWriter) {
 	err := cmp.Or(r.readQuery(), r.body(&struct{}{}))
+	r.bodyRoom.Release()
 	if err != nil {
 		s.fail(w, err)
 		return

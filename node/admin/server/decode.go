@@ -2,7 +2,6 @@ package server
 
 import (
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -13,21 +12,19 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/budget"
 )
 
 // body reads the request's body into v, a pointer to a struct.
 func (r *request) body(v any) error {
 	limit := r.rt.bodyLimit(r.s.cfg.MaxPayload)
-	body := http.MaxBytesReader(r.w, r.Body, limit)
-	if r.ContentLength > limit {
-		// Unread bytes could reset the connection before the caller has the answer.
-		_, _ = io.Copy(io.Discard, body)
-	}
-	raw, err := io.ReadAll(body)
+	raw, err := r.readBody(limit)
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
 		return admin.Errorf(admin.StatusTooLarge, "the body is larger than %d bytes", limit)
+	case errors.Is(err, budget.ErrNoRoom):
+		return errNoRoom
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return badRequest("the body did not arrive within %v", r.s.cfg.HeaderTimeout)
 	case err != nil:

@@ -62,6 +62,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 	if m.Payload, err = payload(q, r.s.cfg.MaxPayload); err != nil {
 		return m, err
 	}
+	r.keepOnly(m.Payload)
 	if m.Ack, err = wire.ParseAckMode(cmp.Or(q.Ack, admin.AckOwner)); err != nil {
 		return m, badRequest("field %q is %q: want %s, %s or %s", "ack", q.Ack, admin.AckNone, admin.AckOwner, admin.AckClient)
 	}

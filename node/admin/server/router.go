@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/budget"
 )
 
 // route is one endpoint. The path's segments are compared before they are decoded, so an encoded
@@ -30,6 +31,7 @@ type route struct {
 	scope  wire.Scope // that an API key must have; 0: admin
 	action string     // name of the change in the audit line; empty: nothing is changed
 	long   bool       // may take LongCall
+	page   bool       // reads a page that may have megabytes
 	handle handler
 	// used instead of handle; writes its own answer
 	stream func(*Server, *request, http.ResponseWriter)
@@ -50,6 +52,8 @@ type request struct {
 	w      http.ResponseWriter
 	who    caller
 	audit  []any // what the audit line says about the change
+
+	bodyRoom, pageRoom budget.Share // see memory.go
 }
 
 // answer is a result with a status other than 200.
@@ -208,6 +212,8 @@ func (s *Server) call(r *request) {
 	defer cancel()
 	r.ctx = ctx
 	var out any
+	defer r.bodyRoom.Release()
+	defer r.pageRoom.Release()
 	err := r.readQuery()
 	if err == nil {
 		err = admin.Errorf(admin.StatusInternal, "the node failed at this request").
@@ -218,9 +224,9 @@ func (s *Server) call(r *request) {
 	if a, ok := out.(answer); ok {
 		status, out = a.status, a.body
 	}
-	var raw []byte
+	var body encoded
 	if err == nil {
-		raw, err = encode(out)
+		body, err = r.encodeAnswer(out)
 	}
 	var e *admin.Error
 	if err != nil {
@@ -239,7 +245,7 @@ func (s *Server) call(r *request) {
 		s.writeError(r.w, e)
 		return
 	}
-	s.write(r.w, status, raw)
+	s.write(r.w, status, body)
 }
 
 // guard turns a panic into a log line. Variables that f should set keep their values.
@@ -265,14 +271,14 @@ func (s *Server) fail(w http.ResponseWriter, err error) { s.writeError(w, asErro
 
 func (s *Server) writeError(w http.ResponseWriter, e *admin.Error) {
 	raw, _ := encode(e.Body()) // numbers and texts: it cannot fail
-	s.write(w, e.Status.HTTP(), raw)
+	s.write(w, e.Status.HTTP(), encoded{json: raw})
 }
 
-func (s *Server) write(w http.ResponseWriter, status int, raw []byte) {
+func (s *Server) write(w http.ResponseWriter, status int, body encoded) {
 	w.Header().Set("Content-Type", "application/json")
 	s.writeDeadline(w, s.cfg.WriteTimeout)
 	w.WriteHeader(status)
-	_, _ = w.Write(raw) // a caller that is gone needs no answer
+	body.writeTo(w)
 }
 
 const actionClientToken = "client-token.create"

@@ -64,7 +64,7 @@ func table() []route {
 		{method: post, path: "/v1/routes/check", action: "route.check", handle: body(checkRoutes)},
 		{method: get, path: "/v1/routes/{client}", query: "tenant consistency all_nodes", scope: reads, handle: noBody(getRoute)},
 		{method: post, path: "/v1/routes/{client}/kick", scope: kicks, action: "route.kick", handle: body(kick)},
-		{method: get, path: "/v1/bans", query: "tenant", scope: kicks, handle: noBody(listBans)},
+		{method: get, path: "/v1/bans", query: "tenant", scope: kicks, page: true, handle: noBody(listBans)},
 		{method: put, path: "/v1/bans/{client}", scope: kicks, action: "client.ban", handle: body(ban)},
 		{method: del, path: "/v1/bans/{client}", query: "tenant", scope: kicks, action: "client.unban", handle: noBody(unban)},
 		// For a client with the name of an endpoint, such as stats or count.
@@ -89,11 +89,11 @@ func table() []route {
 
 		{method: get, path: "/v1/mqtt/sessions", query: pageQuery, scope: history, handle: noBody(mqttSessions)},
 		{method: del, path: "/v1/mqtt/sessions/{client}", query: "tenant", scope: history, action: "mqtt.delete-session", handle: noBody(deleteMQTTSession)},
-		{method: get, path: "/v1/mqtt/retained", query: pageQuery + " filter", scope: history, handle: noBody(retained)},
+		{method: get, path: "/v1/mqtt/retained", query: pageQuery + " filter", scope: history, page: true, handle: noBody(retained)},
 		{method: del, path: "/v1/mqtt/retained", query: "topic tenant", scope: history, action: "mqtt.delete-retained", handle: noBody(deleteRetained)},
 
-		{method: get, path: "/v1/users/{user}/conversations", query: "since tenant", scope: history, handle: ofUser(conversations)},
-		{method: get, path: conversationPath, query: "before after refs_of former limit tenant", scope: history, handle: ofUser(messages)},
+		{method: get, path: "/v1/users/{user}/conversations", query: "since tenant", scope: history, page: true, handle: ofUser(conversations)},
+		{method: get, path: conversationPath, query: "before after refs_of former limit tenant", scope: history, page: true, handle: ofUser(messages)},
 		{method: del, path: conversationPath + "/{seq}", query: "tenant", scope: history, action: "message.recall", handle: ofMessage(Backend.Recall)},
 		{method: put, path: conversationPath + "/{seq}/read", query: "tenant", scope: history, action: "message.read", handle: ofMessage(Backend.MarkRead)},
 		{method: del, path: "/v1/users/{user}/history", query: "tenant", scope: history, action: "history.delete", handle: ofUser(forgetUser)},
@@ -102,7 +102,7 @@ func table() []route {
 		{method: put, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.block", handle: setBlocked(true)},
 		{method: del, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.unblock", handle: setBlocked(false)},
 
-		{method: get, path: "/v1/changes", query: "since limit wait tenant", scope: history, long: true, handle: noBody(changes)},
+		{method: get, path: "/v1/changes", query: "since limit wait tenant", scope: history, long: true, page: true, handle: noBody(changes)},
 
 		{method: get, path: "/v1/store", scope: reads, handle: ask(Backend.StoreStatus)},
 		{method: post, path: "/v1/store/verify", action: "store.verify", long: true, handle: noBody(verifyStore)},
@@ -157,6 +157,11 @@ func body[Q any](f func(r *request, q *Q) (any, error)) handler {
 				return nil, err
 			}
 			r.note("tenant", r.in)
+		}
+		if r.rt.page {
+			if err := r.roomForPage(r.ctx); err != nil {
+				return nil, err
+			}
 		}
 		return f(r, q)
 	}

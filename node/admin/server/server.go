@@ -15,6 +15,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/guard"
+	"imroute/node/internal/budget"
 	"imroute/node/internal/proxy"
 	"imroute/node/internal/seam/adminseam"
 )
@@ -31,6 +32,8 @@ type Server struct {
 	calls   chan struct{} // one slot for each in-flight call of an operator
 	keyed   chan struct{} // the same for keys without scope admin, so that programs leave room for operators
 	watches chan struct{} // one slot for each watch
+	bodies  *budget.Budget
+	pages   *budget.Budget
 
 	summary *guard.Log    // of what strangers can cause often
 	audited *guard.Log    // the same for the audit log, and for programs
@@ -60,6 +63,7 @@ func newServer(cfg config) (*Server, error) {
 	return &Server{
 		cfg: cfg, log: cfg.Logger, audit: audit, routes: table(), more: adminseam.Of(cfg.Backend),
 		calls: make(chan struct{}, cfg.MaxCalls), keyed: make(chan struct{}, cfg.MaxCalls), watches: make(chan struct{}, cfg.MaxWatches),
+		bodies: budget.New(bodyBytes), pages: budget.New(pageBytes),
 		closing: make(chan struct{}), serveErr: make(chan error, 1),
 		summary: guard.NewLog(cfg.Logger), audited: guard.NewLog(audit),
 	}, nil

@@ -62,6 +62,10 @@ var elsewhere = map[string]string{
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
 
+	"bodies over 32 KiB at a node":                      "node/admin/server TestLargeCallsWaitForRoom",
+	"answers over 32 KiB of one webhook or hook":        "node/internal/budget TestReadJSON",
+	"copies of the messages that a hook is deciding on": "node/internal/hook TestCopiesAreBounded",
+
 	"bytes of a CONNECT":                                   "node/internal/mqtt/fronttest TestLimits",
 	"bytes of any other packet":                            "node/internal/mqtt/fronttest TestLimits",
 	"topic aliases of a connection, in each direction":     "node/internal/mqtt/fronttest TestLimits",
