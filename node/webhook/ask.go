@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/budget"
 	"imroute/node/internal/seam"
 )
 
@@ -26,6 +26,7 @@ type Asker struct {
 
 	maxAnswer   int // bytes
 	emptyAnswer bool
+	answers     *budget.Budget
 }
 
 // Denied is an answer 4xx: the back end understood the question and refuses. Text is its reason for
@@ -44,8 +45,9 @@ func (d *Denied) Error() string {
 
 // Limits of an answer.
 const (
-	maxAnswer = 512 << 10 // bytes
-	maxDenial = 200       // bytes of Denied.Text
+	maxAnswer  = 512 << 10 // bytes
+	allAnswers = 64 << 20  // bytes of the answers that are being decoded, with their copies
+	maxDenial  = 200       // bytes of Denied.Text
 )
 
 // NewAsker checks the URL (https, or http on loopback) and the secret, and asks nothing yet. The
@@ -78,7 +80,8 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 		return err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(a.maxAnswer)+1))
+	body, room, err := a.answers.ReadJSON(ctx, resp.Body, resp.ContentLength, a.maxAnswer+1, nil)
+	defer room.Release()
 	if err != nil {
 		return fmt.Errorf("reading the answer: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/budget"
 )
 
 // Options say how New, NewAsker and NewFriends may reach a URL. The zero value gives the defaults.
@@ -32,7 +33,7 @@ func (o Options) NewAsker(url, secret string) (*Asker, error) {
 	to, err := o.newTarget(url, secret, atOnce)
 	return &Asker{
 		target: to, timeout: cmp.Or(o.Timeout, 3*time.Second), slots: make(chan struct{}, atOnce),
-		maxAnswer: cmp.Or(o.MaxAnswer, maxAnswer), emptyAnswer: o.EmptyAnswer,
+		maxAnswer: cmp.Or(o.MaxAnswer, maxAnswer), emptyAnswer: o.EmptyAnswer, answers: budget.New(allAnswers),
 	}, err
 }
 

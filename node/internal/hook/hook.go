@@ -17,6 +17,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/backend"
 	"imroute/node/guard"
+	"imroute/node/internal/budget"
 	"imroute/node/internal/seam"
 	"imroute/node/webhook"
 )
@@ -46,6 +47,7 @@ type Hooks struct {
 	message decider
 	join    decider
 	waiting atomic.Int64 // bytes in all queues
+	copies  *budget.Budget
 }
 
 // decider has the state of one hook.
@@ -66,7 +68,7 @@ func New(cfg Config) (*Hooks, error) {
 	}
 	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
 	h := &Hooks{
-		cfg: cfg, log: guard.NewLog(cfg.Log),
+		cfg: cfg, log: guard.NewLog(cfg.Log), copies: budget.New(callBytes),
 		message: decider{name: "message", failure: wire.Unavailable, slots: make(chan struct{}, atOnce)},
 		// The SDKs take an unavailable join for a sign that their session is about to end.
 		join: decider{name: "join", failure: wire.Busy, slots: make(chan struct{}, atOnce)},
@@ -143,6 +145,12 @@ func (h *Hooks) WantsJoins() bool { return h.cfg.BeforeJoin != nil }
 
 // Message decides on a message. It returns the payload to send, or the result for the sender.
 func (h *Hooks) Message(ctx context.Context, m backend.PendingMessage) ([]byte, *wire.Error) {
+	room, err := h.roomFor(ctx, m.Payload)
+	if err != nil {
+		h.message.stats.overloaded.Add(1)
+		return nil, wire.Errorf(wire.Overloaded, "too many large messages wait for the back end's decision")
+	}
+	defer room.Release()
 	original := m.Payload
 	m.Payload = append([]byte(nil), original...) // a hook that is late may still write to its copy
 	allowed, why := h.decide(ctx, &h.message, m.From, func(ctx context.Context) error {
@@ -155,11 +163,11 @@ func (h *Hooks) Message(ctx context.Context, m backend.PendingMessage) ([]byte, 
 		h.message.stats.refused.Add(1)
 		return nil, wire.Errorf(wire.TooLarge, "the back end has changed the payload to %d bytes: at most %d", len(m.Payload), h.cfg.MaxPayload)
 	}
-	if string(m.Payload) != string(original) {
-		h.message.stats.changed.Add(1)
-	} else {
+	if string(m.Payload) == string(original) {
 		h.message.stats.allowed.Add(1)
+		return original, nil // only that one counts in its queue
 	}
+	h.message.stats.changed.Add(1)
 	return m.Payload, nil
 }
 

@@ -63,8 +63,8 @@ type Node interface {
 
 	// PermitLater is PermitPublish for a node that is Hooked. It does not wait, and keeps payload.
 	// Permissions come one at a time, in the order of the calls and of Host.Send. A refusal may come
-	// at any time.
-	PermitLater(topic string, payload []byte, counter uint64, decided func(payload []byte, why *wire.Error))
+	// at any time. size is that of the whole message, with its properties.
+	PermitLater(topic string, payload []byte, size int, counter uint64, decided func(payload []byte, why *wire.Error))
 
 	// Publish sends a message that does not pass the store, and tells its outcome to `to`, if that
 	// is not nil. m is valid during the call only.

@@ -108,7 +108,7 @@ func (c *conn) publishAfterHook(r *receipt, m message.Message, asked *request) *
 	}
 	m.Counter = c.nextID()
 	c.in.addDeciding(1)
-	c.node.PermitLater(m.Topic, bytes.Clone(m.Payload), m.Counter, func(payload []byte, why *wire.Error) {
+	c.node.PermitLater(m.Topic, bytes.Clone(m.Payload), m.Size(), m.Counter, func(payload []byte, why *wire.Error) {
 		defer c.in.addDeciding(-1)
 		m.Payload = payload
 		if ended := c.publishUnless(why, r, &m, asked); ended != nil {

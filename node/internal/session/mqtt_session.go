@@ -62,10 +62,10 @@ func (m mqttSession) permit(ctx context.Context, topic string, payload []byte, c
 	return allowed, why
 }
 
-func (m mqttSession) PermitLater(topic string, payload []byte, counter uint64, decided func([]byte, *wire.Error)) {
+func (m mqttSession) PermitLater(topic string, payload []byte, size int, counter uint64, decided func([]byte, *wire.Error)) {
 	var why *wire.Error
 	step := &hook.Step{
-		Bytes: len(topic) + len(payload),
+		Bytes: size,
 		Ask:   func(ctx context.Context) { payload, why = m.permit(ctx, topic, payload, counter) },
 		Run:   func() { decided(payload, why) },
 		Drop:  func() { decided(nil, wire.Errorf(wire.Unknown, "the session has ended")) },
