@@ -11,7 +11,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
 )
 
 // A line carries frames in both directions. A frame is a length of four bytes, a type, and:
@@ -79,8 +78,9 @@ type answered struct {
 // MaxPayload is the largest payload of a stored message. It must fit an answer between nodes.
 const MaxPayload = 1 << 20
 
-// maxFrame bounds what a peer can make this node allocate: the largest op, which is a command.
-const maxFrame = ledger.MaxCommand + wire.MaxHeader
+// maxFrame bounds what a peer can make this node allocate: the largest op, which is a retained
+// or queued message of 16 MiB with its topic and properties.
+const maxFrame = 17 << 20
 
 // writeWait bounds each write, and the writer's wait for a hello.
 const writeWait = 10 * time.Second
