@@ -88,7 +88,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger", "internal/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 
-		"imroute/node/internal/access":         {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/filter"},
+		"imroute/node/internal/access":         {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/filter", "imroute/node/internal/everywhere"},
 		"imroute/node/internal/seam":           {"imroute/node/auth"},
 		"imroute/node/internal/seam/adminseam": {"imroute/node/admin"},
 	}

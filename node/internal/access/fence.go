@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
+	"imroute/node/internal/everywhere"
 	"imroute/raftfsm"
 )
 
@@ -42,13 +41,6 @@ type FenceRequest struct {
 	Scope *Scope `cbor:"2,keyasint,omitempty"` // nil: nobody has to leave, as after a mute
 }
 
-// Times of a fence.
-const (
-	askAgain = 100 * time.Millisecond
-	// A call to a process that is gone stays open until its connection ends.
-	firstTry = 2 * time.Second
-)
-
 // Fence returns nil once every node enforces the rules and the removals that were acknowledged
 // before the call. A node either says so, or its incarnation ends, after which it delivers and
 // sends nothing. Otherwise Fence waits until ctx ends, and the error names the nodes.
@@ -58,51 +50,15 @@ func (g *Guard) Fence(ctx context.Context, scope *Scope) error {
 	}
 	// An incarnation that begins later has the rules, and asks the store after the removal.
 	q := &FenceRequest{Index: g.cfg.Table.Applied(), Scope: scope}
-	nodes := g.cfg.Table.Nodes()
-	errs := make([]error, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		if node.State != raftfsm.Down {
-			wg.Go(func() { errs[i] = g.fenceNode(ctx, node, q) })
-		}
-	}
-	wg.Wait()
+	ask := func(ctx context.Context, node wire.NodeID) error { return g.cfg.Ask(ctx, node, q) }
 	var silent []string
-	for i, err := range errs {
-		if err != nil {
-			silent = append(silent, fmt.Sprintf("node %s: %v", nodes[i].Name, err))
-		}
+	for _, s := range everywhere.Await(ctx, g.cfg.Table, ask) {
+		silent = append(silent, fmt.Sprintf("node %s: %v", s.Node.Name, s.Err))
 	}
 	if len(silent) > 0 {
 		return errors.New(strings.Join(silent, "; "))
 	}
 	return nil
-}
-
-var errEnded = errors.New("the incarnation has ended")
-
-func (g *Guard) fenceNode(ctx context.Context, node raftfsm.Node, q *FenceRequest) error {
-	ctx, end := context.WithCancelCause(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	defer end(nil)
-	watching.Go(func() {
-		if g.cfg.Table.WaitIncarnationEnd(ctx, node.ID, node.Incarnation) == nil {
-			end(errEnded)
-		}
-	})
-	for wait := firstTry; ; wait = min(2*wait, time.Minute) {
-		try, cancel := context.WithTimeout(ctx, wait)
-		err := g.cfg.Ask(try, node.ID, q)
-		cancel()
-		if err != nil && clock.Sleep(ctx, askAgain) {
-			continue
-		}
-		if errors.Is(context.Cause(ctx), errEnded) {
-			return nil
-		}
-		return err
-	}
 }
 
 // HandleFence answers a FenceRequest.
