@@ -43,7 +43,7 @@ race: ## all tests with the race detector
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 
-FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/compare testdata/apidiff testdata/formats/*.go
+FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nostore testdata/compare testdata/apidiff testdata/formats/*.go
 fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
@@ -54,6 +54,8 @@ lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shell
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
 	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
+	$(GO) vet -tags imroute_nostore ./node/internal/history/homes ./node/internal/nostore ./testdata/nostore
+	$(STATICCHECK) -tags imroute_nostore ./node/internal/history/homes ./testdata/nostore
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 

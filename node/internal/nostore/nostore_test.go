@@ -1,6 +1,7 @@
 package nostore_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +18,7 @@ import (
 	"imroute/node/history/postgres/pgtest"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/member"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -61,7 +63,7 @@ func TestClusterThatStoresNothing(t *testing.T) {
 	at, api, data := found(t)
 	refusesToStore(t, at, data)
 	namesTag(t, "a rule for the store", api.SetStoreRule(patient(t), admin.StoreRule{Count: 1}))
-	wait.For(t, "a healthy cluster", func() error { return api.Healthy(patient(t)) })
+	awaitHealth(t, api, "")
 	backup, _, err := api.Backup(patient(t))
 	if err != nil {
 		t.Fatal(err)
@@ -79,7 +81,7 @@ func TestSettingsOfStoreAreRefused(t *testing.T) {
 	} {
 		cfg := testcluster.Config(t)
 		change(&cfg)
-		_, err := start(t, cfg)
+		_, _, err := start(t, cfg)
 		namesTag(t, name, err)
 	}
 }
@@ -92,9 +94,22 @@ func TestFolderWithCopyIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	testcluster.Stop(t, n)
-	_, err := start(t, cfg)
+	_, _, err := start(t, cfg)
 	namesTag(t, "a folder with a copy", err)
 	receives(t, dial(t, testcluster.StartNode(t, cfg).Addrs(), "bob"), "kept")
+}
+
+// awaitHealth waits until the cluster reports this problem, or none if that is empty.
+func awaitHealth(t *testing.T, api *admin.Client, problem string) {
+	t.Helper()
+	wait.For(t, "the cluster's health", func() error {
+		st, err := api.ClusterStatus(patient(t))
+		got := strings.Join(st.Problems, "; ")
+		if err == nil && (!strings.Contains(got, problem) || problem == "" && got != "") {
+			err = fmt.Errorf("its problems are %q, want %q", got, problem)
+		}
+		return err
+	})
 }
 
 func receives(t *testing.T, c *client.Client, text string) {
@@ -140,10 +155,16 @@ func amongNodesWithStore(t *testing.T, database string) {
 	bob := dial(t, at, "bob")
 	receives(t, bob, "missed")
 	refusesToStore(t, at, data)
+	awaitHealth(t, api, "node n1 votes, but was built without the store")
+	for _, change := range []func(context.Context, string, wire.ClientID) error{api.AddMember, api.RemoveMember} {
+		if err := change(patient(t), "team", wire.ClientID{ID: "dave"}); err != nil {
+			t.Errorf("changing the members of a group: %v", err)
+		}
+	}
 
 	join(t, at, "n4", database)
 	voters("n2", "n3", "n4")
-	wait.For(t, "a healthy cluster", func() error { return api.Healthy(patient(t)) })
+	awaitHealth(t, api, "")
 	if err := keep(t, alice, "new"); err != nil {
 		t.Fatal(err)
 	}
@@ -160,4 +181,33 @@ func amongNodesWithStore(t *testing.T, database string) {
 	if _, err := api.Leave(patient(t), "n1"); err != nil {
 		t.Errorf("the node cannot leave: %v", err)
 	}
+}
+
+// TestRecovery: a recovery gives every peer a vote in the store, but not one without a store.
+func TestRecovery(t *testing.T) {
+	t.Parallel()
+	full := testcluster.Config(t)
+	n1 := testcluster.StartNode(t, full)
+	light := joiner(t, n1.Addrs(), "n2", "")
+	_, stop, err := start(t, light)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := keep(t, dial(t, n1.Addrs(), "alice"), "kept"); err != nil {
+		t.Fatal(err)
+	}
+	stop()
+	testcluster.Stop(t, n1)
+	peers := []member.RecoverPeer{{Node: "n1", Voter: true}, {Node: "n2"}}
+	for _, data := range []string{full.Data, light.Data} {
+		if _, err := member.Recover(member.RecoverConfig{Data: data, Peers: peers}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	light.Join, light.Token = []string{testcluster.StartNode(t, full).Addrs().Mesh}, ""
+	at, _, err := start(t, light)
+	if err != nil {
+		t.Fatal(err)
+	}
+	receives(t, dial(t, at, "bob"), "kept")
 }

@@ -45,15 +45,15 @@ var built = sync.OnceValues(func() (string, error) {
 	return path, nil
 })
 
-// start runs a node without a store until the test ends. If that fails, the error has its log.
-func start(t *testing.T, cfg node.Config) (addrs wire.Addrs, err error) {
+// start runs a node without a store until stop, or until the test ends. An error has the node's log.
+func start(t *testing.T, cfg node.Config) (addrs wire.Addrs, stop func(), err error) {
 	t.Helper()
 	path, err := built()
 	if err != nil {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), path)
+	cmd := exec.CommandContext(patient(t), path)
 	cmd.Stderr = &log
 	in, _ := cmd.StdinPipe() // these fail only after Start
 	out, _ := cmd.StdoutPipe()
@@ -70,15 +70,19 @@ func start(t *testing.T, cfg node.Config) (addrs wire.Addrs, err error) {
 	}
 	if json.NewDecoder(out).Decode(&addrs) != nil {
 		err := cmd.Wait()
-		return addrs, fmt.Errorf("%w: %s", err, &log)
+		return addrs, nil, fmt.Errorf("%w: %s", err, &log)
 	}
+	stop = sync.OnceFunc(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
 	t.Cleanup(func() {
-		_ = cmd.Wait() // the end of the test has killed it
+		stop()
 		if t.Failed() {
 			t.Log(&log)
 		}
 	})
-	return addrs, nil
+	return addrs, stop, nil
 }
 
 // found starts a cluster of one node without a store. It also returns the node's data folder.
@@ -86,7 +90,7 @@ func found(t *testing.T) (wire.Addrs, *admin.Client, string) {
 	t.Helper()
 	cfg := testcluster.Config(t)
 	testcluster.WithMQTT(&cfg)
-	addrs, err := start(t, cfg)
+	addrs, _, err := start(t, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,13 +110,18 @@ func adminAt(t *testing.T, at wire.Addrs) *admin.Client {
 // join adds a node that has the store.
 func join(t *testing.T, at wire.Addrs, name, database string) wire.Addrs {
 	t.Helper()
+	return testcluster.StartNode(t, joiner(t, at, name, database)).Addrs()
+}
+
+func joiner(t *testing.T, at wire.Addrs, name, database string) node.Config {
+	t.Helper()
 	token, err := adminAt(t, at).CreateToken(t.Context(), admin.JoinTokenRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := testcluster.Config(t)
 	cfg.Name, cfg.Bootstrap, cfg.Join, cfg.Token, cfg.Store = name, false, []string{at.Mesh}, token.Token, database
-	return testcluster.StartNode(t, cfg).Addrs()
+	return cfg
 }
 
 func patient(t *testing.T) context.Context {
