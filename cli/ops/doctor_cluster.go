@@ -165,6 +165,8 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 		switch {
 		case cert != nil && time.Until(cert.NotAfter) < 0:
 			d.sayOf(names[i], "certificates", problem, "ended on "+ends+". "+replace)
+		case cert != nil && len(cert.DNSNames)+len(cert.IPAddresses) == 0:
+			d.sayOf(names[i], "certificates", warning, "has no name of a host (subject alternative name), so most clients refuse it. "+replace)
 		case cert != nil && cert.VerifyHostname(host) != nil:
 			d.sayOf(names[i], "certificates", warning, "is not made for "+host+", so clients refuse that address. "+replace)
 		case cert != nil && time.Until(cert.NotAfter) < endsSoon:

@@ -71,6 +71,9 @@ func TestDoctor(t *testing.T) {
 	ws = strings.Replace(other.Listener.Addr().String(), "127.0.0.1", "localhost", 1)
 	set(well, "v1", 0)
 	run(kit.ExitOK, `certificates +warn +is not made for localhost`)
+	ws = showing(t, &x509.Certificate{NotAfter: time.Now().Add(time.Hour)})
+	set(well, "v1", 0)
+	run(kit.ExitOK, `certificates +warn +has no name of a host`)
 
 	for left, want := range map[time.Duration]string{-time.Hour: `problem +ended on`, 48 * time.Hour: `warn +ends on`} {
 		ws = endsIn(t, left)
@@ -85,8 +88,12 @@ func TestDoctor(t *testing.T) {
 
 // endsIn returns the address of a server whose certificate ends after some time.
 func endsIn(t *testing.T, left time.Duration) string {
+	return showing(t, &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(left)})
+}
+
+// showing returns the address of a server with this certificate.
+func showing(t *testing.T, c *x509.Certificate) string {
 	public, key, _ := ed25519.GenerateKey(nil) // never fails
-	c := &x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: time.Now().Add(left)}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, public, key)
 	if err != nil {
 		t.Fatal(err)

@@ -48,6 +48,8 @@ func keyOfBlock(k Key, block *pem.Block) (Key, error) {
 		pub, err = x509.ParsePKCS1PublicKey(block.Bytes)
 	case block.Type == "CERTIFICATE":
 		pub, err = certifiedKey(block.Bytes)
+	case block.Type == "ENCRYPTED PRIVATE KEY":
+		return k, errors.New("it is an encrypted private key, and nodes need the public one: `openssl pkey -in FILE -pubout` prints it")
 	case strings.HasSuffix(block.Type, "PRIVATE KEY"):
 		private, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if key, ok := private.(ed25519.PrivateKey); ok && (k.Alg == "" || k.Alg == AlgEdDSA) {

@@ -133,10 +133,16 @@ func (f *Files) Certificate(flags, certFile, keyFile string) (*tls.Config, error
 	s := &source{flags: flags, from: []string{certFile, keyFile}}
 	s.load = func(context.Context) error {
 		cert, err := readKeyPair(certFile, keyFile)
-		if err == nil {
-			s.cert.Store(&cert)
+		if err != nil {
+			return err
 		}
-		return err
+		former := s.cert.Swap(&cert)
+		// Such a certificate is not refused: it serves proxies and devices that check no name.
+		if len(cert.Leaf.DNSNames)+len(cert.Leaf.IPAddresses) == 0 && (former == nil || !former.Leaf.Equal(cert.Leaf)) {
+			f.log.Error("the certificate has no name of a host, so browsers and Go clients refuse it", "flags", flags,
+				"hint", "issue it with a subject alternative name, such as subjectAltName=DNS:HOST; they ignore the common name")
+		}
+		return nil
 	}
 	if err := f.addFiles(s); err != nil {
 		return nil, err
@@ -156,7 +162,7 @@ func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	return tls.X509KeyPair(cert, key)
+	return parseKeyPair(cert, key)
 }
 
 // Reload asks for everything to be read anew. It does not wait for that.

@@ -121,3 +121,39 @@ func TestCertificateEnds(t *testing.T) {
 		}
 	})
 }
+
+// A certificate without a name is served, and reported once. A renewal with an encrypted key is a
+// problem that names the cause.
+func TestCertificateMistakes(t *testing.T) {
+	certFile, keyFile := filepath.Join(t.TempDir(), "cert"), filepath.Join(t.TempDir(), "key")
+	write := func(path, kind string, der []byte, err error) {
+		if err := errors.Join(err, os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	key := ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	issue := func(names ...string) {
+		leaf := &x509.Certificate{DNSNames: names, NotAfter: time.Now().Add(time.Hour)}
+		der, err := x509.CreateCertificate(rand.Reader, leaf, leaf, key.Public(), key)
+		write(certFile, "CERTIFICATE", der, err)
+	}
+	pkcs8, err := x509.MarshalPKCS8PrivateKey(key)
+	write(keyFile, "PRIVATE KEY", pkcs8, err)
+	issue()
+	var log bytes.Buffer
+	f := New(slog.New(slog.NewTextHandler(&log, nil)))
+	if _, err := f.Certificate("--c", certFile, keyFile); err != nil {
+		t.Fatal(err)
+	}
+	f.read(t.Context(), true)
+	issue("localhost")
+	f.read(t.Context(), true)
+	if n := strings.Count(log.String(), "the certificate has no name"); n != 1 {
+		t.Errorf("reported %d times: %s", n, &log)
+	}
+	write(keyFile, "ENCRYPTED PRIVATE KEY", []byte("sealed"), nil)
+	f.read(t.Context(), true)
+	if p := f.Problems(); len(p) != 1 || !strings.Contains(p[0], "the key is encrypted") {
+		t.Errorf("problems: %q", p)
+	}
+}

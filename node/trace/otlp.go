@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -69,13 +70,13 @@ func (e *Export) tlsConfig() (*tls.Config, error) {
 		}
 	}
 	if e.certFile != "" || e.keyFile != "" {
-		cert, certErr := reload.ReadText(e.certFile, maxPEM)
-		key, keyErr := reload.ReadText(e.keyFile, maxPEM)
-		pair, pairErr := tls.X509KeyPair(cert, key)
-		if err := cmp.Or(certErr, keyErr, pairErr); err != nil {
-			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and _CLIENT_KEY: %w", err)
+		files := reload.New(slog.New(slog.DiscardHandler)) // a client's certificate needs no name of a host
+		own, err := files.Certificate("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and _CLIENT_KEY", e.certFile, e.keyFile)
+		if err != nil {
+			return nil, err
 		}
-		secure.Certificates = []tls.Certificate{pair}
+		pair, _ := own.GetCertificate(nil) // never fails
+		secure.Certificates = []tls.Certificate{*pair}
 	}
 	return secure, nil
 }
