@@ -84,7 +84,7 @@ type Config struct {
 	ClientKeys string // a file
 	ClientJWKS string // an HTTP address that serves a JSON Web Key Set
 	// Issuer and audience that login tokens must name, or "any". Give all nodes the same ones. Without
-	// either, a token that names an audience is refused, unless an older version founded the cluster.
+	// an audience, a token that names one is refused, unless an older version founded the cluster.
 	ClientIssuer   string // claim iss; tokens that the cluster signs have it too
 	ClientAudience string // in claim aud; likewise. Commas separate alternatives
 	// How the tokens of ClientKeys or ClientJWKS name a client: see auth.Options.

@@ -118,6 +118,42 @@ func TestAudienceRule(t *testing.T) {
 	}
 }
 
+// TestIssuerIsNoAudience: in a new cluster an issuer alone admits no token that names an audience,
+// at the founder and at a joiner. A folder without the mark, as 0.3.0 wrote it, keeps its logins.
+func TestIssuerIsNoAudience(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: restarts nodes")
+	}
+	p := issuertest.Keycloak()
+	for marked, hint := range map[bool]string{true: "are refused", false: "are accepted too"} {
+		t.Run(hint, func(t *testing.T) {
+			c, keys := newCluster(t), p.Serve(t)
+			start := func(cfg Config) *Node {
+				cfg.Dev, cfg.ClientJWKS, cfg.ClientIssuer = false, keys, p.Issuer
+				return c.start(cfg)
+			}
+			n1 := c.found("n1", func(cfg *Config) { cfg.Dev = false })
+			if !marked {
+				if err := n1.dir.RemoveSecret(needsAudienceMark); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.stop(n1)
+			n1 = start(c.config("n1"))
+			for _, n := range []*Node{n1, start(c.joining("n2", n1))} {
+				c.mustDialWith(n, p.User+"/a-"+n.name, p.Token(t, time.Hour, issuertest.Object{"aud": nil}))
+				_, err := c.dialWith(n, p.User+"/b-"+n.name, p.Token(t, time.Hour, issuertest.Object{"aud": "another application"}))
+				if marked {
+					err = refusedWith(err, wire.BadToken, "--client-audience")
+				}
+				if hints := n.loginHints(); err != nil || len(hints) != 1 || !strings.Contains(hints[0], hint) {
+					t.Errorf("%s: %v, hints %q", n.name, err, hints)
+				}
+			}
+		})
+	}
+}
+
 // TestIssuerRevokesAllKeys: nobody logs in with a key that the issuer has withdrawn, and health says
 // why.
 func TestIssuerRevokesAllKeys(t *testing.T) {

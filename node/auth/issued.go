@@ -11,7 +11,7 @@ import (
 const anyone = "any"
 
 // Issued names the issuer and the audience of tokens. A field that is empty or "any" allows all.
-// If both are empty, see Options.RefuseAudience.
+// If Audience is empty, see Options.RefuseAudience.
 type Issued struct {
 	Issuer   string // claim iss
 	Audience string // must be in the claim aud; commas separate alternatives
@@ -56,7 +56,7 @@ func (v *Verifier) checkIssued(c *claims) error {
 		return mismatch("it must come from the issuer (iss) %.200q, and has %.200q", want.Issuer, c.Issuer)
 	case want.Audience != "" && !slices.ContainsFunc(audiences, want.allows):
 		return mismatch("it must be for the audience (aud) %.200q, and has %.200q", want.Audience, strings.Join(audiences, ","))
-	case v.issued != Issued{} || len(audiences) == 0:
+	case v.issued.Audience != "" || len(audiences) == 0:
 		return nil
 	}
 	v.sawAudience.Store(true)
@@ -64,7 +64,7 @@ func (v *Verifier) checkIssued(c *claims) error {
 		return nil
 	}
 	return mismatch("it is for the audience %.200q (aud or client_id), and the nodes know none: "+
-		"start them with --client-audience or --client-issuer, or with --client-audience any", strings.Join(audiences, ","))
+		"start them with --client-audience, or with --client-audience any to accept all", strings.Join(audiences, ","))
 }
 
 // mismatch is an error that is logged too, because the node's settings may be at fault.
@@ -72,5 +72,5 @@ func mismatch(format string, args ...any) error {
 	return &plainError{fmt.Sprintf(format, args...), errors.New("compare --client-issuer and --client-audience with the token")}
 }
 
-// SawAudience reports whether a correctly signed token has named an audience while Issued is empty.
+// SawAudience reports whether a correctly signed token has named an audience while Issued has none.
 func (v *Verifier) SawAudience() bool { return v.sawAudience.Load() }

@@ -129,8 +129,11 @@ func TestAudienceWithoutSettings(t *testing.T) {
 		{Issued{}, true, object{"aud": nil}, p.User},
 		{Issued{}, false, nil, p.User},
 		{Issued{Audience: "any"}, true, nil, p.User},
-		{Issued{Issuer: "any"}, true, nil, p.User},
-		{Issued{Issuer: p.Issuer}, true, nil, p.User},
+		{Issued{Issuer: "any"}, true, nil, "! --client-audience"},
+		{Issued{Issuer: p.Issuer}, true, nil, "! --client-audience"},
+		{Issued{Issuer: p.Issuer}, true, object{"aud": nil}, p.User},
+		{Issued{Issuer: p.Issuer}, false, nil, p.User},
+		{Issued{Issuer: p.Issuer, Audience: "any"}, true, nil, p.User},
 		{Issued{Audience: "web, imroute"}, true, nil, p.User},
 		{Issued{Audience: "web,"}, true, object{"aud": ""}, "! audience (aud)"},
 		{Issued{Audience: "web"}, true, object{"client_id": "web"}, "! audience (aud)"}, // aud has the say

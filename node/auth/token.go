@@ -57,8 +57,8 @@ type Options struct {
 	// "/", "*" and "%" are then written as %2F, %2A and %25.
 	SubIsUser bool
 
-	// RefuseAudience reports whether tokens that name an audience are refused while Issued is
-	// empty. Nil: they are accepted.
+	// RefuseAudience reports whether tokens that name an audience are refused while Issued has
+	// none. Nil: they are accepted.
 	RefuseAudience func() bool
 
 	Log *slog.Logger // gets the keys of a set that are left out; may be nil

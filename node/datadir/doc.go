@@ -19,5 +19,5 @@
 //	leaving.json      how far the node has come with leaving; missing: it stays
 //	raft/             see package raftfsm/store
 //	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM)
-//	secrets/          admin.token, client.key, timings, and if they apply dev-mode and discovery
+//	secrets/          admin.token, client.key, timings, and if they apply dev-mode, needs-audience and discovery
 package datadir

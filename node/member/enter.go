@@ -267,7 +267,7 @@ func (s *Self) found() error {
 	if err != nil {
 		return err
 	}
-	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings}
+	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings, needsAudience: true}
 	s.secrets.Store(newSecrets())
 	return s.store(cert, key, ca.CertPEM(), ca.KeyPEM(), nil)
 }

@@ -25,7 +25,7 @@ func folder(t *testing.T) *datadir.Dir {
 }
 
 func TestSecrets(t *testing.T) {
-	made, shared := newSecrets(), &Shared{Dev: true, Timings: DefaultTimings()}
+	made, shared := newSecrets(), &Shared{Dev: true, Timings: DefaultTimings(), needsAudience: true}
 	if other := newSecrets(); other.AdminToken == made.AdminToken || other.ClientKeys == made.ClientKeys {
 		t.Fatal("two nodes with the same secrets")
 	}

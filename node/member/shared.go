@@ -22,6 +22,19 @@ type Shared struct {
 	*Secrets         // only for joiners of a cluster below TrustFeatureLevel: there, all nodes have the same ones
 	Dev      bool    `json:"dev,omitempty"` // the cluster is in development mode
 	Timings  Timings `json:"timings"`
+
+	needsAudience bool // see needsAudienceMark
+}
+
+// needsAudienceMark exists in the data folders of a cluster in which an issuer does not stand in for
+// the audience of login tokens; package node reads it. Clusters that release 0.3.0 or an earlier one
+// founded lack it. Those releases ignore the file, so it needs no feature level.
+const needsAudienceMark datadir.Secret = "secrets/needs-audience"
+
+// handedOver is Shared as a joiner receives it.
+type handedOver struct {
+	*Shared
+	NeedsAudience bool `json:"needs_audience,omitempty"`
 }
 
 // Secrets are what one node makes and keeps to itself. The cluster agrees on their public sides,
@@ -95,16 +108,17 @@ func checkFlags(encoded []byte, cluster *Shared) error {
 
 // encode makes what a joiner receives.
 func (s *Shared) encode() []byte {
-	b, _ := json.Marshal(s) // strings and numbers cannot fail to encode
+	b, _ := json.Marshal(handedOver{s, s.needsAudience}) // strings and numbers cannot fail to encode
 	return b
 }
 
 func decodeShared(b []byte) (*Shared, error) {
-	s := &Shared{}
-	if err := json.Unmarshal(b, s); err != nil {
+	got := handedOver{Shared: &Shared{}}
+	if err := json.Unmarshal(b, &got); err != nil {
 		return nil, fmt.Errorf("cluster secrets: %w", err)
 	}
-	return s, nil
+	got.needsAudience = got.NeedsAudience
+	return got.Shared, nil
 }
 
 func loadShared(d *datadir.Dir) (*Shared, error) {
@@ -112,7 +126,7 @@ func loadShared(d *datadir.Dir) (*Shared, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Shared{Dev: d.HasSecret(datadir.DevMode)}
+	s := &Shared{Dev: d.HasSecret(datadir.DevMode), needsAudience: d.HasSecret(needsAudienceMark)}
 	if err := json.Unmarshal(b, &s.Timings); err != nil {
 		return nil, fmt.Errorf("%s: %w", d.SecretPath(datadir.Timings), err)
 	}
@@ -140,5 +154,12 @@ func (s *Shared) store(d *datadir.Dir) error {
 	if s.Dev {
 		err = d.SetSecret(datadir.DevMode, []byte("this cluster is in development mode\n"))
 	}
-	return errors.Join(err, d.SetSecret(datadir.Timings, append(timings, '\n')))
+	return errors.Join(err, s.storeMarks(d), d.SetSecret(datadir.Timings, append(timings, '\n')))
+}
+
+func (s *Shared) storeMarks(d *datadir.Dir) error {
+	if !s.needsAudience {
+		return d.RemoveSecret(needsAudienceMark) // an interrupted founding may have left it
+	}
+	return d.SetSecret(needsAudienceMark, []byte("in this cluster, --client-issuer does not stand in for --client-audience\n"))
 }
