@@ -21,12 +21,10 @@ func (n *Node) newGateway() (err error) {
 		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
 	}
 	cfg.Limits.Nodes = n.takingClients
-	if !n.cfg.Dev {
-		if n.verifier, err = n.clientAuth(); err != nil {
-			return err
-		}
-		cfg.Auth = n.verifier
+	if n.verifier, err = n.clientAuth(); err != nil {
+		return err
 	}
+	cfg.Auth = n.verifier
 	if c := n.cfg.ClientTLS; c.CertFile != "" || c.KeyFile != "" {
 		if cfg.TLS, err = n.files.Certificate("--client-cert and --client-key", c.CertFile, c.KeyFile); err != nil {
 			return err

@@ -59,7 +59,7 @@ type Node struct {
 	fsm      *raftfsm.FSM
 	store    *store.Store
 	mesh     *mesh.Mesh
-	verifier *auth.Verifier // of login tokens; nil in development mode
+	verifier *auth.Verifier // of login tokens
 	gateway  *gateway.Gateway
 	ops      *ops.Ops
 	admin    *server.Server

@@ -24,7 +24,7 @@ func (n *Node) newOps() *ops.Ops {
 		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
 		Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ClientTLS: n.cfg.ClientTLS.CertFile != "", ProxyTLS: n.cfg.proxyTLS(),
-		LoginTokens: ops.LoginTokens{Off: n.cfg.Dev, Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
+		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
 	})
 }
 

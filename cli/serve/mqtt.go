@@ -22,7 +22,7 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 		"topic filters to which no MQTT client may subscribe, such as #. They are compared as text, so other filters may still match "+
 			"the same topics")
 	_ = f.MarkHidden("mqtt-refuse-filters") // the flag exists
-	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive that an MQTT 5 client may ask for (default: no limit)")
+	f.DurationVar(&o.MaxKeepAlive, "mqtt-max-keep-alive", 0, "longest keep-alive of an MQTT 5 client, also of one that asks for 0 (default: no limit)")
 	f.DurationVar(&o.MaxSessionExpiry, "mqtt-max-session-expiry", 0, "longest time that a persistent MQTT session waits for its client, such as 720h; also for MQTT 3.1.1 (default: no limit)")
 	f.Var(kit.Size[int]{To: &o.QueueBytes}, "mqtt-queue-bytes", "room for the messages that wait for one persistent MQTT session; it misses those beyond (default 64MiB)")
 }

@@ -43,7 +43,7 @@ type Config struct {
 	AllowedOrigins []string
 
 	Auth    *auth.Verifier // checks login tokens. Required without DevMode
-	DevMode bool           // believes every login. Only for loopback addresses
+	DevMode bool           // believes every login without a token that Auth knows. Only for loopback addresses
 
 	Idle         time.Duration // a session ends after such a silence. Default 30 s
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s

@@ -301,8 +301,7 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.BadVersion, "protocol version %d: this node speaks %d", f.Version, wire.ProtocolVersion)
 	}
 	_, inside := s.Program()
-	trusted := inside || s.g.cfg.DevMode
-	fromToken := f.Client == "" && f.Token != "" && !trusted
+	fromToken := f.Client == "" && f.Token != "" && !inside
 	if fromToken {
 		f.Client = "-" // passes Validate; the token has the real id
 	}
@@ -320,7 +319,10 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 		f.Client = ""
 	}
 	s.client = wire.ClientID{Tenant: f.Tenant, ID: f.Client} // for the log, if the token is refused
-	if trusted {
+	if inside || s.believed(f.Token) {
+		if fromToken {
+			return wire.Errorf(wire.ProtocolError, "login: client is missing, and development mode reads only this cluster's own tokens")
+		}
 		return nil
 	}
 	id, why := s.verify(f.Token, f.Client)

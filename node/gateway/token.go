@@ -20,6 +20,19 @@ const (
 	renewalBurst      = 10
 )
 
+// believed reports whether a login is taken at its word. Development mode does that unless the login
+// has a token of this cluster, so that an application that asks for tokens works as in production.
+func (s *Session) believed(token string) bool {
+	cfg := &s.g.cfg
+	if !cfg.DevMode || token == "" || cfg.Auth == nil {
+		return cfg.DevMode
+	}
+	_, err := cfg.Auth.Verify(token, "", cfg.clock.Now())
+	return err != nil && !errors.Is(err, auth.ErrExpired)
+}
+
+func (h host) Believed(token string) bool { return h.believed(token) }
+
 // verify checks a token for a login or a renewal.
 func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
 	id, err := s.g.cfg.Auth.Verify(token, client, s.g.cfg.clock.Now())
@@ -56,7 +69,10 @@ func (s *Session) tokenMSLocked() uint32 {
 
 // renew answers a renew frame. After a refusal the former token stays in force.
 func (s *Session) renew(f *wire.Frame) {
-	if _, inside := s.Program(); inside || s.g.cfg.DevMode {
+	s.mu.Lock()
+	tokenless := s.tokenEnds == 0
+	s.mu.Unlock()
+	if _, inside := s.Program(); inside || s.g.cfg.DevMode && tokenless {
 		s.Result(f.ID, wire.OK, "", "this session needs no token")
 		return
 	}

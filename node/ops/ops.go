@@ -79,7 +79,7 @@ type Config struct {
 
 // LoginTokens describes how the login tokens of clients are signed.
 type LoginTokens struct {
-	Off    bool // development mode: clients need no token
+	Off    bool // has no effect: the cluster signs tokens in development mode too
 	Own    bool // the operator signs tokens with keys of their own
 	Issued auth.Issued
 }

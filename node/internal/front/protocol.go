@@ -137,6 +137,10 @@ type Host interface {
 	// goroutine, whose stack is small again. Only Handle may call it.
 	Rest()
 
+	// Believed reports whether a login with this token or password needs no check, which is so only in
+	// development mode. Only Identify may call it.
+	Believed(token string) bool
+
 	// Verify checks a login token. Only Identify may call it.
 	Verify(token string) (auth.Identity, *wire.Error)
 

@@ -48,7 +48,7 @@ func (c *conn) note(hello *packet.Connect) {
 	}
 	c.expiry = c.server.limitExpiry(c.expiry)
 	if most := uint16(c.server.MaxKeepAlive / time.Second); most > 0 && c.version == packet.V5 {
-		c.keepAlive = min(c.keepAlive, most)
+		c.keepAlive = min(cmp.Or(c.keepAlive, most), most) // 0 asks for no limit
 	}
 }
 
@@ -86,6 +86,12 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 	hello := c.hello
 	asked := cmp.Or(hello.ClientID, newClientID())
 	if name, expires, ok := c.stream.Certificate(); ok {
+		if name == "" {
+			return id, c.refuse(packet.ClientIDNotValid, "the client's certificate has no common name (CN), which would be its id")
+		}
+		if err := (wire.ClientID{ID: name}).Validate(); err != nil {
+			return id, c.refuse(packet.ClientIDNotValid, "the certificate's common name (CN) is not a valid id: %v", err)
+		}
 		id = auth.Identity{Client: wire.ClientID{ID: name}, Expires: expires, Grants: c.server.CertGrants}
 		if isDeviceOf(name, asked) {
 			id.Client.ID = asked
@@ -93,7 +99,7 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 		return id, nil
 	}
 	switch password := string(hello.Password); {
-	case c.server.Dev:
+	case c.server.Dev && (!isToken(password) || c.host.Believed(password)):
 		return auth.Identity{Client: wire.ClientID{ID: fitID(asked)}}, nil
 	case isToken(password):
 		id, why = c.host.Verify(password)
