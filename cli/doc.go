@@ -1,5 +1,5 @@
-// Package cli is imctl: the one binary that is both imroute's server ("imctl node start", "imctl
-// dev") and the tool to operate it.
+// Package cli is not for users. It is imctl: the one binary that is both imroute's server ("imctl
+// node start", "imctl dev") and the tool to operate it.
 //
 // What it promises:
 //

@@ -1,5 +1,5 @@
-// Package mesh carries bytes between the nodes of a cluster: calls, lanes of messages, and Raft's
-// streams. DESIGN.md explains the reasons.
+// Package mesh is not for users. It carries bytes between the nodes of a cluster: calls, lanes of
+// messages, and Raft's streams. DESIGN.md explains the reasons.
 //
 // One UDP socket carries everything. Each pair of members keeps two QUIC connections, and dials
 // others when it needs them. TLS tells the kinds apart by ALPN:

@@ -1,5 +1,5 @@
-// Package bench is imctl's load generator. It drives a cluster through the public SDK
-// (node/client), as an application would, or any broker through MQTT.
+// Package bench is not for users. It is imctl's load generator. It drives a cluster through the
+// public SDK (node/client), as an application would, or any broker through MQTT.
 //
 // What it promises:
 //

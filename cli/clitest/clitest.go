@@ -1,5 +1,5 @@
-// Package clitest lets tests run imctl commands with their own streams, environment, context
-// file and fake admin API.
+// Package clitest is not for users. It lets tests run imctl commands with their own streams,
+// environment, context file and fake admin API.
 package clitest
 
 import (

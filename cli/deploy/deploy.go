@@ -1,5 +1,5 @@
-// Package deploy prints the files that run a cluster in production. Each output is a template in
-// the folder templates and a row of outputs.
+// Package deploy is not for users. It prints the files that run a cluster in production. Each output
+// is a template in the folder templates and a row of outputs.
 package deploy
 
 import (

@@ -1,4 +1,4 @@
-// Package identity says who the nodes of a cluster are.
+// Package identity is not for users. It says who the nodes of a cluster are.
 //
 // Each cluster has one certificate authority (CA). The CA signs a certificate for each node. A node
 // certificate names the cluster and the node in a URI: imroute://<cluster>/node/<node>.

@@ -1,5 +1,5 @@
-// Package lane carries messages between two nodes, in order and exactly once while both processes
-// live. A lane uses one stream at a time, and a stream may break at any byte.
+// Package lane is not for users. It carries messages between two nodes, in order and exactly once
+// while both processes live. A lane uses one stream at a time, and a stream may break at any byte.
 //
 // A Session is one end of a lane. Both ends work alike: each sends Forwards (messages) and Statuses
 // (the results of the other side's messages). Send encodes a message once, into a pooled chunk. One

@@ -1,5 +1,6 @@
-// Package backend joins a node to the operator's back ends. They hear of clients by webhook, they
-// may decide what a client that logs in is allowed to do, and they may name its friends.
+// Package backend is not for users. It joins a node to the operator's back ends. They hear of
+// clients by webhook, they may decide what a client that logs in is allowed to do, and they may name
+// its friends.
 package backend
 
 import (

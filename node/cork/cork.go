@@ -1,5 +1,6 @@
-// Package cork holds back what is written to a connection, so that several small writes become one
-// system call. Nodes and the SDK no longer need it; it stays for programs that import it.
+// Package cork is not for users. It holds back what is written to a connection, so that several
+// small writes become one system call. Nodes and the SDK no longer need it; it stays for programs
+// that import it.
 package cork
 
 import (

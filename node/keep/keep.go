@@ -1,5 +1,6 @@
-// Package keep is a node's part in stored conversations. It brings messages to the node that writes
-// them, and gives clients what was stored. Package history has the store itself.
+// Package keep is not for users. It is a node's part in stored conversations. It brings messages to
+// the node that writes them, and gives clients what was stored. Package history has the store
+// itself.
 //
 // Every node has one line to the writer, see package line. Ops go up; answers come down, and the
 // changes that the node needs. So a client hears only of messages that are stored, and in the same

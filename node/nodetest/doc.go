@@ -1,5 +1,5 @@
-// Package nodetest runs a cluster of real imctl processes under load, causes faults and checks
-// the results.
+// Package nodetest is not for users. It runs a cluster of real imctl processes under load, causes
+// faults and checks the results.
 //
 //	c := nodetest.Start(t, nodetest.Options{})
 //	w := c.Load(t, nodetest.LoadOptions{})

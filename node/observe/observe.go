@@ -1,4 +1,4 @@
-// Package observe makes the values of a node's parts readable for Prometheus.
+// Package observe is not for users. It makes the values of a node's parts readable for Prometheus.
 package observe
 
 import (

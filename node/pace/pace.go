@@ -1,4 +1,5 @@
-// Package pace delays a crowd, so that a busy machine still serves its other work in time.
+// Package pace is not for users. It delays a crowd, so that a busy machine still serves its other
+// work in time.
 package pace
 
 import (

@@ -1,5 +1,6 @@
-// Package web serves browsers. The WebSocket port of a node has the JavaScript client with its
-// types and, in development mode, a chat page. The admin port has the console for operators.
+// Package web is not for users. It serves browsers. The WebSocket port of a node has the JavaScript
+// client with its types and, in development mode, a chat page. The admin port has the console for
+// operators.
 //
 // The sources of the client are in sdk, and "make sdk" joins them into imroute.js.
 //

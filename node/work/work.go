@@ -1,4 +1,5 @@
-// Package work runs goroutines that their owner waits for, and queues that need one only at times.
+// Package work is not for users. It runs goroutines that their owner waits for, and queues that need
+// one only at times.
 package work
 
 import (

@@ -1,5 +1,6 @@
-// Package store runs one member of the cluster's Raft group, with hashicorp/raft below it. It keeps
-// the log, the votes and the snapshots in one folder. Its promises are:
+// Package store is not for users. It runs one member of the cluster's Raft group, with
+// hashicorp/raft below it. It keeps the log, the votes and the snapshots in one folder. Its promises
+// are:
 //
 //   - Fail-stop: after the first failed or late write, or the first damaged entry or vote, it calls
 //     Config.Fatal once. From then on it stores, votes for and acknowledges nothing. It never

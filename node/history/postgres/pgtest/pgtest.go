@@ -1,4 +1,4 @@
-// Package pgtest starts a PostgreSQL server for a test.
+// Package pgtest is not for users. It starts a PostgreSQL server for a test.
 package pgtest
 
 import (
