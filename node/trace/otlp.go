@@ -12,7 +12,6 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -22,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"imroute/node/clock"
+	"imroute/node/internal/backoff"
 	"imroute/node/reload"
 )
 
@@ -89,14 +89,15 @@ func (e *exporter) send(ctx, running context.Context, data *tracepb.TracesData) 
 		return err
 	}
 	deadline := clock.Now() + retryFor
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	pauses := backoff.Policy{First: firstPause, Max: longestPause, Jitter: backoff.Below}
+	for try := 0; ; try++ {
 		last := running.Err() != nil
 		err := e.post(ctx, body)
 		again, ok := errors.AsType[*transient](err)
 		if !ok || last {
 			return err
 		}
-		wait := max(again.after, pause/2+rand.N(pause/2)) // nodes that failed together come back apart
+		wait := max(again.after, pauses.Pause(try))
 		if wait > deadline-clock.Now() {
 			return err
 		}
