@@ -127,6 +127,11 @@ func (c *cluster) upgrade(joiner *member) {
 	bob := c.new.background(c.as("bob", c.nodes[1], "client", "connect", "--missed")...)
 	bob.prints("ann: stored after the upgrade")
 
+	c.hasNoWayBack()
+}
+
+func (c *cluster) hasNoWayBack() {
+	c.t.Helper()
 	c.t.Log("the old release refuses the folder now, and does not advise emptying it")
 	stop(c.nodes[2].process)
 	refusal := c.nodes[2].start(c.old)
@@ -226,4 +231,5 @@ func TestClusterOfFormat3(t *testing.T) {
 	c.works(raftfsm.MaxFeatureLevel)
 	c.resumeMQTTSession(joiner)
 	c.old.background(c.as("bob", joiner, "client", "connect", "--missed")...).prints("ann: stored by the old release")
+	c.hasNoWayBack()
 }
