@@ -78,3 +78,23 @@ func (e encoded) writeTo(to io.Writer) {
 	_, _ = w.Write(e.json[written:])
 	_ = w.Flush()
 }
+
+// renewEvery is how many bytes of an answer a caller must read within WriteTimeout. A slower one would
+// hold the room of its page for too long.
+const renewEvery = 1 << 20
+
+// renewing is a writer that gets more time as it makes progress.
+type renewing struct {
+	w       io.Writer
+	renew   func()
+	written int // since the last renewal
+}
+
+func (r *renewing) Write(b []byte) (int, error) {
+	if r.written >= renewEvery {
+		r.written = 0
+		r.renew()
+	}
+	r.written += len(b)
+	return r.w.Write(b)
+}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"io"
 	"strings"
 	"testing"
 
@@ -33,4 +34,13 @@ func FuzzEncodePage(f *testing.F) {
 			t.Errorf("three texts of %d bytes hold %d", len(text), e.size())
 		}
 	})
+}
+
+func TestLongPageGetsMoreTime(t *testing.T) {
+	e, err := encodePage(strings.Repeat("x", 3*renewEvery+renewEvery/2))
+	renewals := 0
+	e.writeTo(&renewing{w: io.Discard, renew: func() { renewals++ }})
+	if err != nil || renewals != 3 {
+		t.Errorf("%d renewals: %v", renewals, err)
+	}
 }

@@ -278,7 +278,7 @@ func (s *Server) write(w http.ResponseWriter, status int, body encoded) {
 	w.Header().Set("Content-Type", "application/json")
 	s.writeDeadline(w, s.cfg.WriteTimeout)
 	w.WriteHeader(status)
-	body.writeTo(w)
+	body.writeTo(&renewing{w: w, renew: func() { s.writeDeadline(w, s.cfg.WriteTimeout) }})
 }
 
 const actionClientToken = "client-token.create"
