@@ -307,7 +307,7 @@ func (p *pusher) event(to wire.ClientID, m *history.Change, unread int) webhook.
 	if start := payload[:min(len(payload), pushBytes)]; utf8.Valid(payload) {
 		e.Text = strings.ToValidUTF8(string(start), "") // the cut may split a character
 	} else {
-		e.Payload = start
+		e.Payload = slices.Clone(start) // a waiting event must not hold the whole message
 	}
 	return e
 }
