@@ -1,5 +1,5 @@
-// Package datadir keeps everything that a node must not forget, apart from the Raft log. Its
-// promises are:
+// Package datadir is not for users. It keeps everything that a node must not forget, apart from the
+// Raft log. Its promises are:
 //
 //   - One process at a time: Open takes a lock that the system releases when the process ends. So
 //     its holder knows that the node's former process has ended.

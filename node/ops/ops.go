@@ -1,4 +1,5 @@
-// Package ops answers operators and back ends. It implements the Backend of the admin API.
+// Package ops is not for users. It answers operators and back ends. It implements the Backend of the
+// admin API.
 //
 // Any node answers any question. Ops reads this node's table, asks the leader through the quorum
 // client, and asks other nodes by the calls in calls.go. Handlers for those calls are here as well.

@@ -15,7 +15,7 @@ import (
 // hooks cost it nothing.
 //
 // While a frame of a session waits for a hook, all later frames that reach the backend wait after
-// it. The methods of clients then run on the goroutine of the session's queue, one at a time. So
+// it. The methods of Clients then run on the goroutine of the session's queue, one at a time. So
 // they check permissions after the hook has answered.
 type hooked struct{ *Clients }
 
