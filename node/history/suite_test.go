@@ -29,6 +29,7 @@ func suite(t *testing.T, s history.Store) {
 	t.Run("rules", func(t *testing.T) { testRules(as("rupert"), as("sybil")) })
 	t.Run("list", func(t *testing.T) { testList(as("lea/phone"), as("mia"), as("ned")) })
 	t.Run("feed", func(t *testing.T) { testFeed(t, s, as("quentin")) })
+	t.Run("unknown kinds", func(t *testing.T) { testUnknownKinds(as("uma")) })
 	t.Run("pushed", func(t *testing.T) {
 		as("victor").say("trent", "hello")
 		later := time.Now().Add(time.Hour)
@@ -333,4 +334,14 @@ func testFeed(t *testing.T, s history.Store, u *user) {
 	if some, err := s.Feed(t.Context(), last); err != nil || len(some) != 1 || some[0].Kind != 0 {
 		t.Errorf("a feed of what has expired: %+v, %v", some, err)
 	}
+}
+
+// testUnknownKinds: an op that nobody has checked is refused alone, and changes nothing.
+func testUnknownKinds(uma *user) {
+	before := uma.s.Last()
+	hello := history.Op{Kind: history.Send, To: to("ursula"), Sender: uma.sender, ID: 1, Payload: []byte("hello")}
+	a := uma.do(history.Op{Kind: 200, To: hello.To}, hello, history.Op{Kind: 255})
+	uma.want("answers", []wire.Code{a[0].Code, a[1].Code, a[2].Code}, "[bad_request stored bad_request]")
+	changes, err := uma.s.Feed(uma.t.Context(), before)
+	uma.want("changes", fmt.Sprint(texts(changes), " ", err), "u1:hello <nil>")
 }

@@ -158,7 +158,9 @@ func (s *State) catchUp(q *history.SyncQuery, r *history.Reply) (err error) {
 
 // missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
 // many for one reply, it adds the earliest, and lowers r.At.
-func (s *State) missed(q *history.SyncQuery, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At) (_ []history.At, err error) {
+func (s *State) missed(
+	q *history.SyncQuery, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At,
+) (_ []history.At, err error) {
 	if q.Limit == 0 {
 		return list, nil
 	}

@@ -451,7 +451,9 @@ func decodeMembership(b []byte) (*history.Membership, error) {
 	}
 	n := b[:32]
 	return &history.Membership{
-		To: history.Address{Kind: wire.Kind(b[32]), Name: string(b[33:])}, Joined: history.Seq(number(n, 3)), Read: history.Seq(number(n, 2)), Seen: history.Seq(number(n, 1)), Changed: history.At(number(n, 0)),
+		To:     history.Address{Kind: wire.Kind(b[32]), Name: string(b[33:])},
+		Joined: history.Seq(number(n, 3)), Read: history.Seq(number(n, 2)),
+		Seen: history.Seq(number(n, 1)), Changed: history.At(number(n, 0)),
 	}, nil
 }
 

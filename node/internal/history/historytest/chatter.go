@@ -20,7 +20,10 @@ func Chatter(r *rand.Rand) func() history.Op { return (&chatter{Rand: r}).op }
 
 func (r *chatter) op() history.Op {
 	from := r.IntN(len(r.ids))
-	o := history.Op{Kind: history.Send, From: fmt.Sprintf("u%d", from), To: history.Address{Name: fmt.Sprintf("u%d", r.IntN(len(r.ids)))}, Seq: history.Seq(r.IntN(40))}
+	o := history.Op{
+		Kind: history.Send, From: fmt.Sprintf("u%d", from),
+		To: history.Address{Name: fmt.Sprintf("u%d", r.IntN(len(r.ids)))}, Seq: history.Seq(r.IntN(40)),
+	}
 	if r.IntN(3) == 0 {
 		o.To = history.Address{Kind: wire.ToGroup, Name: "g"}
 	}
