@@ -31,8 +31,6 @@ func (s *Session) believed(token string) bool {
 	return err != nil && !errors.Is(err, auth.ErrExpired)
 }
 
-func (h host) Believed(token string) bool { return h.believed(token) }
-
 // verify checks a token for a login or a renewal.
 func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
 	id, err := s.g.cfg.Auth.Verify(token, client, s.g.cfg.clock.Now())

@@ -104,7 +104,11 @@ func (c outcome) Ended(_ uint64, out wire.Outcome) {
 
 func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {
 	t := &o.LoginTokens
-	if t.Own {
+	switch {
+	case t.Off:
+		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster signs no login tokens").
+			WithHint("leave the token out")
+	case t.Own:
 		return admin.ClientToken{}, admin.Errorf(admin.StatusConflict, "this cluster checks login tokens with its operator's own keys").
 			WithHint("get the token from your own issuer, whose keys --client-keys or --client-jwks names")
 	}

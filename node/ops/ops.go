@@ -80,7 +80,7 @@ type Config struct {
 
 // LoginTokens describes how the login tokens of clients are signed.
 type LoginTokens struct {
-	Off    bool // has no effect: the cluster signs tokens in development mode too
+	Off    bool // the cluster signs none. A node leaves it false, also in development mode
 	Own    bool // the operator signs tokens with keys of their own
 	Issued auth.Issued
 }

@@ -137,11 +137,8 @@ type Host interface {
 	// goroutine, whose stack is small again. Only Handle may call it.
 	Rest()
 
-	// Believed reports whether a login with this token or password needs no check, which is so only in
-	// development mode. Only Identify may call it.
-	Believed(token string) bool
-
-	// Verify checks a login token. Only Identify may call it.
+	// Verify checks a login token. Development mode ignores a token that is not the cluster's: the
+	// result is then an empty identity and no error. Only Identify may call it.
 	Verify(token string) (auth.Identity, *wire.Error)
 
 	// Reply queues a copy of a packet that is no message. It needs no lease, and is written before

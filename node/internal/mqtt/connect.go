@@ -98,15 +98,18 @@ func (c *conn) authenticate(ctx context.Context) (id auth.Identity, why *wire.Er
 		}
 		return id, nil
 	}
-	switch password := string(hello.Password); {
-	case c.server.Dev && (!isToken(password) || c.host.Believed(password)):
-		return auth.Identity{Client: wire.ClientID{ID: fitID(asked)}}, nil
-	case isToken(password):
+	password := string(hello.Password)
+	if isToken(password) {
 		id, why = c.host.Verify(password)
-		if why == nil {
-			id.Client.ID = deviceOf(id.Client, asked)
-		}
+	}
+	switch {
+	case why != nil:
 		return id, why
+	case id.Client.ID != "":
+		id.Client.ID = deviceOf(id.Client, asked)
+		return id, nil
+	case c.server.Dev:
+		return auth.Identity{Client: wire.ClientID{ID: fitID(asked)}}, nil
 	case password == "" && !hello.UserName.Set:
 		return id, wire.Errorf(wire.Forbidden, "this node needs a login: send a token as the password")
 	}
