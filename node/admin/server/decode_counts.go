@@ -45,6 +45,9 @@ func checkCounts(raw []byte) error {
 // bodyLimit is the largest body of a route in bytes. JSON may write each byte of a payload or an id
 // as six, \u0001.
 func (rt *route) bodyLimit(maxPayload int) int64 {
+	if rt.open {
+		return 1 << 10 // callers without a token get nothing of the memory for large bodies
+	}
 	const escaped, otherFields = 6, 64 << 10
 	const ids = maxItems * (escaped*wire.MaxClientID + len(`"", `))
 	limit := otherFields + ids

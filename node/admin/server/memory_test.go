@@ -37,6 +37,7 @@ func TestLargeCallsWaitForRoom(t *testing.T) {
 		{"POST", "/v1/messages", send(1 << 20), true},
 		{"POST", "/v1/messages", send(1 << 10), false},
 		{"GET", "/v1/nodes", "", false},
+		{"GET", "/readyz", send(1 << 20), false},
 	} {
 		bodies, pages := useUp(t, s.bodies, bodyBytes), useUp(t, s.pages, pageBytes)
 		if code, out, _ := raw(t, s, c.method, c.path, c.body); (code == http.StatusTooManyRequests) != c.large {
