@@ -112,7 +112,6 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	}
 	c, stored := w.k.home.Storage(), make(chan struct{})
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
-	w.previous = stored
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
 			var a history.Answer
@@ -129,6 +128,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		w.lines.Wake()
 	}
 	if c != nil && len(ops) > 0 {
+		w.previous = stored
 		c.Append(ops, done)
 	} else {
 		done(nil, history.ErrNotWriter)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -151,11 +150,14 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
 		return tooManyGroups()
 	}
-	err = o.store(ctx, op)
-	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.Refused {
+	answers, err := o.Keeper.DoAll(ctx, historyWait, op)
+	if err != nil {
+		return err
+	}
+	if answers[0].Code == wire.Refused {
 		return tooManyGroups()
 	}
-	return err
+	return refusal(answers[0].Code)
 }
 
 func tooManyGroups() error {
