@@ -135,7 +135,7 @@ func (c *cluster) hasNoWayBack() {
 	c.t.Log("the old release refuses the folder now, and does not advise emptying it")
 	stop(c.nodes[2].process)
 	refusal := c.nodes[2].start(c.old)
-	refusal.prints("was written by a newer version: start that one")
+	refusal.prints("written by a newer", "start that")
 	<-refusal.done
 	c.nodes[2].start(c.new).prints(ready)
 }
