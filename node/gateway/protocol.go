@@ -163,16 +163,16 @@ func (s *Session) idle() time.Duration {
 // host implements front.Host.
 type host struct{ *Session }
 
-func (h host) Holder() any                                      { return h.Session }
+func (h host) Holder() any { return h.Session }
 func (h host) Verify(token string) (auth.Identity, *wire.Error) {
 	if h.believed(token) {
 		return auth.Identity{}, nil
 	}
 	return h.verify(token, "")
 }
-func (h host) Acked(id wire.MessageID)                          { h.onAck(id) }
-func (h host) Pace()                                            { h.pace() }
-func (h host) Send(f *wire.Frame)                               { h.g.cfg.Backend.Send(h.Session, f) }
+func (h host) Acked(id wire.MessageID) { h.onAck(id) }
+func (h host) Pace()                   { h.pace() }
+func (h host) Send(f *wire.Frame)      { h.g.cfg.Backend.Send(h.Session, f) }
 
 func (h host) Rest() { h.spoken.resting = true }
 
