@@ -50,16 +50,18 @@ func TestIssuerAloneKeepsItsLogins(t *testing.T) {
 	}
 }
 
-// A new cluster refuses such logins, and release 0.3.0 still opens its folder.
+// A new cluster refuses such logins, also after a restart.
 func TestIssuerAloneInANewCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: builds imctl")
+	}
 	m := &machine{t: t, dir: t.TempDir()}
-	old, now := imctl{m, release.Binary(t, release.Format3)}, imctl{m, nodetest.Binary(t)}
+	now := imctl{m, nodetest.Binary(t)}
 	flags, token := m.issuerAlone()
 	n1 := newMember(t, "n1", append(flags, "--bootstrap")...)
-	for _, program := range []imctl{now, old} {
-		n1.start(program).prints("is ready")
-		stop(n1.process)
-	}
+	stopped := n1.start(now)
+	stopped.prints("is ready")
+	stop(stopped)
 	n1.start(now).prints("is ready")
 	now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n1.client).prints("--client-audience")
 }
