@@ -377,6 +377,8 @@ func (n *Node) shutdown(why error) {
 			if err == nil { // every guest knows
 				err = n.dir.RemoveSecret(datadir.Guests)
 				n.sayDown(ctx)
+			} else {
+				err = fmt.Errorf("closing the clients' connections: %w", err)
 			}
 			errs = append(errs, err)
 		}
@@ -387,7 +389,9 @@ func (n *Node) shutdown(why error) {
 			errs = append(errs, n.self.Close()) // no other node should be sent here any more
 		}
 		if n.admin != nil {
-			errs = append(errs, n.admin.Close(ctx))
+			if err := n.admin.Close(ctx); err != nil {
+				errs = append(errs, fmt.Errorf("closing the admin API: %w", err))
+			}
 		}
 		late, cancel := context.WithTimeout(context.Background(), closeWait)
 		defer cancel()
