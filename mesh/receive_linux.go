@@ -36,7 +36,7 @@ const (
 // Only quic-go's reading goroutine may call ReadBatch.
 type receiver struct {
 	*net.UDPConn
-	batch *ipv4.PacketConn
+	batch *datagramReader
 	runs  []ipv4.Message
 
 	// The unread runs are runs[at:n]. The first one continues at off, in datagrams of size bytes.
@@ -60,22 +60,31 @@ func received(conn *net.UDPConn, processed func() uint64) net.PacketConn {
 	_ = raw.Control(func(fd uintptr) {
 		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_UDP, unix.UDP_GRO, 1) // old kernels return single datagrams
 	})
-	r := &receiver{UDPConn: conn, batch: ipv4.NewPacketConn(conn), runs: make([]ipv4.Message, receiveRuns), processed: processed, patience: openWait}
+	r := &receiver{UDPConn: conn, runs: make([]ipv4.Message, receiveRuns), processed: processed, patience: openWait}
 	for i := range r.runs {
 		r.runs[i].Buffers = [][]byte{make([]byte, receiveBuffer)}
 		r.runs[i].OOB = make([]byte, receiveOOB)
 	}
+	r.batch = newDatagramReader(raw, r.runs)
 	return r
 }
 
+// WriteMsgUDP is how quic-go sends its packets.
+func (r *receiver) WriteMsgUDP(b, oob []byte, to *net.UDPAddr) (n, oobn int, err error) {
+	if sendNow(r.batch.socket, b, oob, to) {
+		return len(b), len(oob), nil
+	}
+	return r.UDPConn.WriteMsgUDP(b, oob, to)
+}
+
 // ReadBatch fills ms with at least one datagram. It reads from the socket only if no run is left.
-func (r *receiver) ReadBatch(ms []ipv4.Message, flags int) (int, error) {
+func (r *receiver) ReadBatch(ms []ipv4.Message, _ int) (int, error) {
 	if r.unchecked >= openCheck {
 		r.unchecked = 0
 		r.awaitRoom()
 	}
 	if r.at == r.n {
-		n, err := r.batch.ReadBatch(r.runs, flags)
+		n, err := r.batch.read()
 		if n <= 0 || err != nil {
 			return n, err
 		}
