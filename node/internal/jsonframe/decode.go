@@ -42,11 +42,7 @@ func (d *Decoder) frequent(text []byte, f *wire.Frame) bool {
 		return false
 	}
 	for hasPayload := false; ; {
-		name := s.plainString()
-		if !s.skip(':') {
-			return false
-		}
-		switch name {
+		switch name := s.name(); name {
 		case "payload":
 			s.failed = s.failed || hasPayload
 			f.Payload, hasPayload = d.textPayload(&s), true
@@ -206,6 +202,28 @@ func (s *scanner) skip(c byte) bool {
 	s.next(' ')
 	return s.next(c)
 }
+
+// name reads the name of a field, and its colon. The result may be any bytes, since only known names count.
+func (s *scanner) name() string {
+	if rest := s.text[s.at:]; len(rest) >= len(`"":`)+shortName && rest[0] == '"' {
+		size := firstQuote(rest[1:])
+		if size == 8 {
+			size += firstQuote(rest[9:])
+		}
+		if size < shortName && rest[size+2] == ':' {
+			s.at += len(`"":`) + size
+			return unsafe.String(&rest[1], size)
+		}
+	}
+	name := s.plainString()
+	if !s.skip(':') {
+		s.failed = true
+	}
+	return name
+}
+
+// shortName is more than the length of any name in a frequent frame.
+const shortName = 16
 
 // plainString reads a string of ASCII without escapes. The result shares memory with the text.
 func (s *scanner) plainString() string {

@@ -6,14 +6,11 @@
 package jsonframe
 
 import (
-	"encoding/base64"
-	"slices"
 	"strconv"
 	"unicode/utf8"
 	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
-	vector "github.com/segmentio/asm/base64"
 
 	"imroute/mesh/wire"
 )
@@ -126,10 +123,6 @@ func appendQuoted(b, text []byte) []byte {
 	return b
 }
 
-// vectorFrom is the size of a payload from which on vector instructions encode base64 faster. Their
-// start costs as much as a few hundred bytes.
-const vectorFrom = 384
-
 func appendPayload(b, payload []byte) []byte {
 	if len(payload) == 0 {
 		return b
@@ -138,13 +131,7 @@ func appendPayload(b, payload []byte) []byte {
 		return appendQuoted(append(b, `,"payload":`...), payload)
 	}
 	b = append(b, `,"payload_b64":"`...)
-	if len(payload) < vectorFrom {
-		return append(base64.StdEncoding.AppendEncode(b, payload), '"')
-	}
-	start, size := len(b), base64.StdEncoding.EncodedLen(len(payload))
-	b = slices.Grow(b, size+len(`"}`))[:start+size]
-	vector.StdEncoding.Encode(b[start:], payload)
-	return append(b, '"')
+	return append(appendBase64(b, payload), '"')
 }
 
 // isText reports whether a payload is UTF-8 which escapes do not more than double.

@@ -32,6 +32,12 @@ func plainPrefix(b []byte) int {
 	return n
 }
 
+// firstQuote returns the index of the first quotation mark among eight bytes, or 8.
+func firstQuote(b []byte) int {
+	w := binary.LittleEndian.Uint64(b) ^ '"'*each
+	return bits.TrailingZeros64((w-each)&^w&highBits) / 8
+}
+
 // eightDigits returns the value of the first eight bytes of b, if all are decimal digits.
 func eightDigits(b []byte) (uint64, bool) {
 	if len(b) < 8 {

@@ -2,7 +2,7 @@
 //
 // One system call reads or writes many messages, and an idle connection holds no buffer. There are
 // no goroutines, timers or contexts: the owner ends a wait with the deadlines of the underlying
-// connection, or by closing it. gobwas/ws encodes and checks the frames.
+// connection, or by closing it. gobwas/ws encodes the frames, and checks all but the simplest.
 package wsconn
 
 import (

@@ -1,6 +1,7 @@
 package wsconn
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +30,9 @@ func (c *Conn) Next() (Message, error) {
 			return Message{}, err
 		}
 	}
+	if m := c.takeWhole(); m.Whole != nil {
+		return m, nil
+	}
 	if err := c.nextDataFrame(); err != nil {
 		return Message{}, err
 	}
@@ -43,6 +47,41 @@ func (c *Conn) Next() (Message, error) {
 	m.Whole = c.in.take(size)
 	c.consume(m.Whole)
 	return m, nil
+}
+
+// Parts of the first two bytes of a frame.
+const (
+	finalBit   = 0x80
+	maskBit    = 0x80
+	lengthIn16 = 126 // the length follows in two bytes
+)
+
+// takeWhole is the fast path of Next, for a message in one frame that has been read ahead. It leaves
+// everything else to the library.
+func (c *Conn) takeWhole() Message {
+	b := c.in.unused
+	if len(b) < 4 || c.failed != nil {
+		return Message{}
+	}
+	op, masked, size := ws.OpCode(b[0]^finalBit), b[1]&maskBit != 0, int(b[1]&^maskBit)
+	if op != ws.OpText && op != ws.OpBinary || masked == c.client || size > lengthIn16 {
+		return Message{}
+	}
+	start := 2
+	if size == lengthIn16 {
+		start, size = 4, int(binary.BigEndian.Uint16(b[2:]))
+	}
+	if masked {
+		start += 4
+	}
+	if len(b) < start+size {
+		return Message{}
+	}
+	whole := c.in.take(start + size)[start:]
+	if masked {
+		ws.Cipher(whole, [4]byte(b[start-4:]), 0)
+	}
+	return Message{Text: op == ws.OpText, Whole: whole}
 }
 
 // Read reads the present message. Its end is io.EOF.
