@@ -3,7 +3,6 @@
 package wire
 
 import (
-	"errors"
 	"io"
 	"net"
 	"syscall"
@@ -56,13 +55,25 @@ func (l *LazyConn) ReadLazily(size int) (*Buffer, int, error) {
 	return nil, 0, err
 }
 
+// socketReader is a connection with its own system call for reading.
+type socketReader interface {
+	ReadSocket(fd uintptr, b []byte) (int, error)
+}
+
+func (l *LazyConn) read(fd uintptr) (int, error) {
+	if own, ok := l.Conn.(socketReader); ok {
+		return own.ReadSocket(fd, l.buf.B)
+	}
+	return syscall.Read(int(fd), l.buf.B)
+}
+
 // tryRead reads without waiting. It returns false if there is nothing to read yet, and then holds
 // no buffer.
 func (l *LazyConn) tryRead(fd uintptr) bool {
 	l.buf = GetBuffer(l.size)
 	for {
-		l.n, l.err = syscall.Read(int(fd), l.buf.B)
-		if !errors.Is(l.err, syscall.EINTR) {
+		l.n, l.err = l.read(fd)
+		if l.err != syscall.EINTR { //nolint:errorlint // the errno is not wrapped
 			break
 		}
 	}

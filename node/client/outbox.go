@@ -11,13 +11,16 @@ import (
 const chunkBytes = 64 << 10
 
 // chunk holds whole frames in their TCP form.
-type chunk struct{ b []byte }
+type chunk struct {
+	b      []byte
+	frames int
+}
 
-var chunks = sync.Pool{New: func() any { return &chunk{make([]byte, 0, chunkBytes)} }}
+var chunks = sync.Pool{New: func() any { return &chunk{b: make([]byte, 0, chunkBytes)} }}
 
 func freeChunk(ch *chunk) {
 	if cap(ch.b) <= 2*chunkBytes { // a chunk that grew for a long payload is not reused
-		ch.b = ch.b[:0]
+		*ch = chunk{b: ch.b[:0]}
 		chunks.Put(ch)
 	}
 }
@@ -32,6 +35,7 @@ func (o *outbox) append(f *wire.Frame) {
 	last := o.room(wire.FrameSize(f))
 	before := len(last.b)
 	last.b = wire.AppendFrame(last.b, f)
+	last.frames++
 	o.bytes += len(last.b) - before
 }
 

@@ -106,6 +106,6 @@ func (c *Client) writeAck(id wire.MessageID) {
 	defer c.mu.Unlock()
 	if s := c.cur; s != nil && s.out.bytes < 2*c.cfg.QueueBytes {
 		s.out.append(&wire.Frame{Type: wire.TypeAck, Instance: id.Instance, ID: id.Counter})
-		s.kickLocked()
+		s.sendLocked()
 	}
 }

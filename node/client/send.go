@@ -225,7 +225,7 @@ func (c *Client) enqueue(f *wire.Frame, timeout time.Duration, done func(Result)
 	s := c.cur
 	if s != nil {
 		c.appendSendLocked(s, f, int64(timeout))
-		s.kickLocked()
+		defer s.sendLocked() // last, because Result.RTT includes the write
 		if f.Ack == wire.AckNone {
 			return id, nil
 		}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/direct"
 )
 
 // session is one connection, from dial to end. One goroutine dials, logs in and reads.
@@ -66,6 +66,7 @@ type session struct {
 	token     string // in force
 	tokenEnds int64  // a time of Client.now
 	out       outbox
+	rhythm    direct.Rhythm
 	clock     wire.PeerClock // the node's
 	writing   bool           // a writer exists
 	unheard   int64          // bytes written since the node was heard
@@ -398,50 +399,4 @@ func (s *session) keep(p []byte) []byte {
 	n := len(s.slab)
 	s.slab = append(s.slab, p...)
 	return s.slab[n:len(s.slab):len(s.slab)]
-}
-
-// kickLocked starts a writer if one is needed.
-func (s *session) kickLocked() {
-	if s.writing || s.dead || len(s.out.chunks) == 0 {
-		return
-	}
-	s.writing = true
-	s.writers.Add(1)
-	go s.write()
-}
-
-// write writes the outbox until it is empty.
-func (s *session) write() {
-	defer s.writers.Done()
-	runtime.Gosched() // other goroutines may add messages to the same write
-	c := s.c
-	c.mu.Lock()
-	for !s.dead {
-		ch := s.out.take()
-		if ch == nil {
-			break
-		}
-		c.mu.Unlock()
-		n, err := s.t.write(ch.b)
-		s.wrote.Store(c.now())
-		c.mu.Lock()
-		s.out.bytes -= len(ch.b)
-		s.wroteLocked(n)
-		c.freedLocked()
-		if err != nil {
-			s.dead, s.writing = true, false
-			s.unsent, s.sentOff = ch, n
-			c.mu.Unlock()
-			s.cancel(lost(err))
-			return
-		}
-		freeChunk(ch)
-	}
-	s.writing = false
-	c.mu.Unlock()
-	select {
-	case <-c.closing: // everything is written, and the node closes the connection soon
-		time.AfterFunc(lingerBye, func() { s.cancel(&ending{code: wire.Bye}) })
-	default:
-	}
 }

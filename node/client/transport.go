@@ -24,6 +24,8 @@ type transport interface {
 	// write writes whole frames in their TCP form. After an error it returns how many bytes were
 	// written: the node did not receive frames that end after them.
 	write(b []byte) (int, error)
+	// gated returns the connection below, if it can be written without waiting.
+	gated() *gatedConn
 	close()
 }
 
@@ -47,16 +49,30 @@ func dial(ctx context.Context, cfg *Config, a address, limit time.Duration, hear
 	return t, nil
 }
 
+// socket is the connection below TLS.
+type socket struct {
+	raw  net.Conn
+	gate *gatedConn // all writes to raw pass it; may be nil
+}
+
+func (s socket) gated() *gatedConn { return s.gate }
+
+// close leaves out the farewell of TLS, which could wait for a peer that does not read.
+func (s socket) close() { s.raw.Close() }
+
 // stream is a connection after the handshake of TLS, if there is one.
 type stream struct {
-	raw  net.Conn // below TLS
+	socket
 	conn net.Conn
 	from io.Reader // conn, or a wire.LazyReader for it
 }
 
 // handshake makes a transport of a new connection to a.
 func handshake(under *heardConn, cfg *Config, a address) (transport, error) {
-	s := stream{raw: under.Conn, conn: under, from: under}
+	s := stream{socket: socket{under.Conn, newGatedConn(under.Conn)}, conn: under, from: under}
+	if s.gate != nil {
+		under.Conn = s.gate
+	}
 	if a.secure() {
 		secure := tls.Client(under, tlsConfig(cfg.TLS, a))
 		if err := secure.Handshake(); err != nil {
@@ -69,7 +85,7 @@ func handshake(under *heardConn, cfg *Config, a address) (transport, error) {
 	if a.webSocket() {
 		return openWebSocket(s, a)
 	}
-	return &tcpTransport{raw: s.raw, conn: s.conn, frames: wire.NewFrameReader(s.from, maxReceive)}, nil
+	return &tcpTransport{socket: s.socket, conn: s.conn, frames: wire.NewFrameReader(s.from, maxReceive)}, nil
 }
 
 // httpClient returns an HTTP client without redirects, whose connections cfg.DialContext opens.
@@ -130,7 +146,7 @@ func (c lazyConn) ReadLazily(size int) (*wire.Buffer, int, error) {
 }
 
 type tcpTransport struct {
-	raw    net.Conn // below TLS
+	socket
 	conn   net.Conn
 	frames *wire.FrameReader
 	frame  wire.Frame // the last frame that was read
@@ -138,6 +154,3 @@ type tcpTransport struct {
 
 func (t *tcpTransport) read() (*wire.Frame, error)  { return &t.frame, t.frames.Next(&t.frame) }
 func (t *tcpTransport) write(b []byte) (int, error) { return t.conn.Write(b) }
-
-// close leaves out the farewell of TLS, which could wait for a peer that does not read.
-func (t *tcpTransport) close() { t.raw.Close() }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,7 +20,7 @@ const maxMessage = wire.MaxHeader*2 + maxReceive*4/3
 
 // wsTransport speaks JSON text messages.
 type wsTransport struct {
-	raw  net.Conn // below TLS
+	socket
 	conn *wsconn.Conn
 
 	// Owned by read.
@@ -40,7 +39,7 @@ func openWebSocket(s stream, a address) (transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &wsTransport{raw: s.raw, conn: wsconn.NewClient(s.from, s.conn, early)}, nil
+	return &wsTransport{socket: s.socket, conn: wsconn.NewClient(s.from, s.conn, early)}, nil
 }
 
 // refusal explains an HTTP answer that opened no WebSocket.
@@ -140,5 +139,3 @@ func (t *wsTransport) write(b []byte) (int, error) {
 	}
 	return len(b), err // how much was written is not known: claim all, so that nothing is repeated
 }
-
-func (t *wsTransport) close() { t.raw.Close() }

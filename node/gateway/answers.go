@@ -36,6 +36,10 @@ func (s *Session) control(f *wire.Frame) bool {
 		return false
 	}
 	s.controlLocked(f)
+	if f.Type == wire.TypeResult { // writing a pong would double the stack of an idle session's reader
+		s.unlockAndWrite(answers)
+		return true
+	}
 	s.wakeLocked()
 	s.mu.Unlock()
 	return true

@@ -5,6 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	mqttmessage "imroute/node/internal/message"
+	"imroute/node/internal/seam"
 	"imroute/node/own"
 )
 
@@ -16,8 +17,9 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 		s.g.st.drop(DropTooLarge, 1)
 		return wire.TooLarge
 	}
+	cork := seam.CorkOf[*own.Cork](c.Receipt)
 	if s.spoken != nil {
-		return s.castLetter(c)
+		return s.castLetter(c, cork)
 	}
 	f := c.Frame.Frame()
 	if mqttmessage.IsAgain(f.Props, f.ID) {
@@ -30,7 +32,7 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 	if c.Ack == wire.AckNone {
 		o.repeats = withoutResult
 	}
-	return s.queueShared(c.Frame, &o, nil)
+	return s.queueShared(c.Frame, &o, cork)
 }
 
 // expiryOfCast is expiryOf for a cast.
@@ -49,11 +51,7 @@ func (s *Session) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Cod
 	code, admitted := s.admitLocked(o)
 	if admitted {
 		s.dlv.addShared(f, o.size, s.acceptLocked(o))
-		if cork == nil {
-			s.wakeLocked() // also if another sender's cork holds the writer
-		} else {
-			s.wakeOrHoldLocked(cork)
-		}
+		s.wakeOrHoldLocked(cork)
 	}
 	s.mu.Unlock()
 	tell(o.notes)

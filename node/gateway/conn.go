@@ -46,9 +46,12 @@ func (c *conn) readLogin(f *wire.Frame) (err error) {
 	return err
 }
 
-// write writes a chunk. After an error, the first `touched` frames may have left in part or whole,
-// and nothing of the others ever will.
+// write writes a chunk, which may be nil. After an error, the first `touched` frames may have left in
+// part or whole, and nothing of the others ever will.
 func (c *conn) write(frames *chunk) (touched int, err error) {
+	if frames == nil || len(frames.items) == 0 {
+		return 0, nil
+	}
 	n, err := c.Write(frames.buf, frames)
 	if err == nil {
 		return len(frames.items), nil

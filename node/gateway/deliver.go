@@ -47,7 +47,7 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 		o.trace = new(trace.Of(trace.Queued, m))
 	}
 	if s.spoken != nil {
-		return s.deliverLetter(m, &o)
+		return s.deliverLetter(m, &o, cork)
 	}
 	if m.Kind == wire.ToGroup && mqttmessage.IsAgain(m.Props, m.Counter) {
 		return wire.NotOwner
@@ -82,21 +82,20 @@ func (s *Session) expiryOf(m *wire.Forward) time.Duration {
 // wakeOrHoldLocked starts a writer, or leaves that to a cork.
 func (s *Session) wakeOrHoldLocked(cork *own.Cork) {
 	switch {
-	case s.writing || s.held:
 	case cork == nil:
-		s.wakeLocked()
+		s.wakeLocked() // also if another sender's cork holds the writer
+	case s.writing || s.heldBy == cork:
 	default:
-		s.held = true
+		s.heldBy = cork
 		cork.Add(s)
 	}
 }
 
-// Uncork lets the writer start that a cork held back.
+// Uncork has the messages written that a cork held back. It does not block, but may give receipts.
 func (s *Session) Uncork() {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.held = false
-	s.wakeLocked()
+	s.heldBy = nil
+	s.unlockAndWrite(messages)
 }
 
 func (s *Session) deliverLocked(m *wire.Forward, o *offer) wire.Code {

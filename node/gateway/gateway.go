@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/guard"
+	"imroute/node/internal/direct"
 	"imroute/node/internal/origin"
 	"imroute/node/internal/refusal"
 	"imroute/node/internal/removed"
@@ -40,6 +41,7 @@ type Gateway struct {
 	stop     chan struct{} // closed when Close begins
 
 	st            Stats
+	directWrites  direct.Budget
 	coarse        atomic.Int64  // now() at the last tick
 	resumed       atomic.Int64  // see resumedAt
 	parked        atomic.Bool   // deliver frames of some session wait for the lease

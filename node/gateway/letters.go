@@ -23,7 +23,7 @@ type letter struct {
 }
 
 // deliverLetter is Deliver for a session with a protocol.
-func (s *Session) deliverLetter(m *wire.Forward, o *offer) wire.Code {
+func (s *Session) deliverLetter(m *wire.Forward, o *offer, cork *own.Cork) wire.Code {
 	if m.Epoch != 0 && m.Epoch != s.Epoch() {
 		return wire.NotOwner
 	}
@@ -37,11 +37,11 @@ func (s *Session) deliverLetter(m *wire.Forward, o *offer) wire.Code {
 	if m.Kind == wire.ToClient {
 		o.id, o.expires = wire.MessageID{Instance: m.Instance, Counter: m.Counter}, s.expiryOf(m)
 	}
-	return s.post(parcel, o)
+	return s.post(parcel, o, cork)
 }
 
 // castLetter is DeliverCast and QueueShared for a session with a protocol.
-func (s *Session) castLetter(c *own.Cast) wire.Code {
+func (s *Session) castLetter(c *own.Cast, cork *own.Cork) wire.Code {
 	parcel, code := s.spoken.AcceptShared(c.Frame)
 	if code != wire.None {
 		return code
@@ -52,15 +52,15 @@ func (s *Session) castLetter(c *own.Cast) wire.Code {
 	if c.Ack != wire.AckNone { // only a sender that waits repeats its message, or gives it up
 		o.id, o.expires = wire.MessageID{Instance: f.Instance, Counter: f.ID}, s.expiryOfCast(c)
 	}
-	return s.post(parcel, &o)
+	return s.post(parcel, &o, cork)
 }
 
 func (h host) Post(p front.Parcel, from string) wire.Code {
-	return h.post(p, &offer{from: from, payload: p.Size})
+	return h.post(p, &offer{from: from, payload: p.Size}, nil)
 }
 
 // post queues a parcel, with the codes and receipts of Deliver.
-func (s *Session) post(parcel front.Parcel, o *offer) wire.Code {
+func (s *Session) post(parcel front.Parcel, o *offer, cork *own.Cork) wire.Code {
 	o.size, o.room, o.confirm = parcel.Size, parcel.Room, parcel.Confirm
 	if o.id.Instance != 0 {
 		o.repeats = inOrder
@@ -71,7 +71,7 @@ func (s *Session) post(parcel front.Parcel, o *offer) wire.Code {
 		it := s.acceptLocked(o)
 		s.spoken.letters = append(s.spoken.letters, letter{parcel.Letter, o.size, it.p, it.expires, it.trace})
 		s.dlv.cost += o.size + itemCost
-		s.wakeLocked()
+		s.wakeOrHoldLocked(cork)
 	}
 	s.mu.Unlock()
 	tell(o.notes)

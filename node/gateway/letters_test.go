@@ -135,7 +135,7 @@ func TestAnswersOutlastAnInterruptedWrite(t *testing.T) {
 	host{s}.Reply([]byte("first\n"))
 	s.Deliver(&wire.Forward{From: "ann", Instance: 1, Counter: 1, Payload: []byte("letter")}, nil, nil)
 	var c *chunk
-	locked(func() { c, _ = s.takeLocked() })
+	locked(func() { c, _ = s.takeLocked(1 << 30) })
 	host{s}.Reply([]byte("second\n"))
 	s.Close(wire.Replaced, "")
 	s.written(c, 0, os.ErrDeadlineExceeded)

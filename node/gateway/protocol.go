@@ -196,9 +196,8 @@ func (h host) Reply(packet []byte) {
 		c := s.ctl.room(len(packet))
 		s.ctl.added(c, append(c.buf, packet...), item{})
 		s.crowdedLocked()
-		s.wakeLocked()
 	}
-	s.mu.Unlock()
+	s.unlockAndWrite(answers)
 	if full {
 		s.Close(wire.SlowReader, "answers were not read in time")
 	}

@@ -12,6 +12,7 @@ import (
 	"imroute/node/auth"
 	nodeclock "imroute/node/clock"
 	"imroute/node/internal/access"
+	"imroute/node/internal/direct"
 	"imroute/node/internal/front"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
@@ -79,9 +80,8 @@ type Session struct {
 	phase       phase
 	epoch       wire.Epoch
 	closing     bool
-	writing     bool // a writer goroutine exists; stays true once closing
+	writing     bool // a writer exists; stays true once closing
 	sending     load // of a write that has its deadline and has not ended
-	held        bool // a Held will start the writer
 	welcomed    bool // the writer has written welcome
 	parked      bool // deliver frames wait for the lease
 	deaf        bool // see turnDeaf
@@ -92,7 +92,9 @@ type Session struct {
 	goawayCode  wire.Code
 	writeBy     time.Time // the connection's write deadline
 	opened      time.Time // when the registration was told; a login may wait for a fence first
+	heldBy      *own.Cork // the last one that will call Uncork
 	backlog     backlog
+	rhythm      direct.Rhythm
 	cancelLogin context.CancelCauseFunc
 	ctl         queue         // all frames but deliver frames
 	room        chan struct{} // the read goroutine waits for ctl to empty; nil: it does not

@@ -39,7 +39,7 @@ func (s *Session) QueueShared(f *wire.Shared) wire.Code { return s.QueueCorked(f
 // QueueCorked is QueueShared with a cork, as Deliver takes one.
 func (s *Session) QueueCorked(f *wire.Shared, cork *own.Cork) wire.Code {
 	if s.spoken != nil {
-		return s.castLetter(&own.Cast{Frame: f})
+		return s.castLetter(&own.Cast{Frame: f}, cork)
 	}
 	return s.queueShared(f, &offer{stored: true}, cork)
 }

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"errors"
+	"math"
 	"net"
 	"os"
 	"runtime"
@@ -11,10 +12,10 @@ import (
 	"imroute/mesh/wire"
 )
 
-// Only the writer goroutine writes to a session's connection. wakeLocked starts a writer when there
-// is something to write, and the writer ends when there is nothing left. Session.writing says
-// whether one exists. When the session closes, the writer, or a last one, marks it as fenced. Then
-// writing stays true, so that no other writer follows.
+// Only the writer writes to a session's connection. wakeLocked starts a goroutine as the writer when
+// there is something to write, and that ends when there is nothing left; direct.go spares a lone frame
+// the goroutine. Session.writing says whether a writer exists. When the session closes, the writer, or a
+// last one, marks it as fenced. Then writing stays true, so that no other writer follows.
 
 // wakeLocked starts a writer if one is needed.
 func (s *Session) wakeLocked() {
@@ -53,15 +54,38 @@ func growStack() {
 // writeControl writes one chunk of control frames, if there is one. Control frames go first, so
 // that welcome precedes messages. The two queues take turns, so that neither starves the other.
 func (s *Session) writeControl() {
+	c := s.takeAnswers(math.MaxInt)
+	touched, err := s.conn.write(c)
+	s.wrote(answers, c, touched, err)
+}
+
+// takeAnswers begins the write of a chunk of control frames. It returns nil if there is none, or if more
+// than `most` bytes wait.
+func (s *Session) takeAnswers(most int) *chunk {
 	s.mu.Lock()
-	if s.closing || s.ctl.empty() {
-		s.mu.Unlock()
-		return
+	defer s.mu.Unlock()
+	if s.closing || s.ctl.empty() || s.ctl.cost > most {
+		return nil
 	}
 	c := s.ctl.take()
 	s.beginWriteLocked(c, answers, 0)
-	s.mu.Unlock()
-	touched, err := s.conn.write(c)
+	return c
+}
+
+// wrote ends the write of a chunk, which may be nil.
+func (s *Session) wrote(what load, c *chunk, touched int, err error) {
+	switch {
+	case c == nil:
+	case what == answers:
+		s.answered(c, touched, err)
+	default:
+		s.written(c, touched, err)
+	}
+	s.writeFailed(err)
+}
+
+// answered is written for control frames.
+func (s *Session) answered(c *chunk, touched int, err error) {
 	s.mu.Lock()
 	s.sending = nothing
 	s.ctl.cost -= c.cost()
@@ -71,7 +95,6 @@ func (s *Session) writeControl() {
 	s.crowdedLocked()
 	s.mu.Unlock()
 	c.release()
-	s.writeFailed(err)
 }
 
 // keepAnswersLocked saves the first n frames of a chunk for lastWords, after a write that failed before
@@ -105,16 +128,27 @@ func (s *Session) writeDeliver() bool {
 	}
 	s.welcomed = true
 	s.mu.Unlock()
+	c, leased := s.takeMessages(math.MaxInt)
+	if !leased {
+		return s.park()
+	}
+	touched, err := s.conn.write(c)
+	s.wrote(messages, c, touched, err)
+	return true
+}
+
+// takeMessages is takeAnswers for deliver frames, which need the lease.
+func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	checked := s.g.cfg.Journal.Now()
 	left := s.g.cfg.Backend.LeaseLeft()
 	if left <= 0 {
-		return s.park()
+		return nil, false
 	}
 	s.mu.Lock()
-	c, notes := s.takeLocked()
+	c, notes := s.takeLocked(most)
 	if c == nil {
 		s.mu.Unlock()
-		return true
+		return nil, true
 	}
 	for i := range c.items {
 		if p := c.items[i].p; p != nil {
@@ -128,19 +162,13 @@ func (s *Session) writeDeliver() bool {
 
 	c.encode(s.conn, epoch)
 	s.journalWrite(c, checked)
-	touched, err := 0, error(nil)
-	if len(c.items) > 0 {
-		touched, err = s.conn.write(c)
-	}
-	s.written(c, touched, err)
-	s.writeFailed(err)
-	return true
+	return c, true
 }
 
 // takeLocked returns the next chunk of messages, without those that have expired, or nil.
-func (s *Session) takeLocked() (c *chunk, notes []note) {
+func (s *Session) takeLocked(most int) (c *chunk, notes []note) {
 	switch {
-	case s.closing:
+	case s.closing, s.ctl.cost+s.dlv.cost > most:
 		return nil, nil
 	case s.spoken != nil:
 		return s.takeLettersLocked()
@@ -161,7 +189,8 @@ func (s *Session) written(c *chunk, touched int, err error) {
 		owner = wire.Delivered
 		s.journalTold(c, checked)
 	}
-	var notes []note
+	var one [1]note // on the stack, for a lone message
+	notes := one[:0]
 	s.mu.Lock()
 	for i, it := range c.items {
 		s.traceWritten(&it, err)

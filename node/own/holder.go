@@ -1,6 +1,7 @@
 package own
 
 import (
+	"runtime"
 	"time"
 
 	"imroute/mesh/wire"
@@ -53,11 +54,18 @@ type Cork struct{ holders []interface{ Uncork() } }
 // Add makes a holder wait for Release. Release calls the holder's Uncork.
 func (c *Cork) Add(h interface{ Uncork() }) { c.holders = append(c.holders, h) }
 
-// Release lets all holders write. It must be called before the goroutine waits for another event.
+// uncorkedAtOnce is the number of holders after which other goroutines may run.
+const uncorkedAtOnce = 64
+
+// Release lets all holders write. It must be called before the goroutine waits for another event, and
+// without a lock: a holder may write on this goroutine, and give receipts.
 func (c *Cork) Release() {
 	for i, h := range c.holders {
 		h.Uncork()
 		c.holders[i] = nil
+		if (i+1)%uncorkedAtOnce == 0 {
+			runtime.Gosched() // otherwise thousands of writers would wait, each with its stack
+		}
 	}
 	c.holders = c.holders[:0]
 }

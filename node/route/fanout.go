@@ -66,7 +66,7 @@ const (
 	fanoutBytes      = 64 << 20 // of all queues
 	fanoutQueueBytes = 16 << 20 // of one address, beside a message of the largest size
 	fanoutCost       = 512      // bytes that a message takes in addition to its payload
-	fanoutYield      = 64       // number of sessions after which other goroutines may run
+	fanoutYield      = 256      // number of sessions after which other goroutines may run
 
 	// Messages that a group delivers in one turn, and their bytes. A session gets them together, so
 	// they share one write.
@@ -84,6 +84,7 @@ func (f *fanout) open(r *Router) {
 type fanoutMessage struct {
 	r        *Router
 	cast     *own.Cast
+	cork     *own.Cork // of the worker that gives the message to sessions, while it does
 	life     *Life
 	address  address
 	from     string // the sender and its instance; 0: any instance
@@ -109,7 +110,7 @@ const answerEarly = 100 * time.Millisecond
 
 // receiveForMany queues a message to many for the sessions here. It does not block. If it returns
 // None and the sender wants an outcome, reply is called once.
-func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.Code {
+func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status), cork *own.Cork) wire.Code {
 	l := r.Life()
 	if l == nil || l.Incarnation() != m.Incarnation {
 		return wire.NotOwner
@@ -117,7 +118,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 	if !valid(m) {
 		return wire.BadRequest
 	}
-	if published(m) && r.deliverDirectly(l, m, reply) {
+	if published(m) && r.deliverDirectly(l, m, reply, cork) {
 		return wire.None
 	}
 	f := &r.fanout
@@ -158,7 +159,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status)) wire.C
 		m = &plain
 	}
 	if published(m) {
-		msg.cast = own.NewCast(unawaited(m), 0, nil)
+		msg.cast = own.NewCast(unawaited(m), 0, msg)
 	} else {
 		msg.cast, queue = own.NewCast(m, 0, msg), a // the only copy until sessions write the message
 	}
@@ -226,15 +227,14 @@ func (r *Router) FanoutBytes() int {
 func (f *fanout) work() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var room [fanoutTurn]*fanoutMessage
+	cork := corks.Get().(*own.Cork)
+	defer corks.Put(cork)
 	for len(f.ready) > 0 {
 		q := f.ready[0]
 		f.ready[0] = nil
 		f.ready = f.ready[1:]
-		turn, bytes := q.takeTurn(room[:0])
 		f.mu.Unlock()
-		rest := f.deliver(turn)
-		clear(room[:])
+		bytes, rest := f.serve(q, cork)
 		waits := rest != nil && f.r.tasks.Go(func() { f.finishTurn(q, bytes, rest) })
 		f.mu.Lock()
 		if !waits {

@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/seam"
+	"imroute/node/own"
 )
 
 // takeTurn moves the oldest messages to turn: at least one, and more if they have the same
@@ -23,6 +24,36 @@ func (q *fanoutQueue) takeTurn(turn []*fanoutMessage) (_ []*fanoutMessage, bytes
 	clear(q.messages[:len(turn)])
 	q.messages = q.messages[len(turn):]
 	return turn, bytes
+}
+
+// serve gives a queue its turn, and returns the bytes of its messages and the result of deliver. Queueing
+// costs far less than writing, so messages that arrive meanwhile still join the same writes.
+func (f *fanout) serve(q *fanoutQueue, cork *own.Cork) (bytes int, rest func()) {
+	defer cork.Release()
+	var room [fanoutTurn]*fanoutMessage
+	for count := 0; count < fanoutTurn && rest == nil; {
+		f.mu.Lock()
+		if count > 0 && (len(q.messages) == 0 || !q.messages[0].address.named() || q.bytes > fanoutTurnBytes) {
+			f.mu.Unlock()
+			break
+		}
+		turn, size := q.takeTurn(room[:0])
+		f.mu.Unlock()
+		count, bytes = count+len(turn), bytes+size
+		setCork(turn, cork)
+		rest = f.deliver(turn)
+	}
+	return bytes, rest
+}
+
+var _ seam.Corking[*own.Cork] = (*fanoutMessage)(nil)
+
+func (m *fanoutMessage) Cork() *own.Cork { return m.cork }
+
+func setCork(turn []*fanoutMessage, cork *own.Cork) {
+	for _, m := range turn {
+		m.cork = cork
+	}
 }
 
 // deliver gives the messages of a turn to every session in their address. If some sessions must be
@@ -43,7 +74,7 @@ func (f *fanout) deliver(turn []*fanoutMessage) (rest func()) {
 	give := func(s Session) bool {
 		f.give(turn, s)
 		if n++; n%fanoutYield == 0 {
-			runtime.Gosched() // otherwise thousands of sessions would wait to write
+			runtime.Gosched() // other messages must not wait for thousands of sessions
 		}
 		return true
 	}
@@ -63,6 +94,7 @@ func (f *fanout) deliver(turn []*fanoutMessage) (rest func()) {
 
 // admission returns the end of a turn in a private group.
 func (f *fanout) admission(turn []*fanoutMessage, guests []*Member) func() {
+	setCork(turn, nil) // the rest runs on other goroutines
 	return func() {
 		decided := f.r.admit(turn[0].address.to, guests, func(s Session) { f.give(turn, s) })
 		endTurn(turn, decided)

@@ -123,7 +123,7 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 	m.Traced = r.Trace.On() && r.Trace.Follows(m.Tenant, m.From, m.To, m.Trace)
 	switch {
 	case m.Kind.Cast():
-		if code = r.receiveForMany(m, in.reply); code != wire.None {
+		if code = r.receiveForMany(m, in.reply, &in.cork); code != wire.None {
 			r.stats.Refusals.Add(code)
 		}
 		return code, 0

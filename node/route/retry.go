@@ -305,7 +305,7 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	}
 	m.Ack = max(m.Ack, wire.AckOwner) // the order depends on the answer
 	m.LeftMS = uint32(max((f.deadline-clock.Now())/time.Millisecond, 1))
-	if code, _, _ := r.hand(&m, &at.Route, nil); code != wire.None {
+	if code, _, _ := r.hand(&m, &at.Route, nil, nil); code != wire.None {
 		r.answered(at.Route.Node, wire.Status{Ref: f.ref, Code: code})
 	}
 	return true

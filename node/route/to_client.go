@@ -2,10 +2,12 @@ package route
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
+	"imroute/node/own"
 	"imroute/node/trace"
 	"imroute/raftfsm"
 )
@@ -42,7 +44,12 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 			rec.follow(f)
 			m.Ref = f.ref
 		}
-		code, l, seq := r.hand(m, &route, rec.common())
+		var cork *own.Cork
+		if route.Node == r.Self {
+			cork = corks.Get().(*own.Cork)
+			defer uncork(cork)
+		}
+		code, l, seq := r.hand(m, &route, rec.common(), cork)
 		switch {
 		case code == wire.None:
 			rec.sent(m, l, seq)
@@ -64,6 +71,14 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 	r.retries.add(r, f, 0, behind)
 }
 
+// corks are for messages that no lane's reader delivers. The goroutine that releases one writes a lone message.
+var corks = sync.Pool{New: func() any { return new(own.Cork) }}
+
+func uncork(c *own.Cork) {
+	c.Release()
+	corks.Put(c)
+}
+
 // again tells whether a refusal means that the recipient must be looked up again.
 func again(code wire.Code) bool { return code == wire.NotOwner || code == wire.NotReady }
 
@@ -71,11 +86,11 @@ func again(code wire.Code) bool { return code == wire.NotOwner || code == wire.N
 // taken, it returns None and m's position in the lane. c is the common part of messages from the
 // same sender under the same route, or nil.
 func (r *Router) hand(
-	m *wire.Forward, route *raftfsm.Route, c *lane.Context,
+	m *wire.Forward, route *raftfsm.Route, c *lane.Context, cork *own.Cork,
 ) (code wire.Code, l *lane.Session, seq uint64) {
 	m.Incarnation, m.Epoch = route.Incarnation, route.Epoch
 	if route.Node == r.Self {
-		if code = r.deliver(m, r, nil); code != wire.None {
+		if code = r.deliver(m, r, cork); code != wire.None {
 			r.note(trace.Refused, m, 0, code)
 		}
 		return code, nil, 0

@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/own"
 	"imroute/node/trace"
 	"imroute/raftfsm"
 )
@@ -256,7 +257,9 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 		m.Epoch = 0
 	}
 	if h.Node == r.Self {
-		return r.receiveForMany(m, r.replyHere)
+		cork := corks.Get().(*own.Cork)
+		defer uncork(cork)
+		return r.receiveForMany(m, r.replyHere, cork)
 	}
 	// All messages to an address use one lane, and so do all publishes of a sender. A slash would be
 	// taken for the separator of a device.

@@ -23,15 +23,10 @@ func (s *Stream) Certificate() (name string, expires time.Time, ok bool) {
 	return leaf.Subject.CommonName, leaf.NotAfter, true
 }
 
-// certified is a Stream, or a transport that is built on one.
-type certified interface{ chains() [][]*x509.Certificate }
-
-var _ certified = (*Stream)(nil)
-
 // Certificates returns the verified chains of a client's TLS certificate, if it has one.
 func Certificates(stream ByteStream) [][]*x509.Certificate {
-	if s, ok := stream.(certified); ok {
-		return s.chains()
+	if s, ok := stream.(layered); ok {
+		return s.base().chains()
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/direct"
 	"imroute/node/internal/proxy"
 )
 
@@ -20,6 +21,9 @@ func (k *socket) reader() io.Reader {
 	}
 	return lazyReader{lazy}
 }
+
+// ReadSocket is the system call of the wire.LazyConn.
+func (*socket) ReadSocket(fd uintptr, b []byte) (int, error) { return direct.Read(fd, b) }
 
 // lazyReader reads a socket, and tells its session of the bytes that pass it by.
 type lazyReader struct{ *wire.LazyConn }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"imroute/node/internal/direct"
 	"imroute/node/internal/seam"
 )
 
@@ -18,6 +19,7 @@ type socket struct {
 	net.Conn
 	fd      syscall.RawConn // nil: Conn is no socket of the system
 	session Session         // nil while the HTTP server has the connection
+	gate    direct.Gate     // only used with fd
 	sent    atomic.Uint32   // bytes that Conn has accepted; wraps around
 
 	// These belong to Stream, which is a size class smaller with them here.
@@ -56,9 +58,26 @@ func (k *socket) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write asks the session after each wait whether it may go on. A deadline alone would not do: after
-// a pause of the process, the runtime may report room in the socket before it runs its timers.
 func (k *socket) Write(b []byte) (int, error) {
+	if k.fd == nil {
+		return k.WriteAll(b, false)
+	}
+	return k.gate.Write(k, b)
+}
+
+// WriteNow implements direct.Socket.
+func (k *socket) WriteNow(b []byte) int {
+	n := direct.WriteNow(k.fd, b)
+	k.sent.Add(uint32(n))
+	return n
+}
+
+// WriteAll asks the session after each wait whether it may go on. A deadline alone would not do: after
+// a pause of the process, the runtime may report room in the socket before it runs its timers.
+func (k *socket) WriteAll(b []byte, resumed bool) (int, error) {
+	if resumed && !k.mayGoOn(0) {
+		return 0, os.ErrDeadlineExceeded
+	}
 	n, err := k.step(b)
 	if n == len(b) {
 		return n, err

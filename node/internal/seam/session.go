@@ -86,6 +86,18 @@ type Corked[Cork any] interface {
 	QueueCorked(f *wire.Shared, cork Cork) wire.Code
 }
 
+// Corking completes the own.Receipt of a cast. Holders may delay their output until its cork, if it has one,
+// is released. Cork is *own.Cork.
+type Corking[Cork any] interface{ Cork() Cork }
+
+// CorkOf adapts an own.Receipt, which may be nil.
+func CorkOf[Cork any](released any) (cork Cork) {
+	if c, ok := released.(Corking[Cork]); ok {
+		return c.Cork()
+	}
+	return cork
+}
+
 // Queuer completes route.Sender for a message that may also wait in the store. Such a message is not
 // lost if nobody gets it live.
 type Queuer interface{ Queued() bool }
