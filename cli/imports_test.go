@@ -33,7 +33,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard", "internal/nostore", "internal/audience"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
-		"imroute/node/lead":     parts("quorum", "clock", "internal/nostore"),
+		"imroute/node/lead":     parts("quorum", "clock", "internal/nostore", "internal/spread"),
 		"imroute/node/quorum":   parts("clock"),
 		"imroute/node/topic":    parts("clock"),
 		"imroute/node/presence": parts("clock"),

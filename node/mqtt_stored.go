@@ -8,6 +8,7 @@ import (
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/migration"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/seam"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )
@@ -57,5 +58,7 @@ func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply 
 
 // storedKeeper implements stored.Keeper.
 type storedKeeper struct{ *keep.Keeper }
+
+func (k storedKeeper) Term() uint64 { return seam.StoreTerm(k.Keeper) }
 
 func (k storedKeeper) Restored() time.Time { return migration.StoreOf(k.Keeper).Restored() }

@@ -54,7 +54,7 @@ func (h ownerHost) Report() wire.RenewRequest {
 func (h ownerHost) Heard(nodes []wire.NodeLoad) { h.n.ops.Heard(nodes) }
 
 func (h ownerHost) Begin(l *own.Life) error {
-	joins := h.n.newJoins(l.Propose)
+	joins := h.n.newJoins(l)
 	l.Go(joins.Run)
 	topics := topic.New[*route.Member](joins.Propose)
 	topics.OnOccupied(h.n.keep.Occupied)

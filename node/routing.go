@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
@@ -94,15 +93,15 @@ func (n *Node) subscriptions() *route.Subscriptions {
 }
 
 // newJoins makes the part that finds out when all nodes know an incarnation's topics.
-func (n *Node) newJoins(propose spread.Propose) *spread.Joins {
+func (n *Node) newJoins(l *own.Life) *spread.Joins {
 	return spread.New(spread.Config{
-		Propose: propose, Applied: n.fsm.Applied, Prove: n.quorum.Prove,
+		Propose: l.Propose, Applied: n.fsm.Applied, Agreed: seam.OwningOf(l).Agreed,
 		Everywhere: func(ctx context.Context, index uint64) error { return n.ops.Everywhere(ctx, index) },
 		Nudge: func(ctx context.Context) {
-			_, _ = n.quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop}) // it only saves time
+			if !spread.LeaderNudges(n.fsm) {
+				_, _ = n.quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNoop}) // it only saves time
+			}
 		},
-		Publishers: func() bool {
-			return slices.ContainsFunc(n.fsm.Nodes(), func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" })
-		},
+		Publishers: func() bool { return spread.HasPublishers(n.fsm) },
 	})
 }

@@ -135,14 +135,14 @@ func (p *prover) askWriter() proof {
 		return proof{onlyWriter: true, err: err}
 	}
 	var last history.At
-	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStoreLast, struct{}{}, &last)
+	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStoreLast, lastCall{k.term()}, &last)
 	return proof{last: last, err: err}
 }
 
 // handleLast returns the last change, once a majority has confirmed that this node still writes.
-// That takes one round trip and no disk.
-func (p *prover) handleLast(ctx context.Context, _ wire.NodeID, _ *struct{}) (*history.At, error) {
-	c, err := p.writing(ctx, true)
+// That takes at most one round trip and no disk.
+func (p *prover) handleLast(ctx context.Context, from wire.NodeID, q *lastCall) (*history.At, error) {
+	c, err := p.writing(line.WithWitness(ctx, line.Witness{Node: from, Term: q.Term}), true)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (p *prover) writing(ctx context.Context, proven bool) (history.Storage, err
 		return nil, errNoWriter
 	}
 	term, err := p.k.writer.lead(c)
-	if err == nil && proven {
+	if err == nil && proven && !p.witnessed(ctx, term) {
 		err = p.confirm.Confirm(ctx, term)
 	}
 	if err != nil {

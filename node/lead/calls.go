@@ -160,6 +160,7 @@ func (l *Leader) HandlePropose(ctx context.Context, from wire.NodeID, q *wire.Pr
 	case err != nil:
 		return &wire.ProposeReply{Code: wire.Unknown, Text: err.Error()}, nil
 	}
+	l.nudge(cmd)
 	b, err := result.Encode()
 	if err != nil {
 		return nil, err

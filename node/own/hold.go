@@ -21,6 +21,11 @@ import (
 //
 // The caller must call Release once h is fenced, also after an error.
 func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, error) {
+	return l.hold(ctx, h, ifFree, waiting, new(bool))
+}
+
+// hold is Hold. It sets met if the id may have had another holder meanwhile.
+func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration), met *bool) (wire.Epoch, error) {
 	o := l.o
 	if err := o.checkBan(ctx, h.Client()); err != nil {
 		return 0, err
@@ -35,6 +40,8 @@ func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	if !l.begin(h, ifFree) {
 		return 0, errTaken
 	}
+	before, _ := l.neighbours(h.Client(), h)
+	*met = true
 	l.letFinish(ctx, h.Client(), h)
 	var fenced wire.Epoch
 	for {
@@ -49,6 +56,7 @@ func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 			if a.tookOver {
 				taking.did()
 			}
+			*met = len(before) > 0 || fenced != 0 || a.tookOver
 			l.closeBanned(h) // see enforceBans
 			return a.Epoch, nil
 		case a.Code != raftfsm.OpHeld && a.Code != raftfsm.OpClassHeld:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 	"imroute/node/work"
@@ -36,7 +37,9 @@ func (op *operation) fail(err error) {
 }
 
 // proposer brings the operations of one incarnation to the leader. One batch is in flight while the
-// next one fills. A batch whose outcome is unknown is sent again unchanged, until it is answered or
+// next one fills; agree has the exception.
+//
+// A batch whose outcome is unknown is sent again unchanged, until it is answered or
 // the incarnation ends. The state machine answers a copy as it answered the original.
 type proposer struct {
 	node        wire.NodeID
@@ -44,9 +47,12 @@ type proposer struct {
 	propose     proposeFunc
 	wake        chan struct{} // capacity 1
 
+	gathering atomic.Bool   // see awaitGathered
+	agreed    atomic.Uint64 // like index, but set before the holders get their answers
+
 	mu     sync.Mutex
 	queue  []operation
-	flying []operation // operations of the batch in flight
+	flying []operation // operations of the batches in flight
 	// number of the batch whose holders do not all have their answers yet; 0: none
 	inflight uint64
 	index    uint64          // log index of the last answered batch
@@ -80,6 +86,9 @@ func (p *proposer) addIf(op operation, may func() bool) bool {
 	if ended != nil {
 		op.fail(ended)
 		return true
+	}
+	if op.Kind == raftfsm.Register {
+		p.gathering.Store(false)
 	}
 	work.Wake(p.wake)
 	return true
@@ -134,25 +143,25 @@ func (p *proposer) whenIdle(id wire.ClientID, applied uint64, decide func() *ope
 // refusals no answer can concern any more.
 func (p *proposer) run(ctx context.Context, answered func([]operation, raftfsm.Result), forget func(seq uint64, ids []wire.ClientID)) error {
 	var err error
-	for seq := uint64(1); err == nil; seq++ {
-		var ops []operation
-		if ops, err = p.take(ctx, seq); err != nil {
+	for b := (batch{seq: 1}); err == nil; b = (batch{seq: b.seq + 1}) {
+		if b.ops, err = p.take(ctx, b.seq); err != nil {
 			break
 		}
 		var r raftfsm.Result
-		if r, err = p.proposeBatch(ctx, seq, ops); err != nil {
-			for i := range ops {
-				ops[i].fail(err)
+		if r, err = p.agree(ctx, &b); err != nil {
+			for i := range b.ops {
+				b.ops[i].fail(err)
 			}
 			break
 		}
-		answered(ops, r)
+		p.agreed.Store(r.Index)
+		answered(b.ops, r)
 		var refused []wire.ClientID
 		p.locked(func() {
 			refused = p.refused
 			p.refused, p.inflight, p.flying, p.index = nil, 0, nil, max(p.index, r.Index)
 		})
-		forget(seq, refused)
+		forget(b.seq, refused)
 		// Let other goroutines add their operations first. An operation that misses the batch waits
 		// for a whole round.
 		runtime.Gosched()
@@ -188,18 +197,8 @@ func (p *proposer) proposeBatch(ctx context.Context, seq uint64, ops []operation
 // take waits for operations and puts them in flight as batch seq.
 func (p *proposer) take(ctx context.Context, seq uint64) (ops []operation, err error) {
 	for {
-		p.locked(func() {
-			n := min(len(p.queue), raftfsm.MaxOps)
-			if n == 0 {
-				return
-			}
-			ops = p.queue[:n:n]
-			if p.queue = p.queue[n:]; len(p.queue) == 0 {
-				p.queue = nil
-			}
-			p.inflight, p.flying = seq, ops
-		})
-		if len(ops) > 0 {
+		p.awaitGathered()
+		if ops = p.takeQueued(seq); len(ops) > 0 {
 			return ops, nil
 		}
 		select {
@@ -208,4 +207,25 @@ func (p *proposer) take(ctx context.Context, seq uint64) (ops []operation, err e
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// takeQueued is take without the wait.
+func (p *proposer) takeQueued(seq uint64) []operation {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n := min(len(p.queue), raftfsm.MaxOps)
+	if n == 0 {
+		return nil
+	}
+	ops := p.queue[:n:n]
+	if p.queue = p.queue[n:]; len(p.queue) == 0 {
+		p.queue = nil
+	}
+	p.inflight = seq
+	if p.flying == nil {
+		p.flying = ops
+	} else {
+		p.flying = append(p.flying, ops...)
+	}
+	return ops
 }

@@ -33,6 +33,8 @@ type state struct {
 	sender uint64 // the instance in the session's messages
 	member *route.Member
 
+	metAnother bool // likewise: the id may have had another holder during the login
+
 	subscribed atomic.Int32 // about how many MQTT subscriptions the session has
 
 	// Owned by the session's read goroutine, or by the step of queue that runs.

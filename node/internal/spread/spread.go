@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )
@@ -25,8 +24,8 @@ type Config struct {
 	Propose Propose
 	// Applied is the index of this node's table.
 	Applied func() uint64
-	// Prove returns an index that covers every change that was acknowledged before the call.
-	Prove func(ctx context.Context) (uint64, error)
+	// Agreed returns an index that covers every operation that Propose has begun to answer. It never falls.
+	Agreed func() uint64
 	// Everywhere returns once each node has applied an index or has lost its lease.
 	Everywhere func(ctx context.Context, index uint64) error
 	// Nudge adds an entry to the log. Without one, followers learn of a commit up to 100 ms later.
@@ -49,8 +48,8 @@ type Joins struct {
 	cfg  Config
 	wake chan struct{} // capacity 1
 
-	agreed atomic.Uint64 // joins that the cluster has agreed on
-	known  atomic.Uint64 // how many of the first ones all nodes know
+	agreed atomic.Uint64 // the index of the last join; answers come one at a time
+	known  atomic.Uint64 // an index that all nodes have applied
 
 	mu         sync.Mutex
 	waiting    []func(*wire.Error)
@@ -66,7 +65,7 @@ func New(cfg Config) *Joins { return &Joins{cfg: cfg, wake: make(chan struct{}, 
 // the answer to the join of a group for a moment, so that a member that has joined gets their
 // messages as a subscriber does.
 func (j *Joins) Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
-	if op.Kind != raftfsm.Join || op.Topic.Kind == wire.TopicService {
+	if !Awaited(op) {
 		j.cfg.Propose(op, answered)
 		return
 	}
@@ -76,7 +75,7 @@ func (j *Joins) Propose(op raftfsm.Op, answered func(raftfsm.OpResult, error)) {
 			answered(res, err)
 			return
 		}
-		j.agreed.Add(1)
+		j.agreed.Store(j.cfg.Agreed())
 		if !group || !j.hasPublishers() {
 			answered(res, nil)
 			return
@@ -159,24 +158,10 @@ func (j *Joins) round(ctx context.Context) *wire.Error {
 	var nudge sync.WaitGroup
 	defer nudge.Wait()
 	defer cancel()
-	index, err := j.prove(ctx)
-	if err == nil {
-		nudge.Go(func() { j.cfg.Nudge(ctx) })
-		err = j.cfg.Everywhere(ctx, index)
-	}
-	if err != nil {
+	nudge.Go(func() { j.cfg.Nudge(ctx) })
+	if err := j.cfg.Everywhere(ctx, agreed); err != nil {
 		return wire.Errorf(wire.Unavailable, "not all nodes have confirmed the subscription: %v", err)
 	}
 	j.known.Store(agreed)
 	return nil
-}
-
-// prove outlasts the election of a leader.
-func (j *Joins) prove(ctx context.Context) (uint64, error) {
-	for {
-		index, err := j.cfg.Prove(ctx)
-		if err == nil || !clock.Sleep(ctx, 20*time.Millisecond) {
-			return index, err
-		}
-	}
 }

@@ -14,12 +14,14 @@ import (
 // run returns Joins whose cluster agrees at once, and whose rounds end with the values of rounds.
 func run(t *testing.T, publishers bool) (j *Joins, rounds chan error) {
 	rounds = make(chan error)
+	var index uint64
 	j = New(Config{
 		Propose: func(_ raftfsm.Op, answered func(raftfsm.OpResult, error)) {
+			index++
 			answered(raftfsm.OpResult{Code: raftfsm.OpOK}, nil)
 		},
 		Applied: func() uint64 { return 1 },
-		Prove:   func(context.Context) (uint64, error) { return 1, nil },
+		Agreed:  func() uint64 { return index },
 		Everywhere: func(ctx context.Context, _ uint64) error {
 			select {
 			case err := <-rounds:

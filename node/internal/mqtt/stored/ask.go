@@ -25,6 +25,8 @@ type question struct {
 	Doubted    []ledger.Doubt           `cbor:"30,keyasint,omitempty"`
 
 	Search *ledger.Search `cbor:"20,keyasint,omitempty"`
+
+	Term uint64 `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
 }
 
 type reply struct {
@@ -59,12 +61,12 @@ const (
 )
 
 // Handle answers a wire.CallSessions.
-func (st *Store) Handle(ctx context.Context, _ wire.NodeID, request []byte) ([]byte, error) {
+func (st *Store) Handle(ctx context.Context, from wire.NodeID, request []byte) ([]byte, error) {
 	var q question
 	if err := wire.UnmarshalLong(request, &q); err != nil {
 		return nil, wire.Errorf(wire.BadRequest, "request: %v", err)
 	}
-	r, err := st.answer(ctx, &q)
+	r, err := st.answer(line.WithWitness(ctx, line.Witness{Node: from, Term: q.Term}), &q)
 	if err != nil {
 		return nil, wire.ErrorOf(err, wire.Unavailable)
 	}
@@ -161,7 +163,9 @@ func (st *Store) call(ctx context.Context, writer wire.NodeID, q, r any) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
 	if writer != st.cfg.Self {
-		return st.cfg.Cluster.Ask(ctx, writer, q, r)
+		witnessed := *q.(*question)
+		witnessed.Term = st.cfg.Keeper.Term()
+		return st.cfg.Cluster.Ask(ctx, writer, &witnessed, r)
 	}
 	own, err := st.answer(ctx, q.(*question))
 	if err == nil {

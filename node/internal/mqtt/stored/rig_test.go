@@ -170,6 +170,8 @@ func (view) Incarnation() wire.Incarnation          { return 1 }
 func (view) Refresh(context.Context) error          { return nil }
 func (view) ForMembers(_ string, topic string) bool { return topic == "private" }
 
+func (view) Term() uint64 { return 1 }
+
 func (v view) Writer() wire.NodeID {
 	if v.down.Load() {
 		return 0

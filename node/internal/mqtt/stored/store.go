@@ -34,6 +34,7 @@ import (
 type Keeper interface {
 	Stores() bool
 	Writer() wire.NodeID
+	Term() uint64 // see line.Witness
 	Restored() time.Time
 	Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error))
 	ReadLedger(ctx context.Context, proven bool, read func(*ledger.Ledger, ledger.Rows) error) error

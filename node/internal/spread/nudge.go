@@ -1,0 +1,24 @@
+package spread
+
+import (
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/raftfsm"
+)
+
+// Awaited reports whether publishers on all nodes must know of an operation.
+func Awaited(op raftfsm.Op) bool {
+	return op.Kind == raftfsm.Join && op.Topic.Kind != wire.TopicService
+}
+
+// HasPublishers is Config.Publishers for a table.
+func HasPublishers(table *raftfsm.FSM) bool {
+	return slices.ContainsFunc(table.Nodes(), func(node raftfsm.Node) bool { return node.Addrs.MQTT != "" })
+}
+
+// LeaderNudges reports whether the leader adds an entry after each batch with an Awaited operation. That
+// is a round trip sooner than Config.Nudge could.
+func LeaderNudges(table *raftfsm.FSM) bool {
+	return table.FeatureLevel() >= raftfsm.ChatFeatureLevel && HasPublishers(table)
+}
