@@ -70,15 +70,15 @@ func compare() error {
 	fmt.Printf("Measured on %s: %s against %s. Servers and clients shared %d cores of %s. ",
 		time.Now().Format(time.DateOnly), name, peerName, runtime.NumCPU(), processor())
 	fmt.Printf("Each ratio is ours to the peer's, and the median of %d turns of %v.\n\n", *turns, *duration)
-	fmt.Println("| imctl bench | peer | messages/s | to the peer | p50 | p99 | CPU µs: nodes + generator |")
-	fmt.Println("| --- | --- | --- | --- | --- | --- | --- |")
+	fmt.Println("| imctl bench | peer | messages/s | to the peer | p50 | p50, worst turn | p99 | CPU µs: nodes + generator |")
+	fmt.Println("| --- | --- | --- | --- | --- | --- | --- | --- |")
 	var failures []error
 	for _, r := range rows {
 		if !wanted.MatchString(r.name) {
 			continue
 		}
 		if err := r.measure(); err != nil { // the other rows are still of use
-			fmt.Printf("| %s | %s | failed | | | | |\n", r.name, r.peerName)
+			fmt.Printf("| %s | %s | failed | | | | | |\n", r.name, r.peerName)
 			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
@@ -119,17 +119,18 @@ func (r row) measure() error {
 		}
 		*results = append(*results, got)
 	}
-	over := func(figure func(ours, peer result) float64) float64 {
-		var all []float64
+	each := func(figure func(ours, peer result) float64) (all []float64) {
 		for i := range ours {
 			all = append(all, figure(ours[i], peers[i]))
 		}
-		return median(all)
+		return all
 	}
-	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f + %.2f |\n", r.name, r.peerName,
+	over := func(figure func(ours, peer result) float64) float64 { return median(each(figure)) }
+	p50 := each(func(a, b result) float64 { return a.P50 / b.P50 })
+	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f × | %.2f + %.2f |\n", r.name, r.peerName,
 		over(func(a, _ result) float64 { return a.Rate }),
 		over(func(a, b result) float64 { return a.Rate / b.Rate }),
-		over(func(a, b result) float64 { return a.P50 / b.P50 }),
+		median(p50), slices.Max(p50),
 		over(func(a, b result) float64 { return a.P99 / b.P99 }),
 		over(func(a, _ result) float64 { return a.ServerCPU }),
 		over(func(a, _ result) float64 { return a.LoadCPU }))

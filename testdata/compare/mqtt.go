@@ -33,6 +33,13 @@ func mqttRows(natsServer string) (rows []row) {
 	for _, args := range []string{pairs, fanOut, pairs + " --qos 1 --persistent --clients 100 --warm 1.5s"} {
 		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(natsServer, args)))
 	}
+	const devices = "mqtt --clients 1000 --window 1"
+	rows = append(rows, benchRow(devices, "one Mosquitto", mosquittoSide(devices)))
+	const (
+		lonePersistent = "mqtt --qos 1 --persistent --clients 1 --window 1 --warm 1.5s"
+		loneStored     = "send --ack stored --pairs 1 --window 1 --warm 1.5s"
+	)
+	rows = append(rows, benchRow(lonePersistent, "`"+loneStored+"`", benchSide(*imctl, loneStored)))
 	const filters = pairs + " --clients 100 --filters "
 	return append(rows, benchRow(filters+"100000", "1,000 filters", benchSide(*imctl, filters+"1000")))
 }
