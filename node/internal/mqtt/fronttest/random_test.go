@@ -22,7 +22,7 @@ func TestRandomPackets(t *testing.T) {
 	finished := 0
 	const rounds = 60
 	for seed := range uint64(rounds) {
-		d := dice{rand.New(rand.NewPCG(seed, 1)), seed >= rounds/2}
+		d := dice{rand.New(rand.NewPCG(seed, 1)), seed >= rounds/2, seed%3 == 0}
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) { finished += d.play(t, c.nodes[0].MQTTAddr()) }) {
 			return
 		}
@@ -36,6 +36,7 @@ func TestRandomPackets(t *testing.T) {
 type dice struct {
 	*rand.Rand
 	store bool // packets may need the store
+	rude  bool // acknowledgements may have the wrong type for a message in flight, which ends the connection
 }
 
 func pick[T any](d dice, from ...T) T { return from[d.IntN(len(from))] }
@@ -62,7 +63,11 @@ func (d dice) packet(id uint16) (packet.Packet, packet.Type) {
 	case 2:
 		return &packet.Ack{Kind: packet.PUBREL, PacketID: id}, packet.PUBCOMP
 	case 3:
-		return &packet.Ack{Kind: pick(d, packet.PUBACK, packet.PUBREC, packet.PUBCOMP), PacketID: pick[uint16](d, 1, 2, 1<<15)}, 0
+		ack := &packet.Ack{Kind: pick(d, packet.PUBACK, packet.PUBREC, packet.PUBCOMP), PacketID: pick[uint16](d, 1, 2, 1<<15)}
+		if !d.rude {
+			ack.PacketID += 10_000
+		}
+		return ack, 0
 	}
 	p := &packet.Publish{Topic: pick(d, "x", "x/y", "$x"), QoS: byte(d.IntN(3)), Retain: pick(d, true, false), PacketID: id}
 	if d.store {
