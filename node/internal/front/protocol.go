@@ -170,8 +170,8 @@ type Host interface {
 	Charge(size int)
 	Pace()
 
-	// Send and Watch are those of gateway.Backend. Results come as notices. Only Start and Handle may
-	// call them.
+	// Send and Watch are those of gateway.Backend. Results come as notices. They must be called one at
+	// a time, between Start and End.
 	Send(f *wire.Frame)
 	Watch(f *wire.Frame)
 }

@@ -32,6 +32,7 @@ type conn struct {
 	// Fixed once the client is welcome.
 	terms
 	hello   *packet.Connect // nil from then on
+	preview *stored.Preview // likewise
 	meter   *sys.Meter      // nil unless the client was identified
 	room    *wire.Room      // memory that the tenant's sessions share
 	session *stored.Session // nil: the store has nothing of this connection
@@ -47,9 +48,13 @@ type conn struct {
 	refusal    packet.Reason // see refuse
 	noWill     bool          // the client has disconnected normally
 	expiry     uint32        // of the session, in seconds
-	reporter   *reporter     // nil until the client subscribes to the node's $SYS topics
-	postponed  *postponed    // nil while the table had room for all subscriptions
+	changes    *changes      // may be nil if none is queued
 
+	// Owned by the goroutine of changes while that runs, and otherwise by the read goroutine.
+	reporter  *reporter  // nil until the client subscribes to the node's $SYS topics
+	postponed *postponed // nil while the table had room for all subscriptions
+
+	excuse  excuse
 	counter atomic.Uint64 // numbers the client's messages and requests
 
 	mu       sync.Mutex
@@ -96,12 +101,18 @@ func (c *conn) Limit(maxPayload int, room *wire.Room) {
 	}
 	c.reader.lax = c.v31
 	c.reader.setLimits(limit, room)
+	c.previewSession()
 }
 
 func (c *conn) Release() { c.reader.release() }
 
 // Idle is one and a half times the keep-alive, as both standards demand.
-func (c *conn) Idle() time.Duration { return time.Duration(c.keepAlive) * 1500 * time.Millisecond }
+func (c *conn) Idle() time.Duration {
+	if c.keepAlive == 0 {
+		return 0
+	}
+	return time.Duration(c.keepAlive)*1500*time.Millisecond + c.excuse.length()
+}
 
 func (c *conn) Await() (err error) {
 	c.body = nil // an idle connection must not keep the buffer alive
@@ -110,10 +121,27 @@ func (c *conn) Await() (err error) {
 		c.broken = err // CONNACK may still have to come first
 		return nil
 	}
+	if err != nil {
+		_ = c.awaitChanges() // a client may subscribe and leave at once
+	}
 	return err
 }
 
 func (c *conn) Handle() *wire.Error {
+	c.excuse.heard()
+	if c.header.Type == packet.PUBLISH || c.header.Type == packet.DISCONNECT {
+		if why := c.awaitChanges(); why != nil {
+			return why
+		}
+	}
+	why := c.dispatch()
+	if why != nil {
+		_ = c.awaitChanges() // earlier packets get their answers first
+	}
+	return why
+}
+
+func (c *conn) dispatch() *wire.Error {
 	if c.broken != nil {
 		return c.violated(c.broken)
 	}
@@ -178,6 +206,7 @@ func (c *conn) onDisconnect(p *packet.Disconnect) *wire.Error {
 }
 
 func (c *conn) End(unwritten []front.Letter) {
+	_ = c.awaitChanges()
 	c.passOn(unwritten)
 	c.awaitStored() // a client may publish and leave at once, and its will comes last
 	c.stopScanner()

@@ -156,22 +156,12 @@ func (c *conn) Start(ctx context.Context) *wire.Error {
 		c.hello.Will = nil // a bridge has this will by default, and works without it
 	}
 	options := stored.Options{CleanStart: c.hello.CleanStart, Expiry: c.expiry, QueueBytes: c.server.QueueBytes, Will: will}
-	session, err := c.server.Store().Open(ctx, c.host.Client(), c.host.Epoch(), options, (*receiver)(c))
-	if err != nil {
-		return wire.ErrorOf(err, wire.Unavailable)
-	}
-	c.session = session
-	if session != nil && session.Persistent() {
-		c.mu.Lock()
-		c.persistent = true
-		c.mu.Unlock()
-		if why := c.resubscribe(ctx, session.Subscriptions()); why != nil {
-			return why
-		}
+	if why := c.openSession(ctx, options); why != nil {
+		return why
 	}
 	c.welcome()
-	if session != nil && c.hello == nil { // the CONNACK is on its way
-		session.Start()
+	if c.session != nil && c.hello == nil { // the CONNACK is on its way
+		c.session.Start()
 	}
 	return nil
 }

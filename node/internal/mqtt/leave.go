@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"slices"
 	"strings"
 
 	"imroute/mesh/wire"
@@ -32,9 +33,6 @@ func (r *receiver) Withholds(m *message.Message) bool {
 func (c *conn) subscribesTo(topic string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if sub := c.subs.storing; sub != nil && filter.Match(sub.Filter, topic) {
-		return true
-	}
 	for range c.subs.plain.Matching(topic) {
 		return true
 	}
@@ -43,13 +41,13 @@ func (c *conn) subscribesTo(topic string) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(c.subs.storing, func(f string) bool { return filter.Match(f, topic) })
 }
 
-func (c *conn) setStoring(sub *subscription) {
+func (c *conn) setStoring(filters []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.subs.storing = sub
+	c.subs.storing = filters
 }
 
 // clearance is what the policy has said about a delivery. The zero value has not asked. Guarded by conn.mu.

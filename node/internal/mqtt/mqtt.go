@@ -10,6 +10,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/accounts"
@@ -97,6 +99,7 @@ type Node interface {
 	MayReachAll(user string) bool
 	MayWrite(topic string) *wire.Error
 	MayReceive(topic string) bool
+	ScreensJoins() bool
 
 	// Excluded returns why the rules of a group or the ACL file now forbid the client to publish to a topic, or nil.
 	Excluded(topic string) *wire.Error
@@ -111,6 +114,13 @@ type Node interface {
 	// Subscribe calls answered once, with nil when every later publish reaches the session.
 	Subscribe(subscription string, stored bool, answered func(*wire.Error))
 	Unsubscribe(subscription string)
+
+	// Gather and Flush enclose calls of Subscribe that should share an entry of the log. They do not wait.
+	Gather()
+	Flush()
+
+	// MetAnother reports whether the client's id may have had another holder during the login. It does not wait.
+	MetAnother() bool
 }
 
 // server has what all connections of a node share.
@@ -120,6 +130,8 @@ type server struct {
 	arrived once.Set   // see isRepeat
 	latest  *latest
 	numbers *sys.Broker
+
+	hookCalls *semaphore.Weighted // see permitAll
 }
 
 // loginRoom is the memory that large packets of unauthenticated clients may take together.
@@ -128,6 +140,7 @@ const loginRoom = 32 << 20
 // Fronts returns a front for each listener.
 func Fronts(cfg Config) (fronts []*front.Front) {
 	s := &server{Config: cfg, logins: wire.NewRoom(loginRoom), latest: newLatest(), numbers: sys.New(cfg.Version)}
+	s.hookCalls = semaphore.NewWeighted(extraHookCallsPerNode)
 	for _, l := range cfg.Listeners {
 		fronts = append(fronts, s.front(l))
 	}

@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
@@ -20,14 +21,18 @@ type meter struct {
 func (m *meter) Charge(size int)       { m.packets, m.bytes = m.packets+1, m.bytes+size }
 func (m *meter) Pace()                 { m.packets++ }
 func (m *meter) Client() wire.ClientID { return wire.ClientID{ID: "c"} }
+func (m *meter) CloseCode() wire.Code  { return wire.None }
 func (m *meter) Reply([]byte)          {}
 func (m *meter) Resume()               {}
 func (m *meter) Rest()                 {}
 
-// noNode only takes the report of a refusal.
+// noNode serves a client whose topics are all refused.
 type noNode struct{ Node }
 
 func (noNode) Refused(refusal.What, string, *wire.Error) {}
+func (noNode) ScreensJoins() bool                        { return false }
+func (noNode) Gather()                                   {}
+func (noNode) Flush()                                    {}
 
 // charged returns what a packet costs. Its topics must be forbidden, because there is no node.
 func charged(t *testing.T, p packet.Packet) *meter {
@@ -40,7 +45,7 @@ func charged(t *testing.T, p packet.Packet) *meter {
 		server: &server{}, meter: new(sys.Meter), host: m, node: noNode{},
 		terms: terms{version: packet.V5}, header: h, body: b[h.Size:],
 	}
-	if why := c.Handle(); why != nil {
+	if why := cmp.Or(c.Handle(), c.awaitChanges()); why != nil {
 		t.Fatal(why)
 	}
 	return m

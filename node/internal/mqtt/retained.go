@@ -1,7 +1,6 @@
 package mqtt
 
 import (
-	"context"
 	"math"
 	"slices"
 	"strings"
@@ -15,21 +14,24 @@ import (
 // A subscription is live before its retained messages are read, so it misses none. The first read
 // gives a position in the store. Messages up to there come as retained ones, and later ones live.
 //
-// The read goroutine queues as many as fit, before the client's next packet takes effect. Another
-// goroutine queues the others as the client makes room.
+// As many as fit are queued before the client's next packet takes effect. Another goroutine queues the
+// others as the client makes room. A read also brings the first pages of the subscriptions that come next.
 
-// scanner sends the retained messages of a connection's subscriptions. It holds one page at a time.
+// scanner sends the retained messages of a connection's subscriptions. It holds one reply of the store at a time.
 type scanner struct {
 	running sync.WaitGroup
 
 	// Guarded by conn.mu.
 	scans []*scan // the first is in progress
 	// A message on a page is void if a later one of its topic comes live. live has those that came
-	// while the page was read, and due the messages of the page that are not queued yet.
+	// since the read began or longer, and due the messages of the page that are not queued yet.
 	live map[string]uint64
 	due  map[string]*delivery
-	// outdated says that a user was deleted while the page was read.
+	// outdated says that a user was deleted since live began.
 	outdated bool
+	// grown says that scans were added since then. What came live before a subscription does not count for it.
+	grown bool
+	ahead map[*scan]stored.Page // first pages that came with the last read
 }
 
 // notReadYet is subscription.retainedAt of a new subscription before its first read, which will cover
@@ -49,6 +51,8 @@ type scan struct {
 	at     uint64 // the position of the first read
 	placed bool   // at is set
 	late   bool   // an outage has put that read off until after SUBACK
+
+	peers []*scan // began with this one, and take their position from its first read
 }
 
 // placeLocked notes the position of the first read. After SUBACK the client is promised every message, and
@@ -83,42 +87,62 @@ func (c *conn) noteQueued(m *message.Message) {
 	}
 }
 
-// sendRetained begins to send the retained messages of a new subscription.
-func (c *conn) sendRetained(sub *subscription) *wire.Error {
-	next := &scan{sub: sub}
-	c.mu.Lock()
-	if c.scanner == nil {
-		c.scanner = &scanner{}
+// sendRetained begins to send the retained messages of the attempts that have succeeded.
+func (c *conn) sendRetained(attempts []*attempt) *wire.Error {
+	scans, busy := c.newScans(attempts)
+	if len(scans) == 0 {
+		return nil
 	}
-	busy := len(c.scanner.scans) > 0
-	c.mu.Unlock()
-	if busy { // the subscription needs its position now
-		if _, why := c.readRetained(next); why != nil && why != stored.ErrOutage {
+	if busy { // the subscriptions need their position now
+		if _, why := c.readRetained(scans[0], nil); why != nil && why != stored.ErrOutage {
 			return why
 		}
 	}
-	if !c.addScan(next) {
+	if !c.addScans(scans) {
 		return nil
 	}
-	done, why := c.advance(next)
-	if done || why != nil && why != stored.ErrOutage {
-		c.nextScan()
-		return why
+	for next := scans[0]; next != nil; next = c.nextScan() {
+		done, why := c.advance(next)
+		if why != nil && why != stored.ErrOutage {
+			return why
+		}
+		if !done {
+			c.scanner.running.Go(func() { c.serveScans(next) })
+			break
+		}
 	}
-	c.scanner.running.Go(func() { c.serveScans(next) })
 	return nil
 }
 
-// addScan reports whether s is the only scan, which the caller must then serve. It drops waiting
+// newScans also reports whether earlier scans are still in progress.
+func (c *conn) newScans(attempts []*attempt) (scans []*scan, busy bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, a := range attempts {
+		if a.why == nil && a.retained && c.subs.get(a.sub.Filter) == a.sub {
+			scans = append(scans, &scan{sub: a.sub})
+		}
+	}
+	if len(scans) == 0 {
+		return nil, false
+	}
+	scans[0].peers = scans[1:]
+	if c.scanner == nil {
+		c.scanner = &scanner{}
+	}
+	return scans, len(c.scanner.scans) > 0
+}
+
+// addScans reports whether these are the only scans, which the caller must then serve. It drops waiting
 // scans whose subscription has ended, so that they cannot pile up.
-func (c *conn) addScan(s *scan) (only bool) {
+func (c *conn) addScans(added []*scan) (only bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scans := c.scanner.scans
 	if len(scans) > 2*c.subs.plain.Len() {
 		scans = append(scans[:1], slices.DeleteFunc(scans[1:], c.outdatedLocked)...)
 	}
-	c.scanner.scans = append(scans, s)
+	c.scanner.scans, c.scanner.grown = append(scans, added...), true
 	return len(scans) == 0
 }
 
@@ -131,7 +155,7 @@ func (c *conn) nextScan() *scan {
 	s := c.scanner
 	s.scans[0], s.due = nil, nil
 	if s.scans = s.scans[1:]; len(s.scans) == 0 {
-		s.scans = nil
+		s.scans, s.live, s.ahead = nil, nil, nil
 		return nil
 	}
 	return s.scans[0]
@@ -189,16 +213,13 @@ func (c *conn) advance(s *scan) (done bool, why *wire.Error) {
 
 // turnPage reads the next page of the first scan. It may have to be called again.
 func (c *conn) turnPage(s *scan) *wire.Error {
-	c.mu.Lock()
-	c.scanner.live, c.scanner.outdated = map[string]uint64{}, false
-	c.mu.Unlock()
-	page, why := c.readRetained(s)
+	page, why := c.nextPage(s)
 	own := c.host.Client().ID
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	live := c.scanner.live
-	c.scanner.live = nil
 	if why != nil || len(live) >= maxLive || c.scanner.outdated {
+		c.scanner.live, c.scanner.ahead = nil, nil
 		return why
 	}
 	s.next, s.last = page.Next, page.Next == ""
@@ -220,30 +241,4 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 		}
 	}
 	return nil
-}
-
-// readRetained reads the next page of a scan. The first read gives the subscription its position.
-func (c *conn) readRetained(s *scan) (page stored.Page, why *wire.Error) {
-	if !s.placed { // the read may miss what is stored from now on
-		c.mu.Lock()
-		s.sub.retainedAt = 0
-		c.mu.Unlock()
-	}
-	why = c.inStore(func(ctx context.Context) (err error) {
-		page, err = c.server.Store().Retained(ctx, c.host.Client(), s.sub.Filter, s.next)
-		return err
-	})
-	if why == stored.ErrOutage {
-		s.late = true
-		return page, why
-	}
-	if why != nil {
-		return page, wire.Errorf(why.Code, "the retained messages cannot be read: %s", why.Text)
-	}
-	if !s.placed {
-		c.mu.Lock()
-		s.placeLocked(page.At)
-		c.mu.Unlock()
-	}
-	return page, nil
 }

@@ -10,57 +10,68 @@ import (
 	"imroute/node/internal/filter"
 	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/refusal"
 )
 
-// The read goroutine waits until a SUBSCRIBE or UNSUBSCRIBE has taken effect. Clients publish right
-// after it, and expect the order to hold.
+// Subscriptions pass each step together: permissions, store, routing table, retained messages.
 
 // clusterTimeout limits each wait for the cluster. It allows for the failure of a node.
 const clusterTimeout = 15 * time.Second
 
 // attempt is a subscription that is being made.
 type attempt struct {
+	asked    packet.Subscription // in a SUBSCRIBE
 	sub      *subscription
+	isNew    bool             // the connection has no subscription that it replaces
 	resumed  bool             // the client has it from an earlier connection, and cannot be told of a failure
 	retained bool             // it gets the retained messages
 	answer   chan *wire.Error // has capacity 1; nil: it was refused before it began
 	why      *wire.Error
 }
 
-func (c *conn) onSubscribe(p *packet.Subscribe) *wire.Error {
-	if !c.awaitStored() {
-		return errEnded
-	}
+// answerSubscribes carries out SUBSCRIBE packets, and answers them in their order.
+func (c *conn) answerSubscribes(run []change) *wire.Error {
 	c.pause()
 	defer c.unpause()
-	attempts := make([]attempt, len(p.Subscriptions))
-	for i, asked := range p.Subscriptions {
-		c.host.Pace()
-		a := &attempts[i]
-		c.subscribe(a, asked, p.SubscriptionID)
-		if why := a.fatal(); why != nil {
+	var attempts []*attempt
+	for _, next := range run {
+		for _, asked := range next.subscribe.Subscriptions {
+			attempts = append(attempts, c.newAttempt(asked, next.subscribe.SubscriptionID))
+		}
+	}
+	for left := attempts; len(left) > 0; {
+		n := c.planRound(left)
+		if why := c.subscribe(left[:n]); why != nil {
 			return why
 		}
+		left = left[n:]
 	}
 	if why := c.settle(context.Background(), attempts); why != nil {
 		return why
 	}
-	suback := &packet.Suback{PacketID: p.PacketID, Reasons: make([]packet.Reason, len(attempts))}
+	if why := c.sendRetained(attempts); why != nil {
+		return why
+	}
+	for _, next := range run {
+		n := len(next.subscribe.Subscriptions)
+		c.sendSuback(next.subscribe.PacketID, attempts[:n])
+		attempts = attempts[n:]
+	}
+	return nil
+}
+
+func (c *conn) sendSuback(packetID uint16, attempts []*attempt) {
+	suback := &packet.Suback{PacketID: packetID, Reasons: make([]packet.Reason, len(attempts))}
 	for i, a := range attempts {
 		suback.Reasons[i] = packet.Reason(a.sub.QoS)
 		if a.why != nil {
 			c.report(refusal.Subscription, a.sub.Text(), a.why)
 			suback.Reasons[i] = a.reason()
 			suback.ReasonString = c.problem(a.why.Text)
-		} else if a.retained {
-			if why := c.sendRetained(a.sub); why != nil {
-				return why
-			}
 		}
 	}
 	c.reply(suback, &suback.ReasonString)
-	return nil
 }
 
 // fatal returns the error of an attempt if it ends the connection.
@@ -86,65 +97,125 @@ func (a *attempt) reason() packet.Reason {
 	return reason
 }
 
-// subscribe begins a subscription that the client asks for.
-func (c *conn) subscribe(a *attempt, asked packet.Subscription, id uint32) {
+func (c *conn) newAttempt(asked packet.Subscription, id uint32) *attempt {
 	share, text := filter.Split(asked.Filter)
 	if c.bridge { // or its messages would circle, and lose their retain flag
 		asked.NoLocal, asked.RetainAsPublished = share == "", true
 	}
-	a.sub = &subscription{Subscription: message.Subscription{
+	return &attempt{asked: asked, sub: &subscription{Subscription: message.Subscription{
 		Filter: text, Share: share, QoS: asked.QoS, NoLocal: asked.NoLocal, RetainAsPublished: asked.RetainAsPublished, ID: id,
-	}}
+	}}}
+}
+
+// maxRound limits the subscriptions that begin together.
+const maxRound = 1000
+
+var errTooMany = wire.Errorf(wire.Refused, "a session may have %d subscriptions, with %d MiB of filters",
+	maxSubscriptions, maxSubscriptionBytes>>20)
+
+// planRound compares the first attempts with the connection's subscriptions, and returns their number. It stops
+// before one that depends on the outcome of an earlier one.
+func (c *conn) planRound(attempts []*attempt) int {
 	c.mu.Lock()
-	isNew := c.subs.get(asked.Filter) == nil
-	hasRoom := !isNew || c.subs.hasRoom(asked.Filter)
-	c.mu.Unlock()
-	if !hasRoom {
-		a.why = wire.Errorf(wire.Refused, "a session may have %d subscriptions, with %d MiB of filters", maxSubscriptions, maxSubscriptionBytes>>20)
-		return
+	defer c.mu.Unlock()
+	seen := make(map[string]bool, min(len(attempts), 64))
+	added, bytes := 0, 0
+	for i, a := range attempts {
+		text := a.asked.Filter
+		a.isNew = c.subs.get(text) == nil
+		fits := !a.isNew || c.subs.hasRoom(added+1, bytes+len(text))
+		switch {
+		case i == maxRound, seen[text], !fits && added > 0:
+			return i
+		case !fits:
+			a.why = errTooMany
+		case a.isNew:
+			added, bytes = added+1, bytes+len(text)
+		}
+		seen[text] = true
+		wanted := a.asked.RetainHandling == packet.SendRetained || a.asked.RetainHandling == packet.SendRetainedIfNew && a.isNew
+		a.retained = wanted && a.sub.Share == "" && !isReserved(a.sub.Filter)
+		if a.retained && a.isNew {
+			a.sub.retainedAt = notReadYet
+		}
 	}
-	wanted := asked.RetainHandling == packet.SendRetained || asked.RetainHandling == packet.SendRetainedIfNew && isNew
-	a.retained = wanted && share == "" && !isReserved(text)
-	if a.retained && isNew {
-		a.sub.retainedAt = notReadYet
-	}
-	a.why = c.permit(a.sub)
-	if a.why == nil && c.persistent {
-		c.setStoring(a.sub)
+	return len(attempts)
+}
+
+// subscribe begins the subscriptions of a round. An error ends the connection.
+func (c *conn) subscribe(round []*attempt) *wire.Error {
+	c.permitAll(round)
+	if c.persistent && firstFatal(round) == nil {
+		c.joinAhead(round)
+		c.store(round)
 		defer c.setStoring(nil)
-		a.why = c.inStore(func(ctx context.Context) (err error) {
-			a.sub.unqueued, err = c.session.Subscribe(ctx, a.sub.Subscription, a.retained)
-			return err
-		})
 	}
-	if a.why == nil {
-		c.begin(a)
+	if why := firstFatal(round); why != nil {
+		return why
+	}
+	c.beginAll(round)
+	return nil
+}
+
+func firstFatal(attempts []*attempt) *wire.Error {
+	for _, a := range attempts {
+		if why := a.fatal(); why != nil {
+			return why
+		}
+	}
+	return nil
+}
+
+// store adds the permitted subscriptions to the persistent session. It leaves them in subscriptions.storing.
+func (c *conn) store(round []*attempt) {
+	permitted := slices.DeleteFunc(slices.Clone(round), func(a *attempt) bool { return a.why != nil })
+	subs, filters := make([]*stored.Subscribing, len(permitted)), make([]string, len(permitted))
+	for i, a := range permitted {
+		subs[i] = &stored.Subscribing{Subscription: a.sub.Subscription, Retained: a.retained}
+		filters[i] = a.sub.Filter
+	}
+	c.setStoring(filters)
+	c.session.SubscribeAll(fencedContext{context.Background(), c.host.Fenced()}, subs)
+	for i, a := range permitted {
+		a.sub.unqueued, a.why = subs[i].Unqueued, subs[i].Why
+		if a.why != nil {
+			c.undoJoinAhead(a)
+		}
 	}
 }
 
-// permit returns why the client may not have a subscription, or nil.
-func (c *conn) permit(sub *subscription) *wire.Error {
-	if slices.Contains(c.server.RefuseFilters, sub.Filter) {
-		return errRefusedFilter
+// mayJoinAhead reports whether the subscription's row can be entered and left again without an effect. The
+// row of a share would attract messages that other members could take.
+func (a *attempt) mayJoinAhead() bool {
+	return a.isNew && a.sub.Share == "" && !isReserved(a.sub.Filter)
+}
+
+// joinAhead asks for rows of the table while the store still decides. The client gets none of their messages
+// before begin.
+func (c *conn) joinAhead(attempts []*attempt) {
+	if len(attempts) > 1 {
+		c.node.Gather()
+		defer c.node.Flush()
 	}
-	if why := c.screenByACL(sub); why != nil {
-		return why
-	}
-	if !isReserved(sub.Filter) {
-		return c.node.PermitSubscribe(sub.Filter)
-	}
-	own := c.host.Client()
-	plain := sub.Share == "" && !packet.HasWildcard(sub.Filter)
-	if id, ok := strings.CutPrefix(sub.Filter, presencePrefix); ok {
-		if !plain || (wire.ClientID{ID: id}).Validate() != nil {
-			return wire.Errorf(wire.Forbidden, "want %sID with one client or user, without wildcards and not shared", presencePrefix)
+	for _, a := range attempts {
+		if a.why == nil && a.mayJoinAhead() {
+			c.node.Subscribe(a.sub.Filter, a.sub.QoS > 0, a.expectAnswer())
 		}
-		return nil // the watch decides
 	}
-	if !plain || sub.Filter != directPrefix+own.ID && sub.Filter != directPrefix+own.User() {
-		return wire.Errorf(wire.Forbidden, "this client may subscribe only to its own messages, %s%s", directPrefix, own.ID)
+}
+
+func (c *conn) undoJoinAhead(a *attempt) {
+	if a.answer != nil {
+		a.answer = nil
+		c.node.Unsubscribe(a.sub.Filter)
 	}
-	return nil
+}
+
+// expectAnswer returns the function that ends the wait in settle.
+func (a *attempt) expectAnswer() func(*wire.Error) {
+	answer := make(chan *wire.Error, 1)
+	a.answer = answer
+	return func(why *wire.Error) { answer <- why }
 }
 
 // inStore carries out a call of the store, until its time-out or the end of the session.
@@ -174,22 +245,37 @@ func (c fencedContext) Err() error {
 	}
 }
 
+// beginAll begins the attempts that are not refused.
+func (c *conn) beginAll(attempts []*attempt) {
+	if len(attempts) > 1 {
+		c.node.Gather()
+		defer c.node.Flush()
+	}
+	for _, a := range attempts {
+		if a.why == nil {
+			c.begin(a)
+		}
+	}
+}
+
 // begin makes the cluster send the messages of a subscription here.
 func (c *conn) begin(a *attempt) {
-	sub, answer := a.sub, make(chan *wire.Error, 1)
-	a.answer = answer
+	sub := a.sub
 	a.resumed = c.postponed.forget(sub.Text()) || a.resumed // a client that returns may repeat its subscriptions
-	answered := func(why *wire.Error) { answer <- why }
 	c.mu.Lock()
 	before := c.subs.count()
 	c.subs.put(sub)
 	c.meter.Subscribed(c.subs.count() - before)
 	c.mu.Unlock()
 	c.watchShare(sub)
+	if a.answer != nil { // see joinAhead
+		return
+	}
+	answered := a.expectAnswer()
 	if id, ok := strings.CutPrefix(sub.Filter, presencePrefix); ok {
 		c.watch(id, answered)
 		select { // only a few watches may wait at once
-		case why := <-answer:
+		case why := <-a.answer:
 			answered(why)
 		case <-c.host.Fenced():
 		}
@@ -201,11 +287,11 @@ func (c *conn) begin(a *attempt) {
 }
 
 // settle waits for the answers to attempts, and takes back those that are refused.
-func (c *conn) settle(ctx context.Context, attempts []attempt) *wire.Error {
+func (c *conn) settle(ctx context.Context, attempts []*attempt) *wire.Error {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
-	for i := range attempts {
-		a := &attempts[i]
+	var refused []message.Subscription
+	for _, a := range attempts {
 		if a.answer == nil {
 			continue
 		}
@@ -232,74 +318,9 @@ func (c *conn) settle(ctx context.Context, attempts []attempt) *wire.Error {
 		if a.resumed { // no SUBACK follows
 			c.report(refusal.Subscription, a.sub.Text(), a.why)
 		}
-		if _, why := c.unsubscribe(a.sub.Text()); why != nil {
-			return why
+		if c.unsubscribe(a.sub.Text()) != nil {
+			refused = append(refused, a.sub.Subscription)
 		}
 	}
-	return nil
-}
-
-// resubscribe resumes the subscriptions of a persistent session. Those that this login may not have
-// end, and those without room are postponed. If one fails for another reason, so does the login.
-func (c *conn) resubscribe(ctx context.Context, list []message.Subscription) *wire.Error {
-	attempts := make([]attempt, 0, len(list))
-	for _, s := range list {
-		a := attempt{sub: &subscription{Subscription: s}, resumed: true}
-		why := c.permit(a.sub)
-		switch {
-		case why == nil:
-			c.begin(&a)
-			attempts = append(attempts, a)
-		case why.Code == wire.Forbidden:
-			c.report(refusal.Subscription, s.Text(), why)
-			why = c.forget(a.sub)
-		}
-		if why != nil {
-			return why
-		}
-	}
-	return c.settle(ctx, attempts)
-}
-
-func (c *conn) onUnsubscribe(p *packet.Unsubscribe) *wire.Error {
-	if !c.awaitStored() {
-		return errEnded
-	}
-	unsuback := &packet.Unsuback{PacketID: p.PacketID, Reasons: make([]packet.Reason, len(p.Filters))}
-	for i, text := range p.Filters {
-		existed, why := c.unsubscribe(text)
-		if why != nil {
-			return why
-		}
-		if !existed {
-			unsuback.Reasons[i] = packet.NoSubscriptionExisted
-		}
-	}
-	c.reply(unsuback)
-	return nil
-}
-
-func (c *conn) unsubscribe(text string) (existed bool, why *wire.Error) {
-	c.mu.Lock()
-	sub := c.subs.remove(text)
-	c.mu.Unlock()
-	if sub == nil {
-		return false, nil
-	}
-	c.meter.Subscribed(-1)
-	if id, ok := strings.CutPrefix(text, presencePrefix); ok {
-		c.unwatch(id)
-	} else if !isReserved(sub.Filter) {
-		c.postponed.forget(text)
-		c.node.Unsubscribe(text)
-	}
-	return true, c.forget(sub)
-}
-
-// forget takes a subscription out of the persistent session, if there is one.
-func (c *conn) forget(sub *subscription) *wire.Error {
-	if !c.persistent {
-		return nil
-	}
-	return c.inStore(func(ctx context.Context) error { return c.session.Unsubscribe(ctx, sub.Share, sub.Filter) })
+	return c.forget(refused)
 }

@@ -29,8 +29,8 @@ type subscriptions struct {
 	plain  filter.Set[*subscription]
 	shared map[string]*subscription // by the name of the share's row
 	bytes  int
-	// storing is being added to the store, which may queue messages for it before it is here.
-	storing *subscription
+	// storing has the filters that are being added to the store, which may queue their messages before they are here.
+	storing []string
 }
 
 func rowOf(text string) string { return filter.Row("", text).Name }
@@ -52,9 +52,9 @@ func (s *subscriptions) share(row string) *subscription {
 
 func (s *subscriptions) count() int { return s.plain.Len() + len(s.shared) }
 
-// hasRoom reports whether a new subscription with this text is within the limits.
-func (s *subscriptions) hasRoom(text string) bool {
-	return s.count() < maxSubscriptions && s.bytes+len(text) <= maxSubscriptionBytes
+// hasRoom reports whether so many new subscriptions, with so many bytes of text, are within the limits.
+func (s *subscriptions) hasRoom(count, bytes int) bool {
+	return s.count()+count <= maxSubscriptions && s.bytes+bytes <= maxSubscriptionBytes
 }
 
 // put adds or replaces a subscription.

@@ -183,6 +183,11 @@ func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*
 	m.c.subscribe(m.s, subscription, stored, answered)
 }
 
+func (m mqttSession) ScreensJoins() bool { return m.c.Policy.ScreensJoins(m.s) }
+func (m mqttSession) Gather()            { seam.OwningOf(stateOf(m.s).life.Life).Gather() }
+func (m mqttSession) Flush()             { seam.OwningOf(stateOf(m.s).life.Life).Flush() }
+func (m mqttSession) MetAnother() bool   { return stateOf(m.s).metAnother }
+
 func (m mqttSession) Refused(what refusal.What, target string, why *wire.Error) {
 	m.c.Refusals.Report(refusal.Of(m.s, what, target, why))
 }

@@ -8,7 +8,6 @@ import (
 	"imroute/node/internal/filter"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/line"
-	"imroute/node/internal/message"
 )
 
 // question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.
@@ -26,7 +25,8 @@ type question struct {
 
 	Search *ledger.Search `cbor:"20,keyasint,omitempty"`
 
-	Term uint64 `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
+	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
+	Others []string `cbor:"51,keyasint,omitempty"` // further filters for Retained; an older writer ignores them
 }
 
 type reply struct {
@@ -47,6 +47,8 @@ type reply struct {
 	Stale    []uint16 `cbor:"32,keyasint,omitempty"`
 
 	Search ledger.Found `cbor:"20,keyasint,omitzero"`
+
+	Others []ledger.RetainedPage `cbor:"51,keyasint,omitempty"`
 }
 
 // proven reports whether the answer must come from the real writer. A deposed one has only a part of
@@ -104,7 +106,7 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 		case q.Wanted != nil:
 			r.Wanted, err = l.Wanted(q.Wanted)
 		case q.Retained != nil:
-			r.Retained, err = l.RetainedPage(rows, q.Retained, time.Now())
+			err = r.readRetained(l, rows, q)
 		case q.Fetch != nil:
 			r.Fetch, err = l.Fetch(rows, q.Fetch)
 		case q.HasMembers != nil:
@@ -235,47 +237,6 @@ func (st *Store) Stats(ctx context.Context) (ledger.Stats, error) {
 		return ledger.Stats{}, err
 	}
 	return r.Stats, nil
-}
-
-// Page has some retained messages, or none although more follow.
-type Page struct {
-	Messages []*message.Message
-	Next     string // where to continue; empty: this is the last page
-	// At is the position of the store when the page was read. Each retained message up to it is in some
-	// page, unless a later one has replaced it.
-	At uint64
-}
-
-// Retained returns a page of the retained messages that match a filter, and that the client may read.
-// after is empty at first. The page reflects every publish that was answered before the call. The error may
-// be ErrOutage.
-func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, after string) (Page, error) {
-	if !st.used() {
-		return Page{}, nil
-	}
-	var r *reply
-	err := st.outage.unless(ctx, func(ctx context.Context) (err error) {
-		r, err = st.ask(ctx, &question{Retained: &ledger.RetainedQuestion{Tenant: client.Tenant, Filter: filter, After: []byte(after)}})
-		return err
-	})
-	if err != nil {
-		return Page{}, err
-	}
-	page, seats := Page{Next: string(r.Retained.Next), At: r.Retained.At}, memberships{}
-	for i := range r.Retained.Messages {
-		m, err := r.Retained.Messages[i].Decode()
-		may := false
-		if m != nil {
-			may, err = st.mayRead(ctx, client, m.Topic, seats)
-		}
-		if err != nil {
-			return Page{}, wire.ErrorOf(err, wire.Unavailable)
-		}
-		if may {
-			page.Messages = append(page.Messages, m)
-		}
-	}
-	return page, nil
 }
 
 // memberships has the answers of the store about one client, by group.

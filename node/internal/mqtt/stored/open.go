@@ -19,6 +19,8 @@ type Options struct {
 	Expiry     uint32 // in seconds after the connection's end, or Never
 	QueueBytes int64  // 0: DefaultQueueBytes
 	Will       *Will
+	// Preview spares a read. It must be nil if the client's id has had another holder since it began.
+	Preview *Preview
 }
 
 // Will is published when a connection ends without a goodbye.
@@ -64,7 +66,12 @@ func (st *Store) newSession(client wire.ClientID, epoch wire.Epoch, to Receiver)
 }
 
 func (st *Store) open(ctx context.Context, client wire.ClientID, epoch wire.Epoch, o Options, to Receiver) (*Session, error) {
-	before, err := st.awaitClose(ctx, client, epoch)
+	var before ledger.Head
+	var err error
+	previewed := o.needStore() && o.Preview.showsNoConnection(ctx)
+	if !previewed {
+		before, err = st.awaitClose(ctx, client, epoch)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -72,11 +79,12 @@ func (st *Store) open(ctx context.Context, client wire.ClientID, epoch wire.Epoc
 	if before.Number != 0 || o.needStore() {
 		err = s.open(ctx, &o)
 	}
-	if err == nil && (before.Number != 0 || before.Sending) {
-		err = st.awaitWill(ctx, client)
-	}
-	if err == nil && s.present {
+	switch {
+	case err != nil:
+	case s.present:
 		err = s.resume(ctx)
+	case previewed || before.Number != 0 || before.Sending:
+		err = st.awaitWill(ctx, client)
 	}
 	if err != nil {
 		if s.number != 0 || s.inDoubt {
@@ -156,7 +164,7 @@ func (s *Session) open(ctx context.Context, o *Options) error {
 // allows 64 KiB each for topic and payload.
 const maxWill = 192 << 10
 
-// resume reads where the queue begins, and the subscriptions.
+// resume reads where the queue begins, and the subscriptions. It includes awaitWill.
 func (s *Session) resume(ctx context.Context) error {
 	for {
 		q := &ledger.HeadQuestion{Tenant: s.client.Tenant, ID: s.client.ID, Subscriptions: true, Skip: len(s.subscriptions)}
@@ -167,6 +175,12 @@ func (s *Session) resume(ctx context.Context) error {
 		h := &r.Head
 		if h.Epoch != s.epoch {
 			return errLost
+		}
+		if h.Sending {
+			if err := s.st.awaitWill(ctx, s.client); err != nil {
+				return err
+			}
+			continue
 		}
 		if err := s.releaseAll(r.Stale); err != nil {
 			return err

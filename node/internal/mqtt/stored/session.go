@@ -1,13 +1,10 @@
 package stored
 
 import (
-	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/filter"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/message"
@@ -112,35 +109,6 @@ func (s *Session) Subscriptions() []message.Subscription {
 	all := s.subscriptions
 	s.subscriptions = nil
 	return all
-}
-
-// Subscribe adds or replaces a subscription. With retained, the queue also gets the retained messages
-// that match, except those that would come with QoS 0. If they are too many, it gets none up to the
-// position unqueued, which is otherwise 0. A client whose subscriptions have been costly waits first.
-func (s *Session) Subscribe(ctx context.Context, sub message.Subscription, retained bool) (unqueued uint64, err error) {
-	c := &ledger.Command{Epoch: s.epoch, Subscribe: &ledger.Subscribe{Subscription: ledger.Subscription(sub), Retained: retained}}
-	if wait := s.st.scans.wait(s.client); wait > 0 && !clock.Sleep(ctx, wait) {
-		return 0, wire.Errorf(wire.Timeout, "this client's subscriptions have searched too many stored messages")
-	}
-	submit := func(answered done) {
-		s.st.add(&job{client: s.client, command: c, done: func(a ledger.Answer, why *wire.Error) {
-			s.st.scans.charge(s.client, a.Scanned()) // also if the client has not stayed for the answer
-			answered(a, why)
-		}})
-	}
-	deadline := clock.Now() + opTimeout
-	for {
-		a, err := await(ctx, submit)
-		if a.Code != wire.Overloaded || clock.Now() > deadline || !clock.Sleep(ctx, 20*time.Millisecond) {
-			return a.At, err
-		}
-	}
-}
-
-// Unsubscribe removes a subscription, if the session has it. What is queued stays.
-func (s *Session) Unsubscribe(ctx context.Context, share, filter string) error {
-	_, err := s.st.do(ctx, s.client, &ledger.Command{Epoch: s.epoch, Unsubscribe: &ledger.Subscription{Share: share, Filter: filter}})
-	return err
 }
 
 // Release frees the packet id of a QoS 2 message from the client. found says whether it was in use.

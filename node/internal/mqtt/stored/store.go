@@ -95,6 +95,7 @@ type Store struct {
 	reads *line.Reader
 
 	admission *admission
+	ahead     atomic.Int64 // see maxAhead
 	scans     scans
 	outage    *outage
 	doubts    doubts

@@ -1,0 +1,79 @@
+package mqtt
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/mqtt/packet"
+)
+
+// Calls of the join hook that run beside the one that each connection may always have. The node's limit is well
+// below that of the hook, which refuses calls that wait too long.
+const (
+	extraHookCalls        = 31
+	extraHookCallsPerNode = 96
+)
+
+// permitAll notes in each attempt why the client may not have it. An error that ends the connection also
+// stands for the attempts that nobody has asked about yet.
+func (c *conn) permitAll(attempts []*attempt) {
+	var next atomic.Int64
+	var fatal atomic.Pointer[wire.Error]
+	work := func() {
+		for i := int(next.Add(1)) - 1; i < len(attempts); i = int(next.Add(1)) - 1 {
+			if c.host.CloseCode() != wire.None {
+				fatal.CompareAndSwap(nil, errEnded)
+			}
+			a := attempts[i]
+			if a.why == nil {
+				a.why = fatal.Load()
+			}
+			if a.why == nil {
+				a.why = c.permit(a.sub)
+			}
+			if a.fatal() != nil {
+				fatal.CompareAndSwap(nil, a.why)
+			}
+		}
+	}
+	var extra sync.WaitGroup
+	for range min(len(attempts)-1, extraHookCalls) {
+		if !c.node.ScreensJoins() || !c.server.hookCalls.TryAcquire(1) {
+			break
+		}
+		extra.Go(func() {
+			defer c.server.hookCalls.Release(1)
+			work()
+		})
+	}
+	work()
+	extra.Wait()
+}
+
+// permit returns why the client may not have a subscription, or nil.
+func (c *conn) permit(sub *subscription) *wire.Error {
+	if slices.Contains(c.server.RefuseFilters, sub.Filter) {
+		return errRefusedFilter
+	}
+	if why := c.screenByACL(sub); why != nil {
+		return why
+	}
+	if !isReserved(sub.Filter) {
+		return c.node.PermitSubscribe(sub.Filter)
+	}
+	own := c.host.Client()
+	plain := sub.Share == "" && !packet.HasWildcard(sub.Filter)
+	if id, ok := strings.CutPrefix(sub.Filter, presencePrefix); ok {
+		if !plain || (wire.ClientID{ID: id}).Validate() != nil {
+			return wire.Errorf(wire.Forbidden, "want %sID with one client or user, without wildcards and not shared", presencePrefix)
+		}
+		return nil // the watch decides
+	}
+	if !plain || sub.Filter != directPrefix+own.ID && sub.Filter != directPrefix+own.User() {
+		return wire.Errorf(wire.Forbidden, "this client may subscribe only to its own messages, %s%s", directPrefix, own.ID)
+	}
+	return nil
+}

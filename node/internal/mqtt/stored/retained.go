@@ -1,0 +1,99 @@
+package stored
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/ledger"
+	"imroute/node/internal/message"
+)
+
+// Page has some retained messages, or none although more follow.
+type Page struct {
+	Messages []*message.Message
+	Next     string // where to continue; empty: this is the last page
+	// At is the position of the store when the page was read. Each retained message up to it is in some
+	// page, unless a later one has replaced it.
+	At uint64
+	// Others has the first pages of as many other filters as the reply had room for.
+	Others []Page
+}
+
+// Retained returns a page of the retained messages that match a filter, and that the client may read.
+// after is empty at first. others are the filters that the caller will ask for next. The pages reflect every
+// publish that was answered before the call. The error may be ErrOutage.
+func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, after string, others ...string) (Page, error) {
+	if !st.used() {
+		return Page{Others: make([]Page, len(others))}, nil
+	}
+	q := &question{Retained: &ledger.RetainedQuestion{Tenant: client.Tenant, Filter: filter, After: []byte(after)}, Others: others}
+	var r *reply
+	err := st.outage.unless(ctx, func(ctx context.Context) (err error) {
+		r, err = st.ask(ctx, q)
+		return err
+	})
+	if err != nil {
+		return Page{}, err
+	}
+	seats := memberships{}
+	page, err := st.readable(ctx, client, &r.Retained, seats)
+	page.Others = make([]Page, min(len(r.Others), len(others)))
+	for i := 0; i < len(page.Others) && err == nil; i++ {
+		page.Others[i], err = st.readable(ctx, client, &r.Others[i], seats)
+	}
+	if err != nil {
+		return Page{}, wire.ErrorOf(err, wire.Unavailable)
+	}
+	return page, nil
+}
+
+// readable decodes the messages of a page that the client may read.
+func (st *Store) readable(ctx context.Context, client wire.ClientID, from *ledger.RetainedPage, seats memberships) (Page, error) {
+	page := Page{Next: string(from.Next), At: from.At}
+	for i := range from.Messages {
+		m, err := from.Messages[i].Decode()
+		may := false
+		if m != nil {
+			may, err = st.mayRead(ctx, client, m.Topic, seats)
+		}
+		if err != nil {
+			return Page{}, err
+		}
+		if may {
+			page.Messages = append(page.Messages, m)
+		}
+	}
+	return page, nil
+}
+
+// A reply gets no further page beyond these limits.
+const (
+	othersBytes = 1 << 20
+	othersTime  = askWait / 20
+)
+
+// readRetained answers a question for retained messages. It stops at the first filter with a second page.
+func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question) (err error) {
+	began := time.Now()
+	r.Retained, err = l.RetainedPage(rows, q.Retained, began)
+	last, size := r.Retained, sizeOf(&r.Retained)
+	for _, filter := range q.Others {
+		if err != nil || last.Next != nil || size > othersBytes || time.Since(began) > othersTime {
+			break
+		}
+		last, err = l.RetainedPage(rows, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, began)
+		size += sizeOf(&last)
+		if size <= othersBytes {
+			r.Others = append(r.Others, last)
+		}
+	}
+	return err
+}
+
+func sizeOf(page *ledger.RetainedPage) (bytes int) {
+	for i := range page.Messages {
+		bytes += messageCost + len(page.Messages[i].Message)
+	}
+	return bytes
+}
