@@ -99,13 +99,13 @@ type shard struct {
 	by map[wire.ClientID]*sighting
 }
 
-// sighting is a watched id, guarded by its shard's mu.
+// sighting is a watched id. The id is fixed, and the mu of its shard guards the rest.
 type sighting struct {
 	id wire.ClientID
 	state
 	lastSeen int64 // in milliseconds since 1970; 0: unknown
 
-	by map[*Watcher]string // the list that the watch came from, or ""
+	by watcherSet
 	// the watchers whom the user blocks, with the last epoch that they got
 	hidden map[*Watcher]wire.Epoch
 	// the watchers whose block has ended, until they have the state
@@ -213,7 +213,7 @@ func (p *Presence) lookLocked(s *sighting, since int64) (changed bool) {
 func (p *Presence) lookAgainLocked(s *sighting, blocksToo bool) {
 	before := s.state
 	if p.lookLocked(s, time.Now().UnixMilli()) || blocksToo {
-		for w := range s.by {
+		for _, w := range s.by.all {
 			p.showLocked(w, s, before)
 		}
 	}
@@ -277,7 +277,7 @@ func (p *Presence) tellLocked(w *Watcher, s *sighting) {
 
 // sendLocked returns false if the holder has no room.
 func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
-	f := wire.Frame{Type: wire.TypePresence, Client: s.id.ID, To: s.by[w], Epoch: s.epoch}
+	f := wire.Frame{Type: wire.TypePresence, Client: s.id.ID, To: w.listOf(s), Epoch: s.epoch}
 	if epoch, hidden := s.hidden[w]; hidden {
 		f.Epoch = epoch
 	} else if s.online {
@@ -335,10 +335,8 @@ func (p *Presence) tellLate(w *Watcher, id wire.ClientID) bool {
 	sh := p.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if s := sh.by[id]; s != nil {
-		if _, watches := s.by[w]; watches && !p.sendLocked(w, s) {
-			return false
-		}
+	if s := sh.by[id]; s != nil && w.watches(s) && !p.sendLocked(w, s) {
+		return false
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

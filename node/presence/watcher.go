@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -41,14 +42,15 @@ type Watcher struct {
 	groups map[wire.Topic]struct{} // guarded by the mu of rooms; nil once ended
 
 	mu    sync.Mutex
-	ids   map[wire.ClientID]struct{}
+	ids   sightingSet
+	lists []listed
 	ended bool
 }
 
 // NewWatcher returns the watcher of a holder. may returns an error if the holder must not watch an
 // id or a group.
 func (p *Presence) NewWatcher(h Holder, may func(kind wire.Kind, id, list string) *wire.Error) *Watcher {
-	w := &Watcher{p: p, holder: h, may: may, ids: map[wire.ClientID]struct{}{}, groups: map[wire.Topic]struct{}{}}
+	w := &Watcher{p: p, holder: h, may: may, groups: map[wire.Topic]struct{}{}}
 	w.requests = work.Queue[wire.Frame]{Group: &p.work, Limit: maxRequests, Batch: 1, Do: func(f []wire.Frame) { w.do(&f[0]) }}
 	return w
 }
@@ -118,7 +120,7 @@ func (w *Watcher) watch(ids []string, list string) (wire.Code, string) {
 			keys = append(keys, key)
 		}
 	}
-	if !w.reserve(keys) {
+	if !w.hasRoomFor(keys) {
 		return wire.Refused, fmt.Sprintf("a session may watch %d ids at most", wire.MaxWatches)
 	}
 	text := p.refresh()
@@ -137,25 +139,6 @@ func (p *Presence) refresh() string {
 		return "without a quorum: as far as this node knows"
 	}
 	return ""
-}
-
-// reserve notes ids as watched. It returns false above the limit.
-func (w *Watcher) reserve(ids []wire.ClientID) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	more := 0
-	for _, id := range ids {
-		if _, in := w.ids[id]; !in {
-			more++
-		}
-	}
-	if w.ended || len(w.ids)+more > wire.MaxWatches {
-		return false
-	}
-	for _, id := range ids {
-		w.ids[id] = struct{}{}
-	}
-	return true
 }
 
 // began returns the start times of sessions, by epoch. It asks only about sessions that no holder
@@ -195,29 +178,25 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 	sh := p.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	w.mu.Lock()
-	ended := w.ended
-	w.mu.Unlock()
+	s, known := sh.by[id]
+	if known {
+		p.lookAgainLocked(s, false) // the table may be ahead of the events
+	} else {
+		s = &sighting{id: wire.ClientID{Tenant: id.Tenant, ID: strings.Clone(id.ID)}} // or it would hold the whole request
+	}
+	again, ended := w.link(s, list)
 	if ended {
 		return
 	}
-	s := sh.by[id]
-	if s == nil {
-		s = &sighting{id: id, by: map[*Watcher]string{}}
-		sh.by[id] = s
+	if !known {
+		sh.by[s.id] = s
 		p.stats.Watched.Add(1)
 		p.lookLocked(s, 0)
-	} else {
-		p.lookAgainLocked(s, false) // the table may be ahead of the events
 	}
 	if s.online && s.since == 0 {
 		s.since = began[s.epoch]
 	}
 	s.takeLastSeenLocked(seen)
-	_, again := s.by[w]
-	if !again || list != "" {
-		s.by[w] = list
-	}
 	switch _, wasHidden := s.hidden[w]; {
 	case !p.hides(id, w):
 		s.revealLocked(w)
@@ -231,49 +210,36 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 
 func (w *Watcher) unwatch(ids []string, list string) {
 	if len(ids) == 0 {
-		w.mu.Lock()
-		for id := range w.ids {
-			ids = append(ids, id.ID)
-		}
-		w.mu.Unlock()
+		ids = w.watched()
 	}
-	for _, id := range ids {
-		key := wire.ClientID{Tenant: w.holder.Client().Tenant, ID: id}
-		if w.p.unwatch(w, key, list) {
-			w.mu.Lock()
-			delete(w.ids, key)
-			w.mu.Unlock()
-		}
+	for _, id := range slices.Backward(ids) { // the end of a sightingSet is the cheapest to remove
+		w.p.unwatch(w, wire.ClientID{Tenant: w.holder.Client().Tenant, ID: id}, list)
 	}
 }
 
-// unwatch ends a watch. With a list, it ends only a watch from that list, and returns false for
-// others.
-func (p *Presence) unwatch(w *Watcher, id wire.ClientID, list string) bool {
+// unwatch ends a watch. With a list, it ends only a watch from that list.
+func (p *Presence) unwatch(w *Watcher, id wire.ClientID, list string) {
 	sh := p.shard(id)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	s := sh.by[id]
-	if s == nil || list != "" && s.by[w] != list {
-		return false
+	if s == nil || list != "" && w.listOf(s) != list {
+		return
 	}
 	delete(s.hidden, w)
 	delete(s.unblocked, w)
-	if delete(s.by, w); len(s.by) == 0 {
+	w.unlink(s)
+	if len(s.by.all) == 0 {
 		delete(sh.by, id)
 		p.stats.Watched.Add(-1)
 	}
-	return true
 }
 
 func (w *Watcher) recheck() {
-	w.mu.Lock()
-	ids := slices.Collect(maps.Keys(w.ids))
-	w.mu.Unlock()
-	for _, id := range ids {
+	for _, id := range w.watched() {
 		// Whether an id had to come from the list was settled when its watch began.
-		if w.may(wire.ToClient, id.ID, wire.FriendsList) != nil {
-			w.unwatch([]string{id.ID}, "")
+		if w.may(wire.ToClient, id, wire.FriendsList) != nil {
+			w.unwatch([]string{id}, "")
 		}
 	}
 	w.p.rooms.mu.Lock()
@@ -290,12 +256,8 @@ func (w *Watcher) recheck() {
 func (w *Watcher) End() {
 	w.mu.Lock()
 	w.ended = true
-	ids := w.ids
-	w.ids = map[wire.ClientID]struct{}{}
 	w.mu.Unlock()
-	for id := range ids {
-		w.p.unwatch(w, id, "")
-	}
+	w.unwatch(nil, "")
 	w.p.mu.Lock()
 	delete(w.p.late, w)
 	w.p.mu.Unlock()
