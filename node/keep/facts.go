@@ -39,5 +39,7 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	if !concerns {
 		return ops, nil
 	}
-	return append(ops, history.FactsOp(ledger.FactsOf(rules, speeches))), nil
+	facts := ledger.FactsOf(rules, speeches)
+	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
+	return append(ops, history.FactsOp(facts)), nil
 }

@@ -187,8 +187,8 @@ const (
 	// MaxSubscriptions is for one session, and MaxShapes for all sessions of a tenant.
 	MaxSubscriptions = 100_000
 	MaxShapes        = 256
-	// MaxRetainedScan is how many retained messages may begin with the text before a filter's first
-	// wildcard, so that a Subscribe still queues them.
+	// MaxRetainedScan is how many retained topics the search for a filter may visit, so that a Subscribe
+	// still queues their messages.
 	MaxRetainedScan = 100_000
 	// MaxMixed is how many bits an answer has room for.
 	MaxMixed = 60

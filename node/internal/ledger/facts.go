@@ -17,6 +17,9 @@ type Facts struct {
 	Private []Seat `cbor:"1,keyasint,omitempty"`
 	// Barred has the digest of each Speech that a ban, a mute or a like rule forbids.
 	Barred [][]byte `cbor:"2,keyasint,omitempty"`
+	// Indexed says that all copies search retained topics by their index, from raftfsm.ChatFeatureLevel on.
+	// More subscriptions then fit into MaxRetainedScan.
+	Indexed bool `cbor:"10,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -121,6 +124,7 @@ type facts struct {
 	speakers []Seat
 	private  map[Topic]bool
 	barred   map[string]bool
+	indexed  bool
 }
 
 // readFacts returns nil for a batch without any.
@@ -132,7 +136,7 @@ func readFacts(encoded []byte) (*facts, error) {
 	if err := decode(encoded, &given); err != nil {
 		return nil, err
 	}
-	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}}
+	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed}
 	for _, seat := range given.Private {
 		f.private[Topic{seat.Tenant, seat.Group}] = true
 	}

@@ -38,6 +38,7 @@ type Ledger struct {
 	sending    map[wire.ClientID]int // how many of these each client has
 	fences     fences
 	recents    recents
+	byLevel    retainedIndex // see fitIndex
 
 	// For a Search: when an entry of each tenant last went to another queue. Nothing is known up to loaded.
 	moved  map[string]uint64
@@ -96,6 +97,9 @@ func Load(rows Rows) (*Ledger, error) {
 			break
 		}
 		from = successor(page[len(page)-1].Key)
+	}
+	if err := l.fitIndex(rows); err != nil {
+		return nil, err
 	}
 	l.loaded = l.Last
 	for _, s := range l.sessions {

@@ -89,6 +89,9 @@ func (b *batch) finishRetained() error {
 	if len(keys) == 0 {
 		return nil
 	}
+	if err := b.fitIndex(b.rows); err != nil {
+		return err
+	}
 	values, err := b.rows.Get(keys)
 	if err != nil {
 		return err
@@ -104,11 +107,17 @@ func (b *batch) finishRetained() error {
 				b.hold(tenantOf(k), old.At, old.Size, -1)
 				b.delete(k)
 				b.countRetained(&old, -1)
+				if next == nil {
+					b.byLevel.remove(string(k), old.Topic)
+				}
 			}
 		}
 		if next != nil {
 			b.set(k, next)
 			b.countRetained(next, 1)
+			if values[i] == nil {
+				b.byLevel.add(string(k), next.Topic)
+			}
 		}
 	}
 	return nil
@@ -132,9 +141,9 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 	}
 	s := sub.session
 	in := retainedRange(s.Tenant, sub.Filter, MaxRetainedScan+1)
-	rows, err := scan(b.rows, in)
-	b.err, b.scanned = cmp.Or(b.err, err), b.scanned+len(rows)
-	if len(rows) > MaxRetainedScan {
+	rows, visited, err := b.searchRetained(sub.Filter, in)
+	b.err, b.scanned = cmp.Or(b.err, err), b.scanned+visited
+	if visited > MaxRetainedScan {
 		sub.Unqueued = b.next()
 		return wire.OK
 	}
@@ -166,12 +175,30 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 	return wire.OK
 }
 
+// searchRetained returns the rows in a range that may match a filter, as they were before the batch.
+// They are incomplete if visited has reached the limit of the range.
+func (b *batch) searchRetained(name string, in Range) (rows []Row, visited int, err error) {
+	terms := filterTerms(name)
+	if len(terms) == 0 || !b.revised() || !b.facts.indexed || b.Retained > maxIndexed {
+		rows, err = scan(b.rows, in)
+		return rows, len(rows), err
+	}
+	if err := b.fitIndex(b.rows); err != nil {
+		return nil, 0, err
+	}
+	c := b.byLevel.search(terms, in, in.Limit)
+	if c.visited < in.Limit {
+		rows, err = c.read(b.rows)
+	}
+	return rows, c.visited, err
+}
+
 // RetainedQuestion asks for the retained messages that match a filter, after a RetainedPage.Next.
 type RetainedQuestion struct {
 	Tenant string `cbor:"1,keyasint,omitempty"`
 	Filter string `cbor:"2,keyasint"` // empty: all topics, also those that begin with $
 	After  []byte `cbor:"3,keyasint,omitempty"`
-	Limit  int    `cbor:"4,keyasint,omitempty"` // of the topics that the page looks at; 0: pageRows
+	Limit  int    `cbor:"4,keyasint,omitempty"` // of the topics that the page reads; 0: pageRows
 }
 
 // RetainedPage answers a RetainedQuestion. It may be empty although more follow.
@@ -187,19 +214,30 @@ const pageRows = 1000
 // RetainedPage answers a question. A message that is replaced during the call may be gone. Its
 // successor is later than the page's At, so a subscriber gets that one live.
 func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (page RetainedPage, err error) {
+	in := retainedRange(q.Tenant, cmp.Or(q.Filter, "#"), min(cmp.Or(q.Limit, pageRows), pageRows))
+	if bytes.Compare(q.After, in.From) >= 0 {
+		in.From = successor(q.After)
+	}
 	var total int64
+	var indexed *candidates
+	terms := filterTerms(q.Filter)
 	err = l.read(func() error {
 		page.At, total = l.Last, l.Retained
+		if len(terms) > 0 && l.byLevel.postings != nil {
+			indexed = new(l.byLevel.search(terms, in, pageRows))
+		}
 		return nil
 	})
 	if err != nil || total == 0 {
 		return page, err
 	}
-	in := retainedRange(q.Tenant, cmp.Or(q.Filter, "#"), min(cmp.Or(q.Limit, pageRows), pageRows))
-	if bytes.Compare(q.After, in.From) >= 0 {
-		in.From = successor(q.After)
+	var found []Row
+	if indexed != nil {
+		page.Next = indexed.next
+		found, err = indexed.read(rows)
+	} else {
+		found, err = scan(rows, in)
 	}
-	found, err := scan(rows, in)
 	if err != nil {
 		return page, err
 	}

@@ -28,6 +28,8 @@ type rig struct {
 	once   bool  // no second ledger, for large tests
 	epochs map[string]wire.Epoch
 	epoch  wire.Epoch
+
+	unindexed bool // see Facts.Indexed
 }
 
 var node1 = Owner{Node: 1, Incarnation: 1}
@@ -54,7 +56,9 @@ func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 		return true
 	}}
 	if !r.old {
-		in.Facts = r.facts(l, ops, kept).Encode()
+		facts := r.facts(l, ops, kept)
+		facts.Indexed = !r.unindexed
+		in.Facts = facts.Encode()
 	}
 	if err := l.Apply(&r.rows, in, func(effects *Effects) error { e = effects; return nil }); err != nil {
 		r.t.Fatal(err)
