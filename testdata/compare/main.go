@@ -1,6 +1,7 @@
 // Command compare measures imroute and a peer on the same work, in turns, and prints the ratios as
-// Markdown. The peer is a cluster of three NATS servers, or another build of imctl. "make compare"
-// runs it. It is a module of its own, so that NATS stays out of the product's dependencies.
+// Markdown. The peer is a cluster of three NATS servers, or another build of imctl. A second table
+// compares imroute with itself, to show how cost grows with the work. "make compare" runs it.
+// It is a module of its own, so that NATS stays out of the product's dependencies.
 package main
 
 import (
@@ -38,10 +39,22 @@ const warmUp = 500 * time.Millisecond
 var (
 	imctl    = flag.String("imctl", "../../imctl", "the build to measure")
 	release  = flag.String("release", "", "compare with this imctl instead of NATS")
-	only     = flag.String("only", "", "measure only the rows whose text matches this regular expression")
+	only     = flag.String("only", "", "measure the rows that match this regular expression, or a set: peers, lone or growth")
+	sessions = flag.Int("sessions", 100_000, "absent sessions that a broadcast goes to")
+	verbose  = flag.Bool("v", false, "in the growth table, show the errors that servers log and the time of each preparation")
 	turns    = flag.Int("turns", 5, "runs of each side")
 	duration = flag.Duration("duration", 2*time.Second, "measured time of a run")
 )
+
+// The sets of rows that -only can name.
+const (
+	setPeers  = "peers"  // the table of rates and latencies
+	setLone   = "lone"   // those of its rows that depend most on the cost of a single message
+	setGrowth = "growth" // the table of how cost grows with the work
+)
+
+// selection reports whether to measure the row that has this name and belongs to these sets.
+type selection func(name string, sets ...string) bool
 
 func main() {
 	log.SetFlags(0)
@@ -52,29 +65,48 @@ func main() {
 }
 
 func compare() error {
-	wanted, err := regexp.Compile(*only)
+	pattern, err := regexp.Compile(*only)
 	if err != nil {
 		return err
 	}
 	if *turns < 1 {
 		return fmt.Errorf("-turns is %d: want at least 1", *turns)
 	}
-	rows, peerName, err := chooseRows()
-	if err != nil {
-		return err
+	wanted := func(name string, sets ...string) bool {
+		if *only == setPeers || *only == setLone || *only == setGrowth {
+			return slices.Contains(sets, *only)
+		}
+		return pattern.MatchString(name)
 	}
 	name, err := firstLine(*imctl, "version")
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Measured on %s: %s against %s. Servers and clients shared %d cores of %s. ",
-		time.Now().Format(time.DateOnly), name, peerName, runtime.NumCPU(), processor())
-	fmt.Printf("Each ratio is ours to the peer's, and the median of %d turns of %v.\n\n", *turns, *duration)
+	fmt.Printf("Measured on %s: %s. Servers and clients shared %d cores of %s.\n",
+		time.Now().Format(time.DateOnly), name, runtime.NumCPU(), processor())
+	err = measurePeers(wanted)
+	if *release != "" {
+		return err
+	}
+	return errors.Join(err, measureGrowth(wanted))
+}
+
+// measurePeers prints the table, if any of its rows is wanted.
+func measurePeers(wanted selection) error {
+	unwanted := func(r row) bool { return !wanted(r.name, setPeers, r.set) }
+	if len(slices.DeleteFunc(natsRows(""), unwanted)) == 0 { // before NATS is built for nothing
+		return nil
+	}
+	rows, peerName, err := chooseRows()
+	if err != nil {
+		return err
+	}
+	fmt.Printf("\nAgainst %s. Each ratio is ours to the peer's, and the median of %d turns of %v.\n\n", peerName, *turns, *duration)
 	fmt.Println("| imctl bench | peer | messages/s | to the peer | p50 | p50, worst turn | p99 | CPU µs: nodes + generator |")
 	fmt.Println("| --- | --- | --- | --- | --- | --- | --- | --- |")
 	var failures []error
 	for _, r := range rows {
-		if !wanted.MatchString(r.name) {
+		if unwanted(r) {
 			continue
 		}
 		if err := r.measure(); err != nil { // the other rows are still of use

@@ -34,12 +34,12 @@ func mqttRows(natsServer string) (rows []row) {
 		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(natsServer, args)))
 	}
 	const devices = "mqtt --clients 1000 --window 1"
-	rows = append(rows, benchRow(devices, "one Mosquitto", mosquittoSide(devices)))
+	rows = append(rows, benchRow(devices, "one Mosquitto", mosquittoSide(devices)).in(setLone))
 	const (
 		lonePersistent = "mqtt --qos 1 --persistent --clients 1 --window 1 --warm 1.5s"
 		loneStored     = "send --ack stored --pairs 1 --window 1 --warm 1.5s"
 	)
-	rows = append(rows, benchRow(lonePersistent, "`"+loneStored+"`", benchSide(*imctl, loneStored)))
+	rows = append(rows, benchRow(lonePersistent, "`"+loneStored+"`", benchSide(*imctl, loneStored)).in(setLone))
 	const filters = pairs + " --clients 100 --filters "
 	return append(rows, benchRow(filters+"100000", "1,000 filters", benchSide(*imctl, filters+"1000")))
 }

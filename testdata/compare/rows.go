@@ -11,19 +11,20 @@ type work struct {
 	ack                                string // none; client: NATS requests; stored: puts into JetStream
 	transport                          string
 	pairs, members, size, window, rate int
+	set                                string // see row
 }
 
 var works = []work{
-	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327},
+	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327, set: setLone},
 	{ack: "client", transport: "ws", pairs: 100, size: 128, window: 1},
-	{ack: "none", transport: "ws", members: 1000, size: 128, window: 32},
+	{ack: "none", transport: "ws", members: 1000, size: 128, window: 32, set: setLone},
 	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327},
-	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1},
-	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1},
+	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1, set: setLone},
+	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1, set: setLone},
 	{ack: "none", transport: "tcp", pairs: 100, size: 1024, window: 64},
 	{ack: "none", transport: "tcp", pairs: 20, size: 16384, window: 32},
-	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327, rate: 20_000},
-	{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1},
+	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327, rate: 20_000, set: setLone},
+	{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1, set: setLone},
 }
 
 // args returns the arguments of "imctl bench".
@@ -48,8 +49,14 @@ type side func() (result, error)
 // row is one line of the comparison.
 type row struct {
 	name, peerName string
+	set            string // a set that it belongs to beside setPeers; may be empty
 	ours, peer     side
 	prepare        func() (stop func(), err error) // starts what all turns share; may be nil
+}
+
+func (r row) in(set string) row {
+	r.set = set
+	return r
 }
 
 // benchSide measures on a new cluster.
@@ -64,7 +71,7 @@ func benchRow(args, peerName string, peer side) row {
 // natsRows compare with NATS, then imroute with itself under another load, then MQTT brokers.
 func natsRows(server string) (rows []row) {
 	for _, w := range works {
-		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }))
+		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }).in(w.set))
 	}
 	rows = append(rows, besideStoreRow(), membersRow(""), membersRow(" --keep"))
 	return append(rows, mqttRows(server)...)
@@ -82,7 +89,7 @@ func releaseRows() (rows []row) {
 	hasGroups := exec.Command(*release, "bench", "group", "--members", "1", "--help").Run() == nil
 	for _, w := range works {
 		if w.members == 0 || hasGroups {
-			rows = append(rows, benchRow(w.args(), "the release", benchSide(*release, w.args())))
+			rows = append(rows, benchRow(w.args(), "the release", benchSide(*release, w.args())).in(w.set))
 		}
 	}
 	return rows

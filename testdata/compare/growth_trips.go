@@ -1,0 +1,131 @@
+package main
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+// roundTrip is so long that a step's time is mostly that of its round trips between nodes.
+// Processors and disks add a fraction of one.
+const roundTrip = 40 * time.Millisecond
+
+// followerOfBoth founds the store of three nodes, and returns a node that is neither leader nor writer.
+func followerOfBoth(nodes []node) (node, error) {
+	if err := retain(nodes[0], 1); err != nil {
+		return node{}, err
+	}
+	var cluster struct{ Leader string }
+	var store struct {
+		Writer string
+		Nodes  []struct{ Copy bool }
+	}
+	err := eventually(func() error {
+		settle()
+		if err := errors.Join(nodes[0].ask("cluster status", &cluster), nodes[0].ask("store status", &store)); err != nil {
+			return err
+		}
+		copies := 0
+		for _, n := range store.Nodes {
+			if n.Copy {
+				copies++
+			}
+		}
+		if copies < len(nodes) {
+			return errors.New("the store is not on all nodes")
+		}
+		return nil
+	})
+	return nodes[slices.IndexFunc(nodes, func(n node) bool { return n.name != cluster.Leader && n.name != store.Writer })], err
+}
+
+func roundTripScene() scene {
+	var nodes []node
+	withoutStore := func() (node, error) { return nodes[1], nil }
+	withStore := sync.OnceValues(func() (node, error) { return followerOfBoth(nodes) })
+	row := func(name string, place func() (node, error), step func(at node) (float64, error)) growthRow {
+		return growthRow{name: "round trips: " + name, unit: "round trips", work: func(int) (float64, error) {
+			at, err := place()
+			if err != nil {
+				return 0, err
+			}
+			time.Sleep(10 * roundTrip) // until the client of the turn before has left
+			took, err := step(at)
+			return took / float64(roundTrip.Milliseconds()), err
+		}}
+	}
+	publish := func(at node) (float64, error) {
+		return publishAcross(at, nodes[(slices.Index(nodes, at)+1)%len(nodes)])
+	}
+	return scene{
+		prepare: func(r *rig) (err error) {
+			nodes, err = r.cluster(3, roundTrip)
+			return err
+		},
+		rows: []growthRow{
+			row("QoS 1 between clean clients, before anything is stored", withoutStore, publish), // so it comes first
+			row("QoS 1 between clean clients, with a store", withStore, publish),
+			row("a persistent client reconnects", withStore, reconnect),
+			row("its first subscription", withStore, func(at node) (float64, error) {
+				return withDevice(at, persistent, func(d *device) error { return d.subscribe(fresh()) })
+			}),
+			row("a login", withStore, timeLogin),
+		},
+	}
+}
+
+func publishAcross(from, to node) (float64, error) {
+	subscriber, err := connectDevice(to, fresh(), clean)
+	if err != nil {
+		return 0, err
+	}
+	defer subscriber.leave()
+	topic := fresh()
+	if err := subscriber.subscribe(topic); err != nil {
+		return 0, err
+	}
+	publisher, err := connectDevice(from, fresh(), clean)
+	if err != nil {
+		return 0, err
+	}
+	defer publisher.leave()
+	return medianOf(3, func() (float64, error) {
+		took, err := millis(func() error { return publisher.publish(topic) })
+		if err != nil {
+			return 0, err
+		}
+		return took, subscriber.await(mqttPublish, 1)
+	})(0)
+}
+
+// reconnect returns the time to CONNACK of a session with one subscription.
+func reconnect(at node) (float64, error) {
+	id := fresh()
+	d, err := connectDevice(at, id, persistent)
+	if err != nil {
+		return 0, err
+	}
+	err = d.subscribe(id)
+	d.leave()
+	if err != nil {
+		return 0, err
+	}
+	time.Sleep(10 * roundTrip) // until its route and its filter are gone
+	took, err := millis(func() (err error) {
+		d, err = connectDevice(at, id, persistent)
+		return err
+	})
+	if err == nil {
+		d.leave()
+	}
+	return took, err
+}
+
+func timeLogin(at node) (float64, error) {
+	return millis(func() error {
+		c, err := loginChat(at, fresh(), false)
+		c.close()
+		return err
+	})
+}
