@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/everywhere"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/migration"
 	"imroute/node/internal/mqtt/stored"
@@ -38,6 +40,20 @@ func (c storedCluster) Incarnation() wire.Incarnation {
 		return l.Incarnation()
 	}
 	return 0
+}
+
+func (c storedCluster) Leased() wire.Incarnation {
+	l := c.n.routed()
+	if l == nil || !c.n.lease.Holds(clock.Now()) || c.n.routed() != l { // the lease may be that of the next incarnation
+		return 0
+	}
+	return l.Incarnation()
+}
+
+func (c storedCluster) Announces() bool { return c.n.fsm.FeatureLevel() >= raftfsm.ChatFeatureLevel }
+
+func (c storedCluster) Everywhere(ctx context.Context, ask everywhere.Ask) bool {
+	return len(everywhere.Await(ctx, c.n.fsm, ask)) == 0
 }
 
 func (c storedCluster) Leader() wire.NodeID {

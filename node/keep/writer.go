@@ -28,6 +28,7 @@ type writer struct {
 	awaited  atomic.Uint64   // senders of the last batch who have sent nothing since; see bit
 	enough   chan struct{}   // gets a token when a pause may end early; capacity 1
 	lines    *line.Server
+	riders   riders
 
 	begun atomic.Bool // this node has sent the store a history.Begin
 
@@ -64,6 +65,7 @@ func weight(op *history.Op) int64 { return int64(200 + (len(op.Payload)+wire.Ref
 func (w *writer) init(k *Keeper) {
 	w.enough = make(chan struct{}, 1)
 	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
+	w.riders.overdue = w.queueRiders
 	w.lines = line.NewServer(k.ctx, k.cfg.Self, &k.group, w)
 	w.queue = work.Queue[written]{Group: &k.group, Limit: raftfsm.MaxNodes * line.MaxOps, Batch: batchOps, Do: w.append}
 }
@@ -71,11 +73,16 @@ func (w *writer) init(k *Keeper) {
 // append appends ops in batches. It returns when the next batch should follow.
 func (w *writer) append(all []written) {
 	began, alone, senders := time.Now(), len(all) == 1, uint64(0)
+	others := len(all)
+	all = w.withRiders(all)
 	var stored <-chan struct{}
 	for len(all) > 0 {
 		size, n := 0, 0
-		for ; n < len(all) && size < batchBytes; n++ {
-			size, senders = size+len(all[n].op.Payload)+wire.RefBytes(all[n].op.Refs), senders|bit(&all[n].op)
+		for ; n < min(len(all), batchOps) && size < batchBytes; n++ {
+			size += len(all[n].op.Payload) + wire.RefBytes(all[n].op.Refs)
+			if len(all)-n <= others { // no pause waits for the sender of a rider
+				senders |= bit(&all[n].op)
+			}
 			if history.Ends(all[n].op.Kind) {
 				size += batchBytes / endsAtOnce
 			}
@@ -179,6 +186,13 @@ func (w *writer) screen(c history.Storage, batch []written) ([]written, []histor
 
 // add queues an op for the next batch.
 func (w *writer) add(r written) error {
+	if mayRide(&r.op) && w.riders.add(r) {
+		return nil
+	}
+	return w.enqueue(r)
+}
+
+func (w *writer) enqueue(r written) error {
 	err := w.queue.Add(r)
 	if err != nil {
 		return err

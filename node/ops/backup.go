@@ -161,6 +161,9 @@ func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size i
 	if err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
 	}
+	if o.Stored != nil {
+		defer o.Stored.AnnounceRestore() // also if the outcome is unknown
+	}
 	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
 		return nil
 	}

@@ -261,6 +261,9 @@ func (b *batch) finish() error {
 func (b *batch) announce() {
 	for _, s := range b.touched {
 		grown := len(s.fresh) > 0
+		if grown {
+			s.before = growth{s.Tail - uint64(len(s.fresh)), s.grown}
+		}
 		s.touched, s.fresh = false, nil
 		if !s.over {
 			b.settled(s, grown)

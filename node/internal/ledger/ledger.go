@@ -28,7 +28,8 @@ type Ledger struct {
 	sessions   map[wire.ClientID]*session
 	users      map[wire.ClientID]holdings // see countUser
 	tenants    map[string]*index
-	subscribed int // in all of these
+	subscribed int    // in all of these
+	refiltered uint64 // see Stamp
 	owners     map[Owner]*owned
 	agenda     agenda
 	losing     map[*session]struct{} // see record.Losing

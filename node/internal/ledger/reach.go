@@ -51,3 +51,15 @@ func (l *Ledger) Subscriptions() int {
 	defer l.mu.RUnlock()
 	return l.subscribed
 }
+
+// smallAck is the size of an Ack with a few dozen places. A client that sends more may soon reach its Window.
+const smallAck = 128
+
+// CanWait reports whether a command only frees a few places of a queue, so that no client waits for it.
+func CanWait(command []byte) bool {
+	if len(command) > smallAck {
+		return false
+	}
+	var c Command
+	return wire.Unmarshal(command, &c) == nil && c.Ack != nil && len(c.Ack.Received)+len(c.Ack.Declined) == 0
+}

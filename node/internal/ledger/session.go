@@ -50,6 +50,8 @@ type session struct {
 	due   int64  // see agenda
 	slot  int    // in the agenda, from 1 on; 0: nothing is due
 
+	before growth
+
 	// For the batch in progress.
 	touched bool
 	over    bool    // the session has ended

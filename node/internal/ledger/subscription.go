@@ -79,7 +79,7 @@ func (l *Ledger) addSubscription(sub *subscription) {
 	l.tenants[s.Tenant].countShape(sub, 1)
 	l.subscribed++
 	if sub.QoS > 0 {
-		a.queued++
+		l.countQueued(a, 1)
 	}
 	if sub.Share == "" {
 		a.plain[sub] = struct{}{}
@@ -129,7 +129,7 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 	l.subscribed--
 	l.shrunk = true
 	if sub.QoS > 0 {
-		a.queued--
+		l.countQueued(a, -1)
 	}
 	delete(a.plain, sub)
 	if group := a.shares[sub.Share]; group != nil {

@@ -23,6 +23,11 @@ type question struct {
 	Pins       []ledger.PinsQuestion    `cbor:"12,keyasint,omitempty"`
 	Doubted    []ledger.Doubt           `cbor:"30,keyasint,omitempty"`
 
+	Notice   *notice `cbor:"60,keyasint,omitempty"` // for any node, and without a reply
+	Stamp    bool    `cbor:"61,keyasint,omitempty"`
+	Summary  bool    `cbor:"62,keyasint,omitempty"` // the reply also has its Stamp
+	Prefetch bool    `cbor:"63,keyasint,omitempty"` // may come with News; an older writer ignores it
+
 	Search *ledger.Search `cbor:"20,keyasint,omitempty"`
 
 	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
@@ -41,6 +46,10 @@ type reply struct {
 	Pins       [][]filter.Pin      `cbor:"12,keyasint,omitempty"`
 	Doubted    [][]ledger.Encoded  `cbor:"30,keyasint,omitempty"`
 
+	Stamp      ledger.Stamp   `cbor:"61,keyasint,omitzero"`
+	Summary    filter.Summary `cbor:"62,keyasint,omitempty"`
+	Prefetched *prefetched    `cbor:"63,keyasint,omitempty"`
+
 	// Restored comes with News, in microseconds since 1970. Stale comes with a Head's first subscriptions, and
 	// has the packet ids that have been in use since before that.
 	Restored uint64   `cbor:"31,keyasint,omitempty"`
@@ -53,7 +62,7 @@ type reply struct {
 
 // proven reports whether the answer must come from the real writer. A deposed one has only a part of
 // each queue, but nothing wrong.
-func (q *question) proven() bool { return q.News == nil && q.Fetch == nil }
+func (q *question) proven() bool { return q.News == nil && q.Fetch == nil && !q.Stamp }
 
 const (
 	// newsWait is how long the writer holds a question for news.
@@ -76,8 +85,11 @@ func (st *Store) Handle(ctx context.Context, from wire.NodeID, request []byte) (
 }
 
 func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
+	if q.Notice != nil {
+		return &reply{}, st.takeNotice(q.Notice)
+	}
 	if q.News != nil {
-		r, err := st.awaitNews(ctx, q.News)
+		r, err := st.awaitNews(ctx, q.News, q.Prefetch)
 		if err == nil {
 			r.Restored = microsOf(st.cfg.Keeper.Restored())
 		}
@@ -119,6 +131,10 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 			r.Doubted, err = l.Doubted(rows, q.Doubted)
 		case q.Search != nil:
 			r.Search, err = l.Search(rows, *q.Search)
+		case q.Stamp:
+			r.Stamp, err = l.Stamp()
+		case q.Summary:
+			r.Summary, r.Stamp, err = l.Summary()
 		case q.Stats:
 			r.Stats, err = l.Stats()
 		}
@@ -127,13 +143,16 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 }
 
 // awaitNews answers as soon as there are some, and after newsWait at the latest.
-func (st *Store) awaitNews(ctx context.Context, q *ledger.NewsQuestion) (*reply, error) {
+func (st *Store) awaitNews(ctx context.Context, q *ledger.NewsQuestion, withMessages bool) (*reply, error) {
 	over := time.NewTimer(newsWait)
 	defer over.Stop()
 	for r := (&reply{}); ; {
 		var more <-chan struct{}
-		err := st.cfg.Keeper.ReadLedger(ctx, false, func(l *ledger.Ledger, _ ledger.Rows) (err error) {
+		err := st.cfg.Keeper.ReadLedger(ctx, false, func(l *ledger.Ledger, rows ledger.Rows) (err error) {
 			r.News, more, err = l.News(q)
+			if withMessages {
+				r.Prefetched = prefetch(l, rows, q, &r.News)
+			}
 			return err
 		})
 		if err != nil || r.News.All || len(r.News.Sessions) > 0 {

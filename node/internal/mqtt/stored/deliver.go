@@ -47,16 +47,15 @@ func (st *Store) listen() {
 		if now := st.cfg.Cluster.Incarnation(); now != q.Owner.Incarnation {
 			q.Owner.Incarnation, q.Since = now, 0
 		}
-		r, err := st.askOnce(st.ctx, &question{News: &q})
+		withdrawals := st.withdrawals.Load()
+		r, err := st.askOnce(st.ctx, &question{News: &q, Prefetch: true})
 		if err != nil {
 			clock.Sleep(st.ctx, writerPause)
 			continue
 		}
 		q.Since, q.Copy = r.News.Now, r.News.Copy
 		st.noteRestore(r.Restored)
-		for _, s := range st.named(&r.News) {
-			s.wake()
-		}
+		st.takeNews(r, withdrawals)
 	}
 }
 

@@ -45,6 +45,10 @@ func (j *job) topic() ledger.Topic {
 }
 
 func (st *Store) add(j *job) {
+	if st.needless(j) { // its Publisher keeps the order
+		j.done(ledger.Answer{}, nil)
+		return
+	}
 	var why *wire.Error
 	if st.waiting.Add(j.cost()) > jobBytes && j.message != nil {
 		why = wire.Errorf(wire.Overloaded, "too many messages of this node wait until they are stored")
@@ -81,7 +85,7 @@ const (
 )
 
 // unwanted returns topics of the jobs that no stored subscription matches. Such messages need no disk.
-// Only the writer can say that a topic is unwanted, each time anew. The opposite may be assumed.
+// The summary has not excluded these topics, so the writer is asked each time. Only its "yes" is remembered.
 func (st *Store) unwanted(jobs []*job) map[ledger.Topic]bool {
 	unwanted := map[ledger.Topic]bool{}
 	var asked []ledger.Topic
@@ -156,7 +160,7 @@ func (st *Store) sendNumbered(j *job) {
 		return
 	}
 	s.last++
-	p, answered := j.publisher, j.done
+	p, answered := j.publisher, st.announcing(j)
 	st.send(ledger.Op{Client: j.client, Stream: s.id, ID: s.last, Command: encoded}, func(a ledger.Answer, why *wire.Error) {
 		if a.Code == wire.None || a.Code == wire.OutOfOrder {
 			s.broken.Store(true)

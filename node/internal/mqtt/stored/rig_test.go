@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/everywhere"
 	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/ledger/ledgertest"
@@ -43,6 +44,7 @@ type world struct {
 	ledger  atomic.Pointer[ledger.Ledger]
 	founded atomic.Bool
 	dead    atomic.Bool // the second node
+	deaf    atomic.Bool // it takes no notices
 	down    atomic.Bool // the store: no node has a line, and the writer has only its memory
 	forgot  atomic.Bool // and not even that
 	ops     atomic.Int64
@@ -172,6 +174,19 @@ func (view) ForMembers(_ string, topic string) bool { return topic == "private" 
 
 func (view) Term() uint64 { return 1 }
 
+func (view) Announces() bool { return true }
+
+func (v view) Leased() wire.Incarnation {
+	if v.self == 2 && v.dead.Load() {
+		return 0
+	}
+	return 1
+}
+
+func (v view) Everywhere(ctx context.Context, ask everywhere.Ask) bool {
+	return ask(ctx, 1) == nil && (v.dead.Load() || !v.deaf.Load() && ask(ctx, 2) == nil)
+}
+
 func (v view) Writer() wire.NodeID {
 	if v.down.Load() {
 		return 0
@@ -211,11 +226,11 @@ func (v view) ReadLedger(_ context.Context, _ bool, read func(*ledger.Ledger, le
 	return read(v.ledger.Load(), &v.rows)
 }
 
-func (v view) Ask(ctx context.Context, _ wire.NodeID, question, reply any) error {
+func (v view) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {
 	time.Sleep(time.Millisecond)
 	b, err := wire.Marshal(question)
 	if err == nil {
-		b, err = v.nodes[0].Handle(ctx, v.self, b)
+		b, err = v.nodes[to-1].Handle(ctx, v.self, b)
 	}
 	if err != nil {
 		return err

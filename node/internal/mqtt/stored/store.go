@@ -20,6 +20,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/guard"
+	"imroute/node/internal/everywhere"
 	"imroute/node/internal/history"
 	"imroute/node/internal/ledger"
 	"imroute/node/internal/line"
@@ -46,7 +47,7 @@ type Policy interface {
 	MayReadTopic(ctx context.Context, client wire.ClientID, topic string) (bool, error)
 }
 
-// Cluster is what the Store must know of the routing table. Only Refresh and Ask may block.
+// Cluster is what the Store must know of the routing table. Only Refresh, Everywhere and Ask may block.
 type Cluster interface {
 	ID() uint64
 	// Upgraded reports whether all nodes know the ledger.
@@ -55,6 +56,12 @@ type Cluster interface {
 	TakesLarge() bool
 	// Incarnation returns that of this node, or 0.
 	Incarnation() wire.Incarnation
+	// Leased is Incarnation while the node's lease is valid, and otherwise 0.
+	Leased() wire.Incarnation
+	// Announces reports whether all nodes announce their stored subscriptions to each other.
+	Announces() bool
+	// Everywhere is everywhere.Await, and reports whether no node has stayed silent.
+	Everywhere(ctx context.Context, ask everywhere.Ask) bool
 	// Leader returns the leader of the table, or 0.
 	Leader() wire.NodeID
 	// Alive reports whether the table has a node as up in this incarnation.
@@ -113,6 +120,10 @@ type Store struct {
 	hint       atomic.Pointer[string]   // see Hints
 	nearLimits atomic.Pointer[[]string] // likewise
 
+	summary       summary
+	announcements work.Queue[announcement] // each has a caller who waits
+	withdrawals   atomic.Uint64            // calls of Withdraw
+
 	// Owned by the goroutine of jobs.
 	stream *stream
 	seed   maphash.Seed
@@ -151,6 +162,7 @@ func New(ctx context.Context, cfg Config) *Store {
 	st.offers = work.Queue[*offer]{Group: &st.group, Limit: math.MaxInt, Batch: 256, Do: st.settleOffers}
 	st.pins = work.Queue[pinsRequest]{Group: &st.group, Limit: math.MaxInt, Batch: 256, Do: st.askPins}
 	st.rereads = work.Queue[reread]{Group: &st.group, Limit: maxRereads, Batch: maxRereads, Do: st.reread}
+	st.announcements = work.Queue[announcement]{Group: &st.group, Limit: math.MaxInt, Batch: announcedAtOnce, Do: st.announce}
 	st.retries = work.Queue[func()]{Group: &st.group, Limit: math.MaxInt, Batch: math.MaxInt, Do: st.retry}
 	return st
 }
@@ -163,6 +175,7 @@ func (st *Store) Start() {
 			st.group.Go((&chores{st: st}).run)
 			st.group.Go(st.watchOutages)
 			st.group.Go(st.settleDoubts)
+			st.group.Go((&summaryLoader{st: st}).run)
 		})
 	}
 }

@@ -16,6 +16,7 @@ import (
 // Withdraw takes removed texts out of the parts of queues that are on their way to the Receivers. When
 // it returns, no Receiver gets one any more.
 func (st *Store) Withdraw(gone *removed.Set) {
+	st.withdrawals.Add(1)
 	st.mu.Lock()
 	sessions := slices.Collect(maps.Values(st.sessions))
 	others := slices.Collect(maps.Keys(st.watchers))

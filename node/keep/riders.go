@@ -1,0 +1,77 @@
+package keep
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/node/internal/history"
+	"imroute/node/internal/ledger"
+)
+
+// riders are ops for which no client waits: the acknowledgements of queued messages. In a batch of their own
+// they would hold up the next message, so they wait for the batch of another op. Its methods are safe for
+// concurrent use.
+type riders struct {
+	overdue func() // called when the first op has waited for riderWait
+
+	mu      sync.Mutex
+	waiting []written
+	timer   *time.Timer
+}
+
+const (
+	riderWait = 2 * maxPause
+	// maxRiders are worth a batch of their own.
+	maxRiders = 128
+)
+
+func mayRide(op *history.Op) bool {
+	return op.Kind == history.Command && op.Sender == 0 && ledger.CanWait(op.Payload)
+}
+
+// add returns false if there is no room.
+func (r *riders) add(one written) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.waiting) == maxRiders {
+		return false
+	}
+	if len(r.waiting) == 0 {
+		r.timer = time.AfterFunc(riderWait, r.overdue)
+	}
+	r.waiting = append(r.waiting, one)
+	return true
+}
+
+func (r *riders) take() []written {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := r.waiting
+	if len(all) > 0 {
+		r.timer.Stop()
+	}
+	r.waiting = nil
+	return all
+}
+
+// withRiders puts the riders before other ops, which may need the room that they free.
+func (w *writer) withRiders(others []written) []written {
+	all := w.riders.take()
+	if len(all) == 0 {
+		return others
+	}
+	for i := range all {
+		w.waiting.Add(weight(&all[i].op))
+	}
+	return slices.Concat(all, others)
+}
+
+// queueRiders gives the riders a batch of their own.
+func (w *writer) queueRiders() {
+	for _, r := range w.riders.take() {
+		if err := w.enqueue(r); err != nil {
+			r.done(history.Answer{}, err)
+		}
+	}
+}
