@@ -28,8 +28,16 @@ func (c *conn) watch(id string, answered func(*wire.Error)) {
 	c.host.Watch(f)
 }
 
+// unwatch waits for its result. Only a few requests may wait at once, and the node would refuse the next watch.
 func (c *conn) unwatch(id string) {
-	c.host.Watch(&wire.Frame{Type: wire.TypeUnwatch, ID: c.nextID(), IDs: []string{id}})
+	f := &wire.Frame{Type: wire.TypeUnwatch, ID: c.nextID(), IDs: []string{id}}
+	done := make(chan struct{})
+	c.expectResult(f.ID, func(wire.Outcome) { close(done) })
+	c.host.Watch(f)
+	select {
+	case <-done:
+	case <-c.host.Fenced():
+	}
 }
 
 // onPresence sends a state with QoS 0. It returns false if there is no room, and the node then tells

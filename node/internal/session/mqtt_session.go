@@ -119,7 +119,11 @@ func (m mqttSession) PermitLater(waiting *message.Message, decided func([]byte, 
 }
 
 func (m mqttSession) PermitSubscribe(filter string) *wire.Error {
-	return m.c.Policy.ScreenSubscription(m.c.ctx, m.s, filter)
+	why := m.c.Policy.ScreenSubscription(m.c.ctx, m.s, filter)
+	if why != nil && why.Code == wire.Overloaded { // the front would take a crowded hook for a limit, and refuse permanently
+		return &wire.Error{Code: wire.Busy, Text: why.Text}
+	}
+	return why
 }
 
 func (m mqttSession) MayDequeue(topic string, subscribed func() bool) *wire.Error {

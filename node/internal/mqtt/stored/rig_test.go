@@ -31,6 +31,7 @@ const (
 	twice           // the writer changes before the answer
 	lost            // it times out without an effect
 	unanswered      // it times out, but has taken effect
+	crowdedOut      // the line has no room for it
 )
 
 // world has a ledger in memory and two nodes, of which the first is the writer. Time is virtual.
@@ -149,7 +150,9 @@ func (w *world) write(batch []request) {
 		w.t.Error(err)
 	}
 	for i, r := range batch {
-		if fates[i] >= lost {
+		if fates[i] == crowdedOut {
+			r.answer(history.Answer{}, wire.Errorf(wire.Overloaded, "no room"))
+		} else if fates[i] >= lost {
 			r.answer(history.Answer{}, wire.Errorf(wire.Timeout, "no answer"))
 		} else {
 			r.answer(answers[places[i]], nil)
