@@ -18,7 +18,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	defer stop()
 	known := r.k.position.Load()
 	r.beginRead()
-	exclusions := r.exclusionsSoFar()
+	upsets, exclusions := r.upsets.Load(), r.exclusionsSoFar()
 	reply, proven, err := r.ask(since, limit)
 	if err != nil {
 		r.reached(since, true)
@@ -40,13 +40,14 @@ func (r *Reader) read(since history.At, limit int) error {
 		r.reached(since, true)
 		return nil
 	}
-	passed, err := r.passReply(&reply, removed)
+	passed, err := r.passReply(&reply, removed, upsets)
 	switch {
 	case err == nil:
 		r.reached(reply.At, reply.More)
 	case errors.Is(err, errOutdated):
 		r.reached(max(since, passed), true)
 	default:
+		r.reached(max(since, passed), true)
 		return err
 	}
 	return nil
@@ -64,6 +65,7 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 	id := r.s.Client()
 	q := history.DeviceQuery{SyncQuery: history.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
 	q.Joined = r.knows()
+	q.Backlog = r.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel // an older writer knows no history.PickQuery
 	if r.fresh {
 		q.Begun = r.whole
 		if since == 0 {
@@ -73,16 +75,22 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
 	reply, proven, err := r.k.readSince(ctx, q, since)
+	return reply, proven, r.noteFailure(err)
+}
+
+// noteFailure logs and returns the error of a read, if there is one. It returns errEnded instead if the session has ended.
+func (r *Reader) noteFailure(err error) error {
 	if err == nil {
-		return reply, proven, nil
+		return nil
 	}
 	select {
 	case <-r.s.Fenced():
-		return reply, 0, errEnded
+		return errEnded
 	default:
 	}
-	r.k.log.Write(slog.LevelWarn, "sync", "a client waits for the messages that it missed; trying again", "client", id.String(), "err", err)
-	return reply, 0, err
+	r.k.log.Write(slog.LevelWarn, "sync", "a client waits for the messages that it missed; trying again",
+		"client", r.s.Client().String(), "err", err)
+	return err
 }
 
 // readSince is readProven for a query that continues at since, a position that a client has saved.
@@ -100,44 +108,6 @@ func (k *Keeper) readSince(ctx context.Context, q history.Query, since history.A
 	r, proven, err := k.readProven(ctx, q)
 	r.Void = r.Void || r.At < since
 	return r, proven, err
-}
-
-// passReply queues the heads and changes of a reply, and returns the last change that it has dealt
-// with. The head of a group that the user has left and joined again follows the leave, which makes
-// applications forget the group.
-func (r *Reader) passReply(reply *history.Reply, removed *removals) (passed history.At, err error) {
-	left := map[history.Address]history.At{}
-	for i := range reply.Changes {
-		if c := &reply.Changes[i]; c.Kind == history.Leave {
-			left[c.To] = c.At
-		}
-	}
-	rejoined := map[history.At]*history.Head{}
-	for i := range reply.Heads {
-		switch h := &reply.Heads[i]; {
-		case !h.Left && !r.may(h.To):
-		case left[h.To] != 0:
-			rejoined[left[h.To]] = h
-		case r.queue(headFrame(h)) != wire.None:
-			return 0, errEnded
-		}
-	}
-	told := included{}
-	for i := range reply.Changes {
-		c := &reply.Changes[i]
-		own := c.Sender == r.sender && !revises(c) // the client has got its result
-		wanted := !own && !forOtherDevice(r.s, c) && !told.has(c, r.s.Client().User())
-		if wanted && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
-			if err := r.queueStored(c, removed, 0); err != nil {
-				return passed, err
-			}
-		}
-		if h := rejoined[c.At]; h != nil && r.queue(headFrame(h)) != wire.None {
-			return passed, errEnded
-		}
-		passed = c.At
-	}
-	return passed, nil
 }
 
 // fetch gives the client a page of a conversation.

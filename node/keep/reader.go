@@ -61,6 +61,9 @@ type Reader struct {
 	synced atomic.Bool   // the client used sync, and not only fetch
 
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
+	// upsets counts the events after which the rest of a backlog is in doubt: the user's groups or rights
+	// have changed, or this node has missed changes.
+	upsets atomic.Uint64
 
 	// Owned by the goroutine that has the turn.
 	whole  history.At // see history.SyncQuery
@@ -171,6 +174,7 @@ func (r *Reader) askAgain() {
 }
 
 func (r *Reader) askAgainLocked() {
+	r.upsets.Add(1)
 	r.missed = true
 	if !r.behind && r.synced.Load() {
 		r.fallBehindLocked()
@@ -188,6 +192,7 @@ func (r *Reader) offer(c *live) {
 		// Leave now, or later messages of the group would be queued. A read in progress may include
 		// a later join, so another read must follow.
 		r.follow(&c.Change)
+		r.upsets.Add(1)
 		r.missed = true
 	}
 	switch {

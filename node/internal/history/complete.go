@@ -29,6 +29,8 @@ func complete(a Answerer, q Query, r *Reply) error {
 		return addStates(a, r, q.User)
 	case PageQuery:
 		return addStates(a, r, q.User)
+	case PickQuery:
+		return addStates(a, r, q.User)
 	case RefsQuery:
 		err := addStates(a, r, q.User)
 		hideReactions(r)

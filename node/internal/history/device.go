@@ -12,8 +12,7 @@ import (
 // The two queries need not see the same state. The second one sees the later state, and what that
 // has beyond the first reply is left to the next sync.
 func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Reply, error) {
-	// The deletions stand for these changes, which a later deletion may have taken away.
-	r.Changes = slices.DeleteFunc(r.Changes, func(c Change) bool { return kinds[c.Kind].Removes == EarlierMessages })
+	r.Changes = withoutDeletions(r.Changes)
 	since := max(q.Since, q.Begun)
 	if q.Begun == NotBegun {
 		return r, nil
@@ -38,6 +37,11 @@ func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Repl
 	r.Heads = slices.DeleteFunc(r.Heads, func(h Head) bool { return h.Left && left[h.To] })
 	r.merge(slices.Concat(past.Changes, q.notices(&past, since)))
 	return r, nil
+}
+
+// withoutDeletions drops the changes for which notices stand, because a later deletion may take them away.
+func withoutDeletions(changes []Change) []Change {
+	return slices.DeleteFunc(changes, func(c Change) bool { return kinds[c.Kind].Removes == EarlierMessages })
 }
 
 // notices returns the changes after since for which deletions and spans stand.

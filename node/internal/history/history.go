@@ -130,6 +130,8 @@ type Reply struct {
 	Rooms       []RoomRow   `cbor:",omitempty"`
 	// Notes has those of each range of a NotesQuery.
 	Notes [][]Note `cbor:",omitempty"`
+	// Backlog names further changes that belong to the reply, as far as they are not above At. See Replay.
+	Backlog []byte `cbor:",omitempty"`
 }
 
 // NoteFirst sets each head's First from r.Changes, as user sees them.
@@ -153,7 +155,7 @@ type Head struct {
 	Seen Seq     `cbor:"4,keyasint,omitempty"` // the other user has read up to here
 	// Messages of others behind Read; at most MaxUnread.
 	Unread int `cbor:"5,keyasint,omitempty"`
-	// First is the first message in the same reply; earlier ones were cut by the limit. 0: none.
+	// First is the first message in the reply or its backlog; earlier ones were cut by the limit. 0: none.
 	First Seq `cbor:"6,keyasint,omitempty"`
 	// Left says that the user left the group after SyncQuery.Since. Only To is set then.
 	Left bool `cbor:"7,keyasint,omitempty"`

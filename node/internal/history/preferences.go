@@ -199,10 +199,19 @@ func (q DeviceQuery) addPrefers(ask Asking, r *Reply) error {
 		return err
 	}
 	slices.SortFunc(notes, func(a, b Note) int { return cmp.Compare(a.At, b.At) })
-	if len(notes) > MaxPage {
-		notes = notes[:MaxPage]
-		r.At, r.More = notes[MaxPage-1].At, true
+	for some := range slices.Chunk(notes, MaxPage) {
+		if some[0].At > r.At { // the reply is full
+			break
+		}
+		if err := q.mergePrefers(ask, some, r); err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+// mergePrefers adds the changes for which some notes stand.
+func (q DeviceQuery) mergePrefers(ask Asking, notes []Note, r *Reply) error {
 	var details lookups
 	missed := make([]Change, len(notes))
 	for i := range notes {

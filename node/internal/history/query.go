@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Query is one of the types in this file and in room_queries.go. Each says which fields of the Reply it fills, beside At.
-// A Limit counts as MaxPage at most.
+// Query is one of the types in this file, backlog.go and room_queries.go. Each says which fields of the Reply
+// it fills, beside At. A Limit counts as MaxPage at most.
 type Query interface {
 	askOf(Answerer) (Reply, error)
 	question() Question // its form between nodes, see question.go
@@ -17,6 +17,7 @@ type Query interface {
 type Answerer interface {
 	Sync(SyncQuery) (Reply, error)
 	Past(PastQuery) (Reply, error)
+	Pick(PickQuery) (Reply, error)
 	List(ListQuery) (Reply, error)
 	Page(PageQuery) (Reply, error)
 	Refs(RefsQuery) (Reply, error)
@@ -67,11 +68,16 @@ type SyncQuery struct {
 	Groups bool // Reply.Members gets the names of all the user's groups
 	Joined bool // with Groups, Reply.Memberships has them too
 	Muted  bool // the heads with unread messages say whether they are muted
+	// Backlog lets the store name the changes in Reply.Backlog instead of reading them.
+	Backlog bool
 }
 
 func (q SyncQuery) askOf(a Answerer) (Reply, error) {
 	q.Limit = bounded(q.Limit)
 	r, err := a.Sync(q)
+	if err == nil {
+		err = readShortBacklog(a, &r)
+	}
 	slices.SortFunc(r.Memberships, func(a, b Span) int { return cmp.Compare(a.Group, b.Group) })
 	return r, err
 }

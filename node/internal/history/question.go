@@ -49,6 +49,9 @@ type Question struct {
 	Rooms  *RoomsQuery  `cbor:"73,keyasint,omitempty"`
 
 	Muted bool `cbor:"80,keyasint,omitempty"`
+
+	Backlog bool       `cbor:"90,keyasint,omitempty"`
+	Pick    *PickQuery `cbor:"91,keyasint,omitempty"`
 }
 
 // QueryOf returns what a question asks. Of several choices, the first one here counts.
@@ -57,6 +60,8 @@ func QueryOf(q Question) Query {
 	switch inOne := q.With != (Address{}); {
 	case q.Notes != nil:
 		return *q.Notes
+	case q.Pick != nil:
+		return *q.Pick
 	case q.Roster != nil:
 		return *q.Roster
 	case q.Rooms != nil:
@@ -103,7 +108,7 @@ func (q *Question) feed() FeedQuery {
 
 func (q *Question) device() DeviceQuery {
 	sync := SyncQuery{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups}
-	sync.Joined, sync.Muted = q.Joined, q.Muted
+	sync.Joined, sync.Muted, sync.Backlog = q.Joined, q.Muted, q.Backlog
 	return DeviceQuery{SyncQuery: sync, Begun: q.Begun}
 }
 
@@ -113,7 +118,7 @@ func QuestionOf(q Query) Question { return q.question() }
 func (q SyncQuery) question() Question {
 	return Question{
 		Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups, Joined: q.Joined,
-		Muted: q.Muted,
+		Muted: q.Muted, Backlog: q.Backlog,
 	}
 }
 
@@ -166,6 +171,7 @@ func (q FeedQuery) question() Question {
 }
 
 func (q NotesQuery) question() Question { return Question{Notes: &q} }
+func (q PickQuery) question() Question  { return Question{Pick: &q} }
 
 func (q RosterQuery) question() Question { return Question{Roster: &q} }
 func (q RoomsQuery) question() Question  { return Question{Rooms: &q} }

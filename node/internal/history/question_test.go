@@ -42,14 +42,19 @@ func TestQuestions(t *testing.T) {
 	if got := QueryOf(QuestionOf(notes)); !reflect.DeepEqual(got, notes) {
 		t.Errorf("%+v is read as %+v", notes, got)
 	}
+	for _, query := range []Query{PickQuery{"u", []byte{1}}, SyncQuery{Backlog: true}} {
+		if got := QueryOf(QuestionOf(query)); !reflect.DeepEqual(got, query) {
+			t.Errorf("%+v is read as %+v", query, got)
+		}
+	}
 	whole := []Query{RosterQuery{"t", "g", "u", 1}, RoomsQuery{"t", "g", 1}} // a Question points to these
 	for _, query := range whole {
 		if got := QueryOf(QuestionOf(query)); got != query {
 			t.Errorf("%#v is read as %#v", query, got)
 		}
 	}
-	// A DeviceQuery has no method, and a NotesQuery cannot be a key.
-	if want := reflect.TypeFor[Answerer]().NumMethod(); len(cases)+len(whole) != want {
+	// A DeviceQuery has no method, and neither a NotesQuery nor a PickQuery can be a key.
+	if want := reflect.TypeFor[Answerer]().NumMethod() - 1; len(cases)+len(whole) != want {
 		t.Errorf("%d of %d queries have a case", len(cases)+len(whole), want)
 	}
 }

@@ -138,11 +138,13 @@ func (s *State) catchUp(q *history.SyncQuery, r *history.Reply) (err error) {
 		if err != nil {
 			return err
 		}
-		if missed, err = s.missed(q, user, conv, m, last, r, missed); err != nil {
-			return err
+		head := history.Head{To: m.To, Seq: top.Seq, Read: max(m.Read, m.Joined), Seen: m.Seen}
+		if allRead := top.Seq != 0 && top.Seq <= head.Read && top.At <= last; !allRead {
+			if head, err = s.headFor(user, conv, m, last); err != nil {
+				return err
+			}
 		}
-		head, err := s.headFor(user, conv, m, last)
-		if err != nil {
+		if missed, head.First, err = s.missed(q, user, conv, m, last, r, missed); err != nil {
 			return err
 		}
 		if history.IsErased(m, head.Seq) {
@@ -155,17 +157,21 @@ func (s *State) catchUp(q *history.SyncQuery, r *history.Reply) (err error) {
 	if err != nil {
 		return err
 	}
+	if q.Backlog {
+		history.SetBacklog(r, missed)
+		return nil
+	}
 	defer r.NoteFirst(q.User)
 	return s.collect(missed, r)
 }
 
 // missed adds the latest changes of a conversation behind q.Since, up to last. If there are too
-// many for one reply, it adds the earliest, and lowers r.At.
+// many for one reply, it adds the earliest, and lowers r.At. first is the earliest message.
 func (s *State) missed(
 	q *history.SyncQuery, user, conv hash, m *history.Membership, last history.At, r *history.Reply, list []history.At,
-) (_ []history.At, err error) {
+) (_ []history.At, first history.Seq, err error) {
 	if q.Limit == 0 {
-		return list, nil
+		return list, 0, nil
 	}
 	begin, n, since := len(list), 0, max(q.Since, s.now().first)
 	in := key(rowIndex, []hash{conv})
@@ -184,6 +190,9 @@ func (s *State) missed(
 		}
 		if shown {
 			list = append(list, at)
+			if v[0] == byte(history.Send) {
+				first = history.Seq(number(k, 1))
+			}
 		}
 		if len(list)-begin == 2*mostOfOne {
 			list = slices.Delete(list, begin, begin+mostOfOne)
@@ -192,33 +201,35 @@ func (s *State) missed(
 	if len(list)-begin >= mostOfOne {
 		r.At, r.More = min(r.At, list[len(list)-mostOfOne]), true
 	}
-	return list, err
+	return list, first, err
 }
 
 // mostOfOne bounds the changes of one conversation in a reply.
 const mostOfOne = 2 * history.MaxPage
 
 // collect reads the missed changes in their order, until the reply is full.
-func (s *State) collect(missed []history.At, r *history.Reply) error {
+func (s *State) collect(missed []history.At, r *history.Reply) (err error) {
 	slices.Sort(missed)
+	changes := changeReader{s: s}
+	defer changes.close(&err)
 	size := 0
 	for _, at := range missed {
 		if at > r.At {
 			break
 		}
-		c, err := s.change(at)
+		c, err := changes.read(at)
 		if err != nil {
 			return err
 		}
-		if c == nil {
+		if c.Kind == 0 {
 			continue
 		}
 		if size >= history.MaxReply {
 			r.At, r.More = r.Changes[len(r.Changes)-1].At, true
 			return nil
 		}
-		size += history.Weight(c)
-		r.Changes = append(r.Changes, *c)
+		size += history.Weight(&c)
+		r.Changes = append(r.Changes, c)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 
@@ -16,14 +17,67 @@ type listed struct {
 	message bool       // at is that of a message
 }
 
-// list answers a history.ListQuery. It reads one row of each of the user's conversations, and
-// counts unread messages only for those of the page.
+// list answers a history.ListQuery. Without a shortlist, it reads one row of each of the user's conversations.
 func (s *State) list(q *history.ListQuery, r *history.Reply) error {
 	user := hashOfUser(q.Tenant, q.User)
-	all, err := s.candidates(q, user, r.At)
+	if q.With != (history.Address{}) {
+		return s.listAmong(q, user, []hash{conversation(q.Tenant, q.User, q.With)}, r)
+	}
+	if short := s.orders.Shortlist(user, q, r.At); short != nil {
+		if changed, known := s.changedFor(q, short.Since, r.At); known {
+			if err := s.listAmong(q, user, append(changed, short.Conversations...), r); err != nil || short.Covers(r) {
+				return err
+			}
+			*r = history.Reply{At: r.At}
+		}
+	}
+	all, err := s.addCandidates(nil, user, key(rowMembership, []hash{user}), r.At)
 	if err != nil {
 		return err
 	}
+	ranks := make([]history.Rank[hash], len(all))
+	for i, l := range all {
+		ranks[i] = history.Rank[hash]{Conversation: l.conv, At: l.at}
+	}
+	s.orders.Put(user, r.At, ranks)
+	return s.fillPage(q, user, all, r)
+}
+
+// changedFor returns the conversations that changed after since, up to last, and that may be the user's.
+// They are known if the tail has all those changes.
+func (s *State) changedFor(q *history.ListQuery, since, last history.At) (changed []hash, known bool) {
+	seen := map[history.Address]bool{}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for at := since + 1; at <= last; at++ {
+		c := s.tail.Find(at)
+		if c == nil {
+			return nil, false
+		}
+		concerns := c.Tenant == q.Tenant && (c.To.Kind == wire.ToGroup || c.To.Name == q.User || history.UserOf(c.From) == q.User)
+		if with := c.Seen(q.User); concerns && !seen[with] {
+			seen[with] = true
+			changed = append(changed, conversation(q.Tenant, q.User, with))
+		}
+	}
+	return changed, true
+}
+
+// listAmong makes the page from some conversations. They may repeat, and need not be the user's.
+func (s *State) listAmong(q *history.ListQuery, user hash, among []hash, r *history.Reply) (err error) {
+	slices.SortFunc(among, func(a, b hash) int { return bytes.Compare(a[:], b[:]) })
+	var all []listed
+	for _, conv := range slices.Compact(among) {
+		if all, err = s.addCandidates(all, user, key(rowMembership, []hash{user, conv}), r.At); err != nil {
+			return err
+		}
+	}
+	return s.fillPage(q, user, all, r)
+}
+
+// fillPage chooses the conversations of the page, and counts unread messages only for those.
+func (s *State) fillPage(q *history.ListQuery, user hash, all []listed, r *history.Reply) error {
+	all = slices.DeleteFunc(all, func(l listed) bool { return q.Until != 0 && l.at >= q.Until })
 	slices.SortFunc(all, func(a, b listed) int { return cmp.Compare(b.at, a.at) })
 	size := 0
 	for _, l := range all {
@@ -52,12 +106,8 @@ func (s *State) list(q *history.ListQuery, r *history.Reply) error {
 	return nil
 }
 
-// candidates returns the conversations that may be on the page, in any order.
-func (s *State) candidates(q *history.ListQuery, user hash, last history.At) (all []listed, err error) {
-	in := key(rowMembership, []hash{user})
-	if q.With != (history.Address{}) {
-		in = key(rowMembership, []hash{user, conversation(q.Tenant, q.User, q.With)})
-	}
+// addCandidates adds the conversations of the user's list whose memberships have keys that begin with in.
+func (s *State) addCandidates(all []listed, user hash, in []byte, last history.At) (_ []listed, err error) {
 	for k, v := range s.rows(in, after(in), false, &err) {
 		if v[32]&leftBit != 0 {
 			continue
@@ -74,7 +124,7 @@ func (s *State) candidates(q *history.ListQuery, user hash, last history.At) (al
 		if !l.message && m.To.Kind == wire.ToGroup {
 			l.at = m.Changed
 		}
-		if l.at != 0 && (q.Until == 0 || l.at < q.Until) {
+		if l.at != 0 {
 			all = append(all, l)
 		}
 	}

@@ -34,6 +34,7 @@ type State struct {
 	fs     *guardedFS
 	cache  *pebble.Cache
 	heads  heads
+	orders history.Orders[hash]
 	ledger *ledger.Ledger
 	// senders has those that stored messages lately. It saves 3 of the 11 µs that a message takes.
 	senders recent.Map[uint64, history.Latest] // owned by the goroutine that applies, like the next two
@@ -52,6 +53,7 @@ type State struct {
 
 	tightUntil atomic.Int64  // in Unix milliseconds, see Free
 	unflushed  atomic.Uint64 // bytes that were applied since the last flush
+	scanned    atomic.Uint64 // rows that were read from ranges, by which tests judge the cost of a query
 
 	checked   *pebble.Snapshot // after the last Check; nil: it was compared
 	checkedAt uint64
@@ -401,7 +403,11 @@ func (s *State) rows(from, to []byte, back bool, err *error) iter.Seq2[[]byte, [
 			*err = failed
 			return
 		}
-		defer func() { *err = cmp.Or(*err, it.Close()) }()
+		scanned := uint64(1)
+		defer func() {
+			s.scanned.Add(scanned)
+			*err = cmp.Or(*err, it.Close())
+		}()
 		ok, next := false, it.Next
 		if back {
 			ok, next = it.Last(), it.Prev
@@ -409,6 +415,7 @@ func (s *State) rows(from, to []byte, back bool, err *error) iter.Seq2[[]byte, [
 			ok = it.First()
 		}
 		for ; ok && yield(it.Key(), it.Value()); ok = next() {
+			scanned++
 		}
 	}
 }
@@ -424,21 +431,26 @@ func (s *State) get(k []byte) ([]byte, error) {
 	return append([]byte{}, v...), free.Close()
 }
 
+// recentChange returns a change if that takes no look at the disk. Its Kind is 0 if it is deleted.
+func (s *State) recentChange(at history.At) (c history.Change, known bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if at <= s.first {
+		return c, true
+	}
+	if found := s.tail.Find(at); found != nil {
+		return *found, true
+	}
+	return c, false
+}
+
 // change reads a change. It returns nil if that has expired.
 func (s *State) change(at history.At) (*history.Change, error) {
-	s.mu.RLock()
-	expired := at <= s.first
-	if found := s.tail.Find(at); !expired && found != nil {
-		c := *found
-		s.mu.RUnlock()
+	if c, known := s.recentChange(at); known {
 		if c.Kind == 0 {
 			return nil, nil
 		}
-		return &c, nil
-	}
-	s.mu.RUnlock()
-	if expired {
-		return nil, nil
+		return new(c), nil
 	}
 	b, err := s.get(key(rowChange, nil, uint64(at)))
 	if b == nil || err != nil {

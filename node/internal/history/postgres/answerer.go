@@ -44,7 +44,7 @@ func (a *answerer) Past(q history.PastQuery) (history.Reply, error) {
 }
 
 func (a *answerer) List(q history.ListQuery) (history.Reply, error) {
-	r, err := a.s.list(a.ctx, &q)
+	r, err := a.s.list(a.ctx, &q, a.known)
 	if err == nil && r.At < a.known { // here, More does not lower At
 		return r, history.ErrBehind
 	}

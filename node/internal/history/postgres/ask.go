@@ -18,6 +18,9 @@ import (
 // read all of them for each look-up. Compiling a query takes longer than any of them runs.
 const byIndex = `select set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)`
 
+// byKey does the same for joins. With thousands of rows on one side, the planner would read a whole index.
+const byKey = `select set_config('enable_mergejoin', 'off', true), set_config('enable_hashjoin', 'off', true)`
+
 // sighting says that the tables had a version when last was their last change.
 type sighting struct {
 	last    history.At
@@ -150,23 +153,35 @@ func (s *Store) refs(ctx context.Context, of *history.Change) (rows []row, err e
 	return rows, s.explain(err)
 }
 
-// catchUp answers what is new for a user. In a conversation, at and place rise together. So the
-// latest rows are found by place. They follow cut, the last message that the limit leaves out.
+// latestChanges selects what user $1 has missed after $2. In a conversation, at and place rise together.
+// So the latest rows are found by place. They follow cut, the last message that the limit $3 leaves out.
+const (
+	latestChanges = "select latest.* " + withCuts + " cross join lateral (" + afterCut + ") as latest where m.who = $1 and c.at > $2"
+
+	withCuts = `from imroute.member m join imroute.conversation c on c.name = m.conversation
+		left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
+			and kind = 1 and ($4::bigint = 0 or at <= $4) and ` + isShown + ` order by place desc offset $3 limit 1) as cut on true`
+	afterCut = `select * from imroute.change where conversation = m.conversation
+		and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 and ` + isShown + `
+		order by place, at limit $5`
+)
+
+// catchUp answers what is new for a user.
 func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Reply, err error) {
 	me := who(q.Tenant, q.User)
 	var rows []row
+	var missed []backlogRow
 	var gone []string
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(heads+" and not "+isErased+" limit nullif($4::bigint, 0)", me, q.User, num(q.Since), q.Most).
 			Query(into(&r.Heads, headOf(q.User)))
-		if q.Limit > 0 {
-			b.Queue(some(`select latest.* from imroute.member m join imroute.conversation c on c.name = m.conversation
-				left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
-					and kind = 1 and ($4::bigint = 0 or at <= $4) and `+isShown+` order by place desc offset $3 limit 1) as cut on true
-				cross join lateral (select * from imroute.change where conversation = m.conversation
-					and (place, at) > (coalesce(cut.place, m.joined + 1), coalesce(cut.at, 0)) and at > $2 and `+isShown+`
-					order by place, at limit $5) as latest
-				where m.who = $1 and c.at > $2`, "asc"), me, num(q.Since), q.Limit, num(q.Whole), mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
+		args := []any{me, num(q.Since), q.Limit, num(q.Whole), mostOfOne}
+		switch {
+		case q.Limit == 0:
+		case q.Backlog:
+			b.Queue(backlogs, args...).Query(into(&missed, pgx.RowToStructByPos))
+		default:
+			b.Queue(some(latestChanges, "asc"), args...).Query(into(&rows, pgx.RowToStructByPos))
 		}
 		if q.Since > 0 {
 			b.Queue(left, me, q.User, num(q.Since), utf8.RuneCountInString(q.Tenant)+1, q.Tenant+":").Query(into(&gone, pgx.RowTo[string]))
@@ -181,6 +196,10 @@ func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Re
 	})
 	for _, group := range gone {
 		r.Heads = append(r.Heads, history.Head{To: history.Address{Kind: wire.ToGroup, Name: group}, Left: true})
+	}
+	if q.Backlog {
+		setBacklog(&r, q.User, missed)
+		return r, err
 	}
 	rows = fitting(rows)
 	r.Changes = changes(rows)

@@ -26,6 +26,7 @@ type Store struct {
 	writer *pgxpool.Pool // has one connection, so that no number of questions delays a write
 	link   link
 	health health
+	orders history.Orders[string]
 	hide   *strings.Replacer // see hider
 	log    *slog.Logger
 	ctx    context.Context // of each Append

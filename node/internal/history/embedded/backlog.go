@@ -1,0 +1,56 @@
+package embedded
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/node/internal/history"
+)
+
+// Pick implements history.Answerer.
+func (a answerer) Pick(q history.PickQuery) (history.Reply, error) {
+	r := a.begin()
+	numbers := history.Picked(q)
+	r.Changes = make([]history.Change, 0, len(numbers))
+	err := a.s.collect(numbers, &r)
+	return r, err
+}
+
+// changeReader is State.change for rising numbers. One iterator finds each row from the one before.
+type changeReader struct {
+	s  *State
+	it *pebble.Iterator // nil while the tail had all changes
+}
+
+// read returns a change of Kind 0 for one that is deleted.
+func (r *changeReader) read(at history.At) (c history.Change, err error) {
+	if c, known := r.s.recentChange(at); known {
+		return c, nil
+	}
+	if r.it == nil {
+		r.it, err = r.s.db.NewIter(nil)
+		if err != nil {
+			return c, err
+		}
+	}
+	// The limit keeps the search for a deleted change from passing all the deleted ones after it.
+	k, next := key(rowChange, nil, uint64(at)), key(rowChange, nil, uint64(at)+1)
+	if r.it.SeekGEWithLimit(k, next) != pebble.IterValid || !bytes.Equal(r.it.Key(), k) {
+		return c, r.it.Error()
+	}
+	v, err := r.it.ValueAndErr()
+	if err == nil {
+		err = history.DecodeChange(&c, bytes.Clone(v))
+	}
+	c.At = at
+	return c, err
+}
+
+// close adds its error to err.
+func (r *changeReader) close(err *error) {
+	if r.it != nil {
+		*err = errors.Join(*err, r.it.Close())
+	}
+}

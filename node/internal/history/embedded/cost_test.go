@@ -1,0 +1,54 @@
+package embedded
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/historytest"
+	"imroute/testdata/seed"
+)
+
+func openDesk(t *testing.T, conversations int) (*State, *historytest.Desk) {
+	s := openState(t, vfs.NewMem())
+	t.Cleanup(func() { _ = s.Close() })
+	d := &historytest.Desk{T: t, User: "agent", Conversations: conversations}
+	d.Ask = func(q history.Query) (history.Reply, error) { return s.Ask(q, 0) }
+	d.Apply = func(ops ...history.Op) {
+		if _, err := s.Apply(s.Index()+1, time.UnixMilli(1), ops); err != nil {
+			t.Fatal(err)
+		}
+	}
+	d.Apply(history.Op{Kind: history.Upgrade})
+	d.Fill()
+	return s, d
+}
+
+// TestRowsOfManyConversations: a sync costs in proportion to the conversations, and further pages of the
+// list do not depend on their number.
+func TestRowsOfManyConversations(t *testing.T) {
+	rows := func(conversations int) (sync, list uint64) {
+		s, d := openDesk(t, conversations)
+		d.List(1)
+		s.scanned.Store(0)
+		d.Sync()
+		sync = s.scanned.Swap(0)
+		d.List(5)
+		list = s.scanned.Load()
+		t.Logf("%d conversations: %d rows for a sync, %d for five pages", conversations, sync, list)
+		return sync, list
+	}
+	fewSync, fewList := rows(300)
+	manySync, manyList := rows(3000)
+	if manySync > 10*fewSync || manyList > fewList {
+		t.Error("the cost grows faster than the work")
+	}
+}
+
+func TestShortcutsChangeNoAnswer(t *testing.T) {
+	s, d := openDesk(t, 400)
+	d.Churn(rand.New(rand.NewPCG(seed.Of(t), 1)), func() { s.orders = history.Orders[hash]{} })
+}

@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/history"
+)
+
+// backlogs selects, for each conversation, the first message and the numbers of latestChanges.
+const backlogs = `select m.conversation, coalesce(missed.first, 0), missed.numbers ` + withCuts + `
+	cross join lateral (select min(place) filter (where kind = 1) as first, array_agg(at) as numbers
+		from (` + afterCut + `) as latest) as missed
+	where m.who = $1 and c.at > $2`
+
+// backlogRow is a row of backlogs.
+type backlogRow struct {
+	Conversation string
+	First        history.Seq
+	Numbers      []int64
+}
+
+// setBacklog gives a user's reply its backlog, and each head its First.
+func setBacklog(r *history.Reply, user string, rows []backlogRow) {
+	var missed []history.At
+	first := make(map[history.Address]history.Seq, len(rows))
+	for _, row := range rows {
+		_, with := address(row.Conversation, user)
+		first[with] = row.First
+		var last history.At
+		for _, at := range row.Numbers {
+			missed = append(missed, history.At(at))
+			last = max(last, history.At(at))
+		}
+		if len(row.Numbers) == mostOfOne {
+			r.At, r.More = min(r.At, last), true
+		}
+	}
+	for i := range r.Heads {
+		r.Heads[i].First = first[r.Heads[i].To]
+	}
+	history.SetBacklog(r, missed)
+}
+
+// Pick implements history.Answerer.
+func (a *answerer) Pick(q history.PickQuery) (r history.Reply, err error) {
+	var numbers []int64
+	for _, at := range history.Picked(q) {
+		numbers = append(numbers, num(at))
+	}
+	var rows []row
+	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
+		b.Queue(byKey)
+		b.Queue(some("select at, size from imroute.change where at = any($1)", "asc"), numbers).Query(into(&rows, pgx.RowToStructByPos))
+	})
+	if r, err = a.current(r, err); err != nil {
+		return r, err
+	}
+	r.Changes = history.Fit(changes(rows))
+	if n := len(r.Changes); n > 0 && n < rows[0].Found {
+		r.At, r.More = rows[n-1].At, true
+	}
+	return r, nil
+}
