@@ -49,7 +49,7 @@ func (p *prover) stranded(ctx context.Context) (history.Storage, error) {
 	return c, nil
 }
 
-// fitting returns how many ops of a batch stay within ledger.BatchEntries, but at least one.
+// fitting is ledger.Fitting for the ops that wait.
 func (w *writer) fitting(batch []written) int {
 	n, c := len(batch), w.k.home.Storage()
 	if n == 1 || c == nil || !slices.ContainsFunc(batch, func(r written) bool { return mayFanOut(&r.op) }) {
@@ -57,15 +57,8 @@ func (w *writer) fitting(batch []written) int {
 	}
 	// After an error, Append meets it again.
 	_ = c.ReadLedger(w.k.ctx, func(l *ledger.Ledger, _ ledger.Rows) error {
-		if l.Subscriptions()*n <= ledger.BatchEntries {
-			return nil
-		}
-		left := ledger.BatchEntries
-		for i := 0; i < n; i++ {
-			left -= entriesOf(l, &batch[i].op)
-			if left < 0 {
-				n = max(i, 1)
-			}
+		if l.Subscriptions()*n > ledger.BatchEntries {
+			n = ledger.Fitting(n, func(i int) ledger.Reach { return reachOf(l, &batch[i].op) })
 		}
 		return nil
 	})
@@ -76,12 +69,12 @@ func mayFanOut(op *history.Op) bool {
 	return op.Kind == history.Command || op.Kind == history.Send && op.To.Kind == wire.ToGroup
 }
 
-func entriesOf(l *ledger.Ledger, op *history.Op) int {
+func reachOf(l *ledger.Ledger, op *history.Op) ledger.Reach {
 	switch {
 	case op.Kind == history.Command:
-		return l.Entries(wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.Payload)
+		return l.Reach(wire.ClientID{Tenant: op.Tenant, ID: op.From}, op.Payload)
 	case mayFanOut(op):
-		return l.Subscribers(op.Tenant, op.To.Name)
+		return ledger.Reach{Topic: ledger.Topic{Tenant: op.Tenant, Name: op.To.Name}, Entries: l.Subscribers(op.Tenant, op.To.Name)}
 	}
-	return 0
+	return ledger.Reach{}
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -23,7 +24,7 @@ type Input struct {
 // Effects is the result of an Input.
 type Effects struct {
 	Answers []Answer
-	Rows    []Row // in the order of their keys
+	Rows    []Row // in the order of their keys; they may share their values
 	Usage   map[string]Usage
 }
 
@@ -53,17 +54,18 @@ type batch struct {
 	retains   map[string]*retained // by key; nil: deleted
 	looked    map[string]*retained // see retainedNow
 	doubtful  [][]byte             // see Sweep.Retained
-	scanned   int                  // retained messages
-	handOvers []*subscription      // of absent sessions
+	chunk     lastChunk
+	scanned   int             // retained messages
+	handOvers []*subscription // of absent sessions
 	sweeps    bool
 	wills     bool    // the outbox has grown
 	robbed    []Owner // whose connections have lost their sessions
 	refusals  []RefusedWill
 }
 
-// Apply carries out commands. commit must write the rows, all or none. Readers wait until it has
-// returned, so they never see what a store then fails to keep. After an error, the Ledger must be
-// loaded again.
+// Apply carries out commands. commit must write the rows, all or none. Readers of what has changed wait
+// until it has returned, so they never see what a store then fails to keep. After an error, the Ledger
+// must be loaded again.
 func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,6 +77,8 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 		return err
 	}
 	l.broken, l.shrunk = true, false
+	l.meanwhile.begin(l.totals)
+	defer l.meanwhile.claim(allParts)
 	b := &batch{
 		Ledger: l, rows: rows, take: in.Take, facts: facts, now: in.Time.UnixMilli(), began: l.Last,
 		writes: map[string][]byte{}, usage: map[string]Usage{}, turned: map[*subscription]struct{}{},
@@ -92,9 +96,7 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 	if err := b.finish(); err != nil {
 		return err
 	}
-	for _, k := range slices.Sorted(maps.Keys(b.writes)) {
-		effects.Rows = append(effects.Rows, Row{[]byte(k), b.writes[k]})
-	}
+	effects.Rows = b.sortedRows()
 	if err := commit(effects); err != nil {
 		return err
 	}
@@ -142,6 +144,9 @@ func (b *batch) once(op *Op) Answer {
 }
 
 func (b *batch) apply(op *Op, c *Command) Answer {
+	if !c.onlyQueues() {
+		b.meanwhile.claim(allParts)
+	}
 	s := b.sessions[op.Client]
 	switch {
 	case c.Open != nil:
@@ -198,6 +203,24 @@ func (b *batch) set(k []byte, v any) { b.writes[string(k)] = encode(v) }
 
 func (b *batch) delete(k []byte) { b.writes[string(k)] = nil }
 
+// reserveRows makes room for more rows at once, if they are many.
+func (b *batch) reserveRows(more int) {
+	if more > 1024+len(b.writes) {
+		writes := make(map[string][]byte, len(b.writes)+more)
+		maps.Copy(writes, b.writes)
+		b.writes = writes
+	}
+}
+
+func (b *batch) sortedRows() []Row {
+	rows := slices.Grow([]Row(nil), len(b.writes))
+	for k, value := range b.writes {
+		rows = append(rows, Row{[]byte(k), value})
+	}
+	slices.SortFunc(rows, func(x, y Row) int { return bytes.Compare(x.Key, y.Key) })
+	return rows
+}
+
 // fits reports whether an op may store more.
 func (b *batch) fits(op *Op, bytes int) bool { return !op.NoRoom && b.take(op.Client.Tenant, bytes) }
 
@@ -233,6 +256,10 @@ func (s *stream) idle(now int64) bool { return now-s.Time > StreamMemory.Millise
 
 // finish turns what the commands did into rows.
 func (b *batch) finish() error {
+	if len(b.retains) > 0 {
+		b.meanwhile.claim(retainedTopics)
+	}
+	b.reserveRows(2 * len(b.touched))
 	if err := cmp.Or(b.err, b.sweepQueues(), b.handOverAll(), b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
 		return err
 	}

@@ -87,6 +87,7 @@ func (b *batch) publishFenced(op *Op, s *session, c *Publish) Answer {
 	// The connection has found no session, or could not look. One that is there now must not send its will later.
 	former := b.sessions[op.Client]
 	if c.From.First && s == nil && former != nil && former.Cluster == c.From.Cluster && former.Epoch < c.From.Epoch {
+		b.meanwhile.claim(allParts)
 		b.takeOver(former, true)
 	}
 	a := b.publish(op, s, c)

@@ -45,6 +45,7 @@ type Ledger struct {
 	moved  map[string]uint64
 	loaded uint64
 
+	meanwhile meanwhile
 	waiters   waiters
 	refused   refusedWills
 	copy      uint64 // random, see News

@@ -79,6 +79,9 @@ type Head struct {
 // Head answers a question.
 func (l *Ledger) Head(q *HeadQuestion) (h Head, err error) {
 	client := wire.ClientID{Tenant: q.Tenant, ID: q.ID}
+	if l.unknownMeanwhile(client) {
+		return Head{}, nil
+	}
 	err = l.read(func() error {
 		if s := l.sessions[client]; s != nil {
 			h = Head{
@@ -125,19 +128,26 @@ type Topic struct {
 }
 
 // Wanted reports for each topic whether a Publish might queue anything.
-func (l *Ledger) Wanted(topics []Topic) ([]bool, error) {
+func (l *Ledger) Wanted(topics []Topic) (wanted []bool, err error) {
+	if l.meanwhile.read(roster, func(*totals) { wanted = l.wanted(topics) }) {
+		return wanted, nil
+	}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	if l.broken && l.shrunk { // a batch that has only added subscriptions can make no answer a wrong "no"
 		return nil, ErrBroken
 	}
+	return l.wanted(topics), nil
+}
+
+func (l *Ledger) wanted(topics []Topic) []bool {
 	wanted := make([]bool, len(topics))
 	for i, t := range topics {
 		for _, a := range l.audiences(t.Tenant, t.Name) {
 			wanted[i] = wanted[i] || a.queued > 0
 		}
 	}
-	return wanted, nil
+	return wanted
 }
 
 // ShareQuestion asks whether the store serves a share, given by its row.

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// entry is one place of a queue.
+// entry is one place of a queue. sameEntry must compare each field.
 type entry struct {
 	At      uint64   `cbor:"1,keyasint"` // of the message
 	Size    int      `cbor:"2,keyasint,omitempty"`
@@ -20,6 +20,12 @@ type entry struct {
 	// Group is the topic of a share's message, if that was a private group. Only its members get the entry.
 	Group    string `cbor:"10,keyasint,omitempty"`
 	Declines uint8  `cbor:"11,keyasint,omitempty"` // how many members have declined it
+}
+
+func sameEntry(x, y entry) bool {
+	sameMessage := x.At == y.At && x.Size == y.Size && x.Expires == y.Expires && x.Kept == y.Kept && x.Topic == y.Topic
+	sameMatch := x.QoS == y.QoS && x.Retain == y.Retain && slices.Equal(x.IDs, y.IDs)
+	return sameMessage && sameMatch && x.Share == y.Share && x.Group == y.Group && x.Declines == y.Declines
 }
 
 func (e *entry) cost() int64 { return int64(RowBytes + e.Size) }
@@ -200,8 +206,21 @@ func (b *batch) writeFresh(s *session) {
 	last := s.Tail - uint64(len(s.fresh))
 	for chunk := range slices.Chunk(s.fresh, chunkEntries) {
 		last += uint64(len(chunk))
-		b.set(key(rowChunk, s.number, last), chunk)
+		b.writes[string(key(rowChunk, s.number, last))] = b.chunk.encode(chunk)
 	}
+}
+
+// lastChunk spares the encoding of a chunk that is equal to the one before, as most of a broadcast are.
+type lastChunk struct {
+	entries []entry
+	encoded []byte
+}
+
+func (c *lastChunk) encode(entries []entry) []byte {
+	if !slices.EqualFunc(c.entries, entries, sameEntry) {
+		c.entries, c.encoded = entries, encode(entries)
+	}
+	return c.encoded
 }
 
 // letGo takes back the reference of an entry.

@@ -9,6 +9,37 @@ import (
 // to ten thousand sessions each would otherwise take a gigabyte on every copy, also after a restart.
 const BatchEntries = 1 << 17
 
+// broadcastEntries replaces BatchEntries for broadcasts to one topic. Their cost is mostly that of the two rows
+// for each session, which they share.
+const broadcastEntries = 1 << 20
+
+// Reach is the topic of an op's message, and how many entries that adds at most.
+type Reach struct {
+	Topic
+	Entries int
+}
+
+func (r Reach) isBroadcast() bool { return r.Entries > BatchEntries/2 }
+
+// Fitting returns how many of n ops belong into one batch, but at least one. Broadcasts share none with other
+// ops, so that earlier ones need not wait, and readers need not either: see meanwhile.
+func Fitting(n int, reachOf func(int) Reach) int {
+	first, limit := reachOf(0), BatchEntries
+	if first.isBroadcast() {
+		limit = broadcastEntries
+	}
+	entries := first.Entries
+	for i := 1; i < n; i++ {
+		r := reachOf(i)
+		entries += r.Entries
+		apart := (first.isBroadcast() || r.isBroadcast()) && r != first
+		if apart || entries > limit {
+			return i
+		}
+	}
+	return n
+}
+
 // Subscribers estimates the entries that a message to a topic adds. The result is never too low.
 func (l *Ledger) Subscribers(tenant, topic string) int {
 	l.mu.RLock()
@@ -23,11 +54,11 @@ func (l *Ledger) subscribersLocked(tenant, topic string) (n int) {
 	return n
 }
 
-// Entries is Subscribers for the message that a command may publish: its own, or the client's will.
-func (l *Ledger) Entries(client wire.ClientID, command []byte) int {
+// Reach returns that of the message that a command may publish: its own, or the client's will.
+func (l *Ledger) Reach(client wire.ClientID, command []byte) Reach {
 	var c Command
 	if wire.UnmarshalLong(command, &c) != nil {
-		return 0
+		return Reach{}
 	}
 	l.mu.RLock()
 	defer l.mu.RUnlock()
@@ -40,9 +71,9 @@ func (l *Ledger) Entries(client wire.ClientID, command []byte) int {
 	}
 	m, err := message.Decode(encoded)
 	if err != nil || m.QoS == 0 {
-		return 0
+		return Reach{}
 	}
-	return l.subscribersLocked(client.Tenant, m.Topic)
+	return Reach{Topic{client.Tenant, m.Topic}, l.subscribersLocked(client.Tenant, m.Topic)}
 }
 
 // Subscriptions counts those of all sessions. No message adds more entries.

@@ -221,12 +221,11 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 	var total int64
 	var indexed *candidates
 	terms := filterTerms(q.Filter)
-	err = l.read(func() error {
-		page.At, total = l.Last, l.Retained
+	err = l.readPart(retainedTopics, func(t *totals) {
+		page.At, total = t.Last, t.Retained
 		if len(terms) > 0 && l.byLevel.postings != nil {
 			indexed = new(l.byLevel.search(terms, in, pageRows))
 		}
-		return nil
 	})
 	if err != nil || total == 0 {
 		return page, err

@@ -14,9 +14,8 @@ type Stamp struct {
 
 // Stamp returns the present one.
 func (l *Ledger) Stamp() (stamp Stamp, err error) {
-	err = l.read(func() error {
+	err = l.readPart(roster, func(*totals) {
 		stamp = Stamp{l.copy, l.refiltered}
-		return nil
 	})
 	return stamp, err
 }
@@ -24,12 +23,11 @@ func (l *Ledger) Stamp() (stamp Stamp, err error) {
 // Summary returns a summary that excludes no topic that is Wanted.
 func (l *Ledger) Summary() (summary filter.Summary, stamp Stamp, err error) {
 	filters := map[string][]string{}
-	err = l.read(func() error {
+	err = l.readPart(roster, func(*totals) {
 		stamp = Stamp{l.copy, l.refiltered}
 		for tenant, x := range l.tenants {
 			filters[tenant] = x.queueing()
 		}
-		return nil
 	})
 	if err != nil {
 		return nil, Stamp{}, err

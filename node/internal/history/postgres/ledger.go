@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -100,6 +101,9 @@ func (s *Store) applyLedger(b *batch, ops []history.Op, answers []history.Answer
 	})
 	err := b.ApplyLedger(l, rows, answers, func(e *ledger.Effects) error {
 		b.booked = len(e.Rows) > 0
+		if len(e.Rows) > rowsAtOnce {
+			return s.finishInStepsLocked(b, e, ops)
+		}
 		return b.finish(writeLedger(e), ops)
 	})
 	if err != nil {
@@ -107,6 +111,26 @@ func (s *Store) applyLedger(b *batch, ops []history.Op, answers []history.Answer
 		s.ledger.Store(nil)
 	}
 	return err
+}
+
+// rowsAtOnce is how many rows of the ledger a healthy server writes in a small part of silence.
+const rowsAtOnce = 8192
+
+// finishInStepsLocked ends a transaction with many rows, such as that of a broadcast. Each step has the time of a
+// whole transaction, so a server that makes progress does not count as silent.
+func (s *Store) finishInStepsLocked(b *batch, e *ledger.Effects, ops []history.Op) error {
+	for rows := range slices.Chunk(e.Rows, rowsAtOnce) {
+		ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+		err := b.conn.SendBatch(ctx, writeLedger(&ledger.Effects{Rows: rows})).Close()
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, s.patience)
+	defer cancel()
+	b.ctx = ctx
+	return b.finish(writeLedger(&ledger.Effects{Usage: e.Usage}), ops)
 }
 
 // writeLedger returns the statements that write what the ledger has changed.

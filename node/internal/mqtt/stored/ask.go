@@ -96,7 +96,7 @@ func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 		return r, err
 	}
 	r, err := st.look(ctx, q)
-	if err != nil || q.Head == nil || !q.Head.Subscriptions || q.Head.Skip > 0 {
+	if err != nil || q.Head == nil || !q.Head.Subscriptions || q.Head.Skip > 0 || r.Head.Number == 0 {
 		return r, err
 	}
 	if restored := microsOf(st.cfg.Keeper.Restored()); restored != 0 {
