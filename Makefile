@@ -12,7 +12,7 @@ FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
 TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster
 
-.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send demo cross dist fmt faults model sim sim-large tools tools-conda tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -108,6 +108,9 @@ bench: ## run the Go benchmarks
 
 bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
+
+crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/sizing.md; about three minutes
+	./imctl bench crowd --clients 100000 --warm 10s --duration 30s $(ARGS)
 
 faults: export GOFLAGS += -tags=pebblegozstd
 faults: ## run all faults on real processes, and the test of a split LAN; about an hour

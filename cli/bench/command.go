@@ -21,7 +21,8 @@ import (
 
 func NewCmd(a *kit.App) *cobra.Command {
 	c := kit.Group("bench", "Measure a cluster under the load of many clients",
-		newSendCmd(a), newGroupCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a), newMQTTCmd(a))
+		newSendCmd(a), newGroupCmd(a), newLoginCmd(a), newIdleCmd(a), newFailoverCmd(a), newMQTTCmd(a),
+		newCrowdCmd(a), newGeneratorCmd(a))
 	c.Long = `Bench is the load generator. It starts its own cluster on this machine, with temporary data, and
 drives it through the Go SDK. --addr names the client addresses of another cluster, one per node.
 The exit code is 1 if a login failed, or a message was lost, duplicated, reordered or damaged.
@@ -252,6 +253,9 @@ func (o *runOptions) showResult(r Result) error {
 		f.Field("all routed again after", orNever(v.AllRoutedMS))
 		f.Field("others before", fmt.Sprintf("p50 %s, p99 %s", micros(v.BeforeP50), micros(v.BeforeP99)))
 		f.Field("others meanwhile", fmt.Sprintf("p50 %s, p99 %s", micros(v.MeanwhileP50), micros(v.MeanwhileP99)))
+	}
+	if r.Crowd != nil {
+		r.Crowd.show(&f)
 	}
 	f.Field("cluster", r.Cluster)
 	return o.Event(r, "%s%s", t, &f)

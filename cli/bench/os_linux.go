@@ -26,6 +26,16 @@ func cpuOf(pids []int) (sum time.Duration) {
 // rssOf is the resident memory of a process in bytes.
 func rssOf(pid int) int64 { return int64(statOf(pid).ResidentMemory()) }
 
+// writtenBy returns the bytes that a process has sent to disks, or 0 if that is not known.
+func writtenBy(pid int) int64 {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return 0
+	}
+	counts, _ := p.IO()
+	return int64(counts.WriteBytes)
+}
+
 func selfCPU() time.Duration {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {

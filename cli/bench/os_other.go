@@ -7,6 +7,7 @@ import "time"
 func cpuOf([]int) time.Duration { return 0 }
 func selfCPU() time.Duration    { return 0 }
 func rssOf(int) int64           { return 0 }
+func writtenBy(int) int64       { return 0 }
 func nap(d time.Duration)       { time.Sleep(d) }
 func maxFiles() int             { return 1 << 30 } // not known: too many connections fail one by one
 

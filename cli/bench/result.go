@@ -15,7 +15,7 @@ import (
 // fields up to duration_ms are common to all runs, and to measurements of other systems.
 type Result struct {
 	Name       string  `json:"name"`
-	Pairs      int     `json:"pairs"` // login: parallel logins; idle and failover: clients
+	Pairs      int     `json:"pairs"` // login: parallel logins; idle, failover and crowd: clients
 	Size       int     `json:"size"`
 	Offered    float64 `json:"offered_per_s"` // messages per second; 0: as fast as possible
 	Received   int64   `json:"received"`      // in the measured time
@@ -36,6 +36,7 @@ type Result struct {
 	Send     *SendResult     `json:"send,omitempty"`
 	Idle     *IdleResult     `json:"idle,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
+	Crowd    *CrowdResult    `json:"crowd,omitempty"`
 
 	// Problems say, one line each, why the run is not reliable.
 	Problems []string `json:"problems,omitempty"`

@@ -1,0 +1,131 @@
+package bench
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"imroute/cli/kit"
+)
+
+// CrowdResult is the part that only "crowd" has. The rate and the quantiles of its Result are those
+// of acknowledged live messages before the kill.
+type CrowdResult struct {
+	Nodes      int   `json:"nodes"`
+	Generators int   `json:"generators"`
+	ConnectMS  int64 `json:"connect_ms"` // time of all first logins
+
+	// Before the kill.
+	Steady    CrowdTraffic `json:"steady"`
+	RSSBefore int64        `json:"rss_before_bytes"` // of an average node, without clients
+	RSSAfter  int64        `json:"rss_after_bytes"`
+	LoadRSS   int64        `json:"load_rss_bytes"` // of all generators
+	NodeCores float64      `json:"server_cores"`   // of all nodes
+	LoadCores float64      `json:"load_cores"`
+	DiskRate  float64      `json:"disk_bytes_per_s"` // of the node that writes most
+
+	// From the kill until the last client is back.
+	Meanwhile   CrowdTraffic `json:"meanwhile"`
+	Victim      string       `json:"victim"`
+	WasLeader   bool         `json:"was_leader"`
+	Returned    int          `json:"returned"`
+	FirstBackMS int64        `json:"first_back_ms"`
+	HalfBackMS  int64        `json:"half_back_ms"`
+	LastBackMS  int64        `json:"last_back_ms"`  // 0: some clients did not come back
+	ReturnRate  float64      `json:"returns_per_s"` // between the first and the last
+
+	Checked int64 `json:"checked"` // acknowledged messages of the whole run
+}
+
+// CrowdTraffic is what the clients of a crowd did in one part of the run.
+type CrowdTraffic struct {
+	Live   CrowdRate        `json:"live"`
+	Stored CrowdRate        `json:"stored"`
+	Logins CrowdRate        `json:"logins"`
+	Failed map[string]int64 `json:"failed,omitempty"` // messages that were not acknowledged, by code
+}
+
+// CrowdRate describes the successful operations of one kind.
+type CrowdRate struct {
+	Rate float64 `json:"rate_per_s"`
+	P50  float64 `json:"p50_us"`
+	P99  float64 `json:"p99_us"`
+}
+
+func (c CrowdRate) String() string {
+	return fmt.Sprintf("%s/s, p50 %s, p99 %s", count(c.Rate), micros(c.P50), micros(c.P99))
+}
+
+func histogramOf(times []time.Duration) *Histogram {
+	h := new(Histogram)
+	for _, d := range times {
+		h.Add(d)
+	}
+	return h
+}
+
+func trafficOf(got crowdReport, took time.Duration) CrowdTraffic {
+	rate := func(times []time.Duration) CrowdRate {
+		h := histogramOf(times)
+		return CrowdRate{Rate: float64(len(times)) / took.Seconds(), P50: h.Quantile(.5), P99: h.Quantile(.99)}
+	}
+	return CrowdTraffic{Live: rate(got.Live), Stored: rate(got.Stored), Logins: rate(got.Logins), Failed: got.Failed}
+}
+
+func (c *CrowdResult) setReturns(killed time.Time, back []time.Time, away int64) {
+	c.Returned = len(back)
+	if len(back) == 0 {
+		return
+	}
+	slices.SortFunc(back, time.Time.Compare)
+	first, last := back[0], back[len(back)-1]
+	c.FirstBackMS = first.Sub(killed).Milliseconds()
+	if half := (len(back) + int(away)) / 2; half < len(back) {
+		c.HalfBackMS = back[half].Sub(killed).Milliseconds()
+	}
+	if away == 0 {
+		c.LastBackMS = last.Sub(killed).Milliseconds()
+	}
+	if last.After(first) {
+		c.ReturnRate = float64(len(back)-1) / last.Sub(first).Seconds()
+	}
+}
+
+// crowdVerdict adds the outcome of the final check.
+func (r *Result) crowdVerdict(got crowdReport) {
+	r.Crowd.Checked = got.Checked
+	r.Lost, r.Duplicated, r.Damaged = got.Lost, got.Duplicated, got.Damaged
+	r.books(" after the acknowledgement")
+	if len(got.Faults) > 0 {
+		r.problem("%s", joinCodes(got.Faults))
+	}
+}
+
+func (c *CrowdResult) show(f *kit.Table) {
+	f.Field("processes", fmt.Sprintf("%d nodes, %s", c.Nodes, kit.Plural(c.Generators, "generator", "generators")))
+	f.Field("all connected after", time.Duration(c.ConnectMS)*time.Millisecond)
+	c.Steady.show(f, "")
+	f.Field("memory of an average node", megabytes(c.RSSBefore)+" → "+megabytes(c.RSSAfter))
+	f.Field("memory of the generators", megabytes(c.LoadRSS))
+	f.Field("busy cores", fmt.Sprintf("nodes %.2f (%.2f each), generators %.2f", c.NodeCores, c.NodeCores/float64(c.Nodes), c.LoadCores))
+	f.Field("disk writes of the busiest node", fmt.Sprintf("%.2f MB/s", c.DiskRate/1e6))
+	victim := c.Victim
+	if c.WasLeader {
+		victim += ", which led"
+	}
+	f.Field("killed", victim)
+	f.Field("its clients back after", fmt.Sprintf("first %s, half %s, last %s",
+		orNever(c.FirstBackMS), orNever(c.HalfBackMS), orNever(c.LastBackMS)))
+	f.Field("clients returned", fmt.Sprintf("%s at %s/s", count(float64(c.Returned)), count(c.ReturnRate)))
+	c.Meanwhile.show(f, " meanwhile")
+	f.Field("messages checked", count(float64(c.Checked)))
+}
+
+func (t CrowdTraffic) show(f *kit.Table, when string) {
+	f.Field("acknowledged messages"+when, t.Live.String())
+	f.Field("stored messages"+when, t.Stored.String())
+	f.Field("logins"+when, t.Logins.String())
+	if len(t.Failed) > 0 {
+		f.Field("not acknowledged"+when, joinCodes(t.Failed))
+	}
+}
