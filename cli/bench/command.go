@@ -43,6 +43,7 @@ type runOptions struct {
 	logLevel  string
 	warm      time.Duration
 	duration  time.Duration
+	nodeArgs  []string // for each node of its own cluster
 }
 
 // runMost bounds the time of a run besides warm-up and measuring: logins, draining, disconnecting.
@@ -108,14 +109,14 @@ func (o *runOptions) drive(ctx context.Context, least int, run runFunc) (err err
 		}
 	} else {
 		o.phase("starting nodes")
-		var nodeArgs []string
+		nodeArgs := o.nodeArgs
 		if o.tls {
 			path, trust, err := writeCertificate()
 			if err != nil {
 				return kit.Fail("bench", "", "cannot make a certificate: %w", err)
 			}
 			defer os.Remove(path)
-			nodeArgs = []string{"--client-cert", path, "--client-key", path}
+			nodeArgs = append(nodeArgs, "--client-cert", path, "--client-key", path)
 			t.Configure = func(cfg *client.Config) error {
 				cfg.TLS = trust
 				return nil

@@ -39,6 +39,12 @@ func TestBenchUsage(t *testing.T) {
 		"bench failover --clients 0":                                 "--clients",
 		"bench failover --nodes 2":                                   "at least 3",
 		"bench failover --rate 0":                                    "--rate",
+		"bench crowd --addr 127.0.0.1:1":                             "only works on its own cluster",
+		"bench crowd --clients 1":                                    "--clients",
+		"bench crowd --generators 99":                                "--generators",
+		"bench crowd --activity 0":                                   "--activity",
+		"bench crowd --voters 1":                                     "--voters",
+		"bench crowd --nodes 2":                                      "at least 3",
 		"bench sned":                                                 "unknown command",
 	} {
 		code, out, errs := newWorld(t).Run(strings.Fields(args)...)

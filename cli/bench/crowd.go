@@ -17,7 +17,8 @@ type crowdOptions struct {
 	clients, generators int
 	activity            float64
 	leader              bool
-	most                time.Duration
+	voters              int
+	idle, most          time.Duration
 }
 
 func newCrowdCmd(a *kit.App) *cobra.Command {
@@ -40,6 +41,7 @@ requires, with room for the dead node's clients. Memory, CPU and disk are only k
 			if err := o.divide(maxFiles(), cmd.Flags().Changed("nodes")); err != nil {
 				return err
 			}
+			o.nodeArgs = []string{"--idle", o.idle.String(), "--target-voters", fmt.Sprint(o.voters)}
 			return o.drive(cmd.Context(), 3, o.measure)
 		},
 	}
@@ -48,6 +50,8 @@ requires, with room for the dead node's clients. Memory, CPU and disk are only k
 	f.IntVar(&o.clients, "clients", 10_000, "number of connections")
 	f.IntVar(&o.generators, "generators", 0, "number of processes that hold the clients (default: as few as possible)")
 	f.Float64Var(&o.activity, "activity", 1, "factor on the rates of messages and logins")
+	f.IntVar(&o.voters, "voters", 3, "number of voters to aim for: 3, 5 or 7")
+	f.DurationVar(&o.idle, "idle", 30*time.Second, "--idle of the nodes; clients ping after a third of it, and at least once a minute")
 	f.BoolVar(&o.leader, "leader", false, "kill the Raft leader (default: another node)")
 	f.DurationVar(&o.most, "most", time.Minute, "how long clients may take to be reachable again")
 	return c
@@ -63,13 +67,20 @@ func (o *crowdOptions) validate() error {
 		return kit.Usage("", "--generators %d: want 1 to %d", o.generators, min(o.clients/2, maxGenerators))
 	case !(o.activity > 0 && o.activity <= 1000):
 		return kit.Usage("", "--activity must be more than 0 and at most 1000")
+	case o.voters != 3 && o.voters != 5 && o.voters != 7:
+		return kit.Usage("", "--voters %d: want 3, 5 or 7", o.voters)
+	case o.idle < time.Second:
+		return kit.Usage("", "--idle must be at least 1s")
 	case o.most <= 0 || o.most > runMost/2:
 		return kit.Usage("", "--most must be more than 0 and at most %s", runMost/2)
 	}
 	return o.check(3)
 }
 
-const maxGenerators = 64
+const (
+	maxGenerators = 64
+	maxOwnNodes   = 15 // package dev starts no more
+)
 
 // divide chooses the numbers of processes for a limit of open files. It leaves 15 % of the files
 // free, because returning clients do not spread evenly.
@@ -82,7 +93,7 @@ func (o *crowdOptions) divide(files int, nodesGiven bool) error {
 	if o.generators == 0 {
 		o.generators = least
 	}
-	if o.nodes <= least || o.generators < least || least > maxGenerators {
+	if o.nodes <= least || o.generators < least || least >= maxOwnNodes {
 		return kit.Usage("raise the limit with ulimit -n", "with %d open files per process, %d clients need %d nodes and %d generators",
 			files, o.clients, least+1, least)
 	}
@@ -170,6 +181,9 @@ func (o *crowdOptions) talk(ctx context.Context, t Target, all *generators, r *R
 // kill ends one node, and waits until its clients are back.
 func (o *crowdOptions) kill(ctx context.Context, t Target, own *dev.Cluster, all *generators, r *Result) error {
 	victim, err := leaderOf(ctx, own.Nodes())
+	for try := 0; err != nil && try < 20 && kit.Pause(ctx, time.Second) == nil; try++ { // a busy cluster may be electing
+		victim, err = leaderOf(ctx, own.Nodes())
+	}
 	if err != nil {
 		return err
 	}

@@ -99,19 +99,24 @@ func publishAcross(from, to node) (float64, error) {
 	})(0)
 }
 
-// reconnect returns the time to CONNACK of a session with one subscription.
+// reconnect returns the time to CONNACK of a session with ten subscriptions.
 func reconnect(at node) (float64, error) {
 	id := fresh()
 	d, err := connectDevice(at, id, persistent)
 	if err != nil {
 		return 0, err
 	}
-	err = d.subscribe(id)
+	var filters []string
+	for range 10 {
+		filters = append(filters, fresh())
+	}
+	d.queueSubscribe(filters...)
+	err = d.await(mqttSuback, 1)
 	d.leave()
 	if err != nil {
 		return 0, err
 	}
-	time.Sleep(10 * roundTrip) // until its route and its filter are gone
+	time.Sleep(3 * time.Second) // until the cluster has dropped its route and its filters
 	took, err := millis(func() (err error) {
 		d, err = connectDevice(at, id, persistent)
 		return err
