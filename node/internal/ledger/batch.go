@@ -42,6 +42,8 @@ type batch struct {
 	began uint64 // the last number before the batch
 	err   error  // of the rows; it ends the batch
 
+	ops       []Op
+	searched  Rows          // see retainedRows
 	op        *Op           // the one in hand
 	reached   Limit         // by that op; see explained
 	members   map[Seat]bool // see learn
@@ -80,7 +82,7 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 	l.meanwhile.begin(l.totals)
 	defer l.meanwhile.claim(allParts)
 	b := &batch{
-		Ledger: l, rows: rows, take: in.Take, facts: facts, now: in.Time.UnixMilli(), began: l.Last,
+		Ledger: l, rows: rows, take: in.Take, facts: facts, now: in.Time.UnixMilli(), began: l.Last, ops: in.Ops,
 		writes: map[string][]byte{}, usage: map[string]Usage{}, turned: map[*subscription]struct{}{},
 		used: map[uint64]struct{}{}, held: map[uint64]*held{}, retains: map[string]*retained{},
 	}

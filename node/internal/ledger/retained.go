@@ -178,9 +178,13 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 // searchRetained returns the rows in a range that may match a filter, as they were before the batch.
 // They are incomplete if visited has reached the limit of the range.
 func (b *batch) searchRetained(name string, in Range) (rows []Row, visited int, err error) {
+	from, err := b.retainedRows()
+	if err != nil {
+		return nil, 0, err
+	}
 	terms := filterTerms(name)
 	if len(terms) == 0 || !b.revised() || !b.facts.indexed || b.Retained > maxIndexed {
-		rows, err = scan(b.rows, in)
+		rows, err = scan(from, in)
 		return rows, len(rows), err
 	}
 	if err := b.fitIndex(b.rows); err != nil {
@@ -188,7 +192,7 @@ func (b *batch) searchRetained(name string, in Range) (rows []Row, visited int, 
 	}
 	c := b.byLevel.search(terms, in, in.Limit)
 	if c.visited < in.Limit {
-		rows, err = c.read(b.rows)
+		rows, err = c.read(from)
 	}
 	return rows, c.visited, err
 }

@@ -78,11 +78,20 @@ func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question) (e
 	began := time.Now()
 	r.Retained, err = l.RetainedPage(rows, q.Retained, began)
 	last, size := r.Retained, sizeOf(&r.Retained)
-	for _, filter := range q.Others {
+	var ahead ledger.Rows
+	prepared := 0 // grows in steps, so that a reply that ends early has wasted little
+	for i, filter := range q.Others {
 		if err != nil || last.Next != nil || size > othersBytes || time.Since(began) > othersTime {
 			break
 		}
-		last, err = l.RetainedPage(rows, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, began)
+		if i == prepared {
+			prepared = min(4*prepared+32, len(q.Others))
+			if ahead, err = l.ReadAhead(rows, q.Retained.Tenant, q.Others[i:prepared]); err != nil {
+				break
+			}
+		}
+		last, err = l.RetainedPage(ahead, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, began)
+		last.At = r.Retained.At
 		size += sizeOf(&last)
 		if size <= othersBytes {
 			r.Others = append(r.Others, last)
