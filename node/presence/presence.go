@@ -275,9 +275,14 @@ func (p *Presence) tellLocked(w *Watcher, s *sighting) {
 	work.Wake(p.wake)
 }
 
+// stateFrames are reused, because each state would otherwise put a new one on the heap.
+var stateFrames = sync.Pool{New: func() any { return new(wire.Frame) }}
+
 // sendLocked returns false if the holder has no room.
 func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
-	f := wire.Frame{Type: wire.TypePresence, Client: s.id.ID, To: w.listOf(s), Epoch: s.epoch}
+	f := stateFrames.Get().(*wire.Frame)
+	defer stateFrames.Put(f)
+	*f = wire.Frame{Type: wire.TypePresence, Client: s.id.ID, To: w.listOf(s), Epoch: s.epoch}
 	if epoch, hidden := s.hidden[w]; hidden {
 		f.Epoch = epoch
 	} else if s.online {
@@ -288,7 +293,7 @@ func (p *Presence) sendLocked(w *Watcher, s *sighting) bool {
 	if _, unblocked := s.unblocked[w]; unblocked && f.Online != 0 {
 		f.First = 1 // clients would drop an online state whose epoch they have seen offline
 	}
-	if !w.holder.Presence(&f) {
+	if !w.holder.Presence(f) {
 		return false
 	}
 	delete(s.unblocked, w)

@@ -1,5 +1,5 @@
 // Package jsonframe is the fast path of the JSON form, for the frames that travel once for each
-// message (send, deliver, ack and result) and for the heartbeats of idle connections.
+// message (send, deliver, ack and result), for presence states and for the heartbeats of idle connections.
 //
 // Package wire defines the form. This package gives the same results without allocating, and leaves
 // every other frame and every error to wire. Fuzz tests compare the two.
@@ -17,6 +17,9 @@ import (
 
 // Append appends the same bytes as wire.AppendFrameJSON. It keeps nothing of f.
 func Append(dst []byte, f *wire.Frame) ([]byte, error) {
+	if f.Type == wire.TypePresence && isPlainPresence(f) {
+		return appendPresence(dst, f), nil
+	}
 	start := opening(f.Type)
 	if start == "" || f.Ack > wire.AckClient || !f.Kind.Known() || hasRareFields(f) {
 		onHeap := *f // the caller's frame may stay on the stack
