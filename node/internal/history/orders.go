@@ -39,6 +39,7 @@ const (
 
 	mostRanks      = 1 << 18 // of all users; each takes 24 bytes, and in a database its name
 	changesPerRank = 8       // looking through this many changes costs about as much as finding a rank
+	spareRanks     = 10      // in a shortlist, for conversations that have left the page
 	// orderLife is short because retention deletes changes, and an order relies on those after it.
 	orderLife = time.Minute
 )
@@ -86,7 +87,7 @@ func (o *Orders[K]) Shortlist(user K, q *ListQuery, last At) *Shortlist[K] {
 	known.credit -= last - known.at
 	first := sort.Search(len(known.ranks), func(i int) bool { return q.Until == 0 || known.ranks[i].At < q.Until })
 	for _, rank := range known.ranks[first:] {
-		if len(s.Conversations) > 2*q.Most { // some may have left the page
+		if len(s.Conversations) > q.Most+spareRanks {
 			s.next = rank.At
 			break
 		}

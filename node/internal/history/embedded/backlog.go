@@ -22,6 +22,7 @@ func (a answerer) Pick(q history.PickQuery) (history.Reply, error) {
 type changeReader struct {
 	s  *State
 	it *pebble.Iterator // nil while the tail had all changes
+	at history.At       // the change at which the iterator stands; 0: none
 }
 
 // read returns a change of Kind 0 for one that is deleted.
@@ -35,9 +36,7 @@ func (r *changeReader) read(at history.At) (c history.Change, err error) {
 			return c, err
 		}
 	}
-	// The limit keeps the search for a deleted change from passing all the deleted ones after it.
-	k, next := key(rowChange, nil, uint64(at)), key(rowChange, nil, uint64(at)+1)
-	if r.it.SeekGEWithLimit(k, next) != pebble.IterValid || !bytes.Equal(r.it.Key(), k) {
+	if !r.find(at) {
 		return c, r.it.Error()
 	}
 	v, err := r.it.ValueAndErr()
@@ -46,6 +45,27 @@ func (r *changeReader) read(at history.At) (c history.Change, err error) {
 	}
 	c.At = at
 	return c, err
+}
+
+// mostSteps is how many steps to the next row cost less than a search.
+const mostSteps = 16
+
+// find moves the iterator to a change, and tells whether that exists.
+func (r *changeReader) find(at history.At) bool {
+	// The limit keeps the search for a deleted change from passing all the deleted ones after it.
+	k, limit := key(rowChange, nil, uint64(at)), key(rowChange, nil, uint64(at)+1)
+	state := pebble.IterValid
+	if r.at == 0 || at-r.at > mostSteps {
+		state = r.it.SeekGEWithLimit(k, limit)
+	}
+	for state == pebble.IterValid && bytes.Compare(r.it.Key(), k) < 0 {
+		state = r.it.NextWithLimit(limit)
+	}
+	r.at = 0
+	if state == pebble.IterValid && bytes.Equal(r.it.Key(), k) {
+		r.at = at
+	}
+	return r.at != 0
 }
 
 // close adds its error to err.

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -50,5 +51,25 @@ func TestRowsOfManyConversations(t *testing.T) {
 
 func TestShortcutsChangeNoAnswer(t *testing.T) {
 	s, d := openDesk(t, 400)
-	d.Churn(rand.New(rand.NewPCG(seed.Of(t), 1)), func() { s.orders = history.Orders[hash]{} })
+	d.Churn(rand.New(rand.NewPCG(seed.Of(t), 1)), func() {
+		s.orders = history.Orders[hash]{}
+		s.tail.Clear() // so that syncs read the disk
+	})
+}
+
+// TestPickFromDisk: the numbers are near and far apart, and some of their changes are deleted.
+func TestPickFromDisk(t *testing.T) {
+	s, d := openDesk(t, 100)
+	d.Apply(history.Op{Kind: history.Forget, From: d.User, To: history.Address{Name: "c4"}, Seq: 2}) // changes 5 and 105
+	s.tail.Clear()
+	wanted := history.Reply{At: s.Last()}
+	history.SetBacklog(&wanted, []history.At{1, 2, 5, 6, 9, 105, 107, 205})
+	r, err := s.Ask(history.PickQuery{Numbers: wanted.Backlog}, 0)
+	var ids []uint64
+	for _, c := range r.Changes {
+		ids = append(ids, c.ID)
+	}
+	if err != nil || !slices.Equal(ids, []uint64{1, 2, 6, 9, 107, 205}) {
+		t.Errorf("the messages are %v: %v", ids, err)
+	}
 }
