@@ -15,7 +15,8 @@ import (
 const (
 	allMemberships  = "select * from imroute.member where who = $1"
 	someMemberships = `select one.*
-		from (select unnest($4::text[]) collate "C" union select conversation from imroute.change where at > $5 and at <= $6) as short (name)
+		from (select unnest($4::text[]) collate "C"
+			union select conversation from imroute.change where at > $5 and at <= $6) as short (name)
 		cross join lateral (select * from imroute.member where who = $1 and conversation = short.name limit 1) as one`
 )
 
