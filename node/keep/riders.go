@@ -3,6 +3,7 @@ package keep
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/node/internal/history"
@@ -13,7 +14,8 @@ import (
 // they would hold up the next message, so they wait for the batch of another op. Its methods are safe for
 // concurrent use.
 type riders struct {
-	overdue func() // called when the first op has waited for riderWait
+	overdue   func()       // called when the first op has waited long enough
+	lastBatch atomic.Int64 // the time.Duration that it took
 
 	mu      sync.Mutex
 	waiting []written
@@ -21,7 +23,10 @@ type riders struct {
 }
 
 const (
-	riderWait = 2 * maxPause
+	// Riders wait as long as a few batches take, because a publisher needs that time to send again.
+	riderBatches = 4
+	minRiderWait = 2 * maxPause
+	maxRiderWait = 250 * time.Millisecond
 	// maxRiders are worth a batch of their own.
 	maxRiders = 128
 )
@@ -38,7 +43,8 @@ func (r *riders) add(one written) bool {
 		return false
 	}
 	if len(r.waiting) == 0 {
-		r.timer = time.AfterFunc(riderWait, r.overdue)
+		wait := riderBatches * time.Duration(r.lastBatch.Load())
+		r.timer = time.AfterFunc(min(max(wait, minRiderWait), maxRiderWait), r.overdue)
 	}
 	r.waiting = append(r.waiting, one)
 	return true

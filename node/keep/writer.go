@@ -91,7 +91,11 @@ func (w *writer) append(all []written) {
 		w.awaited.Store(senders)
 		stored, all = w.store(all[:n]), all[n:]
 	}
-	if !await(w, stored, false) || alone {
+	if !await(w, stored, false) {
+		return
+	}
+	w.riders.lastBatch.Store(int64(time.Since(began)))
+	if alone {
 		return
 	}
 	first := min(time.Since(began), maxPause)
