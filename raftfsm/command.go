@@ -161,7 +161,8 @@ const (
 	SizeFeatureLevel uint32 = 10
 
 	// ChatFeatureLevel covers format 6 of the store: messages that change, and the data of rooms and
-	// users.
+	// users. From this level on, nodes also announce stored subscriptions, search retained topics by an
+	// index and sync from a backlog, and the leader tells the followers of a subscription's commit.
 	ChatFeatureLevel uint32 = 11
 
 	MaxFeatureLevel uint32 = 11 // the highest this program can read

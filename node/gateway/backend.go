@@ -38,7 +38,7 @@ type Backend interface {
 	// (wire.FriendsList), through s.Presence. First come the present states, then a result, then
 	// every change. With kind group, the list is a group, and its members are reported. An unwatch
 	// frame ends that for ids, for the list or, without either, for all. The Backend may keep the
-	// strings. Watch runs on the read goroutine, and must not block.
+	// strings. A session makes one call at a time, which must not block.
 	Watch(s *Session, f *wire.Frame)
 
 	// Stored handles a frame about stored conversations: sync, fetch, mark, recall, and a join or

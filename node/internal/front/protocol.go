@@ -151,7 +151,7 @@ type Host interface {
 	Verify(token string) (auth.Identity, *wire.Error)
 
 	// Reply queues a copy of a packet that is no message. It needs no lease, and is written before
-	// all letters that are still to be encoded.
+	// all letters that are still to be encoded. It may write on the caller's goroutine, but never waits.
 	Reply(packet []byte)
 
 	// Post queues a message for which nobody awaits an outcome. It returns wire.None, or

@@ -10,7 +10,7 @@ import (
 	"imroute/node/internal/backoff"
 )
 
-// Reader brings queries to the writer. Conversations and the ledger have one each, so that a crowd of
+// Reader brings queries to the writer. Conversations and the ledger have their own, so that a crowd of
 // one kind does not hold up the other. Its methods are safe for concurrent use.
 type Reader struct {
 	writer func() wire.NodeID

@@ -37,7 +37,8 @@ type state struct {
 
 	subscribed atomic.Int32 // about how many MQTT subscriptions the session has
 
-	// Owned by the session's read goroutine, or by the step of queue that runs.
+	// Owned by the session's read goroutine, or by the step of queue that runs. With MQTT, watcher
+	// belongs to the goroutine that changes subscriptions.
 	order   route.Order
 	m       *wire.Forward     // reused for each message; nil until the first
 	watcher *presence.Watcher // nil until the client watches another client

@@ -8,7 +8,7 @@ import (
 
 func (c *Clients) Watch(s *gateway.Session, f *wire.Frame) { c.watcher(s).Watch(f) }
 
-// watcher returns the session's watcher. Only the session's read goroutine may call it.
+// watcher returns the session's watcher. A session makes one call at a time.
 func (c *Clients) watcher(s *gateway.Session) *presence.Watcher {
 	a := stateOf(s)
 	if a.watcher == nil {

@@ -100,7 +100,7 @@ func (j *Joins) hasPublishers() bool {
 
 var (
 	errEnded = wire.Errorf(wire.Unavailable, "this node has lost its lease")
-	errFull  = wire.Errorf(wire.Overloaded, "too many subscriptions wait for the other nodes")
+	errFull  = wire.Errorf(wire.Busy, "too many subscriptions wait for the other nodes")
 )
 
 // Await calls done once, when all nodes know the joins that were answered before the call. That may

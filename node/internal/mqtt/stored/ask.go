@@ -202,12 +202,16 @@ func (st *Store) askOnce(ctx context.Context, q *question) (*reply, error) {
 }
 
 // ask repeats a question until a writer answers, for opTimeout at most.
-func (st *Store) ask(ctx context.Context, q *question) (r *reply, err error) {
+func (st *Store) ask(ctx context.Context, q *question) (*reply, error) {
+	return st.askThrough(ctx, st.reads, q)
+}
+
+func (st *Store) askThrough(ctx context.Context, reader *line.Reader, q *question) (r *reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, opTimeout)
 	defer cancel()
 	err = line.Repeat(ctx, opTimeout, func() (final bool, err error) {
 		r = &reply{}
-		err = st.reads.Ask(ctx, q, r, nil)
+		err = reader.Ask(ctx, q, r, nil)
 		return st.ctx.Err() != nil, err
 	})
 	if err != nil {
@@ -222,10 +226,14 @@ func (st *Store) used() bool { return st.cfg.Keeper.Stores() && st.cfg.Cluster.U
 // Head describes the stored session of a client, without its subscriptions. Its Number is 0 if there
 // is none.
 func (st *Store) Head(ctx context.Context, client wire.ClientID) (ledger.Head, error) {
+	return st.head(ctx, st.reads, client)
+}
+
+func (st *Store) head(ctx context.Context, reader *line.Reader, client wire.ClientID) (ledger.Head, error) {
 	if !st.used() {
 		return ledger.Head{}, nil
 	}
-	r, err := st.ask(ctx, &question{Head: &ledger.HeadQuestion{Tenant: client.Tenant, ID: client.ID}})
+	r, err := st.askThrough(ctx, reader, &question{Head: &ledger.HeadQuestion{Tenant: client.Tenant, ID: client.ID}})
 	if err != nil {
 		return ledger.Head{}, err
 	}

@@ -10,6 +10,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/backoff"
 	"imroute/node/internal/ledger"
+	"imroute/node/internal/line"
 	"imroute/node/internal/message"
 )
 
@@ -68,9 +69,13 @@ func (st *Store) newSession(client wire.ClientID, epoch wire.Epoch, to Receiver)
 func (st *Store) open(ctx context.Context, client wire.ClientID, epoch wire.Epoch, o Options, to Receiver) (*Session, error) {
 	var before ledger.Head
 	var err error
+	reader := st.reads
+	if o.needStore() {
+		reader = st.opens
+	}
 	previewed := o.needStore() && o.Preview.showsNoConnection(ctx)
 	if !previewed {
-		before, err = st.awaitClose(ctx, client, epoch)
+		before, err = st.awaitClose(ctx, reader, client, epoch)
 	}
 	if err != nil {
 		return nil, err
@@ -106,9 +111,9 @@ const closeWait = 2 * time.Second
 //
 // That connection is fenced by now, but its Close may still be on the way. That has the last
 // acknowledgements, and says whether the will is due.
-func (st *Store) awaitClose(ctx context.Context, client wire.ClientID, epoch wire.Epoch) (ledger.Head, error) {
+func (st *Store) awaitClose(ctx context.Context, reader *line.Reader, client wire.ClientID, epoch wire.Epoch) (ledger.Head, error) {
 	var deadline time.Duration
-	return st.awaitHead(ctx, client, func(h *ledger.Head) bool {
+	return st.awaitHead(ctx, reader, client, func(h *ledger.Head) bool {
 		deadline = cmp.Or(deadline, clock.Now()+closeWait)
 		return h.Epoch >= epoch || !st.cfg.Cluster.Alive(h.Owner) || clock.Now() > deadline
 	})
@@ -117,15 +122,17 @@ func (st *Store) awaitClose(ctx context.Context, client wire.ClientID, epoch wir
 // awaitWill returns once all subscribers have the will of the former connection, so that "offline"
 // cannot follow this one's "online". If one of them was at a dead node, that takes a lease.
 func (st *Store) awaitWill(ctx context.Context, client wire.ClientID) error {
-	_, err := st.awaitHead(ctx, client, func(h *ledger.Head) bool { return !h.Sending })
+	_, err := st.awaitHead(ctx, st.opens, client, func(h *ledger.Head) bool { return !h.Sending })
 	return err
 }
 
 // awaitHead reads the head of a session until it is settled.
-func (st *Store) awaitHead(ctx context.Context, client wire.ClientID, settled func(*ledger.Head) bool) (ledger.Head, error) {
+func (st *Store) awaitHead(
+	ctx context.Context, reader *line.Reader, client wire.ClientID, settled func(*ledger.Head) bool,
+) (ledger.Head, error) {
 	pauses := backoff.Policy{First: 2 * time.Millisecond, Max: 100 * time.Millisecond}
 	for try := 0; ; try++ {
-		h, err := st.Head(ctx, client)
+		h, err := st.head(ctx, reader, client)
 		if err != nil || settled(&h) {
 			return h, err
 		}
@@ -168,7 +175,7 @@ const maxWill = 192 << 10
 func (s *Session) resume(ctx context.Context) error {
 	for {
 		q := &ledger.HeadQuestion{Tenant: s.client.Tenant, ID: s.client.ID, Subscriptions: true, Skip: len(s.subscriptions)}
-		r, err := s.st.ask(ctx, &question{Head: q})
+		r, err := s.st.askThrough(ctx, s.st.opens, &question{Head: q})
 		if err != nil {
 			return err
 		}

@@ -161,7 +161,7 @@ func (st *Store) settleCleanStart(ctx context.Context, client wire.ClientID) err
 	if !waits {
 		return nil
 	}
-	h, err := st.awaitClose(ctx, client, epoch)
+	h, err := st.awaitClose(ctx, st.reads, client, epoch)
 	if err == nil && h.Number != 0 {
 		err = st.newSession(client, epoch, nil).open(ctx, &Options{CleanStart: true})
 	}

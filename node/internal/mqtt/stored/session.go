@@ -137,6 +137,9 @@ func (s *Session) Acked(packetID uint16) {
 	defer s.mu.Unlock()
 	if f, known := s.flights[packetID]; known {
 		delete(s.flights, packetID)
+		if f.qos == 2 { // the next PUBREL waits for this op, so the writer must not hold it: see ledger.CanWait
+			s.unsent.Received = append(s.unsent.Received, f.place)
+		}
 		s.doneLocked(f.place)
 		if f.place <= s.written { // otherwise the Receiver has left the message out
 			s.note(f, trace.Acknowledged)

@@ -100,6 +100,8 @@ type Store struct {
 	group work.Group
 	start sync.Once
 	reads *line.Reader
+	// opens is for the logins that need the store. They may wait for a long batch, and must leave others a turn.
+	opens *line.Reader
 
 	admission *admission
 	ahead     atomic.Int64 // see maxAhead
@@ -154,6 +156,7 @@ func New(ctx context.Context, cfg Config) *Store {
 	}
 	st.outage = newOutage()
 	st.purges.Limit = 1 << 10
+	st.opens = line.NewReader(st.answerer, st.call)
 	st.reads = line.NewReader(st.answerer, st.call)
 	// A session is in each queue once at most. Publishes are limited by their bytes.
 	st.jobs = work.Queue[*job]{Group: &st.group, Limit: math.MaxInt, Batch: 4096, Do: st.submit}
