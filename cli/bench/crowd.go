@@ -190,10 +190,9 @@ func (o *crowdOptions) kill(ctx context.Context, t Target, own *dev.Cluster, all
 	if !o.leader {
 		victim = (victim + 1) % o.nodes
 	}
-	out := r.Crowd
-	out.Victim, out.WasLeader = own.Nodes()[victim].Name, o.leader
-	t.Phase("killing " + out.Victim)
-	if _, err := all.ask(crowdOrder{Step: stepTally, Victim: out.Victim}); err != nil {
+	name := own.Nodes()[victim].Name
+	t.Phase("killing " + name)
+	if _, err := all.ask(crowdOrder{Step: stepTally, Victim: name}); err != nil {
 		return err
 	}
 	killed := time.Now()
@@ -202,6 +201,8 @@ func (o *crowdOptions) kill(ctx context.Context, t Target, own *dev.Cluster, all
 		return err
 	}
 	got, err := all.ask(crowdOrder{Step: stepTally})
+	out := r.Crowd
+	out.Victim, out.WasLeader = name, o.leader
 	out.Meanwhile = trafficOf(got, time.Since(killed))
 	out.setReturns(killed, got.Back, got.Away)
 	r.count(got.Away, "client was not back", "clients were not back", " after "+o.most.String())

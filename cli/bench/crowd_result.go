@@ -26,7 +26,7 @@ type CrowdResult struct {
 
 	// From the kill until the last client is back.
 	Meanwhile   CrowdTraffic `json:"meanwhile"`
-	Victim      string       `json:"victim"`
+	Victim      string       `json:"victim"` // empty: the run ended before this part was measured
 	WasLeader   bool         `json:"was_leader"`
 	Returned    int          `json:"returned"`
 	FirstBackMS int64        `json:"first_back_ms"`
@@ -109,6 +109,9 @@ func (c *CrowdResult) show(f *kit.Table) {
 	f.Field("memory of the generators", megabytes(c.LoadRSS))
 	f.Field("busy cores", fmt.Sprintf("nodes %.2f (%.2f each), generators %.2f", c.NodeCores, c.NodeCores/float64(c.Nodes), c.LoadCores))
 	f.Field("disk writes of the busiest node", fmt.Sprintf("%.2f MB/s", c.DiskRate/1e6))
+	if c.Victim == "" {
+		return
+	}
 	victim := c.Victim
 	if c.WasLeader {
 		victim += ", which led"
