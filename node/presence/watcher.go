@@ -25,7 +25,7 @@ const (
 // Holder has the methods that a watcher needs of its holder. No method may block.
 type Holder interface {
 	Client() wire.ClientID
-	// Presence takes a state, and must not keep f. It returns false if there is no room at the moment.
+	// Presence takes a state. It returns false if there is no room at the moment.
 	Presence(f *wire.Frame) bool
 	// Result answers the request with that id.
 	Result(id uint64, code wire.Code, owner, text string)
