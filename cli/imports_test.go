@@ -86,7 +86,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/message": {},
 		"imroute/node/internal/ledger":  {"imroute/node/internal/filter", "imroute/node/internal/ledger", "imroute/node/internal/message"},
 
-		"imroute/node/internal/mqtt/stored": parts("internal/removed", "history", "internal/history", "internal/message", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
+		"imroute/node/internal/mqtt/stored": parts("internal/everywhere", "internal/removed", "history", "internal/history", "internal/message", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
 		"imroute/node/internal/line":        parts("history", "internal/history", "clock"),
 
 		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger", "internal/nostore"),
