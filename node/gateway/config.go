@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/alarm"
 	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/trace"
@@ -85,7 +86,6 @@ var defaultTuning = tuning{
 	handshakeTimeout: 10 * time.Second, writeTimeout: 45 * time.Second, kickTimeout: time.Second,
 	queueBytes: 256 << 10, queueMost: 2 << 20, queueReserve: 256 << 20, maxUnacked: 4096,
 	dedupeWindow: 64, dedupePeers: 512, dedupeAge: 2 * time.Minute,
-	clock: systemClock{},
 }
 
 // clock is the gateway's source of time.
@@ -95,17 +95,17 @@ type clock interface {
 	AfterFunc(d time.Duration, f func()) timer
 }
 
-// timer is a *time.Timer made by AfterFunc.
+// timer behaves like a *time.Timer made by AfterFunc.
 type timer interface {
 	Reset(d time.Duration) bool
 	Stop() bool
 }
 
-type systemClock struct{}
+type systemClock struct{ alarms alarm.Clock }
 
-func (systemClock) Now() time.Time { return time.Now() }
+func (*systemClock) Now() time.Time { return time.Now() }
 
-func (systemClock) AfterFunc(d time.Duration, f func()) timer { return time.AfterFunc(d, f) }
+func (c *systemClock) AfterFunc(d time.Duration, f func()) timer { return c.alarms.AfterFunc(d, f) }
 
 // validate fills in defaults. An error names the field at fault.
 func (c *Config) validate() error {
@@ -114,6 +114,7 @@ func (c *Config) validate() error {
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)
 	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
 	c.tuning = cmp.Or(c.tuning, defaultTuning)
+	c.clock = cmp.Or[clock](c.clock, new(systemClock))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	if c.Listen == nil {
 		// The idle time-out does what TCP keep-alive does, and spares four system calls a
