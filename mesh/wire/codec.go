@@ -75,6 +75,9 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	start := len(dst)
 	dst = append(dst, 0, 0, 0, 0)
 	if !f.Type.hot() {
+		if heartbeat, ok := appendHeartbeat(dst, f); ok {
+			return setLength(heartbeat, start)
+		}
 		return setLength(appendFields(append(dst, byte(f.Type)), *f), start)
 	}
 	h := header{typ: f.Type, id: f.ID, instance: f.Instance}
@@ -148,6 +151,9 @@ func decodeFrame(body []byte, f *Frame) error {
 		return decodeUpTo(MaxLoginHeader, body[1:], f)
 	}
 	if !f.Type.hot() {
+		if decodeHeartbeat(body[1:], f) {
+			return nil
+		}
 		return decode(body[1:], f)
 	}
 	var h header
