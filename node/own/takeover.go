@@ -54,6 +54,10 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 			try, stop := context.WithTimeout(over, revokeTry)
 			err = o.cfg.Quorum.Ask(try, at, wire.CallRevoke, q, &reply)
 			stop()
+			if (err != nil || reply.Code != wire.OK) && over.Err() == nil {
+				tell()
+				clock.Sleep(over, pauses.Pause(attempt)) // within the turn, or a whole crowd would keep asking a dead node
+			}
 			turns.pass()
 		}
 		switch {
@@ -64,8 +68,6 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		case errors.Is(context.Cause(over), errEnded):
 			return nil
 		}
-		tell()
-		clock.Sleep(over, pauses.Pause(attempt))
 	}
 }
 
