@@ -22,6 +22,11 @@ const (
 
 	// catchUp bounds the calls that pass together after a nap that took too long.
 	catchUp = 32 * time.Millisecond
+
+	// A nap longer than overloaded means that heartbeats and leases are late too. The node would soon lose
+	// the clients that it has, so the rate falls below least, down to trickle.
+	overloaded = catchUp
+	trickle    = 50
 )
 
 // Pacer delays the callers of Next now and then. A few calls pass at once. In a crowd, every tenth
@@ -50,9 +55,15 @@ func (p *Pacer) Next() (short bool) {
 
 // napped adapts the rate to how long a nap took.
 func (p *Pacer) napped(took time.Duration) (short bool) {
-	if short = took > nap+late; short {
+	short = took > nap+late
+	switch {
+	case took > overloaded:
+		p.rate = max(min(p.rate, p.procs*least)/2, p.procs*trickle)
+	case p.rate < p.procs*least:
+		p.rate *= 1.05
+	case short:
 		p.rate = max(p.rate/2, p.procs*least)
-	} else {
+	default:
 		p.rate = min(p.rate*1.02, p.procs*most)
 	}
 	p.tokens = min(p.rate*took.Seconds(), max(p.atLeast(), p.rate*nap.Seconds())) - 1

@@ -50,3 +50,15 @@ func TestPacer(t *testing.T) {
 		t.Errorf("%.0f a second passed when the processors were free again, want more than %.0f", got, 2*floor)
 	}
 }
+
+func TestOverloadSlowsACrowdToATrickle(t *testing.T) {
+	var p Pacer
+	rateOf(t, &p, 3*overloaded, 100_000)
+	if got, want := rateOf(t, &p, 3*overloaded, 10_000), p.procs*trickle; got < 0.8*want || got > 1.2*want {
+		t.Errorf("%.0f per second passed during an overload, want %.0f", got, want)
+	}
+	rateOf(t, &p, 5*time.Millisecond, int(p.procs*least))
+	if got, want := rateOf(t, &p, 5*time.Millisecond, 100_000), p.procs*least; got < 0.9*want {
+		t.Errorf("%.0f per second passed after the overload, want %.0f", got, want)
+	}
+}
