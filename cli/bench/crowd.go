@@ -18,7 +18,7 @@ type crowdOptions struct {
 	activity            float64
 	leader              bool
 	voters              int
-	idle, most          time.Duration
+	idle, most, backoff time.Duration
 }
 
 func newCrowdCmd(a *kit.App) *cobra.Command {
@@ -52,8 +52,10 @@ requires, with room for the dead node's clients. Memory, CPU and disk are only k
 	f.Float64Var(&o.activity, "activity", 1, "factor on the rates of messages and logins")
 	f.IntVar(&o.voters, "voters", 3, "number of voters to aim for: 3, 5 or 7")
 	f.DurationVar(&o.idle, "idle", 30*time.Second, "--idle of the nodes; clients ping after a third of it, and at least once a minute")
+	f.DurationVar(&o.backoff, "backoff", 0, "a client that has lost its node waits at random up to this long (default: as in the SDK)")
 	f.BoolVar(&o.leader, "leader", false, "kill the Raft leader (default: another node)")
 	f.DurationVar(&o.most, "most", time.Minute, "how long clients may take to be reachable again")
+	f.Lookup("nodes").Usage = "number of nodes; without this flag, more if the limit of open files requires it"
 	return c
 }
 
@@ -71,6 +73,8 @@ func (o *crowdOptions) validate() error {
 		return kit.Usage("", "--voters %d: want 3, 5 or 7", o.voters)
 	case o.idle < time.Second:
 		return kit.Usage("", "--idle must be at least 1s")
+	case o.backoff < 0 || o.backoff >= o.most && o.most > 0:
+		return kit.Usage("", "--backoff must be at least 0 and less than --most")
 	case o.most <= 0 || o.most > runMost/2:
 		return kit.Usage("", "--most must be more than 0 and at most %s", runMost/2)
 	}

@@ -62,7 +62,6 @@ func (c *crowd) close() {
 	c.fleet.close()
 }
 
-// configure leaves the back-off at the SDK's default, because it shapes how a crowd returns.
 func (c *crowd) configure(i int, cfg *client.Config) {
 	addrs, number := c.share.Addrs, c.share.First+i
 	home := number % len(addrs)
@@ -72,6 +71,7 @@ func (c *crowd) configure(i int, cfg *client.Config) {
 	*cfg = client.Config{
 		Client: c.id(i), Addrs: slices.Concat(addrs[home:], addrs[:home]),
 		DialContext: sourceDialer(addrs[home], number), Timeout: sendTimeout,
+		BackoffMin: c.share.Backoff, BackoffMax: c.share.Backoff,
 		OnMessage: func(m client.Message) { c.received(i, logouts, m.Payload) },
 		OnState:   func(s client.State) { c.changed(i, logouts, s) },
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"runtime"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,6 +31,7 @@ type crowdShare struct {
 	Addrs          []string
 	First, Clients int // numbers in the whole crowd
 	Activity       float64
+	Backoff        time.Duration
 }
 
 type crowdOrder struct {
@@ -94,7 +96,7 @@ func (o *crowdOptions) startGenerators(ctx context.Context, t Target) (*generato
 	all.ctx, all.cancel = context.WithCancel(ctx)
 	for i := range o.generators {
 		first, end := o.clients*i/o.generators, o.clients*(i+1)/o.generators
-		share := crowdShare{Addrs: t.Addrs, First: first, Clients: end - first, Activity: o.activity}
+		share := crowdShare{Addrs: t.Addrs, First: first, Clients: end - first, Activity: o.activity, Backoff: o.backoff}
 		if err := all.start(o.IO.Executable, share); err != nil {
 			return all, all.failure(i, err)
 		}
@@ -187,6 +189,7 @@ func (c *crowd) obey(ctx context.Context, order crowdOrder) (r crowdReport) {
 		if err := c.dial(ctx, &Target{}, c.configure); err != nil {
 			r.Error = err.Error()
 		}
+		runtime.GC() // a collection during the run would delay all clients at once, which real devices never share
 	case stepTalk:
 		c.busy.Go(func() { c.talk(ctx) })
 	case stepTally:
