@@ -54,6 +54,11 @@ func (l *Ledger) subscribersLocked(tenant, topic string) (n int) {
 	return n
 }
 
+// Entries returns those of Reach. It stays for programs written against a release.
+func (l *Ledger) Entries(client wire.ClientID, command []byte) int {
+	return l.Reach(client, command).Entries
+}
+
 // Reach returns that of the message that a command may publish: its own, or the client's will.
 func (l *Ledger) Reach(client wire.ClientID, command []byte) Reach {
 	var c Command

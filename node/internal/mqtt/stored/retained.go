@@ -21,9 +21,14 @@ type Page struct {
 }
 
 // Retained returns a page of the retained messages that match a filter, and that the client may read.
-// after is empty at first. others are the filters that the caller will ask for next. The pages reflect every
-// publish that was answered before the call. The error may be ErrOutage.
-func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, after string, others ...string) (Page, error) {
+// after is empty at first. The page reflects every publish that was answered before the call. The error may
+// be ErrOutage.
+func (st *Store) Retained(ctx context.Context, client wire.ClientID, filter, after string) (Page, error) {
+	return st.RetainedAhead(ctx, client, filter, after, nil)
+}
+
+// RetainedAhead is Retained, and fills Page.Others for the filters that the caller will ask for next.
+func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter, after string, others []string) (Page, error) {
 	if !st.used() {
 		return Page{Others: make([]Page, len(others))}, nil
 	}
