@@ -55,13 +55,13 @@ func (l *LazyConn) ReadLazily(size int) (*Buffer, int, error) {
 	return nil, 0, err
 }
 
-// socketReader is a connection with its own system call for reading.
-type socketReader interface {
+// SocketReader is a connection that gives a LazyConn its own system call, in place of syscall.Read.
+type SocketReader interface {
 	ReadSocket(fd uintptr, b []byte) (int, error)
 }
 
 func (l *LazyConn) read(fd uintptr) (int, error) {
-	if own, ok := l.Conn.(socketReader); ok {
+	if own, ok := l.Conn.(SocketReader); ok {
 		return own.ReadSocket(fd, l.buf.B)
 	}
 	return syscall.Read(int(fd), l.buf.B)

@@ -22,6 +22,8 @@ func (k *socket) reader() io.Reader {
 	return lazyReader{lazy}
 }
 
+var _ wire.SocketReader = (*socket)(nil)
+
 // ReadSocket is the system call of the wire.LazyConn.
 func (*socket) ReadSocket(fd uintptr, b []byte) (int, error) { return direct.Read(fd, b) }
 
