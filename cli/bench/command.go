@@ -171,8 +171,11 @@ func (o *runOptions) report(r Result, err error) error {
 		return err
 	}
 	if len(r.Problems) > 0 {
-		return kit.Fail("bench_failed", `if the cluster answered "overloaded", lower --rate or --window; otherwise see the nodes' logs`,
-			"this run had problems: %s", strings.Join(r.Problems, "; "))
+		hint := `if the cluster answered "overloaded", lower --rate or --window; otherwise see the nodes' logs`
+		if r.Crowd != nil {
+			hint = "if this machine was overloaded, lower --activity, or raise --backoff and --most"
+		}
+		return kit.Fail("bench_failed", hint, "this run had problems: %s", strings.Join(r.Problems, "; "))
 	}
 	return nil
 }

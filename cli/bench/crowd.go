@@ -56,6 +56,7 @@ requires, with room for the dead node's clients. Memory, CPU and disk are only k
 	f.BoolVar(&o.leader, "leader", false, "kill the Raft leader (default: another node)")
 	f.DurationVar(&o.most, "most", time.Minute, "how long clients may take to be reachable again")
 	f.Lookup("nodes").Usage = "number of nodes; without this flag, more if the limit of open files requires it"
+	f.Lookup("pids").Hidden, f.Lookup("tokens").Hidden = true, true // they need --addr
 	return c
 }
 

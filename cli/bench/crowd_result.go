@@ -53,6 +53,9 @@ type CrowdRate struct {
 }
 
 func (c CrowdRate) String() string {
+	if c.Rate == 0 {
+		return "none"
+	}
 	return fmt.Sprintf("%s/s, p50 %s, p99 %s", count(c.Rate), micros(c.P50), micros(c.P99))
 }
 
