@@ -172,7 +172,7 @@ func (o *runOptions) report(r Result, err error) error {
 	}
 	if len(r.Problems) > 0 {
 		hint := `if the cluster answered "overloaded", lower --rate or --window; otherwise see the nodes' logs`
-		if r.Crowd != nil {
+		if r.crowd != nil {
 			hint = "if this machine was overloaded, lower --activity, or raise --backoff and --most"
 		}
 		return kit.Fail("bench_failed", hint, "this run had problems: %s", strings.Join(r.Problems, "; "))
@@ -258,11 +258,15 @@ func (o *runOptions) showResult(r Result) error {
 		f.Field("others before", fmt.Sprintf("p50 %s, p99 %s", micros(v.BeforeP50), micros(v.BeforeP99)))
 		f.Field("others meanwhile", fmt.Sprintf("p50 %s, p99 %s", micros(v.MeanwhileP50), micros(v.MeanwhileP99)))
 	}
-	if r.Crowd != nil {
-		r.Crowd.show(&f)
+	if r.crowd != nil {
+		r.crowd.show(&f)
 	}
 	f.Field("cluster", r.Cluster)
-	return o.Event(r, "%s%s", t, &f)
+	whole := struct {
+		Result
+		Crowd *crowdResult `json:"crowd,omitempty"`
+	}{r, r.crowd}
+	return o.Event(whole, "%s%s", t, &f)
 }
 
 func orNever(ms int64) string {

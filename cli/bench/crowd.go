@@ -108,7 +108,7 @@ func (o *crowdOptions) divide(files int, nodesGiven bool) error {
 func (o *crowdOptions) measure(ctx context.Context, t Target, own *dev.Cluster) (Result, error) {
 	r := Result{Name: "imroute-crowd", Pairs: o.clients, Size: crowdPayload, Cluster: t.Cluster}
 	r.Offered = float64(o.clients) * o.activity / liveEvery.Seconds()
-	r.Crowd = &CrowdResult{Nodes: o.nodes, Generators: o.generators}
+	r.crowd = &crowdResult{Nodes: o.nodes, Generators: o.generators}
 	if err := foundStore(ctx, t); err != nil {
 		return r, fmt.Errorf("store a first message: %w", err)
 	}
@@ -145,10 +145,10 @@ func foundStore(ctx context.Context, t Target) error {
 
 func (o *crowdOptions) arrive(t Target, all *generators, r *Result) error {
 	t.Phase("logging in")
-	r.Crowd.RSSBefore = sumOf(t.PIDs, rssOf) / int64(o.nodes)
+	r.crowd.RSSBefore = sumOf(t.PIDs, rssOf) / int64(o.nodes)
 	began := time.Now()
 	_, err := all.ask(crowdOrder{Step: stepLogin})
-	r.Crowd.ConnectMS = time.Since(began).Milliseconds()
+	r.crowd.ConnectMS = time.Since(began).Milliseconds()
 	return err
 }
 
@@ -175,7 +175,7 @@ func (o *crowdOptions) talk(ctx context.Context, t Target, all *generators, r *R
 	u.self = cpuOf(all.pids) - loadBefore
 	r.over(int64(len(got.Live)), u)
 	r.quantiles(histogramOf(got.Live))
-	out, seconds := r.Crowd, u.took.Seconds()
+	out, seconds := r.crowd, u.took.Seconds()
 	out.Steady = trafficOf(got, u.took)
 	out.NodeCores, out.LoadCores = u.servers.Seconds()/seconds, u.self.Seconds()/seconds
 	out.DiskRate = float64(written()) / seconds
@@ -206,7 +206,7 @@ func (o *crowdOptions) kill(ctx context.Context, t Target, own *dev.Cluster, all
 		return err
 	}
 	got, err := all.ask(crowdOrder{Step: stepTally})
-	out := r.Crowd
+	out := r.crowd
 	out.Victim, out.WasLeader = name, o.leader
 	out.Meanwhile = trafficOf(got, time.Since(killed))
 	out.setReturns(killed, got.Back, got.Away)

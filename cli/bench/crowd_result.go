@@ -8,15 +8,15 @@ import (
 	"imroute/cli/kit"
 )
 
-// CrowdResult is the part that only "crowd" has. The rate and the quantiles of its Result are those
+// crowdResult is the part that only "crowd" has. The rate and the quantiles of its Result are those
 // of acknowledged live messages before the kill.
-type CrowdResult struct {
+type crowdResult struct {
 	Nodes      int   `json:"nodes"`
 	Generators int   `json:"generators"`
 	ConnectMS  int64 `json:"connect_ms"` // time of all first logins
 
 	// Before the kill.
-	Steady    CrowdTraffic `json:"steady"`
+	Steady    crowdTraffic `json:"steady"`
 	RSSBefore int64        `json:"rss_before_bytes"` // of an average node, without clients
 	RSSAfter  int64        `json:"rss_after_bytes"`
 	LoadRSS   int64        `json:"load_rss_bytes"` // of all generators
@@ -25,7 +25,7 @@ type CrowdResult struct {
 	DiskRate  float64      `json:"disk_bytes_per_s"` // of the node that writes most
 
 	// From the kill until the last client is back.
-	Meanwhile   CrowdTraffic `json:"meanwhile"`
+	Meanwhile   crowdTraffic `json:"meanwhile"`
 	Victim      string       `json:"victim"` // empty: the run ended before this part was measured
 	WasLeader   bool         `json:"was_leader"`
 	Returned    int          `json:"returned"`
@@ -37,22 +37,22 @@ type CrowdResult struct {
 	Checked int64 `json:"checked"` // acknowledged messages of the whole run
 }
 
-// CrowdTraffic is what the clients of a crowd did in one part of the run.
-type CrowdTraffic struct {
-	Live   CrowdRate        `json:"live"`
-	Stored CrowdRate        `json:"stored"`
-	Logins CrowdRate        `json:"logins"`
+// crowdTraffic is what the clients of a crowd did in one part of the run.
+type crowdTraffic struct {
+	Live   crowdRate        `json:"live"`
+	Stored crowdRate        `json:"stored"`
+	Logins crowdRate        `json:"logins"`
 	Failed map[string]int64 `json:"failed,omitempty"` // messages that were not acknowledged, by code
 }
 
-// CrowdRate describes the successful operations of one kind.
-type CrowdRate struct {
+// crowdRate describes the successful operations of one kind.
+type crowdRate struct {
 	Rate float64 `json:"rate_per_s"`
 	P50  float64 `json:"p50_us"`
 	P99  float64 `json:"p99_us"`
 }
 
-func (c CrowdRate) String() string {
+func (c crowdRate) String() string {
 	if c.Rate == 0 {
 		return "none"
 	}
@@ -67,15 +67,15 @@ func histogramOf(times []time.Duration) *Histogram {
 	return h
 }
 
-func trafficOf(got crowdReport, took time.Duration) CrowdTraffic {
-	rate := func(times []time.Duration) CrowdRate {
+func trafficOf(got crowdReport, took time.Duration) crowdTraffic {
+	rate := func(times []time.Duration) crowdRate {
 		h := histogramOf(times)
-		return CrowdRate{Rate: float64(len(times)) / took.Seconds(), P50: h.Quantile(.5), P99: h.Quantile(.99)}
+		return crowdRate{Rate: float64(len(times)) / took.Seconds(), P50: h.Quantile(.5), P99: h.Quantile(.99)}
 	}
-	return CrowdTraffic{Live: rate(got.Live), Stored: rate(got.Stored), Logins: rate(got.Logins), Failed: got.Failed}
+	return crowdTraffic{Live: rate(got.Live), Stored: rate(got.Stored), Logins: rate(got.Logins), Failed: got.Failed}
 }
 
-func (c *CrowdResult) setReturns(killed time.Time, back []time.Time, away int64) {
+func (c *crowdResult) setReturns(killed time.Time, back []time.Time, away int64) {
 	c.Returned = len(back)
 	if len(back) == 0 {
 		return
@@ -96,7 +96,7 @@ func (c *CrowdResult) setReturns(killed time.Time, back []time.Time, away int64)
 
 // crowdVerdict adds the outcome of the final check.
 func (r *Result) crowdVerdict(got crowdReport) {
-	r.Crowd.Checked = got.Checked
+	r.crowd.Checked = got.Checked
 	r.Lost, r.Duplicated, r.Damaged = got.Lost, got.Duplicated, got.Damaged
 	r.books(" after the acknowledgement")
 	if len(got.Faults) > 0 {
@@ -104,7 +104,7 @@ func (r *Result) crowdVerdict(got crowdReport) {
 	}
 }
 
-func (c *CrowdResult) show(f *kit.Table) {
+func (c *crowdResult) show(f *kit.Table) {
 	f.Field("processes", fmt.Sprintf("%d nodes, %s", c.Nodes, kit.Plural(c.Generators, "generator", "generators")))
 	f.Field("all connected after", time.Duration(c.ConnectMS)*time.Millisecond)
 	c.Steady.show(f, "")
@@ -127,7 +127,7 @@ func (c *CrowdResult) show(f *kit.Table) {
 	f.Field("messages checked", count(float64(c.Checked)))
 }
 
-func (t CrowdTraffic) show(f *kit.Table, when string) {
+func (t crowdTraffic) show(f *kit.Table, when string) {
 	f.Field("acknowledged messages"+when, t.Live.String())
 	f.Field("stored messages"+when, t.Stored.String())
 	f.Field("logins"+when, t.Logins.String())

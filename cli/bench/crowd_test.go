@@ -37,10 +37,10 @@ func TestCrowdFindsBrokenPromises(t *testing.T) {
 		c.answered(number, client.Result{Code: wire.Delivered})
 	}
 	c.answered(unknown, client.Result{Code: wire.Unknown})
-	r := Result{Crowd: &CrowdResult{}}
+	r := Result{crowd: &crowdResult{}}
 	r.crowdVerdict(c.check(t.Context()))
-	if r.Crowd.Checked != 3 || r.Lost != 1 || r.Duplicated != 1 || r.Damaged != 1 || len(r.Problems) != 3 {
-		t.Errorf("checked %d: %+v", r.Crowd.Checked, r)
+	if r.crowd.Checked != 3 || r.Lost != 1 || r.Duplicated != 1 || r.Damaged != 1 || len(r.Problems) != 3 {
+		t.Errorf("checked %d: %+v", r.crowd.Checked, r)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestCrowdCountsOnlyTheVictimsClients(t *testing.T) {
 }
 
 func TestCrowdReturnRate(t *testing.T) {
-	var r CrowdResult
+	var r crowdResult
 	r.setReturns(time.Unix(0, 0), []time.Time{time.Unix(8, 0), time.Unix(4, 0), time.Unix(5, 0)}, 0)
 	if r.FirstBackMS != 4000 || r.HalfBackMS != 5000 || r.LastBackMS != 8000 || r.ReturnRate != 0.5 {
 		t.Errorf("%+v", r)

@@ -36,7 +36,8 @@ type Result struct {
 	Send     *SendResult     `json:"send,omitempty"`
 	Idle     *IdleResult     `json:"idle,omitempty"`
 	Failover *FailoverResult `json:"failover,omitempty"`
-	Crowd    *CrowdResult    `json:"crowd,omitempty"`
+
+	crowd *crowdResult // showResult adds it to the JSON
 
 	// Problems say, one line each, why the run is not reliable.
 	Problems []string `json:"problems,omitempty"`
