@@ -187,8 +187,12 @@ func freePorts(t *testing.T, count int) (addrs []string) {
 		if err != nil && tries > 1000 {
 			t.Fatal(err)
 		}
-		if err == nil {
-			defer tcp.Close()
+		if err != nil {
+			continue
+		}
+		defer tcp.Close()
+		if udp, err := net.ListenPacket("udp", addr); err == nil { // the mesh of a running node may have it
+			_ = udp.Close()
 			addrs = append(addrs, addr)
 		}
 	}
