@@ -154,3 +154,25 @@ func TestIndexAgreesWithMatch(t *testing.T) {
 		r.pass(time.Second)
 	}
 }
+
+// The test sets the ledger's count of topics, because a million rows would take minutes.
+func TestLimitOfTheRetainedIndex(t *testing.T) {
+	const limit, devices = 1_048_576, 100
+	r := newPlant(t, devices, 10)
+	for i, step := range []struct {
+		topics  int64
+		indexed bool
+	}{{limit, true}, {limit + 1, false}, {2 * limit, false}, {limit, true}} {
+		r.l.Retained = step.topics - 1
+		id := fmt.Sprint("new-", i)
+		r.publish(retain("plant/site-1/"+id+"/state", id))
+		r.join(id)
+		answer := r.batch([]Op{r.subscribeRetained(id, "plant/+/"+id+"/#")})[0]
+		r.want(id+": the search used the index", answer.Scanned() < devices, step.indexed)
+		r.want(id+": queue", r.queue(id), id)
+		for earlier := range i + 1 {
+			name := fmt.Sprint("new-", earlier)
+			r.want(id+": pages", r.retained("plant/+/"+name+"/#"), name)
+		}
+	}
+}

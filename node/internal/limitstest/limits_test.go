@@ -97,8 +97,10 @@ var elsewhere = map[string]string{
 	"messages that a persistent session gets after its first unacknowledged one": "node/internal/mqtt/stored TestLongQueue",
 
 	"unread direct messages that a session gets when it first subscribes": "node/internal/ledger TestUnreadMessagesAreBounded",
-	"retained topics that begin as a filter does before its first wildcard, " +
+	"retained topics that the store searches for one filter, " +
 		"if a persistent session subscribes with QoS 1 or 2": "node/internal/ledger TestLimitsOfSubscriptionsAndRetainedScans",
+
+	"retained topics in the index that serves filters such as `plant/+/ID/#`": "node/internal/ledger TestLimitOfTheRetainedIndex",
 
 	"messages with QoS 0 that wait for the queue of a persistent session": "node/internal/mqtt/stored TestLiveMessagesWaitForTheQueue",
 
