@@ -3,6 +3,7 @@ package nodetest
 import (
 	"fmt"
 	"testing"
+	"time"
 )
 
 func TestRoundTripsOfPublishing(t *testing.T) {
@@ -27,5 +28,25 @@ func TestRoundTripsOfPublishing(t *testing.T) {
 			r.count("delivery from a queue", deliver)
 		}
 		r.atMost("delivery from a queue", 2)
+	})
+}
+
+// A PUBREL must not wait while the writer holds the acknowledgement of an earlier message.
+func TestRoundTripsOfMixedQoS(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		publisher, device := r.connect(r.far, "publisher", false), r.connect(r.far, "device", true)
+		device.Subscribe("set", 2)
+		for _, earlier := range []uint8{2, 1} {
+			name := fmt.Sprint("PUBREL after a message with QoS ", earlier)
+			for range 3 {
+				publisher.Publish("set", "earlier", earlier)
+				publisher.Publish("set", "later", 2)
+				r.rest()
+				device.Take("set", "earlier")
+				time.Sleep(roundTrip / 100)
+				r.count(name, func() { device.Take("set", "later") })
+			}
+			r.atMost(name, 4)
+		}
 	})
 }

@@ -92,7 +92,7 @@ func (l *Ledger) Subscriptions() int {
 const smallAck = 128
 
 // CanWait reports whether a command only frees a few places of a queue, so that no client waits for it.
-// Acknowledgements of QoS 2 always name their places as received.
+// A connection that uses QoS 2 always names a place as received.
 func CanWait(command []byte) bool {
 	if len(command) > smallAck {
 		return false

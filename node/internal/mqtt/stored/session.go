@@ -67,6 +67,7 @@ type Session struct {
 	withdrawn     []*removed.Set    // since the fetch began
 	unsent, sent  acks
 	acking        bool // unsent waits for its turn, or sent for its answer
+	usesQoS2      bool // the client has finished such a message
 }
 
 // flight is a place that awaits the client's answer.
@@ -137,9 +138,7 @@ func (s *Session) Acked(packetID uint16) {
 	defer s.mu.Unlock()
 	if f, known := s.flights[packetID]; known {
 		delete(s.flights, packetID)
-		if f.qos == 2 { // the next PUBREL waits for this op, so the writer must not hold it: see ledger.CanWait
-			s.unsent.Received = append(s.unsent.Received, f.place)
-		}
+		s.usesQoS2 = s.usesQoS2 || f.qos == 2
 		s.doneLocked(f.place)
 		if f.place <= s.written { // otherwise the Receiver has left the message out
 			s.note(f, trace.Acknowledged)
@@ -172,6 +171,10 @@ func (s *Session) declineLocked(place uint64, shared bool, topic string) {
 }
 
 func (s *Session) doneLocked(place uint64) {
+	if s.usesQoS2 && len(s.unsent.Received) == 0 {
+		// The next PUBREL waits for this op, so the writer must not hold it: see ledger.CanWait.
+		s.unsent.Received = append(s.unsent.Received, place)
+	}
 	s.unsent.Done = append(s.unsent.Done, place)
 	s.ackLocked()
 }
