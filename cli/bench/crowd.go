@@ -108,7 +108,7 @@ func (o *crowdOptions) divide(files int, nodesGiven bool) error {
 func (o *crowdOptions) measure(ctx context.Context, t Target, own *dev.Cluster) (Result, error) {
 	r := Result{Name: "imroute-crowd", Pairs: o.clients, Size: crowdPayload, Cluster: t.Cluster}
 	r.Offered = float64(o.clients) * o.activity / liveEvery.Seconds()
-	r.crowd = &crowdResult{Nodes: o.nodes, Generators: o.generators}
+	r.crowd = &crowdResult{Nodes: o.nodes, Generators: o.generators, BackoffMS: o.backoff.Milliseconds()}
 	if err := foundStore(ctx, t); err != nil {
 		return r, fmt.Errorf("store a first message: %w", err)
 	}
@@ -154,8 +154,10 @@ func (o *crowdOptions) arrive(t Target, all *generators, r *Result) error {
 
 // talk measures the healthy cluster.
 func (o *crowdOptions) talk(ctx context.Context, t Target, all *generators, r *Result) error {
-	if _, err := all.ask(crowdOrder{Step: stepTalk}); err != nil {
-		return err
+	for _, step := range []string{stepCollect, stepTalk} {
+		if _, err := all.ask(crowdOrder{Step: step}); err != nil {
+			return err
+		}
 	}
 	if err := t.wait(ctx, "warming up", o.warm); err != nil {
 		return err
@@ -205,10 +207,11 @@ func (o *crowdOptions) kill(ctx context.Context, t Target, own *dev.Cluster, all
 	if _, err := all.ask(crowdOrder{Step: stepAwait, Most: o.most}); err != nil {
 		return err
 	}
-	got, err := all.ask(crowdOrder{Step: stepTally})
+	took := time.Since(killed)
+	got, err := all.ask(crowdOrder{Step: stepEnd})
 	out := r.crowd
 	out.Victim, out.WasLeader = name, o.leader
-	out.Meanwhile = trafficOf(got, time.Since(killed))
+	out.Meanwhile = trafficOf(got, took)
 	out.setReturns(killed, got.Back, got.Away)
 	r.count(got.Away, "client was not back", "clients were not back", " after "+o.most.String())
 	return err

@@ -79,10 +79,9 @@ func (c *crowd) answered(number int, r client.Result) {
 // checkAtOnce is the number of parallel requests of the final check.
 const checkAtOnce = 32
 
-// check ends the traffic. Each delivered message must have arrived, each stored one must be in its
+// check follows endTalk. Each delivered message must have arrived, each stored one must be in its
 // recipient's history, and each client that has returned must acknowledge a message.
 func (c *crowd) check(ctx context.Context) crowdReport {
-	c.endTalk()
 	c.mu.Lock()
 	messages, members := slices.Clone(c.messages), slices.Clone(c.members)
 	c.mu.Unlock()

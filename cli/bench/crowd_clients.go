@@ -40,6 +40,7 @@ type crowd struct {
 
 type crowdMember struct {
 	node     string // of its last session; empty after it has logged out
+	addr     string // of its last session, where it logs in again
 	up       bool
 	returned bool // from the victim
 	logouts  int
@@ -67,6 +68,9 @@ func (c *crowd) configure(i int, cfg *client.Config) {
 	home := number % len(addrs)
 	c.mu.Lock()
 	logouts := c.members[i].logouts
+	if last := slices.Index(addrs, c.members[i].addr); last >= 0 {
+		home = last
+	}
 	c.mu.Unlock()
 	*cfg = client.Config{
 		Client: c.id(i), Addrs: slices.Concat(addrs[home:], addrs[:home]),
@@ -89,7 +93,7 @@ func (c *crowd) changed(i, logouts int, s client.State) {
 			m.returned = true
 			c.tally.Back = append(c.tally.Back, time.Now())
 		}
-		m.node, m.up = s.Node, true
+		m.node, m.addr, m.up = s.Node, s.Addr, true
 	case s.Kind == client.Closed && m.up:
 		m.up = false
 		if !c.ofVictimLocked(m) {
@@ -162,7 +166,7 @@ func (c *crowd) loginAgain(ctx context.Context, i int) {
 		c.mu.Unlock()
 		return
 	}
-	*m = crowdMember{logouts: m.logouts + 1}
+	*m = crowdMember{addr: m.addr, logouts: m.logouts + 1}
 	c.clients[i] = nil
 	c.mu.Unlock()
 
@@ -172,7 +176,7 @@ func (c *crowd) loginAgain(ctx context.Context, i int) {
 	var cfg client.Config
 	c.configure(i, &cfg)
 	began := time.Now()
-	next, err := login(ctx, &Target{}, cfg, time.Minute)
+	next, err := login(ctx, &Target{}, cfg, time.Minute+2*c.share.Backoff)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"runtime"
 	"time"
@@ -19,11 +20,13 @@ import (
 // A generator is a process that holds a part of a crowd. It reads JSON from its standard input: one
 // crowdShare, then crowdOrders. It answers each order with a crowdReport, and exits at the end of its input.
 const (
-	stepLogin = "login" // connect all clients
-	stepTalk  = "talk"  // start the traffic
-	stepTally = "tally" // report the traffic since the last tally, and note the Victim if there is one
-	stepAwait = "await" // answer when the victim's clients are back, or after Most
-	stepCheck = "check" // end the traffic, and report what was lost
+	stepLogin   = "login"   // connect all clients
+	stepCollect = "collect" // free the garbage of the logins
+	stepTalk    = "talk"    // start the traffic
+	stepTally   = "tally"   // report the traffic since the last tally, and note the Victim if there is one
+	stepAwait   = "await"   // answer when the victim's clients are back, or after Most
+	stepEnd     = "end"     // end the traffic, wait for its results, and report as stepTally does
+	stepCheck   = "check"   // report what was lost
 )
 
 // crowdShare is the part of a crowd that one generator holds.
@@ -106,6 +109,7 @@ func (o *crowdOptions) startGenerators(ctx context.Context, t Target) (*generato
 
 func (all *generators) start(executable string, share crowdShare) error {
 	cmd := exec.CommandContext(all.ctx, executable, "bench", "crowd-generator")
+	cmd.Stderr = os.Stderr // for a panic
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr); err != nil {
@@ -189,6 +193,7 @@ func (c *crowd) obey(ctx context.Context, order crowdOrder) (r crowdReport) {
 		if err := c.dial(ctx, &Target{}, c.configure); err != nil {
 			r.Error = err.Error()
 		}
+	case stepCollect:
 		runtime.GC() // a collection during the run would delay all clients at once, which real devices never share
 	case stepTalk:
 		c.busy.Go(func() { c.talk(ctx) })
@@ -196,6 +201,9 @@ func (c *crowd) obey(ctx context.Context, order crowdOrder) (r crowdReport) {
 		return c.takeTally(order.Victim)
 	case stepAwait:
 		c.awaitReturns(ctx, order.Most)
+	case stepEnd:
+		c.endTalk()
+		return c.takeTally("")
 	case stepCheck:
 		return c.check(ctx)
 	}

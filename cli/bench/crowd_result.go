@@ -33,6 +33,7 @@ type crowdResult struct {
 	HalfBackMS  int64        `json:"half_back_ms"`
 	LastBackMS  int64        `json:"last_back_ms"`  // 0: some clients did not come back
 	ReturnRate  float64      `json:"returns_per_s"` // between the first and the last
+	BackoffMS   int64        `json:"backoff_ms"`    // limits that rate; 0: as in the SDK
 
 	Checked int64 `json:"checked"` // acknowledged messages of the whole run
 }
@@ -122,7 +123,11 @@ func (c *crowdResult) show(f *kit.Table) {
 	f.Field("killed", victim)
 	f.Field("its clients back after", fmt.Sprintf("first %s, half %s, last %s",
 		orNever(c.FirstBackMS), orNever(c.HalfBackMS), orNever(c.LastBackMS)))
-	f.Field("clients returned", fmt.Sprintf("%s at %s/s", count(float64(c.Returned)), count(c.ReturnRate)))
+	returned := fmt.Sprintf("%s at %s/s", count(float64(c.Returned)), count(c.ReturnRate))
+	if c.BackoffMS > 0 {
+		returned += fmt.Sprintf(", spread by --backoff %s", time.Duration(c.BackoffMS)*time.Millisecond)
+	}
+	f.Field("clients returned", returned)
 	c.Meanwhile.show(f, " meanwhile")
 	f.Field("messages checked", count(float64(c.Checked)))
 }
