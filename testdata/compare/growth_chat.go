@@ -69,7 +69,7 @@ func conversationsScene() scene {
 			at = nodes[0]
 			return errors.Join(converse(at, few), converse(at, many))
 		},
-		rows: []growthRow{row("the first sync", "sync", 1), row("a page of the list", "list", 9)},
+		rows: []growthRow{row("the first sync", "sync", 1), row("the first page of the list", "list", 9)},
 	}
 }
 

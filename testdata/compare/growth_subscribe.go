@@ -120,16 +120,18 @@ func retainedScene() scene {
 	return s
 }
 
-// stormScene counts the devices that are refused when all subscribe at the same moment.
+// stormScene counts the devices that are refused when all subscribe at the same moment, and times
+// the last one. A connection that ends makes the rows fail.
 func stormScene() scene {
 	var nodes []node
-	storm := func(int) (float64, error) {
+	storm := twoProbes(func() ([2]float64, error) {
 		devices := make([]*device, 600)
 		connectErr := inParallel(len(devices), 100, func(i int) (err error) {
 			devices[i], err = connectDevice(nodes[i%len(nodes)], fresh(), persistent)
 			return err
 		})
 		var refused atomic.Int64
+		began := time.Now()
 		err := inParallel(len(devices), len(devices), func(i int) error {
 			if devices[i] == nil {
 				return nil
@@ -142,13 +144,16 @@ func stormScene() scene {
 			}
 			return err
 		})
-		return float64(refused.Load()), errors.Join(connectErr, err)
-	}
+		return [2]float64{float64(refused.Load()), time.Since(began).Seconds()}, errors.Join(connectErr, err)
+	})
 	return scene{
 		prepare: func(r *rig) (err error) {
 			nodes, err = r.plant(3, 50_000)
 			return err
 		},
-		rows: []growthRow{{name: "600 persistent devices subscribe at once, beside 50,000 retained topics", unit: "refused", work: storm}},
+		rows: []growthRow{
+			{name: "600 persistent devices subscribe at once, beside 50,000 retained topics", unit: "refused", work: storm[0]},
+			{name: "600 persistent devices subscribe at once, until all are served", unit: "s", work: storm[1]},
+		},
 	}
 }
