@@ -29,9 +29,9 @@ const (
 	trickle    = 50
 )
 
-// Pacer delays the callers of Next now and then. A few calls pass at once. In a crowd, every tenth
-// to thousandth call naps for a millisecond. A Pacer is for one goroutine at a time; the zero value
-// is ready.
+// Pacer delays the callers of Next now and then. A few calls pass at once. In a crowd, some calls
+// nap for a millisecond, and under overload most do. A Pacer is for one goroutine at a time; the zero
+// value is ready.
 type Pacer struct {
 	procs  float64 // 0 before the first call
 	rate   float64 // calls a second, for all processors
