@@ -109,8 +109,8 @@ bench: ## run the Go benchmarks
 bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
 
-crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/sizing.md; about three minutes
-	./imctl bench crowd --clients 100000 --idle 3m --backoff 40s --most 2m --warm 5s --duration 20s $(ARGS)
+crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/sizing.md; about five minutes
+	./imctl bench crowd --clients 100000 --idle 3m --backoff 90s --most 4m --warm 25s --duration 1m $(ARGS)
 
 faults: export GOFLAGS += -tags=pebblegozstd
 faults: ## run all faults on real processes, and the test of a split LAN; about an hour

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -194,7 +195,7 @@ func (c *crowd) obey(ctx context.Context, order crowdOrder) (r crowdReport) {
 			r.Error = err.Error()
 		}
 	case stepCollect:
-		runtime.GC() // a collection during the run would delay all clients at once, which real devices never share
+		postponeCollections()
 	case stepTalk:
 		c.busy.Go(func() { c.talk(ctx) })
 	case stepTally:
@@ -208,4 +209,14 @@ func (c *crowd) obey(ctx context.Context, order crowdOrder) (r crowdReport) {
 		return c.check(ctx)
 	}
 	return r
+}
+
+// postponeCollections collects the garbage now, and then not until the memory has doubled. A collection
+// delays all clients of a generator at once, which does not happen to real devices.
+func postponeCollections() {
+	runtime.GC()
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	debug.SetMemoryLimit(min(2*int64(m.Sys), debug.SetMemoryLimit(-1)))
+	debug.SetGCPercent(-1) // also stops the collection every two minutes
 }
