@@ -14,6 +14,7 @@ func TestEdit(t *testing.T) {
 	inEachStore(t, 2, nil, stories{
 		"reaches every device": editReachesEveryDevice,
 		"former text is gone":  formerTextIsGone,
+		"during a move":        editDuringAMove,
 		"refusals":             editRefusals,
 		"only for its readers": editIsForItsReaders,
 	})
@@ -42,6 +43,26 @@ func editReachesEveryDevice(w *world) {
 	list, err := bob.Conversations(w.ctx(), client.ListPage{})
 	w.check(err)
 	w.same("unread", list.Conversations[0].Unread, "2")
+}
+
+// A client that moves sends its sync while the former session still delivers. So it may get a message
+// twice, and keeps the first copy.
+func editDuringAMove(w *world) {
+	ann, bob := w.device("ann"), w.device("bob")
+	ann.say("bob", "hi")
+	seq := ann.say("bob", "helo")
+	bob.shows("hi | helo")
+	bob.leave()
+	w.check(ann.edit("bob", seq, "hello"))
+
+	moved := (&device{w: w, name: "bob", at: bob.messages[seq-1].At}).connect()
+	ann.say("bob", "bye")
+	moved.shows("hello(edited) | bye")
+	moved.leave()
+	for _, r := range moved.revisions {
+		bob.revised(r)
+	}
+	w.same("the first copy", string(bob.messages[seq].Payload), "hello")
 }
 
 func formerTextIsGone(w *world) {
