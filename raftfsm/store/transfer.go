@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -84,7 +83,7 @@ func (s *Store) takesEntries() bool { return !s.handsOver.Load() && s.IsLeader()
 func (s *Store) Faster() wire.NodeID {
 	ids, _ := s.Voters() // none after an error
 	for _, id := range ids {
-		if s.trans.progress(id, s.Term()).waited > time.Second && s.reachable(id) {
+		if s.trans.progress(id, s.Term()).held.tooLong() && s.reachable(id) {
 			return id
 		}
 	}

@@ -31,9 +31,7 @@ type transport struct {
 type progress struct {
 	term uint64
 	has  uint64 // the last entry that it has confirmed
-	// How long its answers have waited for the leader's disk, beyond ten times their round
-	// trips. Faster writes lower it, down to 0.
-	waited time.Duration
+	held holdup
 }
 
 var (
@@ -96,7 +94,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		p.has = last
 	}
 	if len(args.Entries) > 0 {
-		p.waited = max(p.waited+time.Since(began)-10*took, 0)
+		p.held.note(took, time.Since(began))
 	}
 	t.followers[target] = p
 	return nil
