@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os/exec"
+	"strings"
 )
 
 // work is a load that both systems can carry. Its fields are flags of "imctl bench send", or with
@@ -50,6 +51,7 @@ type side func() (result, error)
 type row struct {
 	name, peerName string
 	set            string // a set that it belongs to beside setPeers; may be empty
+	args           string // of "imctl bench"; empty if a turn needs more than that command
 	ours, peer     side
 	prepare        func() (stop func(), err error) // starts what all turns share; may be nil
 }
@@ -65,7 +67,7 @@ func benchSide(binary, args string) side {
 }
 
 func benchRow(args, peerName string, peer side) row {
-	return row{name: "`" + args + "`", peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
+	return row{name: "`" + args + "`", args: args, peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
 }
 
 // natsRows compare with NATS, then imroute with itself under another load, then MQTT brokers.
@@ -84,12 +86,11 @@ func membersRow(flags string) row {
 	return benchRow(args(10_000), "1,000 members", benchSide(*imctl, args(1000)))
 }
 
-// releaseRows leave out groups if the release cannot measure them.
+// releaseRows have the loads of natsRows whose flags the release knows.
 func releaseRows() (rows []row) {
-	hasGroups := exec.Command(*release, "bench", "group", "--members", "1", "--help").Run() == nil
-	for _, w := range works {
-		if w.members == 0 || hasGroups {
-			rows = append(rows, benchRow(w.args(), "the release", benchSide(*release, w.args())).in(w.set))
+	for _, r := range natsRows("") {
+		if r.args != "" && exec.Command(*release, strings.Fields("bench "+r.args+" --help")...).Run() == nil {
+			rows = append(rows, benchRow(r.args, "the release", benchSide(*release, r.args)).in(r.set))
 		}
 	}
 	return rows
