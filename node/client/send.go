@@ -225,7 +225,11 @@ func (c *Client) enqueue(f *wire.Frame, timeout time.Duration, done func(Result)
 	s := c.cur
 	if s != nil {
 		c.appendSendLocked(s, f, int64(timeout))
-		defer s.sendLocked() // last, because Result.RTT includes the write
+		if f.Kind.Cast() {
+			s.kickLocked() // a burst that leaves in two parts costs a second write to every recipient
+		} else {
+			defer s.sendLocked() // last, because Result.RTT includes the write
+		}
 		if f.Ack == wire.AckNone {
 			return id, nil
 		}

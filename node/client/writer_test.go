@@ -46,3 +46,21 @@ func TestLoneMessagesFillTheSocket(t *testing.T) {
 		})
 	}
 }
+
+func TestMessagesToManyAreLeftToTheWriter(t *testing.T) {
+	var e echo
+	addr, _ := e.listen(t, "tcp")
+	c, err := Dial(t.Context(), Config{Addrs: []string{addr}, Client: "alice"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer shut(t, c)
+	if _, err := c.SendToAsync(ToGroup("kitchen"), []byte("hello"), wire.AckNone, time.Minute, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cur.rhythm != (direct.Rhythm{}) {
+		t.Error("the sender wrote the message itself")
+	}
+}
