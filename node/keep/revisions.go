@@ -118,9 +118,9 @@ func (r *Reader) mustAskLocked(c *history.Change) bool {
 	return !known && r.groups.Lasting(r.group(c.To.Name))
 }
 
-// included has the last revision that each message of a reply includes. Only a device that had nothing
-// can do without those. Another may have got the message from its former session after it sent sync, and
-// then drops this copy.
+// included has the last revision that each message of a reply includes. A replay skips those revisions
+// only for a new device. A returning one may already have an older copy of the message from its former
+// session. It then drops this copy as a repeat, so it needs the revisions.
 type included map[history.Place[history.Address]]history.At
 
 // has takes the changes of a reply in their order. It is true for a revision that adds nothing.
