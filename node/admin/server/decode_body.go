@@ -41,7 +41,7 @@ func decodeBody(raw []byte, v any) error {
 // anyPayload reads a payload that is no string as its JSON text.
 var anyPayload = json.WithUnmarshalers(json.UnmarshalFromFunc(func(dec *jsontext.Decoder, to *string) error {
 	if dec.PeekKind() == '"' || dec.StackPointer() != "/payload" {
-		return json.SkipFunc
+		return errors.ErrUnsupported
 	}
 	value, err := dec.ReadValue()
 	*to = string(value)

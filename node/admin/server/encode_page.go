@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"unicode/utf8"
 
@@ -32,7 +33,7 @@ type lateText struct {
 func encodePage(v any) (e encoded, err error) {
 	leaveOut := json.MarshalToFunc(func(enc *jsontext.Encoder, text string) error {
 		if len(text) < longText || !utf8.ValidString(text) {
-			return json.SkipFunc
+			return errors.ErrUnsupported
 		}
 		err := enc.WriteToken(jsontext.String("-"))
 		e.texts = append(e.texts, lateText{int(enc.OutputOffset()) - len(`-"`), text})
