@@ -29,8 +29,8 @@ test: ## every package and the main stories; needs only Go
 
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/upgradetest ./node/internal/examplestest \
-	./node/internal/behaviourtest ./node/internal/limitstest ./node/internal/access/doortest ./node/internal/openapitest)
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/e2e/upgradetest ./node/internal/e2e/examplestest \
+	./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest)
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 test-long: ## all tests, with the race detector and against the programs of "make tools"
 	@$(GO) run ./testdata/testall \
@@ -54,13 +54,13 @@ lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shell
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
 	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
-	$(GO) vet -tags imroute_nostore ./node/internal/history/homes ./node/internal/nostore ./testdata/nostore
+	$(GO) vet -tags imroute_nostore ./node/internal/history/homes ./node/internal/history/nostore ./testdata/nostore
 	$(STATICCHECK) -tags imroute_nostore ./node/internal/history/homes ./testdata/nostore
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
 PYTHON_TOOLS = /opt/imroute-python
-MQTT_STORIES = node/internal/mqtt/conformance/testdata
+MQTT_STORIES = node/internal/e2e/conformance/testdata
 lint-examples: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
 lint-examples: ## check the examples in Python and Java
 	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else echo "skipped: ruff is not installed"; fi
@@ -82,7 +82,7 @@ lint-js: $(JS_TOOLS) ## run ESLint and tsc
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json; fi
 
 sdk: ## join node/web/sdk into node/web/imroute.js
-	$(GO) run ./node/internal/bundle
+	$(GO) run ./node/web/internal/bundle
 
 npm: ## write only the npm package to dist/
 	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -npm -version "$(VERSION)"

@@ -21,35 +21,35 @@ func TestImportRules(t *testing.T) {
 		Imports, TestImports, XTestImports []string
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
-	// applies. Every package may import mesh/wire, and those of a node also internal/backoff, internal/fair,
-	// internal/refusal and internal/seam. Parts of a node may import only parts further down in this list.
+	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
+	// internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/wait"},
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("internal/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/hour", "internal/everywhere", "internal/access", "internal/filter", "internal/transports", "internal/mqtt/stored", "internal/ledger", "internal/mqtt/packet", "internal/migration", "internal/nostore", "internal/apiid"),
-		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard", "internal/nostore", "internal/audience"),
-		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/filter", "internal/once"),
+		"imroute/node/ops":      parts("internal/history/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access", "internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger", "internal/mqtt/packet", "internal/history/migration", "internal/history/nostore", "internal/api/apiid"),
+		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard", "internal/history/nostore", "internal/access/audience"),
+		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
-		"imroute/node/lead":     parts("quorum", "clock", "internal/nostore", "internal/spread"),
+		"imroute/node/lead":     parts("quorum", "clock", "internal/history/nostore", "internal/routing/spread"),
 		"imroute/node/quorum":   parts("clock"),
 		"imroute/node/topic":    parts("clock"),
 		"imroute/node/presence": parts("clock"),
 		"imroute/node/hold":     parts("client", "quorum", "clock"),
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history":  {"imroute/node/internal/history", "imroute/raftfsm/store", "imroute/node/internal/ledger"},
-		"imroute/node/keep":     parts("internal/removed", "history", "internal/history", "internal/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/ledger", "internal/line", "internal/migration", "internal/nostore"),
+		"imroute/node/history":  {"imroute/node/internal/history", "imroute/raftfsm/store", "imroute/node/internal/history/ledger"},
+		"imroute/node/keep":     parts("internal/history/removed", "history", "internal/history", "internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/history/ledger", "internal/history/line", "internal/history/migration", "internal/history/nostore"),
 		"imroute/node/observe":  all,
-		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook", "internal/message"),
+		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook", "internal/routing/message"),
 		"imroute/node/clock":    {},
 		"imroute/node/trace":    {"imroute/node/clock", "imroute/node/reload"},
 		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
-		"imroute/node/client":   {"imroute/node/internal/direct", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe", "imroute/node/recent", "imroute/node/work"},
-		"imroute/node/webhook":  {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/budget"},
-		"imroute/node/admin":    {"imroute/node/admin", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/proxy", "imroute/node/internal/apiid", "imroute/node/internal/budget"},
+		"imroute/node/client":   {"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work"},
+		"imroute/node/webhook":  {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
+		"imroute/node/admin":    {"imroute/node/admin", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid", "imroute/node/internal/base/budget"},
 		"imroute/node/auth":     {"imroute/node/reload"},
 		"imroute/node/passwd":   {"imroute/node/reload"},
 		"imroute/node/datadir":  {},
@@ -70,33 +70,38 @@ func TestImportRules(t *testing.T) {
 		"imroute/mesh/identity": {},
 		"imroute/mesh/wire":     {},
 
-		"imroute/node/internal/front":          {"imroute/node/internal/direct", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/proxy", "imroute/node/internal/wsconn", "imroute/node/internal/jsonframe"},
-		"imroute/node/internal/refusal":        {"imroute/node/trace", "imroute/node/recent"},
-		"imroute/node/internal/backoff":        {},
-		"imroute/node/internal/direct":         {},
-		"imroute/node/internal/fair":           {},
-		"imroute/node/internal/filter":         {},
-		"imroute/node/internal/nostore":        {"imroute/raftfsm", "imroute/node/datadir"},
-		"imroute/node/internal/hour":           {},
-		"imroute/node/internal/wsconn":         {},
-		"imroute/node/internal/jsonframe":      {},
-		"imroute/node/history/postgres/pgtest": {"imroute/node/internal/pgrig"},
+		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
+		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
+		"imroute/node/internal/base/backoff":    {},
+		"imroute/node/internal/front/direct":    {},
+		"imroute/node/internal/base/fair":       {},
+		"imroute/node/internal/routing/filter":  {},
+		"imroute/node/internal/history/nostore": {"imroute/raftfsm", "imroute/node/datadir"},
+		"imroute/node/internal/api/hour":        {},
+		"imroute/node/internal/front/wsconn":    {},
+		"imroute/node/internal/front/jsonframe": {},
+		"imroute/node/history/postgres/pgtest":  {"imroute/node/internal/testkit/pgrig"},
 
 		// The store imports these two, so they must not import a client protocol.
-		"imroute/node/internal/message": {},
-		"imroute/node/internal/ledger":  {"imroute/node/internal/filter", "imroute/node/internal/ledger", "imroute/node/internal/message"},
+		"imroute/node/internal/routing/message": {},
+		"imroute/node/internal/history/ledger":  {"imroute/node/internal/routing/filter", "imroute/node/internal/history/ledger", "imroute/node/internal/routing/message"},
 
-		"imroute/node/internal/mqtt/stored": parts("internal/everywhere", "internal/removed", "history", "internal/history", "internal/message", "clock", "guard", "trace", "internal/filter", "internal/ledger", "internal/line", "internal/message"),
-		"imroute/node/internal/line":        parts("history", "internal/history", "clock"),
+		"imroute/node/internal/mqtt/stored":  parts("internal/routing/everywhere", "internal/history/removed", "history", "internal/history", "internal/routing/message", "clock", "guard", "trace", "internal/routing/filter", "internal/history/ledger", "internal/history/line", "internal/routing/message"),
+		"imroute/node/internal/history/line": parts("history", "internal/history", "clock"),
 
-		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/ledger", "internal/nostore"),
+		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 
-		"imroute/node/internal/audience":       {"imroute/raftfsm", "imroute/node/datadir"},
-		"imroute/node/internal/access":         {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/filter", "imroute/node/internal/message", "imroute/node/internal/everywhere", "imroute/node/internal/accounts", "imroute/node/internal/acl"},
-		"imroute/node/internal/seam":           {"imroute/node/auth"},
-		"imroute/node/internal/seam/adminseam": {"imroute/node/admin"},
+		"imroute/node/internal/access/audience": {"imroute/raftfsm", "imroute/node/datadir"},
+		"imroute/node/internal/access":          {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/routing/filter", "imroute/node/internal/routing/message", "imroute/node/internal/routing/everywhere", "imroute/node/internal/access/accounts", "imroute/node/internal/access/acl"},
+		"imroute/node/internal/seam":            {"imroute/node/auth"},
+		"imroute/node/internal/seam/adminseam":  {"imroute/node/admin"},
 	}
+	const store = "imroute/node/internal/history"
+	allowed[store+"/embedded"] = allowed[store]
+	allowed[store+"/postgres"] = allowed[store]
+	allowed[store+"/historytest"] = allowed[store]
+	allowed[store+"/homes"] = append([]string{store + "/embedded", store + "/postgres"}, allowed[store]...)
 	seen := 0
 	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p pkg
@@ -108,7 +113,7 @@ func TestImportRules(t *testing.T) {
 		seen++
 		rule := ""
 		for prefix := range allowed {
-			if (p.ImportPath == prefix || strings.HasPrefix(p.ImportPath, prefix+"/")) && len(prefix) > len(rule) {
+			if covers(prefix, p.ImportPath) && len(prefix) > len(rule) {
 				rule = prefix
 			}
 		}
@@ -118,8 +123,8 @@ func TestImportRules(t *testing.T) {
 		}
 		common := []string{"imroute/mesh/wire"}
 		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
-			common = append(common, "imroute/node/internal/backoff", "imroute/node/internal/seam")
-			common = append(common, "imroute/node/internal/fair", "imroute/node/internal/refusal")
+			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/seam")
+			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
 		}
 		for _, imp := range p.Imports {
 			if strings.HasPrefix(imp, "imroute/") && !allows(allowed[rule], imp) && !allows(common, imp) {
@@ -147,9 +152,18 @@ func parts(names ...string) []string {
 
 func allows(rules []string, imp string) bool {
 	for _, r := range rules {
-		if imp == r || strings.HasPrefix(imp, strings.TrimSuffix(r, "/")+"/") {
+		if covers(r, imp) {
 			return true
 		}
 	}
 	return false
+}
+
+// covers reports whether a name in the rules stands for a package. The folders of node/internal
+// group unrelated parts by role, so a name there stands for one package alone.
+func covers(name, pkg string) bool {
+	if strings.HasPrefix(name, "imroute/node/internal/") {
+		return pkg == name
+	}
+	return pkg == name || strings.HasPrefix(pkg, strings.TrimSuffix(name, "/")+"/")
 }

@@ -13,7 +13,7 @@ import (
 	"imroute/node/backend"
 	"imroute/node/discover"
 	"imroute/node/gateway"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/member"
 	"imroute/node/presence"
 	"imroute/node/trace"

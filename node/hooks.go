@@ -2,7 +2,7 @@ package node
 
 import (
 	"imroute/node/backend"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // Types for Config.Hooks.

@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/lastseen"
+	"imroute/node/internal/history/lastseen"
 	"imroute/node/internal/seam"
 	"imroute/raftfsm"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/lead"
 	"imroute/raftfsm"
 )

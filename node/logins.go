@@ -2,7 +2,7 @@ package node
 
 import (
 	"imroute/node/auth"
-	"imroute/node/internal/audience"
+	"imroute/node/internal/access/audience"
 )
 
 // clientAuth checks login tokens with the operator's keys or, without any, with the cluster's own.

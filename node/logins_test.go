@@ -12,8 +12,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/audience"
-	"imroute/node/internal/issuertest"
+	"imroute/node/internal/access/audience"
+	"imroute/node/internal/testkit/issuertest"
 	"imroute/raftfsm"
 )
 

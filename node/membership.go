@@ -9,7 +9,7 @@ import (
 	"net"
 
 	"imroute/node/gateway"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/member"
 	"imroute/node/own"
 	"imroute/raftfsm"

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"imroute/node/internal/access/revocation"
 	"imroute/node/internal/mqtt/listener"
-	"imroute/node/internal/revocation"
 	"imroute/node/reload"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/transports"
+	"imroute/node/internal/front/transports"
 )
 
 func TestAdvertisedMQTTListener(t *testing.T) {

@@ -3,9 +3,9 @@ package node
 import (
 	"errors"
 
-	"imroute/node/internal/accounts"
-	"imroute/node/internal/acl"
-	"imroute/node/internal/settled"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/access/acl"
+	"imroute/node/internal/base/settled"
 	"imroute/node/passwd"
 	"imroute/node/reload"
 )

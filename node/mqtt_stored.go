@@ -6,10 +6,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/everywhere"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/migration"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/migration"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/everywhere"
 	"imroute/node/internal/seam"
 	"imroute/node/keep"
 	"imroute/raftfsm"

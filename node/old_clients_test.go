@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/release"
+	"imroute/node/internal/testkit/release"
 	"imroute/testdata/wait"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"imroute/node/admin/server"
-	"imroute/node/internal/chat"
+	"imroute/node/internal/api/chat"
 	"imroute/node/internal/mqtt/backends"
 	"imroute/node/internal/session"
 	"imroute/node/ops"

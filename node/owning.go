@@ -8,7 +8,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/guest"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/internal/session"
 	"imroute/node/own"
 	"imroute/node/route"

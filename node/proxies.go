@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"imroute/node/gateway"
-	"imroute/node/internal/transports"
+	"imroute/node/internal/front/transports"
 )
 
 // encryptedTransports returns the transports whose advertised address needs TLS.

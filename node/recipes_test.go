@@ -19,7 +19,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/client"
-	"imroute/node/internal/proxytest"
+	"imroute/node/internal/testkit/proxytest"
 )
 
 // proxied is three nodes behind a real proxy.

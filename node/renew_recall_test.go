@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/node/client"
-	"imroute/node/internal/issuertest"
+	"imroute/node/internal/testkit/issuertest"
 )
 
 // TestRecallsAfterRenewal: a device has texts of a present and of a former group. Its token lets it

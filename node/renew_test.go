@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/issuertest"
+	"imroute/node/internal/testkit/issuertest"
 )
 
 // issuing founds a cluster whose tokens come from an identity provider.

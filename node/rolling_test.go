@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/gateway"
-	"imroute/node/internal/proxytest"
+	"imroute/node/internal/testkit/proxytest"
 	"imroute/node/member"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 )
 
 // diskWarning times Config.MinFreeDisk is twice the free space below which nothing is stored.

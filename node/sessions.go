@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 	"imroute/node/internal/session"
 	"imroute/node/presence"
 )

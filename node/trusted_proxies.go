@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"imroute/node/internal/origin"
-	"imroute/node/internal/proxy"
+	"imroute/node/internal/front/origin"
+	"imroute/node/internal/front/proxy"
 )
 
 // validateProxies checks what the node is told about the proxies and pages in front of it.

@@ -13,7 +13,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/history"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 	"imroute/raftfsm"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/apiid"
+	"imroute/node/internal/api/apiid"
 )
 
 // ask makes a call and returns its decoded answer.

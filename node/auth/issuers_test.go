@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/issuertest"
+	"imroute/node/internal/testkit/issuertest"
 )
 
 type object = issuertest.Object

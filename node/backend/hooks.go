@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // Hooks let a back end decide on the messages and joins of clients before they take effect. The

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 )
 
 func newSession(c *Client, a address, attempt uint64) *session {

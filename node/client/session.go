@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/direct"
+	"imroute/node/internal/front/direct"
 )
 
 // session is one connection, from dial to end. One goroutine dials, logs in and reads.

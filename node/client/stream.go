@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/work"
 )
 

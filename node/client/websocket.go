@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/jsonframe"
-	"imroute/node/internal/wsconn"
+	"imroute/node/internal/front/jsonframe"
+	"imroute/node/internal/front/wsconn"
 )
 
 const subprotocol = "imroute.v1.json"

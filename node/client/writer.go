@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/direct"
+	"imroute/node/internal/front/direct"
 )
 
 // gatedConn is a TCP connection that can be written without waiting.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
 )
 
 // answersAtMost times queueBytes is how much room answers have before their session closes. The

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	mqttmessage "imroute/node/internal/message"
+	mqttmessage "imroute/node/internal/routing/message"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	mqttmessage "imroute/node/internal/message"
+	mqttmessage "imroute/node/internal/routing/message"
 	"imroute/node/own"
 )
 

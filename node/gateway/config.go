@@ -13,7 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/alarm"
+	"imroute/node/internal/base/alarm"
 	"imroute/node/internal/front"
 	"imroute/node/own"
 	"imroute/node/trace"

@@ -1,8 +1,8 @@
 package gateway
 
 import (
-	"imroute/node/internal/direct"
 	"imroute/node/internal/front"
+	"imroute/node/internal/front/direct"
 )
 
 // The goroutine that has queued a lone frame acts as the session's writer for one write, and never waits.

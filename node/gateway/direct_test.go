@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/direct"
+	"imroute/node/internal/front/direct"
 	"imroute/node/own"
 	"imroute/testdata/wait"
 )

@@ -16,10 +16,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/guard"
-	"imroute/node/internal/direct"
-	"imroute/node/internal/origin"
-	"imroute/node/internal/refusal"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/origin"
+	"imroute/node/internal/history/removed"
 	"imroute/node/internal/seam"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
-	"imroute/node/internal/refusal"
 	"imroute/node/own"
 	"imroute/node/trace"
 )

@@ -15,7 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/front"
-	"imroute/node/internal/proxy"
+	"imroute/node/internal/front/proxy"
 	"imroute/node/pace"
 )
 

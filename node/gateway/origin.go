@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/origin"
+	"imroute/node/internal/front/origin"
 )
 
 // checkOrigin says why the web page behind a request may not connect. Pages of the node's own host

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/seam"
 	"imroute/node/trace"
 )

@@ -2,7 +2,7 @@ package gateway
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
 	"imroute/node/internal/seam"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
 	"imroute/node/own"
 	"imroute/testdata/wait"
 )

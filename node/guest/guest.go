@@ -27,7 +27,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/discover"
 	"imroute/node/hold"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"

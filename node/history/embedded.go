@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history/embedded"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 	"imroute/raftfsm/store"
 )
 

@@ -5,7 +5,7 @@ package history
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // The values that go into a store and come out of it.

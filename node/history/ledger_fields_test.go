@@ -21,9 +21,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // fieldsSample has the rows and fields that ledgerSample lacks. Package ledger checks that none is

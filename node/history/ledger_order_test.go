@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	inner "imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // orderSample has the ledger's fences, and a will that was put aside.

@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	contract "imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // policySample has the fields with which the ledger follows the policy.

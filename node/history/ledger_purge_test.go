@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"imroute/node/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // purgeSample has a queue that refers to a deleted message.

@@ -15,9 +15,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres/pgtest"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // withLedger is what both stores can do.

@@ -8,8 +8,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 func TestUnreadForTheLedger(t *testing.T) {

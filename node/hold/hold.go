@@ -19,7 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/quorum"
 )
 

@@ -3,7 +3,7 @@ package keep
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // forOtherDevice reports whether c is a message to the user of s whose sender may reach only another device.

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 	"imroute/node/quorum"
 	"imroute/node/work"
 )

@@ -20,7 +20,7 @@ import (
 	"imroute/node/guard"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/homes"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/webhook"

@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 )

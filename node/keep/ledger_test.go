@@ -8,9 +8,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/ledger/ledgertest"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/ledger/ledgertest"
+	"imroute/node/internal/routing/message"
 )
 
 // batches is a store that notes the size of each batch.

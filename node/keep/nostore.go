@@ -3,7 +3,7 @@ package keep
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 )
 
 // This file deals with nodes that are built without the store, see package nostore.

@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 )
 
 // Groups are the groups of a session. *route.Member implements it.

@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
 	"imroute/node/internal/seam"
 	"imroute/node/route"
 )

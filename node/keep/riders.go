@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // riders are ops for which no client waits: the acknowledgements of queued messages. In a batch of their own

@@ -8,9 +8,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/own"
 	"imroute/node/route"
 )

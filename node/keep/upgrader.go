@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
-	"imroute/node/internal/migration"
+	"imroute/node/internal/history/migration"
 	"imroute/raftfsm"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 	"imroute/node/internal/seam"
 	"imroute/node/quorum"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/line"
 )
 
 func TestOnlyAMajorityInTheWritersTermProvesIt(t *testing.T) {

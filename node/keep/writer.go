@@ -9,8 +9,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )

@@ -3,7 +3,7 @@ package lead
 import (
 	"slices"
 
-	"imroute/node/internal/spread"
+	"imroute/node/internal/routing/spread"
 	"imroute/raftfsm"
 )
 

@@ -16,7 +16,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/discover"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 )
 
 // joinPause is the time between two attempts to join.

@@ -13,7 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/history/homes"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )

@@ -14,7 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/datadir"
-	"imroute/node/internal/audience"
+	"imroute/node/internal/access/audience"
 )
 
 // Shared is what all members of a cluster know. The founder makes it, joiners receive it, and the

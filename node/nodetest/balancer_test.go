@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
-	"imroute/node/internal/proxytest"
+	"imroute/node/internal/testkit/proxytest"
 )
 
 // TestKillBehindBalancer shows G8 for clients of both SDKs that know only the balancer, and cannot

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // mqttFaults are faults of nodes and of the database while MQTT clients work.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // database is the PostgreSQL of a cluster, with the fewest rights.

@@ -84,15 +84,15 @@ func mutations() []mutation {
 		},
 		{name: "mqtt-id-forgotten", rule: "a session remembers the packet id of a QoS 2 message", trouble: killWriterUnderMQTT},
 		{
-			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/ledger", "TestLowerEpochIsRefused"},
+			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
 			why: "the store would have to get two logins in reverse order",
 		},
 		{
-			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/ledger", "TestLowerEpochIsRefused"},
+			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
 			why: "a command would have to reach the store after the next login",
 		},
 		{
-			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/ledger", "TestWills"},
+			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/history/ledger", "TestWills"},
 			why: "in the workloads, a session with a will ends with its connection",
 		},
 		{
@@ -105,12 +105,12 @@ func mutations() []mutation {
 		},
 		{
 			name: "mqtt-outsider-queued", rule: "only members' queues take a private group's messages",
-			standIn: [2]string{"./node/internal/ledger", "TestOnlyMembersQueuesTakeAPrivateGroup"},
+			standIn: [2]string{"./node/internal/history/ledger", "TestOnlyMembersQueuesTakeAPrivateGroup"},
 			why:     "the workloads of the mutations have no private groups",
 		},
 		{
 			name: "mqtt-will-unchecked", rule: "a will passes the policy when it is due",
-			standIn: [2]string{"./node/internal/ledger", "TestSendersAreCheckedWhenTheirMessagesAreStored"},
+			standIn: [2]string{"./node/internal/history/ledger", "TestSendersAreCheckedWhenTheirMessagesAreStored"},
 			why:     "the workloads of the mutations have no bans or mutes",
 		},
 		{

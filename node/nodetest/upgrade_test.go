@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/node/history/postgres/pgtest"
-	"imroute/node/internal/release"
+	"imroute/node/internal/testkit/release"
 	"imroute/raftfsm"
 )
 

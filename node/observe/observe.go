@@ -8,7 +8,7 @@ import (
 	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
-	"imroute/node/internal/hook"
+	"imroute/node/internal/access/hook"
 	"imroute/node/lead"
 	"imroute/node/ops"
 	"imroute/node/presence"

@@ -2,7 +2,7 @@ package observe
 
 import (
 	"imroute/node/admin/metrics"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
 )
 
 // refusals has what this node has refused its clients. The gateway counts logins and the ends of sessions.

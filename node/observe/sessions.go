@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/node/admin/metrics"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/mqtt/stored"
 )
 

@@ -9,7 +9,7 @@ import (
 	"imroute/node/admin/server"
 	"imroute/node/assign"
 	"imroute/node/clock"
-	"imroute/node/internal/transports"
+	"imroute/node/internal/front/transports"
 	"imroute/raftfsm"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/apiid"
+	"imroute/node/internal/api/apiid"
 	"imroute/raftfsm"
 )
 

@@ -10,7 +10,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/auth"
-	"imroute/node/internal/apiid"
+	"imroute/node/internal/api/apiid"
 	"imroute/node/internal/seam/adminseam"
 	"imroute/raftfsm"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/everywhere"
+	"imroute/node/internal/routing/everywhere"
 )
 
 type appliedCall struct {

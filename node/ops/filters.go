@@ -7,8 +7,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/raftfsm"

@@ -9,8 +9,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/migration"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/migration"
+	"imroute/node/internal/history/nostore"
 	"imroute/raftfsm"
 )
 

@@ -12,7 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/history"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
 	"imroute/raftfsm"
 )
 

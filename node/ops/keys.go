@@ -14,7 +14,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/server"
-	"imroute/node/internal/everywhere"
+	"imroute/node/internal/routing/everywhere"
 	"imroute/node/member"
 	"imroute/raftfsm"
 )

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/mqtt/packet"
 )
 

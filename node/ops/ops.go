@@ -22,7 +22,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
-	"imroute/node/internal/hour"
+	"imroute/node/internal/api/hour"
 	sessions "imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/seam/adminseam"
 	"imroute/node/keep"

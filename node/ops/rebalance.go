@@ -12,7 +12,7 @@ import (
 	"imroute/node/assign"
 	"imroute/node/clock"
 	"imroute/node/gateway"
-	"imroute/node/internal/transports"
+	"imroute/node/internal/front/transports"
 	"imroute/node/member"
 	"imroute/node/work"
 	"imroute/raftfsm"

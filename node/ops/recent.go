@@ -11,7 +11,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/clock"
 	"imroute/node/gateway"
-	"imroute/node/internal/hour"
+	"imroute/node/internal/api/hour"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
 )
 
 // viewReply is a node's answer to a viewCall. Released nodes leave Last out.

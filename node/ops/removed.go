@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/everywhere"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing/everywhere"
 	"imroute/raftfsm"
 )
 

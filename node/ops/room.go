@@ -11,7 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 	"imroute/node/trace"
 )
 

@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/node/internal/migration"
+	"imroute/node/internal/history/migration"
 	"imroute/node/lead"
 	"imroute/raftfsm"
 )

@@ -18,7 +18,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )

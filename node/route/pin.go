@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/once"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/once"
 	"imroute/raftfsm"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/routing/filter"
 	"imroute/raftfsm"
 )
 

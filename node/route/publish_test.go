@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/routing/filter"
 	"imroute/node/own"
 	"imroute/node/topic"
 	"imroute/raftfsm"

@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/quorum"
 	"imroute/node/trace"
 	"imroute/node/work"

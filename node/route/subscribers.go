@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/routing/filter"
 	"imroute/raftfsm"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/once"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/once"
 	"imroute/node/own"
 	"imroute/node/trace"
 	"imroute/raftfsm"

@@ -3,7 +3,7 @@ package route
 import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	refusals "imroute/node/internal/refusal"
+	refusals "imroute/node/internal/api/refusal"
 	"imroute/node/internal/seam"
 	"imroute/node/trace"
 )

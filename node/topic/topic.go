@@ -16,7 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 	"imroute/raftfsm"
 )
 

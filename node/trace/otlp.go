@@ -21,7 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/reload"
 )
 

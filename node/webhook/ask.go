@@ -13,7 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/budget"
+	"imroute/node/internal/base/budget"
 	"imroute/node/internal/seam"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/budget"
+	"imroute/node/internal/base/budget"
 )
 
 // Options say how New, NewAsker and NewFriends may reach a URL. The zero value gives the defaults.

@@ -17,7 +17,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/work"
 )
 

@@ -1,4 +1,4 @@
-// Command nostore is a program that only holds an id. The tests of node/internal/nostore build it
+// Command nostore is a program that only holds an id. The tests of node/internal/history/nostore build it
 // with the tag imroute_nostore.
 //
 // It reads a node.Config as JSON, prints the node's addresses as JSON, and runs until its input ends.

@@ -1,7 +1,7 @@
 // Package promises has stories for what a release's manual promised and its own tests did not show.
 //
 // Each file has the stories of one release, and uses only that release's names. Package
-// node/internal/behaviourtest runs a file against its release, which proves that the release behaved
+// node/internal/e2e/behaviourtest runs a file against its release, which proves that the release behaved
 // so, and all files against today's code. This file is compiled with every release.
 package promises
 

@@ -11,7 +11,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 )
 
 // caller is the sender of a request. The zero value may do everything: an operator, or any program

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 )
 
 // A request that waits asks again and again, because a node gets only the changes that concern its

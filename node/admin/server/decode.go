@@ -12,7 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/budget"
+	"imroute/node/internal/base/budget"
 )
 
 // body reads the request's body into v, a pointer to a struct.

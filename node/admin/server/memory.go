@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
-	"imroute/node/internal/budget"
+	"imroute/node/internal/base/budget"
 )
 
 // The number of calls in flight does not bound their memory: each may have megabytes. So large bodies

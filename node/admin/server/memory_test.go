@@ -8,8 +8,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/budget"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/budget"
+	"imroute/node/internal/base/fair"
 )
 
 var anOperator = fair.Holder{Operator: true}

@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/apiid"
+	"imroute/node/internal/api/apiid"
 )
 
 // checkMessage checks a SendRequest field by field. The trace context is that of the HTTP request.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"imroute/node/admin"
-	"imroute/node/internal/apiid"
+	"imroute/node/internal/api/apiid"
 	"imroute/node/internal/seam/adminseam"
 )
 

@@ -154,7 +154,7 @@ func parseOpenAPI(t *testing.T) *document {
 }
 
 // TestGeneratedClientsLast checks that a client that is generated today works with later releases.
-// Package node/internal/openapitest uses such clients.
+// Package node/internal/e2e/openapitest uses such clients.
 func TestGeneratedClientsLast(t *testing.T) {
 	for _, fault := range parseOpenAPI(t).faults() {
 		t.Error(fault)

@@ -172,7 +172,7 @@ func (g *generator) webhooks() map[string]any {
 
 // TestOpenAPIWebhookFields fails when a node sends a field that openapi.yaml does not describe.
 func TestOpenAPIWebhookFields(t *testing.T) {
-	const hooks, here = "../../internal/hook/webhook.go", "openapi_webhooks_test.go"
+	const hooks, here = "../../internal/access/hook/webhook.go", "openapi_webhooks_test.go"
 	for _, c := range []struct{ file, sent, described string }{
 		{"../../webhook/event.go", "body", "webhookEvents"},
 		{"../../webhook/password.go", "passwordLogin", "pendingLogin"},

@@ -16,8 +16,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/budget"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/budget"
+	"imroute/node/internal/base/fair"
 )
 
 // route is one endpoint. The path's segments are compared before they are decoded, so an encoded

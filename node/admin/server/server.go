@@ -15,9 +15,9 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/guard"
-	"imroute/node/internal/budget"
-	"imroute/node/internal/fair"
-	"imroute/node/internal/proxy"
+	"imroute/node/internal/base/budget"
+	"imroute/node/internal/base/fair"
+	"imroute/node/internal/front/proxy"
 	"imroute/node/internal/seam/adminseam"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"imroute/node/history"
 	"imroute/node/history/postgres"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/wait"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"imroute/node/internal/history"
+	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/history/postgres"
-	"imroute/node/internal/ledger"
 )
 
 // Failure is an error of the database, or of the way to it.

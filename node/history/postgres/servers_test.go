@@ -16,7 +16,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 	"imroute/testdata/wait"
 )
 

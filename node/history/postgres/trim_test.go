@@ -9,7 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/history"
 	"imroute/node/history/postgres"
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 func do(t *testing.T, s *postgres.Store, ops ...history.Op) {

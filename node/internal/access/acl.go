@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/accounts"
-	"imroute/node/internal/acl"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/access/acl"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // An MQTT client with an account has no token. The ACL file decides about each of its messages instead,

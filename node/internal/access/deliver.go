@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/accounts"
+	"imroute/node/internal/access/accounts"
 )
 
 // A message for an MQTT client may wait long after it was admitted, and a filter is in no group from

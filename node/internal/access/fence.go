@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/everywhere"
+	"imroute/node/internal/routing/everywhere"
 	"imroute/raftfsm"
 )
 

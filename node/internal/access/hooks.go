@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // Hooks ask the operator's back end. Package hook implements them. A refusal is the result for the

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/routing/filter"
 	"imroute/raftfsm"
 )
 

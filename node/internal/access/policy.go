@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/accounts"
+	"imroute/node/internal/access/accounts"
 	"imroute/raftfsm"
 )
 

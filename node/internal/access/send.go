@@ -6,8 +6,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 	"imroute/raftfsm"
 )
 

@@ -1,6 +1,6 @@
 package front
 
-import "imroute/node/internal/direct"
+import "imroute/node/internal/front/direct"
 
 // Hurried is a transport whose writes do not wait: see direct.Gate. It is for the session's writer.
 type Hurried Stream

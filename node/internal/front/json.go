@@ -2,7 +2,7 @@ package front
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/jsonframe"
+	"imroute/node/internal/front/jsonframe"
 )
 
 // JSON is the Codec of the JSON form: one text message for each frame.

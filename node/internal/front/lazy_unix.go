@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/direct"
-	"imroute/node/internal/proxy"
+	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/proxy"
 )
 
 // reader returns a wire.LazyReader if k is a socket of the system.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"imroute/node/internal/direct"
+	"imroute/node/internal/front/direct"
 	"imroute/node/internal/seam"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"os"
 
-	"imroute/node/internal/direct"
+	"imroute/node/internal/front/direct"
 )
 
 // writeOrWait is socket.step for a socket of the system.

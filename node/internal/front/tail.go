@@ -1,7 +1,7 @@
 package front
 
 import (
-	"imroute/node/internal/wsconn"
+	"imroute/node/internal/front/wsconn"
 )
 
 // A large message for many clients is in memory once. Each session encodes only the start of its frame,

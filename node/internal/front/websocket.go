@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/wsconn"
+	"imroute/node/internal/front/wsconn"
 )
 
 // WebSocket is the Transport that carries each frame in a message of its own.

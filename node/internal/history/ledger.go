@@ -2,7 +2,7 @@ package history
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // Both stores also keep the rows of a ledger of sessions, whose rules are in a package of their own.

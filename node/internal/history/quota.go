@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // Usage is what a tenant has stored, and how much it may store. It exists from format 3 on.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // Storage is an open store: all that a node may want of it, whichever one it is. Its methods are

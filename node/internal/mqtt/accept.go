@@ -5,7 +5,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // This file decides how the client gets a message. outbound.go writes it.

@@ -10,9 +10,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/access"
-	"imroute/node/internal/accounts"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/refusal"
 )
 
 // This file has what is special about a client with an account: one of the password file, an anonymous

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 // Compose returns the message for a PUBLISH that no connection has brought. It refuses what a connection

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/accounts"
+	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"

@@ -14,10 +14,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/message"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/routing/message"
 )
 
 // versionWait is how long the version may take to follow the header of a CONNECT that is refused anyway.

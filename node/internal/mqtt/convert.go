@@ -6,9 +6,9 @@ import (
 	"unsafe"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/once"
+	"imroute/node/internal/routing/message"
+	"imroute/node/internal/routing/once"
 )
 
 // Props returns what a wire.Forward needs beside topic, sender and payload to carry m.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
-	"imroute/node/internal/once"
+	"imroute/node/internal/routing/message"
+	"imroute/node/internal/routing/once"
 )
 
 func TestStoredMessageGoesLiveOnce(t *testing.T) {

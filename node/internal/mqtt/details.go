@@ -3,8 +3,8 @@ package mqtt
 import (
 	"bytes"
 
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 // DetailsOf returns what the message hook learns of m beside its topic and payload.

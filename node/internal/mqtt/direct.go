@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/message"
 	"imroute/node/recent"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/refusal"
 )
 
 // Limits of what a client has published and has no answer for. Beyond them it is not read.

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 	"imroute/node/recent"
 )
 

@@ -3,7 +3,7 @@ package mqtt
 import (
 	"testing"
 
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 func TestLateValues(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // This file asks the policy about messages that have waited: when they come from the session's queue,

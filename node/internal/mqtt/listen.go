@@ -4,8 +4,8 @@ import (
 	"crypto/tls"
 
 	"imroute/node/internal/front"
+	"imroute/node/internal/front/transports"
 	"imroute/node/internal/mqtt/listener"
-	"imroute/node/internal/transports"
 )
 
 // subprotocols are names that older WebSocket clients offer instead of "mqtt".

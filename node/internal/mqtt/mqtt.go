@@ -14,15 +14,15 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
-	"imroute/node/internal/accounts"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/access/revocation"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/mqtt/sys"
-	"imroute/node/internal/once"
-	"imroute/node/internal/refusal"
-	"imroute/node/internal/revocation"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
+	"imroute/node/internal/routing/once"
 	"imroute/node/route"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/message"
 )
 
 // firstLiveID is the lowest packet id that a persistent session gives to a live message. Lower ones

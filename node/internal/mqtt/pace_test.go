@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/sys"
-	"imroute/node/internal/refusal"
 )
 
 // meter is a host that counts what a connection charges.

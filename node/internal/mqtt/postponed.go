@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/backoff"
+	"imroute/node/internal/base/backoff"
 )
 
 var postponedPauses = backoff.Policy{First: time.Second, Max: 15 * time.Second}

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 // state is the payload of a message on a presence topic.

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 	"imroute/node/work"
 )

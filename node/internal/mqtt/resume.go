@@ -5,9 +5,9 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/routing/message"
 )
 
 // A returning client needs its id, its stored session, and the rows of its subscriptions. The node previews the

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/message"
 )
 
 // A subscription is live before its retained messages are read, so it misses none. The first read

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 func TestSharedMessageIsMadeSafeOnce(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // Subscriptions pass each step together: permissions, store, routing table, retained messages.

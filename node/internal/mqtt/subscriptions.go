@@ -1,8 +1,8 @@
 package mqtt
 
 import (
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // Limits of one session's subscriptions.

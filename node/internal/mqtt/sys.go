@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/sys"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // A connection makes the node's $SYS topics itself, so they pass neither the router nor the store. Its

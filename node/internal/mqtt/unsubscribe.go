@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 // answerUnsubscribes carries out UNSUBSCRIBE packets, and answers them in their order.

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/packet"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/routing/message"
 	"imroute/node/internal/seam"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/hook"
+	"imroute/node/internal/access/hook"
 	"imroute/node/internal/seam"
 )
 

@@ -9,9 +9,9 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
-	"imroute/node/internal/hook"
-	"imroute/node/internal/message"
+	"imroute/node/internal/access/hook"
 	"imroute/node/internal/mqtt"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 )
 

@@ -8,10 +8,10 @@ import (
 	"imroute/node/auth"
 	"imroute/node/clock"
 	"imroute/node/internal/access"
-	"imroute/node/internal/message"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/stored"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 )
 

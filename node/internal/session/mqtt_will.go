@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 )
 

@@ -6,11 +6,11 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/gateway"
-	"imroute/node/internal/filter"
 	"imroute/node/internal/history"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 	"imroute/node/route"
 )
 

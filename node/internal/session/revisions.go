@@ -7,8 +7,8 @@ import (
 	"imroute/node/clock"
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
+	"imroute/node/internal/access/hook"
 	"imroute/node/internal/history"
-	"imroute/node/internal/hook"
 )
 
 // speaks tells whether a frame adds a text to a message that exists. It needs what a new message needs.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/fair"
+	"imroute/node/internal/base/fair"
 	"imroute/raftfsm"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/accounts"
-	"imroute/node/internal/hook"
-	"imroute/node/internal/spread"
+	"imroute/node/internal/access/accounts"
+	"imroute/node/internal/access/hook"
+	"imroute/node/internal/routing/spread"
 	"imroute/node/own"
 	"imroute/node/presence"
 	"imroute/node/route"

@@ -3,7 +3,7 @@ package session
 import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/filter"
+	"imroute/node/internal/routing/filter"
 	"imroute/node/own"
 )
 

@@ -4,7 +4,7 @@ package pgtest
 import (
 	"testing"
 
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // Server is a running server. It ends with the test.

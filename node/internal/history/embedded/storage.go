@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // member completes a Group to a history.Storage.

@@ -7,7 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 	"imroute/raftfsm/store"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"imroute/node/internal/pgrig"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // awkward are passwords whose parts "zq…" must never be shown.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"imroute/node/internal/nostore"
+	"imroute/node/internal/history/nostore"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"

@@ -11,7 +11,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // ledgerTable has the rows of package ledger, which are the same as in the embedded store. Most of

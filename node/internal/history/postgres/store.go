@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // Store is the connections of one node to the database. Its methods are safe for concurrent use.

@@ -10,10 +10,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
+	"imroute/node/internal/routing/message"
 	"imroute/node/internal/seam/adminseam"
 	"imroute/node/internal/session"
 )

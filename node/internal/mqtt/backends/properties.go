@@ -5,9 +5,9 @@ import (
 	"reflect"
 
 	"imroute/node/admin"
-	"imroute/node/internal/message"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/node/internal/routing/message"
 )
 
 // propertiesFrom checks the properties of a request, which may be nil.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
 )
 
 // notice keeps the summaries of all nodes valid. It has one of its fields.

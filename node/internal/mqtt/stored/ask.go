@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/routing/filter"
 )
 
 // question is a wire.CallSessions. It has one of its fields, and the reply has that of the same name.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/message"
 )
 
 func TestTenantWaitsForItsOwnRoom(t *testing.T) {

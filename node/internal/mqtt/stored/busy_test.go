@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // The front ends the connection for wire.Busy, whereas it would refuse the filter for wire.Overloaded.

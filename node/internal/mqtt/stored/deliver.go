@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 	"imroute/node/trace"
 )
 

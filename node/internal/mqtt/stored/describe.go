@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // FirstSubscriptions returns at most limit subscriptions of a stored session, as its client wrote them.

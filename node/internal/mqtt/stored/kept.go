@@ -3,7 +3,7 @@ package stored
 import (
 	"slices"
 
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // The store gives a message of a conversation to each share that has a stored member. Only the routing

@@ -8,10 +8,10 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
-	"imroute/node/internal/message"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/routing/message"
 )
 
 // Options is what a CONNECT says about its session.

@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // This file has what operators do to sessions and retained messages.

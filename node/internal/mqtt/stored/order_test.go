@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // liveText is a message that comes to a client live.

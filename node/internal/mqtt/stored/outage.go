@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // Clients that store nothing need the store in two places: a clean start discards what an earlier

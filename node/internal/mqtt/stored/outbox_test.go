@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // A will is slow if one of its subscribers was at a node that has just died.

@@ -2,8 +2,8 @@ package stored
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
 )
 
 // pinsRequest is a call of Pins that has no answer yet.

@@ -2,7 +2,7 @@ package stored
 
 import (
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // prefetched comes with news, and has the new places of some queues. It spares the fetch of each session

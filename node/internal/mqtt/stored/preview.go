@@ -6,8 +6,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // previewLife is how long a Preview may take, and how long after its start Open relies on it.

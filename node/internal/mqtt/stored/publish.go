@@ -5,9 +5,9 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // Publication is a message for the store.

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/history/ledger"
 )
 
 // reportWill tells operators of a will that is dropped.

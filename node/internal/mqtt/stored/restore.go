@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 )
 
 // After a restore the store has the sessions of another time. It lacks the wills of connected clients, and has

@@ -12,12 +12,12 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/everywhere"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/ledger/ledgertest"
-	"imroute/node/internal/line"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/ledger/ledgertest"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/routing/everywhere"
+	"imroute/node/internal/routing/message"
 	"imroute/node/work"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
 	"imroute/node/recent"
 )
 

@@ -5,10 +5,10 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 	"imroute/node/trace"
 )
 

@@ -4,7 +4,7 @@
 // Package ledger has the rules, and the writer of the store applies them. This package sends it the
 // commands of the node's connections, and brings their queues to them. On the writer's node it also
 // does the chores: it ends the connections of dead nodes, keeps deadlines, and sends wills.
-// ../ledger/DESIGN.md follows a message.
+// ../../history/ledger/DESIGN.md follows a message.
 package stored
 
 import (
@@ -20,12 +20,12 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/guard"
-	"imroute/node/internal/everywhere"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/history"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
-	"imroute/node/internal/message"
-	"imroute/node/internal/refusal"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/routing/everywhere"
+	"imroute/node/internal/routing/message"
 	"imroute/node/recent"
 	"imroute/node/trace"
 	"imroute/node/work"

@@ -6,9 +6,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
+	"imroute/node/internal/routing/message"
 )
 
 // Each filter is a command of its own. A session sends a window of them at once, so that they share the

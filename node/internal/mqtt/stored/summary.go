@@ -6,12 +6,12 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
 )
 
 // summary lets a node decide by itself that no stored subscription matches a topic. It has every subscription
-// whose client was answered: ../../ledger/DESIGN.md says why. Its methods are safe for concurrent use.
+// whose client was answered: ../../history/ledger/DESIGN.md says why. Its methods are safe for concurrent use.
 type summary struct {
 	mu      sync.RWMutex
 	filters filter.Summary // empty: the writer must be asked

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // excludes reports whether the second node would leave the writer out of a publish.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 )
 
 // A tap is a persistent session that the cluster holds for itself, one in each tenant with filters. Its queue

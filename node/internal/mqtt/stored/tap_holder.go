@@ -12,9 +12,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/backoff"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/message"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
 )
 
 // TapConsumer takes the messages of the taps that this node holds.

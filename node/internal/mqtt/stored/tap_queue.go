@@ -8,8 +8,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/message"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing/message"
 	"imroute/node/work"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/filter"
-	"imroute/node/internal/message"
+	"imroute/node/internal/routing/filter"
+	"imroute/node/internal/routing/message"
 	"imroute/node/trace"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/line"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/line"
 )
 
 // A session has one Ack on its way, so the next PUBREL would wait as long as the writer holds that.

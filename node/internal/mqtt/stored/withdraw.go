@@ -8,8 +8,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/ledger"
-	"imroute/node/internal/removed"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/history/removed"
 	"imroute/node/internal/seam"
 )
 

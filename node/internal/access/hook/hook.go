@@ -1,0 +1,269 @@
+// Package hook asks the operator's back end before a client's message or join takes effect.
+//
+// Hooks asks, within a time limit. Queue keeps the frames of one session in order meanwhile, so that
+// the session's reader is free for pings and acknowledgements.
+package hook
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/backend"
+	"imroute/node/guard"
+	"imroute/node/internal/base/budget"
+	"imroute/node/internal/base/fair"
+	"imroute/node/internal/seam"
+	"imroute/node/webhook"
+)
+
+// Limits of the decisions of one hook.
+const (
+	defaultTimeout = 2 * time.Second
+	maxTimeout     = 30 * time.Second
+	atOnce         = 256 // on a node
+)
+
+// Config is what Hooks work with.
+type Config struct {
+	backend.Hooks
+	Webhook    backend.Config
+	MaxPayload int           // bytes
+	Node       func() string // this node's name
+	Log        *slog.Logger
+}
+
+// Hooks are the hooks of a node. Several goroutines may use them.
+type Hooks struct {
+	cfg     Config
+	log     *guard.Log
+	kinds   map[wire.Kind]bool // nil: every kind
+	askers  []*webhook.Asker
+	message decider
+	join    decider
+	waiting atomic.Int64 // bytes in all queues
+	copies  *budget.Budget
+}
+
+// decider has the state of one hook.
+type decider struct {
+	name    string
+	failure wire.Code  // the result if the hook fails, unless the operator allows then
+	slots   *fair.Pool // one for each call that has not returned
+	stats   counters
+}
+
+// New checks the configuration. It returns nil if there is no hook.
+func New(cfg Config) (*Hooks, error) {
+	if err := cfg.validate(); err != nil {
+		return nil, err
+	}
+	if !cfg.hasMessage() && !cfg.hasJoin() {
+		return nil, nil
+	}
+	cfg.Timeout = cmp.Or(cfg.Timeout, defaultTimeout)
+	h := &Hooks{
+		cfg: cfg, log: guard.NewLog(cfg.Log), copies: budget.New(callBytes),
+		message: decider{name: "message", failure: wire.Unavailable, slots: fair.NewPool(atOnce)},
+		// The SDKs take an unavailable join for a sign that their session is about to end.
+		join: decider{name: "join", failure: wire.Busy, slots: fair.NewPool(atOnce)},
+	}
+	var err error
+	if h.kinds, err = parseKinds(cfg.Kinds); err != nil {
+		return nil, err
+	}
+	if err := h.useWebhooks(); err != nil {
+		return nil, err
+	}
+	return h, nil
+}
+
+func (c *Config) hasMessage() bool { return c.BeforeMessage != nil || c.Webhook.MessageURL != "" }
+func (c *Config) hasJoin() bool    { return c.BeforeJoin != nil || c.Webhook.JoinURL != "" }
+
+func (c *Config) validate() error {
+	switch {
+	case c.BeforeMessage != nil && c.Webhook.MessageURL != "":
+		return errors.New("message-webhook: this node has a function for messages already")
+	case c.BeforeJoin != nil && c.Webhook.JoinURL != "":
+		return errors.New("join-webhook: this node has a function for joins already")
+	case len(c.Kinds) > 0 && !c.hasMessage():
+		return errors.New("message-webhook-kinds without --message-webhook URL")
+	case c.StoredOnly && !c.hasMessage():
+		return errors.New("message-webhook-stored without --message-webhook URL")
+	case (c.Timeout != 0 || c.OnFailure != "") && !c.hasMessage() && !c.hasJoin():
+		return errors.New("hook-timeout or hook-failure without --message-webhook or --join-webhook URL")
+	case c.Timeout != 0 && (c.Timeout < time.Millisecond || c.Timeout > maxTimeout):
+		return fmt.Errorf("hook-timeout is %v: want 1ms to %v", c.Timeout, maxTimeout)
+	case c.OnFailure != "" && c.OnFailure != "refuse" && c.OnFailure != "allow":
+		return fmt.Errorf("hook-failure is %q: want refuse or allow", c.OnFailure)
+	}
+	return nil
+}
+
+func parseKinds(names []string) (map[wire.Kind]bool, error) {
+	if len(names) == 0 {
+		return nil, nil
+	}
+	kinds := map[wire.Kind]bool{}
+	for _, name := range names {
+		kind, err := wire.ParseKind(name)
+		if err != nil {
+			return nil, fmt.Errorf("message-webhook-kinds: %w", err)
+		}
+		kinds[kind] = true
+	}
+	if kinds[wire.ToClient] || kinds[wire.ToUser] { // otherwise a sender could choose the other one
+		kinds[wire.ToClient], kinds[wire.ToUser] = true, true
+	}
+	return kinds, nil
+}
+
+// Close closes idle connections. h may be nil.
+func (h *Hooks) Close() {
+	if h == nil {
+		return
+	}
+	for _, a := range h.askers {
+		a.Close()
+	}
+}
+
+// Timeout is the longest time that a decision takes.
+func (h *Hooks) Timeout() time.Duration { return h.cfg.Timeout }
+
+// WantsMessage tells whether messages to this kind of recipient need a decision.
+func (h *Hooks) WantsMessage(kind wire.Kind) bool {
+	return h.cfg.BeforeMessage != nil && (h.kinds == nil || h.kinds[kind])
+}
+
+// Spares tells whether a message passes without a decision because it is not stored.
+func (h *Hooks) Spares(keep bool) bool { return h.cfg.StoredOnly && !keep }
+
+// WantsJoins tells whether joins need a decision.
+func (h *Hooks) WantsJoins() bool { return h.cfg.BeforeJoin != nil }
+
+// Message decides on a message. It returns the payload to send, or the result for the sender.
+func (h *Hooks) Message(ctx context.Context, m backend.PendingMessage) ([]byte, *wire.Error) {
+	if h.Spares(m.Keep) {
+		return m.Payload, nil
+	}
+	ctx = fair.With(ctx, fair.Holder{Tenant: m.From.Tenant})
+	room, err := h.roomFor(ctx, &m)
+	if err != nil {
+		h.message.stats.overloaded.Add(1)
+		return nil, wire.Errorf(wire.Overloaded, "too many large messages wait for the back end's decision")
+	}
+	defer room.Release()
+	m.Change = cmp.Or(m.Change, "message")
+	original := m.Payload
+	m.Payload = append([]byte(nil), original...) // a hook that is late may still write to its copy
+	allowed, why := h.decide(ctx, &h.message, m.From, func(ctx context.Context) error {
+		return h.cfg.BeforeMessage(ctx, &m)
+	})
+	if !allowed {
+		return original, why
+	}
+	if len(m.Payload) > h.cfg.MaxPayload {
+		h.message.stats.refused.Add(1)
+		return nil, wire.Errorf(wire.TooLarge, "the back end has changed the payload to %d bytes: at most %d", len(m.Payload), h.cfg.MaxPayload)
+	}
+	if string(m.Payload) == string(original) {
+		h.message.stats.allowed.Add(1)
+		return original, nil // only that one counts in its queue
+	}
+	h.message.stats.changed.Add(1)
+	return m.Payload, nil
+}
+
+// Join decides on a join. It returns nil, or the result for the client.
+func (h *Hooks) Join(ctx context.Context, j backend.PendingJoin) *wire.Error {
+	ctx = fair.With(ctx, fair.Holder{Tenant: j.Client.Tenant})
+	allowed, why := h.decide(ctx, &h.join, j.Client, func(ctx context.Context) error {
+		return h.cfg.BeforeJoin(ctx, j)
+	})
+	if allowed {
+		h.join.stats.allowed.Add(1)
+	}
+	return why
+}
+
+// decide calls a hook. If the hook fails and the operator allows then, both results are zero.
+//
+// Only a call that has begun can fail. So no client gets past the hook by crowding it, or by hanging
+// up.
+func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, hook func(context.Context) error) (allowed bool, why *wire.Error) {
+	if !h.takeSlot(ctx, d) {
+		d.stats.overloaded.Add(1)
+		return false, wire.Errorf(wire.Overloaded, "too many %ss wait for the back end's decision", d.name)
+	}
+	began := time.Now()
+	err := h.call(ctx, d, hook)
+	refusal, refused := errors.AsType[backend.Refusal](err)
+	switch {
+	case err == nil, refused:
+		if d.stats.note(time.Since(began), false) {
+			h.log.Write(slog.LevelInfo, d.name+" answers", "the "+d.name+" hook answers again")
+		}
+		if !refused {
+			return true, nil
+		}
+		d.stats.refused.Add(1)
+		return false, &wire.Error{Code: wire.Forbidden, Text: cmp.Or(string(refusal), "the back end refuses this "+d.name)}
+	case ctx.Err() != nil:
+		return false, wire.Errorf(d.failure, "the session ended before the back end had decided")
+	}
+	d.stats.note(time.Since(began), true)
+	h.log.Write(slog.LevelError, d.name+" fails", "the "+d.name+" hook fails, and "+h.effect(d), "client", client.String(), "err", err)
+	if h.cfg.OnFailure == "allow" {
+		return false, nil
+	}
+	if _, ok := errors.AsType[seam.Answered](err); ok {
+		return false, wire.Errorf(d.failure, "the back end must allow each %s, and its answer is not usable: the node's log says why", d.name)
+	}
+	return false, wire.Errorf(d.failure, "the back end must allow each %s, and does not answer: try again later", d.name)
+}
+
+// effect says what happens while a hook fails.
+func (h *Hooks) effect(d *decider) string {
+	if h.cfg.OnFailure == "allow" {
+		return d.name + "s pass unchecked"
+	}
+	return d.name + "s are refused"
+}
+
+// takeSlot waits until another call may begin, at most as long as a call may take.
+func (h *Hooks) takeSlot(ctx context.Context, d *decider) bool {
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.Timeout)
+	defer cancel()
+	return d.slots.Take(ctx, fair.Of(ctx), 1)
+}
+
+// call runs a hook, and gives its slot back when it returns. Nobody can wait for a function that
+// ignores its context, so that one is left behind, and the slots bound their number.
+func (h *Hooks) call(ctx context.Context, d *decider, hook func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, h.cfg.Timeout)
+	defer cancel()
+	result := make(chan error, 1)
+	go func() {
+		defer d.slots.Give(fair.Of(ctx), 1)
+		defer func() {
+			if p := recover(); p != nil {
+				result <- fmt.Errorf("it panicked: %v\n%s", p, debug.Stack())
+			}
+		}()
+		result <- hook(ctx)
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("no answer within %v", h.cfg.Timeout)
+	}
+}

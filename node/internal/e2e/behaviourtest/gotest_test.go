@@ -1,0 +1,98 @@
+package behaviourtest
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// today is the root of the module.
+const today = "../../../.."
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func copyFile(t *testing.T, from, to string) {
+	t.Helper()
+	b, err := os.ReadFile(from)
+	check(t, err)
+	check(t, os.MkdirAll(filepath.Dir(to), 0o755))
+	check(t, os.WriteFile(to, b, 0o644))
+}
+
+// dependOnSources keeps "go test" from reusing a result after the code has changed. Its cache
+// watches the files that a test looks at, but not those that the test's commands read.
+func dependOnSources(t *testing.T) {
+	t.Helper()
+	for _, dir := range []string{"cli", "mesh", "node", "raftfsm", promises} {
+		check(t, filepath.WalkDir(filepath.Join(today, dir), func(path string, _ fs.DirEntry, err error) error {
+			if err == nil {
+				_, err = os.Stat(path)
+			}
+			return err
+		}))
+	}
+}
+
+// goTest runs "go test" in a folder, and reports each story that fails. At least one must run.
+func goTest(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	for _, failure := range failuresOf(t, dir, args...) {
+		t.Error(failure)
+	}
+}
+
+// releasedTests is goTest with a second try. A few tests of a release race with the product of that
+// release, too, and cannot be repaired any more. A change of behaviour fails both times.
+func releasedTests(t *testing.T, dir string, args ...string) {
+	t.Helper()
+	if failures := failuresOf(t, dir, args...); len(failures) > 0 {
+		t.Logf("the first of two tries has failed:\n%s", strings.Join(failures, "\n"))
+		goTest(t, dir, args...)
+	}
+}
+
+func failuresOf(t *testing.T, dir string, args ...string) (failures []string) {
+	t.Helper()
+	dependOnSources(t)
+	// With -trimpath the build cache serves every folder.
+	flags := []string{"test", "-json", "-vet=off", "-count=1", "-trimpath", "-buildvcs=false", "-timeout=20m"}
+	cmd := exec.CommandContext(t.Context(), "go", append(flags, args...)...)
+	var stderr bytes.Buffer
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+
+	printed, count := map[string]string{}, map[string]int{}
+	for line := range bytes.Lines(out) {
+		var e struct{ Action, Package, Test, Output string }
+		check(t, json.Unmarshal(line, &e))
+		name := strings.TrimSpace(e.Package + " " + e.Test)
+		printed[name] += e.Output
+		if e.Test != "" {
+			count[e.Action]++
+		}
+		if e.Action == "fail" || e.Action == "build-fail" {
+			failures = append(failures, fmt.Sprintf("%s failed:\n%s", name, printed[name]))
+		}
+	}
+	switch {
+	case err != nil:
+		failures = append(failures, fmt.Sprintf("%s: %v\n%s", cmd, err, &stderr))
+	case count["pass"] == 0 && count["skip"] > 0:
+		t.Skip("the programs that these stories need are not installed")
+	case count["pass"] == 0:
+		t.Errorf("%s found no story", cmd)
+	}
+	t.Logf("%d passed, %d skipped", count["pass"], count["skip"])
+	return failures
+}

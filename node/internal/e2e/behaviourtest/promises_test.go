@@ -1,0 +1,34 @@
+package behaviourtest
+
+import (
+	"path/filepath"
+	"testing"
+
+	"imroute/node/internal/testkit/release"
+)
+
+const promises = "testdata/promises"
+
+// Today's code keeps the promises of all releases.
+func TestPromisesHold(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: compiles other tests")
+	}
+	goTest(t, today, "./"+promises)
+}
+
+// Each release keeps its own promises, so the stories ask for nothing new.
+func TestPromisesWereMade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: compiles the releases")
+	}
+	for number, commit := range map[string]string{"0.2.0": release.Format2, "0.3.0": release.Format3} {
+		t.Run(number, func(t *testing.T) {
+			source := release.Source(t, commit)
+			for _, file := range []string{"cluster_test.go", number + "_test.go"} {
+				copyFile(t, filepath.Join(today, promises, file), filepath.Join(source, "promises", file))
+			}
+			goTest(t, source, "./promises")
+		})
+	}
+}

@@ -1,0 +1,56 @@
+package behaviourtest
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"imroute/node/internal/testkit/release"
+)
+
+// corrected has the stories of the last release that expect a wrong result, each with the words by
+// which docs/upgrading.md lists the correction. A key is a pattern for "go test -skip".
+var corrected = map[string]string{
+	"^TestLogins$/^token$":  "a forbidden or oversized publish of MQTT 3.1.1",
+	"^TestLimits$/^packet$": "a forbidden or oversized publish of MQTT 3.1.1",
+
+	"^TestEmbeddedStore$/^MQTT_3.1_is_refused": "a client of MQTT 3.1",
+}
+
+// shellStories are those in testdata/script that are about clients and back ends.
+const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a4_tenants|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
+
+func TestStoriesOfLastRelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: runs the tests of the last release")
+	}
+	dir := workspace(t, release.Last)
+	skip := strings.Join(append(slices.Sorted(maps.Keys(corrected)), "^$"), "|")
+	stories := func(name, pkg, run string) {
+		t.Run(name, func(t *testing.T) { releasedTests(t, dir, "-run", run, "-skip", skip, pkg) })
+	}
+	stories("imctl and HTTP", "./cli", shellStories)
+	stories("MQTT's standards", "./node/internal/mqtt/conformance", ".")
+	stories("MQTT's logins and limits", "./node/internal/mqtt/fronttest", ".")
+	stories("MQTT beside the SDKs", "./node/internal/mqtt/clustertest", ".")
+	stories("clients in Python and Java", "./node/internal/examplestest", "^Test(Python|Java)Client$")
+
+	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.
+	const sdkStories = "^Test(BothSDKs|Inbox|InboxRaces|ListLimit)$"
+	stories("the old JavaScript SDK", "./node/web", sdkStories)
+	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))
+	stories("today's JavaScript SDK", "./node/web", sdkStories)
+}
+
+func TestCorrectionsAreListed(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(today, "docs/upgrading.md"))
+	check(t, err)
+	for story, words := range corrected {
+		if !strings.Contains(string(page), words) {
+			t.Errorf("%s is left out, but docs/upgrading.md does not say %q", story, words)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package behaviourtest
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"imroute/node/internal/testkit/release"
+)
+
+// The releases' module has the name imroute, also if "make module" has given today's another one.
+var (
+	anyImport = regexp.MustCompile(`"(?:imroute)/`)
+	// ownImport matches the imports that a release's tests keep for themselves: their clients, codecs
+	// and rigs, which no promise covers.
+	ownImport = regexp.MustCompile(`"(?:imroute)/((?:\w+/)*(?:internal|testdata)/)`)
+)
+
+// todaysImport begins the import of one of today's packages. "make module" rewrites it.
+const todaysImport = `"imroute/`
+
+// workspace returns a folder with the tests of a release, as the module "released". All public
+// packages that they import are today's.
+func workspace(t *testing.T, commit string) string {
+	t.Helper()
+	dir := release.Source(t, commit)
+	root, err := filepath.Abs(today)
+	check(t, err)
+
+	check(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" {
+			return err
+		}
+		source, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		source = ownImport.ReplaceAll(source, []byte(`"released/$1`))
+		source = anyImport.ReplaceAllLiteral(source, []byte(todaysImport))
+		return os.WriteFile(path, source, 0o644)
+	}))
+	useTodaysImctl(t, filepath.Join(dir, "cli"))
+	for _, args := range [][]string{{"mod", "edit", "-module", "released"}, {"work", "init", ".", root}} {
+		cmd := exec.Command("go", args...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
+		}
+	}
+
+	const clientsFromNPM = "testdata/jslint/node_modules" // "make tools" installs them
+	if _, err := os.Stat(filepath.Join(root, clientsFromNPM)); !errors.Is(err, fs.ErrNotExist) {
+		check(t, os.Symlink(filepath.Join(root, clientsFromNPM), filepath.Join(dir, clientsFromNPM)))
+	}
+	return dir
+}
+
+// useTodaysImctl leaves only the runner of shell stories in a release's package cli. The runner
+// calls Main for each imctl.
+func useTodaysImctl(t *testing.T, dir string) {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	check(t, err)
+	for _, file := range files {
+		if name := filepath.Base(file); name != "main_test.go" && !strings.HasPrefix(name, "script_") {
+			check(t, os.Remove(file))
+		}
+	}
+	source := "package cli; import today " + todaysImport + `cli"; var Main = today.Main`
+	check(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o644))
+}

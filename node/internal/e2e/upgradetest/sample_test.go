@@ -1,0 +1,102 @@
+package upgradetest
+
+import (
+	"archive/zip"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+
+	"imroute/node/admin"
+	"imroute/raftfsm"
+)
+
+// sample is a copy of a frozen data folder, with what its release reported about it.
+// testdata/formats/freeze-folders.sh wrote both.
+type sample struct {
+	Level  uint32
+	Status admin.ClusterStatus
+	Nodes  []admin.Node
+	Routes []admin.RouteRow
+	Tokens []admin.JoinTokenInfo
+	Keys   []admin.APIKeyInfo
+	Bans   []admin.Ban
+
+	t   *testing.T
+	dir string
+}
+
+// lastFrozenLevel is the feature level of the last release.
+const lastFrozenLevel = 9
+
+// eachSample runs a test for the sample of each feature level.
+func eachSample(t *testing.T, test func(*testing.T, *sample)) {
+	for level := raftfsm.BaseFeatureLevel; level <= lastFrozenLevel; level++ {
+		t.Run(fmt.Sprint("level", level), func(t *testing.T) {
+			t.Parallel()
+			test(t, thaw(t, level))
+		})
+	}
+}
+
+func thaw(t *testing.T, level uint32) *sample {
+	t.Helper()
+	format := 1
+	if level >= raftfsm.TrustFeatureLevel {
+		format = 2
+	}
+	if level >= raftfsm.RevisionFeatureLevel {
+		format = 3
+	}
+	base := fmt.Sprintf("../../../../testdata/formats/%d/folder-level%d", format, level)
+	s := unzip(t, base+".zip")
+	reported, err := os.ReadFile(base + ".json")
+	check(t, err)
+	check(t, json.Unmarshal(reported, s))
+	return s
+}
+
+// unzip returns a sample that has only its files.
+func unzip(t *testing.T, file string) *sample {
+	t.Helper()
+	s := &sample{t: t, dir: t.TempDir()}
+	archive, err := zip.OpenReader(file)
+	check(t, err)
+	defer archive.Close()
+	check(t, os.CopyFS(s.dir, archive))
+	return s
+}
+
+func (s *sample) data() string { return filepath.Join(s.dir, "n1") }
+
+func (s *sample) read(name string) string {
+	s.t.Helper()
+	b, err := os.ReadFile(filepath.Join(s.dir, name))
+	check(s.t, err)
+	return strings.TrimSpace(string(b))
+}
+
+func same[T any](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s:\n got %+v\nwant %+v", what, got, want)
+	}
+}
+
+// sameSet compares two lists by their JSON, in any order.
+func sameSet[T any](t *testing.T, what string, got, want []T) {
+	t.Helper()
+	count := func(list []T) map[string]int {
+		set := map[string]int{}
+		for _, v := range list {
+			b, err := json.Marshal(v)
+			check(t, err)
+			set[string(b)]++
+		}
+		return set
+	}
+	same(t, what, count(got), count(want))
+}

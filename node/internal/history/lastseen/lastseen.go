@@ -1,0 +1,188 @@
+// Package lastseen notes in the store when users were last connected.
+//
+// Each node writes for its own sessions: at a login, at the end of a session, and at long intervals
+// in between, so that the time is roughly right after the node has died. Nothing waits for these
+// writes, and they are dropped if too many are due.
+package lastseen
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/guard"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/removed"
+	"imroute/node/work"
+)
+
+const (
+	pause      = time.Second      // after each round of writes
+	perRound   = 1000             // users
+	renewEvery = 15 * time.Minute // for users who stay connected
+	mostDue    = 100_000          // users who wait for a write, beside the connected ones
+	writeWait  = 5 * time.Second
+	readWait   = time.Second // presence goes on without the times
+)
+
+// Store has the times. *keep.Keeper implements it.
+type Store interface {
+	Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error))
+	Read(ctx context.Context, q history.Question) (history.Reply, error)
+}
+
+// Book is a node's part in the times. A nil Book notes and knows nothing. All methods are safe for
+// concurrent use.
+type Book struct {
+	store Store
+	ready func() bool
+	log   *guard.Log
+	wake  chan struct{}
+
+	mu       sync.Mutex
+	sessions map[wire.ClientID]int   // by user
+	due      map[wire.ClientID]int64 // times that the store lacks, in milliseconds since 1970
+}
+
+// New returns a Book whose Run must run, too. ready tells whether all nodes know its ops.
+func New(store Store, ready func() bool, log *slog.Logger) *Book {
+	return &Book{
+		store: store, ready: ready, log: guard.NewLog(log), wake: make(chan struct{}, 1),
+		sessions: map[wire.ClientID]int{}, due: map[wire.ClientID]int64{},
+	}
+}
+
+// Count notes that a client's session has begun (1) or ended (-1). It does not block.
+func (b *Book) Count(client wire.ClientID, change int) {
+	if b == nil {
+		return
+	}
+	user := wire.ClientID{Tenant: client.Tenant, ID: client.User()}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.sessions[user] += change; b.sessions[user] == 0 {
+		delete(b.sessions, user)
+	}
+	b.noteLocked(user)
+}
+
+func (b *Book) noteLocked(user wire.ClientID) {
+	if _, waits := b.due[user]; waits || len(b.due) < mostDue+len(b.sessions) {
+		b.due[user] = time.Now().UnixMilli()
+		work.Wake(b.wake)
+	}
+}
+
+// Withdraw forgets deleted users. Its op follows the writes that this node has under way.
+func (b *Book) Withdraw(set *removed.Set) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for user := range set.Users() {
+		delete(b.due, user)
+		b.store.Do(history.UnsightOf(user), writeWait, func(history.Answer, *wire.Error) {}) // the deletion waits for an op of its own
+	}
+}
+
+// Run writes the times until ctx ends.
+func (b *Book) Run(ctx context.Context) {
+	renew := time.NewTicker(renewEvery)
+	defer renew.Stop()
+	for {
+		select {
+		case <-renew.C:
+			b.noteConnected()
+		case <-b.wake:
+			b.write(ctx)
+			clock.Sleep(ctx, pause)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (b *Book) noteConnected() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for user := range b.sessions {
+		b.noteLocked(user)
+	}
+}
+
+// written is the outcome of a write.
+type written struct {
+	user wire.ClientID
+	ms   int64
+	why  *wire.Error
+}
+
+// write makes one round. A time that a full store has refused is dropped, and one without an answer stays due.
+func (b *Book) write(ctx context.Context) {
+	if !b.ready() {
+		work.Wake(b.wake) // the times stay due
+		return
+	}
+	outcomes, begun := make(chan written, perRound), 0
+	b.mu.Lock() // so that no write follows the op of Withdraw
+	for user, ms := range b.due {
+		b.store.Do(history.SightOf(user, ms), writeWait, func(_ history.Answer, why *wire.Error) { outcomes <- written{user, ms, why} })
+		if begun++; begun == perRound {
+			break
+		}
+	}
+	b.mu.Unlock()
+	for range begun {
+		select {
+		case w := <-outcomes:
+			b.settle(w)
+		case <-ctx.Done():
+			return
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.due) > 0 {
+		work.Wake(b.wake)
+	}
+}
+
+func (b *Book) settle(w written) {
+	if w.why != nil {
+		b.log.Write(slog.LevelWarn, "last-seen", "when users were last seen is not stored; trying again", "err", w.why)
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.due[w.user] == w.ms {
+		delete(b.due, w.user)
+	}
+}
+
+// NotesLastSeen tells whether the operator has turned the times on.
+func (b *Book) NotesLastSeen() bool { return b != nil }
+
+// LastSeen returns when users were last seen, in milliseconds since 1970. It has 0 for a user who never
+// was, and no entry for a device, or if the store does not answer in time.
+func (b *Book) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.ClientID]int64 {
+	if b == nil || !b.ready() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readWait)
+	defer cancel()
+	ask := func(q history.Query) (history.Reply, error) { return b.store.Read(ctx, history.QuestionOf(q)) }
+	users := slices.DeleteFunc(slices.Clone(ids), func(id wire.ClientID) bool { return id.User() != id.ID })
+	seen := make(map[wire.ClientID]int64, len(users))
+	for some := range slices.Chunk(users, history.MaxPage) {
+		times, err := history.LastSeen(ask, some...)
+		if err != nil {
+			break
+		}
+		for i, user := range some {
+			seen[user] = times[i]
+		}
+	}
+	return seen
+}

@@ -1,0 +1,124 @@
+// Package removed takes texts that were recalled or deleted out of all that waits at a node.
+//
+// The store forgets a text at once, but a slow client's queue may have a copy. A node that hears of a
+// removal looks through its sessions, so a message that is never removed pays nothing for this.
+package removed
+
+import (
+	"iter"
+	"maps"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/message"
+)
+
+// Notice names texts that are gone.
+type Notice struct {
+	Tenant string `cbor:"1,keyasint,omitempty"`
+	User   string `cbor:"2,keyasint,omitempty"`
+	// With is the other user of a conversation, or its group. Empty: User was deleted.
+	With    string `cbor:"3,keyasint,omitempty"`
+	Group   bool   `cbor:"4,keyasint,omitempty"`
+	Seq     uint64 `cbor:"5,keyasint,omitempty"`
+	Earlier bool   `cbor:"6,keyasint,omitempty"` // the messages before Seq are gone, too
+	// Edit is the text that message Seq has instead; nil: it has none. It stays on its node.
+	Edit *[]byte `cbor:"-"`
+}
+
+// conversation has its two users in order, or only b for a group.
+type conversation struct{ tenant, a, b string }
+
+func conversationOf(tenant, user, with string, group bool) conversation {
+	if group {
+		return conversation{tenant: tenant, b: with}
+	}
+	return conversation{tenant, min(user, with), max(user, with)}
+}
+
+type place struct {
+	conversation
+	seq uint64
+}
+
+// Set has some notices. It does not change once a Sweeper has handed it out.
+type Set struct {
+	users    map[wire.ClientID]bool
+	recalled map[place]bool
+	upTo     map[conversation]uint64
+	edited   map[place][]byte
+	bytes    int // of those texts
+}
+
+// mostEdited bounds the new texts in a Set. Beyond it, a message that waits keeps its former text until
+// the edit follows it.
+const mostEdited = 16 << 20
+
+// SetOf returns the set of these notices.
+func SetOf(notices ...Notice) *Set {
+	s := &Set{users: map[wire.ClientID]bool{}, recalled: map[place]bool{}, upTo: map[conversation]uint64{}, edited: map[place][]byte{}}
+	for _, n := range notices {
+		s.add(n)
+	}
+	return s
+}
+
+func (s *Set) add(n Notice) {
+	in := conversationOf(n.Tenant, n.User, n.With, n.Group)
+	switch {
+	case n.With == "":
+		s.users[wire.ClientID{Tenant: n.Tenant, ID: n.User}] = true
+	case n.Edit != nil:
+		if s.bytes += len(*n.Edit); s.bytes <= mostEdited {
+			s.edited[place{in, n.Seq}] = *n.Edit
+		}
+	case n.Earlier:
+		s.upTo[in] = max(s.upTo[in], n.Seq)
+	default:
+		s.recalled[place{in, n.Seq}] = true
+	}
+}
+
+// HasUsers reports whether a user was deleted. Nothing else concerns messages outside conversations.
+func (s *Set) HasUsers() bool { return len(s.users) > 0 }
+
+// Users returns the users who were deleted.
+func (s *Set) Users() iter.Seq[wire.ClientID] { return maps.Keys(s.users) }
+
+// has takes the ids of clients or users. seq is 0 for a message outside conversations.
+func (s *Set) has(tenant, from, to string, group bool, seq uint64) bool {
+	author := wire.ClientID{ID: from}.User()
+	if s.users[wire.ClientID{Tenant: tenant, ID: author}] {
+		return true
+	}
+	if seq == 0 {
+		return false
+	}
+	if !group {
+		to = wire.ClientID{ID: to}.User()
+	}
+	in := conversationOf(tenant, author, to, group)
+	return seq <= s.upTo[in] || s.recalled[place{in, seq}]
+}
+
+// HasFrame reports whether the text of a deliver frame is gone.
+func (s *Set) HasFrame(tenant string, f *wire.Frame) bool {
+	return s.has(tenant, f.From, f.To, f.Kind == wire.ToGroup, f.Seq)
+}
+
+// EditOf returns the text that an edit has given the message of a deliver frame.
+func (s *Set) EditOf(tenant string, f *wire.Frame) (text []byte, edited bool) {
+	if len(s.edited) == 0 || f.Code == wire.Gone {
+		return nil, false
+	}
+	text, edited = s.edited[place{conversationOf(tenant, wire.ClientID{ID: f.From}.User(), f.To, f.Kind == wire.ToGroup), f.Seq}]
+	return text, edited
+}
+
+// HasMessage is HasFrame for a message to an MQTT client.
+func (s *Set) HasMessage(to wire.ClientID, m *message.Message) bool {
+	if strings.HasPrefix(m.Topic, message.DirectPrefix) {
+		return s.has(to.Tenant, m.From, to.ID, false, m.Seq)
+	}
+	return s.has(to.Tenant, m.From, m.Topic, true, m.Seq)
+}
