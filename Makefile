@@ -109,7 +109,7 @@ bench: ## run the Go benchmarks
 bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
 
-crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/sizing.md; about five minutes
+crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
 	./imctl bench crowd --clients 100000 --idle 3m --backoff 90s --most 4m --warm 25s --duration 1m $(ARGS)
 
 faults: export GOFLAGS += -tags=pebblegozstd
@@ -187,7 +187,7 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
 
 IDLE = idle --clients 15000
-figures: build ## measure this machine, and write docs/figures.md; about two minutes
+figures: build ## measure this machine, and write docs/reference/figures.md; about two minutes
 	@{ echo "# Figures"; echo; echo "\`make figures\` writes this page. [Performance](performance.md) explains it, and compares with NATS."; \
 	for args in "send --local" "login" "$(IDLE)" "$(IDLE) --transport ws" "$(IDLE) --transport ws --tls" "failover --clients 15000"; do \
-		echo; echo "## imctl bench $$args"; echo; echo '```'; ./imctl bench $$args 2>&1 || exit 1; echo '```'; done; } > docs/figures.md
+		echo; echo "## imctl bench $$args"; echo; echo '```'; ./imctl bench $$args 2>&1 || exit 1; echo '```'; done; } > docs/reference/figures.md

@@ -50,9 +50,9 @@ func TestLogKeys(t *testing.T) {
 		}
 	}
 	if got := strings.Join(slices.Sorted(maps.Keys(found)), " "); got != strings.Join(strings.Fields(logKeys), " ") {
-		t.Errorf("the keys of the log are now\n%s\nIs there a key for that already? If not, change the list, and tell operators in docs/monitoring.md", got)
+		t.Errorf("the keys of the log are now\n%s\nIs there a key for that already? If not, change the list, and tell operators in docs/operate/monitoring.md", got)
 	}
-	readme, err := os.ReadFile("../docs/monitoring.md")
+	readme, err := os.ReadFile("../docs/operate/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,12 +63,12 @@ func TestLogKeys(t *testing.T) {
 	for _, row := range keys {
 		for key := range strings.SplitSeq(row[1], "`, `") {
 			if !found[key] && !slices.Contains([]string{"time", "level", "msg", "times"}, key) {
-				t.Errorf("docs/monitoring.md names the key %q, which no line has", key)
+				t.Errorf("docs/operate/monitoring.md names the key %q, which no line has", key)
 			}
 		}
 	}
 	if len(keys) < 5 {
-		t.Errorf("docs/monitoring.md documents %d rows of keys", len(keys))
+		t.Errorf("docs/operate/monitoring.md documents %d rows of keys", len(keys))
 	}
 }
 

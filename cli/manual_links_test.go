@@ -95,10 +95,10 @@ func TestReadmeQuotesMeasuredFigures(t *testing.T) {
 	if len(figures) == 0 {
 		t.Fatal("README has no headline figures")
 	}
-	measured := readText(t, "../docs/performance.md")
+	measured := readText(t, "../docs/reference/performance.md")
 	for _, figure := range figures {
 		if !strings.Contains(measured, figure) {
-			t.Errorf("README has the figure %s, and docs/performance.md does not", strings.Trim(figure, "| "))
+			t.Errorf("README has the figure %s, and docs/reference/performance.md does not", strings.Trim(figure, "| "))
 		}
 	}
 }

@@ -32,20 +32,20 @@ var mosquittoFiles = map[string]string{
 	"password":   "root word\n",
 }
 
-// move is a folder in which the commands of docs/from-mosquitto.md run.
+// move is a folder in which the commands of docs/mqtt/from-mosquitto.md run.
 type move struct {
 	*devCluster
 	t                    *testing.T
 	plain, secure, cloud string // ports of the Mosquittos
 }
 
-// TestMoveFromMosquitto follows docs/from-mosquitto.md on one machine, so the nodes get other ports.
+// TestMoveFromMosquitto follows docs/mqtt/from-mosquitto.md on one machine, so the nodes get other ports.
 func TestMoveFromMosquitto(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: starts Mosquitto and three nodes")
 	}
 	needPrograms(t, "openssl", "mosquitto", "mosquitto_pub", "mosquitto_sub")
-	steps := blocks(t, "from-mosquitto.md", "sh")
+	steps := blocks(t, "mqtt/from-mosquitto.md", "sh")
 	translate, copyRetained, createSession := steps[0], steps[2], steps[3]
 	m := newMove(t)
 	m.startMosquitto("cloud.conf", m.cloud)
@@ -78,7 +78,7 @@ func TestMoveFromMosquitto(t *testing.T) {
 
 	m.write("relay.conf", "user USER\nlistener PLAIN 127.0.0.1\n"+mosquittoFiles["conf.d/bridge.conf"]+strings.NewReplacer(
 		"a.example.com:1883", "127.0.0.1:"+plain[0], "b.example.com:1883", "127.0.0.1:"+plain[1],
-		"c.example.com:1883", "127.0.0.1:"+plain[2]).Replace(blocks(t, "from-mosquitto.md", "conf")[0]))
+		"c.example.com:1883", "127.0.0.1:"+plain[2]).Replace(blocks(t, "mqtt/from-mosquitto.md", "conf")[0]))
 	m.startMosquitto("relay.conf", m.plain)
 	device := "mosquitto_pub -h 127.0.0.1 --cafile cert.pem -V 5 -q 1 -r -m 21.5 -i s1 -u sensor -p " + secure[1]
 	m.run(t, device+" -P sesame -t sensors/s1/heat")

@@ -9,13 +9,13 @@ import (
 	"testing"
 )
 
-// TestMQTTTutorial does what docs/mqtt.md says, with a free port.
+// TestMQTTTutorial does what docs/mqtt/overview.md says, with a free port.
 func TestMQTTTutorial(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: starts a node")
 	}
 	needPrograms(t, "openssl", "mosquitto_pub", "mosquitto_sub")
-	steps := blocks(t, "mqtt.md", "sh")
+	steps := blocks(t, "mqtt/overview.md", "sh")
 	c := &devCluster{dir: t.TempDir(), addrs: strings.NewReplacer()}
 	c.run(t, steps[0])
 	node := open(context.WithoutCancel(t.Context()), t, c.dir, strings.Replace(steps[1], ":8883", ":0", 1))
@@ -23,7 +23,7 @@ func TestMQTTTutorial(t *testing.T) {
 	port := node.await(t, regexp.MustCompile(`is ready: .* mqtt 127.0.0.1:(\d+)`))[1]
 	c.addrs = strings.NewReplacer("8883", port)
 	got := c.run(t, strings.Join(steps[2:], ""))
-	printed := regexp.MustCompile("(?s)```\n\n```\n(devices/.*?)```").FindStringSubmatch(readText(t, "../docs/mqtt.md"))
+	printed := regexp.MustCompile("(?s)```\n\n```\n(devices/.*?)```").FindStringSubmatch(readText(t, "../docs/mqtt/overview.md"))
 	if printed == nil || !strings.Contains(got, printed[1]) {
 		t.Errorf("the commands print\n%s\nand the page has %q", got, printed)
 	}

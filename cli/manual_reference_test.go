@@ -36,7 +36,7 @@ func TestManualReference(t *testing.T) {
 	}
 	for name, generate := range pages {
 		t.Run(name, func(t *testing.T) {
-			path := "../docs/" + name
+			path := "../docs/reference/" + name
 			have := readText(t, path)
 			head, _, found := strings.Cut(have, generatedMark)
 			if !found {
@@ -50,7 +50,7 @@ func TestManualReference(t *testing.T) {
 					t.Fatal(err)
 				}
 			} else if diff := cmp.Diff(have, want); diff != "" {
-				t.Errorf("docs/%s is stale: run make docs\n%s", name, diff)
+				t.Errorf("docs/reference/%s is stale: run make docs\n%s", name, diff)
 			}
 		})
 	}

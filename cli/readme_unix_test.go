@@ -24,7 +24,7 @@ func TestReadme(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds imctl and starts clusters")
 	}
-	readme := readText(t, "../README.md") + readText(t, "../docs/first-cluster.md")
+	readme := readText(t, "../README.md") + readText(t, "../docs/start/first-cluster.md")
 	dir := copyOfRepository(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()

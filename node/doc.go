@@ -9,7 +9,7 @@
 //   - internal/access is the policy: it decides who may do what.
 //   - lead has the duties of the leader.
 //   - quorum sends requests to the leader.
-//   - hold lets the program around the node hold ids. docs/go-programs.md is the guide.
+//   - hold lets the program around the node hold ids. docs/build/go-programs.md is the guide.
 //
-// docs/architecture.md shows how the parts work together.
+// docs/develop/architecture.md shows how the parts work together.
 package node

@@ -26,7 +26,7 @@ func (r *raw) ask(f wire.Frame) (result *wire.Frame, before []*wire.Frame) {
 	}
 }
 
-// TestStoredFrames checks what docs/protocol.md tells authors of clients about stored
+// TestStoredFrames checks what docs/reference/protocol.md tells authors of clients about stored
 // conversations.
 func TestStoredFrames(t *testing.T) {
 	c := newCluster(t)

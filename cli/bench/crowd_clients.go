@@ -14,7 +14,7 @@ import (
 	"imroute/node/client"
 )
 
-// What each client of a crowd does on average. docs/sizing.md assumes the same.
+// What each client of a crowd does on average. docs/operate/sizing.md assumes the same.
 const (
 	liveEvery    = time.Minute
 	storedEvery  = 5 * time.Minute

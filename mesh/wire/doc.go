@@ -1,5 +1,5 @@
 // Package wire has imroute's vocabulary: ids, client frames, messages between nodes, control calls,
-// and the codes of all results. docs/protocol.md describes the client protocol.
+// and the codes of all results. docs/reference/protocol.md describes the client protocol.
 //
 // The package imports nothing else of imroute. It has no state but a pool of buffers.
 //

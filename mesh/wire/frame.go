@@ -1,6 +1,6 @@
 package wire
 
-// The client protocol, version 1. docs/protocol.md has an example of each frame.
+// The client protocol, version 1. docs/reference/protocol.md has an example of each frame.
 //
 // A connection carries frames in both directions. On TCP a frame is
 //

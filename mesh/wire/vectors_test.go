@@ -177,14 +177,14 @@ func TestFrameVectors(t *testing.T) {
 	golden(t, "frames.txt", out.String())
 }
 
-// TestREADME checks that each example of docs/protocol.md is one of the vectors, and that each frame type
+// TestREADME checks that each example of docs/reference/protocol.md is one of the vectors, and that each frame type
 // has one.
 func TestREADME(t *testing.T) {
 	vectors, err := os.ReadFile(filepath.Join(vectorDir, "frames.txt"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile("../../docs/protocol.md")
+	readme, err := os.ReadFile("../../docs/reference/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -201,9 +201,9 @@ func TestREADME(t *testing.T) {
 	}
 }
 
-// Authors of binary clients copy the numbers of types and fields from docs/protocol.md.
+// Authors of binary clients copy the numbers of types and fields from docs/reference/protocol.md.
 func TestProtocolPageHasEveryNumber(t *testing.T) {
-	page, err := os.ReadFile("../../docs/protocol.md")
+	page, err := os.ReadFile("../../docs/reference/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}

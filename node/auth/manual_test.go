@@ -10,12 +10,12 @@ import (
 	"testing"
 )
 
-// TestManualSignsTokens runs the programs of docs/login.md, with the key file that it prints.
+// TestManualSignsTokens runs the programs of docs/build/login.md, with the key file that it prints.
 func TestManualSignsTokens(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: needs Python and Node.js")
 	}
-	page, err := os.ReadFile("../../docs/login.md")
+	page, err := os.ReadFile("../../docs/build/login.md")
 	if err != nil {
 		t.Fatal(err)
 	}

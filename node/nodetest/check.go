@@ -32,7 +32,7 @@ func violations(check string, texts []string) (out []Violation) {
 	return out
 }
 
-// checker looks for violations of one guarantee in docs/guarantees.md. A checker is a pure
+// checker looks for violations of one guarantee in docs/reference/guarantees.md. A checker is a pure
 // function.
 type checker struct {
 	name  string

@@ -80,7 +80,7 @@ func TestFaultMatrix(t *testing.T) {
 	}
 	table := results{file: "FAULTS.md", title: "Real processes under faults", command: "make faults"}
 	table.method = fmt.Sprintf("Most faults run with a lease of %v instead of the default %v, and with shorter elections. "+
-		"[Guarantees](../../docs/guarantees.md#failover-time) has the times for default settings.", FastTimings().Lease, DefaultTimings().Lease)
+		"[Guarantees](../../docs/reference/guarantees.md#failover-time) has the times for default settings.", FastTimings().Lease, DefaultTimings().Lease)
 	table.row("fault", "runs", "operations", "violations", "recovery, median", "worst", "promised")
 	for _, l := range lines {
 		switch {

@@ -20,10 +20,10 @@ import (
 	"imroute/testdata/wait"
 )
 
-// guideCode returns the programs that docs/ai-assistant.md prints.
+// guideCode returns the programs that docs/start/ai-assistant.md prints.
 func guideCode(t *testing.T) (bot, echo, model string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/ai-assistant.md")
+	page, err := os.ReadFile("../../docs/start/ai-assistant.md")
 	must(t, err)
 	blocks := regexp.MustCompile("(?s)```js\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(blocks) != 3 {

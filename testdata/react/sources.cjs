@@ -6,7 +6,7 @@ const path = require("node:path");
 const babel = require("@babel/core");
 
 const SDK = path.join(__dirname, "../../node/web/imroute.js");
-const MANUAL = path.join(__dirname, "../../docs/web-sdk.md");
+const MANUAL = path.join(__dirname, "../../docs/build/web-sdk.md");
 const PRESETS = [["module:@react-native/babel-preset", { dev: false, unstable_transformProfile: "hermes-stable" }]];
 
 /**

@@ -13,7 +13,7 @@ var packaged = []string{
 	"usr/bin/imctl", "usr/lib/systemd/system/imroute.service", "etc/imroute/imroute.yaml",
 	"usr/share/man/man1/imctl.1.gz", "usr/share/man/man1/imctl-node-start.1.gz",
 	"usr/share/bash-completion/completions/imctl", "usr/share/fish/vendor_completions.d/imctl.fish",
-	"usr/share/doc/imroute/THIRD-PARTY.txt", "usr/share/doc/imroute/docs/install.md",
+	"usr/share/doc/imroute/THIRD-PARTY.txt", "usr/share/doc/imroute/docs/start/install.md",
 }
 
 func readText(t *testing.T, path ...string) string {

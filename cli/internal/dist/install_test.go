@@ -2,7 +2,7 @@
 
 package main
 
-// These tests install the product outside the checkout, in each way that docs/install.md describes.
+// These tests install the product outside the checkout, in each way that docs/start/install.md describes.
 
 import (
 	"archive/zip"
@@ -20,7 +20,7 @@ func TestInstallFromArchive(t *testing.T) {
 	archive, dir := released(t, ".tar.gz"), t.TempDir()
 	must(t, dir, nil, "tar", "-xzf", archive)
 	dir = filepath.Join(dir, strings.TrimSuffix(filepath.Base(archive), ".tar.gz"))
-	hasFiles(t, dir, "README.md", "THIRD-PARTY.txt", "docs/install.md", "man/man1/imctl.1", "completions/imctl.zsh")
+	hasFiles(t, dir, "README.md", "THIRD-PARTY.txt", "docs/start/install.md", "man/man1/imctl.1", "completions/imctl.zsh")
 	hasWholeManual(t, dir)
 	installedAt(t, filepath.Join(dir, "imctl")).doesItsJob(t, "dev")
 }

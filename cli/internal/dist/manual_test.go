@@ -16,7 +16,7 @@ import (
 // hasWholeManual fails if dir lacks a page of docs, or if a link in any of its pages leads nowhere.
 func hasWholeManual(t *testing.T, dir string) {
 	t.Helper()
-	pages, err := fs.Glob(os.DirFS(checkout), "docs/*")
+	pages, err := fs.Glob(os.DirFS(checkout), "docs/*/*")
 	if err != nil || len(pages) == 0 {
 		t.Fatalf("the checkout has no manual: %v", err)
 	}

@@ -26,10 +26,10 @@ func TestCallsInFlight(t *testing.T) {
 		c.HeaderTimeout = patience
 		c.KeyCheck = func(string) (Key, bool) { return Key{ID: "k", Scopes: wire.ScopeSend}, true }
 	})
-	manual, err := os.ReadFile("../../../docs/limits.md")
+	manual, err := os.ReadFile("../../../docs/reference/limits.md")
 	row := fmt.Sprintf("| calls in flight at a node | %d of operators, and as many of back ends |", s.cfg.MaxCalls)
 	if err != nil || !strings.Contains(string(manual), row) {
-		t.Errorf("docs/limits.md lacks the row %q: %v", row, err)
+		t.Errorf("docs/reference/limits.md lacks the row %q: %v", row, err)
 	}
 
 	var calls sync.WaitGroup

@@ -50,7 +50,7 @@ const (
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
-// everywhere. docs/contributing.md says how to add one.
+// everywhere. docs/develop/contributing.md says how to add one.
 var kinds = [256]Traits{
 	Send: {
 		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,

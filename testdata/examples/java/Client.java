@@ -22,7 +22,7 @@ import java.util.concurrent.Future;
 import java.util.function.Consumer;
 
 /**
- * A small imroute client. It speaks the JSON form of docs/protocol.md, and stays logged in while
+ * A small imroute client. It speaks the JSON form of docs/reference/protocol.md, and stays logged in while
  * one thread is in {@link #run}. Any other threads may send, join and leave.
  */
 final class Client {

@@ -1,4 +1,4 @@
-"""A small imroute client for asyncio. It speaks the JSON form of docs/protocol.md."""
+"""A small imroute client for asyncio. It speaks the JSON form of docs/reference/protocol.md."""
 
 import asyncio
 import itertools

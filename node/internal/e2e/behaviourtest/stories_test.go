@@ -12,7 +12,7 @@ import (
 )
 
 // corrected has the stories of the last release that expect a wrong result, each with the words by
-// which docs/upgrading.md lists the correction. A key is a pattern for "go test -skip".
+// which docs/operate/upgrading.md lists the correction. A key is a pattern for "go test -skip".
 var corrected = map[string]string{
 	"^TestLogins$/^token$":  "a forbidden or oversized publish of MQTT 3.1.1",
 	"^TestLimits$/^packet$": "a forbidden or oversized publish of MQTT 3.1.1",
@@ -46,11 +46,11 @@ func TestStoriesOfLastRelease(t *testing.T) {
 }
 
 func TestCorrectionsAreListed(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(today, "docs/upgrading.md"))
+	page, err := os.ReadFile(filepath.Join(today, "docs/operate/upgrading.md"))
 	check(t, err)
 	for story, words := range corrected {
 		if !strings.Contains(string(page), words) {
-			t.Errorf("%s is left out, but docs/upgrading.md does not say %q", story, words)
+			t.Errorf("%s is left out, but docs/operate/upgrading.md does not say %q", story, words)
 		}
 	}
 }

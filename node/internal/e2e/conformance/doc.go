@@ -3,5 +3,5 @@
 //
 // Each check names the statements that it shows, and runs with clients on two nodes.
 // TestEveryStatementIsCovered fails for a statement that has neither a check nor a line in
-// docs/mqtt-conformance.md.
+// docs/mqtt/conformance.md.
 package conformance

@@ -13,7 +13,7 @@ import (
 
 // The authors of clients copy the codes from the protocol page.
 func TestProtocolPageHasEveryCode(t *testing.T) {
-	page := readText(t, root+"/docs/protocol.md")
+	page := readText(t, root+"/docs/reference/protocol.md")
 	for code := wire.Delivered; code <= wire.OK; code++ {
 		if strings.HasPrefix(code.String(), "code_") || code == wire.NotOwner || code == wire.Accepted {
 			continue // not assigned, or never in a frame to a client

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	tutorialPage = root + "/docs/chat-in-production.md"
+	tutorialPage = root + "/docs/start/chat-in-production.md"
 	tutorialApp  = "testdata/examples/react-chat"
 )
 

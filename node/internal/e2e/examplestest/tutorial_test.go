@@ -43,7 +43,7 @@ type tutorial struct {
 	said    []string // in the room
 }
 
-// TestTutorial does what docs/chat-in-production.md says.
+// TestTutorial does what docs/start/chat-in-production.md says.
 func TestTutorial(t *testing.T) {
 	t.Setenv("PATH", os.Getenv("PATH")+":/usr/sbin")
 	needPrograms(t, "bash", "make", "npm", "python3", "openssl", "nginx", browserProgram())

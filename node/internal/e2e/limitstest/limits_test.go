@@ -30,7 +30,7 @@ const (
 	patience   = 2 * time.Minute
 )
 
-// trials has a test for each row of docs/limits.md, by the row's first cell.
+// trials has a test for each row of docs/reference/limits.md, by the row's first cell.
 var trials = merge(httpTrials, chatTrials, clientTrials, clusterTrials, fileTrials)
 
 type trial func(t *testing.T, r *rig)
@@ -46,19 +46,19 @@ func merge(parts ...map[string]trial) map[string]trial {
 // elsewhere names the tests of limits that need a clock or a store of their own, or more
 // connections than one process may have.
 var elsewhere = map[string]string{
-	"how long the key of a deleted message is remembered":  "node/history TestIdleSendersAreRetired",
-	"pieces of a streamed message":                         "node/internal/history TestLimitOfPieces",
-	"members that a watcher of a group sees":               "node/presence TestVeryLargeGroup",
-	"conversations in a page of the list":                  "node/web TestListLimit",
-	"removals of members in progress at a node":            "node TestLeavesOfAnOutsiderStopNoRemoval",
-	"sessions of a node":                                   "node/gateway TestMaxSessions",
-	"users that a user blocks":                             "node TestFullBlockListSurvivesRestartAndRestore",
-	"blocks of all users together":                         "raftfsm TestLimitsOfBlocks",
-	"frames of a session that wait for a [hook](hooks.md)": "node/internal/access/hook TestQueueLimits",
-	"calls of a hook at once":                              "node/internal/access/hook TestFunctionMisbehaves",
-	"bytes of the answer to a message or join hook":        "node/internal/access/hook TestAnswers",
-	"calls in flight at a node":                            "node/admin/server TestCallsInFlight",
-	"seconds that a request waits for a change":            "node/admin/server TestChangeCalls",
+	"how long the key of a deleted message is remembered":           "node/history TestIdleSendersAreRetired",
+	"pieces of a streamed message":                                  "node/internal/history TestLimitOfPieces",
+	"members that a watcher of a group sees":                        "node/presence TestVeryLargeGroup",
+	"conversations in a page of the list":                           "node/web TestListLimit",
+	"removals of members in progress at a node":                     "node TestLeavesOfAnOutsiderStopNoRemoval",
+	"sessions of a node":                                            "node/gateway TestMaxSessions",
+	"users that a user blocks":                                      "node TestFullBlockListSurvivesRestartAndRestore",
+	"blocks of all users together":                                  "raftfsm TestLimitsOfBlocks",
+	"frames of a session that wait for a [hook](../build/hooks.md)": "node/internal/access/hook TestQueueLimits",
+	"calls of a hook at once":                                       "node/internal/access/hook TestFunctionMisbehaves",
+	"bytes of the answer to a message or join hook":                 "node/internal/access/hook TestAnswers",
+	"calls in flight at a node":                                     "node/admin/server TestCallsInFlight",
+	"seconds that a request waits for a change":                     "node/admin/server TestChangeCalls",
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
@@ -76,7 +76,7 @@ var elsewhere = map[string]string{
 	"messages that wait at a node for a slow subscriber":   "node/internal/e2e/fronttest TestLimits",
 	"bytes of a connection's filters":                      "node/internal/e2e/fronttest TestLimits",
 
-	"muted users and writers of a [group](groups.md)":          "raftfsm TestGroupRuleLimits",
+	"muted users and writers of a [group](../build/groups.md)": "raftfsm TestGroupRuleLimits",
 	"settings of all groups, muted users and writers together": "raftfsm TestGroupRuleLimits",
 
 	"shapes of a tenant's filters; `a/+/c` and `x/+/y` have the same shape": "node/internal/e2e/clustertest TestLimitsOfFilters",
@@ -119,7 +119,7 @@ var elsewhere = map[string]string{
 // page returns the second cell of each row of the page on limits, by the first.
 func page(t *testing.T) map[string]string {
 	t.Helper()
-	text, err := os.ReadFile(root + "/docs/limits.md")
+	text, err := os.ReadFile(root + "/docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,7 +149,7 @@ func TestLimits(t *testing.T) {
 	}
 	for _, row := range slices.Concat(slices.Collect(maps.Keys(trials)), slices.Collect(maps.Keys(elsewhere))) {
 		if rows[row] == "" {
-			t.Errorf("docs/limits.md has no row %q", row)
+			t.Errorf("docs/reference/limits.md has no row %q", row)
 		}
 	}
 }

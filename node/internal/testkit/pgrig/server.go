@@ -233,7 +233,7 @@ func (s *Server) Value(sql string) string {
 	return string(results[0].Rows[0][0])
 }
 
-// AddPoorUser makes the user "poor", with only the rights that docs/postgresql.md names.
+// AddPoorUser makes the user "poor", with only the rights that docs/operate/postgresql.md names.
 func (s *Server) AddPoorUser() {
 	s.t.Helper()
 	s.Exec(`revoke all on database postgres from public;
