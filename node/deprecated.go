@@ -1,6 +1,6 @@
 package node
 
-// Names that earlier releases had in this package. docs/operate/upgrading.md lists those that are gone.
+// Names that earlier releases had in this package. docs/reference/releases.md lists those that are gone.
 
 import (
 	"time"
