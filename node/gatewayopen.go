@@ -19,6 +19,8 @@ func (n *Node) newGateway() (err error) {
 		LoginTimeout: 2*n.cfg.Timings.Lease + n.cfg.Timings.Quiet,
 		Limits:       n.cfg.Limits,
 		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
+		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
+		Refusals: n.refusals,
 	}
 	cfg.Limits.Nodes = n.takingClients
 	if n.verifier, err = n.clientAuth(); err != nil {
@@ -38,6 +40,7 @@ func (n *Node) newGateway() (err error) {
 	if n.gateway, err = gateway.New(cfg); err != nil {
 		return err
 	}
+	n.removals.Attach(n.gateway.Withdraw)
 	n.gateway.SetAccepting(false, wire.NoQuorum)
 	if n.cfg.Limits.File != "" {
 		return n.files.Add("--tenants", n.gateway.ReadLimits, n.cfg.Limits.File)

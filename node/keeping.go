@@ -3,6 +3,7 @@ package node
 import (
 	"imroute/node/datadir"
 	"imroute/node/internal/access"
+	"imroute/node/internal/history/removed"
 	"imroute/node/keep"
 	"imroute/raftfsm/store"
 )
@@ -25,6 +26,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Life:       n.routed,
 		ToFilters:  n.router.ToFilters,
 		ToShares:   n.keptToShares,
+		Withdraw:   func(gone removed.Notice) { n.removals.Add(gone) },
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/lastseen"
-	"imroute/node/internal/seam"
 	"imroute/raftfsm"
 )
 
@@ -19,13 +18,13 @@ func (n *Node) newLastSeen() *lastseen.Book {
 	return lastseen.New(laterKeeper{n}, ready, n.log.With("part", "history"))
 }
 
-// presenceTable tells presence who is online, and when the others were.
-type presenceTable struct {
-	*raftfsm.FSM
-	*lastseen.Book
+// lastSeen returns the value for presence.Config.LastSeen.
+func (n *Node) lastSeen() func(context.Context, []wire.ClientID) map[wire.ClientID]int64 {
+	if n.seen == nil {
+		return nil
+	}
+	return n.seen.LastSeen
 }
-
-var _ seam.Sightings = presenceTable{}
 
 // laterKeeper stands for the keeper, which is made after presence.
 type laterKeeper struct{ n *Node }

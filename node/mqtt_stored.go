@@ -2,16 +2,12 @@ package node
 
 import (
 	"context"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history/ledger"
-	"imroute/node/internal/history/migration"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/everywhere"
-	"imroute/node/internal/seam"
-	"imroute/node/keep"
 	"imroute/raftfsm"
 )
 
@@ -19,7 +15,7 @@ import (
 // writer. It needs the keeper and the policy.
 func (n *Node) newStored() *stored.Store {
 	st := stored.New(n.ctx, stored.Config{
-		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: storedKeeper{n.keep}, Cluster: storedCluster{n},
+		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n},
 		Policy: n.policy, Trace: &n.trace, Refusals: n.refusals, Publish: n.publishWill, Republish: n.republish, Taps: n.taps,
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
@@ -71,10 +67,3 @@ func (c storedCluster) Refresh(ctx context.Context) error { return c.n.quorum.Re
 func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {
 	return c.n.quorum.Ask(ctx, to, wire.CallSessions, question, reply)
 }
-
-// storedKeeper implements stored.Keeper.
-type storedKeeper struct{ *keep.Keeper }
-
-func (k storedKeeper) Term() uint64 { return seam.StoreTerm(k.Keeper) }
-
-func (k storedKeeper) Restored() time.Time { return migration.StoreOf(k.Keeper).Restored() }

@@ -200,10 +200,11 @@ func (n *Node) makeParts() (err error) {
 	n.lease = own.NewLease(n.cfg.Timings.Lease, n.cfg.Timings.Margin)
 	n.trace.Spans = trace.NewSpans(n.cfg.Spans, n.name, n.log)
 	n.refusals = refusal.NewBook(n.log.With("part", "gateway"), &n.trace)
+	n.removals = removed.NewSweeper()
 	n.router = n.newRouter()
 	n.seen = n.newLastSeen()
 	n.presence = presence.New(n.ctx, presence.Config{
-		Table:  presenceTable{n.fsm, n.seen},
+		Table: n.fsm, LastSeen: n.lastSeen(),
 		Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged, raftfsm.BlocksChanged),
 		Blocks: n.tableRules(), Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
 		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
@@ -245,7 +246,6 @@ func (n *Node) makeParts() (err error) {
 	n.keep = n.newKeeper()
 	n.policy = n.newPolicy()
 	n.stored = n.newStored()
-	n.removals = removed.NewSweeper()
 	n.removals.Attach(n.stored.Withdraw)
 	if n.seen != nil {
 		n.removals.Attach(n.seen.Withdraw)

@@ -8,6 +8,7 @@ import (
 	"imroute/node/admin/server"
 	"imroute/node/internal/api/chat"
 	"imroute/node/internal/mqtt/backends"
+	"imroute/node/internal/seam/adminseam"
 	"imroute/node/internal/session"
 	"imroute/node/ops"
 	"imroute/node/route"
@@ -35,8 +36,14 @@ func (n *Node) hints() []string {
 	return slices.Concat(n.loginHints(), n.certificateHints(), n.accountHints(), n.stored.Hints(), n.sessions.Hints(), n.roomHints())
 }
 
+// wholeBackend has every call of the API. The server would answer a missing one with "not found".
+type wholeBackend interface {
+	server.Backend
+	adminseam.Backend
+}
+
 // apiBackend returns what answers the calls of the API.
-func (n *Node) apiBackend() server.Backend {
+func (n *Node) apiBackend() wholeBackend {
 	return struct {
 		*ops.Ops
 		*backends.API

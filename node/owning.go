@@ -60,7 +60,7 @@ func (h ownerHost) Begin(l *own.Life) error {
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
 	l.Go(h.n.announceLateAddress)
-	h.n.present.Store(&session.Life{Life: l, Routed: &route.Life{Owned: h.n.newOwned(l), Topics: topics}, Joins: joins})
+	h.n.present.Store(&session.Life{Life: l, Routed: &route.Life{Owned: l, Topics: topics, Census: h.n.newCensus(l)}, Joins: joins})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))
 	}

@@ -6,43 +6,16 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
-	"imroute/node/internal/history/removed"
 	"imroute/node/internal/routing/census"
 	"imroute/node/internal/routing/spread"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/raftfsm"
 )
 
-// routerTable is the routing table, with the setting that the router needs beside it.
-type routerTable struct {
-	*raftfsm.FSM
-	*census.Counts
-	maxPayload int
-}
-
-var _ seam.Table = routerTable{}
-
-func (t routerTable) MaxPayload() int { return t.maxPayload }
-
-// owned is an incarnation, with the parts that the router and the keeper need beside it.
-type owned struct {
-	*own.Life
-	members  *census.Reporter
-	removals *removed.Sweeper
-}
-
-var (
-	_ seam.Counter                    = (*owned)(nil)
-	_ seam.Sweeping[*removed.Sweeper] = (*owned)(nil)
-)
-
-func (o *owned) Count(t wire.Topic, change int) { o.members.Count(t, change) }
-func (o *owned) Sweeper() *removed.Sweeper      { return o.removals }
-
-func (n *Node) newOwned(l *own.Life) *owned {
+// newCensus starts the part that tells the other nodes how many members an incarnation's topics have.
+func (n *Node) newCensus(l *own.Life) *census.Reporter {
 	members := census.NewReporter(census.Config{
 		Self: n.id, Incarnation: l.Incarnation(), Counts: &n.counts, Ask: n.quorum.Ask,
 		Nodes: func() []raftfsm.Node {
@@ -53,13 +26,13 @@ func (n *Node) newOwned(l *own.Life) *owned {
 		},
 	})
 	l.Go(members.Run)
-	return &owned{l, members, n.removals}
+	return members
 }
 
 // newRouter gives the router access to the parts that it uses. Open makes most of them later.
 func (n *Node) newRouter() *route.Router {
 	return route.New(n.ctx, route.Config{
-		Self: n.id, Table: routerTable{n.fsm, &n.counts, n.cfg.MaxPayload},
+		Self: n.id, Table: n.fsm, Members: n.counts.Members, MaxPayload: n.cfg.MaxPayload,
 		Locate:   func(ctx context.Context, c wire.ClientID) (quorum.Location, error) { return n.quorum.Locate(ctx, c) },
 		Refresh:  n.refresh,
 		Life:     n.routed,
@@ -95,7 +68,7 @@ func (n *Node) subscriptions() *route.Subscriptions {
 // newJoins makes the part that finds out when all nodes know an incarnation's topics.
 func (n *Node) newJoins(l *own.Life) *spread.Joins {
 	return spread.New(spread.Config{
-		Propose: l.Propose, Applied: n.fsm.Applied, Agreed: seam.OwningOf(l).Agreed,
+		Propose: l.Propose, Applied: n.fsm.Applied, Agreed: l.Agreed,
 		Everywhere: func(ctx context.Context, index uint64) error { return n.ops.Everywhere(ctx, index) },
 		Nudge: func(ctx context.Context) {
 			if !spread.LeaderNudges(n.fsm) {

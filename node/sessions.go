@@ -15,13 +15,11 @@ import (
 func (n *Node) newSessions() *session.Clients {
 	return session.New(n.ctx, session.Config{
 		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
-		LoginTimeout: n.cfg.LoginTimeout,
-		Table:        n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
+		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
 		MaxPayload: n.cfg.MaxPayload,
 		Policy:     n.policy, Hooks: n.hooks, Backends: n.backends, Blocks: laterParts{n}, Accounts: n.accounts,
 		Router: n.router, Presence: n.presence, Keeper: n.keep, Seen: n.seen, Queues: n.stored,
-		Registrations: &n.metrics.registrations, Refusals: n.refusals, Removals: n.removals,
-		RecordSize: n.cfg.ClientTLSOptions.RecordSize,
+		Registrations: &n.metrics.registrations, Refusals: n.refusals,
 	})
 }
 

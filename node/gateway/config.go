@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/base/alarm"
 	"imroute/node/internal/front"
 	"imroute/node/own"
@@ -31,6 +32,8 @@ type Config struct {
 	TLS *tls.Config  // certificate of both listeners. Nil: no encryption
 	Mux http.Handler // answers HTTP requests for other paths than PathWS. Nil: 404
 
+	TLSRecordSize int // the most bytes of data in a TLS record to any client. Default: as TLS allows
+
 	// Listen opens the listeners; network is "tcp", unless one of Fronts names another. Nil: as
 	// package net does, without TCP keep-alive.
 	Listen func(ctx context.Context, network, addr string) (net.Listener, error)
@@ -48,6 +51,7 @@ type Config struct {
 
 	Idle         time.Duration // a session ends after such a silence. Default 30 s
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
+	TimeToLogIn  time.Duration // for a new connection to send its login. Default 10 s
 
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
 	MaxSessions int // clients at once. Default 100,000
@@ -59,6 +63,8 @@ type Config struct {
 	Journal *own.Journal // records every write under the lease, for tests. Default: none
 	Logger  *slog.Logger // default: discards
 	Trace   *trace.Log   // steps of traced messages and sessions. Default: none
+
+	Refusals refusal.Recorder // only package node can make one. Default: the gateway's own
 
 	tuning // the zero value stands for defaultTuning
 }

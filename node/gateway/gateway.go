@@ -19,7 +19,6 @@ import (
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/origin"
-	"imroute/node/internal/history/removed"
 	"imroute/node/internal/seam"
 )
 
@@ -36,7 +35,7 @@ type Gateway struct {
 	tenants  *tenants      // nil: no limits
 	conns    *guard.Conns
 	summary  *guard.Log // of what strangers can cause often
-	refusals *refusal.Book
+	refusals refusal.Recorder
 	origins  origin.List
 	stop     chan struct{} // closed when Close begins
 
@@ -92,11 +91,10 @@ func New(cfg Config) (*Gateway, error) {
 		origins: origins, stop: make(chan struct{}),
 		all: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),
 	}
-	g.cfg.handshakeTimeout = cmp.Or(g.node.TimeToLogIn(), cfg.handshakeTimeout)
-	if g.refusals = seam.BookOf[*refusal.Book](cfg.Backend); g.refusals == nil {
+	g.cfg.handshakeTimeout = cmp.Or(cfg.TimeToLogIn, cfg.handshakeTimeout)
+	if g.refusals = cfg.Refusals; g.refusals == nil {
 		g.refusals = refusal.NewBook(cfg.Logger, cfg.Trace)
 	}
-	seam.SweeperOf[*removed.Sweeper](cfg.Backend).Attach(g.withdraw)
 	g.refusing.Store(uint32(wire.NoQuorum))
 	g.refusingChanged.Store(new(make(chan struct{})))
 	if l := cfg.Limits; l.File != "" || len(l.Tenants) > 0 || l.Limits != (Limits{}) {

@@ -158,7 +158,7 @@ func newWSListener(g *Gateway, l net.Listener, e front.Encryption) *wsListener {
 }
 
 func (g *Gateway) encryption(f *front.Front) front.Encryption {
-	return front.Encryption{Config: g.tlsOf(f), RecordSize: g.node.TLSRecordSize()}
+	return front.Encryption{Config: g.tlsOf(f), RecordSize: g.cfg.TLSRecordSize}
 }
 
 // tlsOf returns the configuration of a front's listener, or nil.

@@ -95,6 +95,14 @@ func (s *Session) OwnTopics() []string {
 	return nil
 }
 
+// Protocol returns the protocol of a client that does not speak in frames, and otherwise nil.
+func (s *Session) Protocol() front.Protocol {
+	if s.spoken == nil {
+		return nil
+	}
+	return s.spoken.Protocol
+}
+
 // startProtocol lets the protocol welcome a client that is registered.
 func (s *Session) startProtocol(ctx context.Context) *wire.Error {
 	defer s.listen()

@@ -13,14 +13,12 @@ import (
 
 // This file reports refusals and the ends of sessions to operators: see package refusal.
 
-func init() {
-	refusal.OfGateway = func(g any) *refusal.Book { return g.(*Gateway).refusals }
-	seam.ProtocolOf = func(session any) any {
-		if s, ours := session.(*Session); ours && s.spoken != nil {
-			return s.spoken.Protocol
-		}
-		return nil
-	}
+// Refusals returns where the gateway records what it refuses.
+func (g *Gateway) Refusals() refusal.Recorder { return g.refusals }
+
+// HidesRefusal reports whether the client's protocol cannot tell it that a message was refused.
+func (s *Session) HidesRefusal(ack wire.AckMode) bool {
+	return seam.HidesRefusal(s.Protocol(), ack)
 }
 
 // noteClaim names a client that is refused before the node knows who it is. Operators look for it under

@@ -31,6 +31,7 @@ const (
 var (
 	_ own.Holder             = (*Session)(nil)
 	_ seam.Session           = (*Session)(nil)
+	_ seam.Hider             = (*Session)(nil)
 	_ seam.Corked[*own.Cork] = (*Session)(nil)
 )
 

@@ -6,8 +6,8 @@ import (
 	"imroute/node/internal/seam"
 )
 
-// withdraw takes removed texts out of the queues of all sessions.
-func (g *Gateway) withdraw(gone *removed.Set) {
+// Withdraw takes removed texts out of the queues of all sessions.
+func (g *Gateway) Withdraw(gone *removed.Set) {
 	for s := range g.Sessions {
 		if s.spoken != nil { // first, because the protocol feeds the queue
 			seam.Withdraw(s.spoken.Protocol, gone)

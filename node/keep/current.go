@@ -135,7 +135,7 @@ func (p *prover) askWriter() proof {
 		return proof{onlyWriter: true, err: err}
 	}
 	var last history.At
-	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStoreLast, lastCall{k.term()}, &last)
+	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStoreLast, lastCall{k.Term()}, &last)
 	return proof{last: last, err: err}
 }
 

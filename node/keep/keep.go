@@ -21,6 +21,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/homes"
 	"imroute/node/internal/history/line"
+	"imroute/node/internal/history/removed"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/webhook"
@@ -60,6 +61,8 @@ type Config struct {
 	ToFilters func(group wire.Topic, message func() *wire.Shared)
 	// ToShares gets each message to a group that a sender here has stored; may be nil. It must not block.
 	ToShares func(op *history.Op)
+	// Withdraw takes recalled and deleted texts out of the node's queues; may be nil. It must not block.
+	Withdraw func(removed.Notice)
 }
 
 // Keeper stores and brings the messages of this node's clients. It does nothing until a message is

@@ -7,8 +7,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
-	"imroute/node/internal/seam"
-	"imroute/node/route"
 )
 
 // removes tells whether a change takes texts away.
@@ -17,9 +15,9 @@ func removes(c *history.Change) bool {
 }
 
 // withdraw takes the texts that a change removes out of the queues of all sessions here.
-func withdraw(l *route.Life, c *history.Change) {
-	sweeper, group := seam.SweeperOf[*removed.Sweeper](l.Owned), c.To.Kind == wire.ToGroup
-	if sweeper == nil || group && c.Kind == history.Erase { // each of the user's messages has a recall
+func (k *Keeper) withdraw(c *history.Change) {
+	group := c.To.Kind == wire.ToGroup
+	if k.cfg.Withdraw == nil || group && c.Kind == history.Erase { // each of the user's messages has a recall
 		return
 	}
 	removes := history.TraitsOf(c.Kind).Removes
@@ -30,7 +28,7 @@ func withdraw(l *route.Life, c *history.Change) {
 	if removes == history.FormerText {
 		n.Edit = new(slices.Clone(c.Payload))
 	}
-	sweeper.Add(n)
+	k.cfg.Withdraw(n)
 }
 
 // removal is a recall, deletion or edit as one user sees it.

@@ -243,7 +243,7 @@ func (k *Keeper) dispatch(c *live) {
 	}
 	l := k.cfg.Life()
 	if l != nil && removes(&c.Change) {
-		withdraw(l, &c.Change)
+		k.withdraw(&c.Change)
 	}
 	if c.To.Kind == wire.ToGroup && audience != history.Parties && audience != history.OwnDevices {
 		if l == nil {

@@ -9,7 +9,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
-	"imroute/node/internal/history/migration"
 	"imroute/raftfsm"
 )
 
@@ -27,30 +26,24 @@ func (k *Keeper) upgradeProblem(ctx context.Context) string {
 	return ""
 }
 
-// upgrader implements migration.Store.
-type upgrader struct{ *Keeper }
-
-func init() {
-	migration.StoreOf = func(k any) migration.Store { return upgrader{k.(*Keeper)} }
-}
-
-func (u upgrader) Check(ctx context.Context) error {
-	if err := u.askNodes(ctx); err != nil || !u.home.Exists() {
+// CheckUpgrade returns why the store could not follow a higher feature level. It changes nothing.
+func (k *Keeper) CheckUpgrade(ctx context.Context) error {
+	if err := k.askNodes(ctx); err != nil || !k.home.Exists() {
 		return err
 	}
 	// This op changes nothing, but only a store that works can take it.
-	if _, err := u.DoAll(ctx, defaultTimeout, history.PushMark{}.Op()); err != nil {
+	if _, err := k.DoAll(ctx, defaultTimeout, history.PushMark{}.Op()); err != nil {
 		return fmt.Errorf("the store takes no writes, see `imctl cluster health`: %w", err)
 	}
-	if c := u.home.Storage(); c != nil {
+	if c := k.home.Storage(); c != nil {
 		return c.Rehearse(ctx)
 	}
 	return nil
 }
 
 // askNodes returns the problem of the first running node that has one. Each may become the writer.
-func (u upgrader) askNodes(ctx context.Context) error {
-	for _, c := range u.askAll(ctx, careRequest{Upgrade: true}) {
+func (k *Keeper) askNodes(ctx context.Context) error {
+	for _, c := range k.askAll(ctx, careRequest{Upgrade: true}) {
 		switch {
 		case c.Node.State == raftfsm.Down:
 		case c.Err != nil:
@@ -62,31 +55,33 @@ func (u upgrader) askNodes(ctx context.Context) error {
 	return nil
 }
 
-func (u upgrader) Await(ctx context.Context) error {
-	if !u.home.Exists() || !u.revised() {
+// AwaitUpgrade returns when the store has the format of the agreed level, or with what prevents that.
+func (k *Keeper) AwaitUpgrade(ctx context.Context) error {
+	if !k.home.Exists() || !k.revised() {
 		return nil
 	}
 	// After a failure, the writer may have to be elected, or to notice that an obstacle is gone.
 	for deadline := clock.Now() + defaultTimeout; ; {
-		_, err := u.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Upgrade})
+		_, err := k.DoAll(ctx, defaultTimeout, history.Op{Kind: history.Upgrade})
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 		timedOut := wire.ErrorOf(err, wire.Unavailable).Code == wire.Timeout
 		switch {
-		case timedOut && u.line.Writer() != 0: // it is migrating
+		case timedOut && k.line.Writer() != 0: // it is migrating
 			deadline = clock.Now() + defaultTimeout
 		case clock.Now() >= deadline && timedOut:
-			return cmp.Or(u.askNodes(ctx), error(errNoWriter))
+			return cmp.Or(k.askNodes(ctx), error(errNoWriter))
 		case clock.Now() >= deadline:
-			return cmp.Or(u.askNodes(ctx), err) // the nodes know the remedy
+			return cmp.Or(k.askNodes(ctx), err) // the nodes know the remedy
 		}
 		clock.Sleep(ctx, history.Tick)
 	}
 }
 
-func (u upgrader) Obstacle() error {
-	c := u.elected()
+// UpgradeObstacle returns why this node, as the writer, has failed to migrate the store, or nil.
+func (k *Keeper) UpgradeObstacle() error {
+	c := k.elected()
 	if c == nil {
 		return nil
 	}
@@ -96,8 +91,10 @@ func (u upgrader) Obstacle() error {
 	return nil
 }
 
-func (u upgrader) Restored() time.Time {
-	if c := u.home.Storage(); c != nil {
+// Restored returns when the store was last restored or recovered, or the zero time. Only the writer is
+// sure to know. It must not be called while the ledger is being read.
+func (k *Keeper) Restored() time.Time {
+	if c := k.home.Storage(); c != nil {
 		return c.Life().Restored(time.Now())
 	}
 	return time.Time{}

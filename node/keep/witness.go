@@ -6,21 +6,16 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history/line"
-	"imroute/node/internal/seam"
 	"imroute/node/quorum"
 )
-
-func init() {
-	seam.StoreTerm = func(k any) uint64 { return k.(*Keeper).term() }
-}
 
 // lastCall is a wire.CallStoreLast.
 type lastCall struct {
 	Term uint64 `cbor:"1,keyasint,omitempty"` // see line.Witness
 }
 
-// term returns this node's term in the Raft group that elects the writer, or 0.
-func (k *Keeper) term() uint64 {
+// Term returns this node's term in the Raft group that elects the writer, or 0.
+func (k *Keeper) Term() uint64 {
 	if group := k.home.Election(); group != nil {
 		return group.Term()
 	}

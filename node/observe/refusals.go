@@ -7,7 +7,7 @@ import (
 
 // refusals has what this node has refused its clients. The gateway counts logins and the ends of sessions.
 func (p *Parts) refusals(v *metrics.Values) {
-	count := refusal.OfGateway(p.Gateway).Counts
+	count := p.Gateway.Refusals().Counts
 	metrics.CounterBy(v, "imroute_refused_connections_total",
 		"Connections to the WebSocket port that were refused before their login, by reason.", "reason", count(refusal.Connection))
 	metrics.CounterBy(v, "imroute_refused_messages_total",

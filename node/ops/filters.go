@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/gateway"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/seam"
@@ -66,7 +67,9 @@ func (o *Ops) describeSubscriber(h own.Holder, r *probeReply) {
 	slices.Sort(names)
 	r.Transport, r.Subscribed = transport, uint32(len(names))
 	r.Subscriptions = names[:min(len(names), maxSubscriptions)]
-	r.Terms = seam.TermsOf(h)
+	if s, ok := h.(*gateway.Session); ok {
+		r.Terms = seam.TermsOf(s.Protocol())
+	}
 }
 
 func connectionOf(t *seam.Terms) *admin.MQTTConnection {

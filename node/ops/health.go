@@ -9,7 +9,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/history/migration"
 	"imroute/node/internal/history/nostore"
 	"imroute/raftfsm"
 )
@@ -77,7 +76,7 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 // ownProblems lists what only this node knows, for example of its disk and its certificates.
 func (o *Ops) ownProblems() []string {
 	out := o.Problems()
-	if err := migration.StoreOf(o.Keeper).Obstacle(); err != nil {
+	if err := o.Keeper.UpgradeObstacle(); err != nil {
 		out = append(out, "the stored conversations are not migrated yet: "+err.Error())
 	}
 	if _, led := o.Store.Leader(); !led {

@@ -22,7 +22,7 @@ const incidentsWait = 500 * time.Millisecond
 // noteRefused reports a message of a back end if its outcome is a refusal.
 func (o *Ops) noteRefused(m *wire.Forward, out *wire.Outcome) {
 	if refusal.Is(out.Code) {
-		refusal.OfGateway(o.Gateway).Report(refusal.Event{
+		o.Gateway.Refusals().Report(refusal.Event{
 			What: refusal.Message, Client: wire.ClientID{Tenant: m.Tenant, ID: m.From}, Target: m.To,
 			Code: out.Code, Text: out.Text, Traced: true,
 		})
@@ -31,7 +31,7 @@ func (o *Ops) noteRefused(m *wire.Forward, out *wire.Outcome) {
 
 // remembered returns the last refusals of a client on this node, and the end of its last session.
 func (o *Ops) remembered(c wire.ClientID) []refusal.Record {
-	return refusal.OfGateway(o.Gateway).Last(c)
+	return o.Gateway.Refusals().Last(c)
 }
 
 // incidents asks all nodes what they remember of a client. A node that does not answer is left out.

@@ -9,7 +9,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/node/internal/history/migration"
 	"imroute/node/lead"
 	"imroute/raftfsm"
 )
@@ -33,7 +32,7 @@ func (o *Ops) RaiseFeatureLevel(ctx context.Context) (admin.UpgradeResult, error
 	if err != nil {
 		return out, err
 	}
-	err = migration.StoreOf(o.Keeper).Await(ctx)
+	err = o.Keeper.AwaitUpgrade(ctx)
 	switch {
 	case err == nil:
 		return out, nil
@@ -83,7 +82,7 @@ func (o *Ops) raise(ctx context.Context) (admin.UpgradeResult, error) {
 		raise.Inherited = o.Member.Inherited()
 	}
 	if raise.Level >= raftfsm.RevisionFeatureLevel {
-		if err := migration.StoreOf(o.Keeper).Check(ctx); err != nil {
+		if err := o.Keeper.CheckUpgrade(ctx); err != nil {
 			out.Level = now
 			return out, admin.Errorf(admin.StatusConflict, "the feature level stays %d, because the stored conversations cannot be migrated: %v", now, err).
 				WithHint("nothing was changed: remove the cause, then repeat this")

@@ -24,6 +24,13 @@ func (l *Life) Hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	return l.hold(ctx, h, ifFree, waiting, new(bool))
 }
 
+// HoldContended is Hold. It also reports whether the id may have had another holder during the call.
+func (l *Life) HoldContended(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration)) (wire.Epoch, bool, error) {
+	var contended bool
+	epoch, err := l.hold(ctx, h, ifFree, waiting, &contended)
+	return epoch, contended, err
+}
+
 // hold is Hold. It sets met if the id may have had another holder meanwhile.
 func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(time.Duration), met *bool) (wire.Epoch, error) {
 	o := l.o

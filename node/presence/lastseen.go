@@ -15,10 +15,10 @@ const storeLag = 5 * time.Second
 
 // storedLastSeen asks the store about those ids that are offline.
 func (p *Presence) storedLastSeen(ids []wire.ClientID) map[wire.ClientID]int64 {
-	if p.sightings == nil {
+	if p.cfg.LastSeen == nil {
 		return nil
 	}
-	return p.sightings.LastSeen(p.ctx, slices.DeleteFunc(slices.Clone(ids), func(id wire.ClientID) bool {
+	return p.cfg.LastSeen(p.ctx, slices.DeleteFunc(slices.Clone(ids), func(id wire.ClientID) bool {
 		_, online := p.newest(id)
 		return online
 	}))
@@ -26,7 +26,7 @@ func (p *Presence) storedLastSeen(ids []wire.ClientID) map[wire.ClientID]int64 {
 
 // sawLeaveLocked notes that the last session of an id has just ended.
 func (p *Presence) sawLeaveLocked(s *sighting) {
-	if p.sightings != nil && s.id.User() == s.id.ID {
+	if p.cfg.LastSeen != nil && s.id.User() == s.id.ID {
 		s.lastSeen = time.Now().UnixMilli()
 	}
 }

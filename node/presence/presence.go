@@ -54,6 +54,8 @@ type Config struct {
 	Log     *slog.Logger
 	// Blocks hides users from watchers. Events must include BlocksChanged then.
 	Blocks Blocks
+	// LastSeen returns when users were last connected. Nil: presence does not report that.
+	LastSeen func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]int64
 }
 
 // Table is the part of the state machine that holds the routes of online clients, and the nodes
@@ -74,8 +76,6 @@ type Presence struct {
 	work   work.Group // of the watchers' queues
 	shards [shardCount]shard
 	rooms  rooms
-
-	sightings seam.Sightings // nil: presence does not say when users were last seen
 
 	mu sync.Mutex
 	// ids whose last state did not fit into a holder's queue
@@ -124,7 +124,6 @@ type state struct {
 // New returns a Presence whose work ends with ctx.
 func New(ctx context.Context, cfg Config) *Presence {
 	p := &Presence{cfg: cfg, ctx: ctx, late: map[*Watcher]map[wire.ClientID]struct{}{}, wake: make(chan struct{}, 1)}
-	p.sightings = seam.SightingsOf(cfg.Table)
 	p.rooms.by, p.rooms.links, p.rooms.changed = map[wire.Topic]*room{}, map[raftfsm.Holder]*link{}, map[*room]struct{}{}
 	for i := range p.shards {
 		p.shards[i].by = map[wire.ClientID]*sighting{}

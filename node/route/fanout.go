@@ -173,7 +173,7 @@ func (r *Router) receiveForMany(m *wire.Forward, reply func(wire.Status), cork *
 func (f *fanout) reserve(queue address, size int) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes >= fanoutQueueBytes+f.r.maxPayload {
+	if q := f.by[queue]; f.bytes+size > fanoutBytes || q != nil && q.bytes >= fanoutQueueBytes+f.r.MaxPayload {
 		f.r.stats.FanoutRefused.Add(1)
 		return false
 	}

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/seam"
 	"imroute/node/topic"
 )
 
@@ -14,6 +13,17 @@ import (
 type Life struct {
 	Owned  // *own.Life
 	Topics *topic.Registry[*Member]
+
+	// Census is told when a topic gains or loses a member on this node. It must not block, and may be nil.
+	Census interface {
+		Count(t wire.Topic, change int)
+	}
+}
+
+func (l *Life) count(t wire.Topic, change int) {
+	if l.Census != nil {
+		l.Census.Count(t, change)
+	}
 }
 
 // Member represents a session in groups and services. All methods are safe for concurrent use.
@@ -146,7 +156,7 @@ func (m *Member) End() {
 	m.in, m.ended = nil, true
 	m.mu.Unlock()
 	for t := range in {
-		seam.Count(m.life.Owned, t, -1)
+		m.life.count(t, -1)
 		m.life.Topics.Leave(t, m)
 	}
 }
@@ -211,7 +221,7 @@ func (m *Member) enter(t wire.Topic, lasting bool, limit int) *wire.Error {
 	case len(m.in) >= limit:
 		return wire.Errorf(wire.Refused, "a session may be in %d groups and services at most", limit)
 	default:
-		seam.Count(m.life.Owned, t, 1)
+		m.life.count(t, 1)
 	}
 	if m.in == nil {
 		m.in = map[wire.Topic]bool{}
@@ -224,7 +234,7 @@ func (m *Member) forget(t wire.Topic) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hasLocked(t) {
-		seam.Count(m.life.Owned, t, -1)
+		m.life.count(t, -1)
 	}
 	delete(m.in, t)
 }

@@ -9,6 +9,7 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,6 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/quorum"
 	"imroute/node/trace"
@@ -44,7 +44,11 @@ type Config struct {
 
 	Sessions func(yield func(Session) bool) // all that are logged in here
 
-	MaxBytes int64 // memory of all messages that wait on this node
+	MaxBytes   int64 // memory of all messages that wait on this node
+	MaxPayload int   // bytes of the largest payload that this node allows; 0: wire.MaxPayload
+
+	// Members returns how many members a share or a service has on a node that holds it. Nil: one.
+	Members func(t wire.Topic, node wire.NodeID, inc wire.Incarnation) int
 
 	Trace *trace.Log // nil: nothing is traced
 
@@ -96,10 +100,8 @@ type Session interface {
 // clients here. It handles the mesh's lanes. All methods are safe for concurrent use.
 type Router struct {
 	Config
-	maxPayload int // bytes
-	counts     seam.Census
-	ctx        context.Context
-	replyHere  func(wire.Status) // answers a message to many from this node
+	ctx       context.Context
+	replyHere func(wire.Status) // answers a message to many from this node
 
 	inFlight  *inFlightTable
 	retries   retryQueues
@@ -119,8 +121,10 @@ type Router struct {
 // New returns a router that works until ctx ends. The caller must also call Run.
 func New(ctx context.Context, cfg Config) *Router {
 	r := &Router{Config: cfg, ctx: ctx, inFlight: newInFlightTable(cfg.MaxBytes)}
-	r.maxPayload = seam.TableOf(cfg.Table).MaxPayload()
-	r.counts = seam.TableOf(cfg.Table)
+	r.MaxPayload = cmp.Or(cfg.MaxPayload, wire.MaxPayload)
+	if r.Members == nil {
+		r.Members = func(wire.Topic, wire.NodeID, wire.Incarnation) int { return 1 }
+	}
 	r.retries.by = map[pair]*retryQueue{}
 	r.groups.by = map[uint64][]*groupMessage{}
 	r.replyHere = func(st wire.Status) { r.answered(r.Self, st) }

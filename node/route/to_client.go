@@ -132,5 +132,5 @@ func (r *Router) put(l *lane.Session, m *wire.Forward, c *lane.Context) (wire.Co
 // little room for a topic and properties beside the largest payload.
 func (r *Router) tooLargeForOlderNodes(m *wire.Forward) bool {
 	const beside = wire.MaxHeader / 2
-	return m.Bytes() > r.maxPayload+beside && r.Table.FeatureLevel() < raftfsm.SizeFeatureLevel
+	return m.Bytes() > r.MaxPayload+beside && r.Table.FeatureLevel() < raftfsm.SizeFeatureLevel
 }

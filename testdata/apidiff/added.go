@@ -40,6 +40,14 @@ func (m *module) forbiddenAdditions(baseline []byte) (added []string) {
 	return slices.DeleteFunc(added, mayBeAdded.MatchString)
 }
 
+// unlisted returns the names that are not a line of list.
+func unlisted(names []string, list string) []string {
+	for line := range strings.Lines(list) {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == strings.TrimSpace(line) })
+	}
+	return names
+}
+
 // offeredTypes returns the types that packages for users offer under an alias, such as node.Limits.
 // They belong to the users, and may get fields and methods.
 func (m *module) offeredTypes() map[string]bool {

@@ -48,3 +48,10 @@ func TestOfferedTypeMayGrow(t *testing.T) {
 		}
 	}
 }
+
+func TestListedAdditionsPass(t *testing.T) {
+	got := unlisted([]string{"./p: Node.Stop", "./p: Node.StopAll"}, "./p: ID.Tenant\n./p: Node.StopAll\r\n")
+	if len(got) != 1 || got[0] != "./p: Node.Stop" {
+		t.Errorf("unlisted are %q", got)
+	}
+}

@@ -2,12 +2,14 @@
 //
 //	go run . [-write] MODULE_FOLDER BASELINE
 //
-// It prints each incompatible change, and each new name in a package that is not for users, and
-// exits with 1 if there is one. With -write it replaces the baseline instead.
+// It prints each incompatible change, and each new name in a package that is not for users, unless
+// added.txt beside the baseline lists it. It exits with 1 if there is one. With -write it replaces the
+// baseline instead, and empties the list.
 // TestCompatExportedNames in package cli runs it.
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"go/importer"
@@ -17,6 +19,7 @@ import (
 	"log"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 )
 
@@ -37,12 +40,13 @@ func run(dir, file string, write bool) error {
 	if err != nil {
 		return err
 	}
+	list := filepath.Join(filepath.Dir(file), "added.txt")
 	if write {
 		baseline, err := m.baseline()
 		if err != nil {
 			return err
 		}
-		return os.WriteFile(file, baseline, 0o644)
+		return errors.Join(os.WriteFile(file, baseline, 0o644), os.WriteFile(list, nil, 0o644))
 	}
 	baseline, err := os.ReadFile(file)
 	if err != nil {
@@ -51,9 +55,13 @@ func run(dir, file string, write bool) error {
 	if breaks := m.breaks(baseline); len(breaks) > 0 {
 		return fmt.Errorf("incompatible changes:\n%s", strings.Join(breaks, "\n"))
 	}
-	if added := m.forbiddenAdditions(baseline); len(added) > 0 {
-		return fmt.Errorf("packages that are not for users get no new exported names; put them under internal:\n%s",
-			strings.Join(added, "\n"))
+	listed, err := os.ReadFile(list)
+	if err != nil {
+		return err
+	}
+	if added := unlisted(m.forbiddenAdditions(baseline), string(listed)); len(added) > 0 {
+		return fmt.Errorf("the next release would freeze these names; put them under internal, or list them in %s:\n%s",
+			list, strings.Join(added, "\n"))
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package seam
 
 import (
 	"context"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
@@ -13,8 +12,6 @@ type Backend[S any] interface {
 	renewer[S]
 	blocker
 	advertiser
-	patient
-	encrypter
 }
 
 // renewer takes part in renewals. Both methods run on the session's read goroutine.
@@ -33,19 +30,9 @@ type blocker interface {
 	Blocked(ctx context.Context, user wire.ClientID) ([]string, error)
 }
 
-type encrypter interface {
-	// TLSRecordSize returns the most bytes of data in a TLS record to any client. 0: as TLS allows.
-	TLSRecordSize() int
-}
-
 type advertiser interface {
 	// Advertised returns the address that this node publishes for a transport, or "".
 	Advertised(transport string) string
-}
-
-type patient interface {
-	// TimeToLogIn returns how long a new connection may take to send its login. 0: the gateway decides.
-	TimeToLogIn() time.Duration
 }
 
 // BackendOf adapts a gateway.Backend.
@@ -54,15 +41,11 @@ func BackendOf[S any](released any) Backend[S] {
 	return struct {
 		renewer[S]
 		blocker
-		encrypter
 		advertiser
-		patient
 	}{
 		Or[renewer[S]](released, absent),
 		Or[blocker](released, absent),
-		Or[encrypter](released, absent),
 		Or[advertiser](released, absent),
-		Or[patient](released, absent),
 	}
 }
 
@@ -77,8 +60,6 @@ func (plainBackend[S]) Permit(context.Context, S) (*auth.Grants, error) {
 
 func (plainBackend[S]) Regranted(S) {}
 
-func (plainBackend[S]) TLSRecordSize() int { return 0 }
-
 func (plainBackend[S]) SetBlocked(context.Context, wire.ClientID, string, bool) error {
 	return errNoBlocking
 }
@@ -88,16 +69,3 @@ func (plainBackend[S]) Blocked(context.Context, wire.ClientID) ([]string, error)
 }
 
 func (plainBackend[S]) Advertised(string) string { return "" }
-
-func (plainBackend[S]) TimeToLogIn() time.Duration { return 0 }
-
-// Reporter completes gateway.Backend for a node that reports refusals. Book is *refusal.Book.
-type Reporter[Book any] interface{ RefusalBook() Book }
-
-// BookOf adapts a gateway.Backend. It returns the zero Book if that has none.
-func BookOf[Book any](released any) (book Book) {
-	if r, ok := released.(Reporter[Book]); ok {
-		return r.RefusalBook()
-	}
-	return book
-}

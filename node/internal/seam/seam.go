@@ -9,7 +9,8 @@
 // so that renaming one of these methods breaks the build. For another implementation, the adapter
 // uses the methods that it has, and defaults for the rest.
 //
-// A new method for a released interface goes here. A part never looks one up by itself:
+// This package does not grow: a part that needs more of another gets a typed method or a Config field.
+// A part never looks a method up by itself.
 // TestNoMethodIsLookedUp in package cli checks that. The admin API's interfaces are in adminseam.
 package seam
 

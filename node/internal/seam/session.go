@@ -128,15 +128,8 @@ func Claimed(released any, namedBy func(token string) wire.ClientID) wire.Client
 // Hider completes route.Sender and front.Protocol for a client that does not learn of every refusal.
 type Hider interface{ HidesRefusal(ack wire.AckMode) bool }
 
-// ProtocolOf returns the front.Protocol of a *gateway.Session, and otherwise nil. That package sets it, because
-// it can get no new exported method.
-var ProtocolOf = func(session any) any { return nil }
-
-// HidesRefusal adapts a route.Sender. It reports whether the client of a refused message is not told.
+// HidesRefusal adapts one of these. It reports whether the client of a refused message is not told.
 func HidesRefusal(released any, ack wire.AckMode) bool {
 	h, ok := released.(Hider)
-	if !ok {
-		h, ok = ProtocolOf(released).(Hider)
-	}
 	return ok && h.HidesRefusal(ack)
 }

@@ -23,9 +23,9 @@ type Negotiator interface {
 	Terms() *Terms
 }
 
-// TermsOf adapts an own.Holder. It returns nil if its protocol has no terms.
+// TermsOf adapts a front.Protocol, which may be nil. It returns nil if that has no terms.
 func TermsOf(released any) *Terms {
-	if n, ok := ProtocolOf(released).(Negotiator); ok {
+	if n, ok := released.(Negotiator); ok {
 		return n.Terms()
 	}
 	return nil

@@ -15,7 +15,6 @@ import (
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front/transports"
 	"imroute/node/internal/history/lastseen"
-	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/seam"
 	"imroute/node/keep"
@@ -34,8 +33,7 @@ type Config struct {
 	CloseWait time.Duration     // how long the node waits for its sessions when it closes
 	Addrs     func() wire.Addrs // that this node advertises
 
-	MaxPayload   int           // bytes
-	LoginTimeout time.Duration // for a new connection to send its login
+	MaxPayload int // bytes
 
 	Table  *raftfsm.FSM
 	Quorum *quorum.Client
@@ -57,8 +55,6 @@ type Config struct {
 
 	Registrations *wire.CodeCounts // counts the results of logins
 	Refusals      *refusal.Book
-	Removals      *removed.Sweeper
-	RecordSize    int // see TLSRecordSize of seam.Backend
 }
 
 // Member is the node's place in the cluster. *member.Member implements it.
@@ -76,9 +72,7 @@ type Clients struct {
 }
 
 var (
-	_ seam.Backend[*gateway.Session]  = (*Clients)(nil)
-	_ seam.Sweeping[*removed.Sweeper] = (*Clients)(nil)
-	_ seam.Reporter[*refusal.Book]    = (*Clients)(nil)
+	_ seam.Backend[*gateway.Session] = (*Clients)(nil)
 
 	// The parts find these on a holder or a sender.
 	_ route.Session    = (*gateway.Session)(nil)
@@ -94,12 +88,6 @@ func New(ctx context.Context, cfg Config) *Clients {
 func (c *Clients) LeaseLeft() time.Duration { return c.Lease.Left(clock.Now()) }
 
 func (c *Clients) NodeName() string { return c.Name }
-
-func (c *Clients) TimeToLogIn() time.Duration { return c.LoginTimeout }
-func (c *Clients) Sweeper() *removed.Sweeper  { return c.Removals }
-func (c *Clients) TLSRecordSize() int         { return c.RecordSize }
-
-func (c *Clients) RefusalBook() *refusal.Book { return c.Refusals }
 
 // Alternatives returns the other nodes that take clients. The order is random, so that these nodes
 // share the load.

@@ -8,7 +8,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/gateway"
-	"imroute/node/internal/seam"
 	"imroute/node/member"
 )
 
@@ -42,14 +41,14 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		c.Keeper.Expect(s, lastingGroups{a.member, c, s})
 	}
 	if len(f.Groups) > 0 {
-		seam.OwningOf(l.Life).Gather() // until the registration
+		l.Gather() // until the registration
 	}
 	refused, err := c.joinAtLogin(ctx, s, a, f.Groups)
 	if err != nil {
 		c.Registrations.Add(codeOf(err))
 		return 0, err
 	}
-	epoch, met, err := seam.OwningOf(l.Life).Hold(ctx, s, f.IfFree != 0, waiting)
+	epoch, met, err := l.HoldContended(ctx, s, f.IfFree != 0, waiting)
 	a.metAnother = met
 	c.Registrations.Add(codeOf(err))
 	if err == nil {

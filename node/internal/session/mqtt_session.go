@@ -13,7 +13,6 @@ import (
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
-	"imroute/node/internal/seam"
 	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/raftfsm"
@@ -100,7 +99,7 @@ type answeredByFront struct {
 	s *gateway.Session
 }
 
-func (a answeredByFront) HidesRefusal(ack wire.AckMode) bool { return seam.HidesRefusal(a.s, ack) }
+func (a answeredByFront) HidesRefusal(ack wire.AckMode) bool { return a.s.HidesRefusal(ack) }
 
 func (m mqttSession) PermitLater(waiting *message.Message, decided func([]byte, *wire.Error)) {
 	var payload []byte
@@ -188,8 +187,8 @@ func (m mqttSession) Subscribe(subscription string, stored bool, answered func(*
 }
 
 func (m mqttSession) ScreensJoins() bool { return m.c.Policy.ScreensJoins(m.s) }
-func (m mqttSession) Gather()            { seam.OwningOf(stateOf(m.s).life.Life).Gather() }
-func (m mqttSession) Flush()             { seam.OwningOf(stateOf(m.s).life.Life).Flush() }
+func (m mqttSession) Gather()            { stateOf(m.s).life.Gather() }
+func (m mqttSession) Flush()             { stateOf(m.s).life.Flush() }
 func (m mqttSession) MetAnother() bool   { return stateOf(m.s).metAnother }
 
 func (m mqttSession) Refused(what refusal.What, target string, why *wire.Error) {

@@ -1,5 +1,5 @@
 // Package chat answers the calls of the HTTP API that raftfsm.ChatFeatureLevel has brought. Package ops
-// has the older calls, and can get no new exported names.
+// has the older calls.
 package chat
 
 import (

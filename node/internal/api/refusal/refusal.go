@@ -83,9 +83,12 @@ func NewBook(log *slog.Logger, steps *trace.Log) *Book {
 	return &Book{steps: steps, log: limitedLog{to: log, kinds: map[kind]*period{}}, memory: newMemory()}
 }
 
-// OfGateway returns the Book of a *gateway.Gateway. That package sets it, because it can get no new
-// exported method.
-var OfGateway func(gateway any) *Book
+// Recorder is a Book as public packages name it, so that a release does not freeze the Book's other methods.
+type Recorder interface {
+	Report(e Event)
+	Last(client wire.ClientID) []Record
+	Counts(what What) map[wire.Code]uint64
+}
 
 // Report records an event. It does not wait. The caller must not hold the lock of e.Conn.
 func (b *Book) Report(e Event) {

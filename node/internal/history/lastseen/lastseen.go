@@ -161,9 +161,6 @@ func (b *Book) settle(w written) {
 	}
 }
 
-// NotesLastSeen tells whether the operator has turned the times on.
-func (b *Book) NotesLastSeen() bool { return b != nil }
-
 // LastSeen returns when users were last seen, in milliseconds since 1970. It has 0 for a user who never
 // was, and no entry for a device, or if the store does not answer in time.
 func (b *Book) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.ClientID]int64 {
