@@ -34,7 +34,7 @@ var oldCiphers = []uint16{
 func (c *Config) validateClientTLS() error {
 	encrypted := func(s listener.Spec) bool { return s.Encrypted }
 	switch o := c.ClientTLSOptions; {
-	case o != ClientTLSOptions{} && c.ClientTLS.CertFile == "" && !c.hasMQTTListener(encrypted):
+	case o != ClientTLSOptions{} && c.ClientTLS.CertFile == "" && !c.mqttListeners().Has(encrypted):
 		return errors.New("--client-tls-record-size and --client-tls-old-ciphers need TLS at this node: " +
 			"give --client-cert FILE and --client-key FILE")
 	case o.RecordSize != 0 && (o.RecordSize < front.MinRecord || o.RecordSize > front.MaxRecord):

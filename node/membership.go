@@ -83,7 +83,7 @@ func (n *Node) tryListeners() error {
 		{"client listener (WebSocket)", "tcp", n.cfg.ClientWS.Bind},
 		{"admin API", "tcp", n.cfg.Admin.Bind},
 	}
-	for _, spec := range n.cfg.mqttListeners() {
+	for _, spec := range n.cfg.mqttListeners().All() {
 		binds = append(binds, bind{"client listener (MQTT)", cmp.Or(spec.Network, "tcp"), spec.Addr})
 	}
 	for _, b := range binds {

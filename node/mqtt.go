@@ -53,9 +53,12 @@ type MQTTOptions struct {
 }
 
 // validateMQTT checks the options. validateBinds checks the address.
-func (c *Config) validateMQTT() error {
+func (c *Config) validateMQTT() (err error) {
 	o := &c.MQTTOptions
-	if err := c.validateMQTTListeners(); err != nil {
+	if err := c.mqttListeners().Validate(); err != nil {
+		return err
+	}
+	if c.MQTT.Advertise, err = checkAdvertise("mqtt", c.MQTT.Advertise); err != nil {
 		return err
 	}
 	given := c.MQTT.Advertise+o.ClientCA+o.ClientCRL != "" || len(o.CertTopics) > 0 || len(o.RefuseFilters) > 0 ||
@@ -77,13 +80,13 @@ func (c *Config) validateMQTT() error {
 			return fmt.Errorf("mqtt-refuse-filters has %.64q: want topic filters such as # or a/+, without $share", filter)
 		}
 	}
-	if err := c.validateMQTTCertificates(); err != nil {
+	if err := c.mqttListeners().ValidateCertificates(); err != nil {
 		return err
 	}
 	if err := c.validateAccounts(); err != nil {
 		return err
 	}
-	_, err := o.certGrants()
+	_, err = o.certGrants()
 	return err
 }
 
@@ -116,9 +119,6 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 	o := &n.cfg.MQTTOptions
 	grants, err := o.certGrants()
 	if err != nil {
-		return nil, err
-	}
-	if err := n.followRevocations(); err != nil {
 		return nil, err
 	}
 	listeners, err := n.prepareMQTTListeners(encrypt)

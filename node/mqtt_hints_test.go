@@ -20,7 +20,7 @@ func TestCertificateHints(t *testing.T) {
 	} {
 		n := &Node{cfg: Config{MQTTOptions: c.options, Webhook: Webhook{LoginURL: c.webhook}}}
 		n.cfg.MQTT.Bind, n.cfg.ClientTLS.CertFile = "127.0.0.1:8883", "cert.pem"
-		if got := n.certificateHints(); len(got) != c.want {
+		if got := n.cfg.mqttListeners().Hints(nil); len(got) != c.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -13,12 +13,12 @@ import (
 // hasAccounts reports whether MQTT clients can log in by user name, or without one.
 func (c *Config) hasAccounts() bool {
 	o := &c.MQTTOptions
-	return o.PasswordFile != "" || o.ACLFile != "" || o.Anonymous || c.certificatesNameUsers()
+	return o.PasswordFile != "" || o.ACLFile != "" || o.Anonymous || c.mqttListeners().CertificatesNameUsers()
 }
 
 func (c *Config) validateAccounts() error {
 	o := &c.MQTTOptions
-	if o.ACLFile != "" && o.PasswordFile == "" && !o.Anonymous && !c.certificatesNameUsers() {
+	if o.ACLFile != "" && o.PasswordFile == "" && !o.Anonymous && !c.mqttListeners().CertificatesNameUsers() {
 		return errors.New("--mqtt-acl-file would apply to no client: give --mqtt-password-file FILE or --mqtt-anonymous")
 	}
 	return nil
@@ -32,7 +32,7 @@ func (n *Node) openAccounts() (d *accounts.Directory, err error) {
 		return nil, nil //nolint:nilnil // a nil Directory is ready for use
 	}
 	d = accounts.New(accounts.Config{
-		Anonymous: o.Anonymous, Certificates: n.cfg.certificatesNameUsers(), Webhook: n.cfg.Webhook.LoginURL != "",
+		Anonymous: o.Anonymous, Certificates: n.cfg.mqttListeners().CertificatesNameUsers(), Webhook: n.cfg.Webhook.LoginURL != "",
 	})
 	if o.PasswordFile != "" {
 		err = n.files.Add("--mqtt-password-file", loaderOf(o.PasswordFile, passwd.Parse, d.SetPasswords), o.PasswordFile)
@@ -57,7 +57,7 @@ func (n *Node) accountHints() []string {
 		return nil
 	case o.ACLFile == "":
 		return []string{"an anonymous MQTT client may publish and subscribe to every topic: confine it with --mqtt-acl-file"}
-	case o.PasswordFile == "" && !n.cfg.certificatesNameUsers() && n.cfg.Webhook.LoginURL == "":
+	case o.PasswordFile == "" && !n.cfg.mqttListeners().CertificatesNameUsers() && n.cfg.Webhook.LoginURL == "":
 		return []string{"an MQTT client may claim any user name of --mqtt-acl-file: check names with --mqtt-password-file"}
 	}
 	return nil

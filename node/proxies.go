@@ -16,7 +16,7 @@ func (c *Config) encryptedTransports() []string {
 	if c.ClientTLS.CertFile != "" {
 		encrypted = append(encrypted, gateway.TransportTCP, gateway.TransportWS)
 	}
-	if _, spec := c.advertisedMQTT(); spec.Encrypted || c.ClientTLS.CertFile != "" && !c.servesMQTT() {
+	if _, spec := c.mqttListeners().Advertised(); spec.Encrypted || c.ClientTLS.CertFile != "" && !c.servesMQTT() {
 		encrypted = append(encrypted, transports.MQTT)
 	}
 	return encrypted

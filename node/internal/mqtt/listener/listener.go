@@ -1,4 +1,5 @@
-// Package listener reads the URLs that describe a node's MQTT listeners.
+// Package listener describes a node's MQTT listeners: it reads their URLs, checks their settings, and
+// loads their certificates.
 package listener
 
 import (
