@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"imroute/cli/bench"
@@ -24,7 +27,32 @@ func newRoot(a *kit.App) *cobra.Command {
 	root.AddCommand(commands(a)...)
 	root.AddCommand(newManCmd())
 	addVersionFlag(root)
+	groupCommands(root)
 	return root
+}
+
+const aboutImctl = "imctl itself"
+
+// commandGroups sorts the commands of "imctl --help" by task.
+var commandGroups = []struct{ title, names string }{
+	{"Try it out", "dev chat client"},
+	{"Run a cluster", "node cluster deploy store api"},
+	{"Clients and their messages", "route presence group service user history conversation mqtt"},
+	{"Diagnose and measure", "doctor top trace raft bench"},
+	{aboutImctl, "context version"},
+}
+
+func groupCommands(root *cobra.Command) {
+	for _, group := range commandGroups {
+		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
+		for _, c := range root.Commands() {
+			if slices.Contains(strings.Fields(group.names), c.Name()) {
+				c.GroupID = group.title
+			}
+		}
+	}
+	root.SetHelpCommandGroupID(aboutImctl)
+	root.SetCompletionCommandGroupID(aboutImctl)
 }
 
 // addVersionFlag makes "imctl --version" run "imctl version". Cobra's own flag ignores --output.

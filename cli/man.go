@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/help"
 	"imroute/cli/kit"
 	"imroute/node"
 )
@@ -98,22 +99,15 @@ func appendManFlags(b []byte, title string, flags *pflag.FlagSet) []byte {
 		return b
 	}
 	b = fmt.Appendf(b, ".SH %s\n", title)
-	flags.VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
+	for _, section := range help.Sections(flags) {
+		if section.Title != "" {
+			b = fmt.Appendf(b, ".SS %s\n", roff(section.Title))
 		}
-		names := "--" + f.Name
-		if f.Shorthand != "" {
-			names = "-" + f.Shorthand + ", " + names
+		for _, f := range section.Flags {
+			names, value, usage := help.Describe(f)
+			b = fmt.Appendf(b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s\n", roff(names), roff(value), roff(usage))
 		}
-		value, usage := pflag.UnquoteUsage(f)
-		switch f.DefValue {
-		case "", "0", "0s", "false", "[]":
-		default:
-			usage += " (default " + f.DefValue + ")"
-		}
-		b = fmt.Appendf(b, ".TP\n\\fB%s\\fR \\fI%s\\fR\n%s\n", roff(names), roff(value), roff(usage))
-	})
+	}
 	return b
 }
 

@@ -17,9 +17,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"imroute/cli/internal/help"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/local"
@@ -95,42 +95,33 @@ func commandsPage(_ *testing.T, p *manualPage) {
 
 func (p *manualPage) command(c *cobra.Command) {
 	fmt.Fprintf(p, "\n## %s\n\n%s.\n", c.CommandPath(), c.Short)
-	var help []string
+	var texts []string
 	if c.Runnable() && !c.HasSubCommands() {
-		help = append(help, c.UseLine())
+		texts = append(texts, c.UseLine())
 	}
 	for _, text := range []string{c.Long, c.Example} {
 		if text != "" {
-			help = append(help, strings.TrimRight(text, "\n"))
+			texts = append(texts, strings.TrimRight(text, "\n"))
 		}
 	}
-	if len(help) > 0 {
-		fmt.Fprintf(p, "\n```\n%s\n```\n", strings.Join(help, "\n\n"))
+	if len(texts) > 0 {
+		fmt.Fprintf(p, "\n```\n%s\n```\n", strings.Join(texts, "\n\n"))
 	}
-	if c.HasAvailableLocalFlags() {
+	for _, section := range help.Sections(c.LocalFlags()) {
+		if section.Title != "" {
+			fmt.Fprintf(p, "\n### %s\n", section.Title)
+		}
 		p.table("flag", "meaning")
-		c.LocalFlags().VisitAll(p.flag)
+		for _, f := range section.Flags {
+			names, value, usage := help.Describe(f)
+			p.row("`"+strings.TrimSpace(names+" "+value)+"`", usage)
+		}
 	}
 	for _, sub := range c.Commands() {
 		if !sub.Hidden {
 			p.command(sub)
 		}
 	}
-}
-
-func (p *manualPage) flag(f *pflag.Flag) {
-	if f.Hidden {
-		return
-	}
-	kind, usage := pflag.UnquoteUsage(f)
-	name := strings.TrimSpace("--" + f.Name + " " + kind)
-	if f.Shorthand != "" {
-		name = "-" + f.Shorthand + ", " + name
-	}
-	if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-		usage += " (default " + f.DefValue + ")"
-	}
-	p.row("`"+name+"`", usage)
 }
 
 // codesPage takes the meaning of each code from its comment.

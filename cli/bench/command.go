@@ -60,6 +60,7 @@ func (o *runOptions) flags(c *cobra.Command) {
 	f.DurationVar(&o.duration, "duration", 5*time.Second, "how long to measure")
 	f.DurationVar(&o.warm, "warm", 1500*time.Millisecond, "how long to warm up before measuring")
 	kit.OneOf(c, "transport", "tcp", "ws")
+	kit.OneOf(c, "log-level", "debug", "info", "warn", "error")
 }
 
 // tlsFlag adds --tls, for the runs whose clients keep the addresses of the Target.

@@ -77,6 +77,7 @@ the run.`,
 	flagkind.Secret(f, &o.password, "password", "password of all clients")
 	c.MarkFlagsMutuallyExclusive("tokens", "password")
 	kit.OneOf(c, "pattern", patternPairs, patternFanOut, patternShared, patternIdle)
+	kit.OneOf(c, "qos", "0", "1", "2")
 	return c
 }
 

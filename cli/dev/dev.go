@@ -65,6 +65,7 @@ context as it is.`,
 	c.Flags().BoolVar(&o.restart, "restart", false, "start nodes again when they die")
 	c.Flags().BoolVar(&o.noContext, "no-context", false, "do not make this cluster the current context")
 	flagkind.Text(c.Flags(), &o.logLevel, "log-level", "error", "show logs of the nodes from this level on: debug, info, warn or error")
+	kit.OneOf(c, "log-level", "debug", "info", "warn", "error")
 	return c
 }
 

@@ -3,6 +3,7 @@ package kit
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -97,7 +98,17 @@ func Given[T any](c *cobra.Command, flag string, value *T) *T {
 	return nil
 }
 
-// OneOf completes a flag with fixed values.
+// OneOf completes a flag with fixed values. In a list of keywords, it completes the last item.
 func OneOf(c *cobra.Command, flag string, values ...string) {
-	_ = c.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(values, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	complete := func(_ *cobra.Command, _ []string, typed string) (offers []string, _ cobra.ShellCompDirective) {
+		earlier := ""
+		if flagkind.Of(c.Flag(flag)) == flagkind.IsKeywords {
+			earlier = typed[:strings.LastIndexByte(typed, ',')+1]
+		}
+		for _, value := range values {
+			offers = append(offers, earlier+value)
+		}
+		return offers, cobra.ShellCompDirectiveNoFileComp
+	}
+	_ = c.RegisterFlagCompletionFunc(flag, complete) // the flag exists
 }

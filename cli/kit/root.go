@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"imroute/cli/internal/flagkind"
+	"imroute/cli/internal/help"
 )
 
 const rootLong = `imctl runs a node of an imroute cluster and operates the cluster.
@@ -36,6 +37,7 @@ func NewRoot(a *App) *cobra.Command {
 	flagkind.Secret(f, &a.token, "token", "token for the admin API")
 	flagkind.File(f, &a.tokenFile, "token-file", "file that holds the token for the admin API")
 	flagkind.File(f, &a.CA, "ca", "file with the certificate authority of the admin API or of the client ports (PEM)")
+	root.SetHelpFunc(help.Print)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if words := cmd.Flags().Args(); cmd.HasSubCommands() && len(words) > 0 { // the flag belongs to a misspelt command
 			return unknownCommand(cmd, words[0])

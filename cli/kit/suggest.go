@@ -11,20 +11,46 @@ import (
 // mostTypos is how many letters of a word may be wrong.
 const mostTypos = 2
 
+// recipes answer the commands that other systems have for tasks that take a flag or two steps here.
+var recipes = []struct {
+	typed []string
+	hint  string
+}{
+	{
+		[]string{"init", "cluster init", "cluster create", "cluster new", "cluster bootstrap", "cluster start", "node init"},
+		`the first node founds a cluster: "imctl node start --name n1 --data DIR --bootstrap". "imctl dev" runs three nodes on this machine`,
+	},
+	{
+		[]string{"cluster join", "cluster add", "node join", "node add", "node create"},
+		`make a token with "imctl cluster token create", then run "imctl node start --name NAME --data DIR --join ADDR --token TOKEN"`,
+	},
+}
+
 // unknownCommand reports a word that is no command of cmd, and suggests one.
 func unknownCommand(cmd *cobra.Command, name string) error {
-	hint := "\"" + cmd.CommandPath() + " --help\" lists the commands"
+	return Usage(commandHint(cmd, name), "unknown command %q for %q", name, cmd.CommandPath())
+}
+
+func commandHint(cmd *cobra.Command, name string) string {
+	_, typed, _ := strings.Cut(cmd.CommandPath()+" "+name, " ")
+	for _, recipe := range recipes {
+		if slices.Contains(recipe.typed, typed) {
+			return recipe.hint
+		}
+	}
+	// With two wrong letters, a short word resembles some command of every other group.
+	typosElsewhere := min(mostTypos, len(name)/3)
 	found := similar(cmd.Root(), name, 0)
 	if len(found) == 0 {
 		found = similar(cmd, name, mostTypos)
 	}
 	if len(found) == 0 {
-		found = similar(cmd.Root(), name, mostTypos)
+		found = similar(cmd.Root(), name, typosElsewhere)
 	}
-	if len(found) > 0 {
-		hint = "did you mean \"" + strings.Join(found, "\" or \"") + "\"?"
+	if len(found) == 0 {
+		return "\"" + cmd.CommandPath() + " --help\" lists the commands"
 	}
-	return Usage(hint, "unknown command %q for %q", name, cmd.CommandPath())
+	return "did you mean \"" + strings.Join(found, "\" or \"") + "\"?"
 }
 
 // similar finds the commands below cmd whose names differ from name by the fewest letters, at most

@@ -193,6 +193,7 @@ func newGroupSendCmd(a *kit.App) *cobra.Command {
 	flagkind.Text(c.Flags(), &q.Key, "key", "", "a name for this message, such as order-17, so that it is stored only once; implies --keep")
 	c.MarkFlagsMutuallyExclusive("keep", "ack")
 	c.MarkFlagsMutuallyExclusive("key", "ack")
+	kit.OneOf(c, "ack", "none", "owner", "client")
 	return c
 }
 

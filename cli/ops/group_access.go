@@ -127,6 +127,8 @@ With --history all, the present and later members also read what was said before
 	flagkind.Text(c.Flags(), &change.History, "history", "", "what members can read: all, or joined (what is said after they join)")
 	flagkind.Text(c.Flags(), (*string)(&change.Data), "data", "", "the application's JSON, such as a title; null removes it")
 	c.Flags().BoolVar(&announcements, "announcements", false, "only writers and back ends may send")
+	kit.OneOf(c, "access", "members", "open", "default")
+	kit.OneOf(c, "history", "all", "joined")
 	return c
 }
 
@@ -134,6 +136,7 @@ func newGroupDefaultCmd(a *kit.App) *cobra.Command {
 	var tenant string
 	c := &cobra.Command{
 		Use: "default [members|open|default]", Short: "Show or set whether groups are private unless they have a setting of their own", Args: cobra.MaximumNArgs(1),
+		ValidArgs: []string{"members", "open", "default"},
 		Long: `With "members", no client can use a group before a back end has added its members. Without --tenant,
 the default is for the whole cluster. A tenant's own default comes before it, and "default" removes one.`,
 		Example: `  imctl group default

@@ -55,6 +55,7 @@ retained, and otherwise "no_subscribers". All three have the exit code 0.`,
 	flagkind.Text(f, &o.correlation, "correlation-data", "", "MQTT 5 property that an answer repeats")
 	f.StringArrayVar(&o.userProperties, "user-property", nil, "MQTT 5 property NAME=VALUE; may be repeated")
 	flagkind.Declare(f, "user-property", flagkind.IsText)
+	kit.OneOf(cmd, "qos", "0", "1", "2")
 	return cmd
 }
 

@@ -139,6 +139,7 @@ its hash. A back end sends the key to the admin port of any node, in the header
 	flagkind.Text(c.Flags(), &tenant, "tenant", "", "restrict the key to this tenant; \"\" is the default tenant (default: all tenants)")
 	c.Flags().DurationVar(&ttl, "ttl", 0, "how long the key is valid (default: forever)")
 	_ = c.MarkFlagRequired("scope") // the flag exists
+	kit.OneOf(c, "scope", "send", "presence", "groups", "kick", "assign", "read", "metrics", "tokens", "history", "admin")
 	return c
 }
 

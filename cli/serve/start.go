@@ -49,7 +49,9 @@ func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
 the signal, the node first moves its clients to other nodes. A second signal ends it at once.
 
-The first node founds the cluster. The others join it with a token:
+Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
+(--config, one "flag: value" per line). The command line wins, then the environment.`,
+		Example: `The first node founds the cluster. The others join it with a token:
   imctl node start --name n1 --data d1 --bootstrap
   imctl cluster token create
   imctl node start --name n2 --data d2 --join ADDR --token TOKEN
@@ -73,10 +75,7 @@ that: no cluster is founded before N nodes see each other, so choose more than h
 clusters of one name report each other in "imctl cluster health". You then have to give one up.
 
 With a secret, nodes connect over the network, and the admin API stays on this machine. Clients on
-other machines need --client-cert and --client-key. The default data folder is ./imroute-data.
-
-Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
-(--config, one "flag: value" per line). The command line wins, then the environment.`,
+other machines need --client-cert and --client-key. The default data folder is ./imroute-data.`,
 		Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.sources = newSources(cmd.LocalNonPersistentFlags(), a.IO.LookupEnv)
@@ -99,6 +98,7 @@ Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws
 	c.Flags().BoolVar(&o.noContext, "no-context", false, "do not remember this cluster as the current one")
 	c.Flags().BoolVar(&o.parentPipe, "parent-pipe", false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden("parent-pipe") // the flag exists
+	describeFlags(c)
 	return c
 }
 

@@ -47,6 +47,7 @@ the same without a token: GET /v1/assign?client=ID at the WebSocket port of any 
 		})
 	})
 	flagkind.Text(c.Flags(), &transport, "transport", "tcp", "tcp or ws")
+	kit.OneOf(c, "transport", "tcp", "ws")
 	return c
 }
 

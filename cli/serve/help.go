@@ -1,0 +1,38 @@
+package serve
+
+import (
+	"github.com/spf13/cobra"
+
+	"imroute/cli/internal/help"
+	"imroute/cli/kit"
+)
+
+// flagGroups places each flag of "node start" in the help, the man page and the manual. The first
+// match counts.
+var flagGroups = []help.Group{
+	{Title: "Common flags", Names: "dev name data bootstrap join token cluster secret-file mqtt config"},
+	{Title: "Founding and joining", Names: "secret token-file bootstrap-* join-wait discover* non-voter no-context"},
+	{Title: "Addresses", Names: "mesh client client-ws admin advertise*"},
+	{Title: "TLS, proxies and browsers", Names: "client-cert client-key client-tls-* admin-* *-proxy *-proxies *-origin*"},
+	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user"},
+	{Title: "MQTT", Names: "mqtt-*"},
+	{Title: "Stored messages", Names: "store* last-seen"},
+	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* friends-*"},
+	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-*"},
+	{Title: "Logs", Names: "log-* audit-log"},
+	{Title: "Set by the founding node", Names: "target-voters duplicate-login one-per-class lease renew margin quiet heartbeat election"},
+	{Title: "Tuning", Names: "assign-policy check-every disk-timeout lanes"},
+}
+
+// describeFlags groups the flags of "node start", and lists their values for completion.
+func describeFlags(c *cobra.Command) {
+	help.GroupFlags(c.Flags(), flagGroups)
+	kit.OneOf(c, "assign-policy", "min-clients", "round-robin", "hash")
+	kit.OneOf(c, "discover", "lan", "off")
+	kit.OneOf(c, "duplicate-login", "replace", "reject")
+	kit.OneOf(c, "hook-failure", "refuse", "allow")
+	kit.OneOf(c, "log-format", "text", "json")
+	kit.OneOf(c, "log-level", "debug", "info", "warn", "error")
+	kit.OneOf(c, "message-webhook-kinds", "client", "user", "group", "prefix", "all", "others", "service")
+	kit.OneOf(c, "webhook-events", "connected", "disconnected", "undeliverable", "kept", "change", "publish")
+}
