@@ -165,7 +165,10 @@ const (
 	// index and sync from a backlog, and the leader tells the followers of a subscription's commit.
 	ChatFeatureLevel uint32 = 11
 
-	MaxFeatureLevel uint32 = 11 // the highest this program can read
+	// ACLFeatureLevel keeps the messages that an ACL file hides out of the queues of MQTT sessions.
+	ACLFeatureLevel uint32 = 12
+
+	MaxFeatureLevel uint32 = 12 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster
