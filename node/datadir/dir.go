@@ -95,7 +95,9 @@ func Open(path string) (_ *Dir, err error) {
 
 // markPrefix begins the name of an empty file. The rest of the name is a number, which the lock
 // file holds as well. The number rises while the node runs. Older files that are copied over the
-// folder also replace the lock file, but the mark with the higher number stays.
+// folder also replace the lock file, but the mark with the higher number stays, and they bring a
+// second mark. Neither file is synced, so a power cut can also leave the lock file behind the mark.
+// It never leaves a second mark.
 const markPrefix = "mark-"
 
 // begin finds out whether the folder is older than it looks. was is what the lock file held.
@@ -117,17 +119,28 @@ func (d *Dir) begin(was note) error {
 		d.marked = marks[len(marks)-1]
 	}
 	now := created(d.lock)
-	d.copied = was.pid != 0 && was.created != 0 && now != 0 && was.created != now || was.mark != 0 && d.marked > was.mark+1
-	if d.copied {
+	copiedInUse := was.pid != 0 && was.created != 0 && now != 0 && was.created != now
+	overwritten := was.mark != 0 && d.marked > was.mark+1 && d.hasSecondMark(marks)
+	if d.copied = copiedInUse || overwritten; d.copied {
 		return nil
 	}
 	for _, n := range marks[:max(len(marks)-1, 0)] {
-		if err := os.Remove(d.markPath(n)); err != nil {
+		if err := errors.Join(os.Remove(d.markPath(n)), SyncDir(d.path)); err != nil {
 			return err
 		}
 	}
 	d.begun = true
 	return d.tickLocked(os.Getpid())
+}
+
+// hasSecondMark compares files, because a file system that replays a rename after a power cut may
+// leave one file under both names.
+func (d *Dir) hasSecondMark(marks []uint64) bool {
+	newest, err := os.Stat(d.markPath(d.marked))
+	return err == nil && slices.ContainsFunc(marks, func(n uint64) bool {
+		other, err := os.Stat(d.markPath(n))
+		return err == nil && !os.SameFile(newest, other)
+	})
 }
 
 func (d *Dir) markPath(n uint64) string {

@@ -161,6 +161,10 @@ func (d *Dir) SetRecovered(r Recovered) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	// A power cut must not bring back the note that shows a copy.
+	if err := errors.Join(d.lock.Truncate(0), d.lock.Sync()); err != nil {
+		return err
+	}
 	return d.begin(note{})
 }
 

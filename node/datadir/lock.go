@@ -57,7 +57,9 @@ type note struct {
 // readNote returns the zero note for a file that says nothing. An older version wrote only the pid.
 func readNote(path string) (n note) {
 	if b, err := os.ReadFile(path); err == nil {
-		_, _ = fmt.Sscan(string(b), &n.pid, &n.created, &n.mark)
+		if _, err := fmt.Sscan(string(b), &n.pid, &n.created, &n.mark); err != nil {
+			n.created = 0 // a power cut can leave the text of one note with the length of another
+		}
 	}
 	return n
 }
