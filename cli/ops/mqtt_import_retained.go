@@ -131,7 +131,7 @@ func (o *copyOptions) run(ctx context.Context) error {
 		}
 		found, err := retained.Read(ctx, broker, filters)
 		if err != nil {
-			return kit.Fail("broker", "check --from, --user and --password-file", "cannot read from %s: %w", broker.Addr, err)
+			return kit.Fail("broker", brokerHint(err), "cannot read from %s: %w", broker.Addr, err)
 		}
 		result := copied{Read: len(found.Messages), Refused: []refusedTopic{}}
 		if len(o.filters) == 0 && found.Counted >= 0 {
@@ -143,6 +143,21 @@ func (o *copyOptions) run(ctx context.Context) error {
 		}
 		return o.tell(result, broker.Addr)
 	})
+}
+
+// brokerHint returns the remedy for a failure to read from the broker.
+func brokerHint(err error) string {
+	if _, is := errors.AsType[*tls.CertificateVerificationError](err); is {
+		return "--from needs the host in the broker's certificate, and --from-ca its authority; " +
+			"or use mqtt:// on the broker's own machine"
+	}
+	if _, is := errors.AsType[tls.RecordHeaderError](err); is {
+		return "this port has no TLS: begin --from with mqtt://"
+	}
+	if op, is := errors.AsType[*net.OpError](err); is && op.Op == "remote error" { // an alert of TLS
+		return "the broker may want a client certificate: check --from-cert and --from-key"
+	}
+	return "check --from, --user and --password-file"
 }
 
 // ownTopics returns the topics whose retained message at the cluster is no copy, and so probably newer.

@@ -215,7 +215,7 @@ func checkValue(l line) error {
 		}
 	case l.name == "persistent_client_expiration":
 		if !expiration.MatchString(l.word()) {
-			return l.errorf("want a number and one of h, d, w, m or y, such as 14d")
+			return l.errorf("want a number and one of s, h, d, w, m or y, such as 14d")
 		}
 	case l.name == "socket_domain":
 		if l.word() != "ipv4" && l.word() != "ipv6" {

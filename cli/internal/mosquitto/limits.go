@@ -14,9 +14,15 @@ const (
 	maxCount     = 1<<31 - 1
 )
 
+// In seconds.
+const (
+	hour = 60 * 60
+	day  = 24 * hour
+)
+
 var (
-	expiration = regexp.MustCompile(`^(\d{1,6})([hdwmy])$`)
-	hoursIn    = map[string]int64{"h": 1, "d": 24, "w": 7 * 24, "m": 30 * 24, "y": 365 * 24}
+	expiration = regexp.MustCompile(`^(\d{1,10})([shdwmy])$`)
+	secondsIn  = map[string]int64{"s": 1, "h": hour, "d": day, "w": 7 * day, "m": 30 * day, "y": 365 * day}
 )
 
 func (t *translation) translateLimits() {
@@ -26,6 +32,10 @@ func (t *translation) translateLimits() {
 		t.report.add(line{}, Differs, "a node refuses messages over 1 MiB; max-payload allows up to 16 MiB")
 	}
 	s.Window = t.limit(o["max_inflight_messages"], maxWindow)
+	if s.Window == 0 && o["max_inflight_messages"].given() {
+		s.Window = maxWindow
+		t.report.add(o["max_inflight_messages"], Differs, "no limit becomes %d, the most that a node allows", maxWindow)
+	}
 	s.QueueBytes = t.limit(o["max_queued_bytes"], maxCount)
 	if s.QueueBytes == 0 && o["max_queued_bytes"].given() {
 		t.report.add(o["max_queued_bytes"], Differs, "a session's queue is limited by --mqtt-queue-bytes, 64 MiB by default")
@@ -42,10 +52,14 @@ func (t *translation) translateLimits() {
 		s.MaxKeepAlive = fmt.Sprint(seconds, "s")
 	}
 	if m := expiration.FindStringSubmatch(o["persistent_client_expiration"].word()); m != nil {
-		const century = 100 * 365 * 24
+		const century = 100 * 365 * day
 		n, _ := strconv.ParseInt(m[1], 10, 64) // these are digits
-		if hours := n * hoursIn[m[2]]; hours > 0 && hours < century {
-			s.MaxSessionExpiry = fmt.Sprint(hours, "h")
+		switch seconds := n * secondsIn[m[2]]; {
+		case seconds == 0 || seconds >= century:
+		case seconds%hour == 0:
+			s.MaxSessionExpiry = fmt.Sprint(seconds/hour, "h")
+		default:
+			s.MaxSessionExpiry = fmt.Sprint(seconds, "s")
 		}
 		t.report.carried(o["persistent_client_expiration"])
 	}

@@ -93,7 +93,27 @@ func (l *listener) encrypted() bool { return l.options["certfile"].given() }
 
 func (l *listener) local() bool {
 	ip, err := netip.ParseAddr(l.host)
-	return l.host == "localhost" || err == nil && ip.IsLoopback()
+	return l.host == "localhost" || l.networkInterface() == "lo" || err == nil && ip.IsLoopback()
+}
+
+// interfaceName matches the usual names, because the file may be from another machine.
+var interfaceName = regexp.MustCompile(`^(lo|(lo|eth|wlan|br|bond|tun|tap|wg|en|end)\d+(\.\d+)?|(en|wl)[ops]\d\w*|docker0)$`)
+
+// address returns the listener's host, unless that is the name of an interface.
+func (l *listener) address() string {
+	if _, err := net.InterfaceByName(l.host); err == nil || interfaceName.MatchString(l.host) {
+		return ""
+	}
+	return l.host
+}
+
+// networkInterface returns the name of the interface to which the listener is bound, or "".
+func (l *listener) networkInterface() string {
+	name := l.options["bind_interface"].value
+	if name == "" && l.address() == "" {
+		return l.host
+	}
+	return name
 }
 
 // revocations returns the crlfile, if certificates are checked at all.
@@ -143,18 +163,25 @@ func (t *translation) address(c candidate) string {
 	t.report.carried(c.logins.lines...)
 	t.report.carried(c.line, o["port"], o["bind_address"], o["protocol"], o["socket_domain"], o["require_certificate"],
 		o["use_identity_as_username"], o["use_subject_as_username"], o["use_username_as_clientid"])
-	t.remarkOn(c)
+	chains := t.chainsOf(c.listener)
+	t.remarkOn(c, chains)
 
-	host := cmp.Or(c.host, map[string]string{"ipv4": "0.0.0.0", "ipv6": "::"}[o["socket_domain"].word()])
+	host := cmp.Or(c.address(), map[string]string{"ipv4": "0.0.0.0", "ipv6": "::"}[o["socket_domain"].word()])
 	address := url.URL{Scheme: "mqtt", Host: net.JoinHostPort(host, strconv.Itoa(c.port))}
 	if c.webSocket() {
 		address.Scheme = "ws"
 	}
 	query := url.Values{}
+	if name := c.networkInterface(); name != "" {
+		query.Set("interface", name)
+	}
 	if c.encrypted() {
 		address.Scheme += "s"
 		query.Set("cert", t.file(o["certfile"]))
 		query.Set("key", t.file(o["keyfile"]))
+	}
+	if len(chains) > 0 {
+		query.Set("chain", t.file(chains[0]))
 	}
 	if c.on("require_certificate") {
 		query.Set("client-cert", "required")
@@ -179,24 +206,30 @@ func (l *listener) identity() string {
 }
 
 // remarkOn notes what is different about a listener that is carried over.
-func (t *translation) remarkOn(c candidate) {
+func (t *translation) remarkOn(c candidate, chains []line) {
 	o := c.options
 	ip, _ := netip.ParseAddr(c.host)
 	switch {
 	case !c.line.given():
 		t.report.add(line{}, Differs, "no listener is configured, so the node serves only its own machine, as Mosquitto 2 does")
-	case c.host != "" && !c.local() && !ip.IsUnspecified():
+	case c.address() != "" && !c.local() && !ip.IsUnspecified():
 		t.report.add(c.line, Action, "%s belongs to one machine: give each node its own address", c.host)
+	}
+	if name := c.networkInterface(); name != "" {
+		t.report.add(cmp.Or(o["bind_interface"], c.line), Differs,
+			"each node needs an interface %s, and listens at the addresses that it has when the node starts", name)
 	}
 	if c.on("use_username_as_clientid") {
 		t.report.add(o["use_username_as_clientid"], Differs,
 			"clients keep their ids, so a user can have several connections and sessions")
 	}
+	if len(chains) > 1 {
+		t.report.add(chains[1], Action, "the node completes its certificate chain only from cafile: add this folder's intermediates to it")
+	}
 	if !c.on("require_certificate") {
 		for _, name := range []string{"cafile", "capath", "crlfile"} {
-			if o[name].given() {
-				t.report.add(o[name], Unneeded,
-					"clients show no certificate here. If they need an intermediate one, append it to certfile")
+			if o[name].given() && !slices.Contains(chains, o[name]) {
+				t.report.add(o[name], Unneeded, "clients show no certificate here, and the node's own needs nothing from it")
 			}
 		}
 	} else if o["capath"].given() {

@@ -28,7 +28,6 @@ func isLoginOption(l line) bool {
 var obstacles = []struct{ name, why string }{
 	{"mount_point", "a node cannot confine a listener to a prefix; use an ACL file"},
 	{"psk_hint", "a node has no TLS with pre-shared keys"},
-	{"bind_interface", "a node listens at an address; write the interface's address after the listener's port"},
 	{"websockets_origin", "a node has one list of origins for all its ports; set --allowed-origins instead"},
 	{"enable_proxy_protocol", "a node takes the PROXY protocol only from --trusted-proxies; set that"},
 	{"tls_engine", "a node reads its key from a file"},

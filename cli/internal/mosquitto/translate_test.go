@@ -13,6 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/text/encoding/unicode"
+
+	"imroute/testdata/testcert"
 )
 
 // folder writes files, in which @ stands for their folder. It adds those that the configurations name.
@@ -151,6 +153,17 @@ var translations = []struct {
 		notes: ":1 differs, :8 differs, :9 action",
 	},
 	{
+		name: "seconds, and a window without a limit", conf: "persistent_client_expiration 2592001s\nmax_inflight_messages 0",
+		settings: "mqtt-listener: - mqtt://127.0.0.1:1883 mqtt-anonymous: true mqtt-max-session-expiry: 2592001s mqtt-window: 4096",
+		notes:    ":2 differs",
+	},
+	{
+		name:     "interfaces",
+		conf:     "allow_anonymous true\nlistener 1\nbind_interface lan\nlistener 2 wlan0\nsocket_domain ipv6",
+		settings: "mqtt-listener: - mqtt://:1?interface=lan - mqtt://[::]:2?interface=wlan0 mqtt-anonymous: true",
+		notes:    ":3 differs, :4 differs",
+	},
+	{
 		name: "a path that looks like a variable", conf: "listener 1\npassword_file @/${HOME}",
 		files:    map[string]string{"${HOME}": ""},
 		settings: "mqtt-listener: - mqtt://:1 mqtt-password-file: @/$${HOME}",
@@ -179,6 +192,29 @@ func TestTranslate(t *testing.T) {
 	}
 }
 
+func TestChainIsCarriedOver(t *testing.T) {
+	root := testcert.Authority(t, "root", nil)
+	middle := testcert.Authority(t, "middle", root)
+	leaf := testcert.Server(t, "broker", middle)
+	for conf, want := range map[string]string{
+		"certfile @/leaf\ncafile @/cas/middle":                     "chain=@/cas/middle&",
+		"certfile @/leaf\ncafile @/full\nrequire_certificate true": "chain=@/full&",
+		"certfile @/leaf\ncafile @/root\ncapath @/cas":             "chain=@/cas&",
+		"certfile @/none\ncafile @/absent":                         "chain=@/absent&",
+		"certfile @/leaf\ncafile @/root":                           "cert=@/leaf&key",
+		"certfile @/full\ncafile @/cas/middle":                     "cert=@/full&key",
+	} {
+		dir := folder(t, map[string]string{
+			"m.conf": "allow_anonymous true\nlistener 1\nkeyfile @/key\n" + conf,
+			"root":   root.PEM(), "cas/middle": middle.PEM(), "leaf": leaf.PEM(), "full": leaf.PEM() + middle.PEM(),
+		})
+		r, err := Translate(filepath.Join(dir, "m.conf"))
+		if settings, _ := brief(r, dir); err != nil || !strings.Contains(settings, want) {
+			t.Errorf("%q gives %s, %v", conf, settings, err)
+		}
+	}
+}
+
 // TestRestrictionsAreNeverDropped: the last line of each case keeps a listener from being carried over.
 func TestRestrictionsAreNeverDropped(t *testing.T) {
 	const open = "allow_anonymous true\nlistener 1883\n"
@@ -187,7 +223,6 @@ func TestRestrictionsAreNeverDropped(t *testing.T) {
 		"allow_anonymous true\nlistener 0 /run/mqtt.sock",
 		open + "mount_point a/",
 		open + "psk_hint a",
-		open + "bind_interface eth1",
 		open + "clientid_prefixes secure-",
 		open + "websockets_origin https://example.com",
 		open + "protocol http_api",

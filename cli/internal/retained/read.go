@@ -63,7 +63,8 @@ func Read(ctx context.Context, b Broker, filters []string) (Result, error) {
 	dialer := &net.Dialer{Timeout: b.Patience}
 	dial := dialer.DialContext
 	if b.TLS != nil {
-		dial = (&tls.Dialer{NetDialer: dialer, Config: b.TLS}).DialContext
+		host, _, _ := net.SplitHostPort(b.Addr) // dial reports a faulty address
+		dial = (&tls.Dialer{NetDialer: dialer, Config: acceptCommonName(b.TLS, host)}).DialContext
 	}
 	conn, err := dial(ctx, "tcp", b.Addr)
 	if err != nil {

@@ -17,10 +17,12 @@ import (
 type Spec struct {
 	Addr      string // host:port
 	Network   string // tcp4 or tcp6 for every address of one family; empty: tcp
+	Interface string // see ResolveInterfaces
 	Encrypted bool
 	WebSocket bool
 
 	CertFile, KeyFile string // empty: the node's
+	Chain             string // a file or folder with intermediate certificates; may be empty
 
 	ClientCert ClientCert
 	ClientCA   string   // a file; empty: the node's
@@ -99,6 +101,10 @@ func (s *Spec) set(name, value string) error {
 		s.CertFile = value
 	case "key":
 		s.KeyFile = value
+	case "chain":
+		s.Chain = value
+	case "interface":
+		s.Interface = value
 	case "client-ca":
 		s.ClientCA = value
 	case "client-cert":
@@ -108,7 +114,7 @@ func (s *Spec) set(name, value string) error {
 	case "anonymous":
 		s.NoAnonymous, allowed = true, []string{"false"}
 	default:
-		return fmt.Errorf("there is no option %q: want cert, key, client-cert, client-ca, identity or anonymous", name)
+		return fmt.Errorf("there is no option %q: want cert, key, chain, client-cert, client-ca, identity, interface or anonymous", name)
 	}
 	if allowed != nil && !slices.Contains(allowed, value) {
 		return fmt.Errorf("%s is %q: want %s", name, value, strings.Join(allowed, " or "))
@@ -118,7 +124,7 @@ func (s *Spec) set(name, value string) error {
 
 func (s *Spec) check() error {
 	switch {
-	case !s.Encrypted && (s.CertFile+s.KeyFile+s.ClientCA != "" || s.ClientCert != "" || s.Identity != ""):
+	case !s.Encrypted && (s.CertFile+s.KeyFile+s.Chain+s.ClientCA != "" || s.ClientCert != "" || s.Identity != ""):
 		return fmt.Errorf("%s:// has no TLS, so it takes no options for certificates: use %[1]ss://", s.Scheme())
 	case (s.CertFile == "") != (s.KeyFile == ""):
 		return errors.New("give both cert=FILE and key=FILE")

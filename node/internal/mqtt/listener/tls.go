@@ -41,6 +41,11 @@ func (t TLS) For(spec Spec) (conf *tls.Config, err error) {
 		}
 		conf.CipherSuites = t.CipherSuites
 	}
+	if spec.Chain != "" {
+		if conf, err = t.completeChain(spec, conf); err != nil {
+			return nil, err
+		}
+	}
 	if spec.ClientCert == "" {
 		return conf, nil
 	}
