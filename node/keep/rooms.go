@@ -39,13 +39,38 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 	if !member {
 		return wire.Errorf(wire.Forbidden, "only members list the members of a group: join it with keep")
 	}
-	reply, err := r.k.read(ctx, history.RosterQuery{Tenant: id.Tenant, Group: f.To, After: f.Client, Limit: cmp.Or(int(f.Limit), maxRoster)})
-	for _, m := range reply.Roster {
+	q := history.RosterQuery{Tenant: id.Tenant, Group: f.To, After: f.Client, Limit: cmp.Or(int(f.Limit), maxRoster)}
+	page, err := r.k.rosterFor(ctx, id, q)
+	for _, m := range page {
 		if r.queue(&wire.Frame{Type: wire.TypeRoster, ID: f.ID, Kind: f.Kind, To: f.To, Client: m.User, Read: uint64(m.Read)}) != wire.None {
 			return errEnded
 		}
 	}
 	return err
+}
+
+// rosterFor returns a page as a client may see it. Like a watch of the group, it lacks the users who block the
+// client. Later members take their places, because clients take a short page for the last one.
+func (k *Keeper) rosterFor(ctx context.Context, client wire.ClientID, q history.RosterQuery) (page []history.RosterRow, _ error) {
+	rules, limit := k.rules(), q.Limit
+	for {
+		reply, err := k.read(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range reply.Roster {
+			if rules.Blocks(client, m.User) { // read marks pass in neither direction
+				m.Read = 0
+			}
+			if !rules.Blocks(wire.ClientID{Tenant: client.Tenant, ID: m.User}, client.ID) {
+				page = append(page, m)
+			}
+		}
+		if len(page) >= limit || len(reply.Roster) < q.Limit {
+			return page[:min(len(page), limit)], nil
+		}
+		q.After, q.Limit = reply.Roster[q.Limit-1].User, maxRoster
+	}
 }
 
 // widens tells whether c may have opened earlier messages to a member, so that the store must say again
