@@ -20,6 +20,8 @@ type Facts struct {
 	// Indexed says that all copies search retained topics by their index, from raftfsm.ChatFeatureLevel on.
 	// More subscriptions then fit into MaxRetainedScan.
 	Indexed bool `cbor:"10,keyasint,omitempty"`
+	// Hidden has the topics of the batch that some subscribers may not read, from raftfsm.ACLFeatureLevel on.
+	Hidden []Hidden `cbor:"11,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -125,6 +127,7 @@ type facts struct {
 	private  map[Topic]bool
 	barred   map[string]bool
 	indexed  bool
+	hidden   map[string][]uint64 // by Hidden.Topic
 }
 
 // readFacts returns nil for a batch without any.
@@ -136,7 +139,10 @@ func readFacts(encoded []byte) (*facts, error) {
 	if err := decode(encoded, &given); err != nil {
 		return nil, err
 	}
-	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed}
+	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}}
+	for _, h := range given.Hidden {
+		f.hidden[string(h.Topic)] = h.Sessions
+	}
 	for _, seat := range given.Private {
 		f.private[Topic{seat.Tenant, seat.Group}] = true
 	}

@@ -126,9 +126,9 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 		}
 	}
 	to, private := make([]recipient, 0, len(sessions)+len(shares)), b.privateGroup(tenant, m.Topic)
-	listeners := b.membersOf(private)
+	listeners, readers := b.membersOf(private), b.readersOf(Topic{tenant, m.Topic})
 	for _, s := range sessions {
-		if s.match.QoS > 0 && listeners.has(s) {
+		if s.match.QoS > 0 && readers.has(s) && listeners.has(s) {
 			slices.Sort(s.match.IDs)
 			to = append(to, recipient{session: s, how: s.match})
 		}
