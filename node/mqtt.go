@@ -10,6 +10,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt"
+	"imroute/node/internal/mqtt/listener"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 )
@@ -39,6 +40,10 @@ type MQTTOptions struct {
 	// Anonymous lets clients without a user name in. Without PasswordFile it lets in every client, as Mosquitto does.
 	Anonymous bool
 
+	// Tenant is that of the password file's users, of anonymous clients and of users that certificates name.
+	// Empty: the default tenant.
+	Tenant string
+
 	// RefuseFilters are filters, such as #, to which no client may subscribe. They are compared as text,
 	// also in shared subscriptions.
 	RefuseFilters []string
@@ -55,6 +60,9 @@ type MQTTOptions struct {
 // validateMQTT checks the options. validateBinds checks the address.
 func (c *Config) validateMQTT() (err error) {
 	o := &c.MQTTOptions
+	if o.Listeners, err = listener.ResolveInterfaces(o.Listeners); err != nil {
+		return err
+	}
 	if err := c.mqttListeners().Validate(); err != nil {
 		return err
 	}

@@ -2,7 +2,9 @@ package node
 
 import (
 	"errors"
+	"fmt"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/acl"
 	"imroute/node/internal/base/settled"
@@ -21,6 +23,12 @@ func (c *Config) validateAccounts() error {
 	if o.ACLFile != "" && o.PasswordFile == "" && !o.Anonymous && !c.mqttListeners().CertificatesNameUsers() {
 		return errors.New("--mqtt-acl-file would apply to no client: give --mqtt-password-file FILE or --mqtt-anonymous")
 	}
+	if o.Tenant != "" && !c.hasAccounts() {
+		return errors.New("--mqtt-tenant would apply to no client: give --mqtt-password-file FILE or --mqtt-anonymous")
+	}
+	if err := (wire.ClientID{Tenant: o.Tenant, ID: "any"}).Validate(); err != nil {
+		return fmt.Errorf("mqtt-tenant: %w", err)
+	}
 	return nil
 }
 
@@ -33,6 +41,7 @@ func (n *Node) openAccounts() (d *accounts.Directory, err error) {
 	}
 	d = accounts.New(accounts.Config{
 		Anonymous: o.Anonymous, Certificates: n.cfg.mqttListeners().CertificatesNameUsers(), Webhook: n.cfg.Webhook.LoginURL != "",
+		Tenant: o.Tenant,
 	})
 	if o.PasswordFile != "" {
 		err = n.files.Add("--mqtt-password-file", loaderOf(o.PasswordFile, passwd.Parse, d.SetPasswords), o.PasswordFile)
@@ -50,8 +59,27 @@ func loaderOf[Content any](path string, parse func([]byte) (Content, error), set
 	return settled.Loader(path, read, parse, set)
 }
 
-// accountHints advises operators whose MQTT listener is open to everybody.
+// accountHints advises operators about the password file and the ACL file. These are no problems of health,
+// because a problem would stop a rolling restart.
 func (n *Node) accountHints() []string {
+	hints := n.anonymousHints()
+	if n.accounts.Empty() {
+		hints = append(hints, "node "+n.name+": the MQTT password file has no users, so no device can log in with it: "+
+			"check --mqtt-password-file, or add a user with `imctl mqtt passwd`")
+	}
+	if n.accounts.PeersDiffer() {
+		hints = append(hints, "the nodes have different rules in --mqtt-acl-file, so persistent sessions also queue "+
+			"what they may not read: give all nodes the same file")
+	}
+	if !n.cfg.Dev && n.sessions.ExposesRooms(n.cfg.MQTTOptions.Tenant) {
+		hints = append(hints, "MQTT clients without a token, such as the users of the password file, can read rooms that tokens protect: "+
+			"give them their own tenant with --mqtt-tenant, confine them with --mqtt-acl-file, or make the rooms private")
+	}
+	return hints
+}
+
+// anonymousHints advises operators whose MQTT listener is open to everybody.
+func (n *Node) anonymousHints() []string {
 	switch o := &n.cfg.MQTTOptions; {
 	case !o.Anonymous || n.cfg.Dev:
 		return nil

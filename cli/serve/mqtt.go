@@ -29,6 +29,9 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 		"Mosquitto ACL file with the topics of these users and of anonymous clients; read again when it changes (default: all topics)")
 	f.BoolVar(&o.Anonymous, "mqtt-anonymous", false,
 		"let MQTT clients without a user name in; without --mqtt-password-file, also those with any name")
+	flagkind.Text(f, &o.Tenant, "mqtt-tenant", "",
+		"tenant of the password file's users, of anonymous clients and of users that certificates name. It keeps them out of the "+
+			"rooms of other tenants (default: the default tenant)")
 	flagkind.Names(f, &o.RefuseFilters, "mqtt-refuse-filters",
 		"topic filters to which no MQTT client may subscribe, such as #. They are compared as text, so other filters may still match "+
 			"the same topics")

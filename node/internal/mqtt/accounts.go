@@ -23,14 +23,14 @@ func (c *conn) byPassword(ctx context.Context, clientID string) (auth.Identity, 
 	user := c.hello.UserName.Value
 	account, why := c.server.Accounts.LogIn(ctx, user, string(c.hello.Password), clientID)
 	if why != nil {
-		return auth.Identity{Client: accounts.Named(user, clientID).ID()}, why // for the log
+		return auth.Identity{Client: c.server.Accounts.Named(user, clientID).ID()}, why // for the log
 	}
 	return c.adopt(account), nil
 }
 
 // asUser logs a client in whose user name is proven.
 func (c *conn) asUser(name string) auth.Identity {
-	return c.adopt(accounts.Named(name, cmp.Or(c.hello.ClientID, newClientID())))
+	return c.adopt(c.server.Accounts.Named(name, cmp.Or(c.hello.ClientID, newClientID())))
 }
 
 func (c *conn) adopt(account *accounts.Account) auth.Identity {

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"net/url"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -16,12 +17,20 @@ type Account struct {
 	User     string // empty: the client is anonymous
 	ClientID string // as the client has sent it
 
-	proof *user // the line of the password file that let it in; nil: it needed none
+	tenant string
+	proof  *user // the line of the password file that let it in; nil: it needed none
 }
 
 // Named returns the account of a client that needs no password.
 func Named(user, clientID string) *Account {
 	return &Account{User: strings.Clone(user), ClientID: strings.Clone(clientID)}
+}
+
+// Named is like the function Named, but the account is in the directory's tenant.
+func (d *Directory) Named(user, clientID string) *Account {
+	a := Named(user, clientID)
+	a.tenant = d.cfg.Tenant
+	return a
 }
 
 // Revoked reports whether the password file has lost the user, or has another hash for it.
@@ -39,7 +48,19 @@ const (
 // fleets log in to Mosquitto under one name or none.
 func (a *Account) ID() wire.ClientID {
 	id := idPrefix + escape(a.User, "%/*+#~", maxUserPart) + "~"
-	return wire.ClientID{ID: id + escape(a.ClientID, "%/*+#", wire.MaxClientID-len(id))}
+	return wire.ClientID{Tenant: a.tenant, ID: id + escape(a.ClientID, "%/*+#", wire.MaxClientID-len(id))}
+}
+
+// namesIn is the reverse of ID. It fails if id is no account's, or if a hash has replaced a part of it.
+func namesIn(id string) (user, clientID string, ok bool) {
+	names, prefixed := strings.CutPrefix(id, idPrefix)
+	user, clientID, separated := strings.Cut(names, "~")
+	if !prefixed || !separated {
+		return "", "", false
+	}
+	user, userErr := url.PathUnescape(user)
+	clientID, idErr := url.PathUnescape(clientID)
+	return user, clientID, userErr == nil && idErr == nil
 }
 
 // escape replaces control characters and those in special as URLs do. Beyond room bytes, a hash replaces

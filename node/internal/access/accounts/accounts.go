@@ -21,6 +21,8 @@ type Config struct {
 	Anonymous    bool // clients without a user name
 	Certificates bool // may prove user names, so a name without proof counts for nothing
 	Webhook      bool // the login webhook checks the passwords of other users
+
+	Tenant string // of all accounts
 }
 
 // Session is a connection that has logged in.
@@ -31,7 +33,7 @@ type Session interface {
 }
 
 // Directory has the accounts of one node. Its methods are safe for concurrent use. A node without
-// accounts has a nil Directory, on which all methods but LogIn, Watch, Forget and the setters may be called.
+// accounts has a nil Directory, on which all methods but LogIn, Named, Watch, Forget and the setters may be called.
 type Directory struct {
 	cfg     Config
 	hashing chan struct{} // one for each hash that is being computed
@@ -39,6 +41,7 @@ type Directory struct {
 	users   atomic.Pointer[map[string]*user] // nil: there is no password file; changed under mu
 	acl     atomic.Pointer[acl.List]         // nil: there is no ACL file
 	changes atomic.Uint32
+	peers   atomic.Pointer[[]string] // see SetPeers; nil: unknown
 
 	mu       sync.Mutex
 	sessions map[*Account]Session // those that depend on a password
@@ -144,6 +147,29 @@ func (d *Directory) known() map[string]*user {
 // Has reports whether the password file has a user.
 func (d *Directory) Has(user string) bool { return d.known()[user] != nil }
 
+// Empty reports whether there is a password file without a user.
+func (d *Directory) Empty() bool {
+	users := d.known()
+	return users != nil && len(users) == 0
+}
+
+// AnyoneReads reports whether some account may read a topic of the directory's tenant.
+func (d *Directory) AnyoneReads(topic string) bool {
+	if d == nil || d.Empty() && !d.cfg.Anonymous && !d.cfg.Certificates {
+		return false
+	}
+	list := d.ACL()
+	return list == nil || list.AnyoneReads(topic, d.admits)
+}
+
+// admits reports whether a client can log in with a user name.
+func (d *Directory) admits(user string) bool {
+	if user == "" {
+		return d.cfg.Anonymous
+	}
+	return d.Has(user) || d.known() == nil || d.cfg.Certificates
+}
+
 // Decides reports whether LogIn has the last word on a client that has neither a token nor a certificate.
 func (d *Directory) Decides(user, password string) bool {
 	if d == nil || d.known() == nil && !d.cfg.Anonymous {
@@ -164,13 +190,13 @@ func (d *Directory) LogIn(ctx context.Context, user, password, clientID string) 
 	case user == "" && !d.cfg.Anonymous:
 		return nil, errNoName
 	case user == "", users == nil && d.cfg.Certificates:
-		return Named("", clientID), nil
+		return d.Named("", clientID), nil
 	case users == nil:
-		return Named(user, clientID), nil
+		return d.Named(user, clientID), nil
 	case users[user] == nil || password == "":
 		return nil, errWrong
 	}
-	a := Named(user, clientID)
+	a := d.Named(user, clientID)
 	a.proof = users[user]
 	if why := a.proof.check(ctx, password, d.hashing); why != nil {
 		return nil, why
@@ -184,7 +210,7 @@ func (d *Directory) Enter(s Session, a *Account) *wire.Error {
 	switch id := s.Client(); {
 	case d == nil:
 		return nil
-	case a == nil && id.Tenant == "" && strings.HasPrefix(id.ID, idPrefix):
+	case a == nil && (id.Tenant == "" || id.Tenant == d.cfg.Tenant) && strings.HasPrefix(id.ID, idPrefix):
 		return wire.Errorf(wire.Forbidden, "ids that begin with %s are reserved for MQTT clients that log in by user name", idPrefix)
 	case a == nil || a.proof == nil:
 		return nil

@@ -3,6 +3,7 @@ package acl
 
 import (
 	"strings"
+	"sync"
 	"unsafe"
 
 	"imroute/node/internal/routing/filter"
@@ -29,7 +30,14 @@ type rule struct {
 type List struct {
 	users    map[string][]rule // the empty name has those of anonymous clients
 	patterns []rule
+	digest   string
+
+	indexed sync.Once
+	readers filter.Set[[]string] // the users that may read each filter; see AnyoneReads
 }
+
+// Digest is equal for files with the same rules, whatever their order and comments.
+func (l *List) Digest() string { return l.digest }
 
 // Allows reports whether a client has a right to a topic. user is empty for an anonymous client. The
 // user's own rules decide first, and then the patterns. Allows allocates only for very long patterns.

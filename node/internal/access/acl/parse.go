@@ -2,8 +2,11 @@ package acl
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -19,12 +22,28 @@ func Parse(text []byte) (*List, error) {
 			return nil, fmt.Errorf("line %d: %w", number, err)
 		}
 	}
-	denyFirst := func(a, b rule) int { return cmp.Compare(a.access, b.access) }
+	denyFirst := func(a, b rule) int { return cmp.Or(cmp.Compare(a.access, b.access), cmp.Compare(a.filter, b.filter)) }
 	for _, rules := range p.list.users {
 		slices.SortFunc(rules, denyFirst)
 	}
 	slices.SortFunc(p.list.patterns, denyFirst)
+	p.list.digest = p.list.hash()
 	return p.list, nil
+}
+
+func (l *List) hash() string {
+	sum := sha256.New()
+	add := func(rules []rule) {
+		for _, r := range rules {
+			fmt.Fprintln(sum, r.access, r.filter)
+		}
+	}
+	add(l.patterns)
+	for _, user := range slices.Sorted(maps.Keys(l.users)) {
+		fmt.Fprintln(sum, "user", user)
+		add(l.users[user])
+	}
+	return hex.EncodeToString(sum.Sum(nil))
 }
 
 type parser struct {

@@ -15,6 +15,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/guard"
+	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/node/work"
@@ -56,9 +57,10 @@ func New(store Store, ready func() bool, log *slog.Logger) *Book {
 	}
 }
 
-// Count notes that a client's session has begun (1) or ended (-1). It does not block.
+// Count notes that a client's session has begun (1) or ended (-1). It does not block. It ignores generated
+// ids, each of which would leave a row that nobody asks for.
 func (b *Book) Count(client wire.ClientID, change int) {
-	if b == nil {
+	if b == nil || accounts.Generated(client.ID) {
 		return
 	}
 	user := wire.ClientID{Tenant: client.Tenant, ID: client.User()}

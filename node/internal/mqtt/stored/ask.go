@@ -28,6 +28,8 @@ type question struct {
 	Summary  bool    `cbor:"62,keyasint,omitempty"` // the reply also has its Stamp
 	Prefetch bool    `cbor:"63,keyasint,omitempty"` // may come with News; an older writer ignores it
 
+	ACL bool `cbor:"70,keyasint,omitempty"` // for any node
+
 	Search *ledger.Search `cbor:"20,keyasint,omitempty"`
 
 	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
@@ -54,6 +56,8 @@ type reply struct {
 	// has the packet ids that have been in use since before that.
 	Restored uint64   `cbor:"31,keyasint,omitempty"`
 	Stale    []uint16 `cbor:"32,keyasint,omitempty"`
+
+	ACL string `cbor:"70,keyasint,omitempty"` // see ACL.Digest
 
 	Search ledger.Found `cbor:"20,keyasint,omitzero"`
 
@@ -87,6 +91,9 @@ func (st *Store) Handle(ctx context.Context, from wire.NodeID, request []byte) (
 func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
 	if q.Notice != nil {
 		return &reply{}, st.takeNotice(q.Notice)
+	}
+	if q.ACL {
+		return &reply{ACL: st.aclDigest()}, nil
 	}
 	if q.News != nil {
 		r, err := st.awaitNews(ctx, q.News, q.Prefetch)

@@ -72,7 +72,7 @@ type Cluster interface {
 	Ask(ctx context.Context, to wire.NodeID, question, reply any) error
 }
 
-// Config is what a Store works with. Every field but Trace, Refusals and Taps is required.
+// Config is what a Store works with. Every field but Trace, Refusals, Taps and ACL is required.
 type Config struct {
 	Self    wire.NodeID
 	Log     *slog.Logger
@@ -83,6 +83,7 @@ type Config struct {
 
 	Refusals *refusal.Book
 	Taps     *Taps
+	ACL      ACL
 
 	// Publish brings a will to the live subscribers, but for the shares in skip. It returns once every
 	// node has it.
@@ -178,6 +179,7 @@ func (st *Store) Start() {
 			st.group.Go((&chores{st: st}).run)
 			st.group.Go(st.watchOutages)
 			st.group.Go(st.settleDoubts)
+			st.group.Go(st.compareACLs)
 			st.group.Go((&summaryLoader{st: st}).run)
 		})
 	}

@@ -1,0 +1,59 @@
+package accounts
+
+import (
+	"strings"
+	"testing"
+
+	"imroute/node/internal/access/acl"
+	"imroute/node/passwd"
+)
+
+// FuzzNamesIn: an id never yields other names than its own, whose rights might be fewer.
+func FuzzNamesIn(f *testing.F) {
+	f.Add("", "kitchen")
+	f.Add("a~b+", "floor/1~%41\xff")
+	f.Add(strings.Repeat("/", 50), strings.Repeat("x", 300))
+	f.Fuzz(func(t *testing.T, user, clientID string) {
+		id := Named(user, clientID).ID().ID
+		gotUser, gotID, ok := namesIn(id)
+		if ok == strings.Contains(id, "%%") || ok && (gotUser != user || gotID != clientID) {
+			t.Errorf("%q gives %q, %q, %t", id, gotUser, gotID, ok)
+		}
+	})
+}
+
+func TestGenerated(t *testing.T) {
+	for id, want := range map[string]bool{
+		"auto-abcdefgh234567ab": true, "mosq-Ab3dEf6hIj9lMn2pQr": true, "mosqpub/4711-pi": true, "mqttjs_0a1b2c3d": true,
+		"kitchen": false, "auto-door": false, "shelly1-0a1b2c3d": false, "mqttjs_kitchen": false,
+	} {
+		if Generated(Named("meter", id).ID().ID) != want {
+			t.Errorf("%s: want %t", id, want)
+		}
+	}
+}
+
+func TestAnyoneReads(t *testing.T) {
+	for rules, want := range map[string]bool{
+		"user ann\ntopic read #":             true,
+		"user ann\ntopic +":                  true,
+		"pattern %c/#":                       true,
+		"pattern read #":                     true,
+		"user ann\ntopic write #":            false,
+		"user ann\ntopic #\ntopic deny room": false,
+		"user gone\ntopic #":                 false,
+		"topic #":                            false, // anonymous clients cannot log in
+		"pattern %u/#\npattern devices/%c/#": false,
+	} {
+		list, err := acl.Parse([]byte(rules))
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := New(Config{})
+		d.SetPasswords(map[string]passwd.Hash{"ann": {}})
+		d.SetACL(list)
+		if d.AnyoneReads("room") != want {
+			t.Errorf("%q: want %t", rules, want)
+		}
+	}
+}
