@@ -87,6 +87,16 @@ func TestManualLinks(t *testing.T) {
 	}
 }
 
+func TestManualIndexHasEveryPage(t *testing.T) {
+	index := readText(t, "../docs/README.md")
+	for _, name := range projectFiles(t) {
+		page, inManual := strings.CutPrefix(name, "docs/")
+		if inManual && path.Ext(page) == ".md" && page != "README.md" && !strings.Contains(index, "]("+page+")") {
+			t.Errorf("docs/README.md lacks %s", page)
+		}
+	}
+}
+
 // README may only quote figures. They stand, with their method, on the page on performance.
 func TestReadmeQuotesMeasuredFigures(t *testing.T) {
 	_, section, _ := strings.Cut(readText(t, "../README.md"), "\n## Headline figures\n")

@@ -1,6 +1,6 @@
 package wire
 
-// Names that earlier releases had in this package. docs/operate/upgrading.md lists those that are gone.
+// Names that earlier releases had in this package. docs/reference/releases.md lists those that are gone.
 
 // AllScopes has every scope that this release knows.
 //

@@ -49,7 +49,7 @@ final class Client {
 
   // After a kick with one of these codes, another login makes no sense.
   private static final Set<Integer> FINAL_KICKS =
-      Set.of(8, 10, 15, 100, 101, 103, 107, 110, 112, 114);
+      Set.of(8, 10, 15, 100, 101, 103, 107, 110, 112, 114, 205);
   private static final int REMEMBERED = 1024; // senders, and ids of each sender
   private static final long REQUEST_MS = 60_000;
   private static final long STABLE_MS = 10_000;

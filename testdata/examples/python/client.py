@@ -20,7 +20,7 @@ Frame = dict[str, Any]
 DELIVERED, TIMEOUT, UNKNOWN, STORED, JOINED = 1, 4, 5, 14, 20
 SUPERSEDED, CONNECTION_LOST, OK = 102, 116, 200
 # After a kick with one of these codes, another login makes no sense.
-FINAL_KICKS = {8, 10, 15, 100, 101, 103, 107, 110, 112, 114}
+FINAL_KICKS = {8, 10, 15, 100, 101, 103, 107, 110, 112, 114, 205}
 
 REMEMBERED = 1024  # senders, and ids of each sender
 REQUEST_SECONDS = 60
