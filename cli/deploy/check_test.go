@@ -22,7 +22,7 @@ func TestWrongValuesAreRefused(t *testing.T) {
 		{"systemd", "--hosts", "a,b,A", "twice"},
 		{"systemd", "--hosts", "a:7900", "without a port"},
 		{"systemd", "--hosts", "fd00::1", "IPv6"},
-		{"systemd", "--hosts", " ,\n", "its items are empty"},
+		{"systemd", "--hosts", " ,\n", "--hosts is missing"},
 		{"systemd", "--config", "node.yaml", "absolute path"},
 		{"systemd", "--config", "/a\nUser=root", "control characters"},
 		{"systemd", "--binary", "/opt/my programs/imctl", "--binary"},

@@ -35,6 +35,7 @@ func (s *sources) applyFile(b []byte) error {
 	if doc == nil {
 		return err
 	}
+	s.lines = strings.Split(string(b), "\n")
 	// Decoding compares every key with every other one.
 	if doc.Kind == yaml.MappingNode && len(doc.Content)/2 > maxKeys {
 		return fmt.Errorf("the file has more than %d keys", maxKeys)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -42,8 +43,10 @@ func (s *sources) itemsOf(flag *pflag.Flag, n *yaml.Node) ([]string, error) {
 	switch {
 	case !plain && (n.Kind == yaml.SequenceNode || n.Kind == yaml.MappingNode):
 		return nil, errors.New("want a plain value or a list of plain values")
-	case written == "", endsInComment(n):
+	case !plain && s.swallowed(n), endsInComment(n):
 		return nil, errEmptyItem
+	case written == "":
+		return nil, nil
 	case s.overridden(flag):
 		return nil, nil // its variables need not be set
 	}
@@ -56,12 +59,19 @@ func (s *sources) itemsOf(flag *pflag.Flag, n *yaml.Node) ([]string, error) {
 	if kind == flagkind.IsNames && !hasVariable && !strings.Contains(text, "\n") {
 		return []string{text}, nil
 	}
-	items, err := kind.Split(text)
-	optional := strings.HasSuffix(written, ":-}") // ${NAME:-}
-	if err == nil && len(items) == 0 && !optional {
-		return nil, errors.New("an item of the list is empty; write ${NAME:-} for a variable that may be empty")
+	return kind.Split(text)
+}
+
+// bareHash matches an entry that is meant as the topic filter #, perhaps with a comment after it.
+var bareHash = regexp.MustCompile(`^\s*-\s+#\s*(#|$)`)
+
+// swallowed reports whether YAML leaves nothing of an entry that was meant as a value: the filter #, the
+// origin null, or a word that it takes for a tag or an anchor. Other empty entries lose nothing.
+func (s *sources) swallowed(n *yaml.Node) bool {
+	if n.Value == "null" || n.ShortTag() != "!!null" || n.Anchor != "" {
+		return true
 	}
-	return items, err
+	return n.Line <= len(s.lines) && bareHash.MatchString(s.lines[n.Line-1])
 }
 
 // endsInComment recognises a list such as "+/+, #", whose last item YAML takes for a comment.

@@ -48,7 +48,7 @@ func TestListsMeanTheSameInEachSource(t *testing.T) {
 			}
 		})
 		fromEachSource(t, flag, "a,,b", func(source string, s *settings, report string) {
-			if s != nil || !strings.Contains(report, "item 2 of the list is empty") {
+			if s == nil || !slices.Equal(c.of(s), []string{"a", "b"}) {
 				t.Errorf("%s as a %s with an empty item: %s", flag, source, report)
 			}
 		})
@@ -89,6 +89,11 @@ func TestListInTheFile(t *testing.T) {
 		"\n  - ${TWO}\n  - ${EMPTY:-}":             {"a b", "c"},
 		"|\n  +/+\n\n  #\n":                        {"+/+", "#"},
 		"[&a x, *a, 7]":                            {"x", "x", "7"},
+		"\n  - a\n  - ${EMPTY}\n  - ' '\n  - ~":    {"a"},
+		"\n  -\n  - # old/+\n  - a":                {"a"},
+		"a,${EMPTY},b":                             {"a", "b"},
+		"a/# b/+;c":                                {"a/#", "b/+", "c"},
+		"['a/#,b/#']":                              {"a/#", "b/#"},
 		"[]":                                       {},
 	} {
 		if s, report := startWith(t, env, "mqtt-refuse-filters: "+list); s == nil {
@@ -109,9 +114,6 @@ func TestEmptyValueNamesItsLine(t *testing.T) {
 		"mqtt-refuse-filters:\n  - +/+\n  - #\n":        "line 3: mqtt-refuse-filters: an item of the list is empty",
 		"\nmqtt-refuse-filters: +/+, #\n":               "line 2: mqtt-refuse-filters: an item of the list is empty",
 		"\nmqtt-refuse-filters: #\n\nlanes: 2":          "line 2: mqtt-refuse-filters: want a plain value",
-		"mqtt-cert-topics:\n  - a\n  - ' '\n":           "line 3: mqtt-cert-topics: an item of the list is empty",
-		"mqtt-cert-topics:\n  - a\n  - ${EMPTY}\n":      "line 3: mqtt-cert-topics: an item of the list is empty",
-		"trusted-proxies:\n  - a\n  -\n":                "line 3: trusted-proxies: an item of the list is empty",
 		"allowed-origins: [a,\n  null]":                 "line 2: allowed-origins: an item of the list is empty; put null",
 		"\nwebhook-secret: !hush\n":                     "line 2: webhook-secret: want a plain value",
 	} {

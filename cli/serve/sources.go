@@ -21,6 +21,7 @@ type sources struct {
 	flags *pflag.FlagSet
 	env   func(name string) (value string, set bool)
 	taken map[string]bool // settings that a stronger source has given
+	lines []string        // of the configuration file
 }
 
 func newSources(flags *pflag.FlagSet, env func(string) (string, bool)) *sources {

@@ -87,6 +87,8 @@ other machines need --client-cert and --client-key. The default data folder is .
 					return err
 				}
 			}
+			o.MQTTOptions.CertTopics = separateFilters(o.MQTTOptions.CertTopics)
+			o.MQTTOptions.RefuseFilters = separateFilters(o.MQTTOptions.RefuseFilters)
 			if len(a.Addrs) > 0 {
 				return kit.Usage("choose the node's own addresses with --mesh, --client, --client-ws and --admin, and the cluster with --join", "\"node start\" takes no --addr")
 			}

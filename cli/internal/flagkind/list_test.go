@@ -26,12 +26,8 @@ func TestSplit(t *testing.T) {
 
 func TestEmptyItem(t *testing.T) {
 	for _, kind := range []Kind{IsNames, IsAddresses, IsKeywords} {
-		for text, want := range map[string]string{
-			"a,,b":        "item 2 of the list is empty",
-			"a\n\nb,c, ,": "item 3 in line 3 of the list is empty",
-			",":           "its items are empty",
-		} {
-			if got, err := kind.Split(text); err == nil || !strings.Contains(err.Error(), want) {
+		for text, want := range map[string][]string{"a,,b": {"a", "b"}, "a\n\nb,c, ,": {"a", "b", "c"}, ",": {}} {
+			if got, err := kind.Split(text); err != nil || !slices.Equal(got, want) {
 				t.Errorf("%s %q: %q, %v, want %q", kind, text, got, err, want)
 			}
 		}
