@@ -99,7 +99,7 @@ func TestImportRules(t *testing.T) {
 	}
 	const store = "imroute/node/internal/history"
 	allowed[store+"/embedded"] = allowed[store]
-	allowed[store+"/postgres"] = allowed[store]
+	allowed[store+"/postgres"] = append([]string{"imroute/node/reload"}, allowed[store]...)
 	allowed[store+"/historytest"] = allowed[store]
 	allowed[store+"/homes"] = append([]string{store + "/embedded", store + "/postgres"}, allowed[store]...)
 	seen := 0

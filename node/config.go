@@ -134,6 +134,9 @@ type Config struct {
 	// Store is the address of a PostgreSQL database that stores conversations, postgres://…. Give
 	// all nodes the same one. Empty: the nodes store them.
 	Store string
+	// StoreFile names the file that Store was read from, if any. Each new connection to the database
+	// takes its credentials from there, so they can be rotated while the node runs.
+	StoreFile string
 	// Bytes of stored conversations on this node, without the log; then no more are stored. Default
 	// 0: as the disk allows.
 	StoreMax uint64

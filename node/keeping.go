@@ -13,7 +13,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 	return keep.New(n.ctx, keep.Config{
 		HasRoom: access.Room{Max: n.cfg.StoreMax, MinFree: n.cfg.MinFreeDisk, Free: n.dir.Free}.MayGrow,
 		Webhook: n.backends.Sender(), Unnoticed: n.cfg.Idle + 5*t.Lease,
-		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, Log: n.log.With("part", "history"),
+		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, DatabaseFile: n.cfg.StoreFile, Log: n.log.With("part", "history"),
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,
 		Raft: store.Config{
 			Local: n.id, Await: n.mesh.AwaitRaft, Logger: n.log.With("part", "history"), Fatal: n.fatal,

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"imroute/node/history/postgres/pgtest"
+	"imroute/node/internal/testkit/pgrig"
 )
 
 // database is a PostgreSQL server whose tables a test saves and restores.
@@ -150,3 +151,37 @@ func TestDatabaseIsSetBack(t *testing.T) {
 }
 
 func TestVoidPositionInDatabase(t *testing.T) { testVoidPosition(t, newDatabase(t).store) }
+
+// A server that hides its log may have been recovered whenever it has restarted.
+func TestDatabaseHidesItsLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: starts PostgreSQL")
+	}
+	server := pgrig.Start(t)
+	server.AddPoorUser()
+	server.Exec("revoke execute on function pg_current_wal_lsn from public")
+	db := &database{t, server.URL("poor")}
+	c, given := newCluster(t), &numbers{t: t}
+	n := c.found("n1", db.store)
+	c.writesToBob(n, given, "one")
+	for _, step := range []struct {
+		name      string
+		meanwhile func()
+		jumps     bool
+	}{
+		{"the server has kept running", func() {}, false},
+		{"the server has restarted", func() { server.Stop(); server.Run() }, true},
+		{"it hides its start too", func() { server.Exec("revoke execute on function pg_postmaster_start_time from public") }, true},
+		{"it still hides both", func() {}, true},
+	} {
+		cfg, before := c.again("n1", n.Addrs()), given.last.Seq
+		db.store(&cfg)
+		c.stop(n)
+		step.meanwhile()
+		n = c.start(cfg)
+		c.writesToBob(n, given, step.name)
+		if jumped := given.last.Seq != before+1; jumped != step.jumps {
+			t.Errorf("%s: number %d follows %d", step.name, given.last.Seq, before)
+		}
+	}
+}

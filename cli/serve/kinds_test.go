@@ -122,3 +122,12 @@ func TestEmptyValueNamesItsLine(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeLearnsTheFileOfItsStore(t *testing.T) {
+	const address = "postgres://app:first@db/chat"
+	file := saved(t, address+"\n")
+	s, report := startWith(t, map[string]string{"IMROUTE_STORE_FILE": file}, "")
+	if s == nil || s.Store != address || s.StoreFile != file {
+		t.Errorf("%+v %s", s, report)
+	}
+}

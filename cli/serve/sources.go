@@ -20,12 +20,13 @@ const envPrefix = "IMROUTE_"
 type sources struct {
 	flags *pflag.FlagSet
 	env   func(name string) (value string, set bool)
-	taken map[string]bool // settings that a stronger source has given
-	lines []string        // of the configuration file
+	taken map[string]bool   // settings that a stronger source has given
+	lines []string          // of the configuration file
+	files map[string]string // by flag: the file from which a variable with _FILE has given its value
 }
 
 func newSources(flags *pflag.FlagSet, env func(string) (string, bool)) *sources {
-	s := &sources{flags: flags, env: env, taken: map[string]bool{}}
+	s := &sources{flags: flags, env: env, taken: map[string]bool{}, files: map[string]string{}}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			s.taken[flagkind.Setting(f)] = true
@@ -124,6 +125,7 @@ func (s *sources) variable(f *pflag.Flag) (name, value string, err error) {
 	file, err = kit.ExpandHome(file)
 	if err == nil {
 		value, err = kit.ReadSecret(file)
+		s.files[f.Name] = file
 	}
 	return name + "_FILE", value, err
 }

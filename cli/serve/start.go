@@ -87,6 +87,7 @@ other machines need --client-cert and --client-key. The default data folder is .
 					return err
 				}
 			}
+			o.StoreFile = o.sources.files["store"]
 			o.MQTTOptions.CertTopics = separateFilters(o.MQTTOptions.CertTopics)
 			o.MQTTOptions.RefuseFilters = separateFilters(o.MQTTOptions.RefuseFilters)
 			if len(a.Addrs) > 0 {

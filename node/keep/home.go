@@ -13,7 +13,7 @@ import (
 func (k *Keeper) host() history.Host {
 	cfg := &k.cfg
 	return history.Host{
-		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, Log: cfg.Log, Seldom: k.log,
+		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, DatabaseFile: cfg.DatabaseFile, Log: cfg.Log, Seldom: k.log,
 		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,

@@ -36,13 +36,15 @@ type Config struct {
 	Dir  string // for this node's copy
 	// Database is the address of a PostgreSQL database that stores conversations. Empty: the nodes
 	// do.
-	Database string
-	Log      *slog.Logger
-	Table    *raftfsm.FSM
-	Mesh     *mesh.Mesh
-	Quorum   *quorum.Client
-	Routing  *store.Store // its voters store conversations, too
-	Raft     store.Config // times and functions for the Raft group of the store
+	Database     string
+	DatabaseFile string // see node.Config.StoreFile
+
+	Log     *slog.Logger
+	Table   *raftfsm.FSM
+	Mesh    *mesh.Mesh
+	Quorum  *quorum.Client
+	Routing *store.Store // its voters store conversations, too
+	Raft    store.Config // times and functions for the Raft group of the store
 
 	// Generation returns how often the cluster was recovered, even if the table lags behind.
 	Generation func() uint16

@@ -65,15 +65,16 @@ const Tick = 250 * time.Millisecond
 
 // Host is what a Home needs of its node. Every field is required unless its comment says otherwise.
 type Host struct {
-	Self     wire.NodeID
-	Dir      string // for this node's copy
-	Database string // the address of a PostgreSQL database; empty: the nodes store
-	Log      *slog.Logger
-	Seldom   *guard.Log // for failures that repeat
-	Table    *raftfsm.FSM
-	Mesh     *mesh.Mesh
-	Routing  *store.Store
-	Raft     store.Config // times and functions for the Raft group of the store
+	Self         wire.NodeID
+	Dir          string // for this node's copy
+	Database     string // the address of a PostgreSQL database; empty: the nodes store
+	DatabaseFile string // see node.Config.StoreFile
+	Log          *slog.Logger
+	Seldom       *guard.Log // for failures that repeat
+	Table        *raftfsm.FSM
+	Mesh         *mesh.Mesh
+	Routing      *store.Store
+	Raft         store.Config // times and functions for the Raft group of the store
 
 	// Voters returns the voters of the routing table that should have copies.
 	Voters func() ([]wire.NodeID, error)

@@ -59,7 +59,7 @@ func (h *home) Tend(ctx context.Context) error {
 	if h.open.Load() != nil {
 		return nil
 	}
-	db, err := Open(ctx, h.Database, h.Log)
+	db, err := open(ctx, credentials{url: h.Database, file: h.DatabaseFile}, h.Log)
 	if err != nil {
 		h.unopened.Store(history.FailureOf(err))
 		return err

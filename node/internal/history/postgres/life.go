@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/rand"
 
 	"github.com/jackc/pgx/v5"
 
@@ -125,17 +126,29 @@ func (b *batch) nextLife(begin *history.Renewal, known history.At, lost bool) er
 	return b.conn.SendBatch(b.ctx, q).Close()
 }
 
-// timeline returns the timeline of the server's log. It is empty if the server does not tell.
+// timelineQueries return a text that changes when a server is recovered to a point in time. Managed
+// servers may hide their log. Their start stands in for it, although any restart changes that.
+var timelineQueries = []string{
+	"select left(pg_walfile_name(pg_current_wal_lsn()), 8)",
+	"select 'started ' || extract(epoch from pg_postmaster_start_time())",
+}
+
+// timeline returns the first answer to timelineQueries. Without one, a recovery cannot be ruled out, so it
+// returns a text that matches no earlier one.
 func (b *batch) timeline() (timeline string, err error) {
-	if _, err := b.conn.Exec(b.ctx, "savepoint timeline"); err != nil {
-		return "", err
+	for _, query := range timelineQueries {
+		if _, err := b.conn.Exec(b.ctx, "savepoint timeline"); err != nil {
+			return "", err
+		}
+		end := "release savepoint timeline" // a row that a savepoint wrote would have another xmin
+		if b.conn.QueryRow(b.ctx, query).Scan(&timeline) != nil {
+			end = "rollback to savepoint timeline; " + end
+		}
+		if _, err = b.conn.Exec(b.ctx, end); err != nil || timeline != "" {
+			return timeline, err
+		}
 	}
-	end := "release savepoint timeline" // a row that a savepoint wrote would have another xmin
-	if b.conn.QueryRow(b.ctx, "select left(pg_walfile_name(pg_current_wal_lsn()), 8)").Scan(&timeline) != nil {
-		end = "rollback to savepoint timeline; " + end
-	}
-	_, err = b.conn.Exec(b.ctx, end)
-	return timeline, err
+	return "unknown " + rand.Text(), nil
 }
 
 // skipped tells whether a number lies between two lives of this store.

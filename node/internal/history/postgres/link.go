@@ -16,6 +16,8 @@ import (
 // link knows the sockets of a Store, so that it can leave a silent server at once. By itself, pgx
 // waits for each connection, and then 15 seconds longer. Its methods are safe for concurrent use.
 type link struct {
+	credentials credentials // fixed
+
 	mu      sync.Mutex
 	sockets map[*socket]struct{}
 	good    host // accepted the last connection; it is tried first
@@ -47,6 +49,7 @@ const cancelWait = time.Second
 // asked to cancel a statement: a cancelled commit becomes visible although no standby has it.
 func (l *link) pool(ctx context.Context, cfg *pgxpool.Config, cancels bool) (*pgxpool.Pool, error) {
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+		l.credentials.refresh(&c.Config)
 		l.order(&c.Config)
 		l.adopt(&c.Config, cancels)
 		return nil

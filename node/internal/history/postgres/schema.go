@@ -96,6 +96,9 @@ func (s *Store) prepare(ctx context.Context) error {
 		if err := checkVersion(found); err != nil {
 			return err
 		}
+		if err := checkFeatures(ctx, c); err != nil {
+			return err
+		}
 		var present life
 		if err := c.QueryRow(ctx, "select "+lifeColumn+" from imroute.progress").Scan(&present); err != nil {
 			return err
@@ -130,6 +133,8 @@ func (s *Store) checkServer(ctx context.Context, c *pgxpool.Conn) error {
 	switch {
 	case status("crdb_version") != "":
 		return unfit("the database is CockroachDB, which cannot hold these tables: use PostgreSQL %d or later", oldest)
+	case strings.Contains(status("server_version"), "-YB-"):
+		return unfit("the database is YugabyteDB, whose rows have no xmin and ctid: use PostgreSQL %d or later", oldest)
 	case tooOld(status("server_version")):
 		return unfit("the database is PostgreSQL %s: stored conversations need version %d or later", status("server_version"), oldest)
 	case status("server_encoding") != "UTF8":
@@ -141,6 +146,20 @@ func (s *Store) checkServer(ctx context.Context, c *pgxpool.Conn) error {
 		s.log.Warn("the database runs with fsync=off, so a power cut can lose stored messages")
 	}
 	return err
+}
+
+// checkFeatures tries what the store would otherwise miss only at a later write or deletion.
+func checkFeatures(ctx context.Context, c *pgxpool.Conn) error {
+	for _, feature := range []string{"xmin", "xmax", "ctid", "pg_current_xact_id()"} {
+		_, err := c.Exec(ctx, "select "+feature+" from imroute.progress")
+		if hasCode(err, "0A", "42") { // not supported; unknown or forbidden
+			return unfit("the server does not offer %s, which stored conversations need (%v): use PostgreSQL %d or later", feature, err, oldest)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // makeTables makes the schema and the tables, unless another node has just done so.
@@ -177,6 +196,5 @@ func (s *Store) makeTables(ctx context.Context, c *pgxpool.Conn) error {
 func tooOld(v string) bool {
 	digits, _, _ := strings.Cut(v, ".")
 	major, err := strconv.Atoi(digits)
-	// YugabyteDB claims to be an older version. It is not refused, and not tested either.
-	return err == nil && major < oldest && !strings.Contains(v, "-YB-")
+	return err == nil && major < oldest
 }

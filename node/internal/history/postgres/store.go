@@ -66,11 +66,16 @@ const (
 // one that libpq knows. Of several hosts, the primary is used. The parameter pool_max_conns limits
 // the connections, of which there are at least 2; the default is 4, or one for each core.
 func Open(ctx context.Context, url string, log *slog.Logger) (*Store, error) {
-	cfg, err := configure(url)
+	return open(ctx, credentials{url: url}, log)
+}
+
+func open(ctx context.Context, from credentials, log *slog.Logger) (*Store, error) {
+	cfg, err := configure(from.url)
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{log: log, ctx: ctx, hide: hider(url, cfg), patience: silence}
+	s := &Store{log: log, ctx: ctx, hide: hider(from.url, cfg), patience: silence}
+	s.link.credentials = from
 	s.link.sockets, s.health.log = map[*socket]struct{}{}, log
 	one := cfg.Copy()
 	one.MaxConns, one.MinConns, one.MinIdleConns = 1, 0, 0
