@@ -34,6 +34,11 @@ func (n *Node) audienceRule() audience.Rule {
 	return audience.Rule{Table: n.fsm, Issuer: n.cfg.ClientIssuer != "", Marked: n.dir.HasSecret(audience.Mark)}
 }
 
+// lacksAudience reports whether the node takes an issuer's tokens without knowing whom they must be for.
+func (n *Node) lacksAudience() bool {
+	return !n.cfg.Dev && n.cfg.ClientAudience == "" && n.cfg.ClientKeys+n.cfg.ClientJWKS != ""
+}
+
 // loginProblems lists why nobody can log in.
 func (n *Node) loginProblems() []string {
 	if n.verifier == nil {
@@ -48,7 +53,7 @@ func (n *Node) loginProblems() []string {
 // loginHints advises operators whose issuer may serve other applications too. This is no problem of
 // health, because a problem would stop the rolling restart that brings the setting.
 func (n *Node) loginHints() []string {
-	if n.verifier == nil || n.cfg.Dev || n.cfg.ClientAudience != "" || n.cfg.ClientKeys+n.cfg.ClientJWKS == "" {
+	if n.verifier == nil || !n.lacksAudience() {
 		return nil
 	}
 	if n.cfg.ClientJWKS == "" && !n.verifier.SawAudience() {

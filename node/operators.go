@@ -29,6 +29,8 @@ func (n *Node) newOps() *ops.Ops {
 		Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ProxyTLS:    n.cfg.encryptedTransports(),
 		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
+
+		RefusesAudiences: func() bool { return n.lacksAudience() && n.audienceRule().Refuses() },
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spf13/cobra"
@@ -108,6 +109,18 @@ func (p *progress) Write(b []byte) (int, error) {
 const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +
 	"that cluster's authority (--admin-node-cert) refuse this one: give them identity/ca.crt from a data folder of this cluster"
 
+const noAudience = "this cluster refuses login tokens that name an audience (aud), which the former one may have accepted: " +
+	"start every node with --client-audience, or with --client-audience any to accept all"
+
+// refusesAudiences reports whether a node is known to refuse tokens that name an audience. The answer
+// is only advice, so a failure must not prevent the restore.
+func refusesAudiences(ctx context.Context, c *admin.Client) bool {
+	overview, err := c.Overview(ctx)
+	return err == nil && slices.ContainsFunc(overview.Nodes, func(n admin.NodeDetail) bool {
+		return n.Detail != nil && n.Detail.RefusesAudiences
+	})
+}
+
 func newRestoreCmd(a *kit.App) *cobra.Command {
 	var replace bool
 	c := &cobra.Command{
@@ -148,12 +161,20 @@ The numbers of new messages jump, so that none comes twice.`,
 						return err
 					}
 				}
+				refuses := refusesAudiences(ctx, c)
 				if err := c.Restore(ctx, &progress{ReaderAt: f, total: info.Size(), a: a}, info.Size(), replace); err != nil {
 					return err
 				}
-				return a.Answer(map[string]any{"restored": kit.Absolute(args[0]), "bytes": info.Size(), "warning": newAuthority}, func() {
+				result := map[string]any{"restored": kit.Absolute(args[0]), "bytes": info.Size(), "warning": newAuthority}
+				if refuses {
+					result["login_warning"] = noAudience
+				}
+				return a.Answer(result, func() {
 					a.Printf("the cluster has the content of %s\n", args[0])
 					a.Note("warning: %s", newAuthority)
+					if refuses {
+						a.Note("warning: %s", noAudience)
+					}
 				})
 			})
 		},

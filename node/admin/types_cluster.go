@@ -90,6 +90,9 @@ type Detail struct {
 	Hints    []string `json:"hints,omitempty"` // advice about its settings
 
 	Webhooks []Webhook `json:"webhooks,omitempty"` // those that it has
+
+	// RefusesAudiences is true if the node lacks --client-audience, and refuses login tokens that name an audience.
+	RefusesAudiences bool `json:"refuses_audiences,omitempty"`
 }
 
 // Link is the connection of a node to another one, as the first one sees it.

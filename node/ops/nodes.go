@@ -283,6 +283,7 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		Routes: uint32(o.Table.Stats().Routes), Clients: uint32(o.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
 		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
 	}
+	d.RefusesAudiences = o.RefusesAudiences != nil && o.RefusesAudiences()
 	if o.Hints != nil {
 		d.Hints = o.Hints()
 	}

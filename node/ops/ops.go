@@ -76,6 +76,8 @@ type Config struct {
 	ClientTLS   bool     // all client ports use TLS
 	ProxyTLS    []string // transports whose advertised address uses TLS, at the node or at a proxy
 	LoginTokens LoginTokens
+
+	RefusesAudiences func() bool // for the node's details; may be nil
 }
 
 // LoginTokens describes how the login tokens of clients are signed.

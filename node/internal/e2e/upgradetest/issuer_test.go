@@ -64,6 +64,15 @@ func TestIssuerAloneInANewCluster(t *testing.T) {
 	stop(stopped)
 	n1.start(now).prints("is ready")
 	now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n1.client).prints("--client-audience")
+
+	t.Log("a restore warns of that, until the nodes have an audience")
+	now.run("cluster", "backup", "backup")
+	restore := []string{"cluster", "restore", "backup", "--replace", "-y", "-o", "json"}
+	same(t, "warns", strings.Contains(now.run(restore...), "--client-audience"), true)
+	stop(n1.process)
+	n1.flags = append(n1.flags, "--client-audience", "any")
+	n1.start(now).prints("is ready")
+	same(t, "warns", strings.Contains(now.run(restore...), "--client-audience"), false)
 }
 
 // issuerAlone returns the flags of a node that knows an issuer and no audience, and a token of that
