@@ -179,7 +179,7 @@ module: ## rename the Go module before publishing: make module MODULE=example.or
 compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
 
-RELEASE ?= 9e2e7384
+RELEASE ?= fabf2ef8
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

@@ -3,7 +3,7 @@
 #
 #	testdata/formats/freeze-mqtt.sh PATH/TO/imctl FORMAT
 #
-# It writes testdata/formats/FORMAT/mqtt. Never run it again for a released format. Needs python3,
+# It writes testdata/formats/FORMAT/mqtt. Never run it again for a released format. Needs curl, python3,
 # zip, Mosquitto's clients and PostgreSQL. node/internal/e2e/upgradetest/mqtt_sample_test.go reads the
 # samples, and knows the story.
 #
@@ -12,14 +12,26 @@
 #	postgres.zip   the data folder after the same story with PostgreSQL
 #	postgres.sql   a dump of that database
 set -euo pipefail
-imctl=$(realpath "$1")
-out=$(realpath "$(dirname "$0")")/$2/mqtt
+imctl=$(realpath "$1") format=$2
+out=$(realpath "$(dirname "$0")")/$format/mqtt
 # shellcheck source=testdata/formats/one-node.sh
 . "$(dirname "$0")/one-node.sh"
 mqtt=$(port)
 
 pub() { mosquitto_pub -h "${mqtt%:*}" -p "${mqtt#*:}" "$@"; }
 sub() { mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" "$@"; }
+
+api() { curl -fsS -X "$1" "http://$admin/v1/$2" -H 'Content-Type: application/json' "${@:3}"; }
+
+revisions() {
+	local messages=users/alice/conversations/user/carol
+	say --as alice --to carol 'helo'
+	api PUT $messages/1 -d '{"payload":"hello"}'
+	api PUT $messages/1/reactions/wave
+	api POST messages -d '{"from":"alice","to":"carol","keep":true,"open":true,"payload":"It"}'
+	api POST $messages/2/append -d '{"offset":2,"payload":" is 42.","end":true}'
+	ctl group set board --history all --data '{"title":"Board"}'
+}
 
 story() {
 	# Persistent sessions, whose clients leave at once.
@@ -41,6 +53,7 @@ story() {
 	ctl group set board --access members
 	ctl group mute board alice
 	ctl user block bob mallory
+	[ "$format" -lt 4 ] || revisions
 
 	# This client is connected when its node dies, so its will is due at the next start.
 	mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" -V 5 -i pump -t home/küche -C 2 \

@@ -31,6 +31,11 @@ json {"type":"result","id":"1","code":13,"retry_ms":250}
 json {"type":"fetch","to":"bob","id":"1","after":"5","first":"1"}
 json {"type":"welcome","instance":"77","epoch":"1","node":"n1","idle_ms":1,"max_payload":1,"addr":"n1.example:7902"}
 json {"type":"ping","id":"1","foreground":true}
+json {"type":"login","client":"bob","instance":"1","attempt":"1","version":1,"progress":true}
+json {"type":"entry","to":"alice","from":"bob","id":"2","re":"3","seq":"413","at":"90234","incomplete":true,"imported":true}
+json {"type":"head","kind":"group","to":"lobby","room_at":"90250","own_at":"90251"}
+json {"type":"prefer","to":"alice","id":"19","own_data":"pinned","set_own_data":true}
+json {"type":"presence","client":"alice","last_seen":"1700000000000"}
 `
 
 func main() {

@@ -11,8 +11,8 @@ import (
 	"imroute/node/internal/testkit/release"
 )
 
-// corrected has the stories of the last release that expect a wrong result, each with the words by
-// which docs/operate/upgrading.md lists the correction. A key is a pattern for "go test -skip".
+// corrected has the stories of 0.3.0 that expect a wrong result, each with the words by
+// which docs/reference/releases.md lists the correction. A key is a pattern for "go test -skip".
 var corrected = map[string]string{
 	"^TestLogins$/^token$":  "a forbidden or oversized publish of MQTT 3.1.1",
 	"^TestLimits$/^packet$": "a forbidden or oversized publish of MQTT 3.1.1",
@@ -23,11 +23,16 @@ var corrected = map[string]string{
 // shellStories are those in testdata/script that are about clients and back ends.
 const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a4_tenants|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
 
-func TestStoriesOfLastRelease(t *testing.T) {
+func TestStoriesOfReleases(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long: runs the tests of the last release")
+		t.Skip("long: runs the tests of releases")
 	}
-	dir := workspace(t, release.Last)
+	t.Run("0.3.0", func(t *testing.T) { storiesOf(t, release.Format3, corrected) })
+	t.Run("0.4.0", func(t *testing.T) { storiesOf(t, release.Format4, nil) })
+}
+
+func storiesOf(t *testing.T, commit string, corrected map[string]string) {
+	dir := workspace(t, commit)
 	skip := strings.Join(append(slices.Sorted(maps.Keys(corrected)), "^$"), "|")
 	stories := func(name, pkg, run string) {
 		t.Run(name, func(t *testing.T) { releasedTests(t, dir, "-run", run, "-skip", skip, pkg) })
@@ -46,11 +51,11 @@ func TestStoriesOfLastRelease(t *testing.T) {
 }
 
 func TestCorrectionsAreListed(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(today, "docs/operate/upgrading.md"))
+	page, err := os.ReadFile(filepath.Join(today, "docs/reference/releases.md"))
 	check(t, err)
 	for story, words := range corrected {
 		if !strings.Contains(string(page), words) {
-			t.Errorf("%s is left out, but docs/operate/upgrading.md does not say %q", story, words)
+			t.Errorf("%s is left out, but docs/reference/releases.md does not say %q", story, words)
 		}
 	}
 }

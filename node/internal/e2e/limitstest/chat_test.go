@@ -9,7 +9,7 @@ import (
 
 var chatTrials = map[string]trial{
 	"`data` of a [room](../build/groups.md#rooms)": request("PUT /v1/groups/titled", `{"data":%s}`, func(n int) string { return text(n - len(`""`)) }),
-	"messages in one import":                request("POST /v1/import", `{"messages":[%s]}`, imported),
+	"messages in one import":                       request("POST /v1/import", `{"messages":[%s]}`, imported),
 
 	"a user's own data for a conversation": tryOwnData,
 	"reactions to a stored message":        tryReactions,

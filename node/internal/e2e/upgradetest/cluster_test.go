@@ -209,10 +209,18 @@ func TestClusterOfFormat2(t *testing.T) {
 	}
 }
 
-// A cluster of format 3 is upgraded node by node, with a persistent MQTT session and a retained
-// message that the old release stored.
 func TestClusterOfFormat3(t *testing.T) {
-	c := found(t, release.Format3)
+	upgradeWithMQTT(t, release.Format3, raftfsm.FilterFeatureLevel)
+}
+
+func TestClusterOfFormat4(t *testing.T) {
+	upgradeWithMQTT(t, release.Format4, raftfsm.ChatFeatureLevel)
+}
+
+// upgradeWithMQTT upgrades a cluster node by node, with a persistent MQTT session and a retained
+// message that the old release stored.
+func upgradeWithMQTT(t *testing.T, commit string, level uint32) {
+	c := found(t, commit)
 	c.old.run(c.as("ann", c.nodes[0], "client", "send", "--to", "bob", "--keep", "stored by the old release")...)
 	c.leaveMQTTSession()
 	for _, with := range []imctl{c.new, c.old, c.new} { // there is a way back
@@ -221,7 +229,7 @@ func TestClusterOfFormat3(t *testing.T) {
 			n.start(with).prints(ready)
 			c.resumeMQTTSession(n)
 		}
-		c.works(raftfsm.FilterFeatureLevel)
+		c.works(level)
 	}
 
 	c.new.run("cluster", "upgrade")

@@ -3,6 +3,7 @@ package upgradetest
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"testing"
 
@@ -16,8 +17,20 @@ import (
 	"imroute/node/internal/mqtt/packet"
 )
 
-// mqttSamples were written by release 0.3.0. testdata/formats/freeze-mqtt.sh has their story.
-const mqttSamples = "../../../../testdata/formats/3/mqtt/"
+// eachMQTTSample runs a test that opens the files in a folder of samples, and then checks the story
+// of testdata/formats/freeze-mqtt.sh.
+func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *running) {
+	for _, format := range []int{3, 4} {
+		t.Run(fmt.Sprint("format", format), func(t *testing.T) {
+			t.Parallel()
+			r := open(t, fmt.Sprintf("../../../../testdata/formats/%d/mqtt/", format))
+			r.hasMQTTStory()
+			if format >= 4 {
+				r.hasRevisions()
+			}
+		})
+	}
+}
 
 func mqttConfig(data string) node.Config {
 	cfg := config(data)
@@ -28,9 +41,11 @@ func mqttConfig(data string) node.Config {
 
 func TestFrozenMQTTFolder(t *testing.T) {
 	t.Parallel()
-	r := start(t, mqttConfig(unzip(t, mqttSamples+"embedded.zip").data()))
-	r.hasMQTTStory()
-	r.sendsFrozenWill()
+	eachMQTTSample(t, func(t *testing.T, samples string) *running {
+		r := start(t, mqttConfig(unzip(t, samples+"embedded.zip").data()))
+		r.sendsFrozenWill()
+		return r
+	})
 }
 
 func TestFrozenMQTTDump(t *testing.T) {
@@ -38,29 +53,33 @@ func TestFrozenMQTTDump(t *testing.T) {
 		t.Skip("long: starts PostgreSQL")
 	}
 	t.Parallel()
-	cfg := mqttConfig(unzip(t, mqttSamples+"postgres.zip").data())
-	cfg.Store = pgtest.Start(t).URL()
-	dump, err := os.ReadFile(mqttSamples + "postgres.sql")
-	check(t, err)
-	conn, err := pgx.Connect(t.Context(), cfg.Store)
-	check(t, err)
-	_, err = conn.Exec(t.Context(), string(dump))
-	check(t, errors.Join(err, conn.Close(t.Context())))
+	eachMQTTSample(t, func(t *testing.T, samples string) *running {
+		cfg := mqttConfig(unzip(t, samples+"postgres.zip").data())
+		cfg.Store = pgtest.Start(t).URL()
+		dump, err := os.ReadFile(samples + "postgres.sql")
+		check(t, err)
+		conn, err := pgx.Connect(t.Context(), cfg.Store)
+		check(t, err)
+		_, err = conn.Exec(t.Context(), string(dump))
+		check(t, errors.Join(err, conn.Close(t.Context())))
 
-	r := start(t, cfg)
-	r.hasMQTTStory()
-	r.sendsFrozenWill()
+		r := start(t, cfg)
+		r.sendsFrozenWill()
+		return r
+	})
 }
 
 func TestFrozenMQTTBackup(t *testing.T) {
 	t.Parallel()
-	backup, err := os.ReadFile(mqttSamples + "backup")
-	check(t, err)
-	cfg := mqttConfig(t.TempDir())
-	cfg.Bootstrap = true
-	r := start(t, cfg)
-	check(t, r.as("").Restore(t.Context(), bytes.NewReader(backup), int64(len(backup)), false))
-	r.hasMQTTStory()
+	eachMQTTSample(t, func(t *testing.T, samples string) *running {
+		backup, err := os.ReadFile(samples + "backup")
+		check(t, err)
+		cfg := mqttConfig(t.TempDir())
+		cfg.Bootstrap = true
+		r := start(t, cfg)
+		check(t, r.as("").Restore(t.Context(), bytes.NewReader(backup), int64(len(backup)), false))
+		return r
+	})
 }
 
 // resume connects to a session that must exist.
@@ -129,4 +148,24 @@ func (r *running) sendsFrozenWill() {
 	c := r.cleanClient("watcher")
 	c.Subscribe("status/#", 1)
 	c.Take("status/pump", "offline")
+}
+
+// hasRevisions checks the edit, the reaction, the streamed message and the room's data.
+func (r *running) hasRevisions() {
+	t, api := r.t, r.as("")
+	t.Helper()
+	page, err := api.Messages(t.Context(), admin.ConversationRef{User: "carol", Kind: wire.ToUser, With: "alice"}, admin.MessageQuery{})
+	check(t, err)
+	var got []string
+	for _, m := range page.Messages {
+		got = append(got, fmt.Sprintf("%s: edited %t, open %t, %d reactions", *m.Payload, !m.Edited.IsZero(), m.Open, len(m.Reactions)))
+	}
+	sameSet(t, "carol's conversation", got, []string{
+		"hello: edited true, open false, 1 reactions",
+		"It is 42.: edited false, open false, 0 reactions",
+	})
+	board, err := api.Group(t.Context(), "", "board")
+	check(t, err)
+	same(t, "history", board.History, "all")
+	same(t, "data", string(board.Data), `{"title":"Board"}`)
 }

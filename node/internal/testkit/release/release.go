@@ -14,8 +14,9 @@ const (
 	Format1 = "ba99026"  // 0.1.0
 	Format2 = "c7b7aa7"  // 0.2.0
 	Format3 = "9e2e7384" // 0.3.0
+	Format4 = "fabf2ef8" // 0.4.0
 
-	Last = Format3
+	Last = Format4
 )
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
@@ -26,6 +27,7 @@ func Binary(t testing.TB, commit string) string {
 	if testing.Short() {
 		t.Skip("long: runs the binary of release " + commit)
 	}
+	skipEarlier(t, commit)
 	if dir := os.Getenv("IMROUTE_RELEASES"); dir != "" {
 		path := filepath.Join(dir, "imctl-"+commit)
 		if _, err := os.Stat(path); err == nil {
@@ -43,6 +45,7 @@ func Binary(t testing.TB, commit string) string {
 // history lacks the commit.
 func Source(t testing.TB, commit string) string {
 	t.Helper()
+	skipEarlier(t, commit)
 	root, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
 	if err != nil || exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
 		t.Skipf("needs git and a clone with commit %s", commit)
@@ -52,6 +55,14 @@ func Source(t testing.TB, commit string) string {
 	run(t, strings.TrimSpace(string(root)), "git", "archive", "-o", archive, commit)
 	run(t, dir, "tar", "-xf", archive)
 	return dir
+}
+
+// skipEarlier leaves the releases before the last one to "make release-check".
+func skipEarlier(t testing.TB, commit string) {
+	t.Helper()
+	if commit != Last && os.Getenv("IMROUTE_RELEASE_CHECK") == "" {
+		t.Skip("make release-check runs the releases before the last one")
+	}
 }
 
 func run(t testing.TB, dir string, command ...string) {
