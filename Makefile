@@ -12,36 +12,47 @@ FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
 TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster
 
-.PHONY: build baselines docs test test-long race lint lint-js sdk npm fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long release-check race lint lint-js sdk npm fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
 
 # Tests and the programs that they start are built like "make build", and share its cache. Their
 # seeds are fixed: see testdata/seed.
-test test-long race sim faults mutations: export GOFLAGS += -trimpath -ldflags=-w
+test test-long release-check race sim faults mutations: export GOFLAGS += -trimpath -ldflags=-w
 test test-long race: export RAPID_SEED ?= 1
 
 # Most tests wait for clusters, so more packages run at once than there are cores. The longest begin
 # first.
-test: ## every package and the main stories; needs only Go
-	@CGO_ENABLED=0 $(GO) run ./testdata/testall "-short -p 3 -timeout 20m ./node ./cli ./... $(TEST_HELPERS)"
+SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_HELPERS)"
 
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/e2e/upgradetest ./node/internal/e2e/examplestest \
 	./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest)
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
+LONG_TESTS = "-race -tags pebblegozstd -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)"
+
+test: ## every package and the main stories; needs only Go. With LONG=1 it is test-long
+	@$(GO) run ./testdata/testall $(if $(LONG),$(LONG_TESTS),$(SHORT_TESTS))
+
 test-long: ## all tests, with the race detector and against the programs of "make tools"
-	@$(GO) run ./testdata/testall \
-		"-race -tags pebblegozstd -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
-		"CGO_ENABLED=0 -timeout 60m $(PLAIN)"
+	@$(GO) run ./testdata/testall $(LONG_TESTS)
+
+# These tests run earlier releases. Elsewhere they skip all but the last one.
+RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
+release-check: ## what only a release needs beside CI: the builds for all systems, and all earlier releases
+	GOFLAGS= $(MAKE) dist
+	@IMROUTE_RELEASE_CHECK=1 $(GO) run ./testdata/testall \
+		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest"
 
 race: ## all tests with the race detector
 	@$(GO) run ./testdata/testall "-race -timeout 60m ./..."
 
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
+	$(GO) test -count=1 -run '^TestPageOf' ./node/nodetest -update-pages
 
 FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
 fmt:

@@ -18,7 +18,7 @@ type outage struct {
 	Senders, Health, Log string // what they said meanwhile
 }
 
-// resumeWithin is twice the promised time, because the nodes share a busy machine. FAULTS.md shows
+// resumeWithin is twice the promised time, because the nodes share a busy machine. "make faults" shows
 // how often the promise itself was missed.
 const resumeWithin = 20 * time.Second
 

@@ -26,8 +26,10 @@ type matrixLine struct {
 	skipped    string // reason why this machine cannot run the fault
 }
 
+func matrixFaults() []Fault { return append(Faults(), lineFaults()...) }
+
 // TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
-// It writes FAULTS.md:
+// It writes .results/faults.md:
 //
 //	IMROUTE_FAULTS=1 go test -race -timeout 2h -run TestFaultMatrix -v ./node/nodetest
 //
@@ -52,7 +54,7 @@ func TestFaultMatrix(t *testing.T) {
 	only := os.Getenv("IMROUTE_FAULTS_ONLY")
 	var lines []*matrixLine
 	var faults []Fault
-	for _, f := range append(Faults(), lineFaults()...) {
+	for _, f := range matrixFaults() {
 		if strings.Contains(f.Name, only) {
 			faults = append(faults, f)
 			lines = append(lines, &matrixLine{name: f.Name, story: f.story != nil})
@@ -78,9 +80,9 @@ func TestFaultMatrix(t *testing.T) {
 		}
 		t.Logf("round %d took %v", round, (Now() - began).Round(time.Second))
 	}
-	table := results{file: "FAULTS.md", title: "Real processes under faults", command: "make faults"}
+	table := results{file: "faults.md", title: "Real processes under faults", command: "make faults"}
 	table.method = fmt.Sprintf("Most faults run with a lease of %v instead of the default %v, and with shorter elections. "+
-		"[Guarantees](../../docs/reference/guarantees.md#failover-time) has the times for default settings.", FastTimings().Lease, DefaultTimings().Lease)
+		"[Guarantees](../docs/reference/guarantees.md#failover-time) has the times for default settings.", FastTimings().Lease, DefaultTimings().Lease)
 	table.row("fault", "runs", "operations", "violations", "recovery, median", "worst", "promised")
 	for _, l := range lines {
 		switch {
@@ -91,8 +93,7 @@ func TestFaultMatrix(t *testing.T) {
 			l.write(&table)
 		}
 	}
-	leftOut := func(l *matrixLine) bool { return l.runs == 0 && l.skipped == "" } // by -run or -skip
-	table.publish(t, only == "" && !slices.ContainsFunc(lines, leftOut))
+	table.publish(t)
 }
 
 const (

@@ -20,7 +20,7 @@ import (
 )
 
 // TestMutations disables the rules of the program one by one. The test fails for each rule that
-// no checker misses. The test writes MUTATIONS.md:
+// no checker misses. The test writes .results/mutations.md:
 //
 //	IMROUTE_MUTATIONS=1 go test -timeout 30m -run TestMutations -v ./node/nodetest
 //
@@ -38,7 +38,7 @@ func TestMutations(t *testing.T) {
 	binary := binary(t, mutated)
 	only := os.Getenv("IMROUTE_MUTATIONS_ONLY")
 	seeds := rand.New(rand.NewPCG(seed.Of(t), 4))
-	table := results{file: "MUTATIONS.md", title: "Rules taken out of the program, and who noticed", command: "make mutations"}
+	table := results{file: "mutations.md", title: "Rules taken out of the program, and who noticed", command: "make mutations"}
 	table.row("mutation", "without the rule that", "trouble", "caught by", "after runs")
 	clean := map[string]bool{} // by trouble: all runs without a mutation passed
 	for _, m := range mutations() {
@@ -81,7 +81,7 @@ func TestMutations(t *testing.T) {
 			t.Errorf("no check failed without the rule that %s", m.rule)
 		})
 	}
-	table.publish(t, only == "")
+	table.publish(t)
 }
 
 // countOf reads a number of runs from the environment.
