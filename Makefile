@@ -197,8 +197,5 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
 	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
 
-IDLE = idle --clients 15000
-figures: build ## measure this machine, and write docs/reference/figures.md; about two minutes
-	@{ echo "# Figures"; echo; echo "\`make figures\` writes this page. [Performance](performance.md) explains it, and compares with NATS."; \
-	for args in "send --local" "login" "$(IDLE)" "$(IDLE) --transport ws" "$(IDLE) --transport ws --tls" "failover --clients 15000"; do \
-		echo; echo "## imctl bench $$args"; echo; echo '```'; ./imctl bench $$args 2>&1 || exit 1; echo '```'; done; } > docs/reference/figures.md
+figures: build ## measure logins, idle connections and failover, for docs/reference/performance.md; about two minutes
+	$(GO) run ./testdata/figures ./imctl docs/reference/performance.md
