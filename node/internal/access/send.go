@@ -2,12 +2,11 @@ package access
 
 import (
 	"context"
-	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/auth"
+	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/routing/filter"
-	"imroute/node/internal/routing/message"
 	"imroute/raftfsm"
 )
 
@@ -109,22 +108,27 @@ func withID(c Client, why *wire.Error) *wire.Error {
 // MayPublish returns why a message that has passed ScreenPublish may not go to its topic now, or nil.
 // joined is as for MaySend.
 func (p *Policy) MayPublish(ctx context.Context, from wire.ClientID, topic string, joined func() bool) *wire.Error {
-	if p.Table.GroupRules() == nil {
+	if p.Table.GroupRules() == nil || !filter.IsGroup(topic) {
 		return nil
-	}
-	if !filter.IsGroup(topic) {
-		return p.mayUseOtherTopic(from.Tenant)
 	}
 	return p.Guard.MaySend(ctx, from, topic, joined)
 }
 
-// mayUseOtherTopic returns why the clients of a tenant may not publish to a topic that is no group, or nil.
-// Such a topic can have neither members nor rules, so the default decides.
-func (r TableRules) mayUseOtherTopic(tenant string) *wire.Error {
-	if !r.Private(tenant, "") {
+// MayUseTopic returns why a client may not publish to a topic that is not a group, or nil. Such a topic cannot
+// have members. So where groups are private by default, the client's grants or the ACL file must allow it
+// explicitly. a may be nil.
+func (p *Policy) MayUseTopic(c Client, a *accounts.Account, topic string) *wire.Error {
+	if !p.Private(c.Client().Tenant, "") || filter.IsGroup(topic) {
 		return nil
 	}
-	return wire.Errorf(wire.Forbidden, "groups are private by default, and this topic cannot have members: "+
+	if granted, _, _ := c.Grants().Send(wire.ToGroup, topic); granted {
+		return nil
+	}
+	if a != nil && p.accounts.ACL() != nil {
+		return p.MayWrite(a, topic)
+	}
+	return wire.Errorf(wire.Forbidden, "groups are private by default, and this topic cannot have members, "+
+		"so a token or the ACL file must name it: "+
 		"the name of a group has at most %d bytes, no * and no control character, and does not begin with $", wire.MaxTopicName)
 }
 
@@ -137,11 +141,8 @@ func (r TableRules) MaySpeak(from wire.ClientID, topic string) *wire.Error {
 	if _, banned := r.Table.Ban(from); banned {
 		return wire.Errorf(wire.Forbidden, "this client is banned")
 	}
-	switch {
-	case strings.HasPrefix(topic, message.DirectPrefix): // only the packet id of a direct message
+	if !filter.IsGroup(topic) { // the client's node has asked MayUseTopic
 		return nil
-	case !filter.IsGroup(topic):
-		return r.mayUseOtherTopic(from.Tenant)
 	}
 	return mayTalk(r.Table.GroupRules(), SeatOf(from, topic))
 }

@@ -98,13 +98,13 @@ func (r *receipt) Ended(_ uint64, o wire.Outcome) {
 // fail tells the client that its message had no effect. If that is not certain, the connection ends, so
 // that the client sends the message again.
 //
-// MQTT 3.1.1 has no code for a refusal. A passing one ends the connection too. A final one is
-// acknowledged, or the client would repeat the message for ever and get no later one through.
+// MQTT 3.1.1 has no code for a refusal. A deliberate one is acknowledged, or the client would repeat the
+// message forever and get no later one through. Any other ends the connection too.
 func (r *receipt) fail(why *wire.Error) {
 	r.c.report(refusal.Message, r.topic, why)
 	reason, final := finalReason(why.Code)
 	switch {
-	case !final, r.c.version == packet.V311 && why.Code.Class() != wire.Final:
+	case !final, r.c.version == packet.V311 && !r.c.isDeliberate(why):
 		r.abort(why)
 	case r.c.version == packet.V311:
 		r.answer(packet.Success, "") // with QoS 2, the client's PUBREL frees the packet id

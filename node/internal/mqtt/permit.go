@@ -32,7 +32,7 @@ func (c *conn) permitAll(attempts []*attempt) {
 				a.why = fatal.Load()
 			}
 			if a.why == nil {
-				a.why = c.permit(a.sub)
+				a.why = c.permit(a.sub, a.resumed)
 			}
 			if a.fatal() != nil {
 				fatal.CompareAndSwap(nil, a.why)
@@ -54,7 +54,7 @@ func (c *conn) permitAll(attempts []*attempt) {
 }
 
 // permit returns why the client may not have a subscription, or nil.
-func (c *conn) permit(sub *subscription) *wire.Error {
+func (c *conn) permit(sub *subscription, resumed bool) *wire.Error {
 	if slices.Contains(c.server.RefuseFilters, sub.Filter) {
 		return errRefusedFilter
 	}
@@ -62,7 +62,7 @@ func (c *conn) permit(sub *subscription) *wire.Error {
 		return why
 	}
 	if !isReserved(sub.Filter) {
-		return c.node.PermitSubscribe(sub.Filter)
+		return c.node.PermitSubscribe(sub.Filter, resumed)
 	}
 	own := c.host.Client()
 	plain := sub.Share == "" && !packet.HasWildcard(sub.Filter)

@@ -22,6 +22,18 @@ func (c *conn) refusePublish(r *receipt, topic string, why *wire.Error) {
 	}
 }
 
+// isDeliberate reports whether a rule refuses the message itself. Other refusals may end with a new login, at
+// another node or after an upgrade, such as wire.Refused from a node without a store.
+func (c *conn) isDeliberate(why *wire.Error) bool {
+	switch why.Code {
+	case wire.Forbidden:
+		return c.account == nil || !c.account.Revoked() // the client may return with its new password
+	case wire.GroupClosed, wire.TooLarge, wire.BadRequest:
+		return true
+	}
+	return false
+}
+
 // reportOutcome takes the outcome of a message with QoS 0, whose refusal only operators hear of.
 func (c *conn) reportOutcome(topic string, o wire.Outcome) {
 	if refusal.Is(o.Code) {

@@ -96,7 +96,7 @@ func (m *waitingMessage) ask(ctx context.Context) {
 	if direct, err := message.Decode(f.Props); err == nil { // only MQTT has them
 		pending.MQTT = mqtt.DetailsOf(direct)
 	}
-	f.Payload, m.why = m.Policy.ScreenMessage(ctx, m.s, pending, f.Re != 0)
+	f.Payload, m.why = m.Policy.ScreenMessage(screening(ctx, m.s), m.s, pending, f.Re != 0)
 	if m.why == nil && pending.Open {
 		m.why = keepsLength(pending.Payload, f.Payload)
 	}

@@ -80,6 +80,9 @@ func (p *backendPublish) permit(ctx context.Context) (why *wire.Error) {
 	if why := c.Policy.MaySpeak(p.from, m.Topic); why != nil {
 		return why
 	}
+	if why := c.Policy.MayUseTopic(caller(p.from), nil, m.Topic); why != nil {
+		return why
+	}
 	return c.Policy.MayPublish(ctx, p.from, m.Topic, func() bool { return false })
 }
 

@@ -29,8 +29,8 @@ func kindOf(topic string) wire.Kind {
 	return wire.ToTopic
 }
 
-// mayPublish returns why a session may not publish to a topic now, or nil. It does not look at the
-// session's token. It may wait for the lease and for the store.
+// mayPublish returns why a session may not publish to a topic now, or nil. The message has passed
+// the token and the hook. mayPublish may wait for the lease and for the store.
 func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 	a := stateOf(s)
 	now := clock.Now()
@@ -39,6 +39,9 @@ func (c *Clients) mayPublish(s *gateway.Session, topic string) *wire.Error {
 			return ErrNoLease
 		}
 		now = clock.Now()
+	}
+	if why := c.Policy.MayUseTopic(s, accountOf(s), topic); why != nil {
+		return why
 	}
 	check := groupCheck{s: s, a: a, group: topic}
 	why := c.Policy.MayPublish(c.ctx, s.Client(), topic, check.joined)

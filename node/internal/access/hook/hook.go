@@ -206,7 +206,14 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	began := time.Now()
 	err := h.call(ctx, d, hook)
 	refusal, refused := errors.AsType[backend.Refusal](err)
+	_, inDoubt := errors.AsType[doubtful](err)
 	switch {
+	case inDoubt && isIrrevocable(ctx):
+		d.stats.note(time.Since(began), true)
+		h.log.Write(slog.LevelError, d.name+" in doubt",
+			"the "+d.name+" hook seems out of reach, so MQTT clients must try again: to refuse on purpose, answer 403",
+			"client", client.String(), "err", err)
+		return false, wire.Errorf(d.failure, "the back end has not decided on this %s: %v", d.name, err)
 	case err == nil, refused:
 		if d.stats.note(time.Since(began), false) {
 			h.log.Write(slog.LevelInfo, d.name+" answers", "the "+d.name+" hook answers again")

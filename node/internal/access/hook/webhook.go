@@ -136,10 +136,15 @@ func askJoin(ctx context.Context, asker *webhook.Asker, node string, j backend.P
 
 // refusalOf turns a status 4xx into a refusal.
 func refusalOf(err error) error {
-	if denied, ok := errors.AsType[*webhook.Denied](err); ok {
-		return backend.Refusal(denied.Error())
+	denied, ok := errors.AsType[*webhook.Denied](err)
+	if !ok {
+		return err
 	}
-	return err
+	refusal := backend.Refusal(denied.Error())
+	if isDoubtful(denied) {
+		return doubtful{refusal}
+	}
+	return refusal
 }
 
 // messageAnswer is an answer that allows a message.

@@ -24,7 +24,7 @@ type entrance struct {
 var entrances = []entrance{
 	{name: "send", asks: "MayConnect ScreenMessage MaySend", open: bySDK(client.ToGroup(room))},
 	{name: "keep", stored: true, open: bySDK(client.ToGroup(room), client.Keep())},
-	{name: "QoS 0", asks: "ScreenPublish MayPublish MayWrite", open: byMQTT(room, 0, false)},
+	{name: "QoS 0", asks: "ScreenPublish MayPublish MayWrite MayUseTopic", open: byMQTT(room, 0, false)},
 	{name: "QoS 1", asks: "MaySpeak Publish", stored: true, open: byMQTT(room, 1, false)},
 	{name: "retain", stored: true, open: byMQTT(room, 0, true)},
 	{name: "will", asks: "MayPublishWill Open Close", stored: true, open: byWill},
