@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/overlapped"
 	"imroute/node/internal/seam"
 )
 
@@ -17,6 +18,7 @@ import (
 // deadline only when the write has failed for good.
 type socket struct {
 	net.Conn
+	writer  systemWriter
 	fd      syscall.RawConn // nil: Conn is no socket of the system
 	session Session         // nil while the HTTP server has the connection
 	gate    direct.Gate     // only used with fd
@@ -84,7 +86,7 @@ func (k *socket) WriteAll(b []byte, resumed bool) (int, error) {
 	}
 	taken, _ := k.progress()
 	moved := time.Now()
-	for n < len(b) && (err == nil || errors.Is(err, os.ErrDeadlineExceeded) && k.session != nil) {
+	for n < len(b) && (err == nil || k.canContinue(err)) {
 		if now, _ := k.progress(); now != taken {
 			taken, moved = now, time.Now()
 		}
@@ -96,6 +98,11 @@ func (k *socket) WriteAll(b []byte, resumed bool) (int, error) {
 		n += more
 	}
 	return n, err
+}
+
+// canContinue reports whether a step has only met its deadline, and its count is exact.
+func (k *socket) canContinue(err error) bool {
+	return k.session != nil && errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, overlapped.ErrAbandoned)
 }
 
 func (k *socket) mayGoOn(stalled time.Duration) bool {
@@ -113,11 +120,7 @@ func (k *socket) resume() error {
 // step writes as much as the socket has room for. If it has none, step waits for room or for the
 // deadline, and writes nothing. A connection that is no socket writes until the deadline.
 func (k *socket) step(b []byte) (n int, err error) {
-	if k.fd != nil {
-		n, err = writeOrWait(k, b)
-	} else {
-		n, err = k.Conn.Write(b)
-	}
+	n, err = k.writer.step(k, b)
 	k.sent.Add(uint32(n))
 	return n, err
 }

@@ -2,13 +2,35 @@
 
 package front
 
-import "io"
+import (
+	"io"
+	"time"
+
+	"imroute/node/internal/front/overlapped"
+)
 
 // largestStep bounds the bytes of one write, so that its end shows progress.
-const largestStep = 64 << 10
+const largestStep = 32 << 10
 
-// writeOrWait leaves the waiting to package net.
-func writeOrWait(k *socket, b []byte) (int, error) { return k.Conn.Write(b[:min(len(b), largestStep)]) }
+// systemWriter has the write deadline, because a write that has timed out cannot be continued.
+type systemWriter struct{ overlapped.Writer }
+
+// step asks the session at each deadline, while the write goes on.
+func (w *systemWriter) step(k *socket, b []byte) (int, error) {
+	return w.Write(k.Conn, b[:min(len(b), largestStep)], func(waited time.Duration) bool {
+		return k.session != nil && k.session.MayGoOn(waited)
+	})
+}
+
+func (k *socket) SetWriteDeadline(t time.Time) error {
+	k.writer.SetDeadline(t)
+	return nil
+}
+
+func (k *socket) SetDeadline(t time.Time) error {
+	k.writer.SetDeadline(t)
+	return k.SetReadDeadline(t)
+}
 
 // reader returns k itself, because only Unix can wait for bytes without a buffer.
 func (k *socket) reader() io.Reader { return k }
