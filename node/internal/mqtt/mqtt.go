@@ -8,6 +8,7 @@ package mqtt
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -131,7 +132,8 @@ type server struct {
 	latest  *latest
 	numbers *sys.Broker
 
-	hookCalls *semaphore.Weighted // see permitAll
+	hookCalls   *semaphore.Weighted       // see permitAll
+	hookSwamped atomic.Pointer[time.Time] // when the join hook last failed some of several calls
 }
 
 // loginRoom is the memory that large packets of unauthenticated clients may take together.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/mqtt/packet"
@@ -17,9 +18,38 @@ const (
 	extraHookCallsPerNode = 96
 )
 
+// hookRest is how long each connection makes one call at a time after the join hook was swamped.
+const hookRest = 5 * time.Minute
+
 // permitAll notes in each attempt why the client may not have it. An error that ends the connection also
 // stands for the attempts that nobody has asked about yet.
+//
+// A hook with one thread answers the first of many calls, and is too late for the others. Those are repeated one
+// at a time.
 func (c *conn) permitAll(attempts []*attempt) {
+	if at := c.server.hookSwamped.Load(); at != nil && time.Since(*at) < hookRest {
+		c.permitTogether(attempts, 0)
+		return
+	}
+	c.permitTogether(attempts, extraHookCalls)
+	var late []*attempt
+	for _, a := range attempts {
+		if a.why != nil && a.why.Code == wire.Busy {
+			late = append(late, a)
+		}
+	}
+	if len(late) == 0 || len(late) == len(attempts) { // the hook keeps up, or is down
+		return
+	}
+	c.server.hookSwamped.Store(new(time.Now()))
+	for _, a := range late {
+		a.why = nil
+	}
+	c.permitTogether(late, 0)
+}
+
+// permitTogether is one pass of permitAll, with so many calls beside the first.
+func (c *conn) permitTogether(attempts []*attempt, extraCalls int) {
 	var next atomic.Int64
 	var fatal atomic.Pointer[wire.Error]
 	work := func() {
@@ -40,7 +70,7 @@ func (c *conn) permitAll(attempts []*attempt) {
 		}
 	}
 	var extra sync.WaitGroup
-	for range min(len(attempts)-1, extraHookCalls) {
+	for range min(len(attempts)-1, extraCalls) {
 		if !c.node.ScreensJoins() || !c.server.hookCalls.TryAcquire(1) {
 			break
 		}

@@ -3,6 +3,7 @@ package fronttest
 import (
 	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -46,5 +47,32 @@ func TestManyEndedWatchesLeaveRoomForOthers(t *testing.T) {
 			}
 		}
 		d.Unsubscribe(filters...)
+	}
+}
+
+func TestJoinHookThatTakesOneCallAtATime(t *testing.T) {
+	var busy sync.Mutex
+	swamped := make(chan struct{})
+	noteSwamped := sync.OnceFunc(func() { close(swamped) })
+	c := start(t, 1, func(cfg *node.Config) {
+		cfg.Hooks.BeforeJoin = func(ctx context.Context, _ node.PendingJoin) error {
+			if !busy.TryLock() {
+				noteSwamped()
+				return context.DeadlineExceeded
+			}
+			defer busy.Unlock()
+			select {
+			case <-swamped:
+			case <-ctx.Done():
+			}
+			return nil
+		}
+	})
+	var all packet.Subscribe
+	for i := range 50 {
+		all.Subscriptions = append(all.Subscriptions, packet.Subscription{Filter: fmt.Sprint("plant/", i)})
+	}
+	for _, reason := range c.device(t, 0, hello("device")).TrySubscribe(all).Reasons {
+		expect(t, "reason", reason, packet.Success)
 	}
 }
