@@ -78,6 +78,7 @@ type tuning struct {
 
 	queueBytes   int // bytes of deliver frames that may always wait in a session
 	queueMost    int // the same while the reserve lasts
+	queueBurst   int // bytes on top of that, in place of the kernel's send buffer
 	queueReserve int // bytes over queueBytes in all sessions together
 	maxUnacked   int // messages in a session that wait for the client's acknowledgement
 
@@ -90,7 +91,7 @@ type tuning struct {
 
 var defaultTuning = tuning{
 	handshakeTimeout: 10 * time.Second, writeTimeout: 45 * time.Second, kickTimeout: time.Second,
-	queueBytes: 256 << 10, queueMost: 2 << 20, queueReserve: 256 << 20, maxUnacked: 4096,
+	queueBytes: 256 << 10, queueMost: 2 << 20, queueBurst: 4 << 20, queueReserve: 256 << 20, maxUnacked: 4096,
 	dedupeWindow: 64, dedupePeers: 512, dedupeAge: 2 * time.Minute,
 }
 

@@ -24,6 +24,8 @@ type offer struct {
 	room    front.Room
 	stored  bool // the store keeps the message, so a refusal loses nothing
 
+	fixedWindow bool // see front.Parcel
+
 	ack     wire.AckMode  // AckNone: nobody waits for the outcome
 	confirm front.Confirm // when the waiter gets Delivered
 	waiter  waiter
@@ -90,7 +92,7 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 		}
 	}
 	switch {
-	case s.hasRoomLocked(o.size, o.room):
+	case s.hasRoomLocked(o):
 		return wire.None, true
 	case o.stored || o.room == front.Spare: // the caller waits for Drained
 		s.refused = o.size
@@ -100,17 +102,18 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	return wire.Overloaded, false
 }
 
-func (s *Session) hasRoomLocked(size int, room front.Room) bool {
+func (s *Session) hasRoomLocked(o *offer) bool {
 	cfg := &s.g.cfg
-	switch room {
+	most := cfg.queueMost
+	switch o.room {
 	case front.Spare:
-		return s.dlv.cost == 0 || s.dlv.cost+size+itemCost <= cfg.queueBytes
+		return s.dlv.cost == 0 || s.dlv.cost+o.size+itemCost <= cfg.queueBytes
 	case front.Ample:
-		return s.fitsLocked(size, ampleTimes*cfg.queueMost)
+		most *= ampleTimes
 	case front.Wide:
-		return s.fitsLocked(size, ampleTimes*cfg.queueMost/2)
+		return s.fitsLocked(o.size, ampleTimes*most/2)
 	}
-	return s.fitsLocked(size, cfg.queueMost)
+	return s.fitsLocked(o.size, most+s.burstRoomLocked(o))
 }
 
 func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w waiter) wire.Code {

@@ -251,6 +251,7 @@ func newRig(t *testing.T, change func(c *Config, n *fakeNode)) *rig {
 	n := &fakeNode{logins: map[*Session]int{}, closed: map[*Session]int{}, bySess: map[wire.ClientID]*Session{}}
 	c := Config{TCP: "127.0.0.1:0", WS: "127.0.0.1:0", DevMode: true, Backend: n, tuning: defaultTuning}
 	c.kickTimeout = 2 * time.Second
+	c.queueBurst = 0 // so that a queue has the same size on every system
 	if change != nil {
 		change(&c, n)
 	}

@@ -131,6 +131,7 @@ func (s *Session) lookLocked() {
 	}
 	b.taken, b.behind = taken, waiting >= leastBacklog || s.sending != nothing
 	b.watched = b.behind
+	s.endSpillLocked()
 }
 
 // silenceLocked returns how long the session may go without a sign of life. TCP doubles its pause
@@ -174,6 +175,9 @@ func (s *Session) mayGoOn(stalled time.Duration) bool {
 		inTime := s.sending == farewell && time.Now().Before(s.writeBy)
 		if allowed && !closing {
 			s.allowWriteLocked(left) // under the lock, so that it cannot undo the interrupt of Close
+			if stalled >= stuckAfter {
+				s.spillIfStuckLocked()
+			}
 		}
 		s.mu.Unlock()
 		if closing || allowed {

@@ -236,6 +236,7 @@ func (s *Session) fitsLocked(size, most int) bool {
 	if s.dlv.cost == 0 || more <= 0 {
 		return true
 	}
+	s.spillIfScarceLocked()
 	most += 2 * max(0, cfg.MaxPayload-wire.MaxPayload) // so that the largest message needs no empty queue
 	left := most - cfg.queueBytes - s.borrowed
 	if more > left {

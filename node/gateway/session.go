@@ -79,6 +79,7 @@ type Session struct {
 	timer       timer         // nil before run and after Close
 	timerAt     time.Duration // when timer fires
 	phase       phase
+	spills      bool // see burst.go
 	epoch       wire.Epoch
 	closing     bool
 	writing     bool // a writer exists; stays true once closing

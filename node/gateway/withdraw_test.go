@@ -20,7 +20,7 @@ func TestWithdrawnTextsLeaveTheQueue(t *testing.T) {
 			m := &wire.Forward{From: from, To: "lobby", Kind: wire.ToGroup, Instance: uint64(20 + i), Counter: 1, Payload: []byte("live")}
 			s.DeliverCast(own.NewCast(m, 0, nil))
 		}
-		r.withdraw(removed.SetOf(
+		r.Withdraw(removed.SetOf(
 			removed.Notice{User: "bob", With: "alice", Seq: 1, Earlier: true},
 			removed.Notice{User: "alice", With: "bob", Seq: 3},
 			removed.Notice{User: "alice", With: "bob", Group: true, Seq: 2},

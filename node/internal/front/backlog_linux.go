@@ -11,9 +11,15 @@ import (
 // which neither a pong can overtake nor the fence hold back.
 const mostUnsent = 128 << 10
 
-func limitUnsent(socket syscall.RawConn) {
+const limitsUnsent = true
+
+func limitUnsent(socket syscall.RawConn, on bool) {
+	most := 0 // the system's default
+	if on {
+		most = mostUnsent
+	}
 	_ = socket.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, mostUnsent) // fails if it is not TCP
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, most) // fails if it is not TCP
 	})
 }
 

@@ -6,5 +6,7 @@ import "syscall"
 
 // On other systems, a byte counts as taken once the kernel has accepted it.
 
-func limitUnsent(syscall.RawConn)        {}
+const limitsUnsent = false
+
+func limitUnsent(syscall.RawConn, bool)  {}
 func unacknowledged(syscall.RawConn) int { return 0 }

@@ -103,6 +103,9 @@ type Parcel struct {
 	Size    int // estimates the bytes that the letter holds, and those that it appends
 	Room    Room
 	Confirm Confirm
+
+	// FixedWindow says that the client or the operator has limited the messages in flight.
+	FixedWindow bool
 }
 
 // Room says how full the queue may be for a parcel to enter.

@@ -65,7 +65,7 @@ func (s *Stream) Attach(session Session) {
 func (s *Stream) Trust() {
 	guard.Trust(s.raw.Conn)
 	if s.raw.fd != nil {
-		limitUnsent(s.raw.fd)
+		limitUnsent(s.raw.fd, true)
 	}
 }
 

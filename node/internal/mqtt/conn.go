@@ -210,6 +210,7 @@ func (c *conn) End(unwritten []front.Letter) {
 	c.passOn(unwritten)
 	c.awaitStored() // a client may publish and leave at once, and its will comes last
 	c.stopScanner()
+	c.stopWatchingWindow()
 	c.stopCounting()
 	c.forgetCertificate()
 	c.postponed.stop()

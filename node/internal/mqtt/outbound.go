@@ -82,6 +82,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 	c, m, out := d.c, d.m, &d.c.out
 	if out.paused || d.how.QoS > 0 && out.window.full(len(out.flights)) {
 		out.stalled = true
+		c.watchWindowLocked()
 		return dst, wire.Overloaded
 	}
 	if d.void || d.needlessLocked() {
@@ -239,6 +240,7 @@ func (c *conn) onReceived(id uint16, reason packet.Reason) {
 	f, known := c.out.flights[id]
 	if known && f.awaits == packet.PUBREC {
 		c.out.put(id, flight{})
+		c.out.window.received()
 	}
 	c.mu.Unlock()
 	switch {

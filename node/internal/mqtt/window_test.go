@@ -69,3 +69,113 @@ func TestStatedWindowStays(t *testing.T) {
 		}
 	})
 }
+
+// consumer says how many of its unacknowledged messages, which have these ages, a client acknowledges now.
+type consumer func(now time.Duration, ages []time.Duration) int
+
+// consume offers 200 messages per second for two minutes. It returns how many still wait, and the widest window.
+func consume(acknowledges consumer) (waiting int, widest uint16) {
+	const step = 10 * time.Millisecond
+	w := newWindow(&packet.Connect{Version: packet.V311}, 0)
+	var ages []time.Duration
+	var sent, ended uint16
+	for now := step; now <= 2*time.Minute; now += step {
+		time.Sleep(step)
+		for i := range ages {
+			ages[i] += step
+		}
+		for range min(acknowledges(now, ages), len(ages)) {
+			ended++
+			w.ended(ended)
+			ages = ages[1:]
+		}
+		if now%windowTime == 0 && w.full(len(ages)) {
+			w.widenIfSilent(false)
+		}
+		for waiting += 2; waiting > 0 && !w.full(len(ages)); waiting-- {
+			sent++
+			ages = append(ages, 0)
+			w.sent(sent, len(ages))
+		}
+		widest = max(widest, w.size)
+	}
+	return waiting, widest
+}
+
+func every(interval time.Duration, count int) consumer {
+	return func(now time.Duration, _ []time.Duration) int {
+		if now%interval != 0 {
+			return 0
+		}
+		return count
+	}
+}
+
+func TestLateAcknowledgersKeepUp(t *testing.T) {
+	for name, c := range map[string]consumer{
+		"twice per second": every(time.Second/2, maxFlights),
+		"every second":     every(time.Second, maxFlights),
+		"every 10 s":       every(10*time.Second, maxFlights),
+		"batches of 21":    func(_ time.Duration, ages []time.Duration) int { return len(ages) / 21 * 21 },
+		"batches of 4,000": func(_ time.Duration, ages []time.Duration) int { return len(ages) / 4000 * 4000 },
+		"each after 2 s": func(_ time.Duration, ages []time.Duration) (due int) {
+			for due < len(ages) && ages[due] >= 2*time.Second {
+				due++
+			}
+			return due
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			if waiting, widest := consume(c); waiting > 400 {
+				t.Errorf("%s: %d messages wait for a window of at most %d", name, waiting, widest)
+			}
+		})
+	}
+}
+
+func TestSlowDevicesAreNotFlooded(t *testing.T) {
+	for each, want := range map[time.Duration]uint16{200 * time.Millisecond: 20, 2 * time.Second: 20, 5 * time.Second: 40} {
+		synctest.Test(t, func(t *testing.T) {
+			if _, widest := consume(every(each, 1)); widest != want {
+				t.Errorf("%v for each message: a window of %d, want %d", each, widest, want)
+			}
+		})
+	}
+}
+
+func TestWhatWidensAWindow(t *testing.T) {
+	for name, c := range map[string]struct {
+		client func(*window)
+		want   uint16
+	}{
+		"a stalled line": {want: leastWindow, client: func(w *window) {
+			time.Sleep(time.Hour)
+			w.widenIfSilent(true)
+			w.widenIfSilent(false)
+		}},
+		"a slow device with QoS 2": {want: leastWindow, client: func(w *window) {
+			for range leastWindow {
+				time.Sleep(time.Second)
+				w.received()
+			}
+			w.ended(leastWindow)
+		}},
+		"several workers": {want: maxFlights, client: func(w *window) {
+			for id := range uint16(leastWindow - 1) {
+				time.Sleep(time.Second)
+				w.ended(id + 1)
+			}
+			w.sent(leastWindow+1, 2)
+			w.ended(leastWindow + 1)
+			w.ended(leastWindow)
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWindow(&packet.Connect{Version: packet.V311}, 0)
+			w.sent(leastWindow, leastWindow)
+			if c.client(&w); w.size != c.want {
+				t.Errorf("%s: a window of %d, want %d", name, w.size, c.want)
+			}
+		})
+	}
+}

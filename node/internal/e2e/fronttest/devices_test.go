@@ -39,6 +39,17 @@ func TestSlowDevices(t *testing.T) {
 		}
 	})
 
+	t.Run("consumer that waits for a full batch", func(t *testing.T) {
+		archive, meter := c.device(t, 0, old("archive")), c.device(t, 0, hello("meter"))
+		archive.Subscribe("readings", 1)
+		for i := range 30 {
+			meter.Publish("readings", fmt.Sprint(i), 1)
+		}
+		for i := range 30 {
+			expect(t, "reading", string(archive.Receive().Payload), fmt.Sprint(i))
+		}
+	})
+
 	t.Run("upload that outlasts the keep-alive", func(t *testing.T) {
 		connect := old("camera")
 		connect.KeepAlive = 2
