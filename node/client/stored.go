@@ -87,6 +87,9 @@ func (c *Client) syncLocked(s *session) {
 	}
 	if c.cfg.Sync.wantsChatFrames() {
 		f.Revision = wire.ChatRevision
+		if c.cfg.Sync.OnRevision == nil { // streamed messages come at their end
+			f.End = 1
+		}
 	}
 	if f.At == 0 && c.synced.Load() { // the store was empty then, and the application may have own texts
 		f.After = 1

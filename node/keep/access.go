@@ -76,7 +76,7 @@ func (r *Reader) followReply(reply *history.Reply, exclusions int) (news bool) {
 // withheld reports whether a change of a reply is a message of a private group that the user has
 // left. A device does not get those any more, even if it missed them while the user was a member.
 func (r *Reader) withheld(reply *history.Reply, c *history.Change) bool {
-	return c.Kind == history.Send && c.To.Kind == wire.ToGroup && !r.k.rules().MayCatchUp(c.Tenant, c.To.Name, reply.Members)
+	return (c.Kind == history.Send || r.takesAsMessage(c)) && c.To.Kind == wire.ToGroup && !r.k.rules().MayCatchUp(c.Tenant, c.To.Name, reply.Members)
 }
 
 // joinsPrivateGroup reports whether a client makes itself a member of a private group. Its node

@@ -20,7 +20,7 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	var speeches []ledger.Speech
 	if rules.Restricts() {
 		for i := range ops {
-			if op := &ops[i]; op.Kind == history.Send && op.To.Kind == wire.ToGroup && rules.Private(op.Tenant, op.To.Name) {
+			if op := &ops[i]; bringsMessage(op) && op.To.Kind == wire.ToGroup && rules.Private(op.Tenant, op.To.Name) {
 				speeches = append(speeches, ledger.Speech{Client: wire.ClientID{Tenant: op.Tenant, ID: op.From}, Topic: op.To.Name})
 			}
 		}
@@ -36,10 +36,14 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 			return ops, err
 		}
 	}
-	if !concerns {
+	// Streams have a later format than facts, so these change none.
+	streams := slices.ContainsFunc(ops, func(op history.Op) bool { return op.Streamed || history.Ends(op.Kind) })
+	whole := w.k.wholeStreams()
+	if !concerns && !(streams && whole) {
 		return ops, nil
 	}
 	facts := ledger.FactsOf(rules, speeches)
 	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
+	facts.WholeStreams = whole
 	return append(ops, history.FactsOp(facts)), nil
 }

@@ -89,6 +89,8 @@ type Keeper struct {
 	position atomic.Uint64          // the last change that the sessions here have got
 	told     atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
 
+	unfinished atomic.Pointer[unfinishedRead] // the last one; may be nil
+
 	nextSender uint64 // owned by keepWriting, see retireSenders
 
 	mu      sync.Mutex

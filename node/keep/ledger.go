@@ -66,7 +66,7 @@ func (w *writer) fitting(batch []written) int {
 }
 
 func mayFanOut(op *history.Op) bool {
-	return op.Kind == history.Command || op.Kind == history.Send && op.To.Kind == wire.ToGroup
+	return op.Kind == history.Command || bringsMessage(op) && op.To.Kind == wire.ToGroup
 }
 
 func reachOf(l *ledger.Ledger, op *history.Op) ledger.Reach {

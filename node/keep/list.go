@@ -83,7 +83,7 @@ func (r *Reader) passListed(id uint64, h *history.Head, last *history.Change, re
 	if r.queue(head) != wire.None {
 		return errEnded
 	}
-	if last == nil {
+	if last == nil || r.hidesLast(last) {
 		return nil
 	}
 	return r.queueStored(last, removed, id)

@@ -64,7 +64,7 @@ func (r *Reader) reached(at history.At, more bool) {
 func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, error) {
 	id := r.s.Client()
 	q := history.DeviceQuery{SyncQuery: history.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
-	q.Joined = r.knows()
+	q.Joined = r.knows() || r.k.wholeStreams()
 	q.Backlog = r.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel // an older writer knows no history.PickQuery
 	if r.fresh {
 		q.Begun = r.whole
@@ -126,7 +126,11 @@ func (r *Reader) passPage(f *wire.Frame) (history.At, error) {
 	defer stop()
 	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
 	defer cancel()
-	reply, err := r.k.read(ctx, queryOf(r.s, f))
+	q := queryOf(r.s, f)
+	reply, err := r.k.read(ctx, q)
+	if page, is := q.(history.PageQuery); is && err == nil && r.keepsWhatItReads() {
+		err = r.withoutOpenTail(ctx, page, &reply)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -31,6 +31,7 @@ type Groups interface {
 type live struct {
 	history.Change
 	shared *wire.Shared // see encoded
+	whole  *wire.Shared // see plain
 	gather *gathering   // of a group's message that it has taken; otherwise nil
 }
 
@@ -61,6 +62,8 @@ type Reader struct {
 	synced atomic.Bool   // the client used sync, and not only fetch
 
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
+	follows  atomic.Bool   // that sync asked for the revisions of messages
+	predates atomic.Bool   // see Keeper.PredatesStreams
 	// upsets counts the events after which the rest of a backlog is in doubt: the user's groups or rights
 	// have changed, or this node has missed changes.
 	upsets atomic.Uint64
@@ -79,6 +82,7 @@ type Reader struct {
 	syncs   int         // so far; changed only with the turn
 	watches []*removals // of the questions in progress
 	sight   sight
+	counted map[wire.MessageID]bool // see noteCountedLocked
 
 	exclusions int    // so far, see Keeper.Exclude; guarded by mu
 	emptyings  uint64 // when the last read began, see emptied; guarded by mu
@@ -199,6 +203,8 @@ func (r *Reader) offer(c *live) {
 	case c.At <= r.at:
 	case r.mustAskLocked(&c.Change), r.sight.widens(&c.Change), c.Kind == history.Join && r.doubtsLocked(c.To.Name):
 		r.askAgainLocked()
+	case r.endsCountedLocked(&c.Change):
+		r.askAgainLocked()
 	case !r.behind:
 		if r.pass(c) == wire.Overloaded {
 			r.missed = true
@@ -216,11 +222,13 @@ func (r *Reader) offer(c *live) {
 // pass queues a change for the client.
 func (r *Reader) pass(c *live) (code wire.Code) {
 	r.follow(&c.Change)
-	if r.knows() {
+	if r.knows() || c.Kind != history.Send || c.Streamed {
 		r.sight.note(&c.Change)
 	}
 	switch {
 	case !r.getsLocked(&c.Change), forOtherDevice(r.s, &c.Change):
+	case r.takesAsMessage(&c.Change):
+		code = r.s.QueueShared(c.plain())
 	case c.shared != nil:
 		code = c.gather.queue(r.s, c.shared)
 	default:
@@ -288,6 +296,7 @@ func (r *Reader) sync(f *wire.Frame) {
 	r.syncs++
 	r.mu.Unlock()
 	r.revision.Store(f.Revision)
+	r.follows.Store(r.knows() && f.End == 0)
 	r.synced.Store(true)
 	r.whole, r.resets, r.fresh = 0, resetsOf(f), f.At == 0 && f.After == 0
 	limit, syncs := cmp.Or(int(f.Limit), usualLimit), r.syncs

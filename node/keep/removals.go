@@ -92,7 +92,7 @@ func (r *Reader) noteRemovalLocked(c *history.Change) {
 	}
 	for _, l := range r.later {
 		if gone.apply(&l.Change, user) {
-			l.shared = nil
+			l.shared, l.whole = nil, nil
 		}
 	}
 	for _, w := range r.watches {
@@ -141,8 +141,14 @@ func (r *Reader) tryStored(c *history.Change, since *removals, fetch uint64) (wi
 	for _, gone := range since.list {
 		gone.apply(c, user)
 	}
+	if history.IsStreaming(c) && !r.follows.Load() {
+		r.noteCountedLocked(c)
+	}
 	if fetch == 0 && !r.getsLocked(c) {
 		return wire.None, nil
+	}
+	if r.takesAsMessage(c) {
+		c = history.WholeMessage(c)
 	}
 	f := history.FrameOf(c, user)
 	if fetch != 0 {

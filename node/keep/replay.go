@@ -28,7 +28,7 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals, upsets uint6
 		for i := range changes {
 			c := &changes[i]
 			own := c.Sender == r.sender && !revises(c) // the client has got its result
-			wanted := !own && !forOtherDevice(r.s, c) && !(r.fresh && told.has(c, user))
+			wanted := !own && !forOtherDevice(r.s, c) && !(r.fresh && r.follows.Load() && told.has(c, user))
 			if wanted && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 				if err := r.queueStored(c, removed, 0); err != nil {
 					return passed, err

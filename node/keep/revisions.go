@@ -39,12 +39,13 @@ func (k *Keeper) revise(s Session, f *wire.Frame, kind history.Kind) {
 type sight struct {
 	joined map[string]history.Seq // of the user's memberships, as the store has last said
 	heard  map[string]history.Seq // the first message that the session got as it was sent
+	former []history.Span         // the memberships that have ended
 	latest string                 // the group of the last such message
 }
 
 // noteReply takes the memberships from the reply to a sync.
 func (s *sight) noteReply(reply *history.Reply) {
-	s.joined = nil
+	s.joined, s.former = nil, reply.Spans
 	if len(reply.Memberships) > 0 {
 		s.joined = make(map[string]history.Seq, len(reply.Memberships))
 	}
@@ -92,6 +93,13 @@ func (s *sight) covers(c *history.Change) (may, known bool) {
 	return may, may
 }
 
+// covered tells whether a revision and its message both fall into a membership that has ended.
+func (s *sight) covered(c *history.Change) bool {
+	return slices.ContainsFunc(s.former, func(span history.Span) bool {
+		return span.Group == c.To.Name && c.Seq > span.Joined && c.At < span.Left
+	})
+}
+
 // knows tells whether the client can read the frames of history.Format6.
 func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 
@@ -99,7 +107,12 @@ func (r *Reader) knows() bool { return r.revision.Load() >= wire.ChatRevision }
 func (r *Reader) getsLocked(c *history.Change) bool {
 	traits := history.TraitsOf(c.Kind)
 	switch {
-	case traits.Format >= history.Format6 && !r.knows():
+	case r.takesAsMessage(c):
+		may, _ := r.sight.covers(c)
+		return (may || r.sight.covered(c)) && !c.Gone && c.Sender != r.sender
+	case beginsStream(c) && !r.follows.Load() && r.k.wholeStreams():
+		return false
+	case traits.Format >= history.Format6 && !r.knows(), traits.Revises && !r.follows.Load():
 		return false
 	case !traits.Revises:
 		return c.Sender != r.sender
@@ -111,7 +124,7 @@ func (r *Reader) getsLocked(c *history.Change) bool {
 // mustAskLocked tells whether c revises a message of a group that the user has joined since the last
 // reply of the store.
 func (r *Reader) mustAskLocked(c *history.Change) bool {
-	if !revises(c) || !r.knows() {
+	if !revises(c) || !r.follows.Load() && !r.takesAsMessage(c) {
 		return false
 	}
 	_, known := r.sight.covers(c)

@@ -38,10 +38,14 @@ func (k *Keeper) Send(end route.Sender, m *wire.Forward, id wire.MessageID, refs
 	op.SetContent(m.Props, m.Payload)
 	op.Streamed = m.Open
 	answer := func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
-	if m.Kind == wire.ToGroup && k.cfg.ToShares != nil && k.cfg.Table.Filters() != nil {
+	if k.mayReachShares(&op) && !(op.Streamed && k.wholeStreams()) {
 		answer = k.alsoToShares(op, answer)
 	}
 	k.Do(op, timeout, answer)
+}
+
+func (k *Keeper) mayReachShares(op *history.Op) bool {
+	return op.To.Kind == wire.ToGroup && k.cfg.ToShares != nil && k.cfg.Table.Filters() != nil
 }
 
 func (k *Keeper) alsoToShares(op history.Op, answer func(history.Answer, *wire.Error)) func(history.Answer, *wire.Error) {
@@ -111,6 +115,9 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 	if why := k.found(); why != nil {
 		answer(history.Answer{}, why)
 		return
+	}
+	if history.Ends(op.Kind) && k.mayReachShares(&op) && k.wholeStreams() {
+		answer = k.endToShares(op, answer)
 	}
 	k.line.Add(op, timeout, answer)
 }
@@ -250,11 +257,11 @@ func (k *Keeper) dispatch(c *live) {
 			return
 		}
 		group := wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}
+		if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil && k.isPlainMessage(&c.Change) {
+			k.cfg.ToFilters(group, c.plain)
+		}
 		if audience == history.Recipients {
 			k.gathered.add(c, l.Topics.Members(group))
-			if k.cfg.Table.Filters() != nil && k.cfg.ToFilters != nil {
-				k.cfg.ToFilters(group, func() *wire.Shared { return c.encoded().shared })
-			}
 			return
 		}
 		for _, m := range l.Topics.Members(group) {
@@ -281,7 +288,7 @@ func (k *Keeper) dispatch(c *live) {
 				r.offer(c.encoded())
 			}
 		}
-		if l == nil || audience != history.Recipients || user != c.To.Name {
+		if l == nil || !k.isPlainMessage(&c.Change) || user != c.To.Name {
 			continue
 		}
 		// Clients that do not use sync. The table here may not have a login of a moment ago.
@@ -311,8 +318,8 @@ func (k *Keeper) give(h own.Holder, changes ...*live) {
 	}
 	sender := senderOf(s)
 	for _, c := range changes {
-		if c.Kind == history.Send && c.Sender != sender && !forOtherDevice(s, &c.Change) {
-			_ = c.gather.queue(s, c.encoded().shared) // a client that wants to miss nothing uses sync
+		if k.isPlainMessage(&c.Change) && c.Sender != sender && !forOtherDevice(s, &c.Change) {
+			_ = c.gather.queue(s, c.plain()) // a client that wants to miss nothing uses sync
 		}
 	}
 }

@@ -2488,6 +2488,56 @@ function kicked(f) {
   return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
 }
 
+// ---- unfinished.js ----
+// Holds back streamed messages from an application that follows no revisions, until they are whole.
+
+const MAX_UNFINISHED = 10_000; // further ones are not held back
+
+class Unfinished {
+  /** @type {Map<string, {of: string, seq: string, frame: Frame}>} */
+  #held = new Map();
+
+  /**
+   * @param {Conversation} conversation
+   * @param {string} seq
+   * @param {Frame} frame an open message
+   * @returns {boolean} false if too many are held
+   */
+  hold(conversation, seq, frame) {
+    if (this.#held.size >= MAX_UNFINISHED) return false;
+    const of = keyOf(conversation);
+    this.#held.set(`${seq} ${of}`, { of, seq, frame });
+    return true;
+  }
+
+  /**
+   * Returns the message of a revision, if it was held. An end gives it the whole text, and its position.
+   * @param {Revision} revision
+   * @param {Frame} f of the revision
+   * @returns {Frame | undefined}
+   */
+  release(revision, f) {
+    const key = `${revision.seq} ${keyOf(revision.with)}`;
+    const frame = this.#held.get(key)?.frame;
+    this.#held.delete(key);
+    if (!frame || revision.kind !== "end") return frame;
+    const { at, incomplete, payload, payload_b64 } = f;
+    return { ...frame, open: false, at, revised: at, incomplete, payload, payload_b64 };
+  }
+
+  /**
+   * Forgets the messages that a recall or a leave takes away.
+   * @param {{kind: string, with: Conversation, seq: string, all?: boolean}} change
+   */
+  drop(change) {
+    const conversation = keyOf(change.with);
+    for (const [key, { of, seq }] of this.#held) {
+      const covered = change.all || change.kind === "left" ? !isAfter(seq, change.seq) : seq === change.seq;
+      if (covered && of === conversation) this.#held.delete(key);
+    }
+  }
+}
+
 // ---- stored.js ----
 // Calls and news about stored conversations, and the client's position among their changes.
 
@@ -2521,6 +2571,7 @@ class Stored {
   #calls = [];
   /** @type {(news: News) => void} */
   #follower = () => {};
+  #unfinished = new Unfinished();
 
   /**
    * @param {Link} link
@@ -2887,7 +2938,10 @@ class Stored {
     if (!this.#advance(f)) return;
     const message = this.#link.message(f);
     const to = message.kind === "group" || message.mine ? message.to : message.user;
-    this.#follower({ kind: "message", with: { kind: message.kind === "group" ? "group" : "client", to }, message });
+    /** @type {Conversation} */
+    const of = { kind: message.kind === "group" ? "group" : "client", to };
+    this.#follower({ kind: "message", with: of, message });
+    if (message.open && this.#sync && !this.#link.followsRevisions() && this.#unfinished.hold(of, message.seq, f)) return;
     this.#link.emit("message", message);
   }
 
@@ -2897,6 +2951,8 @@ class Stored {
     const revision = revisionOf(f, userOf(this.#link.id));
     for (const { revisions } of this.#reads) revisions.push(revision);
     this.#follower({ kind: "revision", with: revision.with, revision });
+    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished.release(revision, f);
+    if (held) this.#link.emit("message", this.#link.message(held));
     this.#link.emit("revision", revision);
   }
 
@@ -2937,6 +2993,7 @@ class Stored {
     if (!this.#sync) return;
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
+    if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }
@@ -3519,6 +3576,7 @@ class Client {
       ask: (frame, answered) => this.#ask(frame, answered),
       askUrgently: (frame, answered) => this.#askUrgently(frame, answered),
       emit: (type, event) => this.#emit(type, event),
+      followsRevisions: () => Boolean(this.#inbox || this.#listeners.get("revision")?.size),
       message: (f) => this.#message(f),
     };
     this.#watches = new Watches(this.#link);

@@ -77,6 +77,34 @@ func (c *Change) Kept() *ledger.Kept {
 	}
 }
 
+// keptOf is Change.Kept, but also takes the end of a stream. A streamed message counts as open.
+func keptOf(c *Change) *ledger.Kept {
+	ends := c != nil && Ends(c.Kind)
+	if ends {
+		c = WholeMessage(c)
+	}
+	k := c.Kept()
+	if k != nil {
+		k.Open, k.End = c.Streamed, ends
+	}
+	return k
+}
+
+// KeptOf implements ledger.Rows.Kept for changes, which may be nil. read returns the notes of each range.
+func KeptOf(changes []*Change, read func([]NoteRange) ([][]Note, error)) ([]*ledger.Kept, error) {
+	kept := make([]*ledger.Kept, len(changes))
+	var ends lookups
+	for i, c := range changes {
+		if kept[i] = keptOf(c); kept[i] != nil && kept[i].Open {
+			ends.add(c, Only(messageKey(c.Seq, noteEnd)), func(found []Note) { kept[i].Open = len(found) == 0 })
+		}
+	}
+	return kept, ends.ask(func(Query) (Reply, error) {
+		notes, err := read(ends.ranges)
+		return Reply{Notes: notes}, err
+	})
+}
+
 // ApplyLedger follows Apply. It gives the ledger the commands among the ops, and the fresh messages,
 // and fills in its answers. It calls commit once, which must write all that the ops have changed.
 func (d *Draft[K]) ApplyLedger(l *ledger.Ledger, rows ledger.Rows, answers []Answer, commit func(*ledger.Effects) error) error {
@@ -95,7 +123,7 @@ func (d *Draft[K]) ApplyLedger(l *ledger.Ledger, rows ledger.Rows, answers []Ans
 		}
 	}
 	for i := range d.Fresh {
-		if k := d.Fresh[i].Kept(); k != nil {
+		if k := keptOf(&d.Fresh[i]); k != nil {
 			in.Kept = append(in.Kept, *k)
 		}
 	}

@@ -177,6 +177,13 @@ func Announces(c *Change) bool { return c.Kind == Send && !c.Streamed && !c.Impo
 // IsStreaming tells whether a message is open, as far as c shows.
 func IsStreaming(c *Change) bool { return c.Streamed && !c.Gone && (c.State == nil || c.State.Open) }
 
+// WholeMessage returns the end of a stream as a new message, for readers that know no revisions.
+func WholeMessage(end *Change) *Change {
+	m := *end
+	m.Kind, m.State = Send, &State{Revised: end.At, Incomplete: end.Kind == Abandon}
+	return &m
+}
+
 func tellAppend(f *wire.Frame, c *Change) {
 	tellRevision(f, c, wire.TypeAppend)
 	f.Offset, f.Payload = uint32(c.ID), c.Payload

@@ -35,6 +35,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 		return 0, &wire.Error{Code: wire.Draining, Text: "this node leaves the cluster"}
 	}
 	a := &state{account: account, life: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
+	a.oldSDK = f.Progress == 0
 	s.Attachment = a
 	c.Keeper.Opened(s)
 	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before

@@ -33,6 +33,7 @@ type state struct {
 	sender uint64 // the instance in the session's messages
 	member *route.Member
 
+	oldSDK     bool // the login lacked progress, which every SDK that knows streamed messages sends
 	metAnother bool // likewise: the id may have had another holder during the login
 
 	subscribed atomic.Int32 // about how many MQTT subscriptions the session has

@@ -29,6 +29,9 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		c.changeMembership(s, a, f)
 		return
 	}
+	if f.Type == wire.TypeSync && a.oldSDK {
+		c.Keeper.PredatesStreams(s, lastingGroups{a.member, c, s})
+	}
 	if speaks(f) {
 		if why := c.maySpeak(s, a, f); why != nil {
 			s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text})

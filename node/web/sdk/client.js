@@ -133,6 +133,7 @@ export class Client {
       ask: (frame, answered) => this.#ask(frame, answered),
       askUrgently: (frame, answered) => this.#askUrgently(frame, answered),
       emit: (type, event) => this.#emit(type, event),
+      followsRevisions: () => Boolean(this.#inbox || this.#listeners.get("revision")?.size),
       message: (f) => this.#message(f),
     };
     this.#watches = new Watches(this.#link);

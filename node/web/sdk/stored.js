@@ -11,6 +11,7 @@ import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64
 import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
 import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
+import { Unfinished } from "./unfinished.js";
 
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
@@ -42,6 +43,7 @@ export class Stored {
   #calls = [];
   /** @type {(news: News) => void} */
   #follower = () => {};
+  #unfinished = new Unfinished();
 
   /**
    * @param {Link} link
@@ -408,7 +410,10 @@ export class Stored {
     if (!this.#advance(f)) return;
     const message = this.#link.message(f);
     const to = message.kind === "group" || message.mine ? message.to : message.user;
-    this.#follower({ kind: "message", with: { kind: message.kind === "group" ? "group" : "client", to }, message });
+    /** @type {Conversation} */
+    const of = { kind: message.kind === "group" ? "group" : "client", to };
+    this.#follower({ kind: "message", with: of, message });
+    if (message.open && this.#sync && !this.#link.followsRevisions() && this.#unfinished.hold(of, message.seq, f)) return;
     this.#link.emit("message", message);
   }
 
@@ -418,6 +423,8 @@ export class Stored {
     const revision = revisionOf(f, userOf(this.#link.id));
     for (const { revisions } of this.#reads) revisions.push(revision);
     this.#follower({ kind: "revision", with: revision.with, revision });
+    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished.release(revision, f);
+    if (held) this.#link.emit("message", this.#link.message(held));
     this.#link.emit("revision", revision);
   }
 
@@ -458,6 +465,7 @@ export class Stored {
     if (!this.#sync) return;
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
+    if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }

@@ -24,6 +24,8 @@ export interface Link {
   /** The same, but a node that stays silent is replaced as soon as for a message. */
   askUrgently(frame: Frame, answered: (result: Frame | null) => void): void;
   emit(type: string, event: unknown): void;
+  /** Whether the application uses the inbox, or listens for revisions. */
+  followsRevisions(): boolean;
   message(f: Frame): Message;
 }
 

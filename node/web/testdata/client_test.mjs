@@ -747,6 +747,19 @@ const tests = {
     equal(silly.error.reason, "bad_request");
   },
 
+  async "an application that follows no revisions gets a streamed message at its end"(m) {
+    for (const follows of [false, true]) {
+      const w = new World();
+      const c = await w.up(m, { sync: {} }, { revision: 2 });
+      if (follows) c.on("revision", () => {});
+      const piece = { type: "append", from: "bob", to: "bob", seq: "1", time: "1" };
+      w.last.say(deliver(1, { to: "ann", seq: "1", at: "1", open: true, payload: "" }));
+      w.last.say({ ...piece, at: "2", payload: "wh" }).say(deliver(2, { to: "ann", seq: "2", at: "3" }));
+      w.last.say({ ...piece, at: "4", payload: "whole", end: true });
+      equal(c.got, follows ? ["", "m2"] : ["m2", "whole"]);
+    }
+  },
+
   async "silence: a ping after a third of idle, the end after one and a half times"(m, w) {
     const c = await w.up(m);
     const first = w.last;

@@ -78,15 +78,15 @@ func (r ledgerRows) Scan(ranges []ledger.Range) (found [][]ledger.Row, err error
 }
 
 func (r ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
-	kept := make([]*ledger.Kept, len(at))
+	changes := make([]*history.Change, len(at))
 	for i := range at {
 		c, err := r.s.change(history.At(at[i]))
 		if err != nil {
 			return nil, err
 		}
-		kept[i] = c.Kept()
+		changes[i] = c
 	}
-	return kept, nil
+	return history.KeptOf(changes, r.s.notesIn)
 }
 
 func (r ledgerRows) Members(seats []ledger.Seat) ([]bool, error) {

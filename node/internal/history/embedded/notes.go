@@ -56,22 +56,29 @@ func (r noteReader) scan(shelf hash, from, to []byte, most int) (found []history
 // Notes implements history.Answerer.
 func (a answerer) Notes(q history.NotesQuery) (history.Reply, error) {
 	r := a.begin()
-	r.Notes = make([][]history.Note, len(q.Ranges))
 	if a.s.now().format < history.Format6 {
+		r.Notes = make([][]history.Note, len(q.Ranges))
 		return r, nil
 	}
-	err := a.s.readNotes(func(notes noteReader) (err error) {
-		for i := 0; i < len(q.Ranges) && err == nil; i++ {
-			in := &q.Ranges[i]
-			r.Notes[i], err = notes.scan(history.KeyOfShelf(in.Shelf, conversation, hashOfUser), in.Keys.From, in.Keys.To, in.Most)
-		}
-		return err
-	})
+	var err error
+	r.Notes, err = a.s.notesIn(q.Ranges)
 	if slices.ContainsFunc(r.Notes, func(found []history.Note) bool { return len(found) > 0 }) {
 		a.s.publishing.Lock() // so that no later reply has a text from the tail that is older than these notes
 		defer a.s.publishing.Unlock()
 	}
 	return r, err
+}
+
+// notesIn returns the notes of each range.
+func (s *State) notesIn(ranges []history.NoteRange) ([][]history.Note, error) {
+	found := make([][]history.Note, len(ranges))
+	return found, s.readNotes(func(notes noteReader) (err error) {
+		for i := 0; i < len(ranges) && err == nil; i++ {
+			in := &ranges[i]
+			found[i], err = notes.scan(history.KeyOfShelf(in.Shelf, conversation, hashOfUser), in.Keys.From, in.Keys.To, in.Most)
+		}
+		return err
+	})
 }
 
 // eachNote calls visit for the stored notes in some ranges. Those in two ranges come twice.

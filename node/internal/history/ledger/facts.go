@@ -22,6 +22,8 @@ type Facts struct {
 	Indexed bool `cbor:"10,keyasint,omitempty"`
 	// Hidden has the topics of the batch that some subscribers may not read, from raftfsm.ACLFeatureLevel on.
 	Hidden []Hidden `cbor:"11,keyasint,omitempty"`
+	// WholeStreams says that a streamed message enters the queues at its end, from raftfsm.ACLFeatureLevel on.
+	WholeStreams bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -128,6 +130,8 @@ type facts struct {
 	barred   map[string]bool
 	indexed  bool
 	hidden   map[string][]uint64 // by Hidden.Topic
+
+	wholeStreams bool
 }
 
 // readFacts returns nil for a batch without any.
@@ -139,7 +143,7 @@ func readFacts(encoded []byte) (*facts, error) {
 	if err := decode(encoded, &given); err != nil {
 		return nil, err
 	}
-	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}}
+	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}, given.WholeStreams}
 	for _, h := range given.Hidden {
 		f.hidden[string(h.Topic)] = h.Sessions
 	}

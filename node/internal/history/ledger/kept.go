@@ -26,11 +26,19 @@ func (k *Kept) entry(m *message.Message) entry {
 // isAddressedBy reports whether a direct message to the user of s is for this device.
 func (s *session) isAddressedBy(m *message.Message) bool { return m.Topic == "" || m.Topic == s.ID }
 
+// queues reports whether k is the change with which its message enters the queues.
+func (b *batch) queues(k *Kept) bool {
+	if b.revised() && b.facts.wholeStreams {
+		return !k.Open
+	}
+	return !k.End
+}
+
 // queueKept queues a message of a conversation. The entries only name it, so that a recall or a
 // deletion reaches them too.
 func (b *batch) queueKept(k *Kept) {
 	x := b.tenants[k.Tenant]
-	if x == nil {
+	if x == nil || !b.queues(k) {
 		return
 	}
 	m := k.message()

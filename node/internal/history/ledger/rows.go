@@ -43,6 +43,8 @@ type Kept struct {
 	Seq          uint64
 	Props        []byte // an encoded message.Message without sender and payload; nil: QoS 1, no properties
 	Payload      []byte
+	Open         bool // a streamed message that has not ended
+	End          bool // the end of one, with its whole text
 }
 
 // The rows. Numbers have eight bytes and are big-endian. Values are CBOR, except for messages.

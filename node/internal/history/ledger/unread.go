@@ -102,7 +102,7 @@ func (b *batch) unreadEntries(sub *subscription) (entries []entry, err error) {
 		b.scanned += len(some)
 		for _, k := range messages {
 			e, wanted := sub.entryFor(k, b.now)
-			if !wanted {
+			if !wanted || !b.queues(k) {
 				continue
 			}
 			size += e.cost()

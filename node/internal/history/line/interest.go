@@ -41,7 +41,11 @@ func audienceOf(c *history.Change, buf []Interest) audience {
 	from := wire.ClientID{Tenant: c.Tenant, ID: c.From}
 	to := wire.ClientID{Tenant: c.Tenant, ID: c.To.Name}
 	inGroup := c.To.Kind == wire.ToGroup
-	switch history.TraitsOf(c.Kind).Audience {
+	heard := history.TraitsOf(c.Kind).Audience
+	if history.Ends(c.Kind) { // a new message for those who know no revisions
+		heard = history.Recipients
+	}
+	switch heard {
 	case history.Unheard: // deleted since
 		return audience{}
 	case history.Recipients:

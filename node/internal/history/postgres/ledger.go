@@ -211,11 +211,17 @@ func (run ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
 			from imroute.change where at = any($1)`, wanted).
 			Query(each(func(r *row) { changes[uint64(r.At)] = r.change() }))
 	})
-	kept := make([]*ledger.Kept, len(at))
-	for i := range at {
-		kept[i] = changes[at[i]].Kept()
+	if err != nil {
+		return nil, err
 	}
-	return kept, err
+	ordered := make([]*history.Change, len(at))
+	for i := range at {
+		ordered[i] = changes[at[i]]
+	}
+	return history.KeptOf(ordered, func(ranges []history.NoteRange) ([][]history.Note, error) {
+		found := make([][]history.Note, len(ranges))
+		return found, run(func(q *pgx.Batch) { queryNotes(q, ranges, found) })
+	})
 }
 
 func (run ledgerRows) Members(seats []ledger.Seat) (taken []bool, err error) {

@@ -99,14 +99,17 @@ func (s *Store) notes(ctx context.Context, q *history.NotesQuery, known history.
 		r.At = seen.last
 		return r, nil
 	}
+	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) { queryNotes(b, q.Ranges, r.Notes) })
+	return r, err
+}
+
+// queryNotes adds the query that fills found with the notes of each range.
+func queryNotes(b *pgx.Batch, wanted []history.NoteRange, found [][]history.Note) {
 	var ranges noteRanges
-	for _, in := range q.Ranges {
+	for _, in := range wanted {
 		ranges.add(history.KeyOfShelf(in.Shelf, conversation, who), in.Keys.From, in.Keys.To, in.Most)
 	}
-	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(selectNotes, ranges.args()...).Query(each(func(n *foundNote) { r.Notes[n.Range-1] = append(r.Notes[n.Range-1], n.Note) }))
-	})
-	return r, err
+	b.Queue(selectNotes, ranges.args()...).Query(each(func(n *foundNote) { found[n.Range-1] = append(found[n.Range-1], n.Note) }))
 }
 
 // loadNotes adds the query for the notes that the Draft wants.
