@@ -115,6 +115,11 @@ type Config struct {
 	AssignPolicy string // min-clients (default), round-robin or hash
 	Limits       Limits // limits of clients and tenants; default: none
 
+	// NoClientEdits and NoClientStreams refuse the edits and the streamed messages of clients. Back ends
+	// can still make them. Give all nodes the same values.
+	NoClientEdits   bool
+	NoClientStreams bool
+
 	Spans trace.Export // where spans of messages with a trace context go; default: nowhere
 
 	// AllowedOrigins are the origins of web pages that may connect, beside the node's own host. A *

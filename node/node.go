@@ -436,6 +436,7 @@ func (n *Node) shutdown(why error) {
 		errs = append(errs, n.backends.Close(ctx)) // after the last event, in the remaining time
 		if n.quorum != nil {
 			n.stored.Wait()
+			n.sessions.Wait()
 			errs = append(errs, n.keep.Close())
 			n.quorum.Wait()
 		}

@@ -16,6 +16,7 @@ func (n *Node) newPolicy() *access.Policy {
 		Table: n.fsm, Hooks: n.hooks.ForPolicy(), Prove: n.refresh, Accounts: n.accounts,
 		Defaults: auth.Rules{Dev: n.cfg.Dev, FriendsOnly: n.cfg.Friends != nil},
 		Host:     session.GroupHost{Rules: n.tableRules(), Presence: n.presence, Keeper: n.keep, Life: n.present.Load},
+		NoEdits:  n.cfg.NoClientEdits, NoStreams: n.cfg.NoClientStreams,
 		// A session is not read while it waits, so its pings get no answer.
 		Wait: min(session.DefaultTimeout, n.cfg.Idle/3),
 		IsMember: func(ctx context.Context, s access.Seat) (bool, error) {

@@ -51,6 +51,9 @@ type PendingMessage struct {
 	//	edit    Payload is the new text
 	//	react   Payload is the key, which the hook cannot replace
 	//	append  Payload is a piece of a streamed message, after Offset bytes
+	//
+	// A "message" with a Seq is the whole text of that streamed message, or with Open its text so far. It
+	// has an ID of its own. A refusal recalls the message, and another Payload replaces the text at its end.
 	Change string
 	Seq    uint64
 	Offset int

@@ -50,6 +50,8 @@ type Config struct {
 	Host     Host
 	Accounts *accounts.Directory // has the ACL file
 
+	NoEdits, NoStreams bool // only back ends may edit, or stream, a message
+
 	// IsMember reports whether a user is a persistent member. The answer reflects every change that
 	// any node has acknowledged before the call.
 	IsMember func(ctx context.Context, s Seat) (bool, error)
@@ -70,6 +72,8 @@ type Policy struct {
 	hooks    Hooks // nil: the node has none
 	host     Host
 	accounts *accounts.Directory
+
+	noEdits, noStreams bool
 }
 
 // New returns a Policy whose work ends with ctx. The Run of its Guard must run too.
@@ -81,6 +85,8 @@ func New(ctx context.Context, cfg Config) *Policy {
 		hooks:      cfg.Hooks,
 		host:       cfg.Host,
 		accounts:   cfg.Accounts,
+		noEdits:    cfg.NoEdits,
+		noStreams:  cfg.NoStreams,
 	}
 }
 

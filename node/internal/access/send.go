@@ -18,6 +18,9 @@ type Message struct {
 	// Answer says that it answers a request that the client got as an instance of a service. That
 	// needs no permission from the token.
 	Answer bool
+
+	Edit     bool // it replaces the text of a stored message
+	Streamed bool // it opens a streamed message, or is a piece of one
 }
 
 // MaySend returns why a client may not send a message, or nil. joined reports whether its session is
@@ -26,6 +29,12 @@ type Message struct {
 func (p *Policy) MaySend(ctx context.Context, c Client, m Message, joined func() bool) *wire.Error {
 	if why := p.tokenAllows(c, m); why != nil {
 		return why
+	}
+	switch {
+	case m.Edit && p.noEdits && !trusted(c):
+		return wire.Errorf(wire.Forbidden, "clients may not edit messages here: the node has --no-client-edits")
+	case m.Streamed && p.noStreams && !trusted(c):
+		return wire.Errorf(wire.Forbidden, "clients may not stream messages here: the node has --no-client-streams")
 	}
 	if m.Kind == wire.ToGroup {
 		if why := p.Guard.MaySend(ctx, c.Client(), m.To, joined); why != nil {

@@ -63,12 +63,12 @@ type Member interface {
 	Leaving() bool
 }
 
-// Clients serves the sessions of one node. It has no goroutines, and its methods are safe
-// for concurrent use.
+// Clients serves the sessions of one node. Its methods are safe for concurrent use.
 type Clients struct {
 	Config
 	ctx      context.Context
 	listings listings
+	reviews  *reviews
 }
 
 var (
@@ -82,8 +82,11 @@ var (
 
 // New returns Clients whose waits end with ctx.
 func New(ctx context.Context, cfg Config) *Clients {
-	return &Clients{Config: cfg, ctx: ctx, listings: listings{filters: cfg.Table.Filters}}
+	return &Clients{Config: cfg, ctx: ctx, listings: listings{filters: cfg.Table.Filters}, reviews: newReviews()}
 }
+
+// Wait returns when all goroutines have ended. The context given to New must have ended.
+func (c *Clients) Wait() { c.reviews.group.Wait() }
 
 func (c *Clients) LeaseLeft() time.Duration { return c.Lease.Left(clock.Now()) }
 

@@ -21,7 +21,8 @@ func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Er
 	}
 	deadline := clock.Now() + DefaultTimeout
 	check := groupCheck{s: s, a: a, group: f.To}
-	why := c.Policy.MaySend(c.ctx, s, access.Message{Kind: f.Kind, To: f.To}, check.joined)
+	m := access.Message{Kind: f.Kind, To: f.To, Edit: f.Type == wire.TypeEdit, Streamed: f.Type == wire.TypeAppend}
+	why := c.Policy.MaySend(c.ctx, s, m, check.joined)
 	if why == nil && check.waited {
 		why = c.afterWait(&check, deadline)
 	}
@@ -31,17 +32,30 @@ func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Er
 // speak carries out such a frame in its turn, if the message hook allows it. It keeps f.
 func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 	refuse := func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) }
+	signOfLife := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
+	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfLife
 	var why *wire.Error
+	var edit *history.Op // gives a streamed message the text that the hook wants
 	step := &hook.Step{Bytes: wire.FrameSize(f), Drop: dropped(s, f.ID), Run: func() {
+		if why == nil && screened && f.Type == wire.TypeAppend { // the review may have ended during the wait
+			_, why = h.reviewOf(s, f)
+		}
 		if why != nil {
 			refuse(why)
 			return
 		}
 		h.Clients.Stored(s, f)
+		if edit != nil { // after a failure, the next review repeats it
+			h.Keeper.Do(*edit, DefaultTimeout, func(history.Answer, *wire.Error) {})
+		}
 	}}
-	signOfLife := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
-	if h.Policy.ScreensMessages(s, f.Kind) && !signOfLife {
-		step.Ask = func(ctx context.Context) { why = h.screen(ctx, s, f) }
+	if screened {
+		step.Ask = func(ctx context.Context) {
+			why = h.screen(ctx, s, f)
+			if why == nil && f.Type == wire.TypeAppend {
+				edit, why = h.reviewPiece(ctx, s, f)
+			}
+		}
 	}
 	if step.Ask == nil && h.queue(s).Idle() {
 		step.Run()

@@ -46,7 +46,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 			return
 		}
 	}
-	m := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs}
+	m := access.Message{Kind: f.Kind, To: f.To, Refs: f.Refs, Streamed: f.Open != 0}
 	if f.Re != 0 && f.Keep == 0 && f.Kind == wire.ToClient {
 		m.Answer = a.member.Answered(wire.MessageID{Instance: f.ReInstance, Counter: f.Re}, f.To)
 	}

@@ -111,7 +111,7 @@ func askMessage(ctx context.Context, asker *webhook.Asker, node string, m *backe
 		Kind: m.Kind, To: m.To, Keep: m.Keep, Refs: m.Refs, MQTT: detailsInJSON(m.MQTT),
 		Seq: m.Seq, Offset: m.Offset, Open: m.Open,
 	}
-	if m.Seq != 0 {
+	if m.Change != "message" {
 		q.Change = m.Change
 	}
 	if utf8.Valid(m.Payload) {

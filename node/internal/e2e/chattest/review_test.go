@@ -1,0 +1,76 @@
+package chattest
+
+import (
+	"bytes"
+	"context"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/client"
+	"imroute/testdata/testcluster"
+)
+
+// withWordFilter gives a node a hook that knows nothing of streams.
+func withWordFilter(cfg *node.Config) {
+	cfg.Hooks.BeforeMessage = func(_ context.Context, m *node.PendingMessage) error {
+		if bytes.Contains(m.Payload, []byte("http")) {
+			return node.Refusal("no links, please")
+		}
+		m.Payload = bytes.ReplaceAll(m.Payload, []byte("darn"), []byte("*"))
+		return nil
+	}
+}
+
+// split streams a text to bob in two pieces, and leaves it open.
+func (w *world) split(bob *device, first, second string) *client.Stream {
+	w.t.Helper()
+	s, err := w.device("ann").Stream(w.ctx(), address("bob"))
+	w.check(err)
+	w.write(s, first)
+	bob.shows(first + "(open)")
+	w.write(s, second)
+	return s
+}
+
+func TestHookReviewsWholeStream(t *testing.T) {
+	t.Parallel()
+	inEachStore(t, 2, withWordFilter, stories{
+		"allowed": func(w *world) {
+			bob := w.device("bob")
+			w.check(w.split(bob, "hel", "lo").Close())
+			bob.shows("hello")
+		},
+		"refused": func(w *world) {
+			bob := w.device("bob")
+			if w.split(bob, "ht", "tp").Close() == nil {
+				w.t.Error("the end was accepted")
+			}
+			w.same("the history", bob.history("ann"), "(recalled)")
+		},
+		"replaced": func(w *world) {
+			bob := w.device("bob")
+			w.check(w.split(bob, "da", "rn it").Close())
+			bob.shows("* it(edited)")
+		},
+		"never ended": func(w *world) {
+			w.check(w.append("bot", "cat", w.open("bot", "cat", "ht"), 2, "tp", false))
+			bob := w.device("bob")
+			w.split(bob, "ht", "tp")
+			bob.shows("(recalled)")
+			w.same("a back end's text", *w.stored("cat", "bot")[0].Payload, "http")
+		},
+	})
+}
+
+func TestEditsAndStreamsCanBeTurnedOff(t *testing.T) {
+	w := &world{t: t, Cluster: testcluster.Start(t, 1, func(cfg *node.Config) { cfg.NoClientEdits, cfg.NoClientStreams = true, true })}
+	ann, bob := w.device("ann"), w.device("bob")
+	seq := ann.say("bob", "hello")
+	w.refused("an edit", ann.edit("bob", seq, "bye"), wire.Forbidden)
+	_, err := ann.Stream(w.ctx(), address("bob"))
+	w.refused("a stream", err, wire.Forbidden)
+	w.check(bob.react("ann", seq, "+1"))
+	w.check(w.append("ann", "bob", w.open("ann", "bob", "back "), 5, "end", true))
+	bob.shows("hello[+1 1 own] | back end")
+}
