@@ -27,7 +27,7 @@ func projectFiles(t *testing.T) (files []string) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && slices.Contains([]string{".git", "dist", "node_modules"}, d.Name()) {
+		if d.IsDir() && slices.Contains([]string{".git", ".results", "dist", "node_modules"}, d.Name()) {
 			return fs.SkipDir
 		}
 		files = append(files, strings.TrimPrefix(filepath.ToSlash(name), "../"))
@@ -75,7 +75,7 @@ func TestManualLinks(t *testing.T) {
 		}
 		for _, m := range sourceFile.FindAllStringSubmatch(prose, -1) {
 			named := func(file string) bool { return strings.HasSuffix("/"+file, "/"+strings.TrimLeft(m[1], "./")) }
-			if !slices.ContainsFunc(files, named) {
+			if !slices.ContainsFunc(files, named) && !strings.HasPrefix(m[1], ".results/") { // runs write those
 				t.Errorf("%s names the file %s, which does not exist", name, m[1])
 			}
 		}
