@@ -70,7 +70,9 @@ func TestImportRules(t *testing.T) {
 		"imroute/mesh/identity": {},
 		"imroute/mesh/wire":     {},
 
-		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
+		"imroute/node/internal/front/overlapped": {},
+
+		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
 		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
 		"imroute/node/internal/base/backoff":    {},
 		"imroute/node/internal/front/direct":    {},
