@@ -93,6 +93,9 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 		}
 		return refuse(ErrNotMember, "node %v is not a member (removed, or node %v has not heard of it yet)", id, m.self)
 	}
+	if len(theirs.Notice) > 0 {
+		m.takeNotice(ctx, id, newLink(conn, kind, theirs, time.Now()), theirs.Notice)
+	}
 	if !theirs.Probe {
 		if err := m.cfg.Judge(theirs.Standing); err != nil {
 			return err

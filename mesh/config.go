@@ -17,8 +17,8 @@ import (
 // MaxLanes is the largest number of lanes between two nodes.
 const MaxLanes = 64
 
-// Config holds the settings of a Mesh. All functions but Listen are required. They are called from
-// several goroutines and must not block, except Join, Stream and GuestKey.
+// Config holds the settings of a Mesh. All functions but Listen and Succeeded are required. They are called
+// from several goroutines and must not block, except Join, Succeeded, Stream and GuestKey.
 type Config struct {
 	// Bind is the UDP address to listen on and to dial from: "host:port". Port 0 takes a free port.
 	// Required.
@@ -51,6 +51,8 @@ type Config struct {
 	// Refused reports that a member does not count this node among the members. Either this node
 	// was removed, or that member has not heard of it yet. Refused is called at each attempt.
 	Refused func(by wire.NodeID)
+	// Succeeded gets the notice of a member's new process, whose Announce waits for it to return.
+	Succeeded func(ctx context.Context, member wire.NodeID, notice []byte)
 
 	// Stream decides about a member's request for a stream of bytes: see OpenStream. After the
 	// answer, serve gets the stream.

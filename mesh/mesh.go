@@ -37,7 +37,7 @@ type Mesh struct {
 	ctx      context.Context
 	cancel   context.CancelCauseFunc
 
-	// Fixed by Open.
+	// Fixed by Open. Announce may bind the socket earlier.
 	handlers  [256]Handler
 	udp       net.PacketConn
 	transport *quic.Transport
@@ -51,6 +51,7 @@ type Mesh struct {
 	closing sync.Once
 
 	mu      sync.Mutex
+	opened  bool
 	joiners map[string]int // join requests in progress, by address
 	guests  map[uint64]*Guest
 	layers  [layers]*raftLayer
@@ -101,10 +102,22 @@ func (m *Mesh) Handle(kind wire.CallKind, h Handler) { m.handlers[kind] = h }
 func (m *Mesh) Open() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.listener != nil || m.ctx.Err() != nil {
+	if m.opened || m.ctx.Err() != nil {
 		return errors.New("mesh: Open called twice or after Close")
 	}
-	var err error
+	if err := m.bindLocked(); err != nil {
+		return err
+	}
+	m.opened = true
+	m.spawnLocked(m.acceptLoop)
+	return nil
+}
+
+// bindLocked binds the socket, unless that is done. Connections of peers then wait for Open.
+func (m *Mesh) bindLocked() (err error) {
+	if m.listener != nil || m.ctx.Err() != nil {
+		return context.Cause(m.ctx)
+	}
 	if m.udp, err = m.cfg.Listen.listen(m.cfg.Bind); err != nil {
 		return fmt.Errorf("mesh: cannot bind %s (is another process using it?): %w", m.cfg.Bind, err)
 	}
@@ -124,7 +137,6 @@ func (m *Mesh) Open() error {
 		_ = m.udp.Close()
 		return fmt.Errorf("mesh: listen on %s: %w", m.cfg.Bind, err)
 	}
-	m.spawnLocked(m.acceptLoop)
 	return nil
 }
 
@@ -135,9 +147,9 @@ func (m *Mesh) Close() (err error) {
 	m.closing.Do(func() {
 		m.mu.Lock()
 		m.cancel(ErrClosed) // under mu, so that no goroutine begins later
-		opened := m.listener != nil
+		bound := m.listener != nil
 		m.mu.Unlock()
-		if !opened {
+		if !bound {
 			return
 		}
 		var peers sync.WaitGroup
@@ -152,7 +164,7 @@ func (m *Mesh) Close() (err error) {
 }
 
 // openLocked reports whether the mesh is between Open and Close.
-func (m *Mesh) openLocked() bool { return m.listener != nil && m.ctx.Err() == nil }
+func (m *Mesh) openLocked() bool { return m.opened && m.ctx.Err() == nil }
 
 // spawn runs f in a goroutine that Close waits for. It returns false once Close has begun.
 func (m *Mesh) spawn(f func()) bool {
@@ -173,7 +185,7 @@ func (m *Mesh) spawnLocked(f func()) bool {
 func (m *Mesh) Addr() net.Addr {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.udp == nil {
+	if !m.opened {
 		return nil
 	}
 	return m.udp.LocalAddr()

@@ -63,6 +63,13 @@ func (c storedCluster) Alive(o ledger.Owner) bool {
 	return known && node.State != raftfsm.Down && node.Incarnation == o.Incarnation
 }
 
+func (c storedCluster) Online(client wire.ClientID) bool {
+	_, found := c.n.fsm.Lookup(client)
+	return found
+}
+
+func (c storedCluster) Flush(ctx context.Context) error { return c.n.router.Flush(ctx) }
+
 func (c storedCluster) Refresh(ctx context.Context) error { return c.n.quorum.Refresh(ctx) }
 
 func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {

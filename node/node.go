@@ -33,6 +33,7 @@ import (
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/census"
+	"imroute/node/internal/routing/succession"
 	"imroute/node/internal/session"
 	"imroute/node/keep"
 	"imroute/node/lead"
@@ -93,6 +94,10 @@ type Node struct {
 	refusals *refusal.Book
 	// noteGuests writes down that guests hold ids, so that a restart waits for them.
 	noteGuests func() error
+
+	notices   *succession.Notices
+	announced <-chan struct{} // see own.Config.Announced
+	boot      atomic.Uint64   // with which the last incarnation of this process began
 
 	lease    *own.Lease
 	own      *own.Owner
@@ -170,7 +175,10 @@ func (n *Node) Open(ctx context.Context) (err error) {
 	}
 	n.id = n.dir.ID()
 	// The table's own lines have no names, because they may come while the table is locked.
-	n.fsm = raftfsm.NewFSM(raftfsm.FSMConfig{Logger: n.log.With("part", "table"), Fatal: n.fatal, FeatureLevel: n.cfg.FeatureLevel})
+	n.fsm = raftfsm.NewFSM(raftfsm.FSMConfig{
+		Logger: n.log.With("part", "table"), Fatal: n.fatal, FeatureLevel: n.cfg.FeatureLevel,
+		Ending: func(e *raftfsm.Ending) { n.router.Ending(e) },
+	})
 	n.log = guard.Named(n.log, n.id, n.nameOf)
 	if err := n.becomeMember(ctx); err != nil {
 		return err
@@ -219,12 +227,14 @@ func (n *Node) makeParts() (err error) {
 		Join: func(ctx context.Context, q *mesh.JoinRequest, remote net.Addr) (*mesh.JoinReply, error) {
 			return n.member.AdmitJoiner(ctx, q, remote)
 		},
-		Stream:   func(_ wire.NodeID, req []byte) (func(net.Conn), error) { return n.program.Take(req) },
-		GuestKey: n.self.GuestKey, Guest: n.admitGuest,
+		Succeeded: func(ctx context.Context, id wire.NodeID, notice []byte) { n.notices.Succeeded(ctx, id, notice) },
+		Stream:    func(_ wire.NodeID, req []byte) (func(net.Conn), error) { return n.program.Take(req) },
+		GuestKey:  n.self.GuestKey, Guest: n.admitGuest,
 		Lanes: n.cfg.Lanes, Handler: n.router, MaxPayload: n.cfg.MaxPayload, Version: Version, Logger: n.log.With("part", "mesh"),
 	}); err != nil {
 		return err
 	}
+	n.announceStart() // before the table and the store are loaded, which may take long
 	if n.journal, err = own.OpenJournal(n.cfg.Journal, n.log); err != nil {
 		return err
 	}
@@ -410,8 +420,8 @@ func (n *Node) shutdown(why error) {
 				n.stored.Flush(ctx)
 			}
 			if err == nil { // every guest knows
+				n.sayDown(ctx) // first, because the disk may hang
 				err = n.dir.RemoveSecret(datadir.Guests)
-				n.sayDown(ctx)
 			} else {
 				err = fmt.Errorf("closing the clients' connections: %w", err)
 			}
@@ -431,6 +441,9 @@ func (n *Node) shutdown(why error) {
 			// without them.
 			n.endErr = errors.Join(append(errs, fmt.Errorf("the node's goroutines did not end within %v", closeWait))...)
 			return
+		}
+		if n.notices != nil {
+			n.notices.Wait()
 		}
 		n.hooks.Close()
 		errs = append(errs, n.backends.Close(ctx)) // after the last event, in the remaining time
@@ -474,6 +487,7 @@ func endsWithin(ctx context.Context, f func()) bool {
 
 // sayDown ends this node's incarnation in the table, now that every session is closed.
 func (n *Node) sayDown(ctx context.Context) {
+	n.resign(ctx)
 	if why := context.Cause(n.ctx); n.own != nil && !errors.Is(why, member.ErrLeft) && !errors.Is(why, own.ErrRemoved) {
 		n.own.SayDown(ctx)
 	}

@@ -30,8 +30,8 @@ func (n *Node) newOwner() *own.Owner {
 		heldUntil = clock.Now() + min(t.Lease, guest.Lease)
 	}
 	return own.New(own.Config{
-		HeldUntil: heldUntil,
-		Node:      n.id, Name: n.name, Version: nostore.Version(Version),
+		HeldUntil: heldUntil, Announced: n.announced,
+		Node: n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,
 		Lease: n.lease, Renew: t.Renew, Quiet: t.Quiet, Election: t.Election,
 		TakeoverBurst: n.cfg.TakeoverBurst, TakeoverEvery: n.cfg.TakeoverEvery, CheckEvery: n.cfg.CheckEvery,
@@ -54,6 +54,7 @@ func (h ownerHost) Report() wire.RenewRequest {
 func (h ownerHost) Heard(nodes []wire.NodeLoad) { h.n.ops.Heard(nodes) }
 
 func (h ownerHost) Begin(l *own.Life) error {
+	h.n.boot.Store(uint64(h.n.dir.LastBoot()))
 	joins := h.n.newJoins(l)
 	l.Go(joins.Run)
 	topics := topic.New[*route.Member](joins.Propose)

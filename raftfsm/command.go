@@ -166,7 +166,8 @@ const (
 	ChatFeatureLevel uint32 = 11
 
 	// ACLFeatureLevel keeps the messages that an ACL file hides out of the queues of MQTT sessions. From
-	// this level on, readers that follow no revisions also get a streamed message at its end.
+	// this level on, readers that follow no revisions also get a streamed message at its end, and a
+	// publish names the incarnation of its node.
 	ACLFeatureLevel uint32 = 12
 
 	MaxFeatureLevel uint32 = 12 // the highest this program can read

@@ -25,6 +25,9 @@ type FSMConfig struct {
 	// FeatureLevel is the highest that this node claims to know. Default (0): MaxFeatureLevel. Only
 	// tests change it.
 	FeatureLevel uint32
+	// Ending is called by the goroutine that applies, before a NodeUp, NodeExpire or NodeDown ends an
+	// incarnation. It must neither block nor call the FSM. It may be nil.
+	Ending func(*Ending)
 }
 
 // ErrStopped is the answer to everything after Fatal was called.
@@ -111,6 +114,11 @@ func (f *FSM) applyOne(l *raft.Log) any {
 	}
 	f.applyMu.Lock()
 	c.migrate(f.table.FeatureLevel)
+	if f.config.Ending != nil {
+		if e := f.table.endedBy(l.Term, c); e != nil {
+			f.config.Ending(e)
+		}
+	}
 	out, events := f.table.apply(f, l.Index, l.Term, c)
 	if c.Mark {
 		f.mark.Store(f.table.Grab(l.Index))

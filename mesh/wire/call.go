@@ -53,6 +53,10 @@ const (
 	// From feature level 10 on.
 	CallRemoved CallKind = 56 // node → node: take these texts out of your queues
 	CallCensus  CallKind = 57 // node → node: my shares and services have so many members
+
+	// These only save time, so they need no feature level.
+	CallGone    CallKind = 58 // node → node: the process of this member has ended
+	CallElected CallKind = 59 // writer → node without a copy: I write now
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

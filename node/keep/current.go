@@ -134,6 +134,8 @@ func (p *prover) askWriter() proof {
 		_, err := k.DoAll(ctx, defaultTimeout, history.PushMark{}.Op())
 		return proof{onlyWriter: true, err: err}
 	}
+	ctx, stop := k.WhileWriter(ctx, writer)
+	defer stop()
 	var last history.At
 	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStoreLast, lastCall{k.Term()}, &last)
 	return proof{last: last, err: err}

@@ -104,11 +104,12 @@ func New(ctx context.Context, cfg Config) *Keeper {
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.line = k.newLine()
-	k.reads = line.NewReader(k.line.Writer, k.callHistory)
+	k.reads = line.NewReader(k.line.Writer, k.callWriter)
 	k.prover.init(k)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleCare)))
 	cfg.Mesh.Handle(wire.CallBackground, wire.Answer(k.handleBackground))
+	cfg.Mesh.Handle(wire.CallElected, k.handleElected)
 	cfg.Webhook.Recheck(k.stillDue)
 	return k
 }
@@ -131,6 +132,7 @@ func (k *Keeper) Start() {
 	k.begin.Do(func() {
 		all := k.cfg.Life() != nil
 		k.group.Go(k.keepHome)
+		k.group.Go(k.followElections)
 		k.group.Go(k.keepWriting)
 		k.group.Go(k.keepPushing)
 		k.group.Go(k.keepEnding)

@@ -143,7 +143,9 @@ func (l *Leader) HandlePropose(ctx context.Context, from wire.NodeID, q *wire.Pr
 	if cmd.Kind == raftfsm.KindNodeUp { // the sessions of the former incarnation ended with it
 		var live bool
 		if former, live = l.cfg.Table.Incarnation(from); live {
-			report = l.cfg.Ending(from, former)
+			if report, err = l.beginEnding(ctx, from, former); err != nil {
+				return nil, err
+			}
 		}
 	}
 	r, index, err := l.cfg.Store.Propose(ctx, q.Command)

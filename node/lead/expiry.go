@@ -67,6 +67,15 @@ func (g *Grants) Renew(received time.Duration, m raftfsm.Node, incarnation wire.
 	return wire.OK
 }
 
+// Gone marks m's incarnation as expired if it began with a boot up to the given one, whose holders are
+// proven to be fenced. A later incarnation has a higher boot, so a late proof cannot end it.
+func (g *Grants) Gone(now time.Duration, m raftfsm.Node, upto wire.Boot) {
+	if grant, ok := g.current(now, m); ok && m.Boot <= upto {
+		grant.Expiring = true
+		g.Nodes[m.ID] = grant
+	}
+}
+
 // Expired returns the live incarnations whose lease has run out, and marks them in the same step.
 // They never get a lease again, even if the proposal of their end fails.
 func (g *Grants) Expired(now time.Duration, members []raftfsm.Node) (out []raftfsm.Node) {

@@ -59,11 +59,14 @@ type Leader struct {
 	confirm *quorum.Confirmer
 	// the present term, past its barrier; nil: this node does not lead
 	present atomic.Pointer[tenure]
-	awake   awakeClock // the time of Grants
+	awake   awakeClock    // the time of Grants
+	proven  chan struct{} // capacity 1: gone has changed
+	ending  chan struct{} // capacity 1: see beginEnding
 
 	mu      sync.Mutex
-	loads   map[wire.NodeID]load // from the renewals
-	joiners map[string]joiner    // by name
+	loads   map[wire.NodeID]load      // from the renewals
+	joiners map[string]joiner         // by name
+	gone    map[wire.NodeID]wire.Boot // see Gone
 
 	stats Stats
 }
@@ -73,7 +76,7 @@ type tenure struct {
 	term uint64
 	down map[wire.NodeID]time.Duration // since when; only keepVoters uses it
 
-	mu     sync.Mutex
+	mu     sync.Mutex // locked before Leader.mu
 	grants *Grants
 }
 
@@ -91,6 +94,8 @@ const (
 // New returns a leader whose proofs end with ctx.
 func New(ctx context.Context, cfg Config) *Leader {
 	l := &Leader{cfg: cfg, log: cfg.Log.With("part", "lead"), loads: map[wire.NodeID]load{}, joiners: map[string]joiner{}}
+	l.gone = map[wire.NodeID]wire.Boot{}
+	l.proven, l.ending = make(chan struct{}, 1), make(chan struct{}, 1)
 	l.confirm = quorum.NewConfirmer(ctx, quorum.ConfirmConfig{
 		Self: cfg.Self, Leading: l.Term, Timeout: max(cfg.Election, 250*time.Millisecond), Took: cfg.Confirmed,
 		Voters: cfg.Store.Voters,
@@ -193,18 +198,22 @@ func (l *Leader) serve(ctx context.Context, term uint64) error {
 		}
 		select {
 		case <-tick.C:
+		case <-l.proven:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// endDead ends the incarnations whose lease has run out.
+// endDead ends the incarnations whose lease has run out, or whose process is gone.
 func (l *Leader) endDead(ctx context.Context, t *tenure) {
 	members := l.cfg.Table.Nodes()
 	now := l.awake.read(clock.Now())
 	t.mu.Lock()
 	t.grants.Observe(now, members)
+	for _, m := range members {
+		t.grants.Gone(now, m, l.goneUpto(m.ID))
+	}
 	dead := t.grants.Expired(now, members)
 	t.mu.Unlock()
 	for _, m := range dead {
@@ -230,13 +239,20 @@ func (l *Leader) endBans(ctx context.Context) {
 // in another term.
 func (l *Leader) Expire(ctx context.Context, term uint64, m raftfsm.Node) error {
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeExpire, Node: m.ID, Incarnation: m.Incarnation, Term: term}
-	report := l.cfg.Ending(m.ID, m.Incarnation)
+	report, err := l.beginEnding(ctx, m.ID, m.Incarnation)
+	if err != nil {
+		return err
+	}
 	r, err := l.apply(ctx, cmd)
 	report(err == nil && r.Code == wire.OK)
 	if err != nil {
 		return err
 	}
-	if r.Code == wire.OK {
+	switch {
+	case r.Code != wire.OK:
+	case m.Boot != 0 && m.Boot <= l.goneUpto(m.ID):
+		l.log.Warn("a node's process has ended, and its clients may log in elsewhere", "peer", m.ID, "incarnation", uint64(m.Incarnation))
+	default:
 		l.stats.Expiries.Add(1)
 		l.log.Warn("a node is down: its lease ran out, and its clients may log in elsewhere", "peer", m.ID, "incarnation", uint64(m.Incarnation))
 	}

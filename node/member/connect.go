@@ -29,7 +29,7 @@ func (m *Member) connectPeers(ctx context.Context) {
 		for _, id := range removed {
 			m.Mesh.Drop(id)
 		}
-		for _, id := range m.self.Peers.others() {
+		for _, id := range m.self.Peers.Others() {
 			m.Mesh.Connect(id)
 		}
 		if _, err := changes.Next(ctx); err != nil {
@@ -119,7 +119,7 @@ func (m *Member) handleWhere(_ context.Context, from wire.NodeID, q *whereReques
 func (m *Member) askWhere(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	for _, id := range m.self.Peers.others() {
+	for _, id := range m.self.Peers.Others() {
 		if !m.Mesh.Connected(id) {
 			continue
 		}

@@ -319,7 +319,7 @@ func (s *Self) store(cert []byte, key crypto.Signer, caCert, caKey []byte, membe
 // CA key and knows no other member. So an interrupted start continues, and no other node ever
 // founds anything.
 func (s *Self) BootstrapRaft(st *store.Store) error {
-	if st.HasState() || s.cas.Load() == nil || len(s.Peers.others()) > 0 {
+	if st.HasState() || s.cas.Load() == nil || len(s.Peers.Others()) > 0 {
 		return nil
 	}
 	return st.Bootstrap()

@@ -160,7 +160,7 @@ func TestPeers(t *testing.T) {
 	e.apply(&raftfsm.Command{Kind: raftfsm.KindNodeUp, Node: 2, Boot: 1, Addrs: wire.Addrs{Mesh: "new:2"}})
 	keep()
 	at(2, "new:2", true)
-	if got := b.others(); len(got) != 2 || slices.Contains(got, 1) {
+	if got := b.Others(); len(got) != 2 || slices.Contains(got, 1) {
 		t.Errorf("known: %v", got)
 	}
 	e.apply(&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: 3, Name: "n3", Addrs: wire.Addrs{Mesh: "three:3"}})

@@ -86,7 +86,7 @@ func (p *Peers) Found(id wire.NodeID, addr string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.found[id] = addr
-	} else if len(p.others()) == 0 {
+	} else if len(p.Others()) == 0 {
 		p.learn(datadir.Member{ID: id, Mesh: addr})
 	}
 }
@@ -104,8 +104,8 @@ func (p *Peers) learn(m datadir.Member) {
 	}
 }
 
-// others lists every member but this node.
-func (p *Peers) others() []wire.NodeID {
+// Others lists every member but this node.
+func (p *Peers) Others() []wire.NodeID {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	ids := slices.Collect(maps.Keys(p.kept))
@@ -114,7 +114,7 @@ func (p *Peers) others() []wire.NodeID {
 
 // known returns every other member that has an address.
 func (p *Peers) known() (out []datadir.Member) {
-	for _, id := range p.others() {
+	for _, id := range p.Others() {
 		if addr, ok := p.Addr(id); ok && addr != "" {
 			out = append(out, datadir.Member{ID: id, Mesh: addr, Keys: p.keys(id)})
 		}

@@ -98,7 +98,7 @@ func (m *Member) isDisowned(ctx context.Context) bool {
 	if m.self.cfg.Dir.LastBoot() == 0 {
 		return false // it never came up, so the others may not have heard of it yet
 	}
-	others := m.self.Peers.others()
+	others := m.self.Peers.Others()
 	var refusals, strange atomic.Int32
 	var asked sync.WaitGroup
 	for _, id := range others {

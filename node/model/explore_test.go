@@ -256,6 +256,16 @@ func (a action) String() string {
 		return fmt.Sprintf("%s's own NodeRemove enters the log of %s", n, x)
 	case actRemove:
 		return fmt.Sprintf("an operator's NodeRemove of %s enters the log of %s", n, x)
+	case actAnnounce:
+		return "a new process of " + n + " announces that the former one is gone"
+	case actResign:
+		return n + " announces that it stops"
+	case actDrop:
+		return n + " gets the notice and drops its connections to the former process"
+	case actGuestsEnd:
+		return "the guests of the former process of " + n + " give up their ids"
+	case actProven:
+		return n + " ends the incarnation that the notice names"
 	case actRecover:
 		return "all processes are stopped and one of them is recovered with the table of the start"
 	case actAsk:

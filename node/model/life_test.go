@@ -40,6 +40,13 @@ func (m *model) lifeSteps(w *world) (progress bool) {
 		may(actDownLate, m.downLate)
 		must(actLeaveClose, m.leaveClose)
 		may(actRecover, m.recover)
+		if m.cfg.budget.notices > 0 {
+			may(actAnnounce, m.announce)
+			may(actResign, m.resign)
+			must(actDrop, m.dropFormer)
+			must(actGuestsEnd, m.guestsEnd)
+			may(actProven, m.expireProven)
+		}
 		if m.cfg.raft {
 			must(actServe, m.serve)
 		}
@@ -208,6 +215,9 @@ func (m *model) restart(w *world, n uint8) bool {
 func (m *model) proposeUp(w *world, n, x uint8) bool {
 	c, l := &w.nodes[n], &w.nodes[x]
 	if c.phase != rising || l.leads == 0 || !l.ready || m.applied(w, x).nodes[n].boot >= c.boot || m.applied(w, x).nodes[n].removed {
+		return false
+	}
+	if w.notice.holdsBack(n) {
 		return false
 	}
 	return m.propose(w, x, entry{kind: raftfsm.KindNodeUp, node: n, boot: c.boot})

@@ -63,6 +63,18 @@ var worlds = []config{
 		budget: budget{stops: 1, lates: 1, expiries: 1},
 	},
 	{
+		name: "succession", place: [3]uint8{nodeA, nodeB, nodeA}, registered: true, leader: nodeC,
+		budget: budget{crashes: 1, stops: 1, notices: 1},
+	},
+	{
+		name: "succession with guests", place: [3]uint8{nodeA, nodeB, nodeA}, registered: true, leader: nodeC, guests: true,
+		budget: budget{crashes: 1, notices: 1},
+	},
+	{
+		name: "succession of a leader", leader: nodeA, only: nobody, timed: true, raft: true, renews: 1 << nodeA, length: 1,
+		budget: budget{elections: 2, renewals: 1, crashes: 1, notices: 1},
+	},
+	{
 		name: "leaving", place: [3]uint8{nodeA, nodeB, nodeA}, registered: true, leader: nodeC,
 		budget: budget{leaves: 1, removes: 1, expiries: 1},
 	},

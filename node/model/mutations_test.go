@@ -25,6 +25,8 @@ var (
 	allAtA  = config{leader: nodeC}
 	justOne = config{only: setOf(1), leader: nodeC}
 
+	restarting = withBudget(justOne, budget{crashes: 1, notices: 1})
+
 	oneLease = config{
 		leader: nodeC, only: nobody, timed: true, raft: true, renews: 1 << nodeA, length: 1, budget: budget{renewals: 1},
 	}
@@ -91,6 +93,8 @@ func loggingIn(c config) config { c.registered = false; return c }
 
 func alwaysOwned(c config) config { c.moves = true; return c }
 
+func withGuests(c config) config { c.guests = true; return c }
+
 func rejecting(c config) config { c.reject = true; return c }
 
 func withLongerLease(c config) config { c.longer = 2; return c }
@@ -133,6 +137,12 @@ func TestRules(t *testing.T) {
 		{"an older attempt of a client does not replace a later one", ruleAttempts, loggingIn(moving)},
 		{"a second login is rejected if the settings say so", ruleReject, rejecting(allThree)},
 		{"a recovery begins a generation of epochs", ruleGeneration, withBudget(allAtA, budget{recovers: 1})},
+
+		{"a notice names the boot", ruleNoticeNamesBoot, restarting},
+		{"a process on a copied folder proves nothing", ruleNoticeNeedsLock, restarting},
+		{"a notice ends no incarnation that has left guests", ruleNoticeAfterGuests, withGuests(restarting)},
+		{"all nodes drop the former process before its incarnation ends", ruleDropBeforeEnd, restarting},
+		{"a node that fails reports this once its sessions are fenced", ruleResignAfterFence, withBudget(moving, budget{stops: 1, notices: 1})},
 
 		{"a holder counts no longer than the leader that granted", ruleLeaderLength, withLongerLease(oneLease)},
 		{"margins", ruleMargin, drift(oneLease, 1, 1)},

@@ -38,6 +38,13 @@ const (
 	ruleLeaveCloses
 	ruleRemoveOnlyDown
 
+	// of processes that are proven to be gone
+	ruleNoticeNamesBoot
+	ruleNoticeNeedsLock
+	ruleNoticeAfterGuests
+	ruleResignAfterFence
+	ruleDropBeforeEnd
+
 	// of the table, as the protocol needs them
 	ruleAttempts
 	ruleReject
@@ -111,4 +118,9 @@ const (
 	actLeave
 	actRemove
 	actRecover
+	actAnnounce
+	actResign
+	actDrop
+	actGuestsEnd
+	actProven
 )

@@ -43,13 +43,14 @@ type world struct {
 	// by the asking session; the last one is a kick or a late copy
 	revokes [sessionCount + 1]revokeState
 	left    budget
+	notice  noticeState
 
 	owned     bool  // the id had a row at some time
 	delivered uint8 // the highest epoch under which a session could be delivered to
 }
 
 // budget is the remaining number of each fault.
-type budget struct{ crashes, elections, lates, lateRevokes, disconnects, expiries, kicks, reasks, renewals, losses, ends, stops, leaves, removes, recovers uint8 }
+type budget struct{ crashes, elections, lates, lateRevokes, disconnects, expiries, kicks, reasks, renewals, losses, ends, stops, leaves, removes, recovers, notices uint8 }
 
 type nodeState struct {
 	// Raft
@@ -197,6 +198,7 @@ type config struct {
 	deaf   uint8 // set of holders that no Revoke reaches
 	moves  bool  // every takeover registers in time, so the id always has a row
 	slow   bool  // other steps may come between the two halves of Life.vacate
+	guests bool  // a process that is announced as gone has left guests
 	reject bool  // a second login is refused
 	longer uint8 // how much longer a node's own lease is than the leader's
 	renews uint8 // set of nodes whose leases are followed
@@ -311,6 +313,7 @@ func (m *model) check(w *world) {
 	if t.wrong != "" {
 		m.broken("%s", t.wrong)
 	}
+	m.checkNotice(w)
 	if m.cfg.moves && w.owned && !t.row.live {
 		m.broken("a client that only moves has no route")
 	}

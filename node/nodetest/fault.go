@@ -52,7 +52,7 @@ func servedLeader(ti Timings) time.Duration { return served(ti) + ti.failover() 
 // Faults returns all faults of the matrix.
 func Faults() []Fault {
 	all := slices.Concat(processFaults(), networkFaults(), memberFaults(), twoOfFive(), copyFaults(), programFaults(),
-		storedFaults(), postgresFaults(), mqttFaults(), servingFaults(), webhookFaults(), diskFaults(), spaceFaults())
+		storedFaults(), postgresFaults(), mqttFaults(), orderFaults(), servingFaults(), webhookFaults(), diskFaults(), spaceFaults())
 	for i := range all {
 		if all[i].Orderly {
 			all[i].Options.Timings, all[i].Load.Timeout = CalmTimings(), 5*time.Second
@@ -67,7 +67,7 @@ func processFaults() []Fault {
 		one("kill -9 a follower", (*Cluster).Follower, served, fromStart((*Node).Kill), (*Node).comeBack),
 		one("kill -9 the leader", (*Cluster).Leader, servedLeader, fromStart((*Node).Kill), (*Node).comeBack),
 		one("kill -9 a follower, restarted at once", (*Cluster).Follower, servedRestarted, fromStart((*Node).Restart), nil),
-		one("kill -9 the leader, restarted at once", (*Cluster).Leader, servedLeader, fromStart((*Node).Restart), nil),
+		one("kill -9 the leader, restarted at once", (*Cluster).Leader, servedRestarted, fromStart((*Node).Restart), nil),
 		orderly(one("stop a follower in order, start it again", (*Cluster).Follower, served, fromStart(stopAndStart), nil)),
 		orderly(one("stop the leader in order, start it again", (*Cluster).Leader, servedLeader, fromStart(stopAndStart), nil)),
 		{

@@ -35,8 +35,9 @@ func (o *Ops) remembered(c wire.ClientID) []refusal.Record {
 }
 
 // incidents asks all nodes what they remember of a client. A node that does not answer is left out.
-func (o *Ops) incidents(ctx context.Context, c wire.ClientID) (all []admin.Incident) {
-	ctx, cancel := context.WithTimeout(ctx, incidentsWait)
+// A look-up that has already waited for an election gives the former leader less time.
+func (o *Ops) incidents(ctx context.Context, c wire.ClientID, waited time.Duration) (all []admin.Incident) {
+	ctx, cancel := context.WithTimeout(ctx, min(incidentsWait, max(3*incidentsWait-waited, incidentsWait/4)))
 	defer cancel()
 	nodes := o.upNodes()
 	replies, _ := askSlowly[viewReply](ctx, o, nodes, wire.CallView, viewCall{Client: c})

@@ -16,6 +16,7 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 	out := admin.Route{
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Consistency: q.Consistency, OwnerCheck: admin.OwnerSkipped,
 	}
+	began := time.Now()
 	linearizable := q.Consistency == admin.Linearizable
 	var route raftfsm.Route
 	if linearizable {
@@ -63,7 +64,7 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 		out.StoredSubscriptions = o.storedSubscriptions(ctx, q.Client)
 	}
 	if linearizable && !out.Found && len(out.Devices) == 0 {
-		out.Incidents = o.incidents(ctx, q.Client)
+		out.Incidents = o.incidents(ctx, q.Client, time.Since(began))
 	}
 	if q.AllNodes {
 		out.Nodes = o.views(ctx, q.Client)

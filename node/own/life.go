@@ -76,7 +76,7 @@ var (
 // Run begins one incarnation after the other, until ctx ends, Stop was called, or the node was
 // removed. Only the last is an error: ErrRemoved.
 func (o *Owner) Run(ctx context.Context) error {
-	if !o.awaitGuests(ctx) {
+	if !o.awaitFormer(ctx) {
 		return nil
 	}
 	for {
@@ -98,9 +98,16 @@ func (o *Owner) Run(ctx context.Context) error {
 	}
 }
 
-// awaitGuests waits until no guest of the former process holds an id. It returns false if ctx ends
-// first.
-func (o *Owner) awaitGuests(ctx context.Context) bool {
+// awaitFormer waits until the other nodes read nothing more from the former process, and none of its
+// guests holds an id. It returns false if ctx ends first.
+func (o *Owner) awaitFormer(ctx context.Context) bool {
+	if o.cfg.Announced != nil {
+		select {
+		case <-o.cfg.Announced:
+		case <-ctx.Done():
+			return false
+		}
+	}
 	left := o.cfg.HeldUntil - clock.Now()
 	return left <= 0 || clock.Sleep(ctx, left)
 }

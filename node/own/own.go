@@ -52,6 +52,9 @@ type Config struct {
 	// HeldUntil is when the last guest of this node's former process has given up its ids, on the
 	// clock of package clock. Until then, the former incarnation goes on.
 	HeldUntil time.Duration
+	// Announced is closed when the other nodes have dropped their connections to the former process, as
+	// far as they can be reached. Until then, none of its ids is given up. It may be nil.
+	Announced <-chan struct{}
 
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
 }

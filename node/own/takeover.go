@@ -74,7 +74,7 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 // HandleRevoke answers a node that wants an id which this node holds. The answer promises that this
 // process delivers nothing more to the id under that epoch or an older one.
 func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.RevokeRequest) (*wire.RevokeReply, error) {
-	if !o.awaitGuests(ctx) {
+	if !o.awaitFormer(ctx) {
 		return nil, context.Cause(ctx) // the other node repeats the request
 	}
 	l := o.Life()

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/time/rate"
 
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -154,6 +153,7 @@ func (c *Client) watchLeader(ctx context.Context, known, to wire.NodeID, end con
 func (c *Client) AskLeader(ctx context.Context, kind wire.CallKind, req any, reply Reply, perTry time.Duration) error {
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 200 * time.Millisecond, Jitter: backoff.Around}
 	for attempt := 0; ; attempt++ {
+		asked, _ := c.cfg.Raft.Leader()
 		try, cancel := context.WithTimeout(ctx, perTry)
 		err := c.TryLeader(try, kind, req, reply)
 		cancel()
@@ -166,11 +166,25 @@ func (c *Client) AskLeader(ctx context.Context, kind wire.CallKind, req any, rep
 				return nil
 			}
 		}
-		if ctx.Err() != nil || !clock.Sleep(ctx, pauses.Pause(attempt)) {
+		if c.awaitNewLeader(ctx, asked, pauses.Pause(attempt)) {
+			attempt = -1 // it serves in a moment, after its barrier
+		}
+		if ctx.Err() != nil {
 			return wire.Errorf(wire.Unavailable,
 				"no answer from a leader in time (%v): check `imctl cluster health`", lastCause(ctx, err))
 		}
 	}
+}
+
+// awaitNewLeader reports whether Raft here names a leader other than asked before a pause is over.
+func (c *Client) awaitNewLeader(ctx context.Context, asked wire.NodeID, pause time.Duration) (elected bool) {
+	ctx, cancel := context.WithTimeout(ctx, pause)
+	defer cancel()
+	c.watchLeader(ctx, asked, asked, func(error) { elected = true })
+	if !elected {
+		<-ctx.Done() // Raft may have closed
+	}
+	return elected
 }
 
 // lastCause prefers the last failure to the plain end of the context.

@@ -106,6 +106,9 @@ func (r *Router) ended(f *inFlight, node wire.NodeID, o wire.Outcome) {
 		f.sender.Ended(f.m.Counter, o)
 		return
 	}
+	if f.doubt && o.Code == wire.Offline { // also if an MQTT client is back, but has not subscribed yet
+		o = wire.Outcome{Code: wire.Unknown, Text: textDoubt + ", and the recipient is offline now"}
+	}
 	if o.Code != wire.Delivered && !r.blocked(&f.m) { // a back end would wake the recipient's phone
 		r.Undelivered(&f.m, o.Code)
 	}
@@ -248,6 +251,14 @@ func (t *inFlightTable) doubted(ref uint64) {
 	if f := sh.byRef[ref]; f != nil {
 		f.doubt = true
 	}
+}
+
+// inDoubt reports whether an owner took f and ended without an answer.
+func (t *inFlightTable) inDoubt(f *inFlight) bool {
+	sh := t.shard(f.ref)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return f.doubt
 }
 
 // take removes and returns a message, or returns nil if it has its outcome already.

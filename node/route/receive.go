@@ -122,6 +122,8 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 	}
 	m.Traced = r.Trace.On() && r.Trace.Follows(m.Tenant, m.From, m.To, m.Trace)
 	switch {
+	case published(m) && r.late(l.Peer(), m):
+		code = wire.Unavailable
 	case m.Kind.Cast():
 		if code = r.receiveForMany(m, in.reply, &in.cork); code != wire.None {
 			r.stats.Refusals.Add(code)

@@ -175,9 +175,7 @@ func (q *retryQueue) run(r *Router) {
 			failures++
 			continue
 		case !at.Found:
-			for _, f := range batch {
-				r.notFound(f)
-			}
+			q.absent(r, batch, at.Index)
 			continue
 		// the proven owner has no lease, or does not know of its ownership yet
 		case at.Route.Epoch == tried:
@@ -277,14 +275,7 @@ func (r *Router) endOvertaken(f *inFlight) {
 
 // notFound ends a message after a linearizable read found no route.
 func (r *Router) notFound(f *inFlight) {
-	if r.inFlight.take(f.ref) == nil {
-		return
-	}
-	o := wire.Outcome{Code: wire.Offline}
-	if f.doubt { // see endOvertaken
-		o = wire.Outcome{Code: wire.Unknown, Text: textDoubt + ", and the recipient is offline now"}
-	}
-	r.ended(f, 0, o)
+	r.finish(f.ref, 0, wire.Outcome{Code: wire.Offline})
 }
 
 // send hands f to the owner. first: no owner has a message of this queue, and the queue holds all

@@ -106,6 +106,8 @@ type Router struct {
 	inFlight  *inFlightTable
 	retries   retryQueues
 	overtaken overtaken
+	returning returning
+	expired   expired
 	groups    groupQueues
 	fanout    fanout
 	services  services
@@ -114,6 +116,7 @@ type Router struct {
 	tasks     work.Group   // see start
 
 	deadlines atomic.Bool // the cluster has agreed on deadlines in lanes
+	stamps    atomic.Bool // and on incarnations in publishes
 
 	stats Stats
 }

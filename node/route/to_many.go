@@ -264,7 +264,9 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 	// All messages to an address use one lane, and so do all publishes of a sender. A slash would be
 	// taken for the separator of a device.
 	key := wire.ClientID{Tenant: m.Tenant, ID: m.From}
-	if !published(m) {
+	if published(m) {
+		r.stamp(m)
+	} else {
 		key.ID = strings.ReplaceAll(m.To, "/", "|")
 	}
 	code, _ := r.put(r.Lane(h.Node, key), m, nil)

@@ -21,13 +21,18 @@ type Leadership struct {
 // value, and its NotifyCh blocks Raft until a goroutine reads it.
 type published struct {
 	Leadership
+	lastLed Leadership    // the last value that named a leader
 	changed chan struct{} // closed when there is a new value
 }
 
 // publish is only for watchLeader.
 func (s *Store) publish(l Leadership) {
 	if old := s.leader.Load(); l != old.Leadership {
-		s.leader.Store(&published{l, make(chan struct{})})
+		next := &published{Leadership: l, lastLed: old.lastLed, changed: make(chan struct{})}
+		if l.Leader != 0 {
+			next.lastLed = l
+		}
+		s.leader.Store(next)
 		close(old.changed)
 	}
 }

@@ -67,8 +67,10 @@ type Client struct {
 	cfg ClientConfig
 	ctx context.Context
 
-	heard atomic.Pointer[heard]
-	wants wants
+	heard    atomic.Pointer[heard]
+	wants    wants
+	election election
+	elected  chan struct{} // has a token after Elected; capacity 1
 
 	mu    sync.Mutex
 	open  map[uint64]*request // without an answer
@@ -95,6 +97,7 @@ const openBytes = 64 << 20
 func NewClient(ctx context.Context, cfg ClientConfig) *Client {
 	l := &Client{cfg: cfg, ctx: ctx, open: map[uint64]*request{}, next: 1, news: make(chan struct{}, 1)}
 	l.wants.news = l.news
+	l.elected = make(chan struct{}, 1)
 	context.AfterFunc(ctx, func() { // nobody waits for an answer that cannot come any more
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -162,18 +165,18 @@ func (l *Client) take(ref uint64) *request {
 func (l *Client) Run(all bool) {
 	started := clock.Now()
 	pauses := backoff.Policy{First: 10 * time.Millisecond, Max: 500 * time.Millisecond, Jitter: backoff.Around}
-	for try := 0; ; try++ {
+	for try := 0; l.ctx.Err() == nil; try++ {
 		began := clock.Now()
 		err := l.connect(all)
-		if l.ctx.Err() != nil {
-			return
-		}
 		if clock.Now()-began > time.Second || clock.Now()-started < time.Second { // a new store elects at once
 			try = 0
 		}
 		l.cfg.Log.Debug("no line to the writer of stored conversations", "err", err)
-		if !clock.Sleep(l.ctx, pauses.Pause(try)) {
-			return
+		select {
+		case <-time.After(pauses.Pause(try)):
+		case <-l.elected:
+			try = 0
+		case <-l.ctx.Done():
 		}
 	}
 }
@@ -199,12 +202,15 @@ func (l *Client) Guess() wire.NodeID {
 // connect serves one connection to its end.
 func (l *Client) connect(all bool) error {
 	to := l.Guess()
-	conn, err := l.dial(to)
+	ctx, end, _ := l.election.watch(l.ctx, to)
+	defer end(nil)
+	if now := l.cfg.Leader(); now != 0 && now != to { // elected before the watch began
+		return errDeposed
+	}
+	conn, err := l.dialWithin(ctx, to)
 	if err != nil {
 		return err
 	}
-	ctx, end := context.WithCancel(l.ctx)
-	defer end()
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	in := bufio.NewReaderSize(flushing{watched{conn}, l.cfg.Receiver.Flush}, 64<<10)
@@ -223,6 +229,7 @@ func (l *Client) connect(all bool) error {
 		l.mu.Unlock()
 		return fmt.Errorf("node %s does not write", to)
 	}
+	l.election.confirm(ctx, to)
 	l.cfg.Receiver.Begin(welcome.Position)
 	l.wants.restart(welcome.Position)
 	defer l.wants.restart(0)
@@ -243,8 +250,33 @@ func (l *Client) connect(all bool) error {
 		return l.ctx.Err()
 	}
 	err = l.read(in)
-	end()
+	end(nil)
 	return errors.Join(err, <-sent)
+}
+
+// dialWithin is dial, but returns as soon as ctx ends.
+func (l *Client) dialWithin(ctx context.Context, to wire.NodeID) (net.Conn, error) {
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	dialled := make(chan result)
+	l.cfg.Group.Go(func() { // the group closes only after ctx has ended
+		conn, err := l.dial(to)
+		select {
+		case dialled <- result{conn, err}:
+		case <-ctx.Done():
+			if err == nil {
+				_ = conn.Close()
+			}
+		}
+	})
+	select {
+	case r := <-dialled:
+		return r.conn, r.err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }
 
 // dial connects to a node, which may be this one.

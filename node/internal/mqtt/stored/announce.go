@@ -14,6 +14,8 @@ type notice struct {
 	// Listener is confirmed by a node that will send it all further notices.
 	Listener *ledger.Owner `cbor:"2,keyasint,omitempty"`
 	Restored bool          `cbor:"3,keyasint,omitempty"`
+	// Flush asks for Store.flush instead. An older node confirms it at once.
+	Flush bool `cbor:"4,keyasint,omitempty"`
 }
 
 func (st *Store) takeNotice(n *notice) error {

@@ -89,6 +89,9 @@ func (st *Store) Handle(ctx context.Context, from wire.NodeID, request []byte) (
 }
 
 func (st *Store) answer(ctx context.Context, q *question) (*reply, error) {
+	if q.Notice != nil && q.Notice.Flush {
+		return &reply{}, st.flush(ctx)
+	}
 	if q.Notice != nil {
 		return &reply{}, st.takeNotice(q.Notice)
 	}
@@ -190,6 +193,8 @@ func (st *Store) answerer() wire.NodeID {
 func (st *Store) call(ctx context.Context, writer wire.NodeID, q, r any) error {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
+	ctx, stop := st.cfg.Keeper.WhileWriter(ctx, writer)
+	defer stop()
 	if writer != st.cfg.Self {
 		witnessed := *q.(*question)
 		witnessed.Term = st.cfg.Keeper.Term()

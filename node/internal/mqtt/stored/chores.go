@@ -36,7 +36,7 @@ func (st *Store) writes() bool {
 func (c *chores) run() {
 	st := c.st
 	c.followed = time.Now()
-	for busy := false; st.ctx.Err() == nil && (busy || clock.Sleep(st.ctx, choreTick)); {
+	for busy := false; st.ctx.Err() == nil && (busy || c.pause()); {
 		busy = false
 		if !st.writes() {
 			c.losses, c.followed = losses{}, time.Now()
@@ -53,6 +53,17 @@ func (c *chores) run() {
 		}
 		busy = err == nil && len(ops) > 0
 	}
+}
+
+// pause waits for the next tick, or much less while the writer changes: the clients of a former writer cannot
+// log in before the next one sends their wills. It returns false if the node ends.
+func (c *chores) pause() bool {
+	const least = choreTick / 10
+	keeper := c.st.cfg.Keeper
+	ctx, cancel := keeper.WhileWriter(c.st.ctx, keeper.Writer())
+	defer cancel()
+	clock.Sleep(ctx, choreTick-least)
+	return clock.Sleep(c.st.ctx, least)
 }
 
 // due returns some of the ops that the ledger needs.

@@ -71,13 +71,15 @@ func (d *doubts) swap(settled []ledger.Doubt) []ledger.Doubt {
 // settleDoubts runs until the node ends.
 func (st *Store) settleDoubts() {
 	var due []ledger.Doubt
-	ended := &endedNodes{st: st}
+	waiting := &corrections{st: st}
+	ended := &endedNodes{st: st, waiting: waiting}
 	for clock.Sleep(st.ctx, doubtTick) {
-		n, err := st.publishAgain(due)
+		n, err := waiting.addOwn(due)
 		due = slices.Concat(due[n:], st.doubts.swap(due[:n]))
 		if st.writes() && st.cfg.Cluster.TakesLarge() {
 			err = errors.Join(err, ended.settle())
 		}
+		err = errors.Join(err, waiting.release())
 		if err != nil && st.ctx.Err() == nil {
 			st.log.Write(slog.LevelDebug, "doubts", "retained messages have not reached all nodes; trying again", "err", err)
 		}
@@ -130,6 +132,7 @@ func (st *Store) publishRuns(some []ledger.Doubt, runs [][]ledger.Encoded) error
 // endedNodes settles the doubts about the last messages of nodes that have ended. One goroutine owns it.
 type endedNodes struct {
 	st      *Store
+	waiting *corrections
 	due     map[ledger.Owner]uint64 // as found at the last tick
 	settled map[ledger.Owner]uint64 // up to this position
 }
@@ -168,7 +171,10 @@ func (e *endedNodes) settleNode(o ledger.Owner) error {
 		return err
 	})
 	if err == nil {
-		_, err = st.publishAgain(some)
+		err = e.waiting.add(some, 0)
+	}
+	if err == nil && unknown.Upto != 0 { // these values may also be from nodes that are alive
+		st.flushEverywhere()
 	}
 	var after []byte
 	for more := unknown.Upto != 0; more && err == nil; more = after != nil {
@@ -177,7 +183,7 @@ func (e *endedNodes) settleNode(o ledger.Owner) error {
 			return err
 		})
 		if err == nil {
-			_, err = st.publishAgain(some)
+			err = e.waiting.add(some, cleanWait)
 		}
 	}
 	return err

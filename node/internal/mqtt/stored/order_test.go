@@ -102,6 +102,39 @@ func TestDoubtedValuesArePublishedAgain(t *testing.T) {
 	})
 }
 
+func TestCorrectionWaitsForPersistentPublisher(t *testing.T) {
+	for _, returns := range []bool{true, false} {
+		inWorld(t, func(w *world) {
+			w.subscriber("pub").Close(false, Never)
+			w.store(1, value("a", "1"))
+			w.dead.Store(true)
+			time.Sleep(cleanWait)
+			w.want("while it may return", w.republished(), []string{})
+			if w.online.Store(returns); !returns {
+				time.Sleep(sessionWait)
+			}
+			w.want("afterwards", w.republished(), []string{"1"})
+		})
+	}
+}
+
+func TestCorrectionWaitsForLiveNode(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.store(1, value("a", "1"))
+		w.online.Store(true)
+		w.stuck.Store(true)
+		loaded, err := ledger.Load(&w.rows) // as the next writer of a database does
+		if err != nil {
+			t.Fatal(err)
+		}
+		w.ledger.Store(loaded)
+		time.Sleep(cleanWait)
+		w.want("while earlier messages are on their way", w.republished(), []string{})
+		w.stuck.Store(false)
+		w.want("afterwards", w.republished(), []string{"1"})
+	})
+}
+
 func TestRestore(t *testing.T) {
 	inWorld(t, func(w *world) {
 		pay := func(c *client) (repeat bool) {

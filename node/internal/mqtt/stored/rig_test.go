@@ -45,9 +45,11 @@ type world struct {
 	ledger  atomic.Pointer[ledger.Ledger]
 	founded atomic.Bool
 	dead    atomic.Bool // the second node
+	stuck   atomic.Bool // its live messages do not arrive
 	deaf    atomic.Bool // it takes no notices
 	down    atomic.Bool // the store: no node has a line, and the writer has only its memory
 	forgot  atomic.Bool // and not even that
+	online  atomic.Bool // the table has every client
 	ops     atomic.Int64
 	epoch   atomic.Uint64
 
@@ -174,6 +176,18 @@ func (view) Upgraded() bool                         { return true }
 func (view) Incarnation() wire.Incarnation          { return 1 }
 func (view) Refresh(context.Context) error          { return nil }
 func (view) ForMembers(_ string, topic string) bool { return topic == "private" }
+
+func (view) WhileWriter(ctx context.Context, _ wire.NodeID) (context.Context, context.CancelFunc) {
+	return context.WithCancel(ctx)
+}
+
+func (v view) Online(wire.ClientID) bool { return v.online.Load() }
+
+func (v view) Flush(ctx context.Context) error {
+	for v.self == 2 && v.stuck.Load() && clock.Sleep(ctx, 10*time.Millisecond) {
+	}
+	return ctx.Err()
+}
 
 func (view) Term() uint64 { return 1 }
 

@@ -35,6 +35,8 @@ import (
 type Keeper interface {
 	Stores() bool
 	Writer() wire.NodeID
+	// WhileWriter returns a context that ends once another node is known to write.
+	WhileWriter(ctx context.Context, writer wire.NodeID) (context.Context, context.CancelFunc)
 	Term() uint64 // see line.Witness
 	Restored() time.Time
 	Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error))
@@ -47,7 +49,7 @@ type Policy interface {
 	MayReadTopic(ctx context.Context, client wire.ClientID, topic string) (bool, error)
 }
 
-// Cluster is what the Store must know of the routing table. Only Refresh, Everywhere and Ask may block.
+// Cluster is what the Store must know of the routing table. Only Refresh, Flush, Everywhere and Ask may block.
 type Cluster interface {
 	ID() uint64
 	// Upgraded reports whether all nodes know the ledger.
@@ -66,6 +68,10 @@ type Cluster interface {
 	Leader() wire.NodeID
 	// Alive reports whether the table has a node as up in this incarnation.
 	Alive(ledger.Owner) bool
+	// Online reports whether the table has a route for a client.
+	Online(wire.ClientID) bool
+	// Flush is route.Router.Flush.
+	Flush(ctx context.Context) error
 	// Refresh returns once the table has every change that was acknowledged before the call.
 	Refresh(ctx context.Context) error
 	// Ask makes a call that reaches Store.Handle of a node.

@@ -1,0 +1,82 @@
+package mesh
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"imroute/mesh/wire"
+)
+
+// Process returns the random number by which peers tell this process from others of the same node.
+func (m *Mesh) Process() uint64 { return m.process }
+
+// Announce reports to a member that this process has replaced the node's earlier ones. The member's
+// Config.Succeeded gets the notice. Announce returns when the member has acted on it or ignored it, as older
+// versions do. It may be called before Open and concurrently with it, and binds the socket.
+func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) error {
+	m.mu.Lock()
+	err := m.bindLocked()
+	m.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	addr, member := m.cfg.Members(to)
+	if !member {
+		return ErrNotMember
+	}
+	mine := &hello{Node: m.self, Process: m.process, Probe: true, Notice: notice}
+	conn, _, err := connect(ctx, m.transport, m.identity.Load(), kindData, to, addr, mine)
+	if err != nil {
+		return err
+	}
+	return conn.CloseWithError(closeBye, "")
+}
+
+// takeNotice passes an announcement to Config.Succeeded, unless it may come from a clone. The lock of a
+// cloned folder proves nothing about the original, so the sender must also have taken over the node's address.
+func (m *Mesh) takeNotice(ctx context.Context, from wire.NodeID, l *link, notice []byte) {
+	p := m.member(from)
+	if p != nil && m.cfg.Succeeded != nil && p.atOwnAddress(ctx, l) && p.slots[kindData].twin(l) == nil {
+		m.cfg.Succeeded(ctx, from, notice)
+	}
+}
+
+// atOwnAddress reports whether l leads to the process that has the peer's advertised address.
+func (p *peer) atOwnAddress(ctx context.Context, l *link) bool {
+	m := p.m
+	ctx, cancel := context.WithTimeout(ctx, m.limits.twinWait)
+	defer cancel()
+	addr, _ := m.cfg.Members(p.id)
+	advertised, err := resolve(ctx, addr, m.transport.Conn.LocalAddr())
+	if err != nil {
+		return false
+	}
+	if advertised.String() == l.conn.RemoteAddr().String() {
+		return true
+	}
+	// Behind NAT, a node's packets come from another address.
+	conn, theirs, err := shakeHands(ctx, m.transport, m.identity.Load(), kindData, p.id, advertised, m.hello(p.id, true))
+	if err != nil {
+		return false
+	}
+	_ = conn.CloseWithError(closeBye, "")
+	return theirs.Process == l.process
+}
+
+// DropFormer closes the connections to all processes of a member except successor. Calls and streams on them
+// fail, and their late packets are discarded.
+func (m *Mesh) DropFormer(id wire.NodeID, successor uint64) {
+	p := m.peer(id)
+	if p == nil {
+		return
+	}
+	p.traffic.mu.Lock()
+	links := slices.Collect(maps.Keys(p.traffic.live))
+	p.traffic.mu.Unlock()
+	for _, l := range links {
+		if l.process != successor {
+			_ = l.conn.CloseWithError(closeReplaced, "the peer restarted")
+		}
+	}
+}

@@ -1,0 +1,154 @@
+package stored
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history/ledger"
+)
+
+// A value that is published again must not overtake the earlier messages of its publisher. The store cannot send
+// those first: it has no plain messages, and a new writer of a database has only the last value. They may still
+// come from the publisher's node, which flush waits for, or from the publisher, which corrections wait for.
+
+const (
+	// repeatWait is the time for a connected publisher to repeat its messages.
+	repeatWait = 2 * doubtTick
+	// sessionWait is the time for a publisher with a persistent session to return. A node that is cut off may
+	// keep the connection for ten seconds beyond its lease. It is below ledger.DoubtSpan, so that the next
+	// writer finds the same doubts.
+	sessionWait = 15 * time.Second
+	// cleanWait is the time for other publishers after a change of writer or a partition. They need not repeat
+	// anything, but some do.
+	cleanWait = 5 * time.Second
+)
+
+// correction is a doubt that waits for its publisher. Times are those of package clock.
+type correction struct {
+	ledger.Doubt
+	since     time.Duration
+	patience  time.Duration // with a publisher that is away
+	connected time.Duration // since when the publisher is; 0: it is away
+}
+
+// corrections has the doubts that wait, within doubtBytes. One goroutine owns it.
+type corrections struct {
+	st      *Store
+	waiting []correction
+	bytes   int
+}
+
+// add lets doubts wait. Those that find no room are settled at once.
+func (cs *corrections) add(doubts []ledger.Doubt, patience time.Duration) error {
+	now := clock.Now()
+	for i, d := range doubts {
+		if cs.bytes > doubtBytes {
+			_, err := cs.st.publishAgain(doubts[i:])
+			return err
+		}
+		cs.waiting = append(cs.waiting, correction{Doubt: d, since: now, patience: patience})
+		cs.bytes += doubtCost(d)
+	}
+	return nil
+}
+
+// addOwn is add for the doubts about this node's connections. It returns how many it has taken.
+func (cs *corrections) addOwn(doubts []ledger.Doubt) (int, error) {
+	if len(doubts) == 0 {
+		return 0, nil
+	}
+	if err := cs.st.cfg.Cluster.Flush(cs.st.ctx); err != nil {
+		return 0, err
+	}
+	if err := cs.add(doubts, doubtTick); err != nil {
+		return 0, err
+	}
+	return len(doubts), nil
+}
+
+// release settles the doubts whose publishers have had their time.
+func (cs *corrections) release() error {
+	now := clock.Now()
+	if cs.st.cfg.Cluster.Leased() == 0 { // the table may be old, and the publishers may be stuck at this node
+		for i, c := range cs.waiting {
+			cs.waiting[i] = correction{Doubt: c.Doubt, since: now, patience: cleanWait}
+		}
+		return nil
+	}
+	var due []ledger.Doubt
+	persistent := map[wire.ClientID]bool{}
+	for i := range cs.waiting {
+		ready, err := cs.ready(&cs.waiting[i], now, persistent)
+		if err != nil {
+			return err
+		}
+		if ready {
+			due = append(due, cs.waiting[i].Doubt)
+		}
+	}
+	n, err := cs.st.publishAgain(due)
+	cs.forget(due[:n])
+	return err
+}
+
+// ready reports whether c has waited long enough. persistent caches the answers of the store.
+func (cs *corrections) ready(c *correction, now time.Duration, persistent map[wire.ClientID]bool) (bool, error) {
+	from := wire.ClientID{Tenant: c.Topic.Tenant, ID: c.From}
+	if cs.st.cfg.Cluster.Online(from) {
+		if c.connected == 0 {
+			c.connected = now
+		}
+		return now-c.connected >= repeatWait, nil
+	}
+	c.connected = 0
+	if now-c.since < c.patience {
+		return false, nil
+	}
+	if _, known := persistent[from]; !known && c.patience < sessionWait {
+		head, err := cs.st.Head(cs.st.ctx, from)
+		if err != nil {
+			return false, err
+		}
+		persistent[from] = head.Persistent
+	}
+	if persistent[from] {
+		c.patience = sessionWait
+	}
+	return now-c.since >= c.patience, nil
+}
+
+// forget removes doubts, which are in the order of cs.waiting.
+func (cs *corrections) forget(settled []ledger.Doubt) {
+	cs.waiting = slices.DeleteFunc(cs.waiting, func(c correction) bool {
+		if len(settled) == 0 || c.Doubt != settled[0] {
+			return false
+		}
+		settled = settled[1:]
+		cs.bytes -= doubtCost(c.Doubt)
+		return true
+	})
+	if len(cs.waiting) == 0 {
+		cs.waiting = nil
+	}
+}
+
+// flush returns once the messages that this node has sent to the store so far have reached all nodes, or failed.
+func (st *Store) flush(ctx context.Context) error {
+	// The line keeps its order, so the answer to this harmless op follows theirs.
+	if err := st.sendAll([]ledger.Op{opOf(wire.ClientID{}, ledger.Command{Sweep: &ledger.Sweep{}})}); err != nil {
+		return err
+	}
+	return st.cfg.Cluster.Flush(ctx)
+}
+
+// flushEverywhere returns once each node has flushed or lost its incarnation, or no message can be that late.
+func (st *Store) flushEverywhere() {
+	ctx, cancel := context.WithTimeout(st.ctx, ledger.DoubtSpan)
+	defer cancel()
+	st.cfg.Cluster.Everywhere(ctx, func(ctx context.Context, node wire.NodeID) error {
+		return st.cfg.Cluster.Ask(ctx, node, &question{Notice: &notice{Flush: true}}, &reply{})
+	})
+}

@@ -1,0 +1,187 @@
+// Package succession spreads the proof that a node's process is gone, so that nobody waits for its lease or for
+// an election time-out. The proof comes from the next process, which holds the lock of the data folder, or from
+// a process that stops itself. DESIGN.md of package own has the rules.
+//
+// A notice only saves time. If it is lost, the incarnation ends with its lease or with the node's next one.
+package succession
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/work"
+)
+
+const (
+	// peerWait bounds the wait for members that do not confirm a notice.
+	peerWait = time.Second
+	// announceWait leaves a member the time to wait for the others.
+	announceWait = peerWait + 500*time.Millisecond
+)
+
+// notice says that the processes of a node up to a boot take no further part in the cluster.
+type notice struct {
+	Node wire.NodeID `cbor:"1,keyasint"`
+	Boot wire.Boot   `cbor:"2,keyasint"`
+	// Successor is the mesh's number of the next process. 0: the notice is from the process that stops.
+	Successor uint64 `cbor:"3,keyasint,omitempty"`
+	// Expire asks the leader to end the incarnation. All of its holders are fenced.
+	Expire bool `cbor:"4,keyasint,omitempty"`
+}
+
+// Mesh connects the members. *mesh.Mesh implements it, and describes the methods.
+type Mesh interface {
+	Process() uint64
+	Announce(ctx context.Context, to wire.NodeID, notice []byte) error
+	DropFormer(id wire.NodeID, successor uint64)
+	Connected(wire.NodeID) bool
+	Call(ctx context.Context, to wire.NodeID, kind wire.CallKind, req []byte) ([]byte, error)
+}
+
+// Config is what Notices work with. Every field is required.
+type Config struct {
+	Self wire.NodeID
+	Mesh Mesh
+	// Others lists the other members, also before the table is loaded.
+	Others func() []wire.NodeID
+	// Boot returns the latest boot of a member that this node knows of.
+	Boot func(wire.NodeID) wire.Boot
+	// Elections has store.Store.ReplaceLeader of each Raft group.
+	Elections []func(ctx context.Context, gone wire.NodeID)
+	// Expire is lead.Leader.Gone.
+	Expire func(wire.NodeID, wire.Boot)
+}
+
+// Notices sends the notices of one node and acts on those of others. Its methods are safe for concurrent use.
+type Notices struct {
+	cfg   Config
+	ctx   context.Context
+	group work.Group
+
+	mu     sync.Mutex
+	latest map[wire.NodeID]handling
+}
+
+// handling is a notice that this node acts on.
+type handling struct {
+	notice
+	done chan struct{}
+}
+
+// New returns Notices whose goroutines end with ctx.
+func New(ctx context.Context, cfg Config) *Notices {
+	return &Notices{cfg: cfg, ctx: ctx, latest: map[wire.NodeID]handling{}}
+}
+
+// Wait returns when every goroutine has ended. The context given to New must have ended.
+func (s *Notices) Wait() { s.group.Wait() }
+
+// Announce reports in the background that this node's processes up to boot are gone. fenced says that they
+// have left no guests. The channel is closed once a member has answered, or none will.
+func (s *Notices) Announce(boot wire.Boot, fenced bool) <-chan struct{} {
+	answered := make(chan struct{})
+	finish := sync.OnceFunc(func() { close(answered) })
+	announce := func() {
+		defer finish()
+		ctx, cancel := context.WithTimeout(s.ctx, announceWait)
+		defer cancel()
+		n := notice{Node: s.cfg.Self, Boot: boot, Successor: s.cfg.Mesh.Process(), Expire: fenced}
+		s.toOthers(n, func(to wire.NodeID, encoded []byte) {
+			if s.cfg.Mesh.Announce(ctx, to, encoded) == nil {
+				finish()
+			}
+		})
+	}
+	if boot == 0 || !s.group.Go(announce) {
+		finish()
+	}
+	return answered
+}
+
+// Resign reports that this process, whose last incarnation began with boot, stops. With expire, all of its
+// holders must be fenced. Resign needs no disk and no leader, and works after the context of New has ended.
+func (s *Notices) Resign(ctx context.Context, boot wire.Boot, expire bool) {
+	s.broadcast(ctx, notice{Node: s.cfg.Self, Boot: boot, Expire: expire})
+}
+
+// Succeeded is mesh.Config.Succeeded. It returns once the other members have the notice too.
+func (s *Notices) Succeeded(ctx context.Context, from wire.NodeID, encoded []byte) {
+	var n notice
+	if wire.Unmarshal(encoded, &n) != nil || n.Node != from || !s.current(n) {
+		return
+	}
+	select {
+	case <-s.take(n):
+	case <-ctx.Done():
+	}
+}
+
+// Handle answers a wire.CallGone. After the answer, this node reads nothing more from a replaced process.
+func (s *Notices) Handle(_ context.Context, _ wire.NodeID, encoded []byte) ([]byte, error) {
+	var n notice
+	if err := wire.Unmarshal(encoded, &n); err != nil {
+		return nil, wire.Errorf(wire.BadRequest, "request: %v", err)
+	}
+	if s.current(n) {
+		s.take(n)
+	}
+	return nil, nil
+}
+
+// current is false for a late notice, and for one from an older copy of a data folder.
+func (s *Notices) current(n notice) bool {
+	known := s.cfg.Boot(n.Node)
+	return n.Node != s.cfg.Self && known != 0 && n.Boot >= known
+}
+
+// take acts on a notice once. The channel is closed when the incarnation may end.
+func (s *Notices) take(n notice) <-chan struct{} {
+	if n.Successor != 0 {
+		s.cfg.Mesh.DropFormer(n.Node, n.Successor)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h := s.latest[n.Node]; h.notice == n {
+		return h.done
+	}
+	done := make(chan struct{})
+	s.latest[n.Node] = handling{n, done}
+	for _, elect := range s.cfg.Elections {
+		s.group.Go(func() { elect(s.ctx, n.Node) })
+	}
+	s.group.Go(func() {
+		defer close(done)
+		// The last packets of the process may still be on their way to some member. That one must drop
+		// the connection before the clients can return and send newer messages.
+		s.broadcast(s.ctx, n)
+		if n.Expire {
+			s.cfg.Expire(n.Node, n.Boot)
+		}
+	})
+	return done
+}
+
+// broadcast returns when the connected members have confirmed a notice, or after peerWait.
+func (s *Notices) broadcast(ctx context.Context, n notice) {
+	ctx, cancel := context.WithTimeout(ctx, peerWait)
+	defer cancel()
+	s.toOthers(n, func(to wire.NodeID, encoded []byte) {
+		if s.cfg.Mesh.Connected(to) {
+			_, _ = s.cfg.Mesh.Call(ctx, to, wire.CallGone, encoded) // older versions refuse it
+		}
+	})
+}
+
+// toOthers runs send concurrently for each member that a notice is not about, and waits for all.
+func (s *Notices) toOthers(n notice, send func(to wire.NodeID, encoded []byte)) {
+	encoded, _ := wire.Marshal(n) // numbers always encode
+	var sending sync.WaitGroup
+	for _, id := range s.cfg.Others() {
+		if id != n.Node {
+			sending.Go(func() { send(id, encoded) })
+		}
+	}
+	sending.Wait()
+}

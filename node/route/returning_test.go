@@ -1,0 +1,29 @@
+package route
+
+import (
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/testdata/wait"
+)
+
+func TestMessagesWaitForReturningClient(t *testing.T) {
+	g := newRouterRig(t)
+	isBob := func(id wire.ClientID) bool { return id.ID == "bob" }
+	g.returning.byNode = map[wire.NodeID]*formerClients{2: {isBob, clock.Now() + time.Hour}}
+	alice := g.login("alice", 10)
+
+	g.sendMsg(alice, "bob", 1, wire.AckOwner, MaxTimeout)
+	wait.Until(t, "a read that finds nobody", func() (read bool) {
+		g.set(func() { read = g.reads > 0 })
+		return read
+	})
+	g.sendMsg(alice, "carol", 2, wire.AckOwner, MaxTimeout)
+	alice.wants(t, "2 offline")
+
+	g.login("bob", 11)
+	g.set(func() { g.routes["bob"] = route("bob", rigSelf, 11) })
+	alice.wants(t, "1 delivered n1")
+}
