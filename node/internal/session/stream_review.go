@@ -14,6 +14,7 @@ import (
 	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/access/hook"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/history"
 	"imroute/node/work"
@@ -223,7 +224,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *history.Change, text 
 	}
 	// A hook may remember its answer by the id, so each text has its own.
 	id := wire.MessageID{Instance: m.Sender ^ binary.BigEndian.Uint64(sum[:]), Counter: m.ID}
-	screened, why := c.Hooks.Message(ctx, backend.PendingMessage{
+	screened, why := c.Hooks.Message(hook.Irrevocable(ctx), backend.PendingMessage{
 		ID: id, From: r.from, Kind: r.kind, To: r.to.Name, Keep: true,
 		Refs: m.Refs, Payload: text, Seq: uint64(r.seq), Open: open,
 	})
