@@ -2,29 +2,25 @@ package client
 
 import "time"
 
-// A frozen process or a pulled cable closes no connection. An idle Client notices after one and a
-// half times the idle time. A Client that waits for results pings the node sooner, and gives it up
-// sooner unless a slow transfer was under way.
+// A frozen process or a pulled cable closes no connection. An idle Client notices when its regular ping
+// gets no answer. A Client that waits for results pings the node sooner.
 const (
 	askAfter     = time.Second     // of silence while a result is awaited: ping
-	answerWithin = 2 * time.Second // of silence after that ping: the node is dead
+	answerWithin = 2 * time.Second // of silence after that ping: the node is suspected
 	// slowestWay is the assumed speed of a slow line in bytes a second. The ping queues behind what
 	// was written before, so the node gets that much more time.
 	slowestWay = 32 << 10
 )
 
-// answerTimesLocked returns when to ping because a result is overdue, and when to give the node up
+// answerTimesLocked returns when to ping because a result is overdue, and when to suspect the node
 // because the pong is overdue too. heard is when the node was heard last.
-func (c *Client) answerTimesLocked(s *session, heard int64) (ask, dead int64) {
+func (c *Client) answerTimesLocked(s *session, heard int64) (ask, suspect int64) {
 	if c.inFlight.asked == 0 || s.dead {
 		return never, never
 	}
 	since := max(c.askingSince, s.since, heard)
 	if s.pinged <= since {
 		return since + int64(askAfter), never
-	}
-	if s.wasSlow(heard) {
-		return never, never
 	}
 	return never, s.pinged + int64(answerWithin) + s.onTheWay()
 }
@@ -44,10 +40,16 @@ type pongs struct {
 	wrote, first int64 // times of Client.now
 }
 
-// notePong finds out whether an upload is slow. The node sends pongs for as long as bytes arrive.
+// notePong measures the round trip, and finds out whether an upload is slow: the node sends pongs for
+// as long as bytes arrive.
 func (s *session) notePong() {
 	wrote, heard := s.wrote.Load(), s.heard.Load()
-	if s.pongs.first == 0 || s.pongs.wrote != wrote {
+	asked := s.asked.Swap(0)
+	if asked != 0 {
+		s.lag.Store(max(heard-asked, 0))
+	}
+	// The answer to a ping may arrive before its writer has set wrote.
+	if asked != 0 || s.pongs.first == 0 || s.pongs.wrote != wrote {
 		s.pongs = pongs{wrote, heard}
 	} else if heard-s.pongs.first >= slowTransfer {
 		s.crept.Store(heard)

@@ -101,7 +101,8 @@ type Config struct {
 	// BackoffMin and BackoffMax bound the random, doubling pause between logins. Default 50 ms and
 	// 5 s.
 	BackoffMin, BackoffMax time.Duration
-	// DisableReconnect ends the Client with its first session.
+	// DisableReconnect ends the Client with its first session. A silent node ends that session after two
+	// thirds of its idle time, 20 s by default, or after 3 s while a send awaits its result.
 	DisableReconnect bool
 
 	// Logger gets the events of connections (Info, Debug) and errors of the peer (Warn). Default:

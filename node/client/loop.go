@@ -79,6 +79,7 @@ func (c *Client) act() {
 	l := &c.loop
 	now := c.now()
 	c.expire()
+	l.trust()
 	if l.dueAt <= now && l.next == nil && !l.stopping {
 		c.login()
 	}
@@ -98,13 +99,13 @@ func (c *Client) nextWake() int64 {
 	c.askLocked(c.inFlight.asked > 0) // before the times are read that go by it
 	c.mu.Unlock()
 	if l.cur != nil {
-		ping, dead := c.heartbeatTimes(l.cur)
-		at = min(at, ping, dead)
+		ping, suspect, dead := c.heartbeatTimes(l.cur)
+		at = min(at, ping, suspect, dead)
 	}
 	return at
 }
 
-// heartbeatTimes returns when to ping the node of s, and when to give it up.
+// heartbeatTimes returns when to ping the node of s, when to suspect it, and when to give it up.
 //
 // A ping is due when nothing was sent, or nothing heard, for a third of the idle time. It is also
 // due once a minute, because the answer tells the node's clock and clocks drift apart.
@@ -115,39 +116,46 @@ func (c *Client) nextWake() int64 {
 // nodes are silent during an upload. While the network still accepts bytes, or while this Client does
 // not read, the node is not dead.
 //
-// A Client that waits for results notices sooner: see answerTimesLocked.
-func (c *Client) heartbeatTimes(s *session) (ping, dead int64) {
+// The node is suspected as soon as a pong is overdue, unless a slow transfer was under way.
+func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
 	if s.ctx.Err() != nil {
-		return never, never
+		return never, never, never
 	}
 	third := int64(s.idle / 3)
 	heard, wrote, paused := s.heard.Load(), s.wrote.Load(), s.paused.Load()
-	dead = never
+	suspect, dead = never, never
 	quiet := wrote
 	if !paused {
 		quiet = min(wrote, heard)
 	}
 	ping = min(max(s.pinged, quiet)+third, s.pinged+int64(time.Minute))
 	if paused {
-		return ping, never
+		return ping, never, never
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.pinged > heard {
-		dead = max(heard+int64(s.idle*3/2), s.pongDue)
+		suspect, dead = s.overdue, max(heard+int64(s.idle*3/2), s.pongDue)
 		if s.out.bytes > 0 {
-			dead = max(dead, wrote+third)
+			suspect, dead = max(suspect, wrote+int64(answerWithin)), max(dead, wrote+third)
 		}
 	}
 	ask, silent := c.answerTimesLocked(s, heard)
-	return min(ping, ask), min(dead, silent)
+	if s.silent() || s.wasSlow(heard) {
+		return min(ping, ask), never, dead
+	}
+	return min(ping, ask), min(suspect, silent), dead
 }
 
 func (c *Client) heartbeat(s *session, now int64) {
-	ping, dead := c.heartbeatTimes(s)
-	if dead <= now {
-		s.cancel(&ending{code: wire.IdleTimeout, text: "the node was not heard for too long"})
+	ping, suspect, dead := c.heartbeatTimes(s)
+	noSpare := c.cfg.DisableReconnect || c.loop.stopping
+	if dead <= now || noSpare && (suspect <= now || s.silent()) {
+		s.cancel(&ending{code: wire.IdleTimeout, text: unheardText})
 		return
+	}
+	if suspect <= now {
+		c.suspect(s, now)
 	}
 	if ping > now {
 		return
@@ -158,11 +166,15 @@ func (c *Client) heartbeat(s *session, now int64) {
 	if !s.dead {
 		s.wroteLocked(0)
 		s.ahead = s.unheard + int64(s.out.bytes)
+		if s.out.bytes == 0 {
+			s.asked.CompareAndSwap(0, now)
+		}
 		s.out.append(&wire.Frame{Type: wire.TypePing})
 		s.kickLocked()
 	}
 	c.mu.Unlock()
 	if first {
+		s.overdue = now + s.onTheWay() + int64(c.pongTimeout(s))
 		s.pongDue = now + s.onTheWay() + min(int64(s.idle/3), int64(answerWithin))
 	}
 }
@@ -179,7 +191,7 @@ func (c *Client) login() {
 		if l.epoch != 0 { // clients that lost the same node log in at the same time
 			l.plan = l.book.spread()
 		}
-		if l.cur != nil && len(l.plan) > 1 { // the current node asked to go elsewhere
+		if l.cur != nil && !l.sparing() && len(l.plan) > 1 { // the current node asked to go elsewhere
 			l.plan = slices.DeleteFunc(l.plan, func(a address) bool { return a == l.cur.addr })
 		}
 	}
@@ -190,6 +202,9 @@ func (c *Client) login() {
 	l.dueAt = never
 	s := newSession(c, a, l.attempt)
 	s.began = c.now()
+	if l.sparing() {
+		s.spareFor = l.cur
+	}
 	if l.cur != nil && l.leaving != wire.None && l.leaving.Class() == wire.RetryElsewhere {
 		s.avoid = l.cur.node // a balancer may lead to that node again
 	}
@@ -197,7 +212,7 @@ func (c *Client) login() {
 	s.dialTimeout, patience = l.times.next()
 	// A process that hangs still accepts connections, so the others are tried soon. The address of a
 	// living session is only slow.
-	if len(l.plan) > 0 && (l.cur == nil || l.cur.addr != a) {
+	if len(l.plan) > 0 && (l.cur == nil || l.cur.silent() || l.cur.addr != a) {
 		patience /= 2
 	}
 	s.patience = time.AfterFunc(patience, func() {
@@ -241,6 +256,10 @@ func (c *Client) welcome(s *session, addrs []string) {
 		old.patience = time.AfterFunc(drainOld, func() {
 			old.cancel(&ending{code: wire.Superseded, text: "not closed by its node"})
 		})
+		if old.silent() { // there is nothing to wait for
+			old.cancel(&ending{code: wire.IdleTimeout, text: unheardText})
+			c.report(State{Kind: Closed, Addr: old.addr.String(), Code: wire.IdleTimeout, Text: unheardText, Retrying: true})
+		}
 	}
 	l.cur = s
 	c.activate(s)
@@ -272,6 +291,10 @@ func (c *Client) goaway(s *session, code wire.Code, addrs []string) {
 	}
 	told := l.book.learn(addrs, s.addr)
 	class := code.Class()
+	l.trust()
+	if class != wire.Final && l.next != nil && l.sparing() {
+		l.leaving = code // the spare login becomes the move
+	}
 	if class == wire.Final || l.next != nil || l.dueAt != never {
 		return // a kick follows, or a login has begun
 	}

@@ -27,14 +27,6 @@ func withOneSession(t *testing.T, story func(*testing.T, *Client, *fakeConn)) {
 	})
 }
 
-func TestIdleClientOutlastsAStall(t *testing.T) {
-	withOneSession(t, func(t *testing.T, c *Client, fc *fakeConn) {
-		time.Sleep(stall)
-		fc.deliver(1, 7, 1, wire.AckNone, "still there")
-		wantMessage(t, c, "still there")
-	})
-}
-
 // The client awaits a result meanwhile, and would leave a silent node on a fast line after 3 s.
 func TestSlowDownloadOutlastsAStall(t *testing.T) {
 	withOneSession(t, func(t *testing.T, c *Client, fc *fakeConn) {

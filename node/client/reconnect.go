@@ -19,13 +19,14 @@ func newSession(c *Client, a address, attempt uint64) *session {
 func (c *Client) sessionEnded(s *session, e *ending) {
 	l := &c.loop
 	l.live = slices.DeleteFunc(l.live, func(o *session) bool { return o == s })
-	was := s == l.cur
+	l.trust()
+	was, spare := s == l.cur, s == l.next && l.sparing()
 	switch s {
 	case l.next:
 		l.next = nil
 	case l.cur:
 		l.cur = nil
-		if c.now()-s.since >= int64(stableAfter) {
+		if c.now()-s.since >= int64(stableAfter) && !s.silent() {
 			l.failures = 0
 		}
 	}
@@ -36,15 +37,19 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 	switch {
 	case l.stopping, s.state == superseded:
 		return
+	case spare && (class == wire.Final || !l.cur.silent()): // the session may outlast a refusal
+		return
 	case class == wire.Final || c.cfg.DisableReconnect && s.state != loggingIn:
 		c.stop(e)
 		c.report(st)
 		return
 	case was && (l.next != nil || l.dueAt != never):
-		// the move that a goaway began continues, without further delay
+		// the login continues. After a goaway it needs no further delay
 		l.book.learn(e.addrs, s.addr)
 		if l.next == nil {
-			l.dueAt = min(l.dueAt, c.now()+int64(c.backoff(0)))
+			if !s.silent() {
+				l.dueAt = min(l.dueAt, c.now()+int64(c.backoff(0)))
+			}
 			st.After = max(0, sinceNanos(c.now(), l.dueAt))
 		}
 		if e.told && e.code == wire.Superseded && l.leaving != wire.None { // the login after a goaway
@@ -53,7 +58,7 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 	default:
 		c.replan(s, e, class, l.book.learn(e.addrs, s.addr))
 		st.After = c.pause(e)
-		if l.cur != nil && l.book.balanced() { // the next try may reach another node
+		if l.cur != nil && !spare && l.book.balanced() { // the next try may reach another node
 			st.After = min(st.After, max(maxMovePause, e.retry))
 		}
 		l.dueAt = c.now() + int64(st.After)
@@ -106,12 +111,12 @@ func (c *Client) replan(s *session, e *ending, class wire.Class, told []address)
 	late := e.code == wire.LoginTimeout || c.now()-s.began >= int64(s.dialTimeout)
 	if e.told {
 		l.times.answered()
-	} else if late && l.times.tooSlow(len(l.book.all())) {
-		l.failures = 0
+	} else if late {
+		l.times.tooSlow(len(l.book.all()))
 	}
 	if l.book.balanced() {
 		// A silent address gets no second try in a row, unless the session there still lives.
-		silent := l.cur == nil && !e.told && c.now()-s.began >= int64(c.cfg.DialTimeout)
+		silent := (l.cur == nil || l.cur.silent()) && !e.told && c.now()-s.began >= int64(c.cfg.DialTimeout)
 		for silent && len(l.plan) > 0 && l.plan[0] == s.addr {
 			l.plan = l.plan[1:]
 		}

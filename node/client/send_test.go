@@ -386,10 +386,10 @@ func TestPingsAndSilence(t *testing.T) {
 		if took := time.Since(start); took != time.Second {
 			t.Errorf("pinged after %s", took)
 		}
-		// Without a pong, the session ends one and a half idle times after the last one.
+		// Without a pong, another login replaces the session.
 		start = time.Now()
 		n.nodes["b:1"].welcome(2)
-		if took := time.Since(start); took < 35*time.Second || took > 36*time.Second {
+		if took := time.Since(start); took < answerWithin || took > answerWithin+idleSpread {
 			t.Errorf("gave up after %s", took)
 		}
 		for range fc.frames { // further pings, up to the end of the connection

@@ -40,6 +40,7 @@ type session struct {
 	dialTimeout time.Duration // fixed before run
 
 	// Owned by the session's goroutine.
+	spareFor *session          // the silent session that this login may replace; nil once the login is sent
 	names    map[string]string // ids of senders: a repeated one needs no allocation
 	latest   [2]string         // of names: most often the sender and the group of the next message
 	slab     []byte            // small payloads share it
@@ -54,6 +55,7 @@ type session struct {
 	pinged   int64
 	ahead    int64 // bytes written before the ping that may not have arrived
 	pongDue  int64 // for the first ping since the node was heard
+	overdue  int64 // when an idle Client suspects the node for want of that pong
 
 	// Times of Client.now.
 	heard  atomic.Int64
@@ -61,6 +63,10 @@ type session struct {
 	framed atomic.Int64 // heard, when the last frame was complete
 	crept  atomic.Int64 // when an upload was last seen to be slow; 0: never
 	paused atomic.Bool  // the reader waits for the application or for goAhead, not for the network
+
+	suspected atomic.Int64 // when the node was last found silent; 0: never
+	asked     atomic.Int64 // when the first ping without a pong entered an empty outbox; 0: none did
+	lag       atomic.Int64 // nanoseconds that the last pong took
 
 	// Guarded by Client.mu.
 	token     string // in force
@@ -142,6 +148,10 @@ func (s *session) serve() *ending {
 		defer s.writers.Done()
 		t.close()
 	})
+	if s.needless() {
+		return &ending{code: wire.Superseded, text: "the former session lives"}
+	}
+	s.spareFor = nil
 	s.groups = s.c.Groups()
 	s.groups = s.groups[:wire.LoginGroups(s.groups)]
 	login := wire.Frame{

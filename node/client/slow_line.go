@@ -44,14 +44,11 @@ func (t *loginTimes) next() (dial, login time.Duration) {
 	return dial, login
 }
 
-// tooSlow notes a login that has run out of time, at one of so many addresses. It reports whether that
-// login has had extra time, so that the next one needs no pause.
-func (t *loginTimes) tooSlow(addresses int) (prolonged bool) {
-	prolonged = t.doublings > 0 && t.dialGrows
+// tooSlow notes a login that has run out of time, at one of so many addresses.
+func (t *loginTimes) tooSlow(addresses int) {
 	if t.late++; t.late >= addresses {
 		t.late, t.doublings = 0, min(t.doublings+1, maxDoublings)
 	}
-	return prolonged
 }
 
 // answered notes that a node has answered a login in time.

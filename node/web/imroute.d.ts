@@ -113,7 +113,7 @@ export interface Config {
    * listeners and their promises have ended.
    */
   manualAck?: boolean;
-  /** false: the client ends with its first session. */
+  /** false: the client ends with its first session. A silent node ends that after 20 s, or 3 s while a send awaits its result. */
   reconnect?: boolean;
   /**
    * Uses a worker for timers while the page is hidden. Browsers run the timers of hidden pages once

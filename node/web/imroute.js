@@ -24,6 +24,8 @@ const MAX_TOKEN = 24 << 10;
 const ASK_AFTER = 1_000; // of silence while a result is awaited: ping
 const CLOCK_AGE = 120_000; // clocks drift apart: a reading counts no longer
 const ANSWER_WITHIN = 2_000; // of silence after that ping: look for another node
+const IDLE_SPREAD = 1_000; // the most that an idle client adds to that at random, so that not all dial together
+const MAX_LAG = 5_000; // the longest round trip for which an idle client allows
 const SLOWEST_WAY = 32; // bytes a millisecond: the assumed speed of a slow line, where the node shows no progress
 const LARGE_UPLOAD = 128 << 10; // bytes of a payload that is worth waiting out a stall for
 const GRACE = 200; // before a silent node counts as dead: the page may have been suspended, and may have frames to read
@@ -2353,15 +2355,12 @@ class LoginTimes {
   /**
    * Notes a login that has run out of time.
    * @param {number} addresses how many the client has
-   * @returns {boolean} whether that login has had extra time, so that the next one needs no pause
    */
   tooSlow(addresses) {
-    const prolonged = this.#doublings > 0 && this.#grows.dial;
     if (++this.#late >= addresses) {
       this.#late = 0;
       this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
     }
-    return prolonged;
   }
 
   /** Notes that a node has answered a login in time. */
@@ -2412,6 +2411,9 @@ class Session {
   wrote = 0;
   pinged = -1;
   asked = NEVER; // when the first ping was written that nothing has followed
+  lag = 0; // how long the last such ping waited
+  pongWithin = 0; // how long an idle client waits for the present one
+  suspected = -Infinity; // when it last became suspect
   answerBy = NEVER; // when the node must have answered the ping of an application that has returned
   suspect = false; // silent for so long that another login is tried beside it
   spare = false; // is such a login
@@ -4099,9 +4101,10 @@ class Client {
    *
    * A ping is due when nothing was sent or heard for a third of the idle time, and once a minute to
    * hear the node's clock. Silence after it may be a dead node, or a line that stalls. So the session
-   * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted. A
-   * client that awaits results pings sooner, and tries a login beside the session, unless a large
-   * frame would have to begin again. So does one whose application has just returned.
+   * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted.
+   * Once the pong is overdue, the client tries a login beside the session, unless a large frame would
+   * have to begin again. Without reconnect it ends instead, so that the application can act. A client
+   * pings sooner if it awaits results, or if its application has just returned.
    */
   #heartbeatTimes(s) {
     const third = s.idle / 3;
@@ -4114,9 +4117,11 @@ class Client {
       if (s.asked === NEVER) ping = Math.min(ping, ask);
       look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
     }
-    if (mayLook) look = Math.min(look, s.answerBy + way);
+    if (mayLook) look = Math.min(look, s.asked + s.pongWithin + way);
     const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
-    return s.doubt === NEVER ? [ping, look, dead] : [NEVER, NEVER, s.doubt + GRACE];
+    if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
+    if (!this.#cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
+    return [ping, mayLook ? Math.min(look, s.answerBy + way) : NEVER, dead];
   }
 
   #heartbeat(s, now) {
@@ -4134,6 +4139,7 @@ class Client {
     s.pinged = now;
     if (s.asked === NEVER) {
       s.asked = now;
+      s.pongWithin = this.#cfg.reconnect ? ANSWER_WITHIN + 2 * s.lag + this.#env.random() * IDLE_SPREAD : s.idle / 3;
       s.ahead = Math.max(backlog, s.unheard); // bytes that left the browser may still be on their way
     }
     this.#write(s, { type: "ping" });
@@ -4142,11 +4148,13 @@ class Client {
   /** Plans a login beside a silent session. */
   #suspect(s, now) {
     s.suspect = true;
-    if (!this.#cfg.reconnect || this.#next || this.#dueAt !== NEVER) return;
+    if (s.heard - s.since >= STABLE_AFTER && s.heard - s.suspected >= s.idle) this.#failures = 0;
+    s.suspected = now;
+    if (this.#next || this.#dueAt !== NEVER) return;
     // After a suspension, the connection is more likely at fault than the node.
     this.#plan = this.#book.plan(s.addr, s.answerBy === NEVER ? "retry-elsewhere" : "retry-here", []);
     this.#tried = [];
-    this.#dueAt = now + GRACE;
+    this.#dueAt = now + Math.max(GRACE, this.#backoff(this.#failures++));
   }
 
   /** Calls that login off, because the node was heard. One that has been sent may have taken over. */
@@ -4196,7 +4204,7 @@ class Client {
     if (this.#plan.length === 0) {
       this.#tried = [];
       this.#plan = this.#welcomed ? this.#book.shuffle(this.#book.all()) : this.#book.all();
-      if (this.#cur && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur.addr); // that node asked to go elsewhere
+      if (this.#cur && this.#leaving && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur.addr);
     }
     const addr = this.#plan.shift();
     this.#tried.push(addr);
@@ -4208,7 +4216,7 @@ class Client {
     if (this.#cur && this.#leaving && codeClass(this.#leaving) === "retry-elsewhere") s.avoid = this.#cur.node;
     // The kernel accepts connections for a process that hangs: try the others soon. The address of a
     // living session is only slow.
-    s.patience = this.#plan.length > 0 && this.#cur?.addr !== addr ? this.#times.login / 2 : this.#times.login;
+    s.patience = this.#plan.length > 0 && (s.spare || this.#cur?.addr !== addr) ? this.#times.login / 2 : this.#times.login;
     this.#next = s;
     this.#live.add(s);
     if (!this.#cur) this.#report({ kind: "connecting", addr });
@@ -4289,6 +4297,7 @@ class Client {
     s.heard = this.#env.now();
     s.heardOn = Date.now();
     s.unheard = 0;
+    if (s.asked !== NEVER) s.lag = Math.min(s.heard - s.asked, MAX_LAG);
     s.asked = s.doubt = s.answerBy = NEVER;
     if (s.suspect) this.#trust(s);
     if (s.ended) return;
@@ -4507,7 +4516,7 @@ class Client {
     }
     if (was) {
       this.#cur = null;
-      if (now - s.since >= STABLE_AFTER) this.#failures = 0;
+      if (now - s.since >= STABLE_AFTER && !s.suspect) this.#failures = 0;
       for (const [, q] of this.#asked) q(null);
       this.#asked.clear();
       for (const m of this.#groups.values()) m.member = m.asking = false;
@@ -4515,14 +4524,15 @@ class Client {
     this.#arrive();
     if (this.#stopping || s.phase === "superseded") return;
     const cls = this.#classify(s, e);
+    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving) return; // the session may outlast a refusal
     if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
       this.#stop(e);
       return this.#reportClosed(e, false, 0);
     }
     if (was && (this.#next || this.#dueAt !== NEVER)) {
-      // The move that a goaway began continues, without further delay.
+      // The login continues. After a goaway it needs no further delay.
       this.#book.learn(e.addrs, s.addr);
-      if (!this.#next) this.#dueAt = Math.min(this.#dueAt, now + this.#backoff(0));
+      if (!this.#next && !s.suspect) this.#dueAt = Math.min(this.#dueAt, now + this.#backoff(0));
       const why = e.told && e.code === codes.superseded && this.#leaving ? ending(this.#leaving, "its node asked to connect elsewhere") : e; // by the login after a goaway
       return this.#reportClosed(why, true, this.#next ? 0 : Math.max(0, this.#dueAt - now));
     }
@@ -4535,7 +4545,8 @@ class Client {
     }
     this.#replan(s, e, cls, this.#book.learn(e.addrs, s.addr));
     let after = this.#pause(e);
-    if (this.#cur && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry)); // the next try may reach another node
+    // The next try of a move may reach another node.
+    if (this.#cur && !s.spare && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry));
     this.#dueAt = now + after;
     this.#notBefore = e.retry > 0 ? this.#dueAt : 0;
     if (!this.#cur) this.#reportClosed(e, true, after);
@@ -4553,7 +4564,7 @@ class Client {
 
   #replan(s, e, cls, told) {
     if (e.told) this.#times.answered();
-    else if (e.code === codes.login_timeout && this.#times.tooSlow(this.#book.all().length)) this.#failures = 0;
+    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length);
     if (s.up) {
       this.#tried = [];
       this.#here = cls === "retry-here" ? 1 : 0;
@@ -4564,7 +4575,7 @@ class Client {
     } else if (this.#book.balanced) {
       this.#here = 0;
       // A silent address gets no second try in a row, unless the session there still lives.
-      const silent = !this.#cur && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
+      const silent = (!this.#cur || s.spare) && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
       while (silent && this.#plan[0] === s.addr) this.#plan.shift();
     } else {
       this.#here = 0;

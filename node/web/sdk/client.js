@@ -11,8 +11,8 @@ import { Malformed, encodePayload, loginGroups, number, numeral, text, texts, u6
 import { Recent, SEEN_IDS, SEEN_SENDERS, randomID, serviceInstance, sha256, standsFor } from "./ids.js";
 import { InboxView } from "./inbox.js";
 import {
-  ACKS, ANSWER_WITHIN, ASK_AFTER, CLOCK_AGE, COST, DEFAULT_IDLE, DRAIN_OLD, DRAIN_POLL, GRACE, HIGH_WATER, LARGE_UPLOAD,
-  LINGER_BYE, MAX_AFTER, MAX_GROUPS, MAX_HEADER, MAX_HELD, MAX_HERE, MAX_LATE, MAX_MOVE_PAUSE, MAX_PAYLOAD,
+  ACKS, ANSWER_WITHIN, ASK_AFTER, CLOCK_AGE, COST, DEFAULT_IDLE, DRAIN_OLD, DRAIN_POLL, GRACE, HIGH_WATER, IDLE_SPREAD, LARGE_UPLOAD,
+  LINGER_BYE, MAX_AFTER, MAX_GROUPS, MAX_HEADER, MAX_HELD, MAX_HERE, MAX_LAG, MAX_LATE, MAX_MOVE_PAUSE, MAX_PAYLOAD,
   MAX_SERVICE_LOAD, MAX_TIMEOUT, MAX_TOKEN, MAX_TRACE, MIN_IDLE, NEVER, PROTOCOL_VERSION, SERVICE_LOAD, SLOWEST_WAY,
   STABLE_AFTER, SUBPROTOCOL,
 } from "./limits.js";
@@ -656,9 +656,10 @@ export class Client {
    *
    * A ping is due when nothing was sent or heard for a third of the idle time, and once a minute to
    * hear the node's clock. Silence after it may be a dead node, or a line that stalls. So the session
-   * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted. A
-   * client that awaits results pings sooner, and tries a login beside the session, unless a large
-   * frame would have to begin again. So does one whose application has just returned.
+   * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted.
+   * Once the pong is overdue, the client tries a login beside the session, unless a large frame would
+   * have to begin again. Without reconnect it ends instead, so that the application can act. A client
+   * pings sooner if it awaits results, or if its application has just returned.
    */
   #heartbeatTimes(s) {
     const third = s.idle / 3;
@@ -671,9 +672,11 @@ export class Client {
       if (s.asked === NEVER) ping = Math.min(ping, ask);
       look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
     }
-    if (mayLook) look = Math.min(look, s.answerBy + way);
+    if (mayLook) look = Math.min(look, s.asked + s.pongWithin + way);
     const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
-    return s.doubt === NEVER ? [ping, look, dead] : [NEVER, NEVER, s.doubt + GRACE];
+    if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
+    if (!this.#cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
+    return [ping, mayLook ? Math.min(look, s.answerBy + way) : NEVER, dead];
   }
 
   #heartbeat(s, now) {
@@ -691,6 +694,7 @@ export class Client {
     s.pinged = now;
     if (s.asked === NEVER) {
       s.asked = now;
+      s.pongWithin = this.#cfg.reconnect ? ANSWER_WITHIN + 2 * s.lag + this.#env.random() * IDLE_SPREAD : s.idle / 3;
       s.ahead = Math.max(backlog, s.unheard); // bytes that left the browser may still be on their way
     }
     this.#write(s, { type: "ping" });
@@ -699,11 +703,13 @@ export class Client {
   /** Plans a login beside a silent session. */
   #suspect(s, now) {
     s.suspect = true;
-    if (!this.#cfg.reconnect || this.#next || this.#dueAt !== NEVER) return;
+    if (s.heard - s.since >= STABLE_AFTER && s.heard - s.suspected >= s.idle) this.#failures = 0;
+    s.suspected = now;
+    if (this.#next || this.#dueAt !== NEVER) return;
     // After a suspension, the connection is more likely at fault than the node.
     this.#plan = this.#book.plan(s.addr, s.answerBy === NEVER ? "retry-elsewhere" : "retry-here", []);
     this.#tried = [];
-    this.#dueAt = now + GRACE;
+    this.#dueAt = now + Math.max(GRACE, this.#backoff(this.#failures++));
   }
 
   /** Calls that login off, because the node was heard. One that has been sent may have taken over. */
@@ -753,7 +759,7 @@ export class Client {
     if (this.#plan.length === 0) {
       this.#tried = [];
       this.#plan = this.#welcomed ? this.#book.shuffle(this.#book.all()) : this.#book.all();
-      if (this.#cur && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur.addr); // that node asked to go elsewhere
+      if (this.#cur && this.#leaving && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur.addr);
     }
     const addr = this.#plan.shift();
     this.#tried.push(addr);
@@ -765,7 +771,7 @@ export class Client {
     if (this.#cur && this.#leaving && codeClass(this.#leaving) === "retry-elsewhere") s.avoid = this.#cur.node;
     // The kernel accepts connections for a process that hangs: try the others soon. The address of a
     // living session is only slow.
-    s.patience = this.#plan.length > 0 && this.#cur?.addr !== addr ? this.#times.login / 2 : this.#times.login;
+    s.patience = this.#plan.length > 0 && (s.spare || this.#cur?.addr !== addr) ? this.#times.login / 2 : this.#times.login;
     this.#next = s;
     this.#live.add(s);
     if (!this.#cur) this.#report({ kind: "connecting", addr });
@@ -846,6 +852,7 @@ export class Client {
     s.heard = this.#env.now();
     s.heardOn = Date.now();
     s.unheard = 0;
+    if (s.asked !== NEVER) s.lag = Math.min(s.heard - s.asked, MAX_LAG);
     s.asked = s.doubt = s.answerBy = NEVER;
     if (s.suspect) this.#trust(s);
     if (s.ended) return;
@@ -1064,7 +1071,7 @@ export class Client {
     }
     if (was) {
       this.#cur = null;
-      if (now - s.since >= STABLE_AFTER) this.#failures = 0;
+      if (now - s.since >= STABLE_AFTER && !s.suspect) this.#failures = 0;
       for (const [, q] of this.#asked) q(null);
       this.#asked.clear();
       for (const m of this.#groups.values()) m.member = m.asking = false;
@@ -1072,14 +1079,15 @@ export class Client {
     this.#arrive();
     if (this.#stopping || s.phase === "superseded") return;
     const cls = this.#classify(s, e);
+    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving) return; // the session may outlast a refusal
     if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
       this.#stop(e);
       return this.#reportClosed(e, false, 0);
     }
     if (was && (this.#next || this.#dueAt !== NEVER)) {
-      // The move that a goaway began continues, without further delay.
+      // The login continues. After a goaway it needs no further delay.
       this.#book.learn(e.addrs, s.addr);
-      if (!this.#next) this.#dueAt = Math.min(this.#dueAt, now + this.#backoff(0));
+      if (!this.#next && !s.suspect) this.#dueAt = Math.min(this.#dueAt, now + this.#backoff(0));
       const why = e.told && e.code === codes.superseded && this.#leaving ? ending(this.#leaving, "its node asked to connect elsewhere") : e; // by the login after a goaway
       return this.#reportClosed(why, true, this.#next ? 0 : Math.max(0, this.#dueAt - now));
     }
@@ -1092,7 +1100,8 @@ export class Client {
     }
     this.#replan(s, e, cls, this.#book.learn(e.addrs, s.addr));
     let after = this.#pause(e);
-    if (this.#cur && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry)); // the next try may reach another node
+    // The next try of a move may reach another node.
+    if (this.#cur && !s.spare && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry));
     this.#dueAt = now + after;
     this.#notBefore = e.retry > 0 ? this.#dueAt : 0;
     if (!this.#cur) this.#reportClosed(e, true, after);
@@ -1110,7 +1119,7 @@ export class Client {
 
   #replan(s, e, cls, told) {
     if (e.told) this.#times.answered();
-    else if (e.code === codes.login_timeout && this.#times.tooSlow(this.#book.all().length)) this.#failures = 0;
+    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length);
     if (s.up) {
       this.#tried = [];
       this.#here = cls === "retry-here" ? 1 : 0;
@@ -1121,7 +1130,7 @@ export class Client {
     } else if (this.#book.balanced) {
       this.#here = 0;
       // A silent address gets no second try in a row, unless the session there still lives.
-      const silent = !this.#cur && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
+      const silent = (!this.#cur || s.spare) && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
       while (silent && this.#plan[0] === s.addr) this.#plan.shift();
     } else {
       this.#here = 0;

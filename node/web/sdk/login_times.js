@@ -33,15 +33,12 @@ export class LoginTimes {
   /**
    * Notes a login that has run out of time.
    * @param {number} addresses how many the client has
-   * @returns {boolean} whether that login has had extra time, so that the next one needs no pause
    */
   tooSlow(addresses) {
-    const prolonged = this.#doublings > 0 && this.#grows.dial;
     if (++this.#late >= addresses) {
       this.#late = 0;
       this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
     }
-    return prolonged;
   }
 
   /** Notes that a node has answered a login in time. */

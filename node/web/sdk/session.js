@@ -42,6 +42,9 @@ export class Session {
   wrote = 0;
   pinged = -1;
   asked = NEVER; // when the first ping was written that nothing has followed
+  lag = 0; // how long the last such ping waited
+  pongWithin = 0; // how long an idle client waits for the present one
+  suspected = -Infinity; // when it last became suspect
   answerBy = NEVER; // when the node must have answered the ping of an application that has returned
   suspect = false; // silent for so long that another login is tried beside it
   spare = false; // is such a login

@@ -776,6 +776,52 @@ const tests = {
     equal([closed(c).reason, first.readyState], ["idle_timeout", 3]);
   },
 
+  async "an idle client leaves a silent node within 15 s"(m, w) {
+    w.random = 0.999;
+    const c = await w.up(m);
+    await w.clock.advance(13_300);
+    equal([w.sockets.length, closed(c)], [2, undefined]);
+    w.last.accept().welcome({ epoch: "8" }).say(deliver(1, { epoch: "8" }));
+    equal([c.got, closed(c).reason, w.sockets[0].readyState], [["m1"], "idle_timeout", 3]);
+  },
+
+  async "an idle client learns its round trip"(m, w) {
+    const c = await w.up(m);
+    for (let i = 0; i < 10; i++) {
+      while (!w.sockets[0].take("ping")) await w.clock.advance(500);
+      await w.clock.advance(4_000);
+      w.sockets[0].say({ type: "pong" });
+    }
+    equal([w.sockets.length, closed(c)], [2, undefined]);
+  },
+
+  async "a session outlasts the refusal of a login beside it"(m, w) {
+    const c = await w.up(m, { addrs: ["n1:1"] });
+    await w.clock.advance(13_000);
+    w.sockets[1].accept().say({ type: "kick", code: m.codes.bad_token });
+    w.sockets[0].say(deliver(1));
+    equal([c.got, closed(c)], [["m1"], undefined]);
+  },
+
+  async "without reconnect, silence ends the client after 20 s, or 3 s with an answer due"(m) {
+    for (const awaits of [false, true]) {
+      const w = new World();
+      const c = await w.up(m, { reconnect: false });
+      if (awaits) outcome(c.send("bob", "x"));
+      await w.clock.advance(awaits ? 2_900 : 19_900);
+      equal(closed(c), undefined);
+      await w.clock.advance(400);
+      equal([c.error.reason, w.sockets.length], ["idle_timeout", 1]);
+    }
+  },
+
+  async "time-outs keep the backoff"(m, w) {
+    const c = await w.up(m);
+    await w.clock.advance(600_000);
+    const pauses = c.states.filter((s) => s.reason === "login_timeout").map((s) => s.afterMs);
+    ok(pauses.length > 10 && pauses.every((pause) => pause >= 1_000), `pauses of ${pauses}`);
+  },
+
   async "silence with an answer due: another node takes over within seconds"(m, w) {
     const c = await w.up(m);
     const first = w.last;
