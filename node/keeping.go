@@ -23,6 +23,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Generation: func() uint16 { return max(n.fsm.Generation(), n.lineage.Generation()) },
 		WasMember:  func() bool { return n.dir.HasSecret(datadir.History) },
 		NoteMember: func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
+		Hides:      n.accounts.Hides,
 		Life:       n.routed,
 		ToFilters:  n.router.ToFilters,
 		ToShares:   n.keptToShares,

@@ -17,19 +17,29 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 		return ops, nil
 	}
 	concerns := slices.ContainsFunc(ops, func(op history.Op) bool { return op.Kind == history.Command })
-	var speeches []ledger.Speech
-	if rules.Restricts() {
-		for i := range ops {
-			if op := &ops[i]; bringsMessage(op) && op.To.Kind == wire.ToGroup && rules.Private(op.Tenant, op.To.Name) {
-				speeches = append(speeches, ledger.Speech{Client: wire.ClientID{Tenant: op.Tenant, ID: op.From}, Topic: op.To.Name})
-			}
+	hides := w.k.hides()
+	restricted := rules.Restricts() || hides != nil
+	var speeches, open []ledger.Speech // open has the messages to groups that are not private
+	for i := range ops {
+		op := &ops[i]
+		speech := ledger.Speech{Client: wire.ClientID{Tenant: op.Tenant, ID: op.From}, Topic: op.To.Name}
+		switch {
+		case !restricted || !bringsMessage(op) || op.To.Kind != wire.ToGroup:
+		case rules.Private(op.Tenant, op.To.Name):
+			speeches = append(speeches, speech)
+		case hides != nil:
+			open = append(open, speech)
 		}
 	}
-	if rules.Restricts() && (concerns || len(speeches) > 0) {
+	var hidden []ledger.Hidden
+	if restricted && (concerns || len(speeches)+len(open) > 0) {
 		err := c.ReadLedger(w.k.ctx, func(l *ledger.Ledger, _ ledger.Rows) error {
 			commanded, brought, err := l.Speeches(history.Commands(ops))
 			speeches, w.wills = slices.Concat(speeches, commanded, earlier), brought
 			concerns = concerns || l.Used() // a store without MQTT keeps its format
+			if hides != nil {
+				hidden = ledger.HiddenOf(l, slices.Concat(speeches, open), hides)
+			}
 			return err
 		})
 		if err != nil {
@@ -45,5 +55,14 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	facts := ledger.FactsOf(rules, speeches)
 	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
 	facts.WholeStreams = whole
+	facts.Hidden = hidden
 	return append(ops, history.FactsOp(facts)), nil
+}
+
+// hides returns the rule of Config.Hides if all copies of the store can apply its answers, and otherwise nil.
+func (k *Keeper) hides() func(wire.ClientID, string) bool {
+	if k.cfg.Hides == nil || k.cfg.Table.FeatureLevel() < raftfsm.ACLFeatureLevel {
+		return nil
+	}
+	return k.cfg.Hides()
 }

@@ -59,6 +59,8 @@ type Config struct {
 	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.
 	Life func() *route.Life
+	// Hides returns the rule by which the queues of MQTT sessions skip a topic now, or nil. It may be nil itself.
+	Hides func() func(client wire.ClientID, topic string) bool
 	// ToFilters is route.Router.ToFilters; nil: no session has a filter.
 	ToFilters func(group wire.Topic, message func() *wire.Shared)
 	// ToShares gets each message to a group that a sender here has stored; may be nil. It must not block.
