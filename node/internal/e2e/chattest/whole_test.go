@@ -65,6 +65,18 @@ func (w *world) begin(with string) (end func()) {
 	}
 }
 
+// beginAt is begin for a device, whose later messages have higher ids than the one that they overtake.
+func (w *world) beginAt(bot *device, with string) (end func()) {
+	w.t.Helper()
+	s, err := bot.Stream(w.ctx(), address(with))
+	w.check(err)
+	w.write(s, "an")
+	return func() {
+		w.write(s, "swer")
+		w.check(s.Close())
+	}
+}
+
 func wholeWithoutRevisions(w *world) {
 	w.addMembers("room", "bot", "cat")
 	bot := w.device("bot")
@@ -78,7 +90,7 @@ func wholeWithoutRevisions(w *world) {
 			w.receiver(user+"/sync", &client.Sync{}),
 			w.receiver(user+"/rooms", &client.Sync{OnRoom: func(client.Room) {}}),
 		}
-		end := w.begin(with)
+		end := w.beginAt(bot, with)
 		bot.say(with, "meanwhile")
 		live = append(live, w.receiver(user+"/late", &client.Sync{}))
 		var during, after uint64
@@ -136,10 +148,11 @@ func wholeOverMQTT(w *world) {
 			id := fmt.Sprint(clean, "-", i)
 			c := subscribe(id, fmt.Sprintf(filter, id), clean)
 			check("#"+id+"/a", id+"/a", c, w.begin("#"+id+"/a"))
+			check("#"+id+"/a", id+"/a", c, w.beginAt(bot, "#"+id+"/a"))
 		}
 		id := fmt.Sprint(clean)
 		c := subscribe(id, "$u/"+id, clean)
-		check(id, "$u/"+id, c, w.begin(id))
+		check(id, "$u/"+id, c, w.beginAt(bot, id))
 	}
 
 	w.begin("new")()
