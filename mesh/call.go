@@ -227,11 +227,15 @@ func (p *peer) serveCall(st *quic.Stream) {
 }
 
 func (p *peer) answer(ctx context.Context, st *quic.Stream, kind wire.CallKind) ([]byte, error) {
+	places := p.calls
+	if kind == wire.CallRenew || kind == wire.CallConfirm {
+		places = p.leases
+	}
 	select {
-	case p.calls <- struct{}{}:
-		defer func() { <-p.calls }()
+	case places <- struct{}{}:
+		defer func() { <-places }()
 	default:
-		return nil, wire.Errorf(wire.Overloaded, "%d calls of this node are in progress", cap(p.calls))
+		return nil, wire.Errorf(wire.Overloaded, "%d calls of this node are in progress", cap(places))
 	}
 	req, err := readBlock(st, p.m.limits.maxMessage)
 	if err != nil {

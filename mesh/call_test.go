@@ -183,13 +183,16 @@ func TestTooManyCallsAreOverloaded(t *testing.T) {
 	}
 	<-entered
 	<-entered
-	_, err := a.Call(testContext(t), 2, wire.CallRenew, nil)
+	if _, err := a.Call(testContext(t), 2, wire.CallRenew, nil); err != nil {
+		t.Errorf("other calls have crowded a renewal out: %v", err)
+	}
+	_, err := a.Call(testContext(t), 2, wire.CallDetail, nil)
 	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.Overloaded {
 		t.Errorf("got %v, want overloaded", err)
 	}
 	close(release)
 	wg.Wait()
-	wait.Until(t, "room again", func() bool { _, err := a.Call(testContext(t), 2, wire.CallRenew, nil); return err == nil })
+	wait.Until(t, "room again", func() bool { _, err := a.Call(testContext(t), 2, wire.CallHash, nil); return err == nil })
 }
 
 func TestCallToNobody(t *testing.T) {

@@ -24,6 +24,7 @@ type peer struct {
 	cancel context.CancelCauseFunc
 	slots  [kinds]*slot
 	calls  chan struct{} // calls of this peer that run here
+	leases chan struct{} // the same for the calls that leases depend on, which no others may crowd out
 
 	lanes [MaxLanes]atomic.Pointer[lane.Session] // set under mu
 
@@ -36,6 +37,7 @@ type peer struct {
 
 func newPeer(m *Mesh, id wire.NodeID) *peer {
 	p := &peer{m: m, id: id, calls: make(chan struct{}, m.limits.maxCalls), traffic: traffic{live: make(map[*link]struct{})}}
+	p.leases = make(chan struct{}, m.limits.maxCalls)
 	p.ctx, p.cancel = context.WithCancelCause(m.ctx)
 	for k := range kinds {
 		p.slots[k] = &slot{p: p, kind: k, kick: make(chan struct{}, 1), changed: make(chan struct{})}

@@ -52,11 +52,11 @@ func (m *model) lifeSteps(w *world) (progress bool) {
 		}
 		if m.cfg.timed {
 			may(actTick, m.tick)
-			may(actSend, m.sendRenewal)
+			m.renewalSteps(w, n)
+			if m.cfg.overlap {
+				m.renewalSteps(w, n+nodeCount)
+			}
 			may(actRound, m.startRound)
-			may(actDecide, m.decide)
-			may(actReply, m.takeReply)
-			may(actLose, m.giveUpRenewal)
 			may(actMark, m.mark)
 			may(actExpire, m.proposeExpire)
 		}
@@ -86,13 +86,24 @@ func (m *model) lifeSteps(w *world) (progress bool) {
 				return m.elect(w, n, x)
 			})
 			if m.cfg.timed {
-				try(action{actReceive, n, x, 0}, func(w *world) bool { return m.receive(w, n, x) })
 				try(action{actAsk, n, x, 0}, func(w *world) bool { return m.ask(w, n, x) })
 				try(action{actConfirm, n, x, 0}, func(w *world) bool { return m.confirm(w, n, x) })
 			}
 		}
 	}
 	return progress
+}
+
+// renewalSteps tries the steps of renewal k.
+func (m *model) renewalSteps(w *world, k uint8) {
+	n, slot := k%nodeCount, k/nodeCount
+	m.try(w, action{actSend, n, 0, slot}, func(w *world) bool { return m.sendRenewal(w, k) })
+	m.try(w, action{actDecide, n, 0, slot}, func(w *world) bool { return m.decide(w, k) })
+	m.try(w, action{actReply, n, 0, slot}, func(w *world) bool { return m.takeReply(w, k) })
+	m.try(w, action{actLose, n, 0, slot}, func(w *world) bool { return m.giveUpRenewal(w, k) })
+	for x := range uint8(nodeCount) {
+		m.try(w, action{actReceive, n, x, slot}, func(w *world) bool { return m.receive(w, k, x) })
+	}
 }
 
 // watchEnd ends a life because the node's own table says that the incarnation is over.
@@ -148,8 +159,8 @@ func (m *model) lifeOver(w *world, n uint8) bool {
 			return false
 		}
 	}
-	if x.renew.stage != noRenewal {
-		m.loseRenewal(w, n)
+	if m.without != ruleAwaitRenewals {
+		m.loseRenewals(w, n)
 	}
 	if x.stopping != 0 || m.applied(w, n).nodes[n].removed { // no further life
 		m.dies(w, n)
@@ -197,7 +208,7 @@ func (m *model) dies(w *world, n uint8) {
 			r.stage, r.wait = revokeAsked, 0
 		}
 	}
-	m.loseRenewal(w, n)
+	m.loseRenewals(w, n)
 	*x = nodeState{log: x.log, last: x.last, applied: x.applied, term: x.term, boot: x.boot}
 	m.setClocks(w)
 }
@@ -291,9 +302,9 @@ func (m *model) advance(w *world, n uint8) {
 			g.age = min(g.age+1, m.oldest())
 		}
 	}
-	for i := range w.nodes {
-		r := &w.nodes[i].renew
-		if r.stage != noRenewal && i == int(n) {
+	for k := range renewalCount {
+		r := w.renewal(k)
+		if r.stage != noRenewal && k%nodeCount == n {
 			r.sent = min(r.sent+1, m.cfg.length+m.cfg.longer)
 		}
 		if (r.stage == renewReceived || r.stage == renewConfirmed) && r.leader == n {
@@ -320,21 +331,27 @@ func (m *model) setClocks(w *world) {
 	}
 }
 
-func (m *model) sendRenewal(w *world, n uint8) bool {
+func (m *model) sendRenewal(w *world, k uint8) bool {
+	n := k % nodeCount
 	x := &w.nodes[n]
-	if !m.cfg.timed || m.cfg.renews&(1<<n) == 0 || x.phase != living || x.renew.stage != noRenewal || w.left.renewals == 0 {
+	if !m.cfg.timed || m.cfg.renews&(1<<n) == 0 || x.phase != living || w.renewal(k).stage != noRenewal || w.left.renewals == 0 {
 		return false
 	}
 	w.left.renewals--
-	x.renew = renewState{stage: renewSent, inc: x.inc}
+	*w.renewal(k) = renewState{stage: renewSent, inc: x.inc}
+	if m.without == ruleOwnSendTime {
+		for i := range x.renew {
+			x.renew[i].sent = 0
+		}
+	}
 	return true
 }
 
-// receive brings the renewal of n to x, which believes that it leads. The renewal joins the next
+// receive brings renewal k to x, which believes that it leads. The renewal joins the next
 // proof of the term.
-func (m *model) receive(w *world, n, x uint8) bool {
-	r, l := &w.nodes[n].renew, &w.nodes[x]
-	if r.stage != renewSent || !m.linked(n, x) || l.leads == 0 || !l.ready {
+func (m *model) receive(w *world, k, x uint8) bool {
+	r, l := w.renewal(k), &w.nodes[x]
+	if r.stage != renewSent || !m.linked(k%nodeCount, x) || l.leads == 0 || !l.ready {
 		return false
 	}
 	r.stage, r.received, r.leader, r.term, r.electedBefore = renewReceived, 0, x, l.leads, w.elected
@@ -342,9 +359,9 @@ func (m *model) receive(w *world, n, x uint8) bool {
 	case m.without == ruleConfirm:
 		r.stage = renewConfirmed
 	case m.without == ruleNextRound && l.round.on:
-		l.round.who |= 1 << n
+		l.round.who |= 1 << k
 	default:
-		l.next |= 1 << n
+		l.next |= 1 << k
 	}
 	return true
 }
@@ -386,8 +403,8 @@ func (m *model) confirm(w *world, x, y uint8) bool {
 	if l.round.electedBefore > l.leads {
 		m.broken("ConfirmTerm confirmed term %d, though term %d had a leader when the round began", l.leads, l.round.electedBefore)
 	}
-	for n := range w.nodes {
-		if r := &w.nodes[n].renew; l.round.who&(1<<n) != 0 && r.stage == renewReceived && r.leader == x && r.term == l.leads {
+	for k := range renewalCount {
+		if r := w.renewal(k); l.round.who&(1<<k) != 0 && r.stage == renewReceived && r.leader == x && r.term == l.leads {
 			r.stage = renewConfirmed
 		}
 	}
@@ -395,9 +412,9 @@ func (m *model) confirm(w *world, x, y uint8) bool {
 	return true
 }
 
-// decide lets the leader grant or refuse the renewal of n, after the term was proved.
-func (m *model) decide(w *world, n uint8) bool {
-	r := &w.nodes[n].renew
+// decide lets the leader grant or refuse renewal k, after the term was proved.
+func (m *model) decide(w *world, k uint8) bool {
+	n, r := k%nodeCount, w.renewal(k)
 	if r.stage != renewConfirmed {
 		return false
 	}
@@ -410,6 +427,9 @@ func (m *model) decide(w *world, n uint8) bool {
 	t := m.applied(w, r.leader).nodes[n]
 	code := g.Renew(ago(r.received), tableNode(n, t.inc, t.live), wire.Incarnation(r.inc))
 	m.keepGrants(l, g)
+	if m.without == ruleLatestReceipt && code == wire.OK {
+		l.grants[n].age = r.received
+	}
 	*r = renewState{stage: renewRefused, inc: r.inc, sent: r.sent, electedBefore: r.electedBefore, term: r.term}
 	if code == wire.OK {
 		r.stage = renewGranted
@@ -423,13 +443,14 @@ func (m *model) decide(w *world, n uint8) bool {
 
 // takeReply brings the leader's answer to the node. An answer may still arrive when the life has
 // ended.
-func (m *model) takeReply(w *world, n uint8) bool {
+func (m *model) takeReply(w *world, k uint8) bool {
+	n := k % nodeCount
 	x := &w.nodes[n]
-	r := x.renew
+	r := *w.renewal(k)
 	if r.stage != renewGranted && r.stage != renewRefused {
 		return false
 	}
-	x.renew = renewState{}
+	*w.renewal(k) = renewState{}
 	if r.stage == renewRefused {
 		if x.phase == living {
 			m.endLife(w, n)
@@ -453,24 +474,31 @@ func (m *model) takeReply(w *world, n uint8) bool {
 }
 
 // giveUpRenewal is the time-out of a renewal.
-func (m *model) giveUpRenewal(w *world, n uint8) bool {
+func (m *model) giveUpRenewal(w *world, k uint8) bool {
 	if w.left.losses == 0 {
 		return false
 	}
 	w.left.losses--
-	return m.loseRenewal(w, n)
+	return m.loseRenewal(w, k)
+}
+
+// loseRenewals drops all renewals of node n.
+func (m *model) loseRenewals(w *world, n uint8) {
+	for k := n; k < renewalCount; k += nodeCount {
+		m.loseRenewal(w, k)
+	}
 }
 
 // loseRenewal drops a renewal that no caller waits for.
-func (m *model) loseRenewal(w *world, n uint8) bool {
-	r := &w.nodes[n].renew
+func (m *model) loseRenewal(w *world, k uint8) bool {
+	r := w.renewal(k)
 	if r.stage == noRenewal {
 		return false
 	}
 	for i := range w.nodes {
 		l := &w.nodes[i]
-		l.next &^= 1 << n
-		l.round.who &^= 1 << n
+		l.next &^= 1 << k
+		l.round.who &^= 1 << k
 	}
 	*r = renewState{}
 	return true

@@ -104,6 +104,10 @@ var worlds = []config{
 		budget: budget{elections: 2, renewals: 2, losses: 1, ends: 1},
 	},
 	{
+		name: "overlapping renewals", leader: nodeC, only: nobody, timed: true, raft: true, renews: 1 << nodeA, length: 2, overlap: true,
+		budget: budget{elections: 1, renewals: 3, losses: 1, ends: 1},
+	},
+	{
 		name: "lease and crash", leader: nodeC, only: nobody, timed: true, raft: true, renews: 1 << nodeA, length: 1,
 		budget: budget{elections: 1, renewals: 2, losses: 1, crashes: 1},
 	},

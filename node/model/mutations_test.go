@@ -46,6 +46,11 @@ func withRenewals(c config, n uint8) config {
 	return c
 }
 
+func overlapping(c config) config {
+	c.overlap, c.budget.renewals = true, 2
+	return c
+}
+
 func withEnd(c config) config { c.budget.ends = 1; return c }
 
 func withCrash(c config) config { c.budget.crashes = 1; return c }
@@ -149,6 +154,9 @@ func TestRules(t *testing.T) {
 		{"the holder's margin", ruleHolderMargin, drift(oneLease, 2, 2)},
 		{"the leader's margin", ruleGrantorMargin, drift(oneLease, 2, 2)},
 		{"a lease counts from the time its renewal was sent", ruleFromSendTime, oneLease},
+		{"a late answer counts from the sending of its own renewal", ruleOwnSendTime, overlapping(oneLease)},
+		{"the leader keeps the latest receipt", ruleLatestReceipt, overlapping(oneLease)},
+		{"an incarnation waits for all its renewals", ruleAwaitRenewals, withEnd(oneLease)},
 		{"a grant needs ConfirmTerm", ruleConfirm, withElections(oneLease, 1)},
 		{"a renewal joins the next round only", ruleNextRound, withRenewals(withElections(oneLease, 1), 2)},
 		{"a new leader serves once its barrier was applied", ruleBarrier, withElections(oneLease, 1)},

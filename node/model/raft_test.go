@@ -324,8 +324,8 @@ func (m *model) depose(w *world, n uint8) {
 func (m *model) dropRounds(w *world, n uint8) {
 	x := &w.nodes[n]
 	x.round, x.next = roundState{}, 0
-	for i := range w.nodes {
-		if r := &w.nodes[i].renew; (r.stage == renewReceived || r.stage == renewConfirmed) && r.leader == n {
+	for k := range renewalCount {
+		if r := w.renewal(k); (r.stage == renewReceived || r.stage == renewConfirmed) && r.leader == n {
 			*r = renewState{}
 		}
 	}

@@ -55,6 +55,9 @@ const (
 	ruleGrantorMargin
 	ruleMargin
 	ruleFromSendTime
+	ruleOwnSendTime
+	ruleLatestReceipt
+	ruleAwaitRenewals
 	ruleLeaderLength
 	ruleConfirm
 	ruleNextRound

@@ -20,6 +20,7 @@ const (
 	window       = 6 // most entries that some node has not applied yet
 	maxOps       = 4 // most operations of a batch
 	lives        = 3 // most incarnations of a node
+	renewalSlots = 2 // most renewals of a node that are in flight
 )
 
 // sid is a session: 1 to 3, 0 for none. Sessions 1 and 2 are attempts of one SDK instance, 3 is
@@ -60,7 +61,7 @@ type nodeState struct {
 	ready         bool           // its barrier was applied, and it has grants
 	grants        [nodeCount]grantState
 	round         roundState
-	next          uint8 // renewals that wait for the next round, as a set of nodes
+	next          uint8 // renewals that wait for the next round, as a set
 	decided       decision
 	phase         phase
 	boot, inc     uint8
@@ -73,7 +74,7 @@ type nodeState struct {
 	seat          uint16
 	lease         uint8 // remaining time of the lease
 	leaseOf       uint8 // the incarnation that has the lease
-	renew         renewState
+	renew         [renewalSlots]renewState
 	clock         uint8 // lead over the slowest clock
 	// the epoch whose row is left to the next owner, and the one that Life.vacate found due
 	vacant, due uint8
@@ -104,7 +105,7 @@ type decision struct{ node, inc, term uint8 }
 
 type roundState struct {
 	on            bool
-	yes, who      uint8 // sets of nodes: voters that confirmed, and nodes whose renewals wait
+	yes, who      uint8 // sets: voters that confirmed, and renewals that wait
 	answers       uint8 // voters whose confirmation is in flight
 	electedBefore uint8
 }
@@ -117,6 +118,11 @@ type renewState struct {
 	electedBefore  uint8 // when it was received
 	_              uint8
 }
+
+// renewal returns the renewal with the number k, which belongs to node k%nodeCount.
+func (w *world) renewal(k uint8) *renewState { return &w.nodes[k%nodeCount].renew[k/nodeCount] }
+
+const renewalCount uint8 = nodeCount * renewalSlots
 
 type renewStage uint8
 
@@ -194,20 +200,21 @@ type config struct {
 	// with leases and clocks; otherwise a node has a lease exactly while its incarnation lives
 	timed bool
 	// with elections and replication; otherwise every node applies an entry at the proposal
-	raft   bool
-	deaf   uint8 // set of holders that no Revoke reaches
-	moves  bool  // every takeover registers in time, so the id always has a row
-	slow   bool  // other steps may come between the two halves of Life.vacate
-	guests bool  // a process that is announced as gone has left guests
-	reject bool  // a second login is refused
-	longer uint8 // how much longer a node's own lease is than the leader's
-	renews uint8 // set of nodes whose leases are followed
-	length uint8
-	margin uint8
-	spread uint8 // largest distance between two clocks
-	budget budget
-	begin  []action // first steps, for a violation that needs many steps
-	limit  int      // states
+	raft    bool
+	deaf    uint8 // set of holders that no Revoke reaches
+	moves   bool  // every takeover registers in time, so the id always has a row
+	slow    bool  // other steps may come between the two halves of Life.vacate
+	guests  bool  // a process that is announced as gone has left guests
+	reject  bool  // a second login is refused
+	longer  uint8 // how much longer a node's own lease is than the leader's
+	renews  uint8 // set of nodes whose leases are followed
+	overlap bool  // a node sends a renewal while another is in flight
+	length  uint8
+	margin  uint8
+	spread  uint8 // largest distance between two clocks
+	budget  budget
+	begin   []action // first steps, for a violation that needs many steps
+	limit   int      // states
 }
 
 // model explores one configuration under one set of rules.

@@ -41,7 +41,7 @@ type Config struct {
 
 	Lease *Lease        // this node's right to deliver, shared by all parts that deliver
 	Renew time.Duration // between two renewals
-	Quiet time.Duration // without a lease for this long, holders are closed
+	Quiet time.Duration // without a lease for this long, holders are closed: see followLease
 	// election time-out of Raft; only for the estimate of how long a takeover can take
 	Election time.Duration
 
@@ -97,10 +97,13 @@ type Owner struct {
 	endings *endings
 	fights  *fights
 	check   chan struct{} // capacity 1: see CheckSoon
+	voters  func() ([]wire.NodeID, error)
 
 	present  atomic.Pointer[Life]
 	last     atomic.Uint64 // the latest incarnation
 	stopping atomic.Bool   // no further incarnation begins
+
+	overdueAt atomic.Int64 // see Overdue
 
 	stats Stats
 }
@@ -108,7 +111,7 @@ type Owner struct {
 // New returns an owner without an incarnation. Run begins the first one.
 func New(cfg Config) *Owner {
 	return &Owner{
-		cfg: cfg, endings: newEndings(cfg.Table),
+		cfg: cfg, endings: newEndings(cfg.Table), voters: cfg.Store.Voters,
 		fights: newFights(cfg.TakeoverBurst, cfg.TakeoverEvery), check: make(chan struct{}, 1),
 	}
 }
