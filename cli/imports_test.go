@@ -46,7 +46,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook", "internal/routing/message"),
 		"imroute/node/clock":    {},
 		"imroute/node/trace":    {"imroute/node/clock", "imroute/node/reload"},
-		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/pace", "imroute/node/work", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
+		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/work", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
 		"imroute/node/client":   {"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work"},
 		"imroute/node/webhook":  {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
 		"imroute/node/admin":    {"imroute/node/admin", "imroute/node/internal/seam/adminseam", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid", "imroute/node/internal/base/budget"},
@@ -72,10 +72,11 @@ func TestImportRules(t *testing.T) {
 
 		"imroute/node/internal/front/overlapped": {},
 
-		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
+		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/internal/front/gate", "imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
 		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
 		"imroute/node/internal/base/backoff":    {},
 		"imroute/node/internal/front/direct":    {},
+		"imroute/node/internal/front/gate":      {},
 		"imroute/node/internal/base/fair":       {},
 		"imroute/node/internal/routing/filter":  {},
 		"imroute/node/internal/history/nostore": {"imroute/raftfsm", "imroute/node/datadir"},

@@ -22,6 +22,8 @@ func (n *Node) newGateway() (err error) {
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
 		Refusals: n.refusals,
 	}
+	cfg.Overdue = func() bool { return n.own.Overdue() } // the owner is made later
+	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
 	cfg.Limits.Nodes = n.takingClients
 	if n.verifier, err = n.clientAuth(); err != nil {
 		return err

@@ -66,6 +66,7 @@ func (n *Node) openAdmin() (err error) {
 	cfg := server.Config{
 		Bind: n.cfg.Admin.Bind, DevMode: n.cfg.Dev, Cluster: n.ClusterID(), Backend: n.apiBackend(), Logger: n.log.With("part", "admin"), Audit: n.audit.Logger,
 		MaxPayload: n.cfg.MaxPayload, Metrics: n.metrics.observe.Handler(n.log), Console: web.Console(),
+		Throttle: n.gateway.Throttle,
 		Listen: func(network, addr string) (net.Listener, error) {
 			return n.behindProxies(n.cfg.Host.listen())(n.ctx, network, addr)
 		},
@@ -91,6 +92,10 @@ func (n *Node) problems() (out []string) {
 	}
 	for _, p := range slices.Concat(n.files.Problems(), n.loginProblems(), n.stored.TapProblems()) {
 		out = append(out, "node "+n.name+": "+p)
+	}
+	if n.gateway.Shedding() {
+		out = append(out, "node "+n.name+" is shedding load: clients wait, new ones longest. That passes by itself after a burst. "+
+			"If it lasts, add processors or nodes, or check --login-rate")
 	}
 	out = append(out, n.hooks.Problems()...)
 	return append(append(out, n.member.Problems()...), n.backends.Problems()...)

@@ -28,7 +28,7 @@ func (s *Session) refuseEarly(f *wire.Frame) *wire.Error {
 	}
 	g := s.g
 	why := g.checkSessions()
-	if why == nil && g.limiter != nil && g.limiter.TokensAt(g.cfg.clock.Now()) < 1 {
+	if why == nil && g.isOverRate() {
 		why = g.overRate()
 	}
 	if why == nil {
@@ -62,6 +62,10 @@ func (g *Gateway) checkSessions() *wire.Error {
 	}
 	g.st.drop(DropMaxSessions, 1)
 	return &wire.Error{Code: wire.Busy, Text: textFull}
+}
+
+func (g *Gateway) isOverRate() bool {
+	return g.limiter != nil && g.limiter.TokensAt(g.cfg.clock.Now()) < 1
 }
 
 func (g *Gateway) overRate() *wire.Error {

@@ -256,11 +256,15 @@ func (g *Gateway) kickFrame(code wire.Code, text, transport string) *wire.Frame 
 	return f
 }
 
-// retryMS spreads refused clients over a second, or over the two in which the limiter recovers.
+// retryMS spreads refused clients over a second, or over the two in which the limiter recovers. While
+// others queue, it takes longer.
 func (g *Gateway) retryMS() uint32 {
 	base := uint32(1000)
 	if g.limiter != nil {
 		base = 2000
+	}
+	if g.Shedding() {
+		base = 4000
 	}
 	return base/2 + rand.Uint32N(base)
 }

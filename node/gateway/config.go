@@ -57,6 +57,12 @@ type Config struct {
 	MaxSessions int // clients at once. Default 100,000
 	LoginRate   int // logins per second on average. Default: no limit
 
+	// Overdue reports whether the node's lease is in danger, so that only a trickle of clients may log in.
+	// Nil: it never is.
+	Overdue func() bool
+	// MaxLag is how long goroutines may wait for a processor before clients are throttled. Default 1 s.
+	MaxLag time.Duration
+
 	Limits Limiting // of clients and tenants. Default: no limits
 
 	Backend Backend      // required
@@ -118,6 +124,7 @@ func (c *systemClock) AfterFunc(d time.Duration, f func()) timer { return c.alar
 func (c *Config) validate() error {
 	c.Idle = cmp.Or(c.Idle, 30*time.Second)
 	c.LoginTimeout = cmp.Or(c.LoginTimeout, 15*time.Second)
+	c.MaxLag = cmp.Or(c.MaxLag, time.Second)
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)
 	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
 	c.tuning = cmp.Or(c.tuning, defaultTuning)

@@ -18,6 +18,7 @@ import (
 	"imroute/node/guard"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/gate"
 	"imroute/node/internal/front/origin"
 	"imroute/node/internal/seam"
 )
@@ -33,6 +34,7 @@ type Gateway struct {
 	limiter  *rate.Limiter // of logins; nil: no limit
 	attempts *rate.Limiter // to log in; nil: no limit
 	tenants  *tenants      // nil: no limits
+	gate     *gate.Gate
 	conns    *guard.Conns
 	summary  *guard.Log // of what strangers can cause often
 	refusals refusal.Recorder
@@ -95,6 +97,7 @@ func New(cfg Config) (*Gateway, error) {
 	if g.refusals = cfg.Refusals; g.refusals == nil {
 		g.refusals = refusal.NewBook(cfg.Logger, cfg.Trace)
 	}
+	g.gate = g.newGate()
 	g.refusing.Store(uint32(wire.NoQuorum))
 	g.refusingChanged.Store(new(make(chan struct{})))
 	if l := cfg.Limits; l.File != "" || len(l.Tenants) > 0 || l.Limits != (Limits{}) {
@@ -143,6 +146,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 	for _, s := range g.snapshot() {
 		s.Close(wire.ShuttingDown, "")
 	}
+	g.gate.Close()
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

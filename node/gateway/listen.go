@@ -16,7 +16,6 @@ import (
 	"imroute/node/guard"
 	"imroute/node/internal/front"
 	"imroute/node/internal/front/proxy"
-	"imroute/node/pace"
 )
 
 // pageTimeout is how long a web page or script may take to arrive at a browser. It does not hold
@@ -52,7 +51,8 @@ func (g *Gateway) listenLocked(ctx context.Context) error {
 		case f.Path != "":
 			g.serveHTTPLocked(l, g.encryption(f), upgrade)
 		case l != nil:
-			g.loops.Go(func() { g.serveStreams(f, l) })
+			gated := g.behindGate(l, g.encryption(f))
+			g.loops.Go(func() { g.serveStreams(f, gated) })
 		}
 	}
 	if l := listeners[TransportWS]; l != nil {
@@ -77,9 +77,8 @@ func closeAll(listeners map[string]net.Listener) {
 
 // serveStreams accepts the connections of a front until its listener is closed.
 func (g *Gateway) serveStreams(f *front.Front, l net.Listener) {
-	paced := &pacedListener{Listener: l, g: g}
 	for {
-		raw, err := paced.Accept()
+		raw, err := l.Accept()
 		if err != nil {
 			return
 		}
@@ -95,8 +94,9 @@ func (g *Gateway) serveHTTPLocked(l net.Listener, e front.Encryption, h http.Han
 		MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(g.log.Handler(), slog.LevelDebug),
 	}
 	g.servers = append(g.servers, srv)
+	gated := newWSListener(g, l, e)
 	g.loops.Go(func() {
-		if err := srv.Serve(newWSListener(g, l, e)); !errors.Is(err, http.ErrServerClosed) {
+		if err := srv.Serve(gated); !errors.Is(err, http.ErrServerClosed) {
 			g.log.Warn("WebSocket listener ended", "err", err)
 		}
 	})
@@ -128,24 +128,10 @@ func (g *Gateway) awaited(h http.Handler) http.Handler {
 	})
 }
 
-// pacedListener accepts a crowd of clients at a pace: see package pace. Accept is for one
-// goroutine.
-type pacedListener struct {
-	net.Listener
-	g    *Gateway
-	pace pace.Pacer
-}
-
-func (l *pacedListener) Accept() (net.Conn, error) {
-	if l.pace.Next() {
-		l.g.st.Paced.Add(1)
-	}
-	return l.Listener.Accept()
-}
-
 // wsListener accepts connections for the HTTP server, with TLS inside.
 type wsListener struct {
-	pacedListener
+	net.Listener
+	g          *Gateway
 	encryption front.Encryption
 }
 
@@ -154,11 +140,11 @@ func newWSListener(g *Gateway, l net.Listener, e front.Encryption) *wsListener {
 		e.Config = e.Config.Clone()
 		e.Config.NextProtos = []string{"http/1.1"}
 	}
-	return &wsListener{pacedListener{Listener: l, g: g}, e}
+	return &wsListener{g.behindGate(l, e), g, e}
 }
 
 func (g *Gateway) encryption(f *front.Front) front.Encryption {
-	return front.Encryption{Config: g.tlsOf(f), RecordSize: g.cfg.TLSRecordSize}
+	return front.Encryption{Config: g.tlsOf(f), RecordSize: g.cfg.TLSRecordSize, Gate: g.gate}
 }
 
 // tlsOf returns the configuration of a front's listener, or nil.
@@ -170,7 +156,7 @@ func (g *Gateway) tlsOf(f *front.Front) *tls.Config {
 }
 
 func (l *wsListener) Accept() (net.Conn, error) {
-	raw, err := l.pacedListener.Accept()
+	raw, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/front"
+	"imroute/node/internal/front/gate"
 	"imroute/node/internal/seam"
 )
 
@@ -65,7 +66,7 @@ func (s *Session) recogniseByProtocol() *wire.Error {
 		return why
 	}
 	s.id = wire.SessionID{Instance: max(rand.Uint64(), 1), Attempt: 1}
-	id, why := s.spoken.Identify(ctx)
+	id, why := s.spoken.Identify(s.g.gate.Context(ctx))
 	s.client = id.Client // also for the log, if the login is refused
 	if why != nil {
 		return why
@@ -106,6 +107,7 @@ func (s *Session) Protocol() front.Protocol {
 // startProtocol lets the protocol welcome a client that is registered.
 func (s *Session) startProtocol(ctx context.Context) *wire.Error {
 	defer s.listen()
+	s.g.gate.Pass(gate.Continuing) // a whole batch is registered at once
 	return s.spoken.Start(ctx)
 }
 
@@ -139,6 +141,7 @@ func (s *Session) serveProtocol() *wire.Error {
 	}
 	for ; err == nil; err = p.Await() {
 		p.handling.Store(true)
+		s.throttle()
 		if s.crowded.Load() {
 			s.awaitRoom()
 		}

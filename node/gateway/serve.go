@@ -76,6 +76,7 @@ func (s *Session) serve() *wire.Error {
 			return readEnd(err)
 		}
 		s.hear()
+		s.throttle()
 		if s.crowded.Load() && (err != nil || f.Type == wire.TypeSend || f.Type.Revises()) {
 			s.awaitRoom()
 		}
@@ -254,6 +255,9 @@ func loginError(ctx context.Context, err error) *wire.Error {
 // identify finds out who logs in, and whether this node accepts logins. Only those whom it knows
 // count towards the limit of logins.
 func (s *Session) identify(f *wire.Frame) *wire.Error {
+	if why := s.awaitLoginTurn(); why != nil {
+		return why
+	}
 	if why := s.mayTry(); why != nil {
 		return why
 	}

@@ -14,6 +14,7 @@ import (
 	"imroute/node/internal/access"
 	"imroute/node/internal/front"
 	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/gate"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/recent"
@@ -61,6 +62,7 @@ type Session struct {
 	renewals *rate.Limiter // nil before the first renewal
 	blocking *blocking     // nil before the first frame about blocks
 	upload   upload
+	credit   gate.Credit
 
 	grants atomic.Pointer[auth.Grants] // written by the read goroutine
 

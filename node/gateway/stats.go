@@ -31,6 +31,7 @@ const (
 	DropNoRoom                     // message refused: too many large frames were under way
 	DropMalformed                  // frame refused: a field is missing or wrong
 	DropOrigin                     // WebSocket refused: the origin of its page is not allowed
+	dropShed                       // connection closed unserved: it waited too long, or its client left meanwhile
 	dropReasons
 )
 
@@ -38,7 +39,7 @@ func (d Drop) String() string {
 	return [...]string{
 		"queue_full", "unacked", "closed", "duplicate", "out_of_order", "expired", "too_large", "result", "admission",
 		"max_sessions", "stray_ack", "client_rate", "client_bytes", "tenant_rate", "tenant_bytes", "tenant_sessions", "tenant_logins",
-		"no_room", "malformed", "origin",
+		"no_room", "malformed", "origin", "shed",
 	}[min(d, dropReasons-1)]
 }
 

@@ -51,6 +51,11 @@ func (p *Parts) clients(v *metrics.Values) {
 	metrics.CounterBy(v, "imroute_drops_total", "Messages, answers and connections of clients that this node did not take or did not write, by reason.", "reason", sessions.Drops())
 	metrics.Counter(v, "imroute_held_up_total", "How often the node stopped reading from a client until the client had read its answers.", sessions.HeldUp.Load())
 	metrics.Counter(v, "imroute_paced_total", "How often the node delayed new clients because the processor was busy.", sessions.Paced.Load())
+	shedding := 0
+	if p.Gateway.Shedding() {
+		shedding = 1
+	}
+	metrics.Gauge(v, "imroute_shedding", "1 while this node keeps clients waiting or turns them away, because it has more work than it can do.", shedding)
 	metrics.Counter(v, "imroute_admin_refused_total", "Calls of the admin API without a valid token, or without the right.", p.AdminRefused())
 	metrics.Counter(v, "imroute_login_webhook_failures_total", "Logins that were refused because the login webhook gave no usable answer.", p.Backends.LoginFailures())
 	metrics.Gauge(v, "imroute_routes", "Live routes in this node's table.", table.Routes)

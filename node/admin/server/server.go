@@ -95,7 +95,7 @@ func (s *Server) Open() error {
 	s.ln = &guard.Listener{Listener: ln, Conns: guard.NewConns(s.cfg.MaxConns, (s.cfg.MaxConns+3)/4), Log: s.summary}
 	s.base, s.cancel = context.WithCancelCause(context.Background())
 	s.http = &http.Server{
-		Handler:           proxy.Handler(s),
+		Handler:           s.throttled(proxy.Handler(s)),
 		TLSConfig:         s.cfg.TLS,
 		ReadHeaderTimeout: s.cfg.HeaderTimeout,
 		IdleTimeout:       s.cfg.IdleTimeout,
@@ -103,8 +103,11 @@ func (s *Server) Open() error {
 		// Only HTTP/1: one connection carries one call, so limits stay simple.
 		Protocols:   new(http.Protocols),
 		BaseContext: func(net.Listener) context.Context { return s.base },
-		ConnContext: withConn,
-		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			s.throttle(true) // in the accept loop, so that handshakes take turns too
+			return withConn(ctx, c)
+		},
+		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
 	s.http.Protocols.SetHTTP1(true)
 	closeUnusedAtShutdown(s.http)

@@ -8,12 +8,14 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/gate"
 )
 
 // Encryption is how a listener speaks TLS.
 type Encryption struct {
 	Config     *tls.Config // nil: it does not
 	RecordSize int         // most bytes of data in a record, for all clients; 0: MaxRecord
+	Gate       *gate.Gate  // orders the handshakes; nil: they do not wait
 }
 
 // The range of the bytes of data in a TLS record that a client can ask for.
@@ -49,7 +51,8 @@ type secure struct {
 // records is the connection that package tls uses.
 type records struct {
 	*socket
-	hello *helloReader // owned by the handshake; nil once the ClientHello has passed
+	hello *helloReader                   // owned by the handshake; nil once the ClientHello has passed
+	turns atomic.Pointer[handshakeTurns] // nil after the handshake
 
 	mu       sync.Mutex   // held during a write to the socket
 	gathered *wire.Buffer // nil: records go straight to the socket
@@ -62,11 +65,17 @@ func newSecure(k *socket, e Encryption) *secure {
 	if e.RecordSize > 0 {
 		c.below.size = int32(e.RecordSize)
 	}
+	if e.Gate != nil {
+		c.below.turns.Store(&handshakeTurns{gate: e.Gate})
+	}
 	c.Conn = tls.Server(&c.below, e.Config)
 	return c
 }
 
 func (c *secure) Read(b []byte) (int, error) {
+	if err := c.handshake(); err != nil {
+		return 0, err
+	}
 	n, err := c.Conn.Read(b)
 	if n > 0 && !c.heard.Load() {
 		c.heard.Store(true)
@@ -76,7 +85,7 @@ func (c *secure) Read(b []byte) (int, error) {
 
 // Write returns how many bytes may have left. After an error, no write succeeds.
 func (c *secure) Write(b []byte) (n int, err error) {
-	if err := c.Handshake(); err != nil {
+	if err := c.handshake(); err != nil {
 		return 0, err
 	}
 	c.writing.Lock()
@@ -106,17 +115,29 @@ func (c *secure) writePart(b []byte) (int, error) {
 }
 
 func (r *records) Read(b []byte) (int, error) {
+	turns := r.turns.Load()
+	turns.end()
 	n, err := r.socket.Read(b)
-	if r.hello != nil && n > 0 {
-		if asked, done := r.hello.read(b[:n]); done {
-			r.hello, r.size = nil, min(r.size, int32(asked))
+	if n == 0 {
+		return 0, err
+	}
+	stage := gate.Continuing
+	if r.hello != nil {
+		asked, done := r.hello.read(b[:n])
+		if !done {
+			return n, err
 		}
+		r.hello, r.size, stage = nil, min(r.size, int32(asked)), gate.Beginning
+	}
+	if err := turns.begin(r.socket, stage); err != nil {
+		return 0, err
 	}
 	return n, err
 }
 
 // Write also takes what package tls writes by itself: the handshake, alerts and new keys.
 func (r *records) Write(b []byte) (int, error) {
+	r.turns.Load().end()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.gathered == nil {

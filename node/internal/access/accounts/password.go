@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/gate"
 	"imroute/node/passwd"
 )
 
@@ -20,6 +21,8 @@ type user struct {
 	// turn lets one login of the user at a time wait for a processor. So a fleet with a wrong
 	// password delays other users by one hash only.
 	turn chan struct{}
+	// failed says that the last password that was hashed was wrong. It is guarded by turn.
+	failed bool
 	// accepted is a fast digest of the right password, once a client has sent it.
 	accepted atomic.Pointer[[]byte]
 }
@@ -64,7 +67,13 @@ func (u *user) check(ctx context.Context, password string, slots chan struct{}) 
 		return errBusy
 	}
 	defer func() { <-slots }()
-	if !u.hash.Matches(password) {
+	compare := func() { u.failed = !u.hash.Matches(password) }
+	if u.failed { // a fleet with a wrong password never stops, and must not hold the gate
+		compare()
+	} else {
+		gate.Compute(ctx, compare)
+	}
+	if u.failed {
 		return errWrong
 	}
 	u.accepted.Store(&sum)

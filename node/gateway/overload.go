@@ -1,0 +1,61 @@
+package gateway
+
+import (
+	"net"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/front/gate"
+)
+
+// This file connects the gateway to package gate, which orders the node's work under overload.
+
+func (g *Gateway) newGate() *gate.Gate {
+	return gate.New(gate.Config{
+		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag,
+		Overdue:  func() bool { return g.cfg.Overdue != nil && g.cfg.Overdue() },
+		OverRate: g.isOverRate,
+		Delayed:  func() { g.st.Paced.Add(1) },
+		Shed:     func() { g.st.drop(dropShed, 1) },
+	})
+}
+
+// behindGate returns l with its connections in the gate's order.
+func (g *Gateway) behindGate(l net.Listener, e front.Encryption) net.Listener {
+	gated := g.gate.Listener(l, e.Abandoned)
+	g.loops.Go(gated.Run)
+	return gated
+}
+
+// Shedding reports whether the node has lately kept clients waiting for seconds, or turned them away,
+// because it has more work than it can do.
+func (g *Gateway) Shedding() bool { return g.gate.Shedding() }
+
+// Throttle makes a request that arrives elsewhere take turns with those of clients, while the node is
+// overloaded. An urgent one does not wait behind a flood.
+func (g *Gateway) Throttle(urgent bool) {
+	if urgent {
+		g.gate.Throttle(new(gate.Credit))
+	} else {
+		g.gate.Throttle(nil)
+	}
+}
+
+// awaitLoginTurn precedes the check of a login.
+func (s *Session) awaitLoginTurn() *wire.Error {
+	stage := gate.Beginning
+	if s.g.tlsOf(s.conn.front) != nil {
+		stage = gate.Continuing
+	}
+	if s.conn.front == programs || s.g.gate.Pass(stage) {
+		return nil
+	}
+	return &wire.Error{Code: wire.Busy, Text: textLoginRate}
+}
+
+// throttle precedes each frame or packet after the login.
+func (s *Session) throttle() {
+	if s.conn.front != programs {
+		s.g.gate.Throttle(&s.credit)
+	}
+}

@@ -1,0 +1,86 @@
+package gate
+
+import (
+	"math/rand/v2"
+	"runtime"
+	"time"
+)
+
+const (
+	// One request in probeOneIn reads the clock, and probes the scheduler if none has for probeEvery.
+	probeOneIn = 16
+	probeEvery = 50 * time.Millisecond
+
+	// creditTime is how long a throttled client may go on after its turn, so that its frames are still
+	// handled in batches.
+	creditTime = 250 * time.Microsecond
+	// A client that is back within bulkWithin of its turn sends in bulk.
+	bulkWithin = 100 * time.Millisecond
+)
+
+// Credit is the throttle's memory of one connection. The zero value is ready.
+type Credit struct{ until time.Duration }
+
+// Throttle precedes each request of a connected client. It returns at once unless the scheduler lags so
+// much that Raft is in danger. Then clients take turns, and nothing is dropped. A request with a nil
+// credit counts as bulk.
+func (g *Gate) Throttle(credit *Credit) {
+	if g.throttledUntil.Load() != 0 {
+		g.awaitTurn(credit)
+	} else if rand.Uint32()%probeOneIn == 0 {
+		g.probe()
+	}
+}
+
+// probe measures the scheduler's lag by queueing behind all goroutines that are ready. The requests do
+// that themselves, since a goroutine that watched them would be starved like any other.
+func (g *Gate) probe() {
+	last, now := g.probedAt.Load(), g.now()
+	lag := now - time.Duration(last)
+	if !g.probing.Load() {
+		if lag < probeEvery || !g.probedAt.CompareAndSwap(last, int64(now)) || !busy() {
+			return
+		}
+		g.probing.Store(true)
+		runtime.Gosched()
+		g.probing.Store(false)
+		lag = g.now() - now
+	} else if g.probedAt.Load() != last {
+		return // that probe has only just begun
+	}
+	if lag > g.cfg.MaxLag {
+		g.throttledSince.Store(int64(g.now()))
+		g.prolong(&g.throttledUntil)
+	}
+}
+
+func (g *Gate) awaitTurn(credit *Credit) {
+	now := g.now()
+	if credit != nil && now < credit.until {
+		return
+	}
+	if until := g.throttledUntil.Load(); int64(now) >= until {
+		g.throttledUntil.CompareAndSwap(until, 0)
+		return
+	}
+	if g.traffic.acquire(Continuing, entry{bulk: credit == nil || now-credit.until < bulkWithin}) {
+		g.traffic.release(creditTime)
+	}
+	served := g.now()
+	if credit != nil {
+		credit.until = served + creditTime
+	}
+	if served-now > g.cfg.MaxLag/4 { // without the throttle, this queue would be the scheduler's
+		g.prolong(&g.throttledUntil)
+	}
+	if served-now > g.cfg.MaxLag && served-time.Duration(g.throttledSince.Load()) > sheddingAfter {
+		g.prolong(&g.sheddingUntil)
+	}
+}
+
+func (g *Gate) pauseTraffic() {
+	if g.cfg.Overdue() {
+		time.Sleep(slice)
+	}
+	yield()
+}
