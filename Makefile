@@ -121,10 +121,11 @@ bench-send: build ## run the load generator on a new cluster
 	./imctl bench send
 
 crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
-	./imctl bench crowd --clients 100000 --idle 3m --backoff 90s --most 4m --warm 25s --duration 1m $(ARGS)
+	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
 faults: export GOFLAGS += -tags=pebblegozstd
 faults: ## run all faults on real processes, and the test of a split LAN; about an hour
+	IMROUTE_FAULTS=1 $(GO) test -count=1 -run TestOverloadPasses -v ./node/nodetest
 	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
 
 sim: export CGO_ENABLED = 0
