@@ -16,7 +16,7 @@ import (
 )
 
 // BenchmarkFailover reports the longest time from a call to its success, repeats included, while one of three
-// processes with default timings fails. Each iteration is one failure.
+// processes with default timings fails. Each iteration is one failure. With -short, "large" has 2 % of its size.
 //
 //	go test -run '^$' -bench Failover -benchtime 3x ./node/nodetest
 func BenchmarkFailover(b *testing.B) {
@@ -34,8 +34,15 @@ func BenchmarkFailover(b *testing.B) {
 		})
 	})
 	b.Run("large", func(b *testing.B) {
-		c := startDirect(b, 1_000_000)
-		holdRoutes(b, c, 100_000)
+		const holders = 6 // the limit of open files also bounds the ids of a node
+		messages, routes := 1_000_000, 100_000
+		if testing.Short() {
+			messages, routes = messages/50, routes/50
+		}
+		c := startDirect(b, messages)
+		for i := range holders {
+			holdRoutes(b, c, fmt.Sprint("holder", i), routes/holders+1)
+		}
 		benchmarkRestarts(b, c)
 	})
 }
@@ -89,11 +96,12 @@ func startDirect(b *testing.B, messages int) *Cluster {
 	return c
 }
 
-// holdRoutes fills the table through a fourth node in this process, which needs no file for each id.
-func holdRoutes(b *testing.B, c *Cluster, routes int) {
+// holdRoutes fills the table through a non-voter in this process, which needs no file for each id.
+func holdRoutes(b *testing.B, c *Cluster, name string, routes int) {
 	holder, err := node.New(node.Config{
-		Name: "holder", Data: b.TempDir(), Dev: true, NonVoter: true, Join: []string{c.Nodes[0].mesh}, Token: c.Token(b, c.Nodes[0]),
+		Name: name, Data: b.TempDir(), Dev: true, NonVoter: true, Join: []string{c.Nodes[0].mesh}, Token: c.Token(b, c.Nodes[0]),
 		Mesh: node.Bind{Bind: freeAddr(b, "udp")}, Admin: node.Bind{Bind: freeAddr(b, "tcp")}, Idle: time.Hour,
+		ClientTCP: node.Bind{Bind: freeAddr(b, "tcp")}, ClientWS: node.Bind{Bind: freeAddr(b, "tcp")},
 	}, nil)
 	if err == nil {
 		err = holder.Open(b.Context())
@@ -103,14 +111,14 @@ func holdRoutes(b *testing.B, c *Cluster, routes int) {
 	}
 	b.Cleanup(func() { _ = holder.Close(context.Background()) }) // the figures are taken by then
 	concurrently(b, routes, func(i int) error {
-		_, err := holder.Hold(b.Context(), fmt.Sprint("held", i), hold.Handler{})
+		_, err := holder.Hold(b.Context(), fmt.Sprint(name, "-", i), hold.Handler{})
 		return err
 	})
 }
 
 // concurrently repeats f for each number below n until it succeeds.
 func concurrently(b *testing.B, n int, f func(i int) error) {
-	const workers = 1000
+	const workers = 4000
 	var all sync.WaitGroup
 	for first := range workers {
 		all.Go(func() {
