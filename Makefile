@@ -139,7 +139,7 @@ sim-large: export IMROUTE_SIM_NODES ?= 100
 sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
 	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
 
-DEBIAN_TOOLS = strace nftables iproute2 chromium firefox-esr fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base \
+DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium firefox-esr fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base \
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.

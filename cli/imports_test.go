@@ -30,7 +30,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal": all,
 		"imroute/node":          all,
 		"imroute/node/ops":      parts("internal/seam/adminseam", "internal/history/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access", "internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger", "internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid"),
-		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "discover", "auth", "history", "internal/history", "guard", "internal/history/homes", "internal/history/nostore", "internal/access/audience"),
+		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history", "internal/history", "guard", "internal/history/homes", "internal/history/nostore", "internal/access/audience"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
 		"imroute/node/lead":     parts("quorum", "clock", "internal/history/nostore", "internal/routing/spread"),
@@ -101,7 +101,8 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/seam/adminseam":  {"imroute/node/admin"},
 	}
 	const store = "imroute/node/internal/history"
-	allowed[store+"/embedded"] = allowed[store]
+	allowed[store+"/embedded"] = append(parts("datadir", "internal/base/scrub"), allowed[store]...)
+	allowed["imroute/node/internal/base/scrub"] = []string{"imroute/node/clock"}
 	allowed[store+"/postgres"] = append([]string{"imroute/node/reload"}, allowed[store]...)
 	allowed[store+"/historytest"] = allowed[store]
 	allowed[store+"/homes"] = append([]string{store + "/embedded", store + "/postgres"}, allowed[store]...)

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -226,7 +225,7 @@ func (c *cluster) spoil(name, folder, text string) {
 	}
 }
 
-// TestDamagedCopy: verify finds a flipped bit in a copy. That node stops, and the others go on.
+// TestDamagedCopy: verify finds a flipped bit in a copy. That node fetches a new one.
 func TestDamagedCopy(t *testing.T) {
 	long(t)
 	c := newCluster(t)
@@ -243,18 +242,14 @@ func TestDamagedCopy(t *testing.T) {
 	writer := c.up[st.Writer]
 	c.mu.Unlock()
 	c.spoil(st.Writer, "state", "precious")
-	// The writer may find the damage before verify does. It leads until it is closed, as imctl does
-	// at once.
-	var verifying sync.WaitGroup
-	verifying.Go(func() {
-		if v, err := others[0].ops.VerifyStore(c.ctx); err == nil && v.Agree {
-			t.Errorf("damage was not found: %+v", v)
+	c.until("a new copy", func() error {
+		v, err := others[0].ops.VerifyStore(c.ctx)
+		if err == nil && !(v.Agree && writer.keep.Status().Replaced) {
+			err = fmt.Errorf("%+v", v)
 		}
+		return err
 	})
-	if err := c.ends(writer); err == nil || !strings.Contains(err.Error(), "empty its data folder") {
-		t.Errorf("the node with the damage ends with %v", err)
-	}
-	verifying.Wait()
+	c.stop(writer)
 	c.until("another writer", func() error {
 		_, err := others[1].ops.VerifyStore(c.ctx)
 		return err

@@ -46,6 +46,9 @@ if no majority had them. All clients have to log in again and do so by themselve
 that comes back with its old data is refused and stops. It can join again with an empty data
 folder.
 
+Leave out nodes with damaged data, unless no sound one is left. A node that remains alone continues
+with what it can read of a damaged log of stored conversations.
+
 FILE has one remaining node a line, by name or id. Write "non-voter" after a node that should
 have no vote:
   n1
@@ -112,6 +115,7 @@ func (o *raftRecoverOptions) ask(ctx context.Context, p member.RecoverPlan) erro
 		fmt.Fprintf(&b, "  changes that %s agreed on and that reached no remaining node\n", names(p.Lose))
 		fmt.Fprintf(&b, "  the data of %s: these nodes can only join again with empty data folders\n", names(p.Lose))
 	}
+	b.WriteString("  if this node's log is damaged: later changes that no remaining node has\n")
 	fmt.Fprintf(&b, "  all routes (%d in this node's table): clients log in again by themselves\n", p.Routes)
 	if !p.CAKey {
 		b.WriteString(`This node has no copy of the cluster's CA key; only voters have one. Unless another remaining

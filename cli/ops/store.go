@@ -68,7 +68,8 @@ func newStoreVerifyCmd(a *kit.App) *cobra.Command {
 		Use: "verify", Short: "Read all copies completely, and compare them", Args: kit.Args(0),
 		Long: `Each node reads its copy as it was at the same moment. That takes about a minute for ten gigabytes,
 and --timeout does not limit it. The exit code is 1 if two copies differ. It is 2 if a copy is
-damaged, or if a node did not answer. A node with a damaged copy stops, and its log says what to do.`,
+damaged, or if a node did not answer. A node replaces a damaged copy by itself if a majority of the
+copies is sound. Otherwise "imctl cluster health", or the log of a single node, says what to do.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.Timeout = admin.LongCall // whatever --timeout says
 			v, err := kit.Shown(cmd.Context(), a, (*admin.Client).VerifyStore, func(v admin.StoreCheck) {
@@ -101,9 +102,9 @@ func disagreement[T any](a *kit.App, what string, nodes []T, sum func(T) string)
 		sums[sum(n)] = true
 	}
 	if delete(sums, ""); len(sums) > 1 {
-		return kit.Fail(what+"_differ", "stop the node that differs from the others, delete its data folder and let it join again", "the %s differ", what)
+		return kit.Fail(what+"_differ", "if most nodes agree, stop the one that differs, move its data folder aside and let it join again. Delete nothing", "the %s differ", what)
 	}
-	return kit.Degraded("\""+a.Program()+" node list\" shows which nodes are down. A node with damaged data stops, and its log says what to do",
+	return kit.Degraded("\""+a.Program()+" node list\" shows which nodes are down, and \""+a.Program()+" cluster health\" which have damaged data",
 		"not every node answered; the %s of the others are the same", what)
 }
 

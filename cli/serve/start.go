@@ -368,6 +368,9 @@ func (o *startOptions) readSecrets() (err error) {
 // a failed attempt do not count.
 func IsMember(dir string) (bool, error) {
 	_, err := os.Stat(filepath.Join(dir, string(datadir.NodeCert))) // written last
+	if errors.Is(err, fs.ErrNotExist) {                             // a member may have lost it
+		_, err = os.Stat(filepath.Join(dir, "raft", "raft.db"))
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}

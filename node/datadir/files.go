@@ -71,7 +71,13 @@ func (d *Dir) save(name string, v any) error {
 }
 
 // rejoin is the advice for a folder without a valid node identity.
-const rejoin = "restore the file from a copy, or remove this node from the cluster, empty the folder and join again as a new member"
+const rejoin = "restore the file from a copy. Otherwise " + lastResort
+
+// lastResort is the advice of package raftfsm/store for a folder that cannot be used.
+const lastResort = "keep a copy of the data folder, which may have the last copy of the data. " +
+	"If the other nodes work without this one, remove it, empty its data folder and let it join again as a new member. " +
+	"If too few are sound, run `imctl raft recover` on those. " +
+	"If none is, use `imctl cluster restore` in a new cluster, or see 'Damaged disks' in the manual"
 
 type bootJSON struct {
 	Boot wire.Boot `json:"boot"`
@@ -122,7 +128,7 @@ type Member struct {
 // Members returns the list that SetMembers wrote, or nil. A restarted node finds its peers with it
 // before Raft has replayed the log. The list may be out of date.
 func (d *Dir) Members() (m []Member, err error) {
-	_, err = d.load(membersFile, &m, "delete it and start the node with --name, --join and the address of any member")
+	_, err = d.load(membersFile, &m, "delete it and start the node with --name, --join and the address of any member (its own, if it is the only one)")
 	return m, err
 }
 

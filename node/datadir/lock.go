@@ -17,12 +17,13 @@ var (
 	// ErrForeign: the folder has files, but none of a node.
 	ErrForeign = errors.New("not a data folder")
 	// ErrGone: the open folder was deleted or moved.
-	ErrGone = errors.New("the data folder was deleted or moved while the node ran; put it back, or remove this node " +
-		"(imctl node remove) and let it join again as a new member")
+	ErrGone = errors.New("the data folder was deleted or moved while the node ran; put it back. If it is lost, remove this node " +
+		"(imctl node remove) and let it join again as a new member. If no other node is left, restore a backup into a new cluster")
 	// ErrCopied: the folder was copied while its node ran, or older files were copied into it.
 	ErrCopied = errors.New("the data folder is a copy, or older files were copied into it: it may lack what the node promised since; " +
-		"delete the copy, and start the node with its original folder. If the original is lost, remove the node (imctl node remove), " +
-		"and let it join again with an empty folder, --join and a token. If most voters are lost, see imctl raft recover")
+		"start the node with its original folder, and only then delete the copy. If the original is lost and the other nodes work, " +
+		"remove the node (imctl node remove), and let it join again with a new folder, --join and a token. " +
+		"If it is the only node, or most voters are lost, imctl raft recover continues with the copy")
 	// ErrMissing: the file was never written.
 	ErrMissing = errors.New("is not there")
 	// ErrLocked: another process, or another open file of this one, holds the lock.

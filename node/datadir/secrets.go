@@ -45,7 +45,7 @@ func (d *Dir) Secret(s Secret) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(bytes.TrimSpace(b)) == 0:
-		return nil, fmt.Errorf("%s is %w: it is empty; restore it from a copy, or delete it to create a new one", path, ErrDamaged)
+		return nil, fmt.Errorf("%s is %w: it is empty; %s", path, ErrDamaged, rejoin)
 	}
 	return b, nil
 }

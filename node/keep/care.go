@@ -30,6 +30,10 @@ type careRequest struct {
 	Check uint64 `cbor:"1,keyasint,omitempty"`
 	// Upgrade asks for what would keep the node from migrating the store, in Copy.Problem.
 	Upgrade bool `cbor:"2,keyasint,omitempty"`
+	// Inspect has the node read all its files first.
+	Inspect bool `cbor:"5,keyasint,omitempty"`
+	// Resign asks the writer to dismiss the caller's damaged copy.
+	Resign bool `cbor:"6,keyasint,omitempty"`
 }
 
 // problem returns Copy.Problem.
@@ -40,13 +44,28 @@ func (k *Keeper) problem(ctx context.Context) string {
 	return k.home.Problem(ctx)
 }
 
-func (k *Keeper) handleCare(ctx context.Context, _ wire.NodeID, q *careRequest) (r *Copy, err error) {
+func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careRequest) (r *Copy, err error) {
 	if q.Upgrade {
 		return &Copy{Problem: k.upgradeProblem(ctx)}, nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(k.ctx, cancel)() // Close waits for this call
+	if q.Resign {
+		entry, err := k.home.Dismiss(ctx, from)
+		return &Copy{Dismissed: entry}, err
+	}
+	if q.Inspect {
+		if err := k.home.Inspect(ctx); err != nil {
+			return nil, err
+		}
 	}
 	r = &Copy{Problem: k.problem(ctx), Status: k.Status()}
 	if c := k.home.Storage(); q.Check != 0 && c != nil {
 		r.Sum, r.Rows, err = c.Checksum(ctx, q.Check)
+	}
+	if q.Check != 0 && r.Damaged {
+		err = wire.Errorf(wire.Unavailable, "%s", r.Problem)
 	}
 	return r, err
 }

@@ -17,6 +17,7 @@ func (k *Keeper) host() history.Host {
 		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
+		InspectAll: k.inspectAll, Resign: k.resign,
 		Started:     func() bool { return cfg.Life() != nil },
 		FullChanged: func() { k.line.Wake() },
 		Position:    func() history.At { return history.At(k.position.Load()) },
@@ -26,6 +27,16 @@ func (k *Keeper) host() history.Host {
 // reached tells whether the copy of another node has a change.
 func (k *Keeper) reached(ctx context.Context, id wire.NodeID, at history.At) bool {
 	return k.callHistory(ctx, id, &askRequest{Known: at}, &history.Reply{}) == nil
+}
+
+func (k *Keeper) inspectAll(ctx context.Context) []Copy {
+	return k.askAll(ctx, careRequest{Inspect: true})
+}
+
+func (k *Keeper) resign(ctx context.Context, writer wire.NodeID) (uint64, error) {
+	var r Copy
+	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStore, &careRequest{Resign: true}, &r)
+	return r.Dismissed, err
 }
 
 // keepHome opens the store, and looks after it.

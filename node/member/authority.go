@@ -62,14 +62,17 @@ func (s *succession) signer() wire.Key {
 // Keyless tells whether this node lacks the key of the cluster's CA. Only voters have it.
 func (s *Self) Keyless() bool { return s.cas.Load() == nil }
 
-// Problems says what is wrong with the cluster's CA.
+// Problems says what is wrong with the cluster's CA, and with this node's data folder.
 func (m *Member) Problems() (out []string) {
+	if damage := m.damage.Load(); damage != nil {
+		out = append(out, *damage)
+	}
 	if s := m.succession(); len(s.cas) > 1 && len(s.waits) > 0 {
 		out = append(out, "the new CA waits for "+strings.Join(s.waits, ", ")+": start that node, or remove it")
 	}
 	if m.outdated.Load() {
 		out = append(out, "most other members have certificates of a CA that this node does not know. Either it was removed while it was away, "+
-			"or its data folder is an old copy: empty the folder, and let the node join again")
+			"or its data folder is an old copy: move the folder aside, and let the node join again")
 	}
 	if since := m.keyless.Load(); since != 0 && m.self.cas.Load() == nil && clock.Now()-time.Duration(since) > orphanedAfter {
 		out = append(out, "no voter has the key of the cluster's CA: nobody can join, and certificates cannot be renewed. "+

@@ -79,7 +79,7 @@ func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 		return nil, err
 	}
 	switch {
-	case cfg.Dir.HasSecret(datadir.NodeCert):
+	case cfg.Dir.HasSecret(datadir.NodeCert), cfg.Dir.LastBoot() > 0: // founding again would overwrite a member's keys
 		if err = s.load(); err == nil {
 			err = s.loadDiscovery()
 		}
@@ -148,7 +148,7 @@ func (s *Self) load() error {
 	}
 	id, err := identity.Load(cert, key, ca, s.keyOf)
 	if err != nil {
-		return fmt.Errorf("identity in %s: %w", dir.Path(), err)
+		return fmt.Errorf("identity in %s: %w; %s", dir.Path(), err, restoreFile)
 	}
 	if id.Node != s.ID {
 		return fmt.Errorf("identity in %s is node %s's, but the folder is node %s's: was a file copied from another node?", dir.Path(), id.Node, s.ID)
@@ -167,7 +167,7 @@ func (s *Self) load() error {
 		}
 		cas, err := identity.LoadCAs(ca, key)
 		if err != nil {
-			return fmt.Errorf("CA key in %s: %w", dir.Path(), err)
+			return fmt.Errorf("CA key in %s: %w; %s", dir.Path(), err, restoreFile)
 		}
 		s.cas.Store(&cas)
 	}
@@ -188,13 +188,14 @@ func (s *Self) load() error {
 	return s.cfg.flags().fit(s.Shared)
 }
 
+const restoreFile = "restore the file from a copy. Otherwise " + store.Advice
+
 // incomplete says what to do about a member's folder in which a file is missing.
 func incomplete(err error) error {
 	if !errors.Is(err, datadir.ErrMissing) {
 		return err
 	}
-	return fmt.Errorf("the data folder is incomplete: %w; restore the file from a copy, or remove this node from the cluster, "+
-		"empty the folder and join again as a new member", err)
+	return fmt.Errorf("the data folder is incomplete: %w; %s", err, restoreFile)
 }
 
 // checkRemoved refuses the folder of a node that is no longer a member: Peers.leave took it off
@@ -220,7 +221,7 @@ func (s *Self) loadName() error {
 	switch {
 	case s.Name == "" && (given == "" || len(s.cfg.Join) == 0):
 		return fmt.Errorf("data folder %s: the list of members is missing (members.json): "+
-			"start the node with --name, as it was called, and --join with the address of any member", dir.Path())
+			"start the node with --name, as it was called, and --join with the address of any member (its own, if it is the only one)", dir.Path())
 	case s.Name == "":
 		s.Name = given
 	case given != "" && given != s.Name:

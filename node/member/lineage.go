@@ -28,7 +28,8 @@ import (
 // ErrGivenUp ends a node whose cluster was recovered without it.
 var ErrGivenUp = errors.New("the cluster was recovered after a lost majority, and this node's data is from before that: " +
 	"if the file that was given to `imctl raft recover` names this node, run it here with the same file and the --generation that it named, " +
-	"and start the node again; otherwise empty its data folder and let it join again as a new member (--join HOST:PORT --token TOKEN)")
+	"and start the node again; otherwise keep a copy, which may have later messages, " +
+	"then empty its data folder and let it join again as a new member (--join HOST:PORT --token TOKEN)")
 
 // errLineage refuses a stream.
 var errLineage = errors.New("raft: the peer descends from another recovery of the cluster")
@@ -119,7 +120,7 @@ func (l *Lineage) check(peer net.Addr, theirs datadir.Recovered, accepted bool) 
 	}
 	if theirs != l.reported {
 		l.reported = theirs
-		text, hint := "a peer of another recovery is refused", "it was given up: empty its data folder and let it join again"
+		text, hint := "a peer of another recovery is refused", "it was given up: move its data folder aside and let it join again"
 		if newer {
 			text, hint = "the cluster was recovered without this node", "see the end of this node"
 		} else if theirs.Generation == l.own.Generation {

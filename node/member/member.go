@@ -8,6 +8,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -67,6 +68,8 @@ type Member struct {
 	orphaned time.Duration
 	keyless  atomic.Int64 // by clock.Now: since when this voter finds no CA key; 0: it has one
 	outdated atomic.Bool  // most other members have certificates of an unknown CA
+
+	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
 }
 
 // New returns a Member that does nothing yet but answer: see Run.
@@ -88,6 +91,7 @@ func New(self *Self, parts Parts) *Member {
 func (m *Member) Run(ctx context.Context) {
 	work := []func(context.Context){
 		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
+		m.scrubFolder,
 	}
 	if len(m.adminCert.names) > 0 {
 		work = append(work, m.keepAdminCertificate)
@@ -108,11 +112,11 @@ func (m *Member) fail(err error) error {
 // folderEvery is the time between two looks at the data folder.
 const folderEvery = time.Second
 
-// watchFolder ends the node when its data folder was deleted, moved or replaced. The node would
-// forget whatever it agrees to from then on, and a voter must not forget.
+// watchFolder ends the node when its data folder or its log was deleted, moved or replaced. The node
+// would forget whatever it agrees to from then on, and a voter must not forget.
 func (m *Member) watchFolder(ctx context.Context) {
 	for clock.Sleep(ctx, folderEvery) {
-		if err := m.self.cfg.Dir.Check(); err != nil {
+		if err := cmp.Or(m.self.cfg.Dir.Check(), m.Store.CheckPresent()); err != nil {
 			m.Stop(err)
 			return
 		}

@@ -205,7 +205,7 @@ func findPeers(peers []RecoverPeer, dir *datadir.Dir) (members []store.Member, e
 		return nil, fmt.Errorf("%w: none is named; name the nodes that are left, this one among them", ErrRecoverPeers)
 	case !slices.ContainsFunc(members, func(m store.Member) bool { return m.ID == dir.ID() }):
 		return nil, fmt.Errorf("%w: the node of this data folder (%s) is not among them, so it is one of those to be given up; "+
-			"run this on the nodes that are named, and empty this folder before it joins again", ErrRecoverPeers, dir.ID())
+			"run this on the nodes that are named, and move this folder aside before it joins again", ErrRecoverPeers, dir.ID())
 	case !slices.ContainsFunc(members, func(m store.Member) bool { return m.Voter }):
 		return nil, fmt.Errorf("%w: none of them is a voter", ErrRecoverPeers)
 	}
@@ -221,7 +221,7 @@ func makePlan(cfg RecoverConfig, dir *datadir.Dir, table *raftfsm.FSM, found sto
 	}
 	if table.ClusterID() == 0 {
 		return p, errors.New("the table of this node is empty: it had not received the state of its cluster yet, so there is nothing to recover; " +
-			"recover another node, or empty this folder and join again")
+			"recover another node, or move this folder aside and join again")
 	}
 	switch now := table.Generation(); {
 	case p.Generation == 0 && now >= 1<<16-2:

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// disk is an in-memory file system for the data folder of one node.
+// disk is a file system for the data folder of one node.
 type disk struct{ path string }
 
 // needsDisks returns the reason why this machine cannot mount file systems, or "" if it can.

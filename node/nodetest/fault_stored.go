@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,7 +54,7 @@ func storedFaults() (all []Fault) {
 		f.Load.Quotas = f.Options.DiskBytes == 0
 		all = append(all, f)
 	}
-	return all
+	return slices.Concat(all, damageFaults(), []Fault{powerCut()})
 }
 
 func storedLoad() LoadOptions {

@@ -19,7 +19,7 @@ func pauseProcess(*os.Process) error  { return errUnsupported }
 func resumeProcess(*os.Process) error { return errUnsupported }
 func askProcess(*os.Process) error    { return errUnsupported }
 
-type disk struct{}
+type disk struct{ path string }
 
 func needsDisks() string                     { return errUnsupported.Error() }
 func needsTracer() string                    { return errUnsupported.Error() }

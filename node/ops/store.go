@@ -45,7 +45,7 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	if len(copies) == 0 {
 		return // no message was ever stored
 	}
-	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes || c.Problem != "" }) {
+	if !slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Writes || c.Problem != "" && !c.Damaged }) {
 		f.add(admin.HealthDegraded, "no message can be stored: no majority of the copies of stored conversations is up. An election takes some seconds. "+
 			"If this continues, start the nodes that are down; `imctl store status` shows the copies. "+
 			"If they are lost for good, see `imctl raft recover --help`. After a recovery, start every node of its peers file")
@@ -53,6 +53,8 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	for _, c := range copies {
 		switch {
 		case c.Err != nil: // checkNodes says so
+		case c.Damaged:
+			f.add(admin.HealthDegraded, "stored conversations on node %s: %s", c.Node.Name, c.Problem)
 		case c.Problem != "":
 			f.add(admin.HealthDegraded, "node %s cannot store messages: %s", c.Node.Name, c.Problem)
 		case c.Full:
@@ -66,6 +68,18 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 		case c.Behind > lagging:
 			f.add(admin.HealthDegraded, "the copy of stored conversations on node %s has lacked %d changes for %v: check its disk and its network; "+
 				"if both work, restart the node", c.Node.Name, c.Lag, c.Behind.Round(time.Second))
+		}
+	}
+}
+
+// noteDamage counts a voter with a damaged copy as failed, and names the disks that had damage lately.
+func noteDamage(st *admin.ClusterStatus, copies []keep.Copy, voters []wire.NodeID) {
+	for _, c := range copies {
+		switch {
+		case c.Damaged && st.MayFail > 0 && slices.Contains(voters, c.Node.ID):
+			st.MayFail--
+		case c.Replaced && !c.Damaged:
+			st.Hints = append(st.Hints, fmt.Sprintf("node %s has replaced a damaged copy of the stored conversations: check its disk", c.Node.Name))
 		}
 	}
 }

@@ -215,7 +215,7 @@ func (o *Owner) CheckBoot(seen wire.Boot) error {
 	}
 	return o.fail(fmt.Errorf("the data folder is an older copy, for example from a backup: the cluster has seen start %d "+
 		"of this node, and the folder knows only start %d. The folder lacks the later promises of the node. "+
-		"Start with an empty folder: `imctl node remove %s` removes the old member, then the node joins anew",
+		"Keep it, and start with a new one: `imctl node remove %s` removes the old member, then the node joins anew",
 		seen, o.cfg.Boots.LastBoot(), o.cfg.Name))
 }
 

@@ -59,7 +59,7 @@ func openBolt(dir string) (db, error) {
 	case errors.Is(err, berrors.ErrTimeout):
 		return nil, fmt.Errorf("the Raft log %s is open in another process: stop it first", path)
 	case errors.Is(err, ErrDamaged), errors.Is(err, berrors.ErrInvalid), errors.Is(err, berrors.ErrChecksum), errors.Is(err, berrors.ErrVersionMismatch):
-		return nil, fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", path, ErrDamaged, err, wipe)
+		return nil, fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", path, ErrDamaged, err, Advice)
 	case err != nil:
 		return nil, fmt.Errorf("open the Raft log %s: %w", path, err)
 	}

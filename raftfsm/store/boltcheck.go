@@ -8,6 +8,7 @@ import (
 	"hash/fnv"
 	"io"
 	"os"
+	"slices"
 )
 
 // The parts of bbolt's file format, version 2, that a walk over the pages needs. Integers have the
@@ -30,12 +31,22 @@ const (
 	leafBucket  = 0x01
 )
 
+// The buckets of raft-boltdb.
+const (
+	bucketLog    = "logs"
+	bucketValues = "conf"
+)
+
 type boltWalk struct {
 	f        *os.File
 	size     int64
 	pageSize int64
 	pages    uint64 // pages in use; all ids are lower
 	seen     []bool
+
+	within  string            // the bucket that is being walked
+	buckets []string          // all that were found
+	values  map[string][]byte // of bucketValues
 }
 
 // checkBolt walks every reachable page. It returns an error that wraps ErrDamaged if bbolt would
@@ -51,7 +62,7 @@ func checkBolt(path string) error {
 	if err != nil {
 		return err
 	}
-	w := &boltWalk{f: f, size: st.Size()}
+	w := &boltWalk{f: f, size: st.Size(), values: map[string][]byte{}}
 	root, err := w.meta()
 	if err != nil {
 		return err
@@ -60,8 +71,28 @@ func checkBolt(path string) error {
 		return fmt.Errorf("%w: the file is %d bytes long, its header lists %d pages of %d: the file is incomplete", ErrDamaged, w.size, w.pages, w.pageSize)
 	}
 	w.seen = make([]bool, w.pages)
-	_, err = w.page(root, nil, nil)
-	return err
+	if _, err = w.page(root, nil, nil); err != nil {
+		return err
+	}
+	return w.checkNames()
+}
+
+// checkNames finds damage in the name of a bucket or a value, which would look as if the log or the
+// vote had never been written.
+func (w *boltWalk) checkNames() error {
+	version, err := openValue(keyVersion, w.values[keyVersion])
+	if err == nil && len(version) >= 8 && binary.BigEndian.Uint64(version) > folderVersion {
+		return nil // checkVersion refuses it
+	}
+	if !slices.Contains(w.buckets, bucketLog) || !slices.Contains(w.buckets, bucketValues) {
+		return fmt.Errorf("%w: it has the buckets %.20q", ErrDamaged, w.buckets)
+	}
+	for name, value := range w.values {
+		if _, err := openValue(name, value); err != nil {
+			return fmt.Errorf("%.20q: %w", name, err)
+		}
+	}
+	return nil
 }
 
 func damaged(page uint64, format string, args ...any) error {
@@ -127,7 +158,7 @@ func (w *boltWalk) page(id uint64, minKey, maxKey []byte) (last []byte, err erro
 	}
 	b := make([]byte, (int64(overflow)+1)*w.pageSize)
 	n := len(b)
-	if binary.NativeEndian.Uint16(h[10:]) == 1 {
+	if binary.NativeEndian.Uint16(h[10:]) == 1 && w.within == bucketLog {
 		n = int(w.pageSize) // the rest is a large value, so that most of the log need not be read
 	}
 	if _, err := w.f.ReadAt(b[:n], int64(id)*w.pageSize); err != nil {
@@ -144,6 +175,9 @@ func (w *boltWalk) elements(id uint64, b, minKey, maxKey []byte) (last []byte, e
 	}
 	if pageHeader+count*elementSize > len(b) {
 		return nil, damaged(id, "has %d elements, more than fit", count)
+	}
+	if !countFits(b[pageHeader:], flags, count) {
+		return nil, damaged(id, "has other elements than the %d that it counts", count)
 	}
 	last = minKey
 	for i := range count {
@@ -170,13 +204,29 @@ func (w *boltWalk) elements(id uint64, b, minKey, maxKey []byte) (last []byte, e
 			}
 			last, err = w.page(binary.NativeEndian.Uint64(e[8:]), key, next)
 		case binary.NativeEndian.Uint32(e)&leafBucket != 0:
+			w.within, w.buckets = string(key), append(w.buckets, string(key))
 			err = w.bucket(id, value)
+			w.within = ""
+		case w.within == bucketValues:
+			w.values[string(key)] = value
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
 	return last, nil
+}
+
+// countFits tells whether the first key follows the last element, as bbolt writes it. A count that is
+// too low would silently drop the last entries.
+func countFits(elements []byte, flags uint16, count int) bool {
+	if len(elements) < elementSize {
+		return count == 0
+	}
+	if flags == flagLeaf {
+		elements = elements[4:]
+	}
+	return binary.NativeEndian.Uint32(elements) == uint32(count*elementSize)
 }
 
 // bucket checks everything below a bucket's entry v on page id.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"time"
 
@@ -24,6 +25,11 @@ type Config struct {
 	// RequireState makes Open refuse a folder without Raft state. Set it when this node was a
 	// member before, so that lost files are not taken for a first start.
 	RequireState bool
+	// VoteFloor is for a member that returns with an empty folder, after it was removed and added
+	// without a vote by the entry at this index. Until it has that entry, it neither votes nor leads:
+	// earlier entries still name it as a voter, perhaps as the only one. The folder remembers the
+	// value. Default (0): none.
+	VoteFloor uint64
 
 	// FSM is the state machine. Open calls its Restore if there is a snapshot. Required.
 	FSM raft.BatchingFSM
@@ -81,6 +87,12 @@ type Config struct {
 	// count. Default (0): 10 s.
 	StoreDeadline time.Duration
 
+	// CheckCopy reads what OnDisk.Copy returned at another member, before that replaces anything
+	// here. After an error, the copy is dropped and the leader sends another. May be nil.
+	CheckCopy func(io.Reader) error
+
+	// salvage accepts a log that has lost its end. Only Recover sets it.
+	salvage bool
 	// wrapDB lets tests simulate a disk that fails or hangs.
 	wrapDB func(db) db
 }

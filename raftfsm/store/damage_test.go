@@ -43,7 +43,7 @@ func refused(t *testing.T, dir, what string) {
 		_ = n.Close()
 		t.Fatalf("%s: it started", what)
 	}
-	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), wipe) || !strings.Contains(err.Error(), dir) {
+	if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), Advice) || !strings.Contains(err.Error(), dir) {
 		t.Fatalf("%s: %v", what, err)
 	}
 }
@@ -113,7 +113,7 @@ func TestFailedRestoreIsRefused(t *testing.T) {
 	dir, _ := history(t)
 	boom := errors.New("another cluster's")
 	_, err := tryOpen(t, newHub(), 1, dir, func(c *Config) { c.FSM = &sumFSM{restoreErr: boom} })
-	if !errors.Is(err, boom) || !strings.Contains(err.Error(), wipe) {
+	if !errors.Is(err, boom) || !strings.Contains(err.Error(), Advice) {
 		t.Fatalf("failed restore: %v", err)
 	}
 }
@@ -140,7 +140,7 @@ func TestFlippedBytesInTheLog(t *testing.T) {
 		n, err := tryOpen(t, newHub(), 1, dir)
 		if err != nil {
 			noticed++
-			if !strings.Contains(err.Error(), wipe) {
+			if !strings.Contains(err.Error(), Advice) {
 				t.Fatalf("%s: %v", what, err)
 			}
 			return
@@ -239,7 +239,7 @@ func TestDamagedEntryIsFatalWhenRead(t *testing.T) {
 
 func refused2(t *testing.T, dir string) {
 	t.Helper()
-	if _, err := tryOpen(t, newHub(), 1, dir); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), wipe) {
+	if _, err := tryOpen(t, newHub(), 1, dir); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), Advice) {
 		t.Fatalf("opened with a damaged entry: %v", err)
 	}
 }

@@ -26,5 +26,9 @@ var (
 	ErrDamaged = errors.New("damaged")
 )
 
-// wipe tells a person what to do about damage.
-const wipe = "remove this node from the cluster, empty its data folder and let it join again as a new member"
+// Advice tells an operator what to do about damage. It ends the errors that stop a member. A member
+// cannot know whether the others are sound, so the advice covers each case.
+const Advice = "keep a copy of the data folder, which may have the last copy of the data. " +
+	"If the other nodes work without this one, remove it, empty its data folder and let it join again as a new member. " +
+	"If too few are sound, run `imctl raft recover` on those. " +
+	"If none is, use `imctl cluster restore` in a new cluster, or see 'Damaged disks' in the manual"

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"strings"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
@@ -51,8 +52,8 @@ func newer(what string, found, known uint64) error {
 // advise adds what to do about a file that cannot be used. A newer program's file is intact, and
 // its error has the advice already.
 func advise(err error) error {
-	if errors.Is(err, wire.ErrNewer) {
+	if errors.Is(err, wire.ErrNewer) || strings.HasSuffix(err.Error(), Advice) {
 		return err
 	}
-	return fmt.Errorf("%w; %s", err, wipe)
+	return fmt.Errorf("%w; %s", err, Advice)
 }

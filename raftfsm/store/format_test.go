@@ -63,7 +63,7 @@ func TestNewerFolderIsRefusedWithoutAdviceToWipe(t *testing.T) {
 			change := makeNewer(t, dir)
 			before, _ := os.ReadFile(newestSnapshot(t, dir))
 			_, err := tryOpen(t, newHub(), 1, dir, change)
-			if !errors.Is(err, wire.ErrNewer) || errors.Is(err, ErrDamaged) || strings.Contains(err.Error(), wipe) {
+			if !errors.Is(err, wire.ErrNewer) || errors.Is(err, ErrDamaged) || strings.Contains(err.Error(), Advice) {
 				t.Fatalf("got %v, want only the advice to start the newer version", err)
 			}
 			if after, _ := os.ReadFile(newestSnapshot(t, dir)); !bytes.Equal(before, after) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,6 +27,7 @@ type disk struct {
 	local    raft.ServerID
 	overlap  bool                     // see overlap.go
 	behind   atomic.Pointer[ownWrite] // the last write that overlapped
+	deleting sync.Mutex               // held while entries are deleted, so that checks do not miss them
 
 	applied   atomic.Uint64 // the last entry that the state machine has got
 	fsync     Durations
@@ -155,7 +157,7 @@ func (d *disk) GetLog(index uint64, l *raft.Log) error {
 	if err == nil {
 		return nil
 	}
-	d.fail.halt(fmt.Errorf("entry %d of the Raft log is damaged: %w; %s", index, err, wipe))
+	d.fail.halt(fmt.Errorf("entry %d of the Raft log is %w: %w; %s", index, ErrDamaged, err, Advice))
 	return nil
 }
 
@@ -184,7 +186,7 @@ func (d *disk) LastIndex() (uint64, error) { return d.bound("last", d.db.LastInd
 func (d *disk) bound(which string, fn func() (uint64, error)) (i uint64, err error) {
 	d.settle(everything)
 	if i, err = guardIndex(fn); err != nil {
-		d.fail.halt(fmt.Errorf("read the %s index of the Raft log: %w; %s", which, err, wipe))
+		d.fail.halt(fmt.Errorf("read the %s index of the Raft log: %w; %s", which, err, Advice))
 	}
 	return i, nil
 }
@@ -222,7 +224,7 @@ func (d *disk) DeleteRange(low, high uint64) error {
 		}
 		if low > first && low <= d.applied.Load() { // from the first entry on, a snapshot replaces all
 			d.fail.halt(fmt.Errorf("the leader lacks entry %d, on which the voters had agreed: one of them lost its memory, "+
-				"for example by an old backup. The tables differ now; %s", low, wipe))
+				"for example by an old backup. The tables differ now; %s", low, Advice))
 		}
 	}
 	chunk := uint64(deleteChunk)
@@ -238,7 +240,11 @@ func (d *disk) DeleteRange(low, high uint64) error {
 			b = min(high, low+chunk-1)
 			low = b + 1
 		}
-		d.write(what, func() error { return d.db.DeleteRange(a, b) })
+		d.write(what, func() error {
+			d.deleting.Lock()
+			defer d.deleting.Unlock()
+			return d.db.DeleteRange(a, b)
+		})
 		if suffix {
 			d.configs.truncated(a)
 			if a == 0 {

@@ -65,7 +65,7 @@ func (s *Store) checkMark(last uint64) error {
 		err = fmt.Errorf("the state has entry %d, and the Raft log ends at %d", at, max(last, marked))
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w: %w; %s", s.cfg.Dir, ErrDamaged, err, wipe)
+		return fmt.Errorf("%s: %w: %w; %s", s.cfg.Dir, ErrDamaged, err, Advice)
 	}
 	return nil
 }

@@ -37,6 +37,9 @@ type Found struct {
 // replaces the log by a snapshot whose configuration is members. The member's term rises far above
 // any that the former cluster can have reached.
 //
+// Unlike Open, Recover accepts a log that has lost its end, because no better one may be left. It
+// keeps a damaged last segment as a file *.damaged.
+//
 // A member without any state begins anew if it is the only one. Otherwise it stays empty. The first
 // election needs all voters, so that the one with the most recent log wins.
 //
@@ -54,6 +57,7 @@ func Recover(cfg Config, members []Member, before func(Found) error) (found Foun
 	if err != nil {
 		return found, err
 	}
+	cfg.salvage = true
 	s, err := openFolder(cfg)
 	if err != nil {
 		return found, err
@@ -146,6 +150,9 @@ func (s *Store) raiseTerm() error {
 		return err
 	}
 	s.stable.put(keyTerm, binary.BigEndian.AppendUint64(nil, term+recoverTermStep))
+	if s.stable.floor > 0 { // that entry may be lost with the others
+		s.stable.put(keyFloor, make([]byte, 8))
+	}
 	return nil
 }
 

@@ -31,7 +31,7 @@ func (onWindows) Delete(string, string) error { return errAccessDenied }
 func TestSegmentsOnWindows(t *testing.T) {
 	denying := onWindows{fs.New()}
 	// Without the replacement, the injected fault strikes at the first entry.
-	log, err := openSegments(t.TempDir(), smallSegment, segmentFS("linux", denying), quiet)
+	log, err := openSegments(t.TempDir(), Config{SegmentBytes: smallSegment, SegmentFS: segmentFS("linux", denying), Logger: quiet})
 	if err == nil {
 		err = errors.Join(log.StoreLog(&raft.Log{Index: 1, Term: 1}), log.Close())
 	}

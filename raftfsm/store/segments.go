@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -20,33 +19,40 @@ import (
 // file has terms, votes and the list of these files. A log of many bytes is 1.5 to 2 times as fast
 // that way, and half as much is written.
 type segments struct {
-	db  // terms and votes
-	log *wal.WAL
+	db   // terms and votes
+	list *segmentList
+	end  *endWriter
+	log  *wal.WAL
 }
 
 const segmentsDir = "log"
 
-// openSegments opens the log in dir, or creates one. size is that of a file.
-func openSegments(dir string, size int, files types.VFS, log *slog.Logger) (db, error) {
+// openSegments opens the log in dir, or creates one.
+func openSegments(dir string, cfg Config) (db, error) {
 	b, err := openBolt(dir)
 	if err != nil {
 		return nil, err
 	}
+	meta := &segmentList{db: b, dir: dir, fs: cfg.SegmentFS, salvage: cfg.salvage}
 	dir = filepath.Join(dir, segmentsDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, errors.Join(fmt.Errorf("create the folder for the Raft log: %w", err), b.Close())
 	}
-	filer := segment.NewFiler(dir, files)
-	meta := &segmentList{db: b, files: filer}
+	end, err := openEnd(meta.dir)
+	if err != nil {
+		return nil, errors.Join(err, b.Close())
+	}
+	meta.files = segment.NewFiler(dir, meta.fs)
 	var w *wal.WAL
 	err = guard(func() (err error) {
-		w, err = wal.Open(dir, wal.WithMetaStore(meta), wal.WithSegmentFiler(lightFiler{filer}), wal.WithSegmentSize(size), wal.WithLogger(newRaftLog(log)))
+		w, err = wal.Open(dir, wal.WithMetaStore(meta), wal.WithSegmentFiler(endFiler{lightFiler{meta.files}, end}),
+			wal.WithSegmentSize(cfg.SegmentBytes), wal.WithLogger(newRaftLog(cfg.Logger)))
 		return err
 	})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", dir, ErrDamaged, err, wipe), b.Close())
+		return nil, errors.Join(fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", dir, ErrDamaged, err, Advice), b.Close(), end.file.Close())
 	}
-	return &segments{b, w}, nil
+	return &segments{db: b, list: meta, end: end, log: w}, nil
 }
 
 func (s *segments) FirstIndex() (uint64, error)            { return s.log.FirstIndex() }
@@ -55,7 +61,33 @@ func (s *segments) GetLog(index uint64, l *raft.Log) error { return s.log.GetLog
 func (s *segments) StoreLog(l *raft.Log) error             { return s.log.StoreLog(l) }
 func (s *segments) StoreLogs(logs []*raft.Log) error       { return s.log.StoreLogs(logs) }
 func (s *segments) DeleteRange(low, high uint64) error     { return s.log.DeleteRange(low, high) }
-func (s *segments) Close() error                           { return errors.Join(s.log.Close(), s.db.Close()) }
+
+func (s *segments) Close() error {
+	return errors.Join(s.log.Close(), s.db.Close(), s.end.file.Close())
+}
+
+// checkPresent looks for the file of each segment that has entries. No entries may be deleted
+// meanwhile.
+func (s *segments) checkPresent() error {
+	last, err := s.LastIndex() // first, because a new segment is listed before it is created
+	if err != nil {
+		return err
+	}
+	state, err := s.list.state()
+	if err != nil {
+		return err
+	}
+	files, err := s.list.files.List()
+	if err != nil {
+		return err
+	}
+	for _, info := range state.Segments {
+		if _, ok := files[info.ID]; !ok && info.BaseIndex <= last {
+			return fmt.Errorf("%s: %w", filepath.Join(s.list.dir, segmentsDir, segment.FileName(info)), os.ErrNotExist)
+		}
+	}
+	return nil
+}
 
 // IsMonotonic says that the log can have no gap, so Raft deletes it before it goes on behind a
 // snapshot.
@@ -64,15 +96,15 @@ func (*segments) IsMonotonic() bool { return true }
 // segmentList is the list of the log's files. The bbolt file has it under one key.
 type segmentList struct {
 	db
-	files types.SegmentFiler
+	dir     string // has the bbolt file
+	fs      types.VFS
+	files   types.SegmentFiler
+	salvage bool // see Config
 }
 
 const keySegments = "Segments"
 
-// Load implements types.MetaStore. A crash can interrupt the end of a file: the file has its index,
-// and the list does not say so. The library would refuse every append then, and the index may be
-// torn. So the entries move to a new file.
-func (l *segmentList) Load(string) (state types.PersistentState, err error) {
+func (l *segmentList) state() (state types.PersistentState, err error) {
 	b, err := l.Get([]byte(keySegments))
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
 		return state, nil
@@ -83,20 +115,33 @@ func (l *segmentList) Load(string) (state types.PersistentState, err error) {
 	if err == nil {
 		err = json.Unmarshal(b, &state)
 	}
-	if err != nil || len(state.Segments) == 0 {
+	return state, err
+}
+
+// Load implements types.MetaStore. A crash can interrupt the end of a file: the file has its index,
+// and the list does not say so. The library would refuse every append then, and the index may be
+// torn. So the entries move to a new file.
+func (l *segmentList) Load(string) (state types.PersistentState, err error) {
+	if state, err = l.state(); err != nil {
 		return state, err
+	}
+	if len(state.Segments) == 0 {
+		return state, l.checkUnlisted()
 	}
 	last := &state.Segments[len(state.Segments)-1]
 	if !last.SealTime.IsZero() {
 		return state, nil
 	}
 	tail, err := l.files.RecoverTail(*last)
-	if errors.Is(err, os.ErrNotExist) {
+	if errors.Is(err, os.ErrNotExist) && (l.acknowledged(*last) == 0 || l.salvage) {
 		return state, nil // the library makes the file
 	} else if err != nil {
 		return state, err
 	}
 	sealed, _, err := tail.Sealed()
+	if err == nil {
+		err = l.checkTail(*last, tail.LastIndex())
+	}
 	if err == nil && sealed {
 		next := *last
 		next.ID, next.BaseIndex = state.NextSegmentID, last.MinIndex

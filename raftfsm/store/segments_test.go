@@ -69,7 +69,7 @@ func TestInterruptedRotation(t *testing.T) {
 // interruptedRotation may also tear the write that ended the segment. Its entry is lost then.
 func interruptedRotation(t *testing.T, torn bool) {
 	dir := t.TempDir()
-	s, err := openSegments(dir, smallSegment, fs.New(), quiet)
+	s, err := openSegments(dir, Config{SegmentBytes: smallSegment, SegmentFS: fs.New(), Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +81,7 @@ func interruptedRotation(t *testing.T, torn bool) {
 		t.Fatal(err)
 	}
 	logs := filepath.Join(dir, segmentsDir)
-	w, err := wal.Open(logs, wal.WithMetaStore(&crashed{segmentList: &segmentList{db: b, files: segment.NewFiler(logs, fs.New())}, commits: 1}), wal.WithSegmentSize(smallSegment), wal.WithLogger(newRaftLog(quiet)))
+	w, err := wal.Open(logs, wal.WithMetaStore(&crashed{segmentList: &segmentList{db: b, dir: dir, fs: fs.New(), files: segment.NewFiler(logs, fs.New())}, commits: 1}), wal.WithSegmentSize(smallSegment), wal.WithLogger(newRaftLog(quiet)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func interruptedRotation(t *testing.T, torn bool) {
 		last--
 		tear(t, logs)
 	}
-	if s, err = openSegments(dir, smallSegment, fs.New(), quiet); err != nil {
+	if s, err = openSegments(dir, Config{SegmentBytes: smallSegment, SegmentFS: fs.New(), Logger: quiet}); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()

@@ -104,11 +104,12 @@ func readSnapshot(r io.ReaderAt, fileSize int64) (m *raft.SnapshotMeta, start in
 
 // snapSink writes a snapshot. Only one goroutine may use it.
 type snapSink struct {
-	s    *snapStore
-	meta raft.SnapshotMeta
-	f    *os.File
-	w    *bufio.Writer
-	tmp  string
+	s     *snapStore
+	meta  raft.SnapshotMeta
+	f     *os.File
+	w     *bufio.Writer
+	tmp   string
+	start int64 // of the state in the file
 
 	size     int64
 	unsynced int64
@@ -173,6 +174,9 @@ func (k *snapSink) Close() error {
 		k.s.failed("finish", k.tmp, err)
 		return errors.Join(err, os.Remove(k.tmp))
 	}
+	if k.err = k.checkCopy(); k.err != nil {
+		return errors.Join(k.err, os.Remove(k.tmp))
+	}
 	k.meta.Size = k.size
 	if err := k.s.install(k.tmp, &k.meta); err != nil {
 		k.s.failed("finish", k.tmp, err)
@@ -222,7 +226,7 @@ func (k *snapReader) Read(b []byte) (int, error) {
 	default:
 		return n, nil
 	}
-	k.err = fmt.Errorf("snapshot %s: %w; %s", k.f.Name(), k.err, wipe)
+	k.err = fmt.Errorf("snapshot %s: %w; %s", k.f.Name(), k.err, Advice)
 	k.s.fail.fail(k.err)
 	return 0, k.err
 }

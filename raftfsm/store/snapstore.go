@@ -33,6 +33,7 @@ type snapStore struct {
 	fail      *failStop
 	installed func(*raft.SnapshotMeta) // called once a snapshot is safe on the disk
 	state     OnDisk                   // nil: snapshots hold the whole state
+	checkCopy func(io.Reader) error    // see Config.CheckCopy
 	// Raft has started: marks are opened only for members that are behind.
 	running atomic.Bool
 
@@ -88,9 +89,10 @@ func (s *snapStore) open(name string) (m *raft.SnapshotMeta, f *os.File, sum uin
 	if f, err = os.Open(filepath.Join(s.dir, name)); err != nil {
 		return nil, nil, 0, err
 	}
+	opened := f // a failure returns nil
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, f.Close())
+			err = errors.Join(err, opened.Close())
 		}
 	}()
 	st, err := f.Stat()
@@ -120,6 +122,7 @@ func (s *snapStore) Create(version raft.SnapshotVersion, index, term uint64, c r
 	if err != nil {
 		return nil, err
 	}
+	k.start = int64(len(head))
 	k.tmp = filepath.Join(s.dir, k.meta.ID+tmpSuffix)
 	if k.f, err = os.OpenFile(k.tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600); err != nil {
 		s.failed("create", k.tmp, err)

@@ -22,6 +22,7 @@ const (
 const (
 	keyVote     = "Vote"          // term u64 · candidate
 	keySnapshot = "SnapshotIndex" // of the newest snapshot that was completed here
+	keyFloor    = "VoteFloor"     // see Config.VoteFloor
 )
 
 // stable is the other half of disk: Raft's term and vote. Every value has a checksum, for the
@@ -37,6 +38,7 @@ const (
 // concurrent use.
 type stable struct {
 	*disk
+	floor uint64 // fixed before Raft starts: see Config.VoteFloor
 
 	mu       sync.Mutex
 	voteTerm uint64 // guarded by mu: set, not yet written
@@ -47,6 +49,10 @@ var _ raft.StableStore = (*stable)(nil)
 func (s *stable) Set(key, val []byte) error {
 	name := string(key)
 	if name == keyVoteCand {
+		// Raft grants no vote that it cannot store, not even to itself.
+		if r := s.raft.Load(); s.floor > 0 && (r == nil || r.LastIndex() < s.floor) {
+			return errors.New("this member has lost its log, and does not vote before it has caught up")
+		}
 		s.mu.Lock()
 		term := s.voteTerm
 		s.mu.Unlock()
@@ -54,6 +60,18 @@ func (s *stable) Set(key, val []byte) error {
 	}
 	s.put(name, val)
 	return nil
+}
+
+// loadFloor sets floor. A given one replaces the folder's.
+func (s *stable) loadFloor(given uint64) (err error) {
+	if s.floor = given; given > 0 {
+		value := sealValue(keyFloor, binary.BigEndian.AppendUint64(nil, given))
+		return guard(func() error { return s.db.Set([]byte(keyFloor), value) })
+	}
+	if s.floor, err = s.getUint64(keyFloor); errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (s *stable) SetUint64(key []byte, val uint64) error {
@@ -81,7 +99,7 @@ func (s *stable) GetUint64(key []byte) (uint64, error) {
 
 func (s *stable) orHalt(key string, err error) error {
 	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		s.fail.halt(fmt.Errorf("read %s of the Raft store: %w; %s", key, err, wipe))
+		s.fail.halt(fmt.Errorf("read %s of the Raft store: %w; %s", key, err, Advice))
 	}
 	return err
 }

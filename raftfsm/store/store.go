@@ -91,6 +91,9 @@ func openFolder(cfg Config) (*Store, error) {
 	if err == nil {
 		err = s.checkFolder()
 	}
+	if err == nil {
+		err = s.stable.loadFloor(cfg.VoteFloor)
+	}
 	if err != nil {
 		return nil, errors.Join(err, s.abort())
 	}
@@ -101,9 +104,9 @@ func (s *Store) openDisk() error {
 	if err := os.MkdirAll(s.cfg.Dir, 0o700); err != nil {
 		return fmt.Errorf("create the folder for the Raft log: %w", err)
 	}
-	open := openBolt
-	if size := s.cfg.SegmentBytes; size > 0 {
-		open = func(dir string) (db, error) { return openSegments(dir, size, s.cfg.SegmentFS, s.cfg.Logger) }
+	open := openBoltLog
+	if s.cfg.SegmentBytes > 0 {
+		open = func(dir string) (db, error) { return openSegments(dir, s.cfg) }
 	}
 	b, err := open(s.cfg.Dir)
 	if err != nil {
@@ -126,6 +129,7 @@ func (s *Store) openDisk() error {
 		s.disk.configs.installed(m)
 	}
 	s.snaps.installed = s.snapshotInstalled
+	s.snaps.checkCopy = s.cfg.CheckCopy
 	s.snaps.state, _ = s.cfg.FSM.(OnDisk)
 	return nil
 }
@@ -135,7 +139,7 @@ func (s *Store) openDisk() error {
 // start as a new node over the others.
 func (s *Store) checkFolder() error {
 	bad := func(format string, args ...any) error {
-		return fmt.Errorf("%s: %w: %s; %s", s.cfg.Dir, ErrDamaged, fmt.Sprintf(format, args...), wipe)
+		return fmt.Errorf("%s: %w: %s; %s", s.cfg.Dir, ErrDamaged, fmt.Sprintf(format, args...), Advice)
 	}
 	var snap, snapTerm uint64
 	if m := s.snaps.last(); m != nil {
@@ -169,6 +173,11 @@ func (s *Store) checkFolder() error {
 			return bad("the snapshot at index %d is missing", v)
 		case key == keyTerm && v < snapTerm:
 			return bad("a snapshot is of term %d, the log knows of term %d only: its terms and votes are lost", snapTerm, v)
+		}
+	}
+	if end := readEnd(s.cfg.Dir); s.cfg.SegmentBytes == 0 && !s.cfg.salvage {
+		if term < end.scope || term == end.scope && max(last, snap) < end.index {
+			return bad("the log had entry %d of term %d, and now ends at entry %d in term %d", end.index, end.scope, last, term)
 		}
 	}
 	if last < snap && last > 0 && s.disk.IsMonotonic() {
@@ -228,7 +237,7 @@ func (s *Store) startRaft() error {
 	case s.fail.hasFailed() != nil:
 		return s.fail.err
 	case errors.Is(err, ErrDamaged):
-		return fmt.Errorf("start Raft: %w; %s", err, wipe)
+		return fmt.Errorf("start Raft: %w; %s", err, Advice)
 	case err != nil:
 		return fmt.Errorf("start Raft: %w", err)
 	}

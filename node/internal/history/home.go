@@ -22,7 +22,8 @@ type Home interface {
 	// Mismatch tells if this node was started for another store than the cluster has. Such a node
 	// must neither store nor read, or the conversations would be in two places.
 	Mismatch() *wire.Error
-	// Storage returns nil until Tend has opened it. A node without a copy never has one.
+	// Storage returns nil until Tend has opened it. A node without a copy never has one, and a
+	// damaged copy is replaced by another.
 	Storage() Storage
 	// Election returns the Raft group whose leader writes. It is nil only while Storage is.
 	Election() *store.Store
@@ -58,6 +59,11 @@ type Home interface {
 	// Filling tells whether this node votes on routes while its copy is still being filled. Until
 	// then, the loss of another copy can end the store.
 	Filling() bool
+	// Inspect reads all files of this node's copy, which may take long. Damage is an error.
+	Inspect(ctx context.Context) error
+	// Dismiss takes the vote of a node that has closed its damaged copy, and lets it join anew. It
+	// blocks until that is committed, and returns the entry of the log. Only the writer can do it.
+	Dismiss(ctx context.Context, id wire.NodeID) (uint64, error)
 }
 
 // Tick is the time between two calls of Home.Tend.
@@ -95,6 +101,10 @@ type Host struct {
 	Position func() At
 	// Survey asks all nodes for their part in the store.
 	Survey func(context.Context) []Copy
+	// InspectAll is Survey after Home.Inspect at each node.
+	InspectAll func(context.Context) []Copy
+	// Resign calls Home.Dismiss for this node at the writer. It returns 0 if that runs an older release.
+	Resign func(ctx context.Context, writer wire.NodeID) (uint64, error)
 	// Reached asks another node whether its copy has a change.
 	Reached func(context.Context, wire.NodeID, At) bool
 }

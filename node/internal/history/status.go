@@ -26,6 +26,10 @@ type Status struct {
 	Opening bool `cbor:"12,keyasint,omitempty"`
 	// The copy has sessions or retained messages, which are no changes.
 	Sessions bool `cbor:"13,keyasint,omitempty"`
+	// The copy is damaged, and no new one has taken its place yet. Copy.Problem says more.
+	Damaged bool `cbor:"20,keyasint,omitempty"`
+	// The node has replaced a damaged copy, and still has its files.
+	Replaced bool `cbor:"21,keyasint,omitempty"`
 }
 
 // Copy is what a node says of its part in stored conversations.
@@ -37,4 +41,6 @@ type Copy struct {
 	Rows   int    `cbor:"3,keyasint,omitempty"`
 	// Why the node cannot use the store, and what to do.
 	Problem string `cbor:"4,keyasint,omitempty"`
+	// The result of Home.Dismiss, if the request was for that.
+	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
 }

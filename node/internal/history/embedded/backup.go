@@ -24,12 +24,11 @@ func (m *member) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 
 // backup is Copy without the remains of what was deleted.
 func (m *machine) backup(ctx context.Context) (r io.ReadCloser, size int64, err error) {
-	dir := fmt.Sprintf("%s.copy%d", m.Dir, m.copies.Add(1))
-	m.mu.RLock()
-	index, err := m.state.copyTo(dir)
-	m.mu.RUnlock()
+	dir := m.newCopyDir()
+	index, err := m.copyTo(dir)
 	if err == nil {
 		r, size, err = openRewrite(ctx, m.StateConfig, dir, index)
+		err = m.found(err)
 	}
 	if err != nil {
 		return nil, 0, errors.Join(err, m.FS.RemoveAll(dir))
@@ -104,9 +103,10 @@ func (s *State) renumber(index uint64, before progress) error {
 // Checksum reads everything as it was at the Seq in the answer to a Check. It returns a checksum
 // and the number of rows. All members must have the same. Damage is an error.
 func (g *Group) Checksum(ctx context.Context, index uint64) (sum uint64, rows int, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return sum, rows, err
+	}
+	defer g.machine.leave(&err)
 	s, replaced := g.machine.state, g.machine.replaced
 	for s.Index() < index {
 		select {

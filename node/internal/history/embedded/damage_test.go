@@ -15,6 +15,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/raftfsm/store"
 )
 
 const flippedMessages = 300
@@ -89,7 +90,7 @@ func TestFlippedBytes(t *testing.T) {
 			switch got, err := readFlipped(t, bad); {
 			case err == nil && got != want:
 				t.Errorf("%s, byte %d of %d: damage is served, %d messages", f.Name(), at, len(b), strings.Count(got, "\n"))
-			case err != nil && (!strings.HasSuffix(err.Error(), replaceCopy) || len(err.Error()) > 800):
+			case err != nil && (!strings.HasSuffix(err.Error(), store.Advice) || len(err.Error()) > 800):
 				t.Errorf("%s, byte %d of %d: no short advice: %v", f.Name(), at, len(b), err)
 			case err != nil:
 				noticed[filepath.Ext(f.Name())]++

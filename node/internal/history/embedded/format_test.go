@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/raftfsm/store"
 )
 
 var hello = history.Op{Kind: history.Send, From: "alice", To: history.Address{Name: "bob"}, Sender: 1, ID: 1, Payload: []byte("hello")}
@@ -30,7 +31,7 @@ func applyNext(t *testing.T, s *State, ops ...history.Op) []history.Answer {
 
 func wantNewer(t *testing.T, err error) {
 	t.Helper()
-	if !errors.Is(err, wire.ErrNewer) || strings.Contains(err.Error(), replaceCopy) {
+	if !errors.Is(err, wire.ErrNewer) || strings.Contains(err.Error(), store.Advice) {
 		t.Fatalf("got %v, want only the advice to start the newer version", err)
 	}
 }

@@ -10,13 +10,11 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
@@ -50,44 +48,33 @@ type GroupConfig struct {
 // openMachine opens the state, and completes the configuration of its Raft group.
 func openMachine(cfg *GroupConfig) (*machine, error) {
 	m := &machine{StateConfig: StateConfig{
-		Dir: filepath.Join(cfg.Dir, "state"), FS: cmp.Or(cfg.FS, vfs.Default), Log: cfg.Raft.Logger, Fatal: cfg.Raft.Fatal,
+		Dir: filepath.Join(cfg.Dir, stateDir), FS: cmp.Or(cfg.FS, vfs.Default), Log: cfg.Raft.Logger, Fatal: cfg.Raft.Fatal,
 	}, replaced: make(chan struct{})}
 	err := m.tidy()
 	if err == nil {
 		m.state, err = OpenState(m.StateConfig)
 	}
 	cfg.Raft.Dir, cfg.Raft.FSM, cfg.Raft.RequireState = filepath.Join(cfg.Dir, logDir), m, cfg.WasMember
+	cfg.Raft.CheckCopy = m.checkReceived
 	// An entry has up to half a megabyte, so a few of them fill a request.
 	cfg.Raft.MaxAppendEntries, cfg.Raft.Overlap = 16, true
 	cfg.Raft.TrailingLogs, cfg.Raft.SegmentBytes = cmp.Or(cfg.Raft.TrailingLogs, 128), cmp.Or(cfg.Raft.SegmentBytes, segmentBytes)
 	return m, err
 }
 
-// Recover makes a stopped member the member of a group that has only these voters, after a majority
-// was lost for good. See store.Recover. Raft needs only Local and Logger.
-func Recover(cfg GroupConfig, voters []wire.NodeID) error {
-	cfg.Raft.Fatal = func(error) {} // failures are returned
-	m, err := openMachine(&cfg)
-	if err != nil {
-		return err
-	}
-	var members []store.Member
-	for _, id := range voters {
-		members = append(members, store.Member{ID: id, Voter: true})
-	}
-	_, err = store.Recover(cfg.Raft, members, nil)
-	return errors.Join(err, m.state.Close())
-}
-
 // OpenGroup opens a folder, or makes it.
-func OpenGroup(cfg GroupConfig) (*Group, error) {
+func OpenGroup(cfg GroupConfig) (*Group, error) { return openGroup(cfg, nil) }
+
+// openGroup also takes machine.report.
+func openGroup(cfg GroupConfig, report func(error) error) (*Group, error) {
 	m, err := openMachine(&cfg)
 	if err != nil {
 		return nil, errors.Join(err, cfg.Raft.Layer.Close())
 	}
+	m.report = report
 	g := &Group{machine: m}
 	if g.Store, err = store.Open(cfg.Raft); err != nil {
-		return nil, errors.Join(err, m.state.Close())
+		return nil, errors.Join(err, m.closeState())
 	}
 	m.started.Store(true)
 	if len(cfg.Founders) > 0 {
@@ -107,8 +94,18 @@ func (g *Group) Close() error {
 	g.machine.mu.RUnlock()
 	g.machine.mu.Lock()
 	defer g.machine.mu.Unlock()
-	g.machine.state.flushWithin(closeWait)
-	return errors.Join(err, g.machine.state.Close())
+	if !g.machine.closed.Load() {
+		g.machine.state.flushWithin(closeWait)
+	}
+	return errors.Join(err, g.machine.closeState())
+}
+
+// closeState may be repeated, because a failed Restore leaves the state closed. Nobody may read.
+func (m *machine) closeState() error {
+	if m.closed.Swap(true) {
+		return nil
+	}
+	return m.state.Close()
 }
 
 // closeWait bounds a flush at the end. A disk may hang.
@@ -132,17 +129,19 @@ func (g *Group) Append(ops []history.Op, done func([]history.Answer, error)) {
 
 // Ask implements history.Storage.
 func (g *Group) Ask(_ context.Context, q history.Query, known history.At) (r history.Reply, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return r, err
+	}
+	defer g.machine.leave(&err)
 	return g.machine.state.Ask(q, known)
 }
 
 // Feed implements history.Storage.
 func (g *Group) Feed(_ context.Context, after history.At) (some []history.Change, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return some, err
+	}
+	defer g.machine.leave(&err)
 	return g.machine.state.Feed(after)
 }
 
@@ -156,12 +155,16 @@ func (g *Group) Last() history.At {
 // machine is the State as a state machine of Raft.
 type machine struct {
 	StateConfig
+	report func(error) error // gets damage, and returns the error for users; may be nil
 
 	mu       sync.RWMutex // held to replace state; readers hold it while they read
 	state    *State
 	replaced chan struct{} // closed before state is replaced, and replaced with it
 	copies   atomic.Uint32 // made so far
 	started  atomic.Bool   // Open has returned, so each later Restore comes from a leader
+	closed   atomic.Bool   // state is; changes while mu is held
+
+	refusedCopy atomic.Bool // the last copy from a leader was damaged
 
 	// Owned by the goroutine that applies.
 	failed error
@@ -174,8 +177,11 @@ var _ store.OnDisk = (*machine)(nil)
 // as a whole, so it must be small beside a small disk.
 const segmentBytes = 16 << 20
 
-// logDir is the folder of the Raft log, beside the state.
-const logDir = "raft"
+// The folders of a member.
+const (
+	logDir   = "raft"
+	stateDir = "state"
+)
 
 // tidy makes the folders, and deletes copies that a former process was sending or unpacking.
 func (m *machine) tidy() error {
@@ -216,20 +222,6 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
-// judge ends the node if a failure shows damage on its disk. It is to be deferred. Pebble panics
-// over some damage.
-func (m *machine) judge(err *error) {
-	if p := recover(); p != nil {
-		if _, bug := p.(runtime.Error); bug {
-			panic(p)
-		}
-		*err = fmt.Errorf("%w: %v", history.ErrDamaged, p)
-	}
-	if errors.Is(*err, history.ErrDamaged) || pebble.IsCorruptionError(*err) {
-		m.Fatal(fmt.Errorf("%w; %s", *err, replaceCopy))
-	}
-}
-
 func (m *machine) apply(l *raft.Log) (answers any, err error) {
 	defer m.judge(&err)
 	at, ops, err := decodeOps(m.ops, l.Data)
@@ -248,8 +240,13 @@ func (m *machine) Index() uint64 {
 
 // Snapshot implements raft.FSM.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	if m.failed != nil { // the log must keep the entries that were skipped
+		return nil, m.failed
+	}
 	return store.Mark{Index: m.state.Index(), Flush: func() error {
-		m.mu.RLock() // a later state has more
+		if err := m.enter(); err != nil { // a later state has more
+			return err
+		}
 		defer m.mu.RUnlock()
 		return m.state.Flush()
 	}}, nil
@@ -257,10 +254,11 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 
 // Copy implements store.OnDisk.
 func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
-	dir := fmt.Sprintf("%s.copy%d", m.Dir, m.copies.Add(1))
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	index, err := m.state.copyTo(dir)
+	dir := m.newCopyDir()
+	index, err := m.copyTo(dir)
+	if err == nil {
+		err = m.found(asDamage(m.verifyCopy(dir)))
+	}
 	if err == nil {
 		r, size, err = openCopy(m.FS, dir, index)
 	}
@@ -268,6 +266,18 @@ func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
 		return nil, 0, errors.Join(err, m.FS.RemoveAll(dir))
 	}
 	return r, size, nil
+}
+
+// newCopyDir returns an unused name beside the state.
+func (m *machine) newCopyDir() string { return fmt.Sprintf("%s.copy%d", m.Dir, m.copies.Add(1)) }
+
+func (m *machine) copyTo(dir string) (uint64, error) {
+	if err := m.enter(); err != nil {
+		return 0, err
+	}
+	defer m.mu.RUnlock()
+	index, err := m.state.copyTo(dir)
+	return index, m.found(asDamage(err))
 }
 
 // Restore implements raft.FSM. A mark only says what the state must have. At the start, a copy
@@ -299,7 +309,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	// The process may end at any moment. A state without some of its files would count as damaged.
 	// One that is missing is made from the snapshot again.
 	old := m.Dir + ".old"
-	if err := errors.Join(m.state.Close(), m.FS.Rename(m.Dir, old)); err != nil {
+	if err := errors.Join(m.closeState(), m.FS.Rename(m.Dir, old)); err != nil {
 		return err
 	}
 	if err := errors.Join(m.FS.Rename(fresh, m.Dir), syncFolder(m.FS, m.FS.PathDir(m.Dir))); err != nil {
@@ -307,9 +317,10 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 	next, err := OpenState(m.StateConfig)
 	if err != nil {
-		return err // the node ends; until then, readers get errors from the closed state
+		return err
 	}
 	m.state = next
+	m.closed.Store(false)
 	if err := m.FS.RemoveAll(old); err != nil {
 		return err
 	}
@@ -320,32 +331,37 @@ func (m *machine) Restore(r io.ReadCloser) error {
 // Size returns the bytes that the state takes on the disk. The log beside it is bounded, and has
 // what was deleted for a while.
 func (g *Group) Size() uint64 {
-	g.machine.mu.RLock()
+	if g.machine.enter() != nil {
+		return 0
+	}
 	defer g.machine.mu.RUnlock()
 	return g.machine.state.Size()
 }
 
 // Free gives back the room of what was deleted.
 func (g *Group) Free(ctx context.Context) (err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return err
+	}
+	defer g.machine.leave(&err)
 	return g.machine.state.Free(ctx)
 }
 
 // Outdated implements history.Storage.
 func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return ops, next, err
+	}
+	defer g.machine.leave(&err)
 	return g.machine.state.Outdated(now, from)
 }
 
 // Pushed implements history.Storage.
 func (g *Group) Pushed(_ context.Context, since time.Time) (at history.At, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return at, err
+	}
+	defer g.machine.leave(&err)
 	if at = g.machine.state.now().pushed; at > 0 {
 		return at, nil
 	}

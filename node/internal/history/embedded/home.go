@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/scrub"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -24,6 +26,15 @@ type home struct {
 	copy   atomic.Pointer[member] // nil: this node has none
 	full   atomic.Bool            // the copy has no room
 	keptUp atomic.Int64           // when the copy was opened or last reached wanted, by clock.Now
+
+	election atomic.Pointer[store.Store] // of the latest copy, which may be closed
+	repair   repair
+	replaced atomic.Bool // the files of a damaged copy are still there
+	changing sync.Mutex  // held while the leader decides on a change of the members, and makes it
+
+	// Owned by keepHealing, by clock.Now.
+	inspectedUntil time.Duration
+	soundSince     time.Duration
 
 	// Owned by Tend.
 	wanted   history.At // a position that the copy did not have
@@ -39,10 +50,9 @@ func (h *home) Exists() bool  { return len(h.founders()) > 0 }
 func (h *home) OnNodes() bool { return h.Exists() }
 func (h *home) Full() bool    { return h.full.Load() }
 
-// A copy that fails ends its node, and it does not outlive its cluster.
+// A copy that fails is closed, and it does not outlive its cluster.
 
 func (*home) Trouble() *history.Failure                  { return nil }
-func (*home) Problem(context.Context) string             { return "" }
 func (*home) Verifiable() error                          { return nil }
 func (*home) Generation(context.Context) (uint16, error) { return 0, nil }
 
@@ -60,12 +70,7 @@ func (h *home) Storage() history.Storage {
 	return nil
 }
 
-func (h *home) Election() *store.Store {
-	if c := h.copy.Load(); c != nil {
-		return c.Store
-	}
-	return nil
-}
+func (h *home) Election() *store.Store { return h.election.Load() }
 
 func (h *home) Copied() history.At {
 	if c := h.copy.Load(); c != nil {
@@ -80,6 +85,9 @@ func (h *home) Tend(ctx context.Context) error {
 	voters, err := h.Voters()
 	if err != nil {
 		return err
+	}
+	if !h.tendRepair(voters) {
+		return nil
 	}
 	founders, c := h.founders(), h.copy.Load()
 	if c == nil {
@@ -115,14 +123,17 @@ func (h *home) open(founders []wire.NodeID) error {
 	}
 	raft := h.Raft
 	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
-	c, err := OpenGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was, Raft: raft})
+	raft.Fatal, raft.VoteFloor = h.failed, h.repair.now().floor
+	c, err := openGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, Raft: raft}, h.found)
 	if err != nil {
-		if was || errors.Is(err, store.ErrDamaged) || errors.Is(err, wire.ErrNewer) {
-			h.Raft.Fatal(err)
+		if was || isDamage(err) || errors.Is(err, wire.ErrNewer) {
+			h.failed(err)
+			return nil
 		}
 		return err
 	}
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
+	h.election.Store(c.Store)
 	h.copy.Store(&member{c})
 	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)
 	return nil
@@ -160,14 +171,24 @@ func (h *home) noteProgress(c *member) error {
 // roomRetry is the pause after a failure to make room.
 const roomRetry = 5 * time.Second
 
-// Remedy implements history.Home. It gives back what a full copy no longer needs, which may take
-// minutes.
+// Remedy implements history.Home.
 func (h *home) Remedy(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { h.keepHealing(ctx) })
+	wg.Go(func() { h.keepFreeing(ctx) })
+	scrub.Run(ctx, func(pace func(int) error) {
+		_ = h.checkFiles(ctx, pace) // found gets damage, and the next pass retries the rest
+	})
+}
+
+// keepFreeing gives back what a full copy no longer needs, which may take minutes.
+func (h *home) keepFreeing(ctx context.Context) {
 	for clock.Sleep(ctx, history.Tick) {
-		if !h.Full() {
+		c := h.copy.Load()
+		if c == nil || !h.Full() {
 			continue
 		}
-		c := h.copy.Load()
 		var err error
 		if !h.HasRoom(0) { // the disk is short of room, and not only --store-max
 			err = c.Shrink(ctx)
@@ -181,9 +202,9 @@ func (h *home) Remedy(ctx context.Context) {
 }
 
 func (h *home) Status() history.Status {
-	c := h.copy.Load()
+	c, damaged := h.copy.Load(), h.repair.now().phase != sound
 	if c == nil {
-		return history.Status{Opening: h.HasFolder()}
+		return history.Status{Opening: h.HasFolder(), Damaged: damaged}
 	}
 	life, last := c.Life(), c.Last()
 	voters, err := c.Voters()
@@ -191,6 +212,7 @@ func (h *home) Status() history.Status {
 		Copy: true, Writes: c.IsLeader(), Votes: err == nil && slices.Contains(voters, h.Self),
 		Changes: life.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
 		Bytes: c.Size(), Full: h.Full(), Fsync: c.Stats().Fsync.Quantile(.99),
+		Damaged: damaged, Replaced: h.replaced.Load(),
 	}
 	if st.Lag > 0 {
 		st.Behind = clock.Now() - time.Duration(h.keptUp.Load())
@@ -222,11 +244,16 @@ func (h *home) Close() error {
 		return nil
 	}
 	if c.IsLeader() { // the next writer then need not wait until this one is missed
-		ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
-		defer cancel()
-		if err := c.TransferLeadership(ctx, 0); err != nil {
-			h.Log.Info("no other node took over the stored conversations at once", "err", err)
-		}
+		h.handOver(c, 0)
 	}
 	return c.Close()
+}
+
+// handOver lets another node write; 0: any.
+func (h *home) handOver(c *member, to wire.NodeID) {
+	ctx, cancel := context.WithTimeout(context.Background(), handOverWait)
+	defer cancel()
+	if err := c.TransferLeadership(ctx, to); err != nil {
+		h.Log.Info("no other node took over the stored conversations at once", "err", err)
+	}
 }

@@ -156,8 +156,9 @@ func highest(numbers []uint64, limit int) []uint64 {
 
 // ReadLedger calls read with this copy's ledger of sessions. read must not keep the rows.
 func (g *Group) ReadLedger(_ context.Context, read func(*ledger.Ledger, ledger.Rows) error) (err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return err
+	}
+	defer g.machine.leave(&err)
 	return read(g.machine.state.ledger, ledgerRows{g.machine.state})
 }

@@ -20,6 +20,8 @@ import (
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
 // is up loses its vote: there would be fewer copies.
 func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
+	h.changing.Lock()
+	defer h.changing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	members, _, err := c.Members()
@@ -72,6 +74,25 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 	return nil
 }
 
+// Dismiss implements history.Home. Removing the member makes Raft forget how far its log went. Adding
+// it always takes a new entry, which proves that this node still leads.
+func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
+	c := h.copy.Load()
+	if c == nil {
+		return 0, history.ErrNotWriter
+	}
+	h.changing.Lock() // follow may be about to promote the copy that is gone
+	defer h.changing.Unlock()
+	if err := c.Remove(ctx, id); err != nil {
+		return 0, err
+	}
+	if err := c.AddNonvoter(ctx, id); err != nil {
+		return 0, err
+	}
+	_, index, err := c.Members()
+	return index, err
+}
+
 func named(what string, id wire.NodeID, err error) error {
 	if err == nil || errors.Is(err, store.ErrNotLeader) {
 		return nil
@@ -114,9 +135,10 @@ func (h *home) Needed() bool {
 	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: h.Self, Voter: true})
 }
 
-// Filling implements history.Home. The founders of the store had a copy from the start.
+// Filling implements history.Home. The founders of the store had a copy from the start. A node with
+// a damaged copy stays ready for clients, because all nodes may have one.
 func (h *home) Filling() bool {
-	if !h.Exists() || slices.Contains(h.founders(), h.Self) {
+	if !h.Exists() || slices.Contains(h.founders(), h.Self) || h.repair.now().phase != sound {
 		return false
 	}
 	voters, err := h.Voters()

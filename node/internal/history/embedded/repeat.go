@@ -5,13 +5,11 @@ import "imroute/node/internal/history"
 // Repeats tells whether an op is a message whose sender has reached its id. Applying it stores
 // nothing, and finds the first answer. It is false if the copy cannot be read.
 func (g *Group) Repeats(o *history.Op) bool {
-	if o.Kind != history.Send {
+	if o.Kind != history.Send || g.machine.enter() != nil {
 		return false
 	}
 	var err error
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	defer g.machine.leave(&err)
 	row, err := g.machine.state.get(key(rowSender, nil, o.Sender))
 	return err == nil && row != nil && o.ID <= number(row, 1)
 }

@@ -32,9 +32,10 @@ func (b *batch) Retire(r history.Retirement) error {
 // IdleSenders looks at up to MaxOutdated senders, beginning with from. It finds none before an
 // Upgrade.
 func (g *Group) IdleSenders(_ context.Context, now time.Time, from uint64) (page history.IdleSenders, err error) {
-	defer g.machine.judge(&err)
-	g.machine.mu.RLock()
-	defer g.machine.mu.RUnlock()
+	if err := g.machine.enter(); err != nil {
+		return page, err
+	}
+	defer g.machine.leave(&err)
 	return g.machine.state.idleSenders(now, from)
 }
 

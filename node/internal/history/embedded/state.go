@@ -22,6 +22,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/recent"
+	"imroute/raftfsm/store"
 )
 
 // State is the stored conversations of one member, on its disk. Each member applies the same
@@ -117,7 +118,7 @@ type StateConfig struct {
 	Dir string
 	FS  vfs.FS
 	Log *slog.Logger
-	// Fatal gets damage that is found in the background. The process must end.
+	// Fatal gets damage that is found in the background. The state must be closed then.
 	Fatal func(error)
 }
 
@@ -137,7 +138,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 		FS: s.fs, Cache: c, DisableWAL: true, FormatMajorVersion: pebbleFormat,
 		MemTableSize: memTableBytes, Logger: newLogger(cfg),
 		EventListener: &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) {
-			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", history.ErrDamaged, i.Path, i.Details, replaceCopy))
+			cfg.Fatal(fmt.Errorf("%w: %s: %v; %s", history.ErrDamaged, i.Path, i.Details, store.Advice))
 		}, FlushEnd: func(pebble.FlushInfo) { s.unflushed.Store(0) }},
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
@@ -146,10 +147,10 @@ func OpenState(cfg StateConfig) (*State, error) {
 		if errors.Is(err, wire.ErrNewer) {
 			return fmt.Errorf("the stored conversations in %s cannot be used: %w", cfg.Dir, err)
 		}
-		if noRoom(err) {
+		if hasOtherCause(err) {
 			return fmt.Errorf("the stored conversations in %s cannot be opened: %w; %s", cfg.Dir, err, freeDisk)
 		}
-		return fmt.Errorf("the stored conversations in %s cannot be used: %w; %s", cfg.Dir, err, replaceCopy)
+		return fmt.Errorf("the stored conversations in %s cannot be used: %w; %s", cfg.Dir, asDamage(err), store.Advice)
 	}
 	err := checkPebbleFormat(cfg.FS, cfg.Dir)
 	if err == nil {
@@ -191,10 +192,6 @@ func (s *State) readProgress() (progress, error) {
 		generation: uint16(number(b, 0)), renewal: uint16(number(b, 0) >> 16), format: format, life: life,
 	}, err
 }
-
-// replaceCopy is what to do about a damaged state.
-const replaceCopy = "if the disk has lost or changed data, remove this node from the cluster, empty its data folder and let it join again as a new member. " +
-	"If no other node has a copy, restore a backup with `imctl cluster restore`"
 
 // logger takes the messages of Pebble.
 type logger struct {

@@ -59,3 +59,6 @@ func (*absent) Problem(context.Context) string { return "" }
 func (*absent) Copied() history.At             { return 0 }
 func (*absent) Needed() bool                   { return false }
 func (*absent) Filling() bool                  { return false }
+
+func (*absent) Inspect(context.Context) error                        { return nil }
+func (*absent) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, history.ErrNotWriter }

@@ -38,7 +38,10 @@ func (*home) Verifiable() error  { return history.ErrDatabase }
 func (*home) Copied() history.At { return 0 }
 func (*home) Needed() bool       { return false }
 func (*home) Filling() bool      { return false }
-func (*home) Full() bool         { return false }
+
+func (*home) Inspect(context.Context) error                        { return nil }
+func (*home) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, history.ErrNotWriter }
+func (*home) Full() bool                                           { return false }
 
 func (h *home) Mismatch() *wire.Error {
 	if len(h.Table.Settings().History) > 0 {

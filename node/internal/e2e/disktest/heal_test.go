@@ -1,0 +1,59 @@
+package disktest
+
+import (
+	"runtime"
+	"testing"
+)
+
+func TestDeletedStoreIsFetchedAgain(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("open files cannot be deleted")
+	}
+	t.Parallel()
+	all := found(t, 3)
+	all[0].remove("history")
+	all[1].awaitHealth("node n1 has replaced a damaged copy")
+	all[0].awaitSound()
+	all[2].stop() // the new copy is needed now
+	all[0].store("later")
+	all[0].has("precious later")
+}
+
+func TestDamagedLogWaitsForSoundCopy(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	sound, damaged, stale := all[0], all[1], all[2]
+	stale.stop()
+	sound.store("order")
+	sound.stop()
+	damaged.stop()
+	damaged.remove("history/state") // as after a kill, only the log has the messages
+	damaged.remove(logFiles)
+
+	must(t, damaged.open())
+	stale.start()
+	stale.awaitHealth("node n2: its copy is damaged", "nothing is changed", "start the nodes that are down")
+	sound.start()
+	stale.awaitSound()
+	damaged.has("precious order")
+}
+
+// The second node does not know of its damage until the first one asks.
+func TestNoMajorityChangesNothing(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	all[0].flip(logFiles, "precious")
+	all[1].stop()
+	all[1].flip(logFiles, "precious")
+	all[1].start()
+	all[2].awaitHealth("node n1: its copy is damaged", "node n2: its copy is damaged", "imctl raft recover", "MayFail:0")
+	all[2].store("later")
+	for _, m := range all {
+		m.stop()
+		if aside := m.files("history/damaged-*"); len(aside) > 0 {
+			t.Errorf("%s was set aside", aside)
+		}
+	}
+	all[2].recoverAlone()
+	all[2].has("precious later")
+}
