@@ -32,10 +32,10 @@ func (g *Gateway) behindGate(l net.Listener, e front.Encryption) net.Listener {
 func (g *Gateway) Shedding() bool { return g.gate.Shedding() }
 
 // Throttle makes a request that arrives elsewhere take turns with those of clients, while the node is
-// overloaded. An urgent one does not wait behind a flood.
-func (g *Gateway) Throttle(urgent bool) {
-	if urgent {
-		g.gate.Throttle(new(gate.Credit))
+// overloaded. With accept it is for a new connection, which goes first.
+func (g *Gateway) Throttle(accept bool) {
+	if accept {
+		g.gate.ThrottleAccept()
 	} else {
 		g.gate.Throttle(nil)
 	}
@@ -53,7 +53,8 @@ func (s *Session) awaitLoginTurn() *wire.Error {
 	return &wire.Error{Code: wire.Busy, Text: textLoginRate}
 }
 
-// throttle precedes each frame or packet after the login.
+// throttle precedes each request after the login. Pings and acknowledgements must not wait, or clients
+// would give up their connections.
 func (s *Session) throttle() {
 	if s.conn.front != programs {
 		s.g.gate.Throttle(&s.credit)

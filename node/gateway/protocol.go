@@ -141,7 +141,6 @@ func (s *Session) serveProtocol() *wire.Error {
 	}
 	for ; err == nil; err = p.Await() {
 		p.handling.Store(true)
-		s.throttle()
 		if s.crowded.Load() {
 			s.awaitRoom()
 		}
@@ -185,14 +184,19 @@ func (h host) Verify(token string) (auth.Identity, *wire.Error) {
 	return h.verify(token, "")
 }
 func (h host) Acked(id wire.MessageID) { h.onAck(id) }
-func (h host) Pace()                   { h.pace() }
 func (h host) Send(f *wire.Frame)      { h.g.cfg.Backend.Send(h.Session, f) }
 
 func (h host) Rest() { h.spoken.resting = true }
 
 func (h host) Watch(f *wire.Frame) { h.g.cfg.Backend.Watch(h.Session, f) }
 
+func (h host) Pace() {
+	h.throttle()
+	h.pace()
+}
+
 func (h host) Charge(size int) {
+	h.throttle()
 	h.g.st.MessagesIn.Add(1)
 	h.paceBytes(size)
 }

@@ -76,7 +76,9 @@ func (s *Session) serve() *wire.Error {
 			return readEnd(err)
 		}
 		s.hear()
-		s.throttle()
+		if f.Type != wire.TypePing && f.Type != wire.TypeAck && f.Type != wire.TypeBye {
+			s.throttle()
+		}
 		if s.crowded.Load() && (err != nil || f.Type == wire.TypeSend || f.Type.Revises()) {
 			s.awaitRoom()
 		}

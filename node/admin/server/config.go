@@ -21,8 +21,9 @@ type Config struct {
 	Bind string
 	// Listen opens the listener at Bind; network is "tcp".
 	Listen func(network, addr string) (net.Listener, error)
-	// Throttle precedes each connection and call, and waits while the node is overloaded. Nil: none waits.
-	Throttle func(urgent bool)
+	// Throttle precedes each call, and with accept each connection. It waits while the node is overloaded.
+	// Nil: none waits.
+	Throttle func(accept bool)
 	// TLS makes the server speak https only. Nil: http.
 	TLS *tls.Config
 	// TokenCheck reports whether a bearer token is one of the operators'. It must not block. It is

@@ -7,13 +7,15 @@ var urgentPaths = map[string]bool{"/healthz": true, "/readyz": true, "/metrics":
 
 func (s *Server) throttled(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.throttle(urgentPaths[r.URL.Path])
+		if !urgentPaths[r.URL.Path] {
+			s.throttle(false)
+		}
 		h.ServeHTTP(w, r)
 	})
 }
 
-func (s *Server) throttle(urgent bool) {
+func (s *Server) throttle(accept bool) {
 	if s.cfg.Throttle != nil {
-		s.cfg.Throttle(urgent)
+		s.cfg.Throttle(accept)
 	}
 }

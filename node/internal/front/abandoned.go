@@ -3,11 +3,16 @@ package front
 import (
 	"encoding/binary"
 	"net"
+
+	"imroute/node/guard"
 )
 
 // Abandoned reports whether the client of a connection from which nothing was read has left, and has sent
 // nothing that must still be processed. It neither reads nor waits.
 func (e Encryption) Abandoned(c net.Conn) bool {
+	if placed, ok := c.(*guard.Conn); ok && placed.Dismissed() {
+		return true // closed here, for a newer connection
+	}
 	if !hungUp(c) {
 		return false
 	}

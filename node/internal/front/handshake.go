@@ -13,16 +13,29 @@ var errShed = fmt.Errorf("the node sheds load: %w", net.ErrClosed)
 // handshakeTurns makes a TLS handshake compute only in turns of the gate. A turn lasts from the end of
 // one read to the next read or write, so a slow client holds none. A nil value does nothing.
 type handshakeTurns struct {
-	gate *gate.Gate
-	turn atomic.Pointer[gate.Turn]
+	gate  *gate.Gate
+	turn  atomic.Pointer[gate.Turn]
+	count int // of turns; owned by the handshake
 }
 
+// priorityTurns is how many turns of a handshake go before new clients. One that arrives in more pieces
+// queues with them.
+const priorityTurns = 8
+
 // begin follows a read from k. The first turn, which is the costly one, follows the ClientHello.
-func (h *handshakeTurns) begin(k *socket, stage gate.Stage) error {
+func (h *handshakeTurns) begin(k *socket) error {
 	if h == nil {
 		return nil
 	}
-	turn := h.gate.Enter(stage, k, hungUp)
+	var gone func(net.Conn) bool
+	if h.count++; h.count == 1 {
+		gone = hungUp // later, a client may have sent messages before it left
+	}
+	stage := gate.Continuing
+	if h.count == 1 || h.count > priorityTurns {
+		stage = gate.Beginning
+	}
+	turn := h.gate.Enter(stage, k, gone)
 	if turn == nil {
 		return errShed
 	}

@@ -121,15 +121,14 @@ func (r *records) Read(b []byte) (int, error) {
 	if n == 0 {
 		return 0, err
 	}
-	stage := gate.Continuing
 	if r.hello != nil {
 		asked, done := r.hello.read(b[:n])
 		if !done {
 			return n, err
 		}
-		r.hello, r.size, stage = nil, min(r.size, int32(asked)), gate.Beginning
+		r.hello, r.size = nil, min(r.size, int32(asked))
 	}
-	if err := turns.begin(r.socket, stage); err != nil {
+	if err := turns.begin(r.socket); err != nil {
 		return 0, err
 	}
 	return n, err

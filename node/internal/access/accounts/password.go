@@ -70,8 +70,8 @@ func (u *user) check(ctx context.Context, password string, slots chan struct{}) 
 	compare := func() { u.failed = !u.hash.Matches(password) }
 	if u.failed { // a fleet with a wrong password never stops, and must not hold the gate
 		compare()
-	} else {
-		gate.Compute(ctx, compare)
+	} else if !gate.Compute(ctx, compare) {
+		return errBusy
 	}
 	if u.failed {
 		return errWrong

@@ -63,7 +63,7 @@ const (
 	// tricklePause follows each slice of work while the gate is narrow.
 	tricklePause = 50 * time.Millisecond
 	// longestTurn is how long Compute may keep other logins waiting.
-	longestTurn = 500 * time.Millisecond
+	longestTurn = 100 * time.Millisecond
 	// loginCharge is the least that a turn counts for, since it causes work on other goroutines.
 	loginCharge = 100 * time.Microsecond
 )
@@ -73,7 +73,7 @@ func New(cfg Config) *Gate {
 	g := &Gate{cfg: cfg, start: time.Now()}
 	g.logins.places, g.logins.pause = g.loginPlaces, g.pauseLogins
 	g.logins.queues[Beginning].policy = &policy{gate: g, timeout: cfg.Timeout}
-	g.traffic.places, g.traffic.pause = func() int { return 1 }, g.pauseTraffic
+	g.traffic.places, g.traffic.pause = func() int { return 1 }, pauseTraffic
 	return g
 }
 
@@ -126,14 +126,18 @@ func (g *Gate) Context(ctx context.Context) context.Context {
 }
 
 // Compute runs a costly step of a login in a turn, such as a password hash. So no further logins begin
-// while such steps pile up.
-func Compute(ctx context.Context, step func()) {
+// while such steps pile up. It returns false, without running the step, if ctx has ended by then.
+func Compute(ctx context.Context, step func()) bool {
 	if g, ok := ctx.Value(contextKey{}).(*Gate); ok {
 		end := sync.OnceFunc(g.Enter(Continuing, nil, nil).End)
 		defer end()
 		defer time.AfterFunc(longestTurn, end).Stop()
 	}
+	if ctx.Err() != nil {
+		return false
+	}
 	step()
+	return true
 }
 
 // loginPlaces leaves processors free during a crowd, because only an idle one notices packets at once.
@@ -145,14 +149,19 @@ func (g *Gate) loginPlaces() int {
 	return procs
 }
 
-func (g *Gate) pauseLogins() {
-	narrow := g.cfg.Overdue() || g.traffic.longestWait() > congestedAfter
-	if narrow || g.cfg.OverRate() {
-		time.Sleep(tricklePause)
-	}
-	if yield() || narrow {
+// pauseLogins leaves logins a share of each place, however busy the node stays. It sleeps only if processor
+// time is short, so an idle node refuses clients at once.
+func (g *Gate) pauseLogins() (allowance time.Duration) {
+	held := yield()
+	allowance = max(slice, held/8)
+	if held > 0 || g.before(&g.congestedUntil) {
 		g.cfg.Delayed()
+		if g.cfg.Overdue() || g.cfg.OverRate() || g.traffic.longestWait() > congestedAfter {
+			time.Sleep(tricklePause)
+			allowance = slice
+		}
 	}
+	return allowance * time.Duration(g.loginPlaces())
 }
 
 func (g *Gate) now() time.Duration              { return time.Since(g.start) }

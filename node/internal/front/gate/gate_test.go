@@ -35,6 +35,7 @@ func TestOnlyAnOverdueLeaseCostsTime(t *testing.T) {
 	for _, overdue := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			g := newGate(overdue)
+			g.prolong(&g.congestedUntil)
 			var all sync.WaitGroup
 			for range 200 {
 				all.Go(func() {
@@ -50,6 +51,18 @@ func TestOnlyAnOverdueLeaseCostsTime(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestIdleNodeWithoutALeaseAnswersAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGate(true)
+		for range 1000 {
+			g.Pass(Beginning)
+		}
+		if g.now() > 0 {
+			t.Errorf("took %v", g.now())
+		}
+	})
 }
 
 // Clients wait for a second, and ten times more come than can be served.
@@ -131,7 +144,10 @@ func TestAFloodPaysForItself(t *testing.T) {
 func TestThrottleSparesQuietClientsAndEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(true)
-		g.traffic.pause = func() { time.Sleep(20 * time.Millisecond) }
+		g.traffic.pause = func() time.Duration {
+			time.Sleep(20 * time.Millisecond)
+			return slice
+		}
 		g.probing.Store(true) // a probe that the scheduler does not get to
 		time.Sleep(time.Second)
 		g.probe()
@@ -146,8 +162,9 @@ func TestThrottleSparesQuietClientsAndEnds(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		began := time.Now()
+		g.ThrottleAccept()
 		g.Throttle(new(Credit))
-		if took := time.Since(began); took > 50*time.Millisecond || !g.Shedding() {
+		if took := time.Since(began); took > 100*time.Millisecond || !g.Shedding() {
 			t.Errorf("a quiet client waited %v; shedding %v", took, g.Shedding())
 		}
 		flood.Wait()

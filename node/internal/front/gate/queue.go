@@ -12,6 +12,8 @@ const (
 	MaxWaiting = 16384
 	// perSource is how many entries an address may have in a queue before further ones count as bulk.
 	perSource = 8
+	// fewShed connections may be health checks, and are no sign of overload.
+	fewShed = 16
 	// sweepEvery is how often a queue is searched for clients that have left.
 	sweepEvery = time.Second
 )
@@ -49,6 +51,7 @@ type queue struct {
 	ordinary, bulk list.List // of *entry, oldest first
 	bulkIsNext     bool
 	bySource       map[netip.Prefix]int
+	shedCount      int // since the queue was empty
 	swept          time.Time
 
 	// newestFirst is set from when clients give up until the queue is empty. In the order of arrival, each
@@ -70,9 +73,10 @@ func (q *queue) listOf(bulk bool) *list.List {
 func (q *queue) push(e entry) {
 	e.since = time.Now()
 	if q.len() == 0 {
-		q.newestFirst, q.swept = false, e.since
+		q.newestFirst, q.swept, q.shedCount = false, e.since, 0
 	}
 	if q.policy != nil {
+		q.review()
 		if q.len() >= MaxWaiting {
 			q.shed(q.listOf(q.bulk.Len() > q.ordinary.Len()).Front())
 		}
@@ -145,7 +149,9 @@ func (q *queue) shedIfFutile(at *list.Element) bool {
 
 func (q *queue) shed(at *list.Element) {
 	g := q.policy.gate
-	g.prolong(&g.sheddingUntil)
+	if q.shedCount++; q.shedCount > fewShed {
+		g.prolong(&g.sheddingUntil)
+	}
 	g.cfg.Shed()
 	q.newestFirst = true
 	q.remove(at).refuse()

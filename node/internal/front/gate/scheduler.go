@@ -10,8 +10,10 @@ const (
 	// readyPerProc is how many goroutines may wait for each processor before the process counts as busy.
 	readyPerProc = 4
 
-	// These bound one yield, so that clients get through however busy the process stays.
-	maxYields    = 16
+	// A wait for the scheduler below harmlessLag endangers nothing, however many goroutines are ready.
+	harmlessLag = 5 * time.Millisecond
+
+	// maxYieldTime bounds one yield, so that clients get through however busy the process stays.
 	maxYieldTime = 50 * time.Millisecond
 )
 
@@ -23,12 +25,17 @@ func busy() bool {
 	return ready[0].Value.Uint64() > uint64(readyPerProc*runtime.GOMAXPROCS(0))
 }
 
-// yield lets other goroutines run while the process is busy, and reports whether it was. It never leaves a
-// processor idle.
-func yield() bool {
-	n, began := 0, time.Now()
-	for ; n < maxYields && time.Since(began) < maxYieldTime && busy(); n++ {
+// yield lets other goroutines run while the process is busy, and returns for how long they have held it
+// up, at most maxYieldTime. It never leaves a processor idle.
+func yield() (held time.Duration) {
+	for held < maxYieldTime && busy() {
+		began := time.Now()
 		runtime.Gosched()
+		lag := time.Since(began)
+		if lag < harmlessLag {
+			break
+		}
+		held += lag
 	}
-	return n > 0
+	return min(held, maxYieldTime)
 }

@@ -63,7 +63,7 @@ func (g *Gate) awaitTurn(credit *Credit) {
 		g.throttledUntil.CompareAndSwap(until, 0)
 		return
 	}
-	if g.traffic.acquire(Continuing, entry{bulk: credit == nil || now-credit.until < bulkWithin}) {
+	if g.traffic.acquire(Beginning, entry{bulk: credit == nil || now-credit.until < bulkWithin}) {
 		g.traffic.release(creditTime)
 	}
 	served := g.now()
@@ -78,9 +78,17 @@ func (g *Gate) awaitTurn(credit *Credit) {
 	}
 }
 
-func (g *Gate) pauseTraffic() {
-	if g.cfg.Overdue() {
-		time.Sleep(slice)
+// ThrottleAccept is Throttle for an accept loop. It goes before all requests, because a health check may
+// be waiting behind the connection.
+func (g *Gate) ThrottleAccept() {
+	if !g.before(&g.throttledUntil) {
+		g.probe()
+	} else if g.traffic.acquire(Continuing, entry{}) {
+		g.traffic.release(slice) // about what a handshake costs
 	}
-	yield()
+}
+
+// pauseTraffic leaves clients a share of the processors, also if the flood comes from other nodes.
+func pauseTraffic() (allowance time.Duration) {
+	return max(slice, yield()/8) * time.Duration(runtime.GOMAXPROCS(0))
 }

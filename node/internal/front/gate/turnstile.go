@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// slice is how much work passes a turnstile between two pauses.
+	// slice is the least work that passes a turnstile between two pauses.
 	slice = 2 * time.Millisecond
 	// idleAfter without any turn counts as a pause.
 	idleAfter = 10 * time.Millisecond
@@ -17,15 +17,16 @@ const (
 type turnstile struct {
 	// Fixed after construction.
 	places func() int
-	pause  func()
+	pause  func() (allowance time.Duration)
 
-	mu       sync.Mutex
-	queues   [stages]queue
-	taken    int
-	spent    time.Duration // since the last pause
-	lastUsed time.Time
-	pausing  bool
-	closed   bool
+	mu        sync.Mutex
+	queues    [stages]queue
+	taken     int
+	spent     time.Duration // since the last pause
+	allowance time.Duration // of work until the next pause, if over slice
+	lastUsed  time.Time
+	pausing   bool
+	closed    bool
 }
 
 // acquire waits for a place. After true, the caller must call release.
@@ -49,12 +50,12 @@ func (t *turnstile) acquire(stage Stage, e entry) bool {
 		}
 		t.mu.Lock()
 	}
-	if t.spent >= slice && !t.pausing {
+	if t.spent >= max(slice, t.allowance) && !t.pausing {
 		t.spent, t.pausing = 0, true
 		t.mu.Unlock()
-		t.pause()
+		allowance := t.pause()
 		t.mu.Lock()
-		t.pausing = false
+		t.pausing, t.allowance = false, allowance
 		t.grantLocked()
 	}
 	t.mu.Unlock()
