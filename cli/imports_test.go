@@ -22,7 +22,7 @@ func TestImportRules(t *testing.T) {
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
 	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
-	// internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
+	// internal/base/walltime, internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/wait"},
@@ -77,6 +77,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/base/backoff":    {},
 		"imroute/node/internal/front/direct":    {},
 		"imroute/node/internal/front/gate":      {},
+		"imroute/node/internal/base/walltime":   {"imroute/node/clock"},
 		"imroute/node/internal/base/fair":       {},
 		"imroute/node/internal/routing/filter":  {},
 		"imroute/node/internal/history/nostore": {"imroute/raftfsm", "imroute/node/datadir"},
@@ -129,6 +130,7 @@ func TestImportRules(t *testing.T) {
 		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
 			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/seam")
 			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
+			common = append(common, "imroute/node/internal/base/walltime")
 		}
 		for _, imp := range p.Imports {
 			if strings.HasPrefix(imp, "imroute/") && !allows(allowed[rule], imp) && !allows(common, imp) {

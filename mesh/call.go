@@ -26,7 +26,7 @@ const (
 // connFor chooses the connection for a kind of call.
 func connFor(kind wire.CallKind) connKind {
 	switch kind {
-	case wire.CallConfirm, wire.CallRenew, wire.CallRevoke, wire.CallProbe, wire.CallHash, wire.CallGone:
+	case wire.CallConfirm, wire.CallRenew, wire.CallRevoke, wire.CallProbe, wire.CallHash, wire.CallClock, wire.CallGone:
 		return kindRaft
 	}
 	return kindData

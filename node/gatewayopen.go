@@ -20,7 +20,7 @@ func (n *Node) newGateway() (err error) {
 		Limits:       n.cfg.Limits,
 		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
-		Refusals: n.refusals,
+		Refusals: n.refusals, Now: n.wall.Now,
 	}
 	cfg.Overdue = func() bool { return n.own.Overdue() } // the owner is made later
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)

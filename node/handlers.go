@@ -22,5 +22,6 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallAges, wire.Answer(n.own.HandleAges))
 	handle(wire.CallRemoved, wire.Answer(n.removals.Handle))
 	handle(wire.CallCensus, n.counts.Handle)
+	handle(wire.CallClock, wire.Answer(n.handleClock))
 	n.ops.Register()
 }

@@ -26,6 +26,8 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Hides:      n.accounts.Hides,
 		Life:       n.routed,
 		ToFilters:  n.router.ToFilters,
+		Now:        n.wall.Now,
+		LearnTime:  n.wall.Settle,
 		ToShares:   n.keptToShares,
 		Withdraw:   func(gone removed.Notice) { n.removals.Add(gone) },
 	})

@@ -15,7 +15,7 @@ func (n *Node) newLastSeen() *lastseen.Book {
 		return nil
 	}
 	ready := func() bool { return n.fsm.FeatureLevel() >= raftfsm.ChatFeatureLevel }
-	return lastseen.New(laterKeeper{n}, ready, n.log.With("part", "history"))
+	return lastseen.New(laterKeeper{n}, ready, n.wall.Now, n.log.With("part", "history"))
 }
 
 // lastSeen returns the value for presence.Config.LastSeen.

@@ -14,6 +14,7 @@ func (n *Node) newLeader() *lead.Leader {
 	return lead.New(n.ctx, lead.Config{
 		Self: n.id, Store: n.store, Table: n.fsm, Quorum: n.quorum, Log: n.log, Audit: n.audit.Logger,
 		Lease: t.Lease, Margin: t.Margin, Election: t.Election,
+		Now: n.wall.Now, KnowsTime: n.wall.Settled,
 		Founding: n.founding, Leaving: n.member.Leaving, Generation: n.lineage.Generation,
 		Ending: func(node wire.NodeID, ends wire.Incarnation) func(bool) {
 			return n.backends.Ending(n.fsm, node, ends)

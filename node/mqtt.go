@@ -134,7 +134,7 @@ func (n *Node) mqttFronts(encrypt *tls.Config) ([]*front.Front, error) {
 		return nil, err
 	}
 	return mqtt.Fronts(mqtt.Config{
-		Listeners: listeners, Revoked: n.revoked, Version: Version,
+		Listeners: listeners, Revoked: n.revoked, Version: Version, Now: n.wall.Now,
 		Dev: n.cfg.Dev, CertGrants: grants, RefuseFilters: o.RefuseFilters,
 		MaxKeepAlive: o.MaxKeepAlive, MaxSessionExpiry: o.MaxSessionExpiry, QueueBytes: int64(o.QueueBytes),
 		Window: o.Window, Hooked: n.policy.ScreensPublishes(),

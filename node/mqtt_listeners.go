@@ -47,6 +47,7 @@ func (n *Node) prepareMQTTListeners(shared *tls.Config) (all []*mqtt.Listener, e
 		return nil, err
 	}
 	encryption := listener.TLS{
+		Now:   n.wall.Now,
 		Files: n.files, Shared: shared, CipherSuites: c.ClientTLSOptions.cipherSuites(),
 		ClientCA: c.MQTTOptions.ClientCA, Revoked: n.revoked,
 	}

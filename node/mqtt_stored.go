@@ -15,7 +15,7 @@ import (
 // writer. It needs the keeper and the policy.
 func (n *Node) newStored() *stored.Store {
 	st := stored.New(n.ctx, stored.Config{
-		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n},
+		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n}, Now: n.wall.Now,
 		Policy: n.policy, Trace: &n.trace, Refusals: n.refusals, Publish: n.publishWill, Republish: n.republish, Taps: n.taps,
 		ACL: n.accounts,
 	})

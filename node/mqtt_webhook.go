@@ -16,5 +16,7 @@ func newTaps(cfg *Webhook) (*stored.Taps, error) {
 // runTaps makes this node post those messages whenever no other node does.
 func (n *Node) runTaps() {
 	limit := cmp.Or(n.cfg.Webhook.QueueBytes, n.cfg.MQTTOptions.QueueBytes, stored.DefaultQueueBytes)
-	n.stored.RunTaps(&backends.Webhook{Sender: n.backends.Sender(), Node: n.name, Limit: int64(limit), Quotas: n.ops.StoreQuotas})
+	n.stored.RunTaps(&backends.Webhook{
+		Sender: n.backends.Sender(), Node: n.name, Limit: int64(limit), Quotas: n.ops.StoreQuotas, Now: n.wall.Now,
+	})
 }

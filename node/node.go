@@ -28,6 +28,7 @@ import (
 	"imroute/node/internal/access/hook"
 	"imroute/node/internal/access/revocation"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history/lastseen"
 	"imroute/node/internal/history/nostore"
 	"imroute/node/internal/history/removed"
@@ -104,6 +105,7 @@ type Node struct {
 	present  atomic.Pointer[session.Life]
 	diskFull atomic.Bool       // as the log says
 	failed   atomic.Bool       // fatal has logged a cause
+	wall     *walltime.Clock   // fixed by New
 	picker   *assign.Picker    // fixed by New
 	backends *backend.Backends // fixed by New
 	hooks    *hook.Hooks       // fixed by New; nil: the node has none
@@ -131,7 +133,11 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, log: log, picker: assign.NewPicker(policy), ready: make(chan struct{})}
+	wall := walltime.New(cfg.Host.Now)
+	if cfg.Webhook.Now == nil {
+		cfg.Webhook.Now = wall.Now
+	}
+	n := &Node{cfg: cfg, log: log, wall: wall, picker: assign.NewPicker(policy), ready: make(chan struct{})}
 	// These parts exist before the node knows its name. They log nothing before Open has set it.
 	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
 	n.files = reload.New(log)
@@ -160,6 +166,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 			n.shutdown(err)
 		}
 	}()
+	lastRun := lastWritten(n.cfg.Data) // before this run writes
 	// The lock of the data folder comes first: it proves that no other process is this node.
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
 		return err
@@ -183,6 +190,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 	if err := n.becomeMember(ctx); err != nil {
 		return err
 	}
+	n.attachClock(lastRun)
 	fit, warning := guard.FitClients(n.cfg.MaxSessions)
 	// Otherwise few clients come.
 	if n.cfg.MaxSessions = fit; warning != "" && !n.cfg.Dev && n.cfg.ClientTCP.Bind+n.cfg.ClientWS.Bind != "" {
@@ -212,7 +220,7 @@ func (n *Node) makeParts() (err error) {
 	n.router = n.newRouter()
 	n.seen = n.newLastSeen()
 	n.presence = presence.New(n.ctx, presence.Config{
-		Table: n.fsm, LastSeen: n.lastSeen(),
+		Table: n.fsm, LastSeen: n.lastSeen(), Now: n.wall.Now,
 		Events: n.fsm.Subscribe(4096, raftfsm.RouteSet, raftfsm.RouteGone, raftfsm.IncarnationEnded, raftfsm.TopicChanged, raftfsm.BlocksChanged),
 		Blocks: n.tableRules(), Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
 		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
@@ -319,7 +327,7 @@ func (n *Node) run() {
 		}
 	})
 	for _, run := range []func(context.Context){
-		n.removals.Run,
+		n.removals.Run, n.wall.Run,
 		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })

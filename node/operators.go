@@ -26,7 +26,7 @@ func (n *Node) newOps() *ops.Ops {
 		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.policy.Guard, Stored: n.stored, Steps: &n.trace,
 		TakesClients: func() bool { return !n.closedToClients() },
 		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
-		Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
+		Now: n.wall.Now, Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ProxyTLS:    n.cfg.encryptedTransports(),
 		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
 
@@ -53,7 +53,7 @@ func (n *Node) apiBackend() wholeBackend {
 		*chat.Calls
 	}{
 		n.ops,
-		&backends.API{Clients: n.sessions, Store: n.stored, MaxPayload: n.cfg.MaxPayload},
+		&backends.API{Clients: n.sessions, Store: n.stored, Now: n.wall.Now, MaxPayload: n.cfg.MaxPayload},
 		&chat.Calls{Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen},
 	}
 }
@@ -66,7 +66,8 @@ func (n *Node) openAdmin() (err error) {
 	cfg := server.Config{
 		Bind: n.cfg.Admin.Bind, DevMode: n.cfg.Dev, Cluster: n.ClusterID(), Backend: n.apiBackend(), Logger: n.log.With("part", "admin"), Audit: n.audit.Logger,
 		MaxPayload: n.cfg.MaxPayload, Metrics: n.metrics.observe.Handler(n.log), Console: web.Console(),
-		Throttle: n.gateway.Throttle,
+		Throttle:        n.gateway.Throttle,
+		AcknowledgeLoss: n.keep.AcknowledgeLoss,
 		Listen: func(network, addr string) (net.Listener, error) {
 			return n.behindProxies(n.cfg.Host.listen())(n.ctx, network, addr)
 		},
@@ -90,7 +91,7 @@ func (n *Node) problems() (out []string) {
 			"the network was split when they were founded, and clients of one cannot reach those of the other. "+
 			"Give one up: stop its nodes, empty their data folders and start them again. They then join the other", p.Cluster, p.Name, p.Mesh))
 	}
-	for _, p := range slices.Concat(n.files.Problems(), n.loginProblems(), n.stored.TapProblems()) {
+	for _, p := range slices.Concat(n.wall.Problems(), n.files.Problems(), n.loginProblems(), n.stored.TapProblems()) {
 		out = append(out, "node "+n.name+": "+p)
 	}
 	if n.gateway.Shedding() {

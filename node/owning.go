@@ -55,6 +55,7 @@ func (h ownerHost) Heard(nodes []wire.NodeLoad) { h.n.ops.Heard(nodes) }
 
 func (h ownerHost) Begin(l *own.Life) error {
 	h.n.boot.Store(uint64(h.n.dir.LastBoot()))
+	h.n.wall.Settle(h.n.ctx) // before the first login token is checked
 	joins := h.n.newJoins(l)
 	l.Go(joins.Run)
 	topics := topic.New[*route.Member](joins.Propose)

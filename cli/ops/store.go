@@ -17,7 +17,8 @@ import (
 
 func newStoreCmd(a *kit.App) *cobra.Command {
 	return kit.Group("store", "Look after stored conversations: copies, and how long messages are kept",
-		newStoreStatusCmd(a), newStoreVerifyCmd(a), newStoreKeepCmd(a), newStoreQuotaCmd(a), newStoreChangesCmd(a), newBackupCmd(a), newRestoreCmd(a))
+		newStoreStatusCmd(a), newStoreVerifyCmd(a), newStoreKeepCmd(a), newStoreQuotaCmd(a), newStoreChangesCmd(a), newBackupCmd(a), newRestoreCmd(a),
+		newStoreAcknowledgeLossCmd(a))
 }
 
 func newStoreStatusCmd(a *kit.App) *cobra.Command {

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -22,11 +23,16 @@ import (
 )
 
 const (
-	caValidity = 20 * 365 * 24 * time.Hour
 	// backdate allows for wall clocks that are behind the clock of the node that signs.
 	backdate = time.Hour
 	// scheme begins the URIs that name clusters and nodes in certificates.
 	scheme = "imroute"
+)
+
+// The validity of a CA. RFC 5280 reserves the second date for certificates without an end.
+var (
+	caBegins = time.Unix(0, 0)
+	caEnds   = time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC)
 )
 
 // MaxServerNames is the largest number of names and addresses in one server certificate.
@@ -37,10 +43,11 @@ type CA struct {
 	cluster uint64
 	cert    *x509.Certificate
 	key     crypto.Signer
+	now     time.Time // see At; zero: the machine's clock
 }
 
-// NewCA makes a CA with a new key for a cluster. The certificate is valid for twenty years. The
-// cluster id must not be zero.
+// NewCA makes a CA with a new key for a cluster. The certificate is valid from 1970 on and does not
+// expire, because the founder's clock may be wrong. The cluster id must not be zero.
 func NewCA(clusterID uint64) (*CA, error) {
 	if clusterID == 0 {
 		return nil, errors.New("cluster CA: the cluster id must not be zero")
@@ -48,12 +55,14 @@ func NewCA(clusterID uint64) (*CA, error) {
 	template := &x509.Certificate{
 		Subject:        pkix.Name{CommonName: fmt.Sprintf("imroute cluster %016x CA", clusterID)},
 		KeyUsage:       x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		NotBefore:      caBegins,
+		NotAfter:       caEnds,
 		IsCA:           true,
 		MaxPathLenZero: true,
 		URIs:           []*url.URL{{Scheme: scheme, Host: fmt.Sprintf("%016x", clusterID)}},
 	}
 	ca := &CA{cluster: clusterID, cert: template, key: NewKey()}
-	der, err := ca.sign(template, ca.key.Public(), caValidity)
+	der, err := ca.certify(template, ca.key.Public())
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
@@ -101,10 +110,17 @@ func newCA(cert *x509.Certificate, key crypto.Signer) (*CA, error) {
 	}
 	for _, u := range cert.URIs {
 		if id, err := wire.ParseNodeID(u.Host); err == nil && u.Scheme == scheme && u.Path == "" {
-			return &CA{uint64(id), cert, key}, nil
+			return &CA{cluster: uint64(id), cert: cert, key: key}, nil
 		}
 	}
 	return nil, errors.New("cluster CA: the certificate names no cluster (URI imroute://<sixteen hex digits>)")
+}
+
+// At returns a copy of the CA that takes now for the present time when it signs.
+func (ca *CA) At(now time.Time) *CA {
+	dated := *ca
+	dated.now = now
+	return &dated
 }
 
 // Cluster is the id of the CA's cluster.
@@ -175,14 +191,20 @@ func (ca *CA) IssueServer(names []string, pub crypto.PublicKey, validity time.Du
 	return certPEM(der), nil
 }
 
-// sign gives the template a random serial number and its validity, and signs the certificate.
+// sign gives the template its validity, and signs the certificate.
 func (ca *CA) sign(template *x509.Certificate, pub crypto.PublicKey, validity time.Duration) ([]byte, error) {
+	now := cmp.Or(ca.now, time.Now())
+	template.NotBefore, template.NotAfter = now.Add(-backdate), now.Add(validity)
+	return ca.certify(template, pub)
+}
+
+// certify gives the template a random serial number, and signs the certificate.
+func (ca *CA) certify(template *x509.Certificate, pub crypto.PublicKey) ([]byte, error) {
 	var serial [16]byte
 	_, _ = rand.Read(serial[:]) // crypto/rand never returns an error
 	serial[0] &= 0x7f
 	serial[15] |= 1
 	template.SerialNumber = new(big.Int).SetBytes(serial[:])
-	template.NotBefore, template.NotAfter = time.Now().Add(-backdate), time.Now().Add(validity)
 	template.BasicConstraintsValid = true
 	return x509.CreateCertificate(rand.Reader, template, ca.cert, pub, ca.key)
 }
@@ -222,6 +244,14 @@ func ParseKey(keyPEM []byte) (crypto.Signer, error) {
 		return nil, fmt.Errorf("private key of type %T cannot sign", key)
 	}
 	return signer, nil
+}
+
+// undated returns a CA's certificate as a root that is valid at any time. Members know their CA by its
+// content, and earlier releases took its dates from the founder's clock.
+func undated(ca *x509.Certificate) *x509.Certificate {
+	root := *ca
+	root.NotBefore, root.NotAfter = caBegins, caEnds
+	return &root
 }
 
 func samePublic(a, b crypto.PublicKey) bool {

@@ -69,7 +69,7 @@ func Load(certPEM, keyPEM, caPEM []byte, keyOf KeyOf) (*Identity, error) {
 	}
 	roots := x509.NewCertPool()
 	for _, ca := range cas {
-		roots.AddCert(ca)
+		roots.AddCert(undated(ca))
 	}
 	cluster, node, err := verifyNode(certs, roots, leaf.NotAfter)
 	if err != nil {
@@ -103,21 +103,29 @@ func (id *Identity) CertPEM() []byte { return certPEM(id.Cert.Leaf.Raw) }
 // NotAfter is the time at which the certificate expires.
 func (id *Identity) NotAfter() time.Time { return id.Cert.Leaf.NotAfter }
 
-// Expired reports whether other nodes refuse the certificate at that time.
+// Expired reports whether the certificate's validity has ended at that time.
 func (id *Identity) Expired(now time.Time) bool { return now.After(id.Cert.Leaf.NotAfter) }
 
-// NeedsRenewal reports whether two thirds of the certificate's lifetime have passed.
+// NeedsRenewal reports whether two thirds of the certificate's lifetime have passed, or that
+// lifetime has not begun.
 func (id *Identity) NeedsRenewal(now time.Time) bool {
 	leaf := id.Cert.Leaf
 	lifetime := leaf.NotAfter.Sub(leaf.NotBefore)
-	return now.After(leaf.NotAfter.Add(-lifetime / 3))
+	return now.Before(leaf.NotBefore) || now.After(leaf.NotAfter.Add(-lifetime/3))
 }
 
 // VerifyPeer checks the certificate chain of a peer and returns the peer's node id. The peer must
 // belong to the same cluster. A copied CA key is not enough to pass for a node: the certificate
 // must have that node's key. Every error wraps ErrRefused.
+//
+// The dates do not count for a member whose key is known. It keeps that key until it is removed, and it needs
+// a connection to learn the time or to renew its certificate.
 func (id *Identity) VerifyPeer(chain []*x509.Certificate) (wire.NodeID, error) {
-	cluster, node, err := verifyNode(chain, id.Roots, time.Now())
+	now, want := time.Now(), id.agreedKey(chain)
+	if want != (wire.Key{}) {
+		now = chain[0].NotAfter
+	}
+	cluster, node, err := verifyNode(chain, id.Roots, now)
 	if err != nil {
 		return 0, err
 	}
@@ -125,11 +133,20 @@ func (id *Identity) VerifyPeer(chain []*x509.Certificate) (wire.NodeID, error) {
 		return 0, fmt.Errorf("the certificate of node %v is for cluster %016x, this is cluster %016x: %w",
 			node, cluster, id.Cluster, ErrRefused)
 	}
-	want := id.keyOf(node)
 	if got, err := KeyHash(chain[0].PublicKey); err != nil || want != (wire.Key{}) && got != want {
 		return 0, fmt.Errorf("the certificate of node %v has another key than that node: %w", node, ErrRefused)
 	}
 	return node, nil
+}
+
+// agreedKey returns the key of the node that a chain claims to be for, or zero.
+func (id *Identity) agreedKey(chain []*x509.Certificate) wire.Key {
+	if len(chain) > 0 {
+		if _, node, err := namedNode(chain[0]); err == nil {
+			return id.keyOf(node)
+		}
+	}
+	return wire.Key{}
 }
 
 // ParseServer reads the result of IssueServer. It checks that this node's CA signed the certificate
@@ -143,7 +160,7 @@ func (id *Identity) ParseServer(certPEM []byte, names []string) (*x509.Certifica
 	if !samePublic(id.Key.Public(), cert.PublicKey) {
 		return nil, errors.New("server certificate: it is for another key")
 	}
-	if _, err := cert.Verify(x509.VerifyOptions{Roots: id.Roots}); err != nil {
+	if _, err := cert.Verify(x509.VerifyOptions{Roots: id.Roots, CurrentTime: cert.NotAfter}); err != nil {
 		return nil, fmt.Errorf("server certificate: %w", err)
 	}
 	for _, name := range names {
@@ -182,7 +199,8 @@ func verifyNode(chain []*x509.Certificate, roots *x509.CertPool, now time.Time) 
 			return 0, 0, fmt.Errorf("the certificate of node %v is valid only from %s on; compare the clocks of both machines: %w",
 				node, leaf.NotBefore.UTC().Format(time.RFC3339), ErrRefused)
 		}
-		return 0, 0, fmt.Errorf("the certificate of node %v expired at %s; join that node again with a new token: %w",
+		return 0, 0, fmt.Errorf("the certificate of node %v expired at %s; compare the clocks of both machines. "+
+			"If they are right and the cluster works without that node, remove it, and let it join with an empty folder: %w",
 			node, leaf.NotAfter.UTC().Format(time.RFC3339), ErrRefused)
 	}
 	if err != nil {

@@ -104,7 +104,7 @@ func (t Token) VerifyServer(chain []*x509.Certificate) error {
 			ErrWrongCluster)
 	}
 	roots := x509.NewCertPool()
-	roots.AddCert(chain[i])
+	roots.AddCert(undated(chain[i]))
 	if _, _, err := verifyNode(chain, roots, time.Now()); err != nil {
 		return fmt.Errorf("that node cannot prove that it belongs to the token's cluster: %w", err)
 	}

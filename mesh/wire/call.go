@@ -46,6 +46,7 @@ const (
 	CallFenceGroups CallKind = 42 // node → node: take excluded users out of these groups
 
 	CallBackground CallKind = 45 // writer → owner: which of these sessions are in the background?
+	CallClock      CallKind = 46 // node → voter: what time is it?
 
 	// From feature level 9 on.
 	CallSessions CallKind = 50 // node → writer: what is stored of persistent sessions?

@@ -385,6 +385,11 @@ func (c *Client) StoreStatus(ctx context.Context) (StoreStatus, error) {
 	return get[StoreStatus](ctx, c, "/v1/store")
 }
 
+// AcknowledgeStoreLoss clears the health's report that the database has lost messages, if there is one.
+func (c *Client) AcknowledgeStoreLoss(ctx context.Context) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: "/v1/store/loss"})
+}
+
 // VerifyStore has all nodes read their copies completely. That may take minutes.
 func (c *Client) VerifyStore(ctx context.Context) (StoreCheck, error) {
 	return ask[StoreCheck](ctx, c, call{method: http.MethodPost, path: "/v1/store/verify", long: true})

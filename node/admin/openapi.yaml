@@ -7147,6 +7147,38 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: The copies of the stored conversations
       x-scope: read
+  /v1/store/loss:
+    delete:
+      operationId: acknowledgeStoreLoss
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Clear the report that the database has lost messages
+      x-scope: admin
   /v1/store/quotas:
     delete:
       operationId: removeQuota

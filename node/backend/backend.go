@@ -44,11 +44,14 @@ type Config struct {
 
 	// DialContext opens the connections to all back ends. Default: a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Now returns the time for events and signatures. A node's default is the cluster's time.
+	Now func() time.Time
 }
 
 // Backends tells and asks the back ends. Several goroutines may use it.
 type Backends struct {
-	node func() string // this node's name
+	node func() string    // this node's name
+	now  func() time.Time // see Config
 	log  *slog.Logger
 
 	events   *webhook.Sender // nil: no back end gets events
@@ -65,8 +68,8 @@ type Backends struct {
 // New checks the configuration and sends nothing yet. node returns the name of this node, for
 // events; it is called only for clients that log in.
 func New(cfg Config, node func() string, log *slog.Logger) (*Backends, error) {
-	b := &Backends{node: node, log: log, loginURL: webhook.Shown(cfg.LoginURL)}
-	options := webhook.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext}
+	b := &Backends{node: node, now: cfg.Now, log: log, loginURL: webhook.Shown(cfg.LoginURL)}
+	options := webhook.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext, Now: cfg.Now}
 	var err error
 	switch {
 	case cfg.FriendsURL == "" && cfg.FriendsTTL != 0:

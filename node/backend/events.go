@@ -4,21 +4,27 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/webhook"
 	"imroute/raftfsm"
 )
 
+func (b *Backends) stamped(e webhook.Event) webhook.Event {
+	e.Time = walltime.Read(b.now).UTC()
+	return e
+}
+
 // Connected reports a client whose registration succeeded.
 func (b *Backends) Connected(client wire.ClientID, epoch wire.Epoch) {
 	if epoch != 0 { // 0: the session was closed during the login
-		b.events.Emit(webhook.Session(webhook.Connected, b.node(), client, epoch, ""))
+		b.events.Emit(b.stamped(webhook.Session(webhook.Connected, b.node(), client, epoch, "")))
 	}
 }
 
 // Disconnected reports the end of a session that was reported as connected.
 func (b *Backends) Disconnected(client wire.ClientID, epoch wire.Epoch, why wire.Code) {
 	if epoch != 0 {
-		b.events.Emit(webhook.Session(webhook.Disconnected, b.node(), client, epoch, why.String()))
+		b.events.Emit(b.stamped(webhook.Session(webhook.Disconnected, b.node(), client, epoch, why.String())))
 	}
 }
 
@@ -28,7 +34,7 @@ func (b *Backends) Undelivered(m *wire.Forward, code wire.Code) {
 		return
 	}
 	to := wire.ClientID{Tenant: m.Tenant, ID: m.To}
-	b.events.Emit(webhook.Message(b.node(), to, m.From, wire.MessageID{Instance: m.Instance, Counter: m.Counter}, code))
+	b.events.Emit(b.stamped(webhook.Message(b.node(), to, m.From, wire.MessageID{Instance: m.Instance, Counter: m.Counter}, code)))
 }
 
 // maxLost bounds the memory for a dead node's clients while the queue of events is full.
@@ -74,6 +80,6 @@ func (b *Backends) reportLost(ctx context.Context, view *raftfsm.View, name stri
 		b.log.Warn("webhook: a dead node had more clients than are reported", "peer", name, "left_out", more)
 	}
 	for _, l := range all {
-		b.events.EmitWait(ctx, webhook.Session(webhook.Disconnected, name, l.client, l.epoch, webhook.NodeLost))
+		b.events.EmitWait(ctx, b.stamped(webhook.Session(webhook.Disconnected, name, l.client, l.epoch, webhook.NodeLost)))
 	}
 }

@@ -73,6 +73,8 @@ type Config struct {
 	Refusals refusal.Recorder // only package node can make one. Default: the gateway's own
 
 	tuning // the zero value stands for defaultTuning
+
+	Now func() time.Time // the cluster's time, by which tokens expire; nil: the machine's
 }
 
 // tuning holds bounds that operators have no reason to change. Tests reach them sooner with other

@@ -20,6 +20,13 @@ const (
 	renewalBurst      = 10
 )
 
+func (g *Gateway) timeOfDay() time.Time {
+	if g.cfg.Now != nil {
+		return g.cfg.Now()
+	}
+	return g.cfg.clock.Now()
+}
+
 // believed reports whether a login is taken at its word. Development mode does that unless the login
 // has a token of this cluster, so that an application that asks for tokens works as in production.
 func (s *Session) believed(token string) bool {
@@ -27,13 +34,13 @@ func (s *Session) believed(token string) bool {
 	if !cfg.DevMode || token == "" || cfg.Auth == nil {
 		return cfg.DevMode
 	}
-	_, err := cfg.Auth.Verify(token, "", cfg.clock.Now())
+	_, err := cfg.Auth.Verify(token, "", s.g.timeOfDay())
 	return err != nil && !errors.Is(err, auth.ErrExpired)
 }
 
 // verify checks a token for a login or a renewal.
 func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
-	id, err := s.g.cfg.Auth.Verify(token, client, s.g.cfg.clock.Now())
+	id, err := s.g.cfg.Auth.Verify(token, client, s.g.timeOfDay())
 	if err == nil {
 		return id, nil
 	}
@@ -53,7 +60,7 @@ func (s *Session) verify(token, client string) (auth.Identity, *wire.Error) {
 
 // expireLocked notes when the session's token expires.
 func (s *Session) expireLocked(at time.Time) {
-	s.tokenEnds = max(1, s.g.now()+min(at.Sub(s.g.cfg.clock.Now()), never))
+	s.tokenEnds = max(1, s.g.now()+min(at.Sub(s.g.timeOfDay()), never))
 }
 
 // tokenMSLocked returns the field token_ms, which is 0 only for a session without a token.

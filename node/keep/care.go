@@ -61,6 +61,7 @@ func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careReques
 		}
 	}
 	r = &Copy{Problem: k.problem(ctx), Status: k.Status()}
+	r.Lost = r.Problem == "" && k.home.Lost(ctx)
 	if c := k.home.Storage(); q.Check != 0 && c != nil {
 		r.Sum, r.Rows, err = c.Checksum(ctx, q.Check)
 	}
@@ -96,6 +97,18 @@ func (k *Keeper) Verify(ctx context.Context) ([]Copy, error) {
 		return nil, err
 	}
 	return k.askAll(ctx, careRequest{Check: uint64(a[0].Seq)}), nil
+}
+
+// AcknowledgeLoss ends the report that the database has lost messages. Without one it does nothing.
+func (k *Keeper) AcknowledgeLoss(ctx context.Context) error {
+	if !k.InDatabase() {
+		return nil
+	}
+	// A loss that no write has met yet would be reported again after the next one.
+	if _, err := k.DoAll(ctx, defaultTimeout, history.PushMark{}.Op()); err != nil {
+		return err
+	}
+	return k.home.AcknowledgeLoss(ctx)
 }
 
 // askAll asks each node that can be reached.

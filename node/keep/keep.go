@@ -67,6 +67,10 @@ type Config struct {
 	ToShares func(op *history.Op)
 	// Withdraw takes recalled and deleted texts out of the node's queues; may be nil. It must not block.
 	Withdraw func(removed.Notice)
+
+	Now func() time.Time // the cluster's time; nil: the machine's
+	// LearnTime reports whether Now can be trusted yet, and may ask other nodes for that. Nil: always.
+	LearnTime func(context.Context) bool
 }
 
 // Keeper stores and brings the messages of this node's clients. It does nothing until a message is

@@ -14,6 +14,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/webhook"
 )
@@ -35,8 +36,9 @@ const (
 // last change before the first doubt. So the next writer repeats some events, and leaves out none.
 type pusher struct {
 	store     history.Reading
-	node      string        // the name of this node
-	unnoticed time.Duration // see Config.Unnoticed
+	node      string           // the name of this node
+	unnoticed time.Duration    // see Config.Unnoticed
+	wall      func() time.Time // see Config.Now
 	connected func(user wire.ClientID) bool
 	deliver   func([]webhook.Event) bool
 	mayNotify func(user wire.ClientID, from string) bool // nil: everybody may
@@ -77,7 +79,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	if err != nil {
 		return err
 	}
-	noted, err := c.Pushed(ctx, time.Now().Add(-firstPush))
+	noted, err := c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
 	leads := func() bool {
 		l := k.home.Election().Leadership()
 		return l.Leading && l.Term == term
@@ -92,7 +94,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	p := pusher{
 		store: c, node: k.cfg.Table.NameOf(k.cfg.Self), unnoticed: k.cfg.Unnoticed, deliver: k.cfg.Webhook.Deliver,
 		connected: func(user wire.ClientID) bool { return len(k.cfg.Table.Devices(user, nil)) > 0 },
-		mayNotify: k.rules().MayNotify, hidden: k.inBackground,
+		mayNotify: k.rules().MayNotify, hidden: k.inBackground, wall: k.cfg.Now,
 		at: noted, doubts: map[wire.ClientID]*doubt{},
 	}
 	// The events up to sent were delivered or set aside. The next writer must repeat the latter.
@@ -135,7 +137,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 	if err != nil || len(some) == 0 {
 		return err
 	}
-	if noted, err := p.store.Pushed(ctx, time.Now().Add(-firstPush)); err != nil || noted > p.at {
+	if noted, err := p.store.Pushed(ctx, walltime.Read(p.wall).Add(-firstPush)); err != nil || noted > p.at {
 		p.at = noted // a restored backup brings its own position
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/webhook"
 )
@@ -103,7 +104,7 @@ func (f *feeder) read(ctx context.Context, most int) (events []webhook.Event, er
 	case err != nil:
 		return nil, err
 	case r.Void || r.At < since: // a restored backup brings its own position
-		noted, err := f.c.Pushed(ctx, time.Now().Add(-firstPush))
+		noted, err := f.c.Pushed(ctx, walltime.Read(f.k.cfg.Now).Add(-firstPush))
 		if noted == since {
 			noted = 0
 		}
@@ -121,7 +122,7 @@ func (f *feeder) read(ctx context.Context, most int) (events []webhook.Event, er
 // gap returns the event that tells the back end where the changes continue, and why.
 func (f *feeder) gap(at history.At, why admin.Status) []webhook.Event {
 	f.upTo = at
-	c := admin.Change{At: uint64(at), Type: admin.ChangeGap, Time: time.Now().UTC(), Kind: wire.ToUser}
+	c := admin.Change{At: uint64(at), Type: admin.ChangeGap, Time: walltime.Read(f.k.cfg.Now).UTC(), Kind: wire.ToUser}
 	e := f.event(fmt.Sprintf("%s-%d-%d", admin.ChangeGap, f.at.Load(), at), c)
 	e.Reason = string(why)
 	return []webhook.Event{e}

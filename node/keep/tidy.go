@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/node/clock"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
 
@@ -38,7 +39,7 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 	if _, err := w.lead(c); err != nil {
 		return err
 	}
-	now := time.Now()
+	now := walltime.Read(w.k.cfg.Now)
 	for from, first := []byte(nil), true; first || len(from) > 0; first = false {
 		ops, next, err := c.Outdated(ctx, now, from)
 		if err != nil {

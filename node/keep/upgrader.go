@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
@@ -95,7 +96,7 @@ func (k *Keeper) UpgradeObstacle() error {
 // sure to know. It must not be called while the ledger is being read.
 func (k *Keeper) Restored() time.Time {
 	if c := k.home.Storage(); c != nil {
-		return c.Life().Restored(time.Now())
+		return c.Life().Restored(walltime.Read(k.cfg.Now))
 	}
 	return time.Time{}
 }

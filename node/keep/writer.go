@@ -252,6 +252,9 @@ func (w *writer) lead(c history.Storage) (term uint64, err error) {
 	case now.Term == w.term.Load() && !c.Fenced() && (!w.mustBegin() || c.Unmigrated()):
 		return now.Term, nil
 	}
+	if learn := w.k.cfg.LearnTime; learn != nil && !learn(w.k.ctx) {
+		return 0, history.ErrNotWriter
+	}
 	if err := c.Claim(w.k.ctx, now.Term); err != nil {
 		return 0, err
 	}

@@ -19,12 +19,13 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
 
-// Config has the settings of a Leader. Every field is required.
+// Config has the settings of a Leader. Every field is required unless its comment says otherwise.
 type Config struct {
 	Self   wire.NodeID
 	Store  *store.Store
@@ -50,6 +51,9 @@ type Config struct {
 	Ending func(node wire.NodeID, incarnation wire.Incarnation) (report func(ended bool))
 	// Confirmed observes how long each proof of the term took.
 	Confirmed func(time.Duration)
+
+	Now       func() time.Time // the cluster's time; nil: the machine's
+	KnowsTime func() bool      // whether Now can be trusted yet; nil: always
 }
 
 // Leader follows the leadership of this node. Its methods are safe for concurrent use.
@@ -224,9 +228,12 @@ func (l *Leader) endDead(ctx context.Context, t *tenure) {
 	}
 }
 
-// endBans lifts the bans that are over by this machine's clock.
+// endBans lifts the bans that are over by the cluster's time.
 func (l *Leader) endBans(ctx context.Context) {
-	now := time.Now().Unix()
+	if l.cfg.KnowsTime != nil && !l.cfg.KnowsTime() {
+		return
+	}
+	now := walltime.Read(l.cfg.Now).Unix()
 	if !slices.ContainsFunc(l.cfg.Table.Bans(), func(b raftfsm.Ban) bool { return b.Over(now) }) {
 		return
 	}
@@ -266,7 +273,7 @@ func (l *Leader) beginGeneration(ctx context.Context) error {
 	if l.cfg.Table.Generation() >= want {
 		return nil
 	}
-	r, err := l.apply(ctx, l.cfg.Table.Recovery(want, time.Now()))
+	r, err := l.apply(ctx, l.cfg.Table.Recovery(want, walltime.Read(l.cfg.Now)))
 	if err = cmp.Or(err, r.Err()); err != nil {
 		return fmt.Errorf("beginning generation %d: %w", want, err)
 	}

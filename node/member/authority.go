@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -70,6 +72,10 @@ func (m *Member) Problems() (out []string) {
 	if s := m.succession(); len(s.cas) > 1 && len(s.waits) > 0 {
 		out = append(out, "the new CA waits for "+strings.Join(s.waits, ", ")+": start that node, or remove it")
 	}
+	if m.misdatedCA() {
+		out = append(out, "the cluster's CA is not valid at this time, so HTTPS clients refuse the admin API's certificate. "+
+			"If the clocks are right, run `imctl cluster rotate ca`")
+	}
 	if m.outdated.Load() {
 		out = append(out, "most other members have certificates of a CA that this node does not know. Either it was removed while it was away, "+
 			"or its data folder is an old copy: move the folder aside, and let the node join again")
@@ -79,6 +85,13 @@ func (m *Member) Problems() (out []string) {
 			"Copy identity/ca.key from the data folder of a former voter into that of a voter, and start that voter again")
 	}
 	return out
+}
+
+// misdatedCA reports whether the CA of this node's certificate has expired, or is not valid yet.
+func (m *Member) misdatedCA() bool {
+	chain, now := m.self.Identity().Cert.Certificate, walltime.Read(m.Now)
+	ca, err := x509.ParseCertificate(chain[len(chain)-1])
+	return err == nil && (now.Before(ca.NotBefore) || now.After(ca.NotAfter))
 }
 
 // RotateCA makes a new CA and lists it in the table. followCA does the rest on every node.

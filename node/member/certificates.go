@@ -14,6 +14,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -82,6 +83,7 @@ func (m *Member) maySign(from wire.NodeID, q *secretsRequest) (crypto.PublicKey,
 // issue signs a certificate that the node from asked for.
 func (m *Member) issue(from wire.NodeID, ca *identity.CA, q *secretsRequest, pub crypto.PublicKey) ([]byte, error) {
 	m.log.Info("signed a certificate", "peer", q.SignNode, "names", q.SignNames, "asked_by", from)
+	ca = ca.At(walltime.Read(m.Now))
 	if len(q.SignNames) > 0 {
 		return ca.IssueServer(q.SignNames, pub, m.self.cfg.CertValidity)
 	}
@@ -154,11 +156,11 @@ func (m *Member) keepSecrets(ctx context.Context) {
 			}
 		}
 		id := m.self.Identity()
-		if id.NeedsRenewal(time.Now()) {
+		if id.NeedsRenewal(walltime.Read(m.Now)) {
 			if err := m.renewCertificate(ctx, id); err != nil {
 				m.log.Warn("renewing the certificate failed, it is tried again", "err", err, "expires", id.NotAfter())
 				// That leaves time for three tries, however short the certificate is valid.
-				wait = min(time.Minute, max(time.Second, time.Until(id.NotAfter())/3))
+				wait = min(time.Minute, max(time.Second, id.NotAfter().Sub(walltime.Read(m.Now))/3))
 			}
 		}
 	}

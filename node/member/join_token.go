@@ -9,6 +9,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/identity"
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 )
 
@@ -99,7 +100,7 @@ func (m *Member) checkJoinToken(t identity.Token) (listed bool, err error) {
 	if !ok || !t.Check(known.Hash) {
 		return false, wire.Errorf(wire.Refused, "the cluster does not know this token (any more): make a new one with `imctl cluster token create`")
 	}
-	if expires := time.Unix(known.ExpiresUnix, 0); time.Now().After(expires) {
+	if expires := time.Unix(known.ExpiresUnix, 0); walltime.Read(m.Now).After(expires) {
 		return false, wire.Errorf(wire.Refused, "the token expired at %s: make a new one with `imctl cluster token create`", expires.Format(time.RFC3339))
 	}
 	return true, nil

@@ -47,6 +47,8 @@ type Parts struct {
 	AdminNames []string
 	// Stop ends the node. It does not wait for the end.
 	Stop func(why error)
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.

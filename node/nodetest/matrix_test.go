@@ -26,7 +26,7 @@ type matrixLine struct {
 	skipped    string // reason why this machine cannot run the fault
 }
 
-func matrixFaults() []Fault { return append(Faults(), lineFaults()...) }
+func matrixFaults() []Fault { return slices.Concat(Faults(), lineFaults(), clockFaults()) }
 
 // TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
 // It writes .results/faults.md:

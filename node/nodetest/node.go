@@ -80,6 +80,7 @@ func (n *Node) identities() []string {
 }
 
 func (c *Cluster) journal(identity string) string { return filepath.Join(c.dir, identity+".journal") }
+func (n *Node) clockFile() string                 { return filepath.Join(n.c.dir, n.Name+".clock") }
 func (n *Node) logFile() string                   { return filepath.Join(n.c.dir, n.Name+".log") }
 
 // Start starts the process with its existing data and does not wait until it is ready.
@@ -127,6 +128,7 @@ func (n *Node) begin(t testing.TB, args ...string) {
 	p := &process{cmd: exec.Command(all[0], all[1:]...), exited: make(chan struct{})}
 	p.cmd.Stdout, p.cmd.Stderr = log, log
 	p.cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(n.c.dir, "context.json"), "GORACE=halt_on_error=1", "IMROUTE_STALL="+n.stallFile())
+	p.cmd.Env = append(p.cmd.Env, "CLOCK_OFFSET_FILE="+n.clockFile())
 	p.cmd.Env = append(p.cmd.Env, n.c.env...)
 	p.cmd.SysProcAttr = processAttr()
 	started := make(chan error, 1)

@@ -298,7 +298,7 @@ func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
 		want = max(want, int(written)+1)
 	}
 	if next := uint16(min(want, math.MaxUint16)); next > o.Table.Generation() {
-		if _, err := o.propose(ctx, o.Table.Recovery(next, time.Now())); err != nil {
+		if _, err := o.propose(ctx, o.Table.Recovery(next, o.now())); err != nil {
 			return err
 		}
 	}

@@ -23,7 +23,7 @@ func banInfo(b raftfsm.Ban) admin.Ban {
 func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
-		b.EndsUnix = time.Now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
+		b.EndsUnix = o.now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 	}
 	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
 	if err != nil {

@@ -119,11 +119,11 @@ func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Dura
 		return admin.ClientToken{}, err
 	}
 	token, err := auth.Sign(keys[0], auth.Token{
-		Client: client, Issued: t.Issued, Lists: g, Begins: time.Now(), TTL: ttl,
+		Client: client, Issued: t.Issued, Lists: g, Begins: o.now(), TTL: ttl,
 	})
 	if err != nil {
 		return admin.ClientToken{}, admin.Errorf(admin.StatusBadRequest, "%v", err)
 	}
-	expires := time.Now().Add(ttl).UTC().Truncate(time.Second)
+	expires := o.now().Add(ttl).UTC().Truncate(time.Second)
 	return admin.ClientToken{Client: client.ID, Tenant: client.Tenant, Token: token, Expires: expires}, nil
 }

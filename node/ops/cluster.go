@@ -72,13 +72,13 @@ const keepExpired = 24 * time.Hour
 
 func (o *Ops) CreateToken(ctx context.Context, q server.NewJoinToken) (admin.JoinToken, error) {
 	for _, old := range o.Table.Tokens() { // the table has no clock, and room for raftfsm.MaxTokens
-		if time.Since(time.Unix(old.ExpiresUnix, 0)) > keepExpired {
+		if o.now().Sub(time.Unix(old.ExpiresUnix, 0)) > keepExpired {
 			// Another node may do the same at the moment.
 			_, _ = o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindTokenRevoke, ID: old.ID})
 		}
 	}
 	token := identity.NewToken(o.Secrets.Identity().CA())
-	expires := time.Now().Add(q.TTL).Truncate(time.Second)
+	expires := o.now().Add(q.TTL).Truncate(time.Second)
 	cmd := &raftfsm.Command{
 		Kind: raftfsm.KindTokenCreate, ID: token.ID, Hash: token.Hash(), ExpiresUnix: expires.Unix(), Uses: q.Uses, Name: q.Name,
 	}
@@ -99,7 +99,7 @@ func (o *Ops) Tokens(context.Context) ([]admin.JoinTokenInfo, error) {
 	for _, t := range o.Table.Tokens() {
 		expires := time.Unix(t.ExpiresUnix, 0).UTC()
 		out = append(out, admin.JoinTokenInfo{
-			ID: t.ID, Expires: expires, Expired: time.Now().After(expires), Uses: t.Uses, Name: t.Name, NonVoter: t.Role == raftfsm.RoleNonVoter,
+			ID: t.ID, Expires: expires, Expired: o.now().After(expires), Uses: t.Uses, Name: t.Name, NonVoter: t.Role == raftfsm.RoleNonVoter,
 		})
 	}
 	return out, nil

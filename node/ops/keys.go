@@ -59,7 +59,7 @@ func (o *Ops) CheckKey(key string) (server.Key, bool) {
 	if !ok {
 		return server.Key{}, false
 	}
-	return matchKey(o.Table.APIKey, id, secret, time.Now())
+	return matchKey(o.Table.APIKey, id, secret, o.now())
 }
 
 func matchKey(find func(string) (raftfsm.APIKey, bool), id, secret string, at time.Time) (server.Key, bool) {
@@ -98,14 +98,14 @@ func (o *Ops) CheckToken(token string) bool {
 	return hash == o.Secrets.Keys().Admin || slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.Keys.Admin == hash })
 }
 
-func keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
+func (o *Ops) keyInfo(k raftfsm.APIKey) admin.APIKeyInfo {
 	info := admin.APIKeyInfo{ID: k.ID, Name: k.Name, Scopes: k.Scopes.Names()}
 	if k.OneTenant {
 		info.Tenant = &k.Tenant
 	}
 	if k.ExpiresUnix != 0 {
 		expires := time.Unix(k.ExpiresUnix, 0).UTC()
-		info.Expires, info.Expired = &expires, !time.Now().Before(expires)
+		info.Expires, info.Expired = &expires, !o.now().Before(expires)
 	}
 	return info
 }
@@ -114,12 +114,12 @@ func (o *Ops) CreateAPIKey(ctx context.Context, q server.Key, ttl time.Duration)
 	id, key, hash := newKey()
 	k := raftfsm.APIKey{ID: id, Hash: hash, Scopes: q.Scopes, Name: q.Name, Tenant: q.Tenant, OneTenant: q.OneTenant}
 	if ttl > 0 {
-		k.ExpiresUnix = time.Now().Add(ttl).Unix()
+		k.ExpiresUnix = o.now().Add(ttl).Unix()
 	}
 	if _, err := o.propose(ctx, newKeyCommand(k)); err != nil {
 		return admin.APIKey{}, err
 	}
-	return admin.APIKey{APIKeyInfo: keyInfo(k), Key: key}, nil
+	return admin.APIKey{APIKeyInfo: o.keyInfo(k), Key: key}, nil
 }
 
 func newKeyCommand(k raftfsm.APIKey) *raftfsm.Command {
@@ -132,7 +132,7 @@ func newKeyCommand(k raftfsm.APIKey) *raftfsm.Command {
 func (o *Ops) APIKeys(context.Context) ([]admin.APIKeyInfo, error) {
 	var out []admin.APIKeyInfo
 	for _, k := range o.Table.APIKeys() {
-		out = append(out, keyInfo(k))
+		out = append(out, o.keyInfo(k))
 	}
 	return out, nil
 }

@@ -23,6 +23,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
 	"imroute/node/internal/api/hour"
+	"imroute/node/internal/base/walltime"
 	sessions "imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/seam/adminseam"
 	"imroute/node/keep"
@@ -78,6 +79,8 @@ type Config struct {
 	LoginTokens LoginTokens
 
 	RefusesAudiences func() bool // for the node's details; may be nil
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // LoginTokens describes how the login tokens of clients are signed.
@@ -118,6 +121,8 @@ func New(cfg Config) *Ops {
 	o.recent.source = hour.Source(wire.NewID())
 	return o
 }
+
+func (o *Ops) now() time.Time { return walltime.Read(o.Now) }
 
 // Heard keeps the leader's report about the load of every node.
 func (o *Ops) Heard(loads []wire.NodeLoad) {

@@ -76,6 +76,6 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 		}
 		out.Nodes = append(out.Nodes, d)
 	}
-	out.At, out.Cluster.Health, out.Cluster.Problems = time.Now().UTC(), found.health, found.problems
+	out.At, out.Cluster.Health, out.Cluster.Problems = o.now().UTC(), found.health, found.problems
 	return out, nil
 }

@@ -47,7 +47,7 @@ const (
 // keepRecent adds a sample at the end of each step.
 func (o *Ops) keepRecent(ctx context.Context) {
 	before := o.totals()
-	for step := hour.StepAt(time.Now()) + 1; clock.Sleep(ctx, min(time.Until(hour.End(step)), hour.Step)); {
+	for step := hour.StepAt(o.now()) + 1; clock.Sleep(ctx, min(hour.End(step).Sub(o.now()), hour.Step)); {
 		now := o.totals()
 		sample := now.since(before)
 		sample.Source, sample.Step, sample.Clients = o.recent.source, step, uint32(o.Gateway.Count())
@@ -56,7 +56,7 @@ func (o *Ops) keepRecent(ctx context.Context) {
 		if clock.Sleep(ctx, settling) {
 			o.copyRecent(ctx, o.nextNode(), false)
 		}
-		step = max(step, hour.StepAt(time.Now())) + 1
+		step = hour.StepAt(o.now()) + 1
 	}
 }
 
@@ -81,7 +81,7 @@ func (o *Ops) copyRecent(ctx context.Context, nodes []raftfsm.Node, ownOnly bool
 	marks := o.recent.book.Marks()
 	replies, errs := askAll[recentReply](ctx, o, nodes, wire.CallRecent, recentCall{marks[:min(len(marks), maxMarks)], ownOnly})
 	for _, r := range replies {
-		o.recent.book.Add(hour.StepAt(time.Now()), r.Samples...)
+		o.recent.book.Add(hour.StepAt(o.now()), r.Samples...)
 	}
 	return failures(nodes, errs)
 }
@@ -99,7 +99,7 @@ func (o *Ops) Recent(ctx context.Context) (admin.Recent, error) {
 	if err := o.gone(); err != nil {
 		return admin.Recent{}, err
 	}
-	last := hour.StepAt(time.Now().Add(-settling))
+	last := hour.StepAt(o.now().Add(-settling))
 	o.recent.mu.Lock()
 	out := o.recent.answer
 	o.recent.mu.Unlock()

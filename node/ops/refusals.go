@@ -42,13 +42,13 @@ func (o *Ops) incidents(ctx context.Context, c wire.ClientID, waited time.Durati
 	nodes := o.upNodes()
 	replies, _ := askSlowly[viewReply](ctx, o, nodes, wire.CallView, viewCall{Client: c})
 	for i, r := range replies {
-		all = append(all, incidentsOf(nodes[i].Name, r.Last)...)
+		all = append(all, o.incidentsOf(nodes[i].Name, r.Last)...)
 	}
 	return latest(all)
 }
 
-func incidentsOf(node string, records []refusal.Record) (out []admin.Incident) {
-	now := time.Now()
+func (o *Ops) incidentsOf(node string, records []refusal.Record) (out []admin.Incident) {
+	now := o.now()
 	for _, r := range records {
 		out = append(out, admin.Incident{
 			What: r.What, At: now.Add(-r.Age).UTC().Truncate(time.Millisecond), Node: node, Client: r.Client,

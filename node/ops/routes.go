@@ -16,7 +16,7 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 	out := admin.Route{
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Consistency: q.Consistency, OwnerCheck: admin.OwnerSkipped,
 	}
-	began := time.Now()
+	began := o.now()
 	linearizable := q.Consistency == admin.Linearizable
 	var route raftfsm.Route
 	if linearizable {
@@ -106,9 +106,9 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Ro
 	out.OwnerCheck, out.Addr = admin.OwnerConfirmed, reply.Addr
 	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
 	out.MQTT = connectionOf(reply.Terms)
-	out.Incidents = latest(incidentsOf(out.Node, reply.Last))
+	out.Incidents = latest(o.incidentsOf(out.Node, reply.Last))
 	ago := func(ms uint64) time.Time {
-		return time.Now().Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
+		return o.now().Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
 	}
 	if reply.AgeMS > 0 { // otherwise the age is not known
 		since := ago(reply.AgeMS)
@@ -173,7 +173,7 @@ func (o *Ops) Routes(ctx context.Context, q admin.RouteListQuery) (admin.RoutePa
 func (o *Ops) addSince(ctx context.Context, routes []raftfsm.Route, rows []admin.RouteRow) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	now := time.Now()
+	now := o.now()
 	for i, age := range o.Owner.Ages(ctx, routes) {
 		if age > 0 {
 			rows[i].Since = new(now.Add(-age).UTC().Truncate(time.Millisecond))

@@ -50,6 +50,10 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 			"If this continues, start the nodes that are down; `imctl store status` shows the copies. "+
 			"If they are lost for good, see `imctl raft recover --help`. After a recovery, start every node of its peers file")
 	}
+	if slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Lost }) {
+		f.add(admin.HealthDegraded, "the database has lost stored messages: a standby that lagged behind was promoted, or a backup was restored. "+
+			"Make the standby synchronous, and clear this report with `imctl store acknowledge-loss`")
+	}
 	for _, c := range copies {
 		switch {
 		case c.Err != nil: // checkNodes says so

@@ -163,7 +163,7 @@ func causes(a, b *placed, first bool) bool {
 
 // traceStep is a step as operators see it.
 func (o *Ops) traceStep(p *placed) admin.TraceStep {
-	at := time.Now().Add(p.At - clock.Now()).UTC()
+	at := o.now().Add(p.At - clock.Now()).UTC()
 	s := admin.TraceStep{
 		Event: p.Event, At: &at, Node: o.Table.NameOf(p.node), Tenant: p.Tenant, From: p.From, To: p.To, Client: p.Client, Size: int32(p.Size),
 		Epoch: p.Epoch, Code: p.Code, Text: p.Text, Seq: p.Seq, Count: p.Count,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 )
 
 // When a user was last seen comes from the store as a watch begins. From then on, this node sees the
@@ -27,13 +28,13 @@ func (p *Presence) storedLastSeen(ids []wire.ClientID) map[wire.ClientID]int64 {
 // sawLeaveLocked notes that the last session of an id has just ended.
 func (p *Presence) sawLeaveLocked(s *sighting) {
 	if p.cfg.LastSeen != nil && s.id.User() == s.id.ID {
-		s.lastSeen = time.Now().UnixMilli()
+		s.lastSeen = walltime.Read(p.cfg.Now).UnixMilli()
 	}
 }
 
 // takeLastSeenLocked takes the store's time. That prevails, because the user may have been deleted.
-func (s *sighting) takeLastSeenLocked(stored map[wire.ClientID]int64) {
-	if ms, known := stored[s.id]; known && time.Since(time.UnixMilli(s.lastSeen)) > storeLag {
+func (s *sighting) takeLastSeenLocked(stored map[wire.ClientID]int64, now time.Time) {
+	if ms, known := stored[s.id]; known && now.Sub(time.UnixMilli(s.lastSeen)).Abs() > storeLag {
 		s.lastSeen = ms
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/seam"
 	"imroute/node/work"
 	"imroute/raftfsm"
@@ -56,6 +57,8 @@ type Config struct {
 	Blocks Blocks
 	// LastSeen returns when users were last connected. Nil: presence does not report that.
 	LastSeen func(ctx context.Context, users []wire.ClientID) map[wire.ClientID]int64
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // Table is the part of the state machine that holds the routes of online clients, and the nodes
@@ -211,7 +214,7 @@ func (p *Presence) lookLocked(s *sighting, since int64) (changed bool) {
 // that has begun or ended.
 func (p *Presence) lookAgainLocked(s *sighting, blocksToo bool) {
 	before := s.state
-	if p.lookLocked(s, time.Now().UnixMilli()) || blocksToo {
+	if p.lookLocked(s, walltime.Read(p.cfg.Now).UnixMilli()) || blocksToo {
 		for _, w := range s.by.all {
 			p.showLocked(w, s, before)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/work"
 	"imroute/raftfsm"
 )
@@ -167,7 +168,7 @@ func (p *Presence) began(ids []wire.ClientID) map[wire.Epoch]int64 {
 	began := make(map[wire.Epoch]int64, len(unknown))
 	for i, age := range p.cfg.Ages(ctx, unknown) {
 		if age > 0 {
-			began[unknown[i].Epoch] = time.Now().Add(-age).UnixMilli()
+			began[unknown[i].Epoch] = walltime.Read(p.cfg.Now).Add(-age).UnixMilli()
 		}
 	}
 	return began
@@ -196,7 +197,7 @@ func (p *Presence) watch(w *Watcher, id wire.ClientID, list string, began map[wi
 	if s.online && s.since == 0 {
 		s.since = began[s.epoch]
 	}
-	s.takeLastSeenLocked(seen)
+	s.takeLastSeenLocked(seen, walltime.Read(p.cfg.Now))
 	switch _, wasHidden := s.hidden[w]; {
 	case !p.hides(id, w):
 		s.revealLocked(w)

@@ -82,15 +82,16 @@ const (
 func (f *Files) Follow(flag, url string, load func([]byte) error) (more func() bool) {
 	var read atomic.Int64 // when the last good answer came
 	var asked atomic.Int64
-	since := func(t *atomic.Int64) time.Duration { return time.Duration(time.Now().UnixNano() - t.Load()) }
+	origin := time.Now().Add(-pollEvery - freshFor) // of both times, which must not follow a clock that is set
+	since := func(t *atomic.Int64) time.Duration { return time.Since(origin) - time.Duration(t.Load()) }
 	f.add(&source{flags: flag, from: []string{url}, due: func() bool { return since(&asked) >= pollEvery }, load: func(ctx context.Context) error {
-		asked.Store(time.Now().UnixNano())
+		asked.Store(int64(time.Since(origin)))
 		b, err := get(ctx, url)
 		if err == nil {
 			err = load(b)
 		}
 		if err == nil {
-			read.Store(time.Now().UnixNano())
+			read.Store(int64(time.Since(origin)))
 		}
 		return err
 	}})

@@ -17,6 +17,8 @@ type Options struct {
 	PlainHTTP bool
 	// DialContext opens the connections to the back end. Default: a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
+	// Now returns the time for signatures. Default: time.Now.
+	Now func() time.Time
 
 	// The following fields are for an Asker.
 	Timeout     time.Duration // of one question; default 3 s

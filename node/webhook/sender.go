@@ -18,6 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/work"
 )
 
@@ -44,6 +45,7 @@ func Shown(target string) string {
 // target is the URL of a back end.
 type target struct {
 	url, secret string
+	now         func() time.Time             // see Options
 	idempotent  bool                         // see Options
 	client      *http.Client                 // follows no redirects
 	last        atomic.Pointer[[2]time.Time] // start and end of the last request
@@ -72,7 +74,7 @@ func (o Options) newTarget(to, secret string, atOnce int) (*target, error) {
 	case len(secret) < MinSecret:
 		return nil, fmt.Errorf("webhook: the secret has %d characters: use at least %d random ones, in --webhook-secret-file", len(secret), MinSecret)
 	}
-	return &target{url: to, secret: secret, idempotent: o.Idempotent, client: &http.Client{
+	return &target{url: to, secret: secret, now: o.Now, idempotent: o.Idempotent, client: &http.Client{
 		Transport: &http.Transport{
 			MaxIdleConnsPerHost: atOnce, IdleConnTimeout: time.Minute, ForceAttemptHTTP2: true,
 			Proxy: http.ProxyFromEnvironment, DialContext: o.DialContext,
@@ -89,7 +91,7 @@ func (t *target) post(ctx context.Context, raw []byte) (*http.Response, error) {
 	}
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("User-Agent", "imroute-webhook")
-	req.Header.Set(SignatureHeader, Sign(t.secret, time.Now(), raw))
+	req.Header.Set(SignatureHeader, Sign(t.secret, walltime.Read(t.now), raw))
 	if t.idempotent {
 		req.Header["Idempotency-Key"] = nil // net/http then repeats the request, and sends no such header
 	}

@@ -49,6 +49,8 @@ type Config struct {
 	Audit   *slog.Logger // gets who changed what, and who was refused. Nil: Logger
 	// MaxPayload is the largest payload of a message in bytes. It also bounds the size of a body.
 	MaxPayload int
+	// AcknowledgeLoss ends the report that the store has lost messages. Nil: there are no such reports.
+	AcknowledgeLoss func(context.Context) error
 }
 
 // Key is what an API key may do.

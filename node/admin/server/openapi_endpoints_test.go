@@ -123,6 +123,7 @@ var endpoints = map[string]endpoint{
 	},
 
 	"GET /v1/store":           {summary: "The copies of the stored conversations", out: admin.StoreStatus{}},
+	"DELETE /v1/store/loss":   {summary: "Clear the report that the database has lost messages", out: done{}},
 	"POST /v1/store/verify":   {summary: "Read all copies of the stored conversations completely, and compare them", out: admin.StoreCheck{}},
 	"GET /v1/store/quotas":    {summary: "What each tenant has stored, and may store", out: admin.StoreQuotas{}},
 	"PUT /v1/store/quotas":    {summary: "Limit what a tenant may store", in: admin.StoreQuota{}, required: []string{"tenant", "max_bytes"}, out: done{}, example: `{"tenant":"acme","max_bytes":"1000000000"}`},

@@ -88,6 +88,7 @@ var operationIDs = map[string]string{
 
 	"GET /v1/changes":         "listChanges",
 	"GET /v1/store":           "getStore",
+	"DELETE /v1/store/loss":   "acknowledgeStoreLoss",
 	"POST /v1/store/verify":   "verifyStore",
 	"GET /v1/store/quotas":    "listQuotas",
 	"PUT /v1/store/quotas":    "setQuota",

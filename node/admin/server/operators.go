@@ -235,6 +235,13 @@ func verifyStore(r *request) (any, error) {
 	return v, err
 }
 
+func acknowledgeLoss(r *request) (any, error) {
+	if r.s.cfg.AcknowledgeLoss == nil {
+		return done{}, nil
+	}
+	return done{}, r.s.cfg.AcknowledgeLoss(r.ctx)
+}
+
 func setStoreRule(r *request, q *admin.StoreRule) (any, error) {
 	r.note("age_seconds", q.AgeSeconds, "count", q.Count, "bytes", q.Bytes)
 	var fields map[string]any

@@ -121,6 +121,7 @@ func table() []route {
 
 		{method: get, path: "/v1/store", scope: reads, handle: ask(Backend.StoreStatus)},
 		{method: post, path: "/v1/store/verify", action: "store.verify", long: true, handle: noBody(verifyStore)},
+		{method: del, path: "/v1/store/loss", action: "store.acknowledge_loss", handle: noBody(acknowledgeLoss)},
 		{method: get, path: "/v1/store/rules", handle: ask(Backend.StoreRules)},
 		{method: put, path: "/v1/store/rules", action: "store.rule", handle: body(setStoreRule)},
 		{method: del, path: "/v1/store/rules", query: "tenant group", action: "store.rule-remove", handle: noBody(removeStoreRule)},

@@ -123,6 +123,7 @@ func TestAudit(t *testing.T) {
 		{func() error { return c.MarkRead(ctx, toBob, 7) }, map[string]any{"action": "message.read", "user": "alice", "kind": "user", "with": "bob", "seq": "7"}},
 		{func() error { _, err := c.ForgetUser(ctx, alice); return err }, map[string]any{"action": "history.delete", "user": "alice"}},
 		{func() error { _, err := c.Restart(ctx, "n2"); return err }, map[string]any{"action": "node.restart", "node": "n2"}},
+		{func() error { return c.AcknowledgeStoreLoss(ctx) }, map[string]any{"action": "store.acknowledge_loss"}},
 		{func() error { _, err := c.VerifyStore(ctx); return err }, map[string]any{"action": "store.verify", "agree": true}},
 		{func() error {
 			r, _, err := c.Backup(ctx)

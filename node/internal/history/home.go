@@ -44,6 +44,9 @@ type Home interface {
 	Trouble() *Failure
 	// Problem returns Copy.Problem, unless that is a Mismatch. It may ask the store.
 	Problem(ctx context.Context) string
+	// Lost asks the store whether it has lost messages since the last AcknowledgeLoss. Both may block.
+	Lost(ctx context.Context) bool
+	AcknowledgeLoss(ctx context.Context) error
 	// Generation asks for that of the cluster that wrote last, if the store outlives its cluster. A
 	// restored cluster must exceed it, or it cannot write.
 	Generation(ctx context.Context) (uint16, error)
@@ -107,6 +110,8 @@ type Host struct {
 	Resign func(ctx context.Context, writer wire.NodeID) (uint64, error)
 	// Reached asks another node whether its copy has a change.
 	Reached func(context.Context, wire.NodeID, At) bool
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // HasFolder tells whether the node has had a copy, or was named in a recovery of the store.

@@ -43,4 +43,6 @@ type Copy struct {
 	Problem string `cbor:"4,keyasint,omitempty"`
 	// The result of Home.Dismiss, if the request was for that.
 	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
+	// See Home.Lost.
+	Lost bool `cbor:"9,keyasint,omitempty"`
 }

@@ -11,7 +11,7 @@ import (
 
 // Compose returns the message for a PUBLISH that no connection has brought. It refuses what a connection
 // would, and messages to $u/. The strings of p must be valid, and its payload within maxPayload.
-func Compose(from string, p *packet.Publish, maxPayload int) (*message.Message, *wire.Error) {
+func Compose(from string, p *packet.Publish, maxPayload int, now time.Time) (*message.Message, *wire.Error) {
 	if err := packet.CheckTopic(p.Topic); err != nil {
 		return nil, wire.Errorf(wire.BadRequest, "topic: %v", err)
 	}
@@ -29,16 +29,16 @@ func Compose(from string, p *packet.Publish, maxPayload int) (*message.Message, 
 		return nil, wire.Errorf(wire.TooLarge, "topic, properties and payload have %d bytes: at most %d", size, limit)
 	}
 	if expiry := p.Properties.MessageExpiry; expiry.Set {
-		m.Expires = expiresAt(time.Now(), expiry.Value)
+		m.Expires = expiresAt(now, expiry.Value)
 	}
 	return m, nil
 }
 
 // PropertiesOf returns the properties with which a subscriber would get m now.
-func PropertiesOf(m *message.Message) packet.Properties {
+func PropertiesOf(m *message.Message, now time.Time) packet.Properties {
 	p, _ := packet.ParseProperties(m.Properties) // the publisher's node has encoded them
 	if m.Expires != 0 {
-		p.MessageExpiry = packet.Some(secondsLeft(time.Now(), m.Expires))
+		p.MessageExpiry = packet.Some(secondsLeft(now, m.Expires))
 	}
 	return p
 }

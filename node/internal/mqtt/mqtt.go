@@ -52,6 +52,8 @@ type Config struct {
 
 	// Store returns the store. It is first called when a client has connected.
 	Store func() *stored.Store
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // Node is the cluster as one connection uses it. Its methods may wait, unless they say otherwise.

@@ -3,9 +3,9 @@ package mqtt
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
@@ -96,7 +96,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 		Forwarded: m.Properties, SubscriptionIDs: d.how.IDs,
 	}
 	if m.Expires != 0 {
-		now := time.Now()
+		now := walltime.Read(c.server.Now)
 		if m.Expired(now) && !d.dup {
 			return dst, wire.Timeout
 		}

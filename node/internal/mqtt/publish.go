@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 	"strings"
-	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/filter"
@@ -63,7 +63,7 @@ func (c *conn) onPublish() *wire.Error {
 		return nil
 	}
 	if expiry := p.Properties.MessageExpiry; expiry.Set {
-		m.Expires = expiresAt(time.Now(), expiry.Value)
+		m.Expires = expiresAt(walltime.Read(c.server.Now), expiry.Value)
 	}
 	if to, direct := strings.CutPrefix(topic, directPrefix); direct {
 		return c.sendDirect(r, to, &m, &p.Properties)

@@ -79,7 +79,7 @@ const mostEscaped = 6
 func (h *Hooks) useWebhooks() error {
 	to := h.cfg.Webhook
 	options := webhook.Options{
-		PlainHTTP: to.PlainHTTP, DialContext: to.DialContext, Timeout: h.cfg.Timeout, AtOnce: atOnce,
+		PlainHTTP: to.PlainHTTP, DialContext: to.DialContext, Now: to.Now, Timeout: h.cfg.Timeout, AtOnce: atOnce,
 		MaxAnswer: mostEscaped*h.cfg.MaxPayload + wire.MaxHeader, EmptyAnswer: true, Idempotent: true,
 	}
 	if to.MessageURL != "" {

@@ -58,6 +58,9 @@ func (b *Book) Add(now int64, samples ...Sample) {
 	if b.by == nil {
 		b.by = map[Source][]Sample{}
 	}
+	for source, have := range b.by { // after a clock was set back, these would keep new samples out
+		b.by[source] = have[:len(have)-len(after(have, now+Steps))]
+	}
 	for _, s := range samples {
 		have := b.by[s.Source]
 		if s.Step <= now+Steps && (len(have) == 0 || s.Step > have[len(have)-1].Step) {

@@ -98,7 +98,7 @@ func (s *countingStore) Do(_ history.Op, _ time.Duration, answer func(history.An
 func TestLastSeenWaitsForTheFeatureLevel(t *testing.T) {
 	var store countingStore
 	var asked atomic.Int32
-	book := lastseen.New(&store, func() bool { return asked.Add(1) > 1 }, slog.New(slog.DiscardHandler))
+	book := lastseen.New(&store, func() bool { return asked.Add(1) > 1 }, time.Now, slog.New(slog.DiscardHandler))
 	book.Count(wire.ClientID{ID: "ann"}, 1)
 	go book.Run(t.Context())
 	wait.Until(t, "the time is written", func() bool { return store.writes.Load() > 0 })

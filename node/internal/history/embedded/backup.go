@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
 
@@ -68,7 +69,7 @@ func (g *Group) RestoreBackup(ctx context.Context, r io.Reader) error {
 		m.mu.RLock()
 		now := m.state.now()
 		m.mu.RUnlock()
-		err = s.renumber(index+1, now)
+		err = s.renumber(index+1, now, walltime.Read(g.now))
 	}
 	if err = errors.Join(err, s.Close()); err != nil {
 		return fmt.Errorf("the backup is damaged: %w", err)
@@ -83,12 +84,12 @@ func (g *Group) RestoreBackup(ctx context.Context, r io.Reader) error {
 
 // renumber makes a backup the state after an entry of the log, in place of the one before. Its last
 // change is above all that were given out, so no reader takes it for a copy that lags behind.
-func (s *State) renumber(index uint64, before progress) error {
+func (s *State) renumber(index uint64, before progress, now time.Time) error {
 	b := &batch{b: s.db.NewBatch(), progress: s.progress}
 	defer b.b.Close()
 	b.index, b.generation, b.renewal = index, max(s.generation, before.generation), before.renewal
 	if s.life.From != 0 || before.life.From != 0 {
-		b.begin(s.life.Next(s.last, before.last, b.generation, time.Now(), true))
+		b.begin(s.life.Next(s.last, before.last, b.generation, now, true))
 	} else { // the cluster may have members that know no lives
 		b.generation++
 		b.last = history.At(wire.MakeEpoch(b.generation, wire.Epoch(s.last).Counter()))

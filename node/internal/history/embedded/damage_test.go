@@ -108,7 +108,7 @@ func TestGenerations(t *testing.T) {
 	s := openState(t, vfs.NewMem())
 	defer s.Close()
 	s.generation, s.renewal = 48, 48
-	if err := s.renumber(10, progress{generation: 1}); err != nil {
+	if err := s.renumber(10, progress{generation: 1}, time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	for i, want := range []uint16{49, 49, 50, 50} {

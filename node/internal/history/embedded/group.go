@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/raftfsm/store"
 )
@@ -28,6 +29,7 @@ import (
 type Group struct {
 	*store.Store
 	machine *machine
+	now     func() time.Time // see history.Host.Now
 }
 
 // GroupConfig says how to open a Group. The zero value of a time means the default of package
@@ -113,7 +115,7 @@ const closeWait = 5 * time.Second
 
 // Append implements history.Storage.
 func (g *Group) Append(ops []history.Op, done func([]history.Answer, error)) {
-	g.ProposeNext(encodeOps(time.Now(), ops), func(result any, err error) {
+	g.ProposeNext(encodeOps(walltime.Read(g.now), ops), func(result any, err error) {
 		answers, _ := result.([]history.Answer)
 		switch failed, _ := result.(error); {
 		case errors.Is(err, store.ErrNotLeader):

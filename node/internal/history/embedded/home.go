@@ -132,6 +132,7 @@ func (h *home) open(founders []wire.NodeID) error {
 		}
 		return err
 	}
+	c.now = h.Now
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
 	h.election.Store(c.Store)
 	h.copy.Store(&member{c})

@@ -1,6 +1,10 @@
 package embedded
 
-import "imroute/node/internal/history"
+import (
+	"context"
+
+	"imroute/node/internal/history"
+)
 
 // Life returns the present life of this copy.
 func (g *Group) Life() history.Life {
@@ -46,3 +50,8 @@ func (s *State) skipped(at history.At) (bool, error) {
 	next, err := s.readLife(at, false)
 	return at > next.After, err
 }
+
+// The copies lose messages only by a recovery or a restore, which an operator runs.
+
+func (*home) Lost(context.Context) bool             { return false }
+func (*home) AcknowledgeLoss(context.Context) error { return nil }

@@ -23,7 +23,7 @@ func (s *State) rulesOf(now time.Time) (map[string]rule, error) {
 		var r rule
 		err := wire.Unmarshal(c.Payload, &r.Rules)
 		if err == nil && r.Age > 0 {
-			r.old, err = s.before(now.Add(-r.Age))
+			r.old, err = s.ages.OlderThan(r.Age, now, s.times)
 		}
 		if err != nil {
 			return nil, err
@@ -68,7 +68,22 @@ func (s *State) expired(rules map[string]rule) []history.Op {
 	return []history.Op{history.Expiry{UpTo: old}.Op()}
 }
 
-// before returns the last change before a time.
+// times implements history.Times.
+func (s *State) times(after history.At, visit func(history.At, time.Time) bool) (err error) {
+	p := s.now()
+	if after = max(after, p.first); after >= p.last {
+		return nil
+	}
+	for k, v := range s.rows(key(rowChange, nil, uint64(after)+1), key(rowChange, nil, uint64(p.last)+1), false, &err) {
+		var c history.Change
+		if err = history.DecodeChange(&c, v); err != nil || !visit(history.At(number(k, 0)), c.Time) {
+			break
+		}
+	}
+	return err
+}
+
+// before returns the last change before a time. It relies on rising times, so it must not decide on a deletion.
 func (s *State) before(t time.Time) (history.At, error) {
 	p := s.now()
 	low, high := p.first, p.last // the answer lies in [low, high]

@@ -3,6 +3,7 @@ package embedded
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/raftfsm/store"
@@ -40,7 +41,7 @@ func (m *machine) replaceLog(cfg GroupConfig, members []store.Member) error {
 		return err
 	}
 	// As after a restore, devices may have seen later changes than the state has.
-	if err := m.state.renumber(0, m.state.now()); err != nil {
+	if err := m.state.renumber(0, m.state.now(), time.Now()); err != nil {
 		return err
 	}
 	cfg.Raft.RequireState = false

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"imroute/node/clock"
 )
 
 // Pebble keeps payloads in blob files, and rewrites one once this share of all of them is deleted.
@@ -19,7 +21,7 @@ func (s *State) blobPolicy() pebble.ValueSeparationPolicy {
 	// There is no RewriteMinimumAge. Pebble notices that a file has reached it only when something
 	// is written, and nothing is written to a full store.
 	policy := pebble.ValueSeparationPolicy{Enabled: true, MinimumSize: 128, MaxBlobReferenceDepth: 10, TargetGarbageRatio: usualGarbage}
-	if time.Now().UnixMilli() < s.tightUntil.Load() {
+	if int64(clock.Now()) < s.tightUntil.Load() {
 		policy.TargetGarbageRatio = tightGarbage
 	}
 	return policy
@@ -33,7 +35,7 @@ const tightFor = 10 * time.Second
 // files in the background meanwhile.
 func (s *State) Free(ctx context.Context) error {
 	s.tightUntil.Store(math.MaxInt64)
-	defer func() { s.tightUntil.Store(time.Now().Add(tightFor).UnixMilli()) }()
+	defer func() { s.tightUntil.Store(int64(clock.Now() + tightFor)) }()
 	if s.freed.Swap(true) {
 		return nil
 	}

@@ -36,6 +36,7 @@ type State struct {
 	cache  *pebble.Cache
 	heads  heads
 	orders history.Orders[hash]
+	ages   history.Ages
 	ledger *ledger.Ledger
 	// senders has those that stored messages lately. It saves 3 of the 11 µs that a message takes.
 	senders recent.Map[uint64, history.Latest] // owned by the goroutine that applies, like the next two
@@ -52,7 +53,7 @@ type State struct {
 	begun atomic.Uint64 // the last entry of which something may be in db
 	freed atomic.Bool   // nothing was deleted since Free
 
-	tightUntil atomic.Int64  // in Unix milliseconds, see Free
+	tightUntil atomic.Int64  // by clock.Now, see Free
 	unflushed  atomic.Uint64 // bytes that were applied since the last flush
 	scanned    atomic.Uint64 // rows that were read from ranges, by which tests judge the cost of a query
 

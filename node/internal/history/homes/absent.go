@@ -62,3 +62,6 @@ func (*absent) Filling() bool                  { return false }
 
 func (*absent) Inspect(context.Context) error                        { return nil }
 func (*absent) Dismiss(context.Context, wire.NodeID) (uint64, error) { return 0, history.ErrNotWriter }
+
+func (*absent) Lost(context.Context) bool             { return false }
+func (*absent) AcknowledgeLoss(context.Context) error { return nostore.ErrRefused }

@@ -41,6 +41,7 @@ type Store interface {
 type Book struct {
 	store Store
 	ready func() bool
+	now   func() time.Time
 	log   *guard.Log
 	wake  chan struct{}
 
@@ -50,9 +51,9 @@ type Book struct {
 }
 
 // New returns a Book whose Run must run, too. ready tells whether all nodes know its ops.
-func New(store Store, ready func() bool, log *slog.Logger) *Book {
+func New(store Store, ready func() bool, now func() time.Time, log *slog.Logger) *Book {
 	return &Book{
-		store: store, ready: ready, log: guard.NewLog(log), wake: make(chan struct{}, 1),
+		store: store, ready: ready, now: now, log: guard.NewLog(log), wake: make(chan struct{}, 1),
 		sessions: map[wire.ClientID]int{}, due: map[wire.ClientID]int64{},
 	}
 }
@@ -74,7 +75,7 @@ func (b *Book) Count(client wire.ClientID, change int) {
 
 func (b *Book) noteLocked(user wire.ClientID) {
 	if _, waits := b.due[user]; waits || len(b.due) < mostDue+len(b.sessions) {
-		b.due[user] = time.Now().UnixMilli()
+		b.due[user] = b.now().UnixMilli()
 		work.Wake(b.wake)
 	}
 }
@@ -180,8 +181,24 @@ func (b *Book) LastSeen(ctx context.Context, ids []wire.ClientID) map[wire.Clien
 			break
 		}
 		for i, user := range some {
-			seen[user] = times[i]
+			seen[user] = b.corrected(user, times[i])
 		}
 	}
 	return seen
+}
+
+// corrected replaces a time in the future, which a wrong clock has left. The store keeps the latest time, so
+// no session would replace it.
+func (b *Book) corrected(user wire.ClientID, ms int64) int64 {
+	now := b.now()
+	if ms <= now.Add(time.Minute).UnixMilli() {
+		return ms
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, due := b.due[user]; due || b.sessions[user] > 0 { // otherwise it may be right, and the clocks behind
+		b.store.Do(history.UnsightOf(user), writeWait, func(history.Answer, *wire.Error) {}) // the next read tries again
+		b.noteLocked(user)
+	}
+	return now.UnixMilli()
 }

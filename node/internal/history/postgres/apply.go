@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
 
@@ -103,7 +104,7 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []histo
 		return nil, err
 	}
 	b.Term = s.term
-	b.Time, b.Last = time.UnixMilli(time.Now().UnixMilli()), b.Before
+	b.Time, b.Last = time.UnixMilli(walltime.Read(s.now).UnixMilli()), b.Before
 	if err := s.renew(b, ops, known); err != nil {
 		return nil, err
 	}

@@ -67,6 +67,7 @@ func (h *home) Tend(ctx context.Context) error {
 		h.unopened.Store(history.FailureOf(err))
 		return err
 	}
+	db.now = h.Now
 	h.open.Store(&storage{Store: db, home: h})
 	return nil
 }

@@ -30,6 +30,7 @@ const lifeColumn = `coalesce(to_jsonb(progress) ->> 'life', '{}')::jsonb`
 type life struct {
 	history.Life
 	Recoveries uint16 // of the cluster that wrote last
+	Lost       bool   `json:",omitempty"` // see loss.go
 }
 
 // Life returns the latest life that this node knows of.
@@ -78,6 +79,7 @@ func (s *Store) renew(b *batch, ops []history.Op, known history.At) error {
 		return nil
 	}
 	b.Life.Recoveries = recoveries
+	b.Life.Lost = b.Life.Lost || setBack
 	return b.nextLife(begin, known, lost)
 }
 

@@ -25,7 +25,8 @@ func (s *Store) Pushed(ctx context.Context, since time.Time) (at history.At, err
 }
 
 // before returns a change up to which all are older than a time, or 0 if no row is. No index has
-// the times, but they rise with the numbers. So this is a binary search.
+// the times, but they rise with the numbers. So this is a binary search. A wrong clock misleads
+// it, so it must not decide on a deletion.
 func (s *Store) before(ctx context.Context, t time.Time) (history.At, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
@@ -55,6 +56,45 @@ func (s *Store) before(ctx context.Context, t time.Time) (history.At, error) {
 	return low, nil
 }
 
+// olderThan returns the last change that a rule with this age no longer keeps, or 0 if no such row is left.
+func (s *Store) olderThan(ctx context.Context, age time.Duration, now time.Time) (history.At, error) {
+	old, err := s.ages.OlderThan(age, now, func(after history.At, visit func(history.At, time.Time) bool) error {
+		return s.times(ctx, after, visit)
+	})
+	if err != nil || old == 0 {
+		return 0, err
+	}
+	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
+		b.Queue("select coalesce(max(at), 0) from imroute.change where at <= $1", num(old)).
+			QueryRow(func(r pgx.Row) error { return r.Scan(&old) })
+	})
+	return old, err
+}
+
+// times implements history.Times. Its pages grow, because most searches end at the first row.
+func (s *Store) times(ctx context.Context, after history.At, visit func(history.At, time.Time) bool) error {
+	type stamp struct {
+		At   history.At
+		Time time.Time
+	}
+	for size := 16; ; size = min(8*size, stepRows) {
+		var page []stamp
+		_, err := s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue("select at, time from imroute.change where at > $1 order by at limit $2", num(after), size).
+				Query(into(&page, pgx.RowToStructByPos[stamp]))
+		})
+		if err != nil || len(page) == 0 {
+			return err
+		}
+		for _, row := range page {
+			if !visit(row.At, row.Time) {
+				return nil
+			}
+			after = row.At
+		}
+	}
+}
+
 // rule is a history.Rules with its age as a change: what came up to there is too old.
 type rule struct {
 	history.Rules
@@ -74,7 +114,7 @@ func (s *Store) rules(ctx context.Context, now time.Time) (map[string]rule, erro
 			return nil, err
 		}
 		if _, known := byAge[r.Age]; !known {
-			if byAge[r.Age], err = s.before(ctx, now.Add(-r.Age)); err != nil {
+			if byAge[r.Age], err = s.olderThan(ctx, r.Age, now); err != nil {
 				return nil, s.explain(err)
 			}
 		}

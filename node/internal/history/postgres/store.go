@@ -27,6 +27,8 @@ type Store struct {
 	link   link
 	health health
 	orders history.Orders[string]
+	ages   history.Ages
+	now    func() time.Time  // see history.Host.Now
 	hide   *strings.Replacer // see hider
 	log    *slog.Logger
 	ctx    context.Context // of each Append

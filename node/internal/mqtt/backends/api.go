@@ -23,6 +23,7 @@ type API struct {
 	Clients    *session.Clients
 	Store      *stored.Store
 	MaxPayload int
+	Now        func() time.Time // the cluster's time
 }
 
 var _ adminseam.Publisher = (*API)(nil)
@@ -37,7 +38,7 @@ func (a *API) PublishMQTT(ctx context.Context, p adminseam.Publication) (admin.P
 		return admin.PublishResult{}, err
 	}
 	publish := &packet.Publish{Topic: p.Topic, Payload: p.Payload, QoS: p.QoS, Retain: p.Retain, Properties: props}
-	m, why := mqtt.Compose(p.From.ID, publish, a.MaxPayload)
+	m, why := mqtt.Compose(p.From.ID, publish, a.MaxPayload, a.Now())
 	if why != nil {
 		return admin.PublishResult{}, why
 	}
@@ -68,7 +69,7 @@ func (a *API) RetainedValue(ctx context.Context, tenant, topic string) (admin.Re
 		return admin.RetainedMessage{}, admin.Errorf(admin.StatusNotFound, "%.200q has no retained message", topic).
 			WithHint("see `imctl mqtt retained`")
 	}
-	return describeRetained(tenant, page.Messages[0]), nil
+	return a.describeRetained(tenant, page.Messages[0]), nil
 }
 
 func (a *API) RetainedValues(ctx context.Context, filter string, q admin.GroupQuery) (admin.RetainedPage, error) {
@@ -82,15 +83,15 @@ func (a *API) RetainedValues(ctx context.Context, filter string, q admin.GroupQu
 	}
 	found, err := a.Store.AllRetained(ctx, q.Tenant, filter, string(after), q.Limit)
 	for _, m := range found.Messages {
-		page.Messages = append(page.Messages, describeRetained(q.Tenant, m))
+		page.Messages = append(page.Messages, a.describeRetained(q.Tenant, m))
 	}
 	page.Next = base64.RawURLEncoding.EncodeToString([]byte(found.Next))
 	return page, err
 }
 
-func describeRetained(tenant string, m *message.Message) admin.RetainedMessage {
+func (a *API) describeRetained(tenant string, m *message.Message) admin.RetainedMessage {
 	out := admin.RetainedMessage{
-		Topic: m.Topic, Tenant: tenant, From: m.From, QoS: uint32(m.QoS), Size: uint32(len(m.Payload)), Properties: propertiesOf(m),
+		Topic: m.Topic, Tenant: tenant, From: m.From, QoS: uint32(m.QoS), Size: uint32(len(m.Payload)), Properties: propertiesOf(m, a.Now()),
 	}
 	out.SetPayload(m.Payload)
 	if m.Expires != 0 {

@@ -3,6 +3,7 @@ package backends
 import (
 	"encoding/base64"
 	"reflect"
+	"time"
 
 	"imroute/node/admin"
 	"imroute/node/internal/mqtt"
@@ -68,8 +69,8 @@ func correlationFrom(in *admin.MQTTProperties) (data []byte, err error) {
 }
 
 // propertiesOf returns nil if m has none.
-func propertiesOf(m *message.Message) *admin.MQTTProperties {
-	p := mqtt.PropertiesOf(m)
+func propertiesOf(m *message.Message, now time.Time) *admin.MQTTProperties {
+	p := mqtt.PropertiesOf(m, now)
 	out := admin.MQTTProperties{ContentType: p.ContentType.Value, ResponseTopic: p.ResponseTopic}
 	if p.PayloadFormat.Set {
 		out.PayloadFormatIndicator = new(uint32(p.PayloadFormat.Value))

@@ -66,6 +66,7 @@ type Webhook struct {
 	Node   string // the name of this one
 	Limit  int64  // of each queue, in bytes
 	Quotas func(context.Context) (admin.StoreQuotas, error)
+	Now    func() time.Time // the cluster's time
 }
 
 // QueueBytes leaves half of a tenant's quota to its clients. A full quota would refuse their messages.
@@ -94,14 +95,18 @@ func (w *Webhook) Consume(ctx context.Context, tenant string, q *stored.TapQueue
 }
 
 func (w *Webhook) event(tenant string, m *message.Message) webhook.Event {
+	now := w.Now().UTC()
 	e := webhook.Event{
 		ID: fmt.Sprintf("%s-%d", webhook.Publish, m.At), Event: webhook.Publish, Time: time.UnixMicro(int64(m.At)).UTC(),
 		Node: w.Node, Client: m.From, Tenant: tenant,
-		Publish: &admin.PublishedMessage{Topic: m.Topic, Retain: m.Retain, Properties: propertiesOf(m)},
+		Publish: &admin.PublishedMessage{Topic: m.Topic, Retain: m.Retain, Properties: propertiesOf(m, now)},
+	}
+	if e.Time.Sub(now) > time.Minute { // positions never fall, even if the clocks were ahead
+		e.Time = now
 	}
 	e.Publish.SetPayload(m.Payload)
 	if m.Sender != 0 { // the positions of conversations are counted apart, and do not follow the time
-		e.ID, e.Time = e.ID+"-kept", time.Now().UTC()
+		e.ID, e.Time = e.ID+"-kept", now
 	}
 	return e
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"imroute/node/internal/access/revocation"
 	"imroute/node/reload"
@@ -17,6 +18,8 @@ type TLS struct {
 	CipherSuites []uint16
 	ClientCA     string            // see Config
 	Revoked      *revocation.Lists // may be nil
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // FollowRevocations reads the file of Config.ClientCRL, now and whenever it changes. It returns nil if
@@ -59,6 +62,7 @@ const maxCAFile = 1 << 20
 // again when their file changes.
 func (t TLS) askForCertificates(spec Spec, base *tls.Config) (*tls.Config, error) {
 	asking := base.Clone()
+	asking.Time = t.Now
 	asking.SessionTicketsDisabled = true // a ticket would outlive its authority
 	asking.ClientAuth = tls.VerifyClientCertIfGiven
 	if spec.ClientCert == Required {

@@ -74,7 +74,7 @@ func (c *chores) due() (ops []ledger.Op, err error) {
 	err = st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, rows ledger.Rows) (err error) {
 		c.noteLimits(l)
 		refused = append(refused, l.TakeRefusedWills()...)
-		list, err = l.Chores(time.Now())
+		list, err = l.Chores(st.now())
 		if err == nil && list.Expiring {
 			err = c.scanRetained(rows, &list)
 		}
@@ -108,7 +108,7 @@ func (c *chores) scanRetained(rows ledger.Rows, list *ledger.Chores) error {
 	if clock.Now() < c.nextScan {
 		return nil
 	}
-	keys, next, err := ledger.ExpiredRetained(rows, c.scanned, time.Now())
+	keys, next, err := ledger.ExpiredRetained(rows, c.scanned, c.st.now())
 	if err != nil {
 		return err
 	}

@@ -261,7 +261,7 @@ func (s *Session) deliver(list []delivery) []delivery {
 	s.handing.Lock()
 	defer s.handing.Unlock()
 	s.dropWithdrawn(list)
-	now := time.Now()
+	now := s.st.now()
 	for i := range list {
 		d := &list[i]
 		at := d.position()

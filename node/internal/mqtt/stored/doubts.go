@@ -141,7 +141,7 @@ func (e *endedNodes) settle() error {
 	st := e.st
 	var last map[ledger.Owner]uint64
 	err := st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, _ ledger.Rows) (err error) {
-		last, err = l.Retainers(time.Now())
+		last, err = l.Retainers(st.now())
 		return err
 	})
 	if err != nil {

@@ -156,7 +156,7 @@ func (s *Session) open(ctx context.Context, o *Options) error {
 			return wire.Errorf(wire.TooLarge, "a will has at most %d bytes", maxWill)
 		}
 	}
-	s.opened = microsOf(time.Now())
+	s.opened = microsOf(s.st.now())
 	a, err := s.st.do(ctx, s.client, &ledger.Command{Epoch: s.epoch, Open: c})
 	s.number, s.present, s.persistent = a.At, a.Found, a.Found || o.Expiry > 0
 	if a.Dropped {

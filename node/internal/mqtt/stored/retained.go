@@ -79,9 +79,9 @@ const (
 )
 
 // readRetained answers a question for retained messages. It stops at the first filter with a second page.
-func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question) (err error) {
+func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question, now time.Time) (err error) {
 	began := time.Now()
-	r.Retained, err = l.RetainedPage(rows, q.Retained, began)
+	r.Retained, err = l.RetainedPage(rows, q.Retained, now)
 	last, size := r.Retained, sizeOf(&r.Retained)
 	var ahead ledger.Rows
 	prepared := 0 // grows in steps, so that a reply that ends early has wasted little
@@ -95,7 +95,7 @@ func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question) (e
 				break
 			}
 		}
-		last, err = l.RetainedPage(ahead, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, began)
+		last, err = l.RetainedPage(ahead, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, now)
 		last.At = r.Retained.At
 		size += sizeOf(&last)
 		if size <= othersBytes {

@@ -21,6 +21,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/guard"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/history/line"
@@ -97,6 +98,8 @@ type Config struct {
 	// Republish does the same for retained messages that some nodes may have had. They keep their order, and
 	// go to no share.
 	Republish func(ctx context.Context, tenant string, all []*message.Message) error
+
+	Now func() time.Time // the cluster's time; nil: the machine's
 }
 
 // Store serves the connections of one node. Its methods are safe for concurrent use.
@@ -281,3 +284,5 @@ var (
 	errEnding   = wire.Errorf(wire.Unavailable, "this node is about to end")
 	errNoAnswer = wire.Errorf(wire.Timeout, "the store has not answered in time")
 )
+
+func (st *Store) now() time.Time { return walltime.Read(st.cfg.Now) }

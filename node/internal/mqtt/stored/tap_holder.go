@@ -141,7 +141,7 @@ func (h *tapHolder) hold(ctx context.Context, before *ledger.Head) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	limit, _ := h.to.QueueBytes(ctx, h.client.Tenant) // keep corrects it
-	epoch := max(before.Epoch+1, wire.MakeEpoch(tapGeneration, uint64(time.Now().UnixMilli())))
+	epoch := max(before.Epoch+1, wire.MakeEpoch(tapGeneration, uint64(h.st.now().UnixMilli())))
 	foreign := before.Number != 0 && before.Epoch.Generation() != tapGeneration // a client has used the id
 	q := newTapQueue(h.st, end)
 	s, err := h.st.open(ctx, h.client, epoch, Options{CleanStart: foreign, Expiry: Never, QueueBytes: limit}, q)

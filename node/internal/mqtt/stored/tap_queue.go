@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
@@ -83,7 +82,7 @@ func (q *TapQueue) front(most int) []tapped {
 }
 
 func (q *TapQueue) due(ctx context.Context, front []tapped) (due []*message.Message, err error) {
-	now, seats := time.Now(), memberships{}
+	now, seats := q.st.now(), memberships{}
 	for _, one := range front {
 		if one.message == nil || one.message.Expired(now) {
 			continue

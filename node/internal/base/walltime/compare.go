@@ -1,0 +1,161 @@
+package walltime
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+)
+
+const (
+	tick         = 250 * time.Millisecond // between two looks at the machine's clock
+	compareEvery = 5 * time.Second
+	disputeEvery = time.Second // while the machine's clock is contradicted
+	askTimeout   = 3 * time.Second
+)
+
+// Reading is a node's answer to wire.CallClock, in milliseconds since 1970.
+type Reading struct {
+	System    int64 `cbor:"1,keyasint,omitempty"` // the machine's clock
+	Confirmed int64 `cbor:"2,keyasint,omitempty"` // the cluster's time; 0: no majority has confirmed it
+}
+
+// Reading returns this node's clocks.
+func (c *Clock) Reading() Reading {
+	confirmed := c.estimate.Load().confirmed
+	system, cluster := c.read()
+	r := Reading{System: system.UnixMilli()}
+	if confirmed {
+		r.Confirmed = cluster.UnixMilli()
+	}
+	return r
+}
+
+// Run compares clocks until ctx ends.
+func (c *Clock) Run(ctx context.Context) {
+	for logged := false; ctx.Err() == nil; {
+		c.compare(ctx, false)
+		skew := c.skew()
+		switch {
+		case !logged && skew.Abs() >= reportedSkew:
+			logged = true
+			c.cluster.Log.Warn("this machine's clock is wrong, so the node uses the cluster's time",
+				"reason", "it is "+describe(skew)+" that time", "hint", remedy)
+		case logged && skew == 0:
+			logged = false
+			c.cluster.Log.Info("this machine's clock agrees with the cluster's time again")
+		}
+		c.pause(ctx, skew)
+	}
+}
+
+// pause waits for the next comparison. That is due at once when the skew changes.
+func (c *Clock) pause(ctx context.Context, skew time.Duration) {
+	end := clock.Now() + compareEvery
+	if !c.Settled() {
+		end = 0
+	} else if skew != 0 {
+		end = clock.Now() + disputeEvery
+	}
+	for clock.Sleep(ctx, tick) {
+		if clock.Now() >= end || (c.skew()-skew).Abs() > tolerance {
+			return
+		}
+	}
+}
+
+// Settle is Settled, but first asks the voters if necessary. That takes some seconds at most.
+func (c *Clock) Settle(ctx context.Context) bool {
+	if !c.Settled() {
+		c.compare(ctx, true)
+	}
+	return c.Settled()
+}
+
+// compare asks all voters, and decides anew after each answer, so that a silent voter delays nothing. With
+// hurry it returns once the Clock is settled.
+func (c *Clock) compare(ctx context.Context, hurry bool) {
+	voters, err := c.cluster.Voters()
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	p := poll{majority: len(voters)/2 + 1}
+	var asking sync.WaitGroup
+	for _, id := range voters {
+		asking.Go(func() {
+			c.ask(ctx, id, &p)
+			if hurry && c.Settled() {
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+}
+
+// ask adds a voter's answer to a poll.
+func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
+	began := clock.Now()
+	r, err := c.cluster.Ask(ctx, voter)
+	took := clock.Now() - began
+	if err != nil || took > askTimeout { // this process may have been paused
+		return
+	}
+	c.deciding.Lock()
+	defer c.deciding.Unlock()
+	p.add(r, began+took/2)
+	c.estimate.Store(new(p.decide(*c.estimate.Load())))
+}
+
+// poll has the answers of one comparison. Its times are origins, see originOf.
+type poll struct {
+	majority int
+
+	answers   int
+	clocks    []time.Time // of the machines, in order; one that is not set has no vote
+	confirmed []time.Time
+}
+
+// add notes a reading that was taken at a moment of clock.Now.
+func (p *poll) add(r Reading, at time.Duration) {
+	p.answers++
+	if system := time.UnixMilli(r.System); IsSet(system) {
+		p.clocks = append(p.clocks, system.Add(-at))
+		slices.SortFunc(p.clocks, time.Time.Compare)
+	}
+	if r.Confirmed != 0 {
+		p.confirmed = append(p.confirmed, time.UnixMilli(r.Confirmed).Add(-at))
+	}
+}
+
+// decide returns the estimate that follows e.
+func (p *poll) decide(e estimate) estimate {
+	if p.answers < p.majority {
+		return e
+	}
+	e.settled = true
+	switch origin, found := p.agreed(); {
+	case found:
+		e.origin, e.confirmed = origin, true
+	case e.confirmed: // time continues from the last agreement
+	case len(p.confirmed) > 0:
+		e.origin, e.confirmed = slices.MinFunc(p.confirmed, time.Time.Compare), true
+	case len(p.clocks) > 0: // the earliest clock expires least
+		e.origin = p.clocks[0]
+	}
+	return e
+}
+
+// agreed returns the middle one of a majority of clocks that agree.
+func (p *poll) agreed() (origin time.Time, found bool) {
+	for rest := p.clocks; len(rest) >= p.majority; rest = rest[1:] {
+		if agree(rest[0], rest[p.majority-1]) {
+			return rest[p.majority/2], true
+		}
+	}
+	return time.Time{}, false
+}

@@ -1,0 +1,133 @@
+// Package walltime gives a node the cluster's time of day, by which it stamps and expires things.
+//
+// That is the machine's own clock, unless most voters contradict it. The node compares clocks every few
+// seconds, and counts on in between with package clock, which nobody can set. So a clock that jumps has no
+// effect before a majority has confirmed the jump.
+package walltime
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+)
+
+const (
+	// tolerance is how far apart two clocks may be and still agree. It exceeds the error of a reading.
+	tolerance = 5 * time.Second
+	// reportedSkew is how wrong a clock must be to degrade the cluster's health.
+	reportedSkew = 30 * time.Second
+)
+
+// IsSet reports whether a time can be right. A machine without a battery boots in 1970, 1980 or 2000.
+func IsSet(t time.Time) bool { return t.Year() > 2010 }
+
+// Read calls the optional field Now of a part's configuration. Nil stands for the machine's clock.
+func Read(now func() time.Time) time.Time {
+	if now == nil {
+		return time.Now()
+	}
+	return now()
+}
+
+// Cluster is what a Clock needs to compare itself with others. Every field is required.
+type Cluster struct {
+	Log    *slog.Logger
+	Voters func() ([]wire.NodeID, error)
+	// Ask returns Clock.Reading of a voter, which may be this node.
+	Ask func(context.Context, wire.NodeID) (Reading, error)
+	// LastRun is a time at which this node ran before, or the zero time.
+	LastRun time.Time
+}
+
+// Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Attach.
+type Clock struct {
+	system  func() time.Time // nil: time.Now
+	cluster Cluster
+
+	deciding sync.Mutex // held while estimate is replaced
+	estimate atomic.Pointer[estimate]
+}
+
+// estimate is what a node takes for the cluster's time.
+type estimate struct {
+	origin    time.Time // see originOf
+	settled   bool      // most voters have answered since the start
+	confirmed bool      // it goes back to a majority that agreed
+}
+
+// originOf returns what a clock that shows now would have shown when clock.Now was zero. That stays the
+// same while time passes, so readings of different moments can be compared.
+func originOf(now time.Time) time.Time { return now.Round(0).Add(-clock.Now()) }
+
+func agree(a, b time.Time) bool { return a.Sub(b).Abs() <= tolerance }
+
+// New returns a Clock that begins at the machine's time, which system reads. Nil stands for time.Now.
+func New(system func() time.Time) *Clock {
+	c := &Clock{system: system}
+	c.estimate.Store(&estimate{origin: originOf(Read(system))})
+	return c
+}
+
+// Attach must precede Run and Settle. If the machine's clock is not set, time continues from the last run.
+func (c *Clock) Attach(cluster Cluster) {
+	c.cluster = cluster
+	start := Read(c.system)
+	if !IsSet(start) && IsSet(cluster.LastRun) {
+		start = cluster.LastRun
+	}
+	c.estimate.Store(&estimate{origin: originOf(start)})
+}
+
+// Now returns the cluster's time. It may jump, so do not measure durations with it.
+func (c *Clock) Now() time.Time {
+	_, cluster := c.read()
+	return cluster
+}
+
+func (c *Clock) read() (system, cluster time.Time) {
+	system = Read(c.system).Round(0)
+	e := c.estimate.Load()
+	cluster = e.origin.Add(clock.Now())
+	if agree(system, cluster) || !e.settled && IsSet(system) {
+		return system, system
+	}
+	return system, cluster
+}
+
+// skew returns how far the machine's clock is ahead of the cluster's time, or 0 if they agree.
+func (c *Clock) skew() time.Duration {
+	system, cluster := c.read()
+	return system.Sub(cluster)
+}
+
+// Settled reports whether the node has compared its clock with those of most voters. Nothing may expire before.
+func (c *Clock) Settled() bool { return c.estimate.Load().settled }
+
+const remedy = "let NTP set the machine's clock, for example with `timedatectl set-ntp true`"
+
+// Problems says if the machine's clock is wrong.
+func (c *Clock) Problems() []string {
+	system, cluster := c.read()
+	if system.Sub(cluster).Abs() < reportedSkew {
+		return nil
+	}
+	return []string{fmt.Sprintf("its clock is %s the cluster's time, which the node uses instead: %s", describe(system.Sub(cluster)), remedy)}
+}
+
+func describe(skew time.Duration) string {
+	const day = 24 * time.Hour
+	amount := skew.Abs().Round(time.Second).String()
+	if skew.Abs() >= 2*day {
+		amount = fmt.Sprintf("%d days", skew.Abs().Round(day)/day)
+	}
+	if skew < 0 {
+		return amount + " behind"
+	}
+	return amount + " ahead of"
+}

@@ -1,0 +1,125 @@
+package walltime
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+)
+
+const (
+	day   = 24 * time.Hour
+	unset = -60 * 365 * day
+	down  = time.Duration(-1)
+)
+
+func trueTime() time.Time { return time.Now().AddDate(30, 0, 0) } // virtual time begins in 2000
+
+// voters are nodes whose machines' clocks are wrong by offsets.
+type voters struct {
+	offsets []time.Duration
+	clocks  []*Clock
+}
+
+func (v *voters) start(i int) {
+	v.clocks[i] = New(func() time.Time { return trueTime().Add(v.offsets[i]) })
+	v.clocks[i].Attach(Cluster{
+		Log:     slog.New(slog.DiscardHandler),
+		LastRun: trueTime().Add(max(v.offsets[i], 0) - time.Hour),
+		Voters: func() (all []wire.NodeID, _ error) {
+			for id := range v.clocks {
+				all = append(all, wire.NodeID(id))
+			}
+			return all, nil
+		},
+		Ask: func(_ context.Context, id wire.NodeID) (Reading, error) {
+			if v.offsets[id] == down {
+				return Reading{}, errors.New("down")
+			}
+			return v.clocks[id].Reading(), nil
+		},
+	})
+}
+
+func startVoters(ctx context.Context, offsets ...time.Duration) *voters {
+	v := &voters{offsets, make([]*Clock, len(offsets))}
+	for i := range offsets {
+		v.start(i)
+	}
+	for _, c := range v.clocks {
+		c.compare(ctx, false)
+	}
+	return v
+}
+
+func TestClusterTime(t *testing.T) {
+	clock.UseRuntime()
+	type offsets = []time.Duration
+	for _, row := range []struct {
+		name         string
+		first, later offsets
+		restart      bool          // the first node, with the later offsets
+		want         time.Duration // the error of its time
+	}{
+		{name: "one starts ahead", first: offsets{day, 0, 0}},
+		{name: "one starts behind", first: offsets{-day, 0, 0}},
+		{name: "one jumps", first: offsets{0, 0, 0}, later: offsets{day, 0, 0}},
+		{name: "one jumps while another is down", first: offsets{0, 0, 0}, later: offsets{-time.Minute, 0, down}},
+		{name: "one jumps while it is cut off", first: offsets{0, 0, 0}, later: offsets{day, down, down}},
+		{name: "one restarts while another is down", first: offsets{0, 0, 0}, later: offsets{-time.Minute, 0, down}, restart: true},
+		{name: "two start, one ahead", first: offsets{day, 0, down}},
+		{name: "two start, one behind", first: offsets{-day, 0, down}, want: -day},
+		{name: "two of five are ahead", first: offsets{day, day, 0, down, down}},
+		{name: "most are not set", first: offsets{unset, unset, 0}},
+		{name: "most are corrected", first: offsets{day, day, day}, later: offsets{day, 0, 0}},
+		{name: "most jump", first: offsets{0, 0, 0}, later: offsets{0, day, day}, want: day},
+		{name: "a small skew stays", first: offsets{time.Second, 0, 0}, want: time.Second},
+		{name: "alone and not set", first: offsets{unset}, want: -time.Hour},
+		{name: "alone and set later", first: offsets{unset}, later: offsets{0}},
+		{name: "alone and reset", first: offsets{0}, later: offsets{unset}},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				v := startVoters(t.Context(), row.first...)
+				time.Sleep(time.Minute)
+				copy(v.offsets, row.later)
+				if row.restart {
+					v.start(0)
+				}
+				c := v.clocks[0]
+				c.compare(t.Context(), false)
+				if got := c.Now().Sub(trueTime()); got != row.want || !c.Settled() {
+					t.Errorf("the time is wrong by %v, want %v; settled: %v", got, row.want, c.Settled())
+				}
+				if wrong := v.offsets[0] != row.want; wrong != (c.Problems() != nil) {
+					t.Errorf("problems: %q", c.Problems())
+				}
+			})
+		})
+	}
+}
+
+func TestJumpWaitsForTheMajority(t *testing.T) {
+	clock.UseRuntime()
+	synctest.Test(t, func(t *testing.T) {
+		v := startVoters(t.Context(), 0, down, down)
+		c := v.clocks[0]
+		if c.Settle(t.Context()) {
+			t.Error("one voter of three has settled the time")
+		}
+		v.offsets[1] = 0
+		if !c.Settle(t.Context()) {
+			t.Error("two voters of three have not settled the time")
+		}
+		v.offsets[0] = 40 * day
+		if !c.Now().Equal(trueTime()) || !strings.Contains(c.Problems()[0], "40 days ahead") {
+			t.Errorf("right after a jump it is %v, with the problems %q", c.Now(), c.Problems())
+		}
+	})
+}

@@ -1,0 +1,140 @@
+package clocktest
+
+import (
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/auth"
+	"imroute/node/internal/mqtt/mqtttest"
+	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/wait"
+)
+
+// visit connects an MQTT client whose session lasts a day, and reports whether that session was there.
+func (m *machine) visit() bool {
+	hello := packet.Connect{Version: packet.V5, ClientID: "sensor"}
+	hello.SessionExpiry = uint32(day / time.Second)
+	c := mqtttest.Dial(m.t, m.node.MQTTAddr(), packet.V5)
+	present := c.Login(hello).SessionPresent
+	c.Subscribe("commands", 1)
+	c.Disconnect()
+	return present
+}
+
+// TestOneWrongClock gives each node a turn, so that leader and writer have one.
+func TestOneWrongClock(t *testing.T) {
+	inBothStores(t, func(t *testing.T, store string) {
+		first := newMachine(t, store).start()
+		all := []*machine{first, first.invite("n2").start(), first.invite("n3").start()}
+		first.store("", 1)
+		first.awaitHealth("")
+		first.visit()
+		_, err := first.api.Ban(t.Context(), wire.ClientID{ID: "mallory"}, day, "")
+		first.check(err)
+		for i, wrong := range all {
+			wrong.shift(time.Duration(i+1) * 40 * day)
+			all[(i+1)%3].awaitHealth("node " + wrong.cfg.Name + ": its clock is")
+			wrong.store("", 1)
+			wrong.wantKept(i + 2)
+			wrong.wantPresent("a message", wrong.stamps("")...)
+			token, err := wrong.api.ClientToken(t.Context(), wire.ClientID{ID: "bob"}, time.Hour, auth.Lists{})
+			wrong.check(err)
+			wrong.wantPresent("the end of a token", token.Expires)
+			if bans, err := wrong.api.Bans(t.Context(), nil); len(bans) != 1 {
+				t.Errorf("the bans are %v, %v", bans, err)
+			}
+			if !wrong.visit() {
+				t.Error("the session has ended")
+			}
+			wrong.shift(0)
+		}
+		first.awaitHealth("")
+	})
+}
+
+func TestSingleNodeBootsInThePast(t *testing.T) {
+	inBothStores(t, func(t *testing.T, store string) {
+		m := newMachine(t, store).start()
+		m.store("", 2)
+		m.stop()
+		m.shift(to1970())
+		m.start().awaitHealth("days behind")
+		m.store("", 2)
+		m.wantPresent("a message", m.stamps("")...)
+		m.visit()
+		m.shift(0)
+		m.awaitOwnTime()
+		if !m.visit() {
+			t.Error("the session has ended")
+		}
+
+		m.stop()
+		m.shift(-400 * day) // plausible, so the node believes it
+		m.start().store("", 20)
+		m.shift(0)
+		m.awaitOwnTime()
+		m.wantKept(24)
+
+		m.shift(100 * day)
+		m.awaitOwnTime()
+		m.wantKept(0)
+	})
+}
+
+func TestFoundedWithWrongClock(t *testing.T) {
+	for name, offset := range map[string]time.Duration{"1970": to1970(), "ahead": 3000 * day} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, "")
+			m.shift(offset)
+			m.start().store("", 3)
+			m.shift(0)
+			m.awaitOwnTime()
+			m.store("", 1)
+			m.wantKept(4)
+			m.wantPresent("the new message", m.stamps("")[3])
+			m.invite("n2").start()
+		})
+	}
+}
+
+func TestNodeReturnsWithExpiredCertificate(t *testing.T) {
+	t.Parallel()
+	first := newMachine(t, "").start()
+	spare := first.invite("n2")
+	spare.cfg.NonVoter = true
+	spare.start()
+	first.shift(-200 * day)
+	spare.shift(-200 * day)
+	spare.awaitOwnTime()
+	spare.stop()
+	first.shift(0)
+	spare.shift(0)
+	spare.start().awaitOwnTime()
+}
+
+func TestPromotedStandbyHasLostMessages(t *testing.T) {
+	t.Parallel()
+	primary := startDatabase(t)
+	standby := primary.Standby()
+	m := newMachine(t, "postgres://poor@"+primary.Network().Addr+","+standby.Network().Addr+"/postgres").start()
+	m.store("", 2)
+	m.awaitHealth("")
+	primary.Exec("alter system set synchronous_standby_names = ''", "select pg_reload_conf()")
+	standby.Stop()
+	m.store("", 3)
+	primary.Stop()
+	standby.Run()
+	standby.Promote()
+
+	const report = "imctl store acknowledge-loss"
+	m.awaitHealth(report) // without a write
+	m.store("", 1)
+	m.stop()
+	m.start().store("", 1)
+	m.awaitHealth(report)
+	wait.For(t, "the acknowledgement", func() error { return m.api.AcknowledgeStoreLoss(t.Context()) })
+	m.store("", 1)
+	m.awaitHealth("")
+}
