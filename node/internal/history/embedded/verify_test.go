@@ -168,7 +168,7 @@ func BenchmarkScrub(b *testing.B) {
 	checking.Go(func() {
 		for pace := scrub.Pace(ctx); ctx.Err() == nil; {
 			err := g.checkFiles(ctx, func(bytes int) error {
-				err := pace(2 * bytes) // half of each sleep falls into the other turns
+				err := pace(bytes) // sleeps also pass in the other turns, which overstates the cost
 				paused.RLock()
 				defer paused.RUnlock()
 				return err
