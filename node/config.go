@@ -55,7 +55,7 @@ type Config struct {
 	Name      string // label, unique in the cluster; a new node needs it without Discover
 	Data      string // data folder; required
 	Bootstrap bool   // found a new cluster; only for an empty data folder
-	// Join has mesh addresses of members: "host:port", "dns:NAME" or "dns:NAME:PORT". A new node
+	// Join has mesh addresses of members: "host[:port]" or "dns:NAME[:PORT]". A new node
 	// joins there with Token. A member looks there for others whose addresses have changed.
 	Join     []string
 	JoinWait time.Duration // how long to try while no member answers; default 30 s

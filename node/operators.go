@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"net"
 	"slices"
 
@@ -86,11 +85,7 @@ func (n *Node) openAdmin() (err error) {
 
 // problems lists the problems of this node, each with a remedy.
 func (n *Node) problems() (out []string) {
-	for _, p := range n.self.Foreign() {
-		out = append(out, fmt.Sprintf("another cluster, %016x (node %s, %s), announces itself under this cluster's name and secret: "+
-			"the network was split when they were founded, and clients of one cannot reach those of the other. "+
-			"Give one up: stop its nodes, empty their data folders and start them again. They then join the other", p.Cluster, p.Name, p.Mesh))
-	}
+	out = n.self.OtherClusters()
 	for _, p := range slices.Concat(n.wall.Problems(), n.files.Problems(), n.loginProblems(), n.stored.TapProblems()) {
 		out = append(out, "node "+n.name+": "+p)
 	}

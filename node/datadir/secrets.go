@@ -27,6 +27,11 @@ const (
 	Guests    Secret = secretsDir + "/guests"      // exists if the last process had guests
 	// Exists once this node has had a copy of the stored conversations.
 	History Secret = secretsDir + "/history"
+
+	SeenCluster Secret = "seen-cluster.txt" // the name of a cluster that exists, and where a member was seen
+	Founded     Secret = "founded.txt"      // when the cluster was founded, in Unix seconds
+	Waiting     Secret = "waiting.txt"      // why the running node waits for its cluster
+	Left        Secret = "left.txt"         // the node's id, once it is no longer a member
 )
 
 // SecretPath returns the path of a secret's file.

@@ -44,6 +44,14 @@ type Config struct {
 	Wait   time.Duration
 	Conn   Conn // required; the agent closes it
 	Logger *slog.Logger
+
+	JoinOnly bool   // take no part in a founding
+	SeenAt   string // what Seen received in an earlier process
+
+	// The functions are optional.
+	Seen    func(addr string) error // persists that a member was seen, after which the node never founds
+	Waiting func(why string)        // reports a long wait of Seek, in place of the log
+	Summary func() Summary          // describes the cluster, after Become
 }
 
 // twoClusters says that the clusters of two members have the same name and secret.
@@ -55,6 +63,7 @@ func twoClusters(a, b Announcement) error {
 // Agent announces a node and listens to others. Its methods are safe for concurrent use.
 type Agent struct {
 	cfg   Config
+	hosts *Hosts     // cfg.Conn, if the operator listed the nodes
 	heard *guard.Log // what others can cause as often as they like
 	start time.Time
 	kick  chan struct{} // capacity 1: announce soon
@@ -77,8 +86,10 @@ func Open(cfg Config) *Agent {
 		rejected: map[string]uint64{}, heard: guard.NewLog(cfg.Logger),
 	}
 	self := Announcement{Node: cfg.Node, Instance: wire.NewID(), Name: cfg.Name, Dev: cfg.Dev, Expect: uint32(cfg.Expect)}
+	self.JoinOnly = cfg.JoinOnly
 	a.book = newBook(self, cfg.Wait, 0)
-	a.book.known = cfg.Known
+	a.book.known, a.book.seenAt = cfg.Known, cfg.SeenAt
+	a.hosts, _ = cfg.Conn.(*Hosts)
 	a.group.Go(a.listen)
 	a.group.Go(a.announce)
 	return a
@@ -105,11 +116,9 @@ func (a *Agent) announce() {
 	for {
 		a.mu.Lock()
 		every := a.book.every()
-		packet, err := a.cfg.Key.seal(a.book.compose(a.now()))
+		msg := a.book.compose(a.now())
 		a.mu.Unlock()
-		if err == nil {
-			err = a.cfg.Conn.Send(packet)
-		}
+		err := a.send(msg)
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -125,6 +134,22 @@ func (a *Agent) announce() {
 			time.Sleep(announceGap)
 		}
 	}
+}
+
+func (a *Agent) send(msg *Announcement) error {
+	if msg.State == Member && a.cfg.Summary != nil {
+		msg.Summary = a.cfg.Summary()
+		msg.View = msg.View[:min(len(msg.View), maxView-2)] // makes space for the summary
+	}
+	packet, err := a.cfg.Key.seal(msg)
+	if err != nil {
+		return err
+	}
+	err = a.cfg.Conn.Send(packet)
+	if a.hosts != nil && msg.State == Seeking && msg.Expect != expectNever {
+		a.hosts.probe()
+	}
+	return err
 }
 
 // listen handles the announcements of others until Close.
@@ -184,9 +209,7 @@ func (a *Agent) Seek(ctx context.Context) (members []Announcement, err error) {
 	tick := time.NewTicker(max(a.cfg.Wait/50, 5*time.Millisecond))
 	defer tick.Stop()
 	for {
-		a.mu.Lock()
-		v := a.book.decide(a.now())
-		a.mu.Unlock()
+		v := a.decide()
 		switch {
 		case v.err != nil:
 			return nil, v.err
@@ -198,7 +221,7 @@ func (a *Agent) Seek(ctx context.Context) (members []Announcement, err error) {
 		}
 		if time.Since(told) >= tellEvery {
 			told = time.Now()
-			a.cfg.Logger.Info("waiting for the cluster", "cluster", a.cfg.Key.Cluster(), "for", v.why)
+			a.report(v.why)
 		}
 		select {
 		case <-ctx.Done():
@@ -209,6 +232,37 @@ func (a *Agent) Seek(ctx context.Context) (members []Announcement, err error) {
 		case <-a.news:
 		}
 	}
+}
+
+// decide takes note of any sign that the cluster exists, and returns the next step.
+func (a *Agent) decide() decision {
+	probed := ""
+	if a.hosts != nil {
+		probed = a.hosts.member()
+	}
+	a.mu.Lock()
+	before := a.book.seenAt
+	seenAt := cmp.Or(before, a.book.sighting(), probed)
+	a.book.seenAt = seenAt
+	v := a.book.decide(a.now())
+	a.mu.Unlock()
+	if seenAt != before && a.cfg.Seen != nil {
+		v.err = errors.Join(v.err, a.cfg.Seen(seenAt))
+	}
+	return v
+}
+
+func (a *Agent) report(why string) {
+	if a.hosts != nil {
+		if silence := a.hosts.silence(); silence != "" {
+			why += "; " + silence
+		}
+	}
+	if a.cfg.Waiting != nil {
+		a.cfg.Waiting(why)
+		return
+	}
+	a.cfg.Logger.Info("waiting for the cluster", "cluster", a.cfg.Key.Cluster(), "for", why)
 }
 
 // Become announces this node as a member that can be joined at that mesh address.

@@ -15,13 +15,17 @@ const (
 	maxPeers    = 1024            // nodes remembered at a time; others are ignored
 	memberEvery = 2 * time.Second // between two announcements of a member without seekers around
 	memberTTL   = 3*memberEvery + memberEvery/2
+
+	// expectNever is the Expect of a seeker that knows that the cluster exists. Seekers of all
+	// releases follow the highest Expect that they hear, so none of them founds another.
+	expectNever = math.MaxInt32
 )
 
 // book is the whole protocol, without clock, network or lock: what a node has heard, and what it
 // should do. Times are durations since any fixed moment.
 type book struct {
 	// fixed
-	self   Announcement // Node, Instance, Name, Dev, Expect
+	self   Announcement // Node, Instance, Name, Dev, Expect, JoinOnly
 	wait   time.Duration
 	seeker time.Duration // between two announcements of a seeker
 	known  bool          // see Config.Known
@@ -36,6 +40,7 @@ type book struct {
 	echo    time.Duration // when this node last heard itself
 	echoed  bool
 	alien   alien
+	seenAt  string // where a member was once seen; then this node never founds
 	twin    string // address of another process with this node's id
 	double  double // a process that may be a twin
 }
@@ -174,7 +179,7 @@ func (b *book) expire(now time.Duration) {
 func (b *book) view() []Seen {
 	list := []Seen{b.me()}
 	for _, p := range b.peers {
-		if p.State == Seeking {
+		if p.State == Seeking && !p.JoinOnly {
 			list = append(list, p.seen())
 		}
 	}
@@ -196,6 +201,9 @@ func (b *book) compose(now time.Duration) *Announcement {
 	a.State, a.Seq = b.state, b.seq
 	if b.state == Seeking {
 		a.View = b.view()
+		if b.seenAt != "" {
+			a.Expect = expectNever
+		}
 		return &a
 	}
 	a.Cluster, a.CAHash, a.Mesh = b.cluster, b.caHash, b.mesh
@@ -248,8 +256,14 @@ func (b *book) decide(now time.Duration) decision {
 	}
 	view := b.view()
 	expect, seekers := b.self.Expect, 1
+	var witness wire.NodeID
 	for _, p := range b.peers {
-		expect, seekers = max(expect, p.Expect), seekers+1
+		if p.Expect == expectNever {
+			witness = p.Node
+		}
+		if !p.JoinOnly {
+			expect, seekers = max(expect, p.Expect), seekers+1
+		}
 	}
 	alien := b.alien.any && now-b.alien.at <= b.wait
 	left := b.changed + b.wait - now
@@ -260,6 +274,12 @@ func (b *book) decide(now time.Duration) decision {
 		return decision{err: alienError(b.alien)}
 	case alien && (seekers == 1 || b.known && b.alien.state == Member):
 		return decision{why: alienError(b.alien).Error() + "; no node founds the cluster until this is resolved"}
+	case b.seenAt != "":
+		return decision{why: fmt.Sprintf("this node has seen a member at %s, so it waits for that cluster and founds no other", b.seenAt)}
+	case witness != 0:
+		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another", b.describe(witness))}
+	case b.self.JoinOnly:
+		return decision{why: "no member is heard, and this node only joins (--founders)"}
 	case seekers < int(expect):
 		return decision{why: fmt.Sprintf("%d of %d nodes are present; the cluster is founded when all are (--bootstrap-expect)", seekers, expect)}
 	case !b.echoed || now-b.echo > b.wait:
@@ -274,6 +294,19 @@ func (b *book) decide(now time.Duration) decision {
 	}
 	b.state = Founding
 	return decision{found: true}
+}
+
+// sighting returns the address of a node that shows that the cluster exists, or "".
+func (b *book) sighting() string {
+	for _, p := range b.peers {
+		if p.State == Member && p.Dev == b.self.Dev {
+			return p.Mesh
+		}
+	}
+	if b.known && b.alien.state == Member {
+		return b.alien.from
+	}
+	return ""
 }
 
 func (b *book) describe(id wire.NodeID) string {

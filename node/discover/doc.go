@@ -8,7 +8,7 @@
 //
 // A seeking node founds a cluster only if all of this is true for a whole waiting time:
 //
-//   - it has heard of no member and of no founding node,
+//   - neither it nor a seeker that it hears has ever seen a member, and no node is founding,
 //   - it has heard the same seekers, and each of them, itself included, hears exactly these,
 //   - they are as many as the largest number that any of them expects,
 //   - it has the lowest node id of them, and

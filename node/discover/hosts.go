@@ -19,12 +19,13 @@ type Hosts struct {
 	conn net.PacketConn
 	self string
 
-	mu    sync.Mutex
-	heard map[string]time.Time // other nodes with the secret
-	once  map[string]bool      // those with another one, until the next announcement
+	mu       sync.Mutex
+	heard    map[string]time.Time // other nodes with the secret
+	once     map[string]bool      // those with another one, until the next announcement
+	listed   []host               // written only by Send, which reads it without mu
+	answered string               // see member
 
 	// Owned by Send.
-	known  []string
 	looked time.Time
 }
 
@@ -75,8 +76,10 @@ func (h *Hosts) Send(packet []byte) error {
 		h.look()
 	}
 	to := map[string]bool{h.self: true}
-	for _, addr := range h.known {
-		to[addr] = true
+	for _, host := range h.listed {
+		for _, addr := range host.addrs {
+			to[addr.String()] = true
+		}
 	}
 	h.mu.Lock()
 	maps.DeleteFunc(h.heard, func(_ string, at time.Time) bool { return time.Since(at) > memberTTL })
@@ -105,30 +108,56 @@ func (h *Hosts) look() {
 	h.looked = time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	entries, _ := Expand(ctx, net.DefaultResolver, h.join) // what cannot be looked up may come later
-	var known []string
-	for _, entry := range entries {
-		addr, err := announceAddr(entry)
-		if err != nil {
-			continue
-		}
-		host, port, _ := net.SplitHostPort(addr)
-		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		for _, ip := range ips {
-			known = append(known, net.JoinHostPort(ip.Unmap().String(), port))
+	entries, err := Expand(ctx, net.DefaultResolver, h.join) // what cannot be looked up may come later
+	if err != nil && ctx.Err() != nil && len(h.listed) > 0 {
+		return // a slow name server does not make nodes disappear
+	}
+	listed := make([]host, len(entries))
+	var lookups sync.WaitGroup // one slow name must not hide the others
+	for i, entry := range entries {
+		lookups.Go(func() { listed[i] = h.resolve(ctx, entry) })
+	}
+	lookups.Wait()
+	if len(listed) == 0 {
+		for _, entry := range h.join {
+			listed = append(listed, host{name: entry})
 		}
 	}
-	if len(known) > 0 || ctx.Err() == nil { // a slow name server does not make nodes disappear
-		h.known = slices.Compact(slices.Sorted(slices.Values(known)))
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.listed = listed
+}
+
+// resolve keeps the former addresses of a node if the name server is too slow.
+func (h *Hosts) resolve(ctx context.Context, mesh string) host {
+	addr, err := announceAddr(mesh)
+	if err != nil {
+		return host{name: mesh}
 	}
+	name, port, _ := net.SplitHostPort(addr)
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+	if i := slices.IndexFunc(h.listed, func(o host) bool { return o.name == addr }); i >= 0 && err != nil && ctx.Err() != nil {
+		return h.listed[i]
+	}
+	found := host{name: addr}
+	number, _ := strconv.ParseUint(port, 10, 16) // announceAddr wrote it
+	for _, ip := range ips {
+		found.addrs = append(found.addrs, netip.AddrPortFrom(ip.Unmap(), uint16(number)))
+	}
+	return found
 }
 
 func (h *Hosts) Receive(buf []byte) (int, string, error) {
-	n, from, err := h.conn.ReadFrom(buf)
-	if err != nil {
-		return n, "", err
+	for {
+		n, from, err := h.conn.ReadFrom(buf)
+		if err != nil {
+			return n, "", err
+		}
+		if !answersProbe(buf[:n]) {
+			return n, from.String(), nil
+		}
+		h.noteAnswer(from.String())
 	}
-	return n, from.String(), nil
 }
 
 // Heard implements Conn. A node that this one does not know by address gets announcements, too.

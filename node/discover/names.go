@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -26,7 +27,7 @@ type Resolver interface {
 	LookupSRV(ctx context.Context, service, proto, name string) (cname string, addrs []*net.SRV, err error)
 }
 
-// CheckJoin returns an error unless s is "host:port", "dns:NAME" or "dns:NAME:PORT".
+// CheckJoin returns an error unless s is "host", "host:port", "dns:NAME" or "dns:NAME:PORT".
 func CheckJoin(entry string) error {
 	_, _, _, err := parseJoin(entry)
 	return err
@@ -34,6 +35,9 @@ func CheckJoin(entry string) error {
 
 func parseJoin(entry string) (host, port string, isDNS bool, err error) {
 	host, isDNS = strings.CutPrefix(entry, DNSPrefix)
+	if bare, ok := bareHost(entry); ok {
+		return bare, strconv.Itoa(defaultMeshPort), false, nil
+	}
 	if !isDNS || strings.Contains(host, ":") {
 		host, port, err = net.SplitHostPort(host)
 	}
@@ -42,9 +46,22 @@ func parseJoin(entry string) (host, port string, isDNS bool, err error) {
 		number, err = net.LookupPort("ip", port)
 	}
 	if err != nil || number == 0 || isDNS && host == "" {
-		return "", "", isDNS, fmt.Errorf("address %q: want HOST:PORT, dns:NAME or dns:NAME:PORT, with a port from 1 to 65535", entry)
+		return "", "", isDNS, fmt.Errorf("address %q: want HOST, HOST:PORT, dns:NAME or dns:NAME:PORT, with a port from 1 to 65535", entry)
 	}
 	return host, port, isDNS, nil
+}
+
+var hostName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.-]*$`)
+
+// bareHost accepts a name or an IP address without a port. A number alone is more likely a port.
+func bareHost(entry string) (host string, ok bool) {
+	if ip, err := netip.ParseAddr(entry); err == nil {
+		return ip.String(), true
+	}
+	if bracketed, err := netip.ParseAddrPort(entry + ":1"); err == nil {
+		return bracketed.Addr().String(), true
+	}
+	return entry, hostName.MatchString(entry) && strings.Trim(entry, "0123456789.") != ""
 }
 
 // Expand turns the entries of --join into addresses "host:port", in order and without repetitions.
@@ -69,7 +86,7 @@ func Expand(ctx context.Context, r Resolver, entries []string) (addrs []string, 
 		case err != nil:
 			errs = append(errs, err)
 		case !isDNS:
-			add(e)
+			add(net.JoinHostPort(host, port))
 		default:
 			found, err := lookup(ctx, r, host, port)
 			for _, addr := range found {

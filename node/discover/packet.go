@@ -68,6 +68,17 @@ type Announcement struct {
 	Mesh    string   `cbor:"8,keyasint,omitempty"`  // members: where to join
 	Cluster uint64   `cbor:"9,keyasint,omitempty"`  // members: the cluster's id
 	CAHash  [32]byte `cbor:"10,keyasint,omitempty"` // members: hash of the cluster's CA
+
+	Summary  Summary `cbor:"11,keyasint,omitempty"` // members; zero up to release 0.4.0
+	JoinOnly bool    `cbor:"12,keyasint,omitempty"` // seekers: takes no part in a founding
+}
+
+// Summary is the age and size of a cluster.
+type Summary struct {
+	Founded int64 `cbor:"1,keyasint,omitempty"` // Unix seconds
+	Nodes   int   `cbor:"2,keyasint,omitempty"`
+	Clients int   `cbor:"3,keyasint,omitempty"`
+	Stores  bool  `cbor:"4,keyasint,omitempty"` // something was stored
 }
 
 // Why an announcement is not accepted. The texts are label values of a metric.

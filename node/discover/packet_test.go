@@ -189,13 +189,14 @@ func TestExpand(t *testing.T) {
 		{"dns:_mesh._udp.im", "b.example:7920", false},
 		{"dns:nothing.example x:1", "x:1", true},
 		{"dns:_no._udp.im", "", true},
+		{"a a:7900 10.0.0.1 fd00::1 [fd00::2]", "a:7900 10.0.0.1:7900 [fd00::1]:7900 [fd00::2]:7900", false},
 	} {
 		got, err := Expand(context.Background(), dns, strings.Fields(c.in))
 		if strings.Join(got, " ") != c.want || (err != nil) != c.fails {
 			t.Errorf("%s: %v, %v; want %s", c.in, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"", "host", "host:", "dns:", "dns::7900", "dns:name:port", "dns:name:0", "dns:name:70000", "host:0", "host:70000"} {
+	for _, bad := range []string{"", "7900", "10.0.0", "a/b", "[::1", "host:", "dns:", "dns::7900", "dns:name:port", "dns:name:0", "dns:name:70000", "host:0", "host:70000"} {
 		if CheckJoin(bad) == nil {
 			t.Errorf("%q is taken", bad)
 		}

@@ -38,6 +38,10 @@ type Discover struct {
 	Interfaces []string      // by name; default: all
 	Port       int           // UDP; default discover.DefaultPort
 
+	// Founders says which nodes with this setting may found the cluster: "any" (the default),
+	// "listed" for those whose advertised mesh address is among the addresses to join, or "none".
+	Founders string
+
 	// Listen opens the network; default discover.ListenLAN.
 	Listen func(discover.LANConfig) (discover.Conn, error)
 }
@@ -49,6 +53,10 @@ func (d *Discover) Validate() error {
 		return fmt.Errorf("discover is %q: want %s, %s or %s", d.Mode, DiscoverLAN, DiscoverJoin, DiscoverOff)
 	case d.Expect < 0 || d.Expect > 1000:
 		return fmt.Errorf("bootstrap-expect is %d: want 0 to 1000", d.Expect)
+	case !slices.Contains([]string{"", "any", "listed", "none"}, d.Founders):
+		return fmt.Errorf("founders is %q: want any, listed or none", d.Founders)
+	case d.Founders == "listed" && d.Mode == DiscoverLAN:
+		return errors.New("founders is listed, but --discover lan has no list: use --join")
 	case d.Port < 0 || d.Port > 65535:
 		return fmt.Errorf("discover-port is %d: want 1 to 65535", d.Port)
 	}
@@ -87,7 +95,7 @@ func (d *Discover) Seeks() bool { return d.Mode == DiscoverLAN || d.Mode == Disc
 // Wait suffice. With known addresses, more than half of them must be there, and at least two: a
 // node that lost its disk never founds a second cluster while it cannot reach the others.
 func (d *Discover) expect(join []string) (int, error) {
-	if d.Expect != 0 || d.Mode != DiscoverJoin {
+	if d.Expect != 0 || d.Mode != DiscoverJoin || d.Founders == "none" {
 		return d.Expect, nil
 	}
 	if slices.ContainsFunc(join, func(entry string) bool { return strings.HasPrefix(entry, discover.DNSPrefix) }) {
@@ -112,6 +120,8 @@ type lan struct {
 	key   *discover.Key   // nil on a node that does not discover others
 	agent *discover.Agent // nil on a node that neither listens nor announces itself
 	addr  string          // at which the node can be joined; empty before Announce
+
+	founded int64 // of the cluster, in Unix seconds; set by Announce
 }
 
 // listen opens the agent, which hears other nodes and announces this one.
@@ -129,8 +139,23 @@ func (s *Self) listen() error {
 		Key: s.lan.key, Node: s.ID, Name: name, Dev: dev, Expect: d.Expect, Wait: d.Wait,
 		Known: d.Mode == DiscoverJoin,
 		Conn:  conn, Logger: s.cfg.Log.With("part", "discovery"),
+
+		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
+		SeenAt:   s.seenCluster(),
+		Seen:     s.keepSeenCluster,
+		Waiting:  s.seeking,
+		Summary:  s.summary,
 	})
 	return nil
+}
+
+// isListed tells whether this node is among those to join. A dns: entry may stand for any node.
+func (s *Self) isListed() bool {
+	if slices.ContainsFunc(s.cfg.Join, func(entry string) bool { return strings.HasPrefix(entry, discover.DNSPrefix) }) {
+		return true
+	}
+	addrs, _ := discover.Expand(context.Background(), nil, s.cfg.Join) // only adds default ports
+	return slices.Contains(addrs, s.cfg.Mesh)
 }
 
 // announceTo opens the way to the other nodes.
@@ -168,8 +193,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 			s.cfg.Name = defaultName(s.ID)
 		}
 	}
-	mine := func(entry string) bool { return entry == s.cfg.Mesh || strings.HasPrefix(entry, discover.DNSPrefix) }
-	if d.Mode == DiscoverJoin && !slices.ContainsFunc(s.cfg.Join, mine) {
+	if d.Mode == DiscoverJoin && !s.isListed() {
 		s.cfg.Log.Info("this node's own mesh address is not among those to join, so other nodes may not find it", "mesh", s.cfg.Mesh)
 	}
 	if err := s.listen(); err != nil {
@@ -198,6 +222,7 @@ func (s *Self) discover(ctx context.Context) (err error) {
 			return err
 		}
 		s.cfg.Log.Warn("the cluster was found but could not be joined yet; trying again", "err", err)
+		s.noteWaiting(err.Error())
 		if !clock.Sleep(ctx, joinPause) {
 			return context.Cause(ctx)
 		}
@@ -222,6 +247,9 @@ func (s *Self) joinDiscovered(ctx context.Context, members []discover.Announceme
 				s.cfg.Discover.Cluster, m.Name, is, start)
 		}
 		addrs = append(addrs, m.Mesh)
+	}
+	if err := s.keepFounded(earliest(discover.Summary{}, members[0].Cluster, members).Founded); err != nil {
+		return err
 	}
 	err := s.joinAt(ctx, addrs, token)
 	if errors.Is(err, identity.ErrWrongCluster) {
@@ -296,7 +324,7 @@ func (s *Self) Announce(addr string) error {
 			return nil
 		}
 	}
-	s.lan.addr = addr
+	s.lan.addr, s.lan.founded = addr, s.founded()
 	s.announce()
 	return nil
 }

@@ -70,6 +70,10 @@ type Self struct {
 // start left. It returns when that is done or ctx ends.
 func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 	s := &Self{ID: cfg.Dir.ID(), cfg: cfg}
+	if hint := s.loopbackHint(); hint != "" {
+		cfg.Log.Warn(hint)
+	}
+	defer s.doneWaiting()
 	defer func() {
 		if err != nil {
 			_ = s.Close()
@@ -266,6 +270,9 @@ func (s *Self) found() error {
 	key := identity.NewKey()
 	cert, err := ca.IssueNode(s.ID, key.Public(), s.cfg.CertValidity)
 	if err != nil {
+		return err
+	}
+	if err := s.keepFounded(time.Now().Unix()); err != nil {
 		return err
 	}
 	s.Shared = &Shared{Dev: s.cfg.Dev, Timings: timings, needsAudience: true}

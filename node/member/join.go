@@ -47,6 +47,7 @@ func (s *Self) join(ctx context.Context) error {
 			return err
 		}
 		s.cfg.Log.Warn("cannot join yet; trying again", "err", err, "for", time.Until(end).Round(time.Second))
+		s.noteWaiting(err.Error())
 		if !clock.Sleep(ctx, pause) {
 			return err
 		}
@@ -72,7 +73,7 @@ func (s *Self) joinAt(ctx context.Context, addrs []string, token identity.Token)
 		},
 	})
 	if err != nil {
-		return err
+		return explainJoin(err, addrs)
 	}
 	if s.Shared, err = decodeShared(reply.Secrets); err != nil {
 		return err

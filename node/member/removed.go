@@ -11,6 +11,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/datadir"
 	"imroute/node/own"
 	"imroute/node/quorum"
 	"imroute/node/work"
@@ -31,6 +32,8 @@ func (m *Member) Removed() {
 	if err := m.self.cfg.Dir.RemoveSecrets(); err != nil {
 		m.log.Error("deleting this node's secrets; the next start tries again", "err", err)
 	}
+	// For "imctl node leave" on this machine, which has other sources if this fails.
+	_ = m.self.cfg.Dir.SetSecret(datadir.Left, []byte(m.self.ID.String()+"\n"))
 	if m.leave.final.Load() {
 		m.log.Info("left the cluster")
 		m.Stop(ErrLeft)

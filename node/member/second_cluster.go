@@ -1,0 +1,112 @@
+package member
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"imroute/node/datadir"
+	"imroute/node/discover"
+)
+
+// seenCluster returns where this node once saw a member of the cluster that it looks for, or "".
+// The record is tied to the cluster's name, because the secret may be replaced.
+func (s *Self) seenCluster() string {
+	b, _ := s.cfg.Dir.Secret(datadir.SeenCluster) // most folders have none
+	cluster, addr, _ := strings.Cut(string(b), "\n")
+	if cluster != s.lan.key.Cluster() {
+		return ""
+	}
+	return strings.TrimSpace(addr)
+}
+
+func (s *Self) keepSeenCluster(addr string) error {
+	return s.cfg.Dir.SetSecret(datadir.SeenCluster, []byte(s.lan.key.Cluster()+"\n"+addr+"\n"))
+}
+
+// keepFounded records when the cluster was founded, in Unix seconds. 0 means unknown.
+func (s *Self) keepFounded(unix int64) error {
+	if unix == 0 {
+		return s.cfg.Dir.RemoveSecret(datadir.Founded)
+	}
+	return s.cfg.Dir.SetSecret(datadir.Founded, fmt.Appendln(nil, unix))
+}
+
+// founded returns what keepFounded recorded. Without a record, the time at which this node became
+// a member stands in.
+func (s *Self) founded() (unix int64) {
+	if b, err := s.cfg.Dir.Secret(datadir.Founded); err == nil {
+		_, _ = fmt.Sscan(string(b), &unix) // stays unknown
+	} else if info, err := os.Stat(s.cfg.Dir.SecretPath(datadir.JoinedCA)); err == nil {
+		unix = info.ModTime().Unix()
+	}
+	return unix
+}
+
+// summary describes this node's cluster. Call it only after Announce.
+func (s *Self) summary() discover.Summary {
+	table := s.cfg.Table
+	settings := table.Settings()
+	return discover.Summary{
+		Founded: s.lan.founded,
+		Nodes:   len(table.Nodes()),
+		Clients: int(table.Stats().Routes),
+		Stores:  len(settings.History) > 0 || settings.Database,
+	}
+}
+
+// OtherClusters returns a problem for each other cluster with this one's name and secret. It has
+// what an operator needs to choose between them.
+func (s *Self) OtherClusters() (problems []string) {
+	foreign := s.Foreign()
+	reported := map[uint64]bool{}
+	for _, p := range foreign {
+		if reported[p.Cluster] {
+			continue
+		}
+		reported[p.Cluster] = true
+		cluster, now := s.Identity().Cluster, time.Now()
+		ours := earliest(s.summary(), cluster, s.lan.agent.Members())
+		theirs := earliest(p.Summary, p.Cluster, foreign)
+		problems = append(problems, fmt.Sprintf("another cluster, %016x (node %s, %s), announces itself under this cluster's name and secret, "+
+			"and clients of one cannot reach those of the other. This cluster, %016x, %s. The other %s. "+
+			"Give one up, usually the younger: stop its nodes, move their data folders aside and start them again. They then join the one that remains",
+			p.Cluster, p.Name, p.Mesh, cluster, describeCluster(ours, now), describeCluster(theirs, now)))
+	}
+	return problems
+}
+
+// earliest gives a summary the earliest founding time that a member of the cluster announces.
+func earliest(sum discover.Summary, cluster uint64, members []discover.Announcement) discover.Summary {
+	for _, m := range members {
+		switch {
+		case m.Cluster != cluster || m.Summary.Founded == 0:
+		case sum.Founded == 0:
+			sum = m.Summary
+		default:
+			sum.Founded = min(sum.Founded, m.Summary.Founded)
+		}
+	}
+	return sum
+}
+
+func describeCluster(sum discover.Summary, now time.Time) string {
+	if sum.Founded == 0 {
+		return "does not report its age and size"
+	}
+	founded := time.Unix(sum.Founded, 0).UTC()
+	minutes := max(int(now.Sub(founded).Minutes()), 0)
+	age := fmt.Sprintf("%d min", minutes)
+	if hours := minutes / 60; hours >= 48 {
+		age = fmt.Sprintf("%d days", hours/24)
+	} else if hours >= 2 {
+		age = fmt.Sprintf("%d hours", hours)
+	}
+	stored := "no stored data"
+	if sum.Stores {
+		stored = "stored data"
+	}
+	return fmt.Sprintf("is %s old (founded %s) and has %d node(s), %d client(s) and %s",
+		age, founded.Format(time.RFC3339), sum.Nodes, sum.Clients, stored)
+}
