@@ -18,6 +18,9 @@ const exitCodesHelp = `Exit codes of imctl
   5  restart: "cluster restart" ended this "node start". Its supervisor starts it
      again
 
+"node start --removed-exit-code" chooses the code of a node that is no longer a
+member. The units of "imctl deploy" use 6.
+
 Errors go to the error stream: "imctl: what happened", then often a line
 "hint: what to do next". With --output json, an error is one JSON object:
   {"error":{"code":"not_found","message":"…","hint":"…","exit":3}}`

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"imroute/cli/internal/owner"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 )
@@ -192,6 +193,9 @@ func (a *App) UpdateContext(change func(*ContextFile) error) error {
 	if path == "" {
 		return Fail("context", "name one with IMCTL_CONTEXT", "there is no folder for the context file")
 	}
+	// Root shares this file with a service. If its owner cannot be restored, the service logs it and still runs.
+	defer owner.Of(path).Restore()
+	defer owner.Of(path + ".lock").Restore()
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return Fail("context", "name another file with IMCTL_CONTEXT", "cannot make the folder of the context file: %w", err)
 	}

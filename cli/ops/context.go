@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/kit"
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -109,15 +110,27 @@ func learn(ctx context.Context, a *kit.App, name string) (kit.ClusterContext, er
 	}
 	nodes, err := kit.Call(ctx, a, (*admin.Client).Nodes)
 	c := kit.ClusterContext{Name: name, Cluster: s.ClusterID, Token: t.TokenFor(s.ClusterID), Admin: t.Admin, CA: t.CA}
+	scheme := clientScheme(ctx, a)
 	for _, n := range nodes {
 		if n.State != admin.StateDown && n.ClientTCP != "" {
-			c.Client = append(c.Client, n.ClientTCP)
+			c.Client = append(c.Client, scheme+n.ClientTCP)
 		}
 		if n.State != admin.StateDown && n.Admin != "" {
 			c.Admin = append(c.Admin, t.AdminAddr(n))
 		}
 	}
 	return c, err
+}
+
+// clientScheme returns "tls://" if the cluster sends clients to a port with TLS, and otherwise "".
+func clientScheme(ctx context.Context, a *kit.App) string {
+	to, err := kit.Call(ctx, a, func(c *admin.Client, ctx context.Context) (admin.Assignment, error) {
+		return c.Assign(ctx, wire.ClientID{ID: "imctl"}, "tcp")
+	})
+	if err == nil && strings.HasPrefix(to.URL, "tls://") {
+		return "tls://"
+	}
+	return ""
 }
 
 func newContextClearCmd(a *kit.App) *cobra.Command {

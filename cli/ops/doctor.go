@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"
+	"imroute/cli/internal/waiting"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node"
@@ -57,7 +58,8 @@ func newDoctorCmd(a *kit.App) *cobra.Command {
 		Use: "doctor [HOST[:PORT]...]", SuggestFor: []string{"check", "diagnose", "preflight"}, Short: "Check this machine and the cluster, and say what to do",
 		Long: `Before the first start, doctor checks whether this machine is fit for a node: open files, UDP
 buffers, disk and ports. HOST:PORT are mesh addresses of other nodes that it should reach. Run it on
-each machine to check both directions.
+each machine to check both directions. If a node on this machine waits for its cluster, doctor
+reports whom it does not hear. A node with --no-context is found by --data.
 
 With a running cluster, it also checks the health, versions, clocks, disks and connections of all
 nodes, what their ports show to this machine, and when certificates end.
@@ -68,6 +70,9 @@ The exit code is 0 if nothing is worse than a warning, and 2 if there is a probl
 			d := &doctor{App: a}
 			d.machine(cmd.Context(), clients, data)
 			d.others(cmd.Context(), others)
+			if folder, why := waiting.Find(a.ContextPath(), data); why != "" {
+				d.say("this node", problem, "the node of %s waits for its cluster: %s", folder, why)
+			}
 			if err := d.cluster(cmd.Context()); err != nil {
 				f := kit.AsFailure(err, a.Timeout.String())
 				d.say("cluster", problem, "%s. %s", f.Text, f.Hint)
@@ -176,7 +181,8 @@ func (d *doctor) others(ctx context.Context, addrs []string) {
 		case kit.IsMesh(ctx, addr):
 			d.say("other nodes", fine, "%s answers", addr)
 		default:
-			d.say("other nodes", warning, "%s does not answer: start the node there, or open this UDP port and the one four above it in the firewall", addr)
+			d.say("other nodes", warning, "%s does not answer: start the node there, or open this UDP port and the one four above it in the firewall. "+
+				"A node that still waits for its cluster does not answer either: run doctor there", addr)
 		}
 	}
 }

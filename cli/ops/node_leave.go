@@ -113,14 +113,16 @@ A node that is restarted meanwhile continues to leave. "imctl node drain NODE --
 			if ref == "" && len(a.Addrs) != 1 && len(kit.SplitAddrs(a.Env("IMCTL_ADDR"))) != 1 {
 				return kit.Usage("\""+a.Program()+" node list\" shows the nodes. Or name the node by its own address with --addr", "NODE is missing: which node leaves?")
 			}
-			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error { return leave(ctx, a, c, ref, noWait) })
+			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error {
+				return leave(ctx, a, c, ref, cmd.Flag("token-file").Value.String(), noWait)
+			})
 		},
 	}
 	c.Flags().BoolVar(&noWait, "no-wait", false, "return as soon as the node has begun to leave")
 	return c
 }
 
-func leave(ctx context.Context, a *kit.App, c *admin.Client, ref string, noWait bool) error {
+func leave(ctx context.Context, a *kit.App, c *admin.Client, ref, tokenFile string, noWait bool) error {
 	if ref == "" {
 		v, err := c.Version(ctx)
 		if err != nil {
@@ -135,11 +137,11 @@ func leave(ctx context.Context, a *kit.App, c *admin.Client, ref string, noWait 
 	if err := a.Confirm(ctx, "let "+n.Name+" ("+n.ID.String()+") leave the cluster?"); err != nil {
 		return err
 	}
-	watch, err := others(ctx, a, c, n.Node)
+	watch, err := watchDeparture(ctx, a, c, n.Node, tokenFile)
 	if err != nil {
 		return err
 	}
-	defer watch.Close()
+	defer watch.close()
 	left, err := c.Leave(ctx, n.ID.String())
 	if err != nil {
 		return err
@@ -147,19 +149,24 @@ func leave(ctx context.Context, a *kit.App, c *admin.Client, ref string, noWait 
 	if noWait {
 		return a.Answer(left, func() { a.Printf("%s is leaving\n", n.Name) })
 	}
+	watch.node.Clients = left.Clients
+	var silence error // why no node answered the last look
 	for shown := left.Clients; ; {
-		nodes, err := watch.Nodes(ctx)
-		i := slices.IndexFunc(nodes, func(o admin.Node) bool { return o.ID == n.ID })
-		switch {
-		case err != nil && !passing(err):
-			return err
-		case err == nil && i < 0:
+		gone, err := watch.look(ctx)
+		if gone {
 			return a.Answer(map[string]any{"name": n.Name, "id": n.ID, "left": true}, func() { a.Printf("%s has left the cluster\n", n.Name) })
-		case err == nil && nodes[i].Clients != shown:
-			shown = nodes[i].Clients
+		}
+		if ctx.Err() == nil {
+			silence = err
+		}
+		if watch.node.Clients != shown {
+			shown = watch.node.Clients
 			a.Note("%s: %d clients left", n.Name, shown)
 		}
 		if err := kit.Pause(ctx, pollNodes); err != nil {
+			if silence != nil {
+				return kit.Fail("timeout", "run \""+a.Program()+" node list\" on another node", "%s began to leave, but no node confirms that it has left (%v): %w", n.Name, silence, err)
+			}
 			return kit.Fail("timeout", "the node goes on leaving: watch it with \""+a.Program()+" node list\"", "%s has not left within %s: %w", n.Name, a.Timeout, err)
 		}
 	}

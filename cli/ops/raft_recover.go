@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"
+	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
 	"imroute/node/member"
 )
@@ -79,11 +80,18 @@ func (o *raftRecoverOptions) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	user := owner.Of(o.data)
 	// The logs of Raft and the state machine do not help here. Errors are returned.
 	plan, err := member.Recover(member.RecoverConfig{
 		Data: o.data, Peers: peers, Generation: o.generation, Logger: slog.New(slog.DiscardHandler),
-		Confirm: func(p member.RecoverPlan) error { return o.ask(ctx, p) },
+		Confirm: func(p member.RecoverPlan) error {
+			_ = user.RestoreData() // the terminal may be closed at the question; repeated below
+			return o.ask(ctx, p)
+		},
 	})
+	if err := user.RestoreData(); err != nil {
+		o.Note("%v", err)
+	}
 	if err != nil {
 		return o.explain(err)
 	}

@@ -50,7 +50,8 @@ const listenFile = "listen.json"
 type listenMemory struct {
 	wire.Addrs
 	Advertise *advertiseMemory `json:"advertise,omitempty"`
-	LAN       bool             `json:"lan,omitempty"` // the host was this machine's address on the LAN, which may have changed
+	LAN       bool             `json:"lan,omitempty"`     // the host was this machine's address on the LAN, which may have changed
+	Follows   bool             `json:"follows,omitempty"` // the advertised address decided where the mesh listened
 }
 
 type advertiseMemory struct {
@@ -86,7 +87,7 @@ func tellMoved(s *settings, given [4]bool, log *slog.Logger) {
 	}
 	was := kit.Listeners(&had.Addrs)
 	for i, now := range binds(&s.Config) {
-		if *was[i] != now.Bind && !given[i] && !s.lan {
+		if *was[i] != now.Bind && !given[i] && !s.lan && (i > 0 || !s.follows) {
 			log.Warn("the former address of this node is taken, so it listens at another one. Is the node running already, from a copy of its data folder?",
 				"listener", [4]string{"mesh", "client", "client-ws", "admin"}[i], "was", *was[i], "now", now.Bind)
 		}
@@ -124,6 +125,9 @@ func chooseBinds(s *settings, given [4]bool) error {
 	if s.lan {
 		want = onLAN(want, s.Discover.Interfaces, s.ClientTLS != node.ClientTLS{})
 	}
+	if s.follows {
+		want.Mesh = meshBindFor(cmp.Or(s.Mesh.Advertise, s.advertise), want.Mesh, s.lan)
+	}
 	for i, addr := range kit.Listeners(&want) {
 		if given[i] {
 			*addr = ""
@@ -158,7 +162,7 @@ func boundPort(told, bound string) string {
 // rememberBinds writes the file that readListenMemory reads. bound has the addresses that the node
 // listens at.
 func rememberBinds(s settings, bound wire.Addrs) error {
-	m := listenMemory{LAN: s.lan}
+	m := listenMemory{LAN: s.lan, Follows: s.follows}
 	if s.explicitAdvertise() {
 		m.Advertise = &advertiseMemory{All: s.advertise}
 	}

@@ -35,6 +35,9 @@ func (o *startOptions) checkDiscover() error {
 			return kit.Usage("add the addresses of all nodes (--join HOST:PORT,HOST:PORT), or --discover lan",
 				"--cluster, --secret, --bootstrap-expect and --discover-wait need --join or --discover lan")
 		}
+		if o.Discover.Founders != "" && o.Bootstrap {
+			return kit.Usage("leave out one of them", "--founders is for nodes with --secret, and --bootstrap always founds a cluster")
+		}
 		// "node start --dev" alone starts a cluster of one node.
 		if o.Dev && o.Data == "" && len(o.Join) == 0 {
 			o.Data = defaultData

@@ -11,7 +11,7 @@ import (
 // match counts.
 var flagGroups = []help.Group{
 	{Title: "Common flags", Names: "dev name data bootstrap join token cluster secret-file mqtt config"},
-	{Title: "Founding and joining", Names: "secret token-file bootstrap-* join-wait discover* non-voter no-context"},
+	{Title: "Founding and joining", Names: "secret token-file bootstrap-* founders join-wait discover* non-voter no-context removed-exit-code"},
 	{Title: "Addresses", Names: "mesh client client-ws admin advertise*"},
 	{Title: "TLS, proxies and browsers", Names: "client-cert client-key client-tls-* admin-* *-proxy *-proxies *-origin*"},
 	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user"},
@@ -30,6 +30,7 @@ func describeFlags(c *cobra.Command) {
 	kit.OneOf(c, "assign-policy", "min-clients", "round-robin", "hash")
 	kit.OneOf(c, "discover", "lan", "off")
 	kit.OneOf(c, "duplicate-login", "replace", "reject")
+	kit.OneOf(c, "founders", "any", "listed", "none")
 	kit.OneOf(c, "hook-failure", "refuse", "allow")
 	kit.OneOf(c, "log-format", "text", "json")
 	kit.OneOf(c, "log-level", "debug", "info", "warn", "error")

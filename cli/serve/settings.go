@@ -19,6 +19,7 @@ type settings struct {
 	advertise                                    string // host of all listeners
 	joinTokenFile, secretFile, webhookSecretFile string
 	lan                                          bool // listen at the machine's address on the LAN; set by leaveLoopback
+	follows                                      bool // the mesh listens at its advertised address
 
 	logLevel, logFormat string
 }
@@ -44,7 +45,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	flagkind.Folder(f, &s.Data, "data", "", "data folder")
 	f.BoolVar(&s.Bootstrap, "bootstrap", false, "found a new cluster")
 	flagkind.Addresses(f, &s.Join, "join",
-		"join the cluster of these nodes, tried in turn: mesh addresses HOST:PORT, or dns:NAME[:PORT] for all nodes in the SRV "+
+		"join the cluster of these nodes, tried in turn: mesh addresses HOST[:PORT] (default port 7900), or dns:NAME[:PORT] for all nodes in the SRV "+
 			"(_imroute._udp.NAME), A and AAAA records of a name")
 	f.DurationVar(&s.JoinWait, "join-wait", 0, "how long to try to join while no member answers (default 30s)")
 	flagkind.Secret(f, &s.Token, "token", "join token")
@@ -57,6 +58,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	flagkind.File(f, &s.secretFile, "secret-file", "file with the secret, which other users of this machine cannot read")
 	flagkind.SameSetting(f, "secret-file", "secret")
 	f.IntVar(&s.Discover.Expect, "bootstrap-expect", 0, "with --secret: found a cluster only when this many nodes see each other. More than half of all planned nodes prevents two clusters in a split network (default: more than half of the --join addresses; with --discover lan 1)")
+	flagkind.Text(f, &s.Discover.Founders, "founders", "",
+		"with --secret: which nodes may found the cluster: any, listed (those that advertise an address of --join), or none if it exists already (default any)")
 	f.DurationVar(&s.Discover.Wait, "discover-wait", 0, "with --secret: how long to look for a cluster before founding one (default 3s)")
 	flagkind.Names(f, &s.Discover.Interfaces, "discover-interface", "with --discover: use only these network interfaces (default: all)")
 	f.IntVar(&s.Discover.Port, "discover-port", 0, "with --discover: UDP port of the announcements (default 7904)")
@@ -70,7 +73,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	flagkind.Text(f, &s.ClientWS.Bind, "client-ws", "", "address for WebSocket clients (default \""+defaultBinds.ClientWS+"\")")
 	flagkind.Text(f, &s.Admin.Bind, "admin", "", "address of the admin API (default \""+defaultBinds.Admin+"\")")
 	_ = f.MarkHidden("client-tcp") // the flag exists
-	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node (default: where it listens)")
+	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node. Without --mesh, the node listens there for other nodes (default: where it listens)")
 	flagkind.Text(f, &s.Mesh.Advertise, "advertise-mesh", "", "the same for other nodes only: host or host:port")
 	flagkind.Text(f, &s.ClientTCP.Advertise, "advertise-client-tcp", "", "the same for clients only: host or host:port")
 	flagkind.Text(f, &s.ClientWS.Advertise, "advertise-client-ws", "",

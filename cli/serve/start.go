@@ -20,11 +20,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"
+	"imroute/cli/internal/owner"
+	"imroute/cli/internal/waiting"
 	"imroute/cli/kit"
 	"imroute/node/auth"
 	"imroute/node/datadir"
 	"imroute/node/discover"
 	"imroute/node/member"
+	"imroute/node/own"
 )
 
 type startOptions struct {
@@ -35,6 +38,7 @@ type startOptions struct {
 	config      string
 	noContext   bool
 	parentPipe  bool
+	removedExit uint8
 }
 
 // closeTimeout bounds the orderly stop of a node.
@@ -99,6 +103,8 @@ other machines need --client-cert and --client-key. The default data folder is .
 	o.flags(c.Flags())
 	flagkind.File(c.Flags(), &o.config, "config", "YAML file that sets flags by their names")
 	c.Flags().BoolVar(&o.noContext, "no-context", false, "do not remember this cluster as the current one")
+	c.Flags().Uint8Var(&o.removedExit, "removed-exit-code", kit.ExitError,
+		"exit code of a node that was removed, or is started after it has left, so that a supervisor can stop restarting it")
 	c.Flags().BoolVar(&o.parentPipe, "parent-pipe", false, "stop when the standard input ends")
 	_ = c.Flags().MarkHidden("parent-pipe") // the flag exists
 	describeFlags(c)
@@ -126,11 +132,21 @@ func (o *startOptions) run(ctx context.Context) error {
 	takeBallast()
 	relaxTimers()
 	o.leaveLoopback(log)
+	o.follows = o.meshFollowsAdvertise()
 	ctx, cancel := context.WithCancelCause(ctx)
 	var tuning sync.WaitGroup
 	defer tuning.Wait()
 	defer cancel(nil)
 	tuning.Go(func() { freeAfterCrowds(ctx) })
+	writing, closed := context.WithCancel(context.WithoutCancel(ctx)) // a node also writes while it stops
+	defer closed()
+	dataOwner, auditOwner := owner.Of(o.Data), owner.Of(o.AuditLog)
+	tuning.Go(func() { keepOwner(writing, dataOwner, auditOwner, log) })
+	starting, started := context.WithCancel(ctx)
+	defer started()
+	if data := o.Data; !o.noContext {
+		tuning.Go(func() { waiting.Publish(starting, o.ContextPath(), data) })
+	}
 	if o.parentPipe {
 		go func() { // ends with the input, or with the process
 			_, _ = io.Copy(io.Discard, o.IO.In) // only the end matters
@@ -157,6 +173,8 @@ func (o *startOptions) run(ctx context.Context) error {
 		select {
 		case <-ready:
 			ready = nil
+			started()
+			_ = dataOwner.RestoreData() // keepOwner reports a failure
 			if err := o.announce(n, log); err != nil {
 				return o.close(n, err)
 			}
@@ -261,6 +279,8 @@ func (o *startOptions) remember(n server, log *slog.Logger) {
 	}
 	if o.ClientTLS.CertFile != "" {
 		client = "tls://" + client
+	} else if bound := n.Bound().ClientTCP; auth.Loopback(bound) && o.advertise != "" && o.ClientTCP.Advertise == "" {
+		client = bound
 	}
 	if o.AdminTLS.CertFile != "" || o.AdminTLS.NodeCert {
 		reached = "https://" + reached
@@ -311,6 +331,9 @@ func (o *startOptions) check() error {
 		return kit.Usage("add the mesh address of any member: --join HOST:PORT", "--token without --join")
 	}
 	isMember, err := IsMember(o.Data)
+	if errors.Is(err, fs.ErrPermission) {
+		return kit.Fail("data", "check --data. "+o.ownerHint(), "cannot use the data folder: %w", err)
+	}
 	if err != nil {
 		return kit.Fail("data", "check --data", "cannot use the data folder: %w", err)
 	}
@@ -385,6 +408,10 @@ func (o *startOptions) startError(err error) error {
 	f := kit.AsFailure(err, o.Timeout.String())
 	text := err.Error()
 	switch {
+	case errors.Is(err, own.ErrRemoved), errors.Is(err, member.ErrGivenUp):
+		f.Exit = int(o.removedExit)
+	case errors.Is(err, fs.ErrPermission) && strings.Contains(text, kit.Absolute(o.Data)):
+		f.Hint = o.ownerHint()
 	case addressInUse(err):
 		f.Code, f.Hint = "address_in_use", "another node or program uses that address: stop it, or choose others with --mesh, --client, --client-ws, --admin and --mqtt"
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Addr != nil && !strings.Contains(text, op.Addr.String()) {

@@ -13,6 +13,8 @@
 #
 # To add nodes, first use "kubectl scale" while the cluster runs, so that they join with its secret.
 # When they are ready, print this file with the new --nodes and apply it.
+# To take nodes away, first run "imctl node leave" for the last pods. Otherwise they keep their votes,
+# and the next restart stops the cluster. "Grow and shrink a cluster" in the manual has all steps.
 [[- if not .Host]]
 #
 # Clients connect without TLS, from other pods only. For clients elsewhere, print this file with
@@ -111,6 +113,7 @@ spec:
             - --join=[[range $i := .Nodes]][[if $i]],[[end]][[$.Name]]-[[$i]].[[$.Name]]-nodes.[[$.Namespace]].svc:7900[[end]]
 [[- if eq .Nodes 1]]
             - --bootstrap-expect=1
+            - --founders=listed # pods that "kubectl scale" adds only join
 [[- end]]
             - --advertise=$(POD_NAME).[[.Name]]-nodes.[[.Namespace]].svc
             - --mesh=:7900

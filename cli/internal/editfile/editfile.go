@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
 	"imroute/node/datadir"
 )
@@ -22,6 +23,7 @@ func Edit(ctx context.Context, path string, patience time.Duration, change func(
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
+	user := owner.Of(path)
 	next, err := claim(ctx, path+".lock", patience)
 	if err != nil {
 		return err
@@ -37,7 +39,7 @@ func Edit(ctx context.Context, path string, patience time.Duration, change func(
 		_ = os.Remove(next.Name()) // the next editor names a file that is left
 		return err
 	}
-	return datadir.SyncDir(filepath.Dir(path))
+	return errors.Join(user.Restore(), datadir.SyncDir(filepath.Dir(path)))
 }
 
 func claim(ctx context.Context, lock string, patience time.Duration) (*os.File, error) {

@@ -8,10 +8,12 @@ bootstrap: true
 
 # For a cluster of several machines, replace those two lines before the first start. Only name and
 # advertise differ between the machines. Make the files readable by the group imroute.
+# If this node has run already, keep its name, and follow "Grow and shrink a cluster" in the manual.
 #
 # name: a
 # advertise: a.example.com
 # join: [a.example.com:7900, b.example.com:7900, c.example.com:7900]
+# bootstrap-expect: 3                 # all of them, so that new machines never found a second cluster
 # cluster: chat
 # secret-file: /etc/imroute/secret    # openssl rand -base64 24
 # mesh: :7900
