@@ -34,7 +34,7 @@ func connFor(kind wire.CallKind) connKind {
 
 // Call sends a request to a member and waits for the answer. The caller owns the answer. Call does
 // not keep req. A call to this node itself runs the handler directly. Without a deadline in ctx, a
-// call takes at most 5 s.
+// call takes at most 5 s. A page of the store that keeps arriving may outlast the deadline.
 //
 // Errors:
 //
@@ -127,7 +127,12 @@ func (m *Mesh) ask(ctx context.Context, st *quic.Stream, kind wire.CallKind, req
 	st.SetPriority(callUrgency, true)
 	deadline, _ := ctx.Deadline()
 	_ = st.SetDeadline(deadline)
-	stop := context.AfterFunc(ctx, func() { resetStream(st) })
+	page := &progressReader{st: st}
+	stop := context.AfterFunc(ctx, func() {
+		if !page.begun.Load() || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			resetStream(st)
+		}
+	})
 	defer stop()
 	left := min(max(time.Until(deadline), time.Millisecond), maxCallTimeout).Milliseconds()
 	head := binary.BigEndian.AppendUint32([]byte{streamCall, byte(kind)}, uint32(left))
@@ -139,6 +144,9 @@ func (m *Mesh) ask(ctx context.Context, st *quic.Stream, kind wire.CallKind, req
 		}
 	}
 	_ = st.Close()
+	if readsStore(kind) {
+		return readAnswer(page, m.limits.maxMessage)
+	}
 	return readAnswer(st, m.limits.maxMessage)
 }
 
@@ -163,7 +171,7 @@ func writeAnswer(st *quic.Stream, answer []byte, err error) bool {
 		e := wire.ErrorOf(err, wire.Internal)
 		code, answer = e.Code, []byte(e.Text)
 	}
-	if err := writeBlock(st, answer, byte(code>>8), byte(code)); err != nil {
+	if err := writeBlock(progressWriter{st}, answer, byte(code>>8), byte(code)); err != nil {
 		resetStream(st)
 		return false
 	}

@@ -17,8 +17,8 @@ import (
 // MaxLanes is the largest number of lanes between two nodes.
 const MaxLanes = 64
 
-// Config holds the settings of a Mesh. All functions but Listen and Succeeded are required. They are called
-// from several goroutines and must not block, except Join, Succeeded, Stream and GuestKey.
+// Config holds the settings of a Mesh. All functions but Listen, Alternatives and Succeeded are required.
+// They are called from several goroutines and must not block, except Join, Succeeded, Stream and GuestKey.
 type Config struct {
 	// Bind is the UDP address to listen on and to dial from: "host:port". Port 0 takes a free port.
 	// Required.
@@ -33,6 +33,8 @@ type Config struct {
 
 	// Members returns a member's mesh address ("host:port"), and whether the node is a member.
 	Members func(wire.NodeID) (addr string, member bool)
+	// Alternatives returns further addresses at which a member may be. The mesh owns the slice.
+	Alternatives func(wire.NodeID) []string
 	// Join decides about a new node. ctx ends with the new node's connection. The new node gets the
 	// code of a *wire.Error, and wire.Internal for any other error.
 	Join func(ctx context.Context, req *JoinRequest, remote net.Addr) (*JoinReply, error)
@@ -100,6 +102,7 @@ type limits struct {
 	idleTimeout time.Duration // a connection ends after this silence
 	twinWait    time.Duration // for the answer of a node's former process; see slot.twin
 	retireMin   time.Duration // a replaced connection stays so long, for streams that are under way
+	stallWait   time.Duration // for the answer to a probe of a connection that may be stalled
 	callTimeout time.Duration // for calls whose context has no deadline
 	maxMessage  int           // size of a request and of an answer in bytes
 	maxCalls    int           // calls of one peer in progress; further calls get wire.Overloaded
@@ -107,7 +110,7 @@ type limits struct {
 
 var defaultLimits = limits{
 	dialTimeout: 2 * time.Second, idleTimeout: 3 * time.Second, twinWait: 1500 * time.Millisecond, retireMin: 500 * time.Millisecond,
-	callTimeout: 5 * time.Second, maxMessage: maxCallBytes, maxCalls: 256,
+	stallWait: 3 * time.Second, callTimeout: 5 * time.Second, maxMessage: maxCallBytes, maxCalls: 256,
 }
 
 // complete sets defaults and checks the fields.

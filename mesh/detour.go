@@ -188,7 +188,7 @@ func (m *Mesh) answersDirectly(ctx context.Context, kind connKind, id wire.NodeI
 	ctx, cancel := context.WithTimeout(ctx, m.limits.dialTimeout)
 	defer cancel()
 	addr, _ := m.cfg.Members(id)
-	conn, _, err := connect(ctx, m.transport, m.identity.Load(), kind, id, addr, m.hello(id, true))
+	conn, _, err := m.connect(ctx, kind, id, addr, m.hello(id, true))
 	if err == nil {
 		_ = conn.CloseWithError(closeBye, "")
 	}

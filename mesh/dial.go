@@ -17,7 +17,7 @@ var errNoAnswer = errors.New("no answer in time: is that node running, and is it
 
 // dial makes a connection to a member and waits until the member has accepted it.
 func (m *Mesh) dial(ctx context.Context, kind connKind, id wire.NodeID, addr string) (*link, error) {
-	conn, theirs, err := connect(ctx, m.transport, m.identity.Load(), kind, id, addr, m.hello(id, false))
+	conn, theirs, err := m.connect(ctx, kind, id, addr, m.hello(id, false))
 	l, err := m.dialled(conn, theirs, kind, err)
 	if err != nil {
 		if e, ok := errors.AsType[*elsewhereError](err); ok {
@@ -26,6 +26,15 @@ func (m *Mesh) dial(ctx context.Context, kind connKind, id wire.NodeID, addr str
 		return nil, m.explainVersion(id, err)
 	}
 	return l, nil
+}
+
+// connect exchanges hellos with a member, at addr or wherever else locate finds it.
+func (m *Mesh) connect(ctx context.Context, kind connKind, id wire.NodeID, addr string, mine *hello) (*quic.Conn, *hello, error) {
+	addr, err := m.locate(ctx, id, addr)
+	if err != nil {
+		return nil, nil, err
+	}
+	return connect(ctx, m.transport, m.identity.Load(), kind, id, addr, mine)
 }
 
 // dialled makes a link of a connection that this node has dialled, unless that has failed with err.

@@ -53,6 +53,7 @@ const (
 	closeNoHello   quic.ApplicationErrorCode = 7 // the dialler did not get an answer to its hello
 	closeTwin      quic.ApplicationErrorCode = 8
 	closeRecovered quic.ApplicationErrorCode = 9
+	closeStalled   quic.ApplicationErrorCode = 10
 )
 
 // closeCauses maps the errors of a refused connection to codes and back.

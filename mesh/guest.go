@@ -168,6 +168,9 @@ func (m *Mesh) admitGuest(ctx context.Context, conn *quic.Conn) error {
 		defer m.forgetGuest(number, g)
 		defer context.AfterFunc(m.ctx, g.Close)()
 		g.serve(conn)
+		if endedByStall(conn) {
+			m.log.Warn("a guest's connection made no progress and was closed", "addr", conn.RemoteAddr().String(), "hint", stallHint)
+		}
 	}) {
 		return ErrClosed
 	}
@@ -206,6 +209,11 @@ func (m *Mesh) forgetGuest(number uint64, g *Guest) {
 func (g *Guest) serve(conn *quic.Conn) {
 	var streams sync.WaitGroup
 	defer streams.Wait()
+	streams.Go(func() {
+		if awaitStall(conn, defaultLimits.stallWait) {
+			_ = conn.CloseWithError(closeStalled, stallReason)
+		}
+	})
 	streams.Go(func() {
 		for {
 			b, err := conn.ReceiveDatagram(conn.Context())

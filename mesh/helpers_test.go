@@ -25,6 +25,7 @@ import (
 func TestMain(m *testing.M) {
 	l := &defaultLimits
 	l.dialTimeout, l.idleTimeout, l.twinWait, l.retireMin = testWait, testWait, testWait, testWait
+	l.stallWait = testWait
 	goleak.VerifyTestMain(m)
 }
 

@@ -48,6 +48,7 @@ func (l *link) serve(s *slot) {
 func (l *link) acceptStreams(p *peer) {
 	p.traffic.begin(l)
 	defer p.traffic.end(l)
+	p.m.spawn(func() { p.replaceWhenStalled(l) })
 	for {
 		st, err := l.conn.AcceptStream(l.conn.Context())
 		if err != nil || !p.m.spawn(func() { l.serveStream(p, st) }) {

@@ -26,7 +26,7 @@ func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) erro
 		return ErrNotMember
 	}
 	mine := &hello{Node: m.self, Process: m.process, Probe: true, Notice: notice}
-	conn, _, err := connect(ctx, m.transport, m.identity.Load(), kindData, to, addr, mine)
+	conn, _, err := m.connect(ctx, kindData, to, addr, mine)
 	if err != nil {
 		return err
 	}

@@ -231,7 +231,8 @@ func (n *Node) makeParts() (err error) {
 			return mesh.Standing{Lineage: n.lineage.Count(), Seen: n.self.Peers.Boot(to)}
 		},
 		Judge:   func(theirs mesh.Standing) error { return n.own.CheckBoot(theirs.Seen) },
-		Members: n.self.Peers.Addr, Elsewhere: n.self.Peers.Found, Refused: func(id wire.NodeID) { n.member.Refused(id) },
+		Members: n.self.Peers.Addr, Alternatives: n.self.Peers.Alternatives, Elsewhere: n.self.Peers.Found,
+		Refused: func(id wire.NodeID) { n.member.Refused(id) },
 		Join: func(ctx context.Context, q *mesh.JoinRequest, remote net.Addr) (*mesh.JoinReply, error) {
 			return n.member.AdmitJoiner(ctx, q, remote)
 		},

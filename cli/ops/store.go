@@ -25,9 +25,9 @@ func newStoreStatusCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "status", Short: "Show the copies of the stored conversations", Args: kit.Args(0),
 		Long: `Status asks every node. CHANGES counts messages and other changes, deleted ones included. LAG is
-how many of them the copy does not have yet. SIZE is without the log. Equal copies may differ
-in size. FSYNC is how long a durable write takes (99th percentile). WAITING counts messages of the
-node's clients that are being stored.`,
+how many of them the copy does not have yet, or else how many log entries it lacks, such as those of
+MQTT. SIZE is without the log. Equal copies may differ in size. FSYNC is how long a durable write
+takes (99th percentile). WAITING counts messages of the node's clients that are being stored.`,
 		RunE: kit.Ask(a, (*admin.Client).StoreStatus, func(s admin.StoreStatus) {
 			if s.Database {
 				a.Printf("the conversations are in a PostgreSQL database, whose own tools look after the copies\n")

@@ -48,6 +48,8 @@ const (
 	CallBackground CallKind = 45 // writer → owner: which of these sessions are in the background?
 	CallClock      CallKind = 46 // node → voter: what time is it?
 
+	CallReplication CallKind = 47 // node → voter: whom do you reach, and who lags behind you?
+
 	// From feature level 9 on.
 	CallSessions CallKind = 50 // node → writer: what is stored of persistent sessions?
 

@@ -123,6 +123,7 @@ type Member struct {
 	Mesh string        `json:"mesh"` // advertised address, host:port
 	Keys wire.NodeKeys `json:"keys,omitzero"`
 	Boot wire.Boot     `json:"boot,omitempty"` // its latest start
+	Seen string        `json:"seen,omitempty"` // if Mesh is a name: the IP address and port of the last connection
 }
 
 // Members returns the list that SetMembers wrote, or nil. A restarted node finds its peers with it

@@ -104,3 +104,11 @@ func (k *Keeper) GoesOnWithout(ctx context.Context, id wire.NodeID) bool {
 // Filling tells whether this node votes on routes while its copy is still being filled. Until then,
 // the loss of another copy can end the store.
 func (k *Keeper) Filling() bool { return k.home.Filling() }
+
+// Backlog is store.Store.Backlog for the copies of the store. It is nil with a database.
+func (k *Keeper) Backlog(ctx context.Context) map[wire.NodeID]uint64 {
+	if !k.home.OnNodes() || k.elected() == nil {
+		return nil
+	}
+	return k.home.Election().Backlog(ctx)
+}

@@ -102,14 +102,19 @@ func (m *Member) placesToLook(ctx context.Context) []string {
 
 // whereRequest tells where the asking node is.
 type whereRequest struct {
-	Mesh string `cbor:"1,keyasint"`
+	Mesh   string `cbor:"1,keyasint"`
+	Direct bool   `cbor:"2,keyasint,omitempty"` // asks only for whereReply.Direct
 }
 
 type whereReply struct {
-	Members []datadir.Member `cbor:"2,keyasint"` // that this node knows
+	Members []datadir.Member       `cbor:"2,keyasint"`           // that this node knows
+	Direct  map[wire.NodeID]string `cbor:"3,keyasint,omitempty"` // see directAddrs
 }
 
 func (m *Member) handleWhere(_ context.Context, from wire.NodeID, q *whereRequest) (*whereReply, error) {
+	if q.Direct {
+		return &whereReply{Direct: m.directAddrs()}, nil
+	}
 	m.self.Peers.Found(from, q.Mesh)
 	return &whereReply{Members: m.self.Peers.known()}, nil
 }

@@ -94,7 +94,7 @@ func (m *Member) Run(ctx context.Context) {
 	work := []func(context.Context){
 		m.connectPeers, m.lookForPeers, m.watchRemoval, m.keepSecrets, m.followDrain, m.leaveWhenAsked, m.restartWhenAsked, m.watchFolder,
 		m.scrubFolder,
-		m.reportSilence,
+		m.reportSilence, m.trackAddresses,
 	}
 	if len(m.adminCert.names) > 0 {
 		work = append(work, m.keepAdminCertificate)

@@ -19,10 +19,11 @@ type Peers struct {
 	dir   *datadir.Dir
 	table *raftfsm.FSM
 
-	mu    sync.Mutex
-	kept  map[wire.NodeID]datadir.Member // as the data folder has it
-	found map[wire.NodeID]string         // addresses at which members have answered
-	final bool                           // this node is no longer a member, and the list stays as it is
+	mu       sync.Mutex
+	kept     map[wire.NodeID]datadir.Member // as the data folder has it
+	found    map[wire.NodeID]string         // addresses at which members have answered
+	reported map[wire.NodeID]string         // addresses at which other members reach them
+	final    bool                           // this node is no longer a member, and the list stays as it is
 }
 
 func newPeers(dir *datadir.Dir, table *raftfsm.FSM) (*Peers, error) {
@@ -32,7 +33,7 @@ func newPeers(dir *datadir.Dir, table *raftfsm.FSM) (*Peers, error) {
 	}
 	p := &Peers{
 		self: dir.ID(), dir: dir, table: table,
-		kept: map[wire.NodeID]datadir.Member{}, found: map[wire.NodeID]string{},
+		kept: map[wire.NodeID]datadir.Member{}, found: map[wire.NodeID]string{}, reported: map[wire.NodeID]string{},
 	}
 	for _, m := range members {
 		p.kept[m.ID] = m
@@ -138,11 +139,14 @@ func (p *Peers) update() (removed []wire.NodeID, err error) {
 		return nil, nil
 	}
 	for id, m := range p.kept {
-		if _, ok := now[id]; ok {
+		if fresh, ok := now[id]; ok {
+			fresh.Seen = m.Seen
+			now[id] = fresh
 			continue
 		}
 		if p.table.Removed(id) {
 			removed = append(removed, id)
+			delete(p.reported, id)
 		} else {
 			now[id] = m // this table has not applied its joining yet
 		}

@@ -3,3 +3,4 @@
 package nodetest
 
 func lineFaults() []Fault { return nil }
+func pathFaults() []Fault { return nil }

@@ -26,7 +26,9 @@ type matrixLine struct {
 	skipped    string // reason why this machine cannot run the fault
 }
 
-func matrixFaults() []Fault { return slices.Concat(Faults(), lineFaults(), clockFaults()) }
+func matrixFaults() []Fault {
+	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults())
+}
 
 // TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
 // It writes .results/faults.md:

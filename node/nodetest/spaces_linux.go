@@ -197,13 +197,19 @@ func (s *Spaces) pass(c net.Conn, n *Node, addr string) {
 	_ = c.Close()
 }
 
-// dial connects from inside a namespace. A socket stays in the namespace of its creation.
-func (s *Spaces) dial(name, addr string) (net.Conn, error) {
-	type dialled struct {
-		conn net.Conn
-		err  error
-	}
-	done := make(chan dialled, 1)
+// dial connects from inside a namespace.
+func (s *Spaces) dial(name, addr string) (conn net.Conn, err error) {
+	err = s.enter(name, func() (err error) {
+		d := net.Dialer{Timeout: 5 * time.Second}
+		conn, err = d.DialContext(s.ctx, "tcp", addr) // a literal address, so this goroutine makes the socket itself
+		return err
+	})
+	return conn, err
+}
+
+// enter runs f inside a namespace. A socket stays in the namespace of its creation.
+func (s *Spaces) enter(name string, f func() error) error {
+	done := make(chan error, 1)
 	s.wg.Go(func() {
 		// The thread stays locked and ends with this goroutine, so no other goroutine runs in
 		// the namespace.
@@ -212,16 +218,12 @@ func (s *Spaces) dial(name, addr string) (net.Conn, error) {
 		if err == nil {
 			err = errors.Join(unix.Setns(int(space.Fd()), unix.CLONE_NEWNET), space.Close())
 		}
-		if err != nil {
-			done <- dialled{nil, err}
-			return
+		if err == nil {
+			err = f()
 		}
-		d := net.Dialer{Timeout: 5 * time.Second}
-		conn, err := d.DialContext(s.ctx, "tcp", addr) // a literal address, so this goroutine makes the socket itself
-		done <- dialled{conn, err}
+		done <- err
 	})
-	r := <-done
-	return r.conn, r.err
+	return <-done
 }
 
 // Cut drops the packets from one node to another.

@@ -75,6 +75,7 @@ type closeReply struct {
 // Register makes this node answer the calls that other nodes make for operators.
 func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallDetail, wire.Answer(o.detail))
+	o.Mesh.Handle(wire.CallReplication, wire.Answer(o.replication))
 	o.Mesh.Handle(wire.CallLeave, wire.Answer(func(_ context.Context, from wire.NodeID, _ *nothing) (*nothing, error) {
 		return &nothing{}, o.Member.Leave(from)
 	}))

@@ -65,12 +65,16 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 	quorum := o.checkQuorum(ctx, f, &st)
 	o.checkNodes(f, &st, quorum)
 	o.checkLanes(f)
-	copies := o.Keeper.Nodes(ctx)
+	survey := o.survey(ctx)
+	copies := survey.copies
 	checkStore(f, copies, o.voters())
 	if st.Hints = o.tableHints(); quorum {
 		st.Hints = append(st.Hints, o.quotaHints(ctx, copies)...)
 	}
 	noteDamage(&st, copies, voters)
+	if quorum {
+		checkRedundancy(f, &st, survey)
+	}
 	return st, f
 }
 
@@ -83,7 +87,7 @@ func (o *Ops) ownProblems() []string {
 	if _, led := o.Store.Leader(); !led {
 		return out // judge tells why
 	}
-	if ready := o.Ready(); !ready.Ready && !o.Member.Draining() { // all nodes know who drains
+	if ready := o.canServe(); !ready.Ready && !o.Member.Draining() { // all nodes know who drains
 		out = append(out, fmt.Sprintf("node %s is not ready: %s", o.Name, strings.Join(ready.Reasons, ", ")))
 	}
 	return out

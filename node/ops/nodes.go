@@ -20,6 +20,18 @@ import (
 const poll = 50 * time.Millisecond
 
 func (o *Ops) Ready() admin.Readiness {
+	ready := o.canServe()
+	if !ready.Ready {
+		return ready
+	}
+	if obstacle := o.rollout.await(); obstacle != "" {
+		return admin.Readiness{Reasons: []string{"starting: no other node may stop yet: " + obstacle}}
+	}
+	return ready
+}
+
+// canServe is the readiness of this node by itself.
+func (o *Ops) canServe() admin.Readiness {
 	why := []string{}
 	if err := o.gone(); err != nil {
 		why = append(why, err.Error())

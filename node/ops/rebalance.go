@@ -111,9 +111,10 @@ func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) 
 // Run moves clients away from this node during each rebalance, and keeps the figures of the last
 // hour, until ctx ends.
 func (o *Ops) Run(ctx context.Context) {
-	var figures work.Group
-	defer figures.Wait()
-	figures.Go(func() { o.keepRecent(ctx) })
+	var background work.Group
+	defer background.Wait()
+	background.Go(func() { o.keepRecent(ctx) })
+	background.Go(func() { o.watchRollout(ctx) })
 	for {
 		select {
 		case <-o.rebalance.wake:

@@ -23,13 +23,16 @@ func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 	if err := o.caughtUp(); err != nil {
 		return out, err
 	}
-	for _, c := range o.Keeper.Nodes(ctx) {
+	survey := o.survey(ctx)
+	for _, c := range survey.copies {
 		n := admin.StoreNode{
 			Name: c.Node.Name, Copy: c.Copy, Changes: c.Changes, Lag: c.Lag, BehindMS: uint32(c.Behind.Milliseconds()),
 			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full, Error: c.Problem,
 		}
 		if c.Err != nil {
 			n.Error = c.Err.Error()
+		} else if n.Lag == 0 { // the node knows nothing of MQTT's rows, or of changes that have not reached it
+			n.Lag = survey.store[c.Node.ID]
 		}
 		if c.Writes {
 			out.Writer = n.Name

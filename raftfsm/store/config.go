@@ -57,8 +57,8 @@ type Config struct {
 	// CommitInterval is half the longest time until an idle follower learns of a commit. Default
 	// (0): 50 ms.
 	CommitInterval time.Duration
-	// RPCTimeout bounds one Raft request. A transfer of a snapshot gets this much for every 256
-	// KiB. Default (0): 5 s.
+	// RPCTimeout is how long a Raft request may make no progress. A transfer of a snapshot gets this
+	// much for every 256 KiB. Default (0): 5 s.
 	RPCTimeout time.Duration
 	// MaxAppendEntries is how many entries go into one request, one disk write and one batch of the
 	// FSM. 1 to 1024. Default (0): 256.

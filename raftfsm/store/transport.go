@@ -32,6 +32,9 @@ type progress struct {
 	term uint64
 	has  uint64 // the last entry that it has confirmed
 	held holdup
+
+	lastLog  uint64 // where it says that its log ends
+	answered time.Time
 }
 
 var (
@@ -75,6 +78,17 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		return ErrNotLeader
 	}
 	t.reach(target, args.Term)
+	for {
+		part, rest := splitRequest(args)
+		if err := t.appendPart(id, target, part, resp); err != nil || !resp.Success || rest == nil {
+			return err
+		}
+		args = rest
+	}
+}
+
+// appendPart sends one request, and notes the follower's progress.
+func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	took, last := time.Since(began), args.PrevLogEntry+uint64(len(args.Entries))
@@ -90,6 +104,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if p.term != args.Term {
 		p = progress{term: args.Term}
 	}
+	p.lastLog, p.answered = resp.LastLog, time.Now()
 	if resp.Success {
 		p.has = last
 	}
@@ -148,7 +163,7 @@ func (c *connTracker) Dial(addr raft.ServerAddress, timeout time.Duration) (net.
 	if err != nil {
 		return nil, err
 	}
-	return c.track(conn, false)
+	return c.track(&progressConn{Conn: conn}, false)
 }
 
 func (c *connTracker) track(conn net.Conn, incoming bool) (net.Conn, error) {

@@ -4,9 +4,11 @@ import (
 	"bufio"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	"imroute/mesh/wire"
@@ -82,15 +84,21 @@ const MaxPayload = 1 << 20
 // or queued message of 16 MiB with its topic and properties.
 const maxFrame = 17 << 20
 
-// writeWait bounds each write, and the writer's wait for a hello.
+// writeWait bounds a write without progress, and the writer's wait for a hello.
 const writeWait = 10 * time.Second
 
-// patient is a connection whose writes have a deadline each.
+// patient is a connection whose writes time out only without progress.
 type patient struct{ net.Conn }
 
-func (p patient) Write(b []byte) (int, error) {
-	_ = p.SetWriteDeadline(time.Now().Add(writeWait))
-	return p.Conn.Write(b)
+func (p patient) Write(b []byte) (total int, err error) {
+	for {
+		_ = p.SetWriteDeadline(time.Now().Add(writeWait))
+		n, err := p.Conn.Write(b[total:])
+		total += n
+		if n == 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return total, err
+		}
+	}
 }
 
 // sendFrame writes v as CBOR, and flushes w.

@@ -1,0 +1,55 @@
+package ops
+
+import (
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/keep"
+	"imroute/raftfsm"
+)
+
+// soundSurvey describes a cluster in which node 1 writes.
+func soundSurvey(voters wire.NodeID) *survey {
+	s := &survey{answers: map[wire.NodeID]replication{}, table: backlog{}, store: backlog{}, onNodes: true}
+	for id := wire.NodeID(1); id <= voters; id++ {
+		node := raftfsm.Node{ID: id}
+		s.voters, s.up = append(s.voters, id), append(s.up, node)
+		s.answers[id], s.store[id] = replication{}, 0
+		s.copies = append(s.copies, keep.Copy{Node: node, Status: keep.Status{Copy: true, Votes: true, Writes: id == 1}})
+	}
+	return s
+}
+
+func TestRedundancy(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  wire.NodeID
+		change  func(*survey)
+		mayFail uint32
+		ready   bool // node 2, which has just started
+	}{
+		"sound":                {3, func(*survey) {}, 1, true},
+		"an older leader":      {3, func(s *survey) { s.table, s.store = nil, nil }, 1, true},
+		"a database":           {3, func(s *survey) { s.onNodes, s.store, s.copies = false, nil, nil }, 1, true},
+		"own table lags":       {3, func(s *survey) { s.table[2] = 1 }, 0, false},
+		"another copy lags":    {3, func(s *survey) { s.store[3] = 1 }, 0, false},
+		"and its node starts":  {3, func(s *survey) { s.store[3], s.answers[3] = 1, replication{Starting: true} }, 0, true},
+		"a detour":             {3, func(s *survey) { s.answers[2] = replication{Indirect: []wire.NodeID{3}} }, 0, false},
+		"a silent node":        {3, func(s *survey) { delete(s.answers, 3) }, 0, false},
+		"a node is down":       {3, func(s *survey) { s.up = s.up[:2] }, 0, true},
+		"no writer":            {3, func(s *survey) { s.copies[0].Writes = false }, 0, false},
+		"a copy has no vote":   {3, func(s *survey) { delete(s.store, 3) }, 0, true},
+		"a lost copy votes":    {3, func(s *survey) { s.store[9] = 1 }, 0, true},
+		"one of five lags":     {5, func(s *survey) { s.store[3] = 1 }, 1, true},
+		"this one of the five": {5, func(s *survey) { s.store[2] = 1 }, 1, false},
+	} {
+		s := soundSurvey(c.voters)
+		c.change(s)
+		standbys, _ := s.standbys()
+		if got := s.mayFail(standbys); got != c.mayFail {
+			t.Errorf("%s: %d may fail, want %d", name, got, c.mayFail)
+		}
+		if obstacle := s.rolloutObstacle(2, true); (obstacle == "") != c.ready {
+			t.Errorf("%s: the obstacle is %q", name, obstacle)
+		}
+	}
+}

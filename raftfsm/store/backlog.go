@@ -1,0 +1,36 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Backlog returns for each voter how many of the entries that were committed before the call it lacks. A
+// voter that does not answer lacks at least one. The followers of a busy group always trail a little, so
+// Backlog waits for the connected ones until ctx ends. It returns nil unless this member leads.
+func (s *Store) Backlog(ctx context.Context) map[wire.NodeID]uint64 {
+	lead, commit := s.Leadership(), s.CommitIndex()
+	voters, err := s.Voters()
+	if err != nil || !lead.Leading {
+		return nil
+	}
+	backlog := map[wire.NodeID]uint64{}
+	_ = s.poll(ctx, func() bool { // after an error, the last look counts
+		complete := true
+		for _, id := range voters {
+			backlog[id] = 0
+			if id == s.cfg.Local {
+				continue
+			}
+			p, connected := s.trans.progress(id, lead.Term), s.reachable(id)
+			if !connected || p.has < commit || time.Since(p.answered) > s.cfg.RPCTimeout {
+				backlog[id] = max(commit-min(max(p.has, p.lastLog), commit), 1)
+				complete = complete && !connected
+			}
+		}
+		return complete
+	})
+	return backlog
+}
