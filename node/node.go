@@ -95,6 +95,7 @@ type Node struct {
 	refusals *refusal.Book
 	// noteGuests writes down that guests hold ids, so that a restart waits for them.
 	noteGuests func() error
+	heldUntil  time.Duration // see own.Config.HeldUntil
 
 	notices   *succession.Notices
 	announced <-chan struct{} // see own.Config.Announced
@@ -430,7 +431,7 @@ func (n *Node) shutdown(why error) {
 			}
 			if err == nil { // every guest knows
 				n.sayDown(ctx) // first, because the disk may hang
-				err = n.dir.RemoveSecret(datadir.Guests)
+				err = n.forgetGuests()
 			} else {
 				err = fmt.Errorf("closing the clients' connections: %w", err)
 			}

@@ -25,18 +25,26 @@ func (n *Node) routed() *route.Life {
 
 func (n *Node) newOwner() *own.Owner {
 	t := n.cfg.Timings
-	heldUntil := time.Duration(0)
 	if n.dir.HasSecret(datadir.Guests) { // the former process was killed
-		heldUntil = clock.Now() + min(t.Lease, guest.Lease)
+		n.heldUntil = clock.Now() + min(t.Lease, guest.Lease)
 	}
 	return own.New(own.Config{
-		HeldUntil: heldUntil, Announced: n.announced,
+		HeldUntil: n.heldUntil, Announced: n.announced,
 		Node: n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,
 		Lease: n.lease, Renew: t.Renew, Quiet: t.Quiet, Election: t.Election,
 		TakeoverBurst: n.cfg.TakeoverBurst, TakeoverEvery: n.cfg.TakeoverEvery, CheckEvery: n.cfg.CheckEvery,
 		TookOver: func(d time.Duration) { n.metrics.observe.Takeover.Observe(d.Seconds()) },
 	})
+}
+
+// forgetGuests spares the next process the wait for guests, unless those of an earlier one may still hold ids.
+// The guests of this process must have given theirs up.
+func (n *Node) forgetGuests() error {
+	if n.own == nil || clock.Now() < n.heldUntil {
+		return nil
+	}
+	return n.dir.RemoveSecret(datadir.Guests)
 }
 
 // ownerHost is the node as its Owner sees it.

@@ -13,6 +13,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/datadir"
 	mqtt "imroute/node/internal/mqtt/packet"
 	"imroute/testdata/seed"
 )
@@ -222,6 +223,28 @@ func TestClientStaysAway(t *testing.T) {
 			code, _ := sendNow(alice, "vera", c.timeout)
 			if took := time.Since(began); code != wire.Offline || took < c.least || took > c.most {
 				t.Errorf("with a time-out of %v: %v after %v", c.timeout, code, took)
+			}
+		}
+	})
+}
+
+// A process that ends at once must leave the wait for its predecessor's guests to the next one.
+func TestGuestsOutlastShortRun(t *testing.T) {
+	withStore(t, DefaultTimings(), func(t *testing.T, s *simulation) {
+		n := s.nodes[s.c.Others(s.c.Leader(t))[0].Index]
+		n.crash()
+		marker := filepath.Join(n.config().Data, string(datadir.Guests))
+		if err := os.WriteFile(marker, []byte("yes\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, runs := range []time.Duration{0, 5 * time.Second} {
+			if err := n.ensure(); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(runs)
+			n.stop()
+			if _, err := os.Stat(marker); (err == nil) != (runs == 0) {
+				t.Errorf("the marker after a run of %v: %v", runs, err)
 			}
 		}
 	})

@@ -178,6 +178,9 @@ func (p *proposer) run(ctx context.Context, answered func([]operation, raftfsm.R
 }
 
 func (p *proposer) proposeBatch(ctx context.Context, seq uint64, ops []operation) (raftfsm.Result, error) {
+	if ctx.Err() != nil { // the rows must end with the incarnation, or no message would wait for their clients
+		return raftfsm.Result{}, context.Cause(ctx)
+	}
 	cmd := &raftfsm.Command{
 		Kind: raftfsm.KindBatch, Node: p.node, Incarnation: p.incarnation, Seq: seq, Ops: make([]raftfsm.Op, len(ops)),
 	}

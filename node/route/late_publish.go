@@ -38,9 +38,13 @@ func (r *Router) stamp(m *wire.Forward) {
 		}
 		r.stamps.Store(true)
 	}
+	var inc wire.Incarnation
 	if l := r.Life(); l != nil {
-		m.Epoch = wire.WholeSender + wire.Epoch(l.Incarnation())
+		inc = l.Incarnation()
+	} else { // it has ended since the caller checked the lease
+		inc, _ = r.Table.Incarnation(r.Self)
 	}
+	m.Epoch = wire.WholeSender + wire.Epoch(inc)
 }
 
 // late removes the stamp of a publish from another node, and reports whether its incarnation has expired.

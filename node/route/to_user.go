@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -174,6 +175,9 @@ func (r *Router) sendToLateDevices(u *userMessage, m *wire.Forward, known []devi
 	}
 }
 
+// errJustBack asks for another read: the leader has seen a device that logged in after the read's index.
+var errJustBack = errors.New("the local table lacks a device that has just returned")
+
 // turnToDevices handles messages to an id that is not connected while devices of that user are,
 // according to a linearizable read at index. The messages go to these devices instead.
 func (r *Router) turnToDevices(batch []*inFlight, index uint64) error {
@@ -183,7 +187,11 @@ func (r *Router) turnToDevices(batch []*inFlight, index uint64) error {
 		return err
 	}
 	m := &batch[0].m // all messages have the same recipient
-	all := r.Table.Devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, nil)
+	user := wire.ClientID{Tenant: m.Tenant, ID: m.To}
+	all := r.Table.Devices(user, nil)
+	if len(all) == 0 && r.returning.until(user) > clock.Now() {
+		return errJustBack
+	}
 	for _, f := range batch {
 		var to []raftfsm.Device
 		// An answer may go only to the client that asked. The other parts of a message to a user

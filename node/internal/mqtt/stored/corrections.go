@@ -18,8 +18,7 @@ const (
 	// repeatWait is the time for a connected publisher to repeat its messages.
 	repeatWait = 2 * doubtTick
 	// sessionWait is the time for a publisher with a persistent session to return. A node that is cut off may
-	// keep the connection for ten seconds beyond its lease. It is below ledger.DoubtSpan, so that the next
-	// writer finds the same doubts.
+	// keep the connection for ten seconds beyond its lease.
 	sessionWait = 15 * time.Second
 	// cleanWait is the time for other publishers after a change of writer or a partition. They need not repeat
 	// anything, but some do.
@@ -32,6 +31,7 @@ type correction struct {
 	since     time.Duration
 	patience  time.Duration // with a publisher that is away
 	connected time.Duration // since when the publisher is; 0: it is away
+	settled   bool
 }
 
 // corrections has the doubts that wait, within doubtBytes. One goroutine owns it.
@@ -55,20 +55,6 @@ func (cs *corrections) add(doubts []ledger.Doubt, patience time.Duration) error 
 	return nil
 }
 
-// addOwn is add for the doubts about this node's connections. It returns how many it has taken.
-func (cs *corrections) addOwn(doubts []ledger.Doubt) (int, error) {
-	if len(doubts) == 0 {
-		return 0, nil
-	}
-	if err := cs.st.cfg.Cluster.Flush(cs.st.ctx); err != nil {
-		return 0, err
-	}
-	if err := cs.add(doubts, doubtTick); err != nil {
-		return 0, err
-	}
-	return len(doubts), nil
-}
-
 // release settles the doubts whose publishers have had their time.
 func (cs *corrections) release() error {
 	now := clock.Now()
@@ -78,19 +64,34 @@ func (cs *corrections) release() error {
 		}
 		return nil
 	}
-	var due []ledger.Doubt
+	defer cs.forgetSettled()
 	persistent := map[wire.ClientID]bool{}
-	for i := range cs.waiting {
-		ready, err := cs.ready(&cs.waiting[i], now, persistent)
+	for piece := range slices.Chunk(cs.waiting, doubtsAtOnce) {
+		if err := cs.settle(piece, now, persistent); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// settle publishes and marks those of some corrections that are ready.
+func (cs *corrections) settle(some []correction, now time.Duration, persistent map[wire.ClientID]bool) error {
+	var due []ledger.Doubt
+	var places []int
+	for i := range some {
+		ready, err := cs.ready(&some[i], now, persistent)
 		if err != nil {
 			return err
 		}
 		if ready {
-			due = append(due, cs.waiting[i].Doubt)
+			due, places = append(due, some[i].Doubt), append(places, i)
 		}
 	}
 	n, err := cs.st.publishAgain(due)
-	cs.forget(due[:n])
+	for _, i := range places[:n] {
+		some[i].settled = true
+		cs.bytes -= doubtCost(some[i].Doubt)
+	}
 	return err
 }
 
@@ -120,16 +121,8 @@ func (cs *corrections) ready(c *correction, now time.Duration, persistent map[wi
 	return now-c.since >= c.patience, nil
 }
 
-// forget removes doubts, which are in the order of cs.waiting.
-func (cs *corrections) forget(settled []ledger.Doubt) {
-	cs.waiting = slices.DeleteFunc(cs.waiting, func(c correction) bool {
-		if len(settled) == 0 || c.Doubt != settled[0] {
-			return false
-		}
-		settled = settled[1:]
-		cs.bytes -= doubtCost(c.Doubt)
-		return true
-	})
+func (cs *corrections) forgetSettled() {
+	cs.waiting = slices.DeleteFunc(cs.waiting, func(c correction) bool { return c.settled })
 	if len(cs.waiting) == 0 {
 		cs.waiting = nil
 	}

@@ -74,7 +74,10 @@ func (st *Store) settleDoubts() {
 	waiting := &corrections{st: st}
 	ended := &endedNodes{st: st, waiting: waiting}
 	for clock.Sleep(st.ctx, doubtTick) {
-		n, err := waiting.addOwn(due)
+		n, err := len(due), waiting.add(due, doubtTick)
+		if err != nil {
+			n = 0
+		}
 		due = slices.Concat(due[n:], st.doubts.swap(due[:n]))
 		if st.writes() && st.cfg.Cluster.TakesLarge() {
 			err = errors.Join(err, ended.settle())
@@ -118,6 +121,11 @@ func (st *Store) publishRuns(some []ledger.Doubt, runs [][]ledger.Encoded) error
 			if m != nil {
 				byTenant[d.Topic.Tenant] = append(byTenant[d.Topic.Tenant], m)
 			}
+		}
+	}
+	if len(byTenant) > 0 { // a connection here may have stored these a moment ago
+		if err := st.flush(st.ctx); err != nil {
+			return err
 		}
 	}
 	for tenant, all := range byTenant {

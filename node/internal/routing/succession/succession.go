@@ -19,6 +19,8 @@ const (
 	peerWait = time.Second
 	// announceWait leaves a member the time to wait for the others.
 	announceWait = peerWait + 500*time.Millisecond
+	// remembered bounds the notices that are kept of each node.
+	remembered = 64
 )
 
 // notice says that the processes of a node up to a boot take no further part in the cluster.
@@ -61,18 +63,19 @@ type Notices struct {
 	group work.Group
 
 	mu     sync.Mutex
-	latest map[wire.NodeID]handling
+	latest map[wire.NodeID][]*handling
 }
 
 // handling is a notice that this node acts on.
 type handling struct {
 	notice
+	once sync.Once
 	done chan struct{}
 }
 
 // New returns Notices whose goroutines end with ctx.
 func New(ctx context.Context, cfg Config) *Notices {
-	return &Notices{cfg: cfg, ctx: ctx, latest: map[wire.NodeID]handling{}}
+	return &Notices{cfg: cfg, ctx: ctx, latest: map[wire.NodeID][]*handling{}}
 }
 
 // Wait returns when every goroutine has ended. The context given to New must have ended.
@@ -138,16 +141,31 @@ func (s *Notices) current(n notice) bool {
 
 // take acts on a notice once. The channel is closed when the incarnation may end.
 func (s *Notices) take(n notice) <-chan struct{} {
+	h := s.handlingOf(n)
+	h.once.Do(func() { s.act(n, h.done) })
+	return h.done
+}
+
+// handlingOf remembers several notices of a node, because those of quick restarts cross on their way. Each
+// would otherwise count as new again, and circle between the members.
+func (s *Notices) handlingOf(n notice) *handling {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known := s.latest[n.Node]
+	for _, h := range known {
+		if h.notice == n {
+			return h
+		}
+	}
+	h := &handling{notice: n, done: make(chan struct{})}
+	s.latest[n.Node] = append(known[max(len(known)+1-remembered, 0):], h)
+	return h
+}
+
+func (s *Notices) act(n notice, done chan<- struct{}) {
 	if n.Successor != 0 {
 		s.cfg.Mesh.DropFormer(n.Node, n.Successor)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if h := s.latest[n.Node]; h.notice == n {
-		return h.done
-	}
-	done := make(chan struct{})
-	s.latest[n.Node] = handling{n, done}
 	for _, elect := range s.cfg.Elections {
 		s.group.Go(func() { elect(s.ctx, n.Node) })
 	}
@@ -160,7 +178,6 @@ func (s *Notices) take(n notice) <-chan struct{} {
 			s.cfg.Expire(n.Node, n.Boot)
 		}
 	})
-	return done
 }
 
 // broadcast returns when the connected members have confirmed a notice, or after peerWait.
