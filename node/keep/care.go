@@ -60,7 +60,7 @@ func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careReques
 			return nil, err
 		}
 	}
-	r = &Copy{Problem: k.problem(ctx), Status: k.Status()}
+	r = &Copy{Problem: k.problem(ctx), Status: k.Status(), Heals: true}
 	r.Lost = r.Problem == "" && k.home.Lost(ctx)
 	if c := k.home.Storage(); q.Check != 0 && c != nil {
 		r.Sum, r.Rows, err = c.Checksum(ctx, q.Check)

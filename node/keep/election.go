@@ -32,12 +32,17 @@ func (k *Keeper) callWriter(ctx context.Context, writer wire.NodeID, query, repl
 
 // followElections reports each new writer to the line, until the node ends.
 func (k *Keeper) followElections() {
-	for k.home.Election() == nil {
-		if !clock.Sleep(k.ctx, history.Tick) {
-			return
+	var followed *store.Store
+	for running := true; running; running = clock.Sleep(k.ctx, history.Tick) {
+		if group := k.home.Election(); group != nil && group != followed { // a replaced copy has a new one
+			k.followGroup(group)
+			followed = group
 		}
 	}
-	group := k.home.Election()
+}
+
+// followGroup returns when the group is closed or the node ends.
+func (k *Keeper) followGroup(group *store.Store) {
 	var seen store.Leadership
 	for {
 		var err error

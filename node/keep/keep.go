@@ -54,6 +54,7 @@ type Config struct {
 	// HasRoom tells whether this node can store more messages. size is that of its copy in bytes,
 	// without the log.
 	HasRoom func(size uint64) bool
+	Reserve uint64          // the free disk space in bytes that HasRoom requires
 	Webhook *webhook.Sender // hears of messages to users who are away; nil: no back end does
 	// Unnoticed is how long a route can outlive the connection of its client.
 	Unnoticed time.Duration
@@ -106,7 +107,9 @@ type Keeper struct {
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), readers: map[wire.ClientID][]*Reader{}}
-	k.home = homes.Choose(k.host())
+	host := k.host()
+	host.Reserve = cfg.Reserve
+	k.home = homes.Choose(host)
 	k.gathered.give = k.give
 	k.writer.init(k)
 	k.line = k.newLine()

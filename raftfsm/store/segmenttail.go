@@ -108,7 +108,7 @@ func (l *segmentList) checkTail(tail types.SegmentInfo, last uint64) error {
 		err = fmt.Errorf("%s is cut off after entry %d", name, last)
 	}
 	if err != nil && l.salvage {
-		err = os.WriteFile(filepath.Join(l.dir, name+".damaged"), b, 0o600)
+		err = l.keepDamaged(name, b)
 	}
 	if err != nil {
 		return err
@@ -118,6 +118,16 @@ func (l *segmentList) checkTail(tail types.SegmentInfo, last uint64) error {
 		torn = len(bytes.TrimRight(rest, "\x00"))
 	}
 	return l.prepareTail(tail, end, torn, short)
+}
+
+// keepDamaged saves a segment durably, before prepareTail overwrites what may be its last copy.
+func (l *segmentList) keepDamaged(name string, content []byte) error {
+	f, err := os.OpenFile(filepath.Join(l.dir, name+".damaged"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	return errors.Join(err, f.Sync(), f.Close(), syncDir(l.dir))
 }
 
 // read returns the content of a segment. The write that fills one may exceed its limit.

@@ -37,5 +37,8 @@ func (r Room) MayGrow(size uint64) bool {
 		return false
 	}
 	free, err := r.Free()
-	return err != nil || free >= storeReserve*r.MinFree
+	return err != nil || free >= r.Reserve()
 }
+
+// Reserve returns the free bytes on the disk below which no copy may grow.
+func (r Room) Reserve() uint64 { return storeReserve * r.MinFree }

@@ -100,6 +100,8 @@ type Host struct {
 	// without the log. FullChanged follows each change of Home.Full.
 	HasRoom     func(size uint64) bool
 	FullChanged func()
+	// Reserve is the free disk space in bytes that HasRoom requires.
+	Reserve uint64
 	// Position returns the last change that the node's sessions have got.
 	Position func() At
 	// Survey asks all nodes for their part in the store.

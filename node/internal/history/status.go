@@ -43,6 +43,8 @@ type Copy struct {
 	Problem string `cbor:"4,keyasint,omitempty"`
 	// The result of Home.Dismiss, if the request was for that.
 	Dismissed uint64 `cbor:"20,keyasint,omitempty"`
+	// The node's release has Home.Inspect and Home.Dismiss.
+	Heals bool `cbor:"21,keyasint,omitempty"`
 	// See Home.Lost.
 	Lost bool `cbor:"9,keyasint,omitempty"`
 }

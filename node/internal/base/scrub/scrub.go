@@ -17,15 +17,24 @@ const (
 	restFactor = 10
 	minRest    = 20 * time.Second
 	maxRest    = 24 * time.Hour
+	// Each pass also writes to the disk, so the shortest rest grows with the uptime, up to settledRest.
+	uptimePerRest = 30
+	settledRest   = time.Hour
 )
 
 // Run calls pass again and again until ctx ends. pass calls pace after each piece that it has read.
 func Run(ctx context.Context, pass func(pace func(bytes int) error)) {
+	started := clock.Now()
 	for rest := minRest; clock.Sleep(ctx, rest); {
 		began := clock.Now()
 		pass(Pace(ctx))
-		rest = min(max(restFactor*(clock.Now()-began), minRest), maxRest)
+		rest = restAfter(clock.Now()-began, began-started)
 	}
+}
+
+func restAfter(pass, uptime time.Duration) time.Duration {
+	shortest := min(max(uptime/uptimePerRest, minRest), settledRest)
+	return min(max(restFactor*pass, shortest), maxRest)
 }
 
 // Pace returns a function that sleeps in proportion to the bytes that it is given, and fails once ctx

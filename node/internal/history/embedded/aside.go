@@ -15,6 +15,7 @@ import (
 
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/history"
 )
 
 // This file keeps the files of damaged copies.
@@ -25,10 +26,15 @@ const (
 	asideLasts = 24 * time.Hour
 )
 
-// checkSpace refuses a new copy that would fill the disk. A copy arrives packed, and is unpacked.
-func (h *home) checkSpace(size uint64) error {
-	if free, err := datadir.Free(h.Dir); err == nil && free < 2*size {
-		return fmt.Errorf("a new one needs free disk space of twice its size: free some, or move %s to another disk", h.Dir)
+// checkSpace refuses a new copy that would use the reserve, which stops the whole store. A copy
+// arrives packed, and is unpacked.
+func (h *home) checkSpace(others []history.Copy) error {
+	var size uint64
+	for _, c := range others {
+		size = max(size, c.Bytes)
+	}
+	if free, err := datadir.Free(h.Dir); err == nil && free < 2*size+h.Reserve {
+		return fmt.Errorf("a new one needs free disk space of twice its size plus %d MiB: free some, or move %s to another disk", h.Reserve>>20, h.Dir)
 	}
 	return nil
 }

@@ -81,5 +81,6 @@ func (m *machine) found(err error) error {
 	if m.report == nil || m.closed.Load() || !isDamage(err) {
 		return err
 	}
+	m.verifiedUntil.Store(0)
 	return m.report(err)
 }

@@ -166,7 +166,8 @@ type machine struct {
 	started  atomic.Bool   // Open has returned, so each later Restore comes from a leader
 	closed   atomic.Bool   // state is; changes while mu is held
 
-	refusedCopy atomic.Bool // the last copy from a leader was damaged
+	refusedCopy   atomic.Bool  // the last copy from a leader was damaged
+	verifiedUntil atomic.Int64 // see checkOutgoing; by clock.Now
 
 	// Owned by the goroutine that applies.
 	failed error
@@ -259,7 +260,7 @@ func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
 	dir := m.newCopyDir()
 	index, err := m.copyTo(dir)
 	if err == nil {
-		err = m.found(asDamage(m.verifyCopy(dir)))
+		err = m.checkOutgoing(dir)
 	}
 	if err == nil {
 		r, size, err = openCopy(m.FS, dir, index)

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -123,6 +124,8 @@ const (
 	inspectWait     = 6 * time.Hour
 	inspectionLasts = 10 * time.Minute
 	dismissWait     = 10 * time.Second
+	// handOverEvery spaces the attempts to hand over, because each one interrupts writes.
+	handOverEvery = 30 * time.Second
 )
 
 // keepHealing runs until ctx ends.
@@ -150,19 +153,27 @@ var errNoMajority = errors.New("no majority of sound copies is up, so nothing is
 	"If there are none, try `imctl cluster backup`, then run `imctl raft recover` on the sound nodes. " +
 	"If none is sound, see 'Damaged disks' in the manual")
 
+var errOthersBehind = errors.New("it stays in use until a majority of sound copies has caught up")
+
 // heal takes the next step with a damaged copy.
 func (h *home) heal(ctx context.Context, now phase) error {
-	others, err := h.soundMajority(h.Survey(ctx))
-	if c := h.copy.Load(); c != nil && c.IsLeader() && len(others) > 0 {
-		h.handOver(c, others[0].Node.ID) // a member that is behind needs a sound writer
+	changes := h.Status().Changes
+	if !clock.Sleep(ctx, history.Tick) { // see caughtUp
+		return ctx.Err()
 	}
-	if err == nil && clock.Now() >= h.inspectedUntil {
-		others, err = h.inspectOthers(ctx)
+	others, err := h.soundMajority(h.Survey(ctx))
+	if now == suspect {
+		current, obstacle := h.successors(others, changes)
+		h.stopWriting(current)
+		err = cmp.Or(err, obstacle)
 	}
 	if err != nil {
 		return err
 	}
-	if err := h.checkSpace(others[0].Bytes); err != nil {
+	if clock.Now() >= h.inspectedUntil {
+		return h.inspectOthers(ctx) // that may take hours, so the next step surveys again
+	}
+	if err := h.checkSpace(others); err != nil {
 		return err
 	}
 	if now == suspect {
@@ -181,6 +192,31 @@ func (h *home) heal(ctx context.Context, now phase) error {
 	return nil
 }
 
+// successors returns those sound copies that have a number of changes and can dismiss this one. The
+// error says why a copy that still works must stay open.
+func (h *home) successors(others []history.Copy, changes uint64) (current []history.Copy, err error) {
+	for _, c := range others {
+		switch {
+		case !c.Heals: // it checks no files, and may be the next writer
+			err = fmt.Errorf("it stays in use while node %s runs a release that cannot replace it: upgrade that node", c.Node.Name)
+		case c.Changes >= changes:
+			current = append(current, c)
+		}
+	}
+	if _, tooFew := h.soundMajority(current); err == nil && tooFew != nil {
+		err = errOthersBehind
+	}
+	return current, err
+}
+
+// stopWriting hands over to a successor, because a member that is behind needs a sound writer.
+func (h *home) stopWriting(successors []history.Copy) {
+	if c := h.copy.Load(); c != nil && c.IsLeader() && len(successors) > 0 && clock.Now() >= h.nextHandOver {
+		h.handOver(c, successors[0].Node.ID)
+		h.nextHandOver = clock.Now() + handOverEvery
+	}
+}
+
 // soundMajority returns the copies that vote and know of no damage, with an error if they are too few.
 func (h *home) soundMajority(all []history.Copy) ([]history.Copy, error) {
 	all = slices.DeleteFunc(all, func(c history.Copy) bool { return c.Err != nil || !c.Votes || c.Damaged })
@@ -191,16 +227,16 @@ func (h *home) soundMajority(all []history.Copy) ([]history.Copy, error) {
 	return all, err
 }
 
-// inspectOthers is soundMajority after all nodes have read their files. They may have the same fault.
-func (h *home) inspectOthers(ctx context.Context) ([]history.Copy, error) {
+// inspectOthers requires a sound majority after all nodes have read their files. They may have the same fault.
+func (h *home) inspectOthers(ctx context.Context) error {
 	h.repair.in(func(c *condition) { c.obstacle = "" }, suspect, closed)
 	ctx, cancel := context.WithTimeout(ctx, inspectWait)
 	defer cancel()
-	others, err := h.soundMajority(h.InspectAll(ctx))
+	_, err := h.soundMajority(h.InspectAll(ctx))
 	if err == nil {
 		h.inspectedUntil = clock.Now() + inspectionLasts
 	}
-	return others, err
+	return err
 }
 
 // Inspect implements history.Home.

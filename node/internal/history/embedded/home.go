@@ -34,6 +34,7 @@ type home struct {
 
 	// Owned by keepHealing, by clock.Now.
 	inspectedUntil time.Duration
+	nextHandOver   time.Duration
 	soundSince     time.Duration
 
 	// Owned by Tend.

@@ -1,7 +1,9 @@
 package embedded
 
 import (
+	"cmp"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -37,9 +39,12 @@ func (m *machine) replaceLog(cfg GroupConfig, members []store.Member) error {
 	if err := m.state.Flush(); err != nil {
 		return err
 	}
-	if _, err := moveAside(cfg.Dir, "salvaged-", logDir); err != nil {
+	aside, err := moveAside(cfg.Dir, "salvaged-", logDir)
+	if err != nil {
 		return err
 	}
+	cmp.Or(m.Log, slog.Default()).Warn("the damaged log of the stored conversations is set aside; any entries after this index are lost",
+		"index", m.Index(), "file", aside)
 	// As after a restore, devices may have seen later changes than the state has.
 	if err := m.state.renumber(0, m.state.now(), time.Now()); err != nil {
 		return err
@@ -48,6 +53,6 @@ func (m *machine) replaceLog(cfg GroupConfig, members []store.Member) error {
 	if _, err := store.Recover(cfg.Raft, members, nil); err != nil { // founds the group
 		return err
 	}
-	_, err := store.Recover(cfg.Raft, members, nil) // takes a snapshot, so that new members get the state
+	_, err = store.Recover(cfg.Raft, members, nil) // takes a snapshot, so that new members get the state
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
 
+	"imroute/node/clock"
 	"imroute/raftfsm/store"
 )
 
@@ -110,6 +111,19 @@ func (m *machine) verifyCopy(dir string) error {
 		}
 	}
 	return err
+}
+
+// checkOutgoing checks a copy for another member, unless one was sound lately. Raft takes a new copy
+// for each attempt, even while that member is unreachable.
+func (m *machine) checkOutgoing(dir string) error {
+	if int64(clock.Now()) < m.verifiedUntil.Load() {
+		return nil
+	}
+	err := m.verifyCopy(dir)
+	if err == nil {
+		m.verifiedUntil.Store(int64(clock.Now() + inspectionLasts))
+	}
+	return m.found(asDamage(err))
 }
 
 // checkReceived is store.Config.CheckCopy. The sender may run a release that checks nothing.
