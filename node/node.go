@@ -365,7 +365,7 @@ func (n *Node) banished(err error) {
 		return
 	}
 	n.fatal(fmt.Errorf("%w: both processes use copies of one data folder (here %s): never run both; "+
-		"delete the copy, and start its node with an empty folder, --join and a token", err, n.cfg.Data))
+		"once the original runs, delete the copy, and start its node with an empty folder, --join and a token", err, n.cfg.Data))
 }
 
 // end makes Wait return. Only the first cause counts.
