@@ -22,6 +22,11 @@ func (s *settings) meshFollowsAdvertise() bool {
 	if !s.explicitAdvertise() {
 		return had.Follows
 	}
+	// Programs on this machine may rely on loopback, as long as the flags ask for no other node.
+	unchanged := had.Advertise != nil && had.Advertise.All == s.advertise && had.Advertise.Mesh == s.Mesh.Advertise
+	if unchanged && !had.Follows && len(s.Join) == 0 && !s.Discover.Seeks() {
+		return false
+	}
 	chosen := ok && !had.Follows && !had.LAN && !auth.Loopback(had.Mesh)
 	return s.advertise+s.Mesh.Advertise != "" && !chosen
 }
@@ -34,11 +39,15 @@ func meshBindFor(advertise, bind string, onLAN bool) string {
 	if err != nil {
 		host = strings.Trim(advertise, "[]")
 	}
-	_, usualPort, _ := net.SplitHostPort(bind) // a default address, or a remembered one with a port
+	usualHost, usualPort, _ := net.SplitHostPort(bind) // a default address, or a remembered one with a port
 	if auth.Loopback(host) && port != "" {
 		return bind // the end of a tunnel
 	}
-	for _, ip := range addressesOf(host) {
+	ips := addressesOf(host)
+	if former, err := netip.ParseAddr(usualHost); len(ips) == 0 && err == nil && !former.IsLoopback() && canListen(former, "0") {
+		return bind // a dead name server opens no further address
+	}
+	for _, ip := range ips {
 		// Debian gives a machine's own name a loopback address, which other machines do not dial.
 		if ip.IsLoopback() != auth.Loopback(host) || !canListen(ip, "0") {
 			continue

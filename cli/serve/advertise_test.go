@@ -33,6 +33,7 @@ func TestMeshFollowsAdvertiseAfterRestart(t *testing.T) {
 	}{
 		{"127.0.0.1:7900", false, "a", true},
 		{"127.0.0.1:7900", false, "", false},
+		{"127.0.0.1:7900", false, "former", false},
 		{"10.0.0.1:7900", false, "a", false},
 		{"10.0.0.1:7900", true, "a", true},
 		{"10.0.0.1:7900", true, "", true},

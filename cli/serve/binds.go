@@ -87,7 +87,9 @@ func tellMoved(s *settings, given [4]bool, log *slog.Logger) {
 	}
 	was := kit.Listeners(&had.Addrs)
 	for i, now := range binds(&s.Config) {
-		if *was[i] != now.Bind && !given[i] && !s.lan && (i > 0 || !s.follows) {
+		if *was[i] != now.Bind && i == 0 && s.follows {
+			log.Warn("the mesh follows the advertised address, and has moved. --mesh chooses another", "was", *was[i], "now", now.Bind)
+		} else if *was[i] != now.Bind && !given[i] && !s.lan {
 			log.Warn("the former address of this node is taken, so it listens at another one. Is the node running already, from a copy of its data folder?",
 				"listener", [4]string{"mesh", "client", "client-ws", "admin"}[i], "was", *was[i], "now", now.Bind)
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 // restoreEvery bounds which files stay root's if the process is killed.
-const restoreEvery = 250 * time.Millisecond
+const restoreEvery = 5 * time.Second
 
 // keepOwner returns the files of a node that root runs to their owners, until ctx ends and once
 // after that. The process stays root's, because it may need root's ports and certificates.

@@ -315,6 +315,9 @@ func (o *startOptions) check() error {
 	if o.Dev {
 		self += " --dev"
 	}
+	if o.removedExit == kit.ExitRestart {
+		return kit.Usage("choose another, such as 6", "--removed-exit-code %d asks a supervisor for a restart", o.removedExit)
+	}
 	if err := o.readSecrets(); err != nil {
 		return err
 	}

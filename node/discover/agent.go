@@ -242,8 +242,8 @@ func (a *Agent) decide() decision {
 	}
 	a.mu.Lock()
 	before := a.book.seenAt
-	seenAt := cmp.Or(before, a.book.sighting(), probed)
-	a.book.seenAt = seenAt
+	seenAt := cmp.Or(before, a.book.sighting())
+	a.book.seenAt, a.book.probed = seenAt, probed
 	v := a.book.decide(a.now())
 	a.mu.Unlock()
 	if seenAt != before && a.cfg.Seen != nil {

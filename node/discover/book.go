@@ -41,6 +41,7 @@ type book struct {
 	echoed  bool
 	alien   alien
 	seenAt  string // where a member was once seen; then this node never founds
+	probed  string // a listed mesh port that answered; it may be another cluster's, so a restart forgets it
 	twin    string // address of another process with this node's id
 	double  double // a process that may be a twin
 }
@@ -201,7 +202,7 @@ func (b *book) compose(now time.Duration) *Announcement {
 	a.State, a.Seq = b.state, b.seq
 	if b.state == Seeking {
 		a.View = b.view()
-		if b.seenAt != "" {
+		if b.seenAt != "" || b.probed != "" {
 			a.Expect = expectNever
 		}
 		return &a
@@ -276,8 +277,10 @@ func (b *book) decide(now time.Duration) decision {
 		return decision{why: alienError(b.alien).Error() + "; no node founds the cluster until this is resolved"}
 	case b.seenAt != "":
 		return decision{why: fmt.Sprintf("this node has seen a member at %s, so it waits for that cluster and founds no other", b.seenAt)}
+	case b.probed != "":
+		return decision{why: fmt.Sprintf("a node has answered at %s, so this one founds no cluster. If that node belongs to another cluster, stop it and restart this one", b.probed)}
 	case witness != 0:
-		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another", b.describe(witness))}
+		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another: see its log", b.describe(witness))}
 	case b.self.JoinOnly:
 		return decision{why: "no member is heard, and this node only joins (--founders)"}
 	case seekers < int(expect):

@@ -8,6 +8,7 @@ import (
 
 	"imroute/node/datadir"
 	"imroute/node/discover"
+	"imroute/node/internal/base/walltime"
 )
 
 // seenCluster returns where this node once saw a member of the cluster that it looks for, or "".
@@ -25,9 +26,9 @@ func (s *Self) keepSeenCluster(addr string) error {
 	return s.cfg.Dir.SetSecret(datadir.SeenCluster, []byte(s.lan.key.Cluster()+"\n"+addr+"\n"))
 }
 
-// keepFounded records when the cluster was founded, in Unix seconds. 0 means unknown.
+// keepFounded records when the cluster was founded, in Unix seconds. The time of an unset clock is unknown.
 func (s *Self) keepFounded(unix int64) error {
-	if unix == 0 {
+	if !walltime.IsSet(time.Unix(unix, 0)) {
 		return s.cfg.Dir.RemoveSecret(datadir.Founded)
 	}
 	return s.cfg.Dir.SetSecret(datadir.Founded, fmt.Appendln(nil, unix))
@@ -38,7 +39,7 @@ func (s *Self) keepFounded(unix int64) error {
 func (s *Self) founded() (unix int64) {
 	if b, err := s.cfg.Dir.Secret(datadir.Founded); err == nil {
 		_, _ = fmt.Sscan(string(b), &unix) // stays unknown
-	} else if info, err := os.Stat(s.cfg.Dir.SecretPath(datadir.JoinedCA)); err == nil {
+	} else if info, err := os.Stat(s.cfg.Dir.SecretPath(datadir.JoinedCA)); err == nil && walltime.IsSet(info.ModTime()) {
 		unix = info.ModTime().Unix()
 	}
 	return unix

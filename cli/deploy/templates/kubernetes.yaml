@@ -103,6 +103,9 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GOMEMLIMIT, value: 900MiB} # Go does not see the memory limit below: change both together
+[[- if eq .Nodes 1]]
+            - {name: IMROUTE_FOUNDERS, value: listed} # pods that "kubectl scale" adds only join
+[[- end]]
           args: # the same for every node and every start
             - node
             - start
@@ -113,7 +116,6 @@ spec:
             - --join=[[range $i := .Nodes]][[if $i]],[[end]][[$.Name]]-[[$i]].[[$.Name]]-nodes.[[$.Namespace]].svc:7900[[end]]
 [[- if eq .Nodes 1]]
             - --bootstrap-expect=1
-            - --founders=listed # pods that "kubectl scale" adds only join
 [[- end]]
             - --advertise=$(POD_NAME).[[.Name]]-nodes.[[.Namespace]].svc
             - --mesh=:7900

@@ -17,8 +17,8 @@ type Owner struct {
 	name     string // the path, relative to base
 }
 
-// Of returns the owner of path, or of the folder in which it will be created. Call it before
-// writing. It returns nil unless this process is root's and the owner is another user.
+// Of returns the owner of path, or of the service's folder in which it will be created. Call it
+// before writing. It returns nil unless this process is root's and the owner is another user.
 func Of(path string) *Owner {
 	if path == "" || os.Geteuid() != 0 {
 		return nil
@@ -37,7 +37,7 @@ func Of(path string) *Owner {
 		return nil
 	}
 	uid, gid := ids(info)
-	if shared := base != path && info.Mode().Perm()&0o022 != 0; shared || uid == 0 {
+	if uid == 0 || base != path && !isService(base, info) {
 		return nil
 	}
 	if !info.IsDir() {
@@ -45,6 +45,20 @@ func Of(path string) *Owner {
 	}
 	name, _ := filepath.Rel(base, path) // base is a prefix of path
 	return &Owner{uid: uid, gid: gid, base: base, name: name}
+}
+
+// isService tells whether a folder holds a service's state. Root's new files elsewhere stay root's,
+// because they have secrets.
+func isService(folder string, info fs.FileInfo) bool {
+	if shared := info.Mode().Perm()&0o022 != 0; shared {
+		return false
+	}
+	for _, name := range []string{"node.json", "data/node.json", "context.json"} {
+		if _, err := os.Stat(filepath.Join(folder, name)); err == nil {
+			return true
+		}
+	}
+	return folder == "/var/lib/imroute"
 }
 
 // Restore gives the path to its owner, with the folders that were created for it.

@@ -19,6 +19,10 @@ func TestRestoreData(t *testing.T) {
 		}
 	}
 	check(os.Chmod(home, 0o700))
+	if Of(filepath.Join(home, "new")) != nil {
+		t.Error("a new file in an ordinary user's folder is given away")
+	}
+	check(os.WriteFile(filepath.Join(home, "context.json"), nil, 0o600))
 	data, mistaken := Of(filepath.Join(home, "new/data")), Of(home)
 	check(os.MkdirAll(filepath.Join(home, "new/data/raft"), 0o700))
 	check(os.Symlink(elsewhere, filepath.Join(home, "new/data/link")))

@@ -197,7 +197,7 @@ func firewall(l *lab) {
 	l.run("a", asOperator+store)
 	l.startWith("b", "--join a,b,c --advertise b")
 	l.startWith("c", "--join a,b,c --advertise c")
-	l.await("b", journal, `has seen a member at 10.0.0.1:7900.*nothing is heard from a:7904/udp \(10.0.0.1\): .*firewall`)
+	l.await("b", journal, `has answered at 10.0.0.1:7900.*nothing is heard from a:7904/udp \(10.0.0.1\): .*firewall`)
 	l.run("a", "nft delete table inet f")
 	l.await("c", health, "may fail: 1")
 
