@@ -45,6 +45,7 @@ type Gateway struct {
 	directWrites  direct.Budget
 	coarse        atomic.Int64  // now() at the last tick
 	resumed       atomic.Int64  // see resumedAt
+	slowLogins    atomic.Int64  // see watchLogin
 	parked        atomic.Bool   // deliver frames of some session wait for the lease
 	refusing      atomic.Uint32 // why logins are refused; 0: they are not
 	refusingSince atomic.Int64  // on the clock of now()

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
@@ -13,11 +14,31 @@ import (
 func (g *Gateway) newGate() *gate.Gate {
 	return gate.New(gate.Config{
 		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag,
-		Overdue:  func() bool { return g.cfg.Overdue != nil && g.cfg.Overdue() },
+		Overdue:  g.overdue,
 		OverRate: g.isOverRate,
 		Delayed:  func() { g.st.Paced.Add(1) },
 		Shed:     func() { g.st.drop(dropShed, 1) },
 	})
+}
+
+// With manySlowLogins that have each waited for the cluster for slowLogin, further ones would only time out.
+const (
+	slowLogin      = time.Second
+	manySlowLogins = 32
+)
+
+func (g *Gateway) overdue() bool {
+	return g.slowLogins.Load() >= manySlowLogins || g.cfg.Overdue != nil && g.cfg.Overdue()
+}
+
+// watchLogin counts a registration while it is slow, until done is called.
+func (g *Gateway) watchLogin() (done func()) {
+	slow := time.AfterFunc(slowLogin, func() { g.slowLogins.Add(1) })
+	return func() {
+		if !slow.Stop() {
+			g.slowLogins.Add(-1)
+		}
+	}
 }
 
 // behindGate returns l with its connections in the gate's order.

@@ -229,6 +229,7 @@ func (s *Session) register(f *wire.Frame) *wire.Error {
 	s.rearmLocked()
 	s.mu.Unlock()
 
+	defer s.g.watchLogin()()
 	epoch, err := s.g.cfg.Backend.Login(ctx, s, f, s.waiting)
 	if err != nil {
 		return loginError(ctx, err)

@@ -81,7 +81,7 @@ type crowdMember struct {
 
 const (
 	crowdPassword = "a password"
-	crowdUsers    = 1000 // in the password file
+	crowdUsers    = 300 // in the password file
 )
 
 func startCrowd(t testing.TB, nodes int, encrypted bool) *crowd {

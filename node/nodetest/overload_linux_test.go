@@ -24,7 +24,7 @@ const (
 // TestOverloadPasses gives nodes with little processor time far more work than they can do at once.
 func TestOverloadPasses(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" || raceEnabled {
-		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes three minutes")
+		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes two to three minutes")
 	}
 	t.Run("TLS", func(t *testing.T) {
 		c := limitedCrowd(t, true)

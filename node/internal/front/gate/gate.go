@@ -20,7 +20,7 @@ type Config struct {
 	Timeout time.Duration // the longest wait for a login's first turn
 	MaxLag  time.Duration // a longer wait for the scheduler throttles connected clients
 
-	Overdue  func() bool // whether the node's lease is in danger, or lost
+	Overdue  func() bool // whether the cluster is late with this node's lease, or with many registrations
 	OverRate func() bool // whether the next login would be refused anyway
 
 	Delayed func() // counts a pause in the admission of new clients
@@ -113,9 +113,18 @@ func (t *Turn) End() {
 func (g *Gate) Pass(stage Stage) bool {
 	ok := g.logins.acquire(stage, entry{})
 	if ok {
-		g.logins.release(loginCharge)
+		g.logins.release(g.chargeFor(stage))
 	}
 	return ok
+}
+
+// chargeFor makes each new client count for more while the node is in trouble. A login without TLS takes
+// almost no time in its turns, but its registration is work for every node.
+func (g *Gate) chargeFor(stage Stage) time.Duration {
+	if stage == arriving && (g.cfg.Overdue() || g.before(&g.throttledUntil)) {
+		return slice / 2
+	}
+	return loginCharge
 }
 
 type contextKey struct{}
