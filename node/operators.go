@@ -66,6 +66,7 @@ func (n *Node) openAdmin() (err error) {
 		Bind: n.cfg.Admin.Bind, DevMode: n.cfg.Dev, Cluster: n.ClusterID(), Backend: n.apiBackend(), Logger: n.log.With("part", "admin"), Audit: n.audit.Logger,
 		MaxPayload: n.cfg.MaxPayload, Metrics: n.metrics.observe.Handler(n.log), Console: web.Console(),
 		Throttle:        n.gateway.Throttle,
+		ReadyForRollout: n.ops.ReadyForRollout,
 		AcknowledgeLoss: n.keep.AcknowledgeLoss,
 		Listen: func(network, addr string) (net.Listener, error) {
 			return n.behindProxies(n.cfg.Host.listen())(n.ctx, network, addr)

@@ -16,6 +16,9 @@ import (
 // move its clients, and then it has to load its data.
 const backTimeout = 2 * time.Minute
 
+// healthRetries is how often "cluster restart" asks again before it refuses. A voter may lag for a moment.
+const healthRetries = 5
+
 func newClusterRestartCmd(a *kit.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "restart [NODE...]", Short: "Restart all nodes, one after the other, while the cluster serves its clients",
@@ -48,6 +51,11 @@ type restart struct {
 
 func (r *restart) all(ctx context.Context, refs []string) error {
 	o, err := r.c.Overview(ctx)
+	for try := 0; try < healthRetries && err == nil && o.Cluster.MayFail == 0 && o.Cluster.Voters > 2; try++ {
+		if err = kit.Pause(ctx, 3*pollNodes); err == nil {
+			o, err = r.c.Overview(ctx)
+		}
+	}
 	if err != nil {
 		return err
 	}

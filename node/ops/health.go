@@ -71,7 +71,7 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 	if st.Hints = o.tableHints(); quorum {
 		st.Hints = append(st.Hints, o.quotaHints(ctx, copies)...)
 	}
-	noteDamage(&st, copies, voters)
+	noteDamage(&st, copies)
 	if quorum {
 		checkRedundancy(f, &st, survey)
 	}

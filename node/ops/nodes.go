@@ -20,14 +20,7 @@ import (
 const poll = 50 * time.Millisecond
 
 func (o *Ops) Ready() admin.Readiness {
-	ready := o.canServe()
-	if !ready.Ready {
-		return ready
-	}
-	if obstacle := o.rollout.await(); obstacle != "" {
-		return admin.Readiness{Reasons: []string{"starting: no other node may stop yet: " + obstacle}}
-	}
-	return ready
+	return heldUp(o.canServe(), o.rollout.await)
 }
 
 // canServe is the readiness of this node by itself.

@@ -118,7 +118,7 @@ var (
 // New returns an Ops. Rebalance moves clients, and Recent gets figures, only while Run runs.
 func New(cfg Config) *Ops {
 	o := &Ops{Config: cfg, born: time.Now(), online: presence.NewCounter(cfg.Table.Grab), rebalance: rebalance{wake: make(chan struct{}, 1)}, overview: overview{asking: make(chan struct{}, 1)}}
-	o.rollout.passed = make(chan struct{})
+	o.rollout.released = make(chan struct{})
 	o.heard.Store(&report{})
 	o.recent.source = hour.Source(wire.NewID())
 	return o

@@ -140,7 +140,7 @@ func (s *survey) mayFail(standbys []raftfsm.Node) uint32 {
 	sound := 0
 	for _, node := range standbys {
 		c := s.copyOf(node.ID)
-		if slices.Contains(voters, node.ID) && c.Votes && c.Problem == "" && c.Behind <= lagging {
+		if slices.Contains(voters, node.ID) && c.Votes && !c.Damaged && c.Problem == "" && c.Behind <= lagging {
 			sound++
 		}
 	}

@@ -79,13 +79,10 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 	}
 }
 
-// noteDamage counts a voter with a damaged copy as failed, and names the disks that had damage lately.
-func noteDamage(st *admin.ClusterStatus, copies []keep.Copy, voters []wire.NodeID) {
+// noteDamage names the disks that had damage lately.
+func noteDamage(st *admin.ClusterStatus, copies []keep.Copy) {
 	for _, c := range copies {
-		switch {
-		case c.Damaged && st.MayFail > 0 && slices.Contains(voters, c.Node.ID):
-			st.MayFail--
-		case c.Replaced && !c.Damaged:
+		if c.Replaced && !c.Damaged {
 			st.Hints = append(st.Hints, fmt.Sprintf("node %s has replaced a damaged copy of the stored conversations: check its disk", c.Node.Name))
 		}
 	}

@@ -152,8 +152,8 @@ spec:
             httpGet: {path: /healthz, port: admin, scheme: HTTPS}
             periodSeconds: 2
             failureThreshold: 300
-          readinessProbe: # the node has a lease and has caught up
-            httpGet: {path: /readyz, port: admin, scheme: HTTPS}
+          readinessProbe: # the node has a lease and has caught up, and the next one may stop
+            httpGet: {path: "/readyz?rollout", port: admin, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 5
           livenessProbe: # the process answers, with or without a quorum

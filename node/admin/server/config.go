@@ -24,6 +24,8 @@ type Config struct {
 	// Throttle precedes each call, and with accept each connection. It waits while the node is overloaded.
 	// Nil: none waits.
 	Throttle func(accept bool)
+	// ReadyForRollout answers GET /readyz?rollout. Nil: Backend.Ready does.
+	ReadyForRollout func() admin.Readiness
 	// TLS makes the server speak https only. Nil: http.
 	TLS *tls.Config
 	// TokenCheck reports whether a bearer token is one of the operators'. It must not block. It is

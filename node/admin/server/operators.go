@@ -19,7 +19,11 @@ func healthz(r *request) (any, error) {
 }
 
 func readyz(r *request) (any, error) {
-	ready := r.s.cfg.Backend.Ready()
+	check := r.s.cfg.Backend.Ready
+	if r.q.Has("rollout") && r.s.cfg.ReadyForRollout != nil {
+		check = r.s.cfg.ReadyForRollout
+	}
+	ready := check()
 	if !ready.Ready {
 		return answer{http.StatusServiceUnavailable, ready}, nil
 	}

@@ -349,3 +349,14 @@ func TestSendMayOutlastCallTimeout(t *testing.T) {
 		t.Errorf("the send had %v", d)
 	}
 }
+
+func TestReadyzForRollout(t *testing.T) {
+	s := start(t, &fake{ready: admin.Readiness{Ready: true}}, func(c *config) {
+		c.ReadyForRollout = func() admin.Readiness { return admin.Readiness{Reasons: []string{"a voter lags"}} }
+	})
+	for path, want := range map[string]int{"/readyz": http.StatusOK, "/readyz?rollout": http.StatusServiceUnavailable} {
+		if code, _, _ := raw(t, s, "GET", path, "", "Authorization", ""); code != want {
+			t.Errorf("%s: %d, want %d", path, code, want)
+		}
+	}
+}
