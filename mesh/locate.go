@@ -3,11 +3,10 @@ package mesh
 import (
 	"context"
 	"errors"
+	"imroute/mesh/wire"
 	"slices"
 	"sync"
 	"time"
-
-	"imroute/mesh/wire"
 )
 
 // locateStagger is the head start of each address of a member over the next.
@@ -27,6 +26,14 @@ func (m *Mesh) DirectAddr(id wire.NodeID) string {
 	return data.conn.RemoteAddr().String()
 }
 
+// timeToDial limits one attempt to connect to a member. If locate has to probe, that takes a handshake more.
+func (m *Mesh) timeToDial(id wire.NodeID) time.Duration {
+	if m.cfg.Alternatives != nil && len(m.cfg.Alternatives(id)) > 0 {
+		return 2 * m.limits.dialTimeout
+	}
+	return m.limits.dialTimeout
+}
+
 // locate returns the address to dial for a member: addr, or the first of Config.Alternatives and addr at
 // which the member answers. The probes overlap, so a dead address or name server delays no other. If none
 // succeeds, the error is that of addr.
@@ -42,7 +49,7 @@ func (m *Mesh) locate(ctx context.Context, id wire.NodeID, addr string) (string,
 		candidates = slices.Insert(candidates, 0, direct) // the member has just dialled from a new address
 	}
 	candidates = append(candidates, addr)
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithTimeoutCause(ctx, m.limits.dialTimeout, errNoAnswer)
 	defer cancel()
 	answered := make([]string, len(candidates))
 	errs := make([]error, len(candidates))

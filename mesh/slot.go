@@ -165,7 +165,7 @@ func (s *slot) dial() {
 	addr, member := m.cfg.Members(s.p.id)
 	err := fmt.Errorf("node %v: %w", s.p.id, ErrNotMember)
 	if member {
-		ctx, cancel := context.WithTimeoutCause(s.p.ctx, m.limits.dialTimeout, errNoAnswer)
+		ctx, cancel := context.WithTimeoutCause(s.p.ctx, m.timeToDial(s.p.id), errNoAnswer)
 		l, err = m.dial(ctx, s.kind, s.p.id, addr)
 		cancel()
 	}

@@ -72,9 +72,11 @@ func awaitStall(conn *quic.Conn, probeWait time.Duration) bool {
 // probeUnanswered sends full packets ahead of all other streams, and reports whether the peer ignored them.
 // They are a call of kind 0, which members of all versions refuse, and for which guests reset the stream.
 func probeUnanswered(conn *quic.Conn, wait time.Duration) bool {
-	st, err := conn.OpenStream()
-	if err != nil { // all streams are in use, which says nothing about the path
-		return false
+	ctx, cancel := context.WithTimeout(conn.Context(), wait)
+	defer cancel()
+	st, err := conn.OpenStreamSync(ctx)
+	if err != nil { // calls use up the streams of a stalled connection, and the peer grants no more
+		return true
 	}
 	defer resetStream(st)
 	began := time.Now()

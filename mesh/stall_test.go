@@ -2,6 +2,8 @@ package mesh
 
 import (
 	"context"
+	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -9,9 +11,6 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
-
-	"imroute/mesh/wire"
-	"imroute/testdata/wait"
 )
 
 // shapedLink delays the packets that leave, and drops those above a size.
@@ -50,6 +49,21 @@ func TestStalledConnectionIsReplaced(t *testing.T) {
 	}
 	link.largest.Store(0)
 	callUntilAnswered(t, a, 2)
+}
+
+func TestProbeFailsWithoutStreams(t *testing.T) {
+	c := newCluster(t)
+	a := c.start(1)
+	c.start(2)
+	mustCall(t, a, 2, wire.CallDetail, "small")
+	conn := a.peer(2).slots[kindData].current().conn
+	wait.Until(t, "a failed probe", func() bool {
+		for {
+			if _, err := conn.OpenStream(); err != nil {
+				return probeUnanswered(conn, 50*time.Millisecond)
+			}
+		}
+	})
 }
 
 func TestWhatLooksLikeAStall(t *testing.T) {
