@@ -165,10 +165,10 @@ const (
 	// index and sync from a backlog, and the leader tells the followers of a subscription's commit.
 	ChatFeatureLevel uint32 = 11
 
-	// ACLFeatureLevel keeps the messages that an ACL file hides out of the queues of MQTT sessions. From
+	// DeliveryFeatureLevel keeps the messages that an ACL file hides out of the queues of MQTT sessions. From
 	// this level on, readers that follow no revisions also get a streamed message at its end, and a
 	// publish names the incarnation of its node.
-	ACLFeatureLevel uint32 = 12
+	DeliveryFeatureLevel uint32 = 12
 
 	MaxFeatureLevel uint32 = 12 // the highest this program can read
 )

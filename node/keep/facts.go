@@ -61,7 +61,7 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 
 // hides returns the rule of Config.Hides if all copies of the store can apply its answers, and otherwise nil.
 func (k *Keeper) hides() func(wire.ClientID, string) bool {
-	if k.cfg.Hides == nil || k.cfg.Table.FeatureLevel() < raftfsm.ACLFeatureLevel {
+	if k.cfg.Hides == nil || k.cfg.Table.FeatureLevel() < raftfsm.DeliveryFeatureLevel {
 		return nil
 	}
 	return k.cfg.Hides()

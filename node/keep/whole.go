@@ -19,7 +19,9 @@ import (
 
 // wholeStreams reports whether all nodes follow this rule. An earlier one would not bring the end to a
 // client from which this one has held back the beginning.
-func (k *Keeper) wholeStreams() bool { return k.cfg.Table.FeatureLevel() >= raftfsm.ACLFeatureLevel }
+func (k *Keeper) wholeStreams() bool {
+	return k.cfg.Table.FeatureLevel() >= raftfsm.DeliveryFeatureLevel
+}
 
 // bringsMessage reports whether an op is a new message to some recipients.
 func bringsMessage(op *history.Op) bool { return op.Kind == history.Send || history.Ends(op.Kind) }

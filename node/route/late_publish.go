@@ -33,7 +33,7 @@ func (e *expired) note(node wire.NodeID, inc wire.Incarnation) {
 // stamp names this node's incarnation in a publish for another node. See wire.Forward.Epoch.
 func (r *Router) stamp(m *wire.Forward) {
 	if !r.stamps.Load() {
-		if r.Table.FeatureLevel() < raftfsm.ACLFeatureLevel { // older nodes would take it for the recipient's epoch
+		if r.Table.FeatureLevel() < raftfsm.DeliveryFeatureLevel { // older nodes would take it for the recipient's epoch
 			return
 		}
 		r.stamps.Store(true)

@@ -71,7 +71,7 @@ func TestUnreadableMessagesAreNotQueued(t *testing.T) {
 }
 
 func TestOlderClustersQueueUnreadableMessages(t *testing.T) {
-	s := startNarrow(t, 1, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.ACLFeatureLevel - 1 })
+	s := startNarrow(t, 1, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.DeliveryFeatureLevel - 1 })
 	s.leaveSession()
 	if !s.queues("plant") {
 		t.Error("the writer uses a rule that older copies lack")

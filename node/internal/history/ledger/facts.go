@@ -20,9 +20,9 @@ type Facts struct {
 	// Indexed says that all copies search retained topics by their index, from raftfsm.ChatFeatureLevel on.
 	// More subscriptions then fit into MaxRetainedScan.
 	Indexed bool `cbor:"10,keyasint,omitempty"`
-	// Hidden has the topics of the batch that some subscribers may not read, from raftfsm.ACLFeatureLevel on.
+	// Hidden has the topics of the batch that some subscribers may not read, from raftfsm.DeliveryFeatureLevel on.
 	Hidden []Hidden `cbor:"11,keyasint,omitempty"`
-	// WholeStreams says that a streamed message enters the queues at its end, from raftfsm.ACLFeatureLevel on.
+	// WholeStreams says that a streamed message enters the queues at its end, from raftfsm.DeliveryFeatureLevel on.
 	WholeStreams bool `cbor:"12,keyasint,omitempty"`
 }
 
