@@ -138,7 +138,7 @@ func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
 	}
 	if !slices.ContainsFunc(o.upNodes(), func(v raftfsm.Node) bool { return v.ID != node.ID }) {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last node that is up: there is no cluster left to leave", node.Name).
-			WithHint("stop its process and delete its data folder instead")
+			WithHint("stop its process instead. Keep its data folder, which may have the last copy of the data")
 	}
 	// Without a quorum the node would keep the request, and leave long after the operator was told
 	// "no".
