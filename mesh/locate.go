@@ -3,10 +3,11 @@ package mesh
 import (
 	"context"
 	"errors"
-	"imroute/mesh/wire"
 	"slices"
 	"sync"
 	"time"
+
+	"imroute/mesh/wire"
 )
 
 // locateStagger is the head start of each address of a member over the next.

@@ -2,13 +2,14 @@ package mesh
 
 import (
 	"context"
-	"imroute/mesh/wire"
-	"imroute/testdata/wait"
 	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"imroute/mesh/wire"
+	"imroute/testdata/wait"
 
 	"github.com/quic-go/quic-go"
 )

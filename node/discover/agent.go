@@ -46,9 +46,12 @@ type Config struct {
 	Logger *slog.Logger
 
 	JoinOnly bool   // take no part in a founding
-	SeenAt   string // what Seen received in an earlier process
+	SeenAt   string // what Hooks.Seen received in an earlier process
+	Hooks    *Hooks // may be nil; a pointer keeps Config comparable
+}
 
-	// The functions are optional.
+// Hooks connect an Agent to its node. Each function is optional.
+type Hooks struct {
 	Seen    func(addr string) error // persists that a member was seen, after which the node never founds
 	Waiting func(why string)        // reports a long wait of Seek, in place of the log
 	Summary func() Summary          // describes the cluster, after Become
@@ -79,6 +82,7 @@ type Agent struct {
 
 // Open starts an agent. It seeks a cluster until Become is called.
 func Open(cfg Config) *Agent {
+	cfg.Hooks = cmp.Or(cfg.Hooks, &Hooks{})
 	cfg.Wait = cmp.Or(cfg.Wait, DefaultWait)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	a := &Agent{
@@ -137,8 +141,8 @@ func (a *Agent) announce() {
 }
 
 func (a *Agent) send(msg *Announcement) error {
-	if msg.State == Member && a.cfg.Summary != nil {
-		msg.Summary = a.cfg.Summary()
+	if msg.State == Member && a.cfg.Hooks.Summary != nil {
+		msg.Summary = a.cfg.Hooks.Summary()
 		msg.View = msg.View[:min(len(msg.View), maxView-2)] // makes space for the summary
 	}
 	packet, err := a.cfg.Key.seal(msg)
@@ -246,8 +250,8 @@ func (a *Agent) decide() decision {
 	a.book.seenAt, a.book.probed = seenAt, probed
 	v := a.book.decide(a.now())
 	a.mu.Unlock()
-	if seenAt != before && a.cfg.Seen != nil {
-		v.err = errors.Join(v.err, a.cfg.Seen(seenAt))
+	if seenAt != before && a.cfg.Hooks.Seen != nil {
+		v.err = errors.Join(v.err, a.cfg.Hooks.Seen(seenAt))
 	}
 	return v
 }
@@ -258,8 +262,8 @@ func (a *Agent) report(why string) {
 			why += "; " + silence
 		}
 	}
-	if a.cfg.Waiting != nil {
-		a.cfg.Waiting(why)
+	if a.cfg.Hooks.Waiting != nil {
+		a.cfg.Hooks.Waiting(why)
 		return
 	}
 	a.cfg.Logger.Info("waiting for the cluster", "cluster", a.cfg.Key.Cluster(), "for", why)

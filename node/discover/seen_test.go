@@ -37,12 +37,12 @@ func TestSeekerOutlivesMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		lan, seenAt := &ether{}, ""
 		summary := Summary{Founded: 1e9, Nodes: 3, Clients: 7, Stores: true}
-		member := openOn(t, lan, Config{Node: 2, Summary: func() Summary { return summary }})
+		member := openOn(t, lan, Config{Node: 2, Hooks: &Hooks{Summary: func() Summary { return summary }}})
 		member.Become(77, [32]byte{1}, "a:7900")
-		seeker := openOn(t, lan, Config{Node: 1, Seen: func(addr string) error {
+		seeker := openOn(t, lan, Config{Node: 1, Hooks: &Hooks{Seen: func(addr string) error {
 			seenAt = addr
 			return nil
-		}})
+		}}})
 		if found, err := seekBriefly(t, seeker); len(found) != 1 || found[0].Summary != summary || seenAt != "a:7900" {
 			t.Fatalf("found %+v, recorded %q: %v", found, seenAt, err)
 		}
@@ -57,7 +57,7 @@ func TestSeekerOutlivesMember(t *testing.T) {
 // TestSummaryFits: a member's announcement that fills a packet without a summary can still be sent.
 func TestSummaryFits(t *testing.T) {
 	large := func() Summary { return Summary{Founded: 1 << 33, Nodes: 1000, Clients: 1 << 30, Stores: true} }
-	a := openOn(t, &ether{}, Config{Node: 1, Summary: large})
+	a := openOn(t, &ether{}, Config{Node: 1, Hooks: &Hooks{Summary: large}})
 	msg := Announcement{State: Member}
 	for range maxView {
 		msg.View = append(msg.View, Seen{Node: wire.NodeID(math.MaxUint64), Instance: math.MaxUint64})

@@ -142,9 +142,7 @@ func (s *Self) listen() error {
 
 		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
 		SeenAt:   s.seenCluster(),
-		Seen:     s.keepSeenCluster,
-		Waiting:  s.seeking,
-		Summary:  s.summary,
+		Hooks:    &discover.Hooks{Seen: s.keepSeenCluster, Waiting: s.seeking, Summary: s.summary},
 	})
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 
 func TestFullSegmentsHoldNoBuffers(t *testing.T) {
 	const entries, size = 32, 2 << 20
-	log, err := openSegments(t.TempDir(), Config{SegmentBytes: size/2, SegmentFS: osSegments(), Logger: slog.New(slog.DiscardHandler)})
+	log, err := openSegments(t.TempDir(), Config{SegmentBytes: size / 2, SegmentFS: osSegments(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
