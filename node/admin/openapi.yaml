@@ -4325,7 +4325,7 @@ paths:
                 $ref: '#/components/schemas/Readiness'
           description: Service Unavailable
       security: []
-      summary: Whether this node should be sent clients
+      summary: Whether this node should be sent clients. With ?rollout, a node that has started also waits until the next one may stop
       x-scope: none
   /v1/api-keys:
     get:

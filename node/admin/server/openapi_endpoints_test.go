@@ -30,7 +30,7 @@ var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 50
 
 var endpoints = map[string]endpoint{
 	"GET /healthz":    {summary: "Whether this node's process is running", out: admin.Health{}, statuses: []int{200}},
-	"GET /readyz":     {summary: "Whether this node should be sent clients", out: admin.Readiness{}, statuses: []int{200, 503}},
+	"GET /readyz":     {summary: "Whether this node should be sent clients. With ?rollout, a node that has started also waits until the next one may stop", out: admin.Readiness{}, statuses: []int{200, 503}},
 	"GET /metrics":    {summary: "Metrics of this node for Prometheus", content: "text/plain", statuses: []int{200, 401, 403}},
 	"GET /v1/version": {summary: "Build and name of this node", out: admin.VersionInfo{}, statuses: []int{200, 400, 401, 403, 413, 429}},
 	"GET /v1/caller":  {summary: "What the caller's token or API key may do", out: admin.Caller{}, statuses: []int{200, 400, 401, 403, 413, 429}},
