@@ -199,10 +199,22 @@ func guardIndex(fn func() (uint64, error)) (i uint64, err error) {
 	return i, err
 }
 
-// IsMonotonic implements raft.MonotonicLogStore.
-func (d *disk) IsMonotonic() bool {
+// IsMonotonic implements raft.MonotonicLogStore. Raft asks after it has installed a snapshot, and then
+// deletes the whole log. A snapshot that arrives late must not cost the entries after it, which this
+// member has acknowledged.
+func (d *disk) IsMonotonic() bool { return d.gapless() && !d.continuesSnapshot() }
+
+// gapless reports whether the log's files allow no gap between entries.
+func (d *disk) gapless() bool {
 	m, ok := d.db.(raft.MonotonicLogStore)
 	return ok && m.IsMonotonic()
+}
+
+// continuesSnapshot reports whether the log has entries that follow the newest snapshot.
+func (d *disk) continuesSnapshot() bool {
+	m := d.newest()
+	var at, next raft.Log
+	return m != nil && d.GetLog(m.Index+1, &next) == nil && d.GetLog(m.Index, &at) == nil && at.Term == m.Term
 }
 
 // DeleteRange deletes the entries low to high, both included, in several transactions. A crash
@@ -228,7 +240,7 @@ func (d *disk) DeleteRange(low, high uint64) error {
 		}
 	}
 	chunk := uint64(deleteChunk)
-	if d.IsMonotonic() { // whole files go at once
+	if d.gapless() { // whole files go at once
 		chunk = high - low + 1
 	}
 	for low <= high {

@@ -180,7 +180,7 @@ func (s *Store) checkFolder() error {
 			return bad("the log had entry %d of term %d, and now ends at entry %d in term %d", end.index, end.scope, last, term)
 		}
 	}
-	if last < snap && last > 0 && s.disk.IsMonotonic() {
+	if last < snap && last > 0 && s.disk.gapless() {
 		// The process ended after it had installed a leader's snapshot, and before it deleted the
 		// log. Such a log could not go on behind the snapshot.
 		if err := guard(func() error { return s.disk.db.DeleteRange(first, last) }); err != nil {

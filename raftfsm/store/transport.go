@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -113,6 +114,21 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 	}
 	t.followers[target] = p
 	return nil
+}
+
+// InstallSnapshot sends nothing to a follower that has confirmed the snapshot's last entry. When a member
+// is removed and added again, its former replication may still be running beside the new one.
+func (t *transport) InstallSnapshot(
+	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
+) error {
+	t.mu.Lock()
+	p := t.followers[target]
+	t.mu.Unlock()
+	if p.term == args.Term && min(p.has, p.lastLog) >= args.LastLogIndex {
+		resp.Term, resp.Success = args.Term, true
+		return nil
+	}
+	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
 }
 
 func (t *transport) progress(id wire.NodeID, term uint64) progress {
