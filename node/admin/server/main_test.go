@@ -399,7 +399,8 @@ func (l *logBuffer) logger() *slog.Logger { return slog.New(slog.NewJSONHandler(
 func testConfig(b Backend) Config {
 	return Config{
 		Bind: "127.0.0.1:0", Listen: net.Listen, Backend: b,
-		TokenCheck: func(token string) bool { return token == testToken }, KeyCatchUp: upToDate, Logger: slog.New(slog.DiscardHandler),
+		AcknowledgeLoss: func(ctx context.Context) error { return b.(*fake).called(ctx, "AcknowledgeLoss") },
+		TokenCheck:      func(token string) bool { return token == testToken }, KeyCatchUp: upToDate, Logger: slog.New(slog.DiscardHandler),
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "up 1\n") }), MaxPayload: 1 << 20,
 		Console: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }),
 	}
