@@ -67,6 +67,9 @@ cluster of one voter is ok; a hint says that it survives no failure.`,
 				}
 				printEach(a, "problem", problems)
 				printEach(a, "hint", hints)
+				if s.MayFail == 0 { // last, because scripts may read the reason from the second line
+					a.Print("nodes that may fail: 0\n")
+				}
 			})
 		}),
 	}

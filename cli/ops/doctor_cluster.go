@@ -113,6 +113,10 @@ func (d *doctor) nodes(nodes []admin.NodeDetail) {
 		if n.Detail.ClockMS > 0 { // older versions do not tell it
 			clocks = append(clocks, n)
 		}
+		if len(n.Detail.PeersUp) == 0 && len(n.Detail.PeersDown) > 0 {
+			d.say("links", problem, "%s hears no other node. If the others run, do not restart them: "+
+				"open UDP to and from %s in the firewall, and check that machine's network", n.Name, n.Mesh)
+		}
 		for _, down := range n.Detail.PeersDown {
 			if slices.ContainsFunc(nodes, func(o admin.NodeDetail) bool { return o.Name == down }) {
 				d.say("links", problem, "%s has no connection to %s: open UDP port 7900 between them, or the one that --mesh names, in both directions", n.Name, down)
@@ -173,7 +177,8 @@ func (d *doctor) ports(ctx context.Context, nodes []admin.NodeDetail) {
 			d.sayOf(names[i], "certificates", warning, "ends on "+ends+". "+replace)
 		case cert != nil || addrs[i] == "" || auth.Loopback(addrs[i]): // without an address there is no such port
 		case errs[i] != nil:
-			d.sayOf(names[i], "ports", warning, "cannot be reached from this machine. If clients or operators should reach them, open them in the firewall")
+			d.sayOf(names[i], "ports", warning, "cannot be reached from this machine. If clients or operators should reach them, open them in the firewall, "+
+				"and check that the node has --client, --client-ws and --admin. With --advertise alone, they listen on loopback")
 		default:
 			d.sayOf(names[i], "ports", warning, "no TLS. Let only a proxy that encrypts reach these ports, or give the nodes --client-cert")
 		}

@@ -34,7 +34,7 @@ func TestDoctor(t *testing.T) {
 		now := time.Now()
 		n1, n2 := admin.Node{Name: "n1", ID: 1, State: admin.StateUp, Version: "v1"}, admin.Node{Name: "n2", ID: 2, State: admin.StateUp, Version: version2}
 		n1.Addrs = wire.Addrs{Admin: api.Addr()}
-		n2.Addrs = wire.Addrs{Admin: api.Addr(), ClientTCP: silent.Addr().String(), ClientWS: ws}
+		n2.Addrs = wire.Addrs{Mesh: "127.0.0.1:7910", Admin: api.Addr(), ClientTCP: silent.Addr().String(), ClientWS: ws}
 		api.Set("GET /v1/nodes", http.StatusOK, []admin.Node{n1, n2})
 		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{Cluster: s, Nodes: []admin.NodeDetail{
 			{Node: n1, Reachable: true, Detail: &admin.Detail{ClockMS: uint64(now.UnixMilli())}},
@@ -63,8 +63,8 @@ func TestDoctor(t *testing.T) {
 	run(kit.ExitOK, `clocks +warn +n1 is .* ahead of n2`)
 	set(admin.ClusterStatus{Health: admin.HealthDegraded, Voters: 1, Problems: []string{"node n3 is down: start it again"}}, "v1", 0, "n1", "n3")
 	run(kit.ExitDegraded, `health +problem +node n3 is down: start it again`, `voters +warn .*add two nodes`, `links +problem +n2 has no connection to n1: open UDP port`)
-	set(admin.ClusterStatus{Health: admin.HealthNoQuorum, Voters: 3, Problems: []string{"no quorum"}}, "v1", 0)
-	run(kit.ExitDegraded, `health +problem +no quorum`)
+	set(admin.ClusterStatus{Health: admin.HealthNoQuorum, Voters: 3, Problems: []string{"no quorum"}}, "v1", 0, "n3")
+	run(kit.ExitDegraded, `health +problem +no quorum`, `links +problem +n2 hears no other node.*UDP.*:7910`)
 
 	other := httptest.NewTLSServer(nil) // its certificate is for example.com and 127.0.0.1
 	defer other.Close()

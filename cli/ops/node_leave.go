@@ -100,8 +100,10 @@ func newNodeLeaveCmd(a *kit.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "leave [NODE]", SuggestFor: []string{"stop"}, Short: "Make a node leave the cluster and stop",
 		Long: `The node moves its clients to other nodes, hands over leadership if it leads, leaves the cluster
-and stops. Any node can leave, also the one that founded the cluster. Without NODE, the node at
---addr leaves.
+and stops. Any node can leave, also the one that founded the cluster.
+
+Give NODE even on the node's own machine. You can omit it only if --addr or IMCTL_ADDR has exactly
+one address: then the node at that address leaves.
 
 A node that is restarted meanwhile continues to leave. "imctl node drain NODE --cancel" stops that.`,
 		Args: kit.Args(0, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
@@ -111,7 +113,8 @@ A node that is restarted meanwhile continues to leave. "imctl node drain NODE --
 			}
 			ref := strings.Join(args, "")
 			if ref == "" && len(a.Addrs) != 1 && len(kit.SplitAddrs(a.Env("IMCTL_ADDR"))) != 1 {
-				return kit.Usage("\""+a.Program()+" node list\" shows the nodes. Or name the node by its own address with --addr", "NODE is missing: which node leaves?")
+				return kit.Usage("name the node, even on its own machine: \""+a.Program()+" node list\" shows the nodes. Or give its admin address with --addr",
+					"NODE is missing: which node leaves?")
 			}
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error {
 				return leave(ctx, a, c, ref, cmd.Flag("token-file").Value.String(), noWait)

@@ -10,12 +10,12 @@ import (
 // flagGroups places each flag of "node start" in the help, the man page and the manual. The first
 // match counts.
 var flagGroups = []help.Group{
-	{Title: "Common flags", Names: "dev name data bootstrap join token cluster secret-file mqtt config"},
+	{Title: "Common flags", Names: "dev name data bootstrap join advertise token cluster secret-file config"},
 	{Title: "Founding and joining", Names: "secret token-file bootstrap-* founders join-wait discover* non-voter no-context removed-exit-code"},
-	{Title: "Addresses", Names: "mesh client client-ws admin advertise*"},
+	{Title: "Addresses", Names: "mesh client client-ws admin advertise-*"},
 	{Title: "TLS, proxies and browsers", Names: "client-cert client-key client-tls-* admin-* *-proxy *-proxies *-origin*"},
 	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user"},
-	{Title: "MQTT", Names: "mqtt-*"},
+	{Title: "MQTT", Names: "mqtt mqtt-*"},
 	{Title: "Stored messages", Names: "store* last-seen"},
 	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* friends-* no-client-*"},
 	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-*"},

@@ -21,7 +21,7 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 	flagkind.File(f, &o.ClientCRL, "mqtt-client-crl",
 		"file with revocation lists (PEM or DER) for such certificates. A change also ends open connections")
 	flagkind.Names(f, &o.CertTopics, "mqtt-cert-topics",
-		"topic filters to which such clients are confined, such as devices/%c/#; %c is the client id (default: all that "+
+		"topic filters that confine clients with a certificate of --mqtt-client-ca, such as devices/%c/#; %c is the client id (default: all that "+
 			"--login-webhook allows)")
 	flagkind.File(f, &o.PasswordFile, "mqtt-password-file",
 		"Mosquitto password file with the users of MQTT clients; read again when it changes. Tokens keep working beside it")

@@ -256,6 +256,7 @@ func (o *startOptions) close(n server, why error) error {
 // announce prints the line that says the node is ready, and remembers the cluster.
 func (o *startOptions) announce(n server, log *slog.Logger) error {
 	addrs := n.Addrs()
+	o.tellPrivate(n.Bound(), log)
 	if !o.noContext && o.ContextPath() != "" {
 		o.remember(n, log)
 	}

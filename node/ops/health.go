@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/auth"
 	"imroute/node/internal/history/nostore"
 	"imroute/raftfsm"
 )
@@ -115,6 +116,17 @@ func (o *Ops) checkQuorum(ctx context.Context, f *findings, st *admin.ClusterSta
 
 const ifInVain = ". If that does not help, read its log, and run `imctl doctor --data DIR` on its machine. Its disk may be full, or a firewall blocks UDP to %[2]s"
 
+// strandedOnLoopback tells whether a node has a loopback address although another member is on the network.
+func strandedOnLoopback(node raftfsm.Node, all []raftfsm.Node) bool {
+	remote := func(n raftfsm.Node) bool { return n.Addrs.Mesh != "" && !auth.Loopback(n.Addrs.Mesh) }
+	return auth.Loopback(node.Addrs.Mesh) && slices.ContainsFunc(all, remote)
+}
+
+// hearsNobody tells whether this node has no connection to any other.
+func (o *Ops) hearsNobody() bool {
+	return !slices.ContainsFunc(o.Table.Nodes(), func(n raftfsm.Node) bool { return n.ID != o.Self && o.Mesh.Connected(n.ID) })
+}
+
 // checkNodes counts the nodes and names those that need an operator.
 func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	voters := o.voters()
@@ -126,8 +138,18 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 			st.NodesDown++
 			f.add(admin.HealthDegraded, "node %s is being removed. That ends once a majority of the other voters is up: start those that are down, or remove them, too", node.Name)
 			continue
+		case state == admin.StateDown && quorum && strandedOnLoopback(node, o.Table.Nodes()):
+			st.NodesDown++
+			f.add(admin.HealthDegraded, "node %[1]s is down: its mesh address %[2]s is on loopback, which members on other machines cannot reach. "+
+				"Restart it with --advertise HOST or --mesh HOST:PORT, or remove it with `imctl node remove %[1]s`", node.Name, node.Addrs.Mesh)
+			continue
 		case state == admin.StateUnreachable, state == admin.StateDown && !quorum:
 			st.NodesDown++
+			if self, ok := o.Table.Node(o.Self); ok && node.ID != o.Self && o.hearsNobody() {
+				f.add(admin.HealthDegraded, "node %s does not answer: start it if it has stopped. If it runs, leave it running: "+
+					"node %s hears no other node, so check whether a firewall blocks UDP to %s", node.Name, o.Name, self.Addrs.Mesh)
+				continue
+			}
 			f.add(admin.HealthDegraded, "node %[1]s does not answer: restart it"+ifInVain, node.Name, node.Addrs.Mesh)
 			continue
 		case state == admin.StateDown && st.Generation > 0 && !slices.Contains(voters, node.ID): // the table does not say who was given up

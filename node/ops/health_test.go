@@ -57,3 +57,14 @@ func TestStoreHealth(t *testing.T) {
 		}
 	}
 }
+
+func TestStrandedOnLoopback(t *testing.T) {
+	at := func(addr string) raftfsm.Node { return raftfsm.Node{Addrs: wire.Addrs{Mesh: addr}} }
+	local := at("127.0.0.1:7900")
+	for other, want := range map[string]bool{"b:7900": true, "localhost:7910": false, "": false} {
+		all := []raftfsm.Node{local, at(other)}
+		if strandedOnLoopback(local, all) != want || strandedOnLoopback(at(other), all) {
+			t.Errorf("wrong beside a node at %q", other)
+		}
+	}
+}
