@@ -101,9 +101,8 @@ func (n *Node) tryListeners() error {
 }
 
 // followIncarnations tells the router which incarnations have ended, so that the router stops
-// waiting for their answers.
-func (n *Node) followIncarnations(ctx context.Context) {
-	changes := n.fsm.Subscribe(1024, raftfsm.IncarnationEnded, raftfsm.HistoryFounded)
+// waiting for their answers. It also starts the store once the table has one.
+func (n *Node) followIncarnations(ctx context.Context, changes *raftfsm.Subscription) {
 	defer changes.Close()
 	for {
 		e, err := changes.Next(ctx)

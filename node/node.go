@@ -315,8 +315,12 @@ func (n *Node) listen(ctx context.Context) error {
 
 // run starts the parts that have goroutines of their own.
 func (n *Node) run() {
+	// Raft is already applying entries. If the store's founding came between Start and the subscription,
+	// the node would never open its store.
+	changes := n.fsm.Subscribe(1024, raftfsm.IncarnationEnded, raftfsm.HistoryFounded)
 	n.keep.Start()
 	n.stored.Start()
+	n.group.Go(func() { n.followIncarnations(n.ctx, changes) })
 	n.runTaps()
 	n.group.Go(n.router.Run)
 	n.group.Go(n.presence.Run)
@@ -330,7 +334,7 @@ func (n *Node) run() {
 	})
 	for _, run := range []func(context.Context){
 		n.removals.Run, n.wall.Run,
-		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.followIncarnations, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
+		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })
 	}
