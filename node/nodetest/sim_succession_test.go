@@ -69,6 +69,7 @@ func (c *Cluster) lead(t testing.TB, n *Node) {
 // The leader and writer ends. Its client is back, has a message that waited for it, and stores one, long before
 // any time-out of Raft or of a lease.
 func TestProofEndsAllWaits(t *testing.T) {
+	t.Parallel() // or its subtests would change the clock too early: see virtualClock
 	patient := PatientTimings()
 	patient.Heartbeat, patient.Election, patient.Lease, patient.Quiet = 10*time.Second, 10*time.Second, time.Minute, time.Minute
 	for name, end := range map[string]func(*simNode){
@@ -113,6 +114,7 @@ func TestProofEndsAllWaits(t *testing.T) {
 
 // The last packets of a node reach the subscribers' node only after its clients are back elsewhere.
 func TestLastPacketsArriveLate(t *testing.T) {
+	t.Parallel() // or its subtests would change the clock too early: see virtualClock
 	const delay = 2500 * time.Millisecond // less than the silence that ends a connection
 	t.Run("restart", func(t *testing.T) {
 		withStore(t, DefaultTimings(), func(t *testing.T, s *simulation) {
