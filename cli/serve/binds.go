@@ -129,8 +129,6 @@ func chooseBinds(s *settings, given [4]bool) error {
 	}
 	if s.follows {
 		want.Mesh = meshBindFor(cmp.Or(s.Mesh.Advertise, s.advertise), want.Mesh, s.lan)
-	} else if s.meshFollowsJoin() {
-		want.Mesh = meshBindToward(s.Join, want.Mesh, sourceFor)
 	}
 	for i, addr := range kit.Listeners(&want) {
 		if given[i] {
