@@ -96,13 +96,12 @@ func (r *reader) skipPayload(h packet.Header) ([]byte, error) {
 		return nil, err
 	}
 	body := bytes.Clone(r.unused()[h.Size:end])
-	for left := h.Total(); left > 0; {
-		if err := r.need(1); err != nil {
-			return nil, err
-		}
-		n := min(left, r.end-r.start)
-		r.start += n
-		left -= n
+	buffered := min(h.Total(), r.end-r.start)
+	r.start += buffered
+	if _, err := io.CopyN(io.Discard, r.from, int64(h.Total()-buffered)); errors.Is(err, io.EOF) {
+		return nil, io.ErrUnexpectedEOF
+	} else if err != nil {
+		return nil, err
 	}
 	r.skipped = h.Total() - end
 	return body, nil
