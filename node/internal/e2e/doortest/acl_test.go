@@ -16,10 +16,11 @@ import (
 )
 
 // The ACL file's row of the table. A dash is a door of the SDKs or of back ends, which have no account. A will that
-// only the store has was decided on when its connection ended. What is stored counts as said when it is delivered.
+// only the store has was decided on when its connection ended. What is stored counts as said when it is delivered,
+// but a session's own queue does not take what the file hides.
 const (
 	aclEntrances = "-- -- nn nn nn nn ny -- nn -- -- -- -- --"
-	aclExits     = "--- --- nn. nn. nn. nnn --- nyn nyn nyn nyn nyn nyn"
+	aclExits     = "--- --- nn. nn. nn. nnn --- nnn nnn nyn nyn nyn nyn"
 )
 
 // aclWorld is one node with an ACL file. Accounts are in the default tenant, so its scenes take turns.
