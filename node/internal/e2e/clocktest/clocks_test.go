@@ -27,6 +27,12 @@ func TestOneWrongClock(t *testing.T) {
 	inBothStores(t, func(t *testing.T, store string) {
 		first := newMachine(t, store).start()
 		all := []*machine{first, first.invite("n2").start(), first.invite("n3").start()}
+		for _, m := range all { // a sole voter's clock would be the majority
+			wait.Until(t, "three voters", func() bool {
+				st, err := m.api.ClusterStatus(t.Context())
+				return err == nil && st.Voters == 3
+			})
+		}
 		first.store("", 1)
 		first.awaitHealth("")
 		first.visit()
