@@ -114,7 +114,7 @@ func TestProofEndsAllWaits(t *testing.T) {
 
 // The last packets of a node reach the subscribers' node only after its clients are back elsewhere.
 func TestLastPacketsArriveLate(t *testing.T) {
-	t.Parallel() // or its subtests would change the clock too early: see virtualClock
+	t.Parallel()                          // or its subtests would change the clock too early: see virtualClock
 	const delay = 2500 * time.Millisecond // less than the silence that ends a connection
 	t.Run("restart", func(t *testing.T) {
 		withStore(t, DefaultTimings(), func(t *testing.T, s *simulation) {
