@@ -14,7 +14,7 @@ import (
 //	kind · flags · kind of the conversation · lengths of tenant, from and to   one byte each
 //	number of refs                                                              two bytes
 //	seq · time in ms · sender · id · before                                     eight bytes each
-//	tenant · from · to · refs: kind, length, name, seq · [State, in CBOR after two bytes of length] · payload
+//	tenant · from · to · refs: kind, length, name, seq · [State] · [terms] · payload
 const (
 	changeHead   = 8 + 5*8
 	flagGone     = 1
@@ -23,14 +23,15 @@ const (
 	flagState    = 8 // only in replies
 	flagStreamed = 16
 	flagImported = 32
+	flagTerms    = 64 // in no row
 )
 
 // ErrDamaged marks bytes that no store has written.
 var ErrDamaged = errors.New("the stored conversations are damaged")
 
-// Size returns how many bytes AppendChange appends, apart from a State.
+// Size returns how many bytes AppendChange appends, apart from a State and the small terms.
 func Size(c *Change) int {
-	n := changeHead + len(c.Tenant) + len(c.From) + len(c.To.Name) + len(c.Payload)
+	n := changeHead + len(c.Tenant) + len(c.From) + len(c.To.Name) + len(c.Payload) + len(c.Data)
 	for _, r := range c.Refs {
 		n += 10 + len(r.To)
 	}
@@ -58,6 +59,9 @@ func AppendChange(b []byte, c *Change) []byte {
 	if c.State != nil {
 		flags |= flagState
 	}
+	if hasTerms(&c.Op) {
+		flags |= flagTerms
+	}
 	b = append(b, byte(c.Kind), flags, byte(c.To.Kind), byte(len(c.Tenant)), byte(len(c.From)), byte(len(c.To.Name)))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(c.Refs)))
 	ms := int64(0)
@@ -73,21 +77,33 @@ func AppendChange(b []byte, c *Change) []byte {
 		b = binary.BigEndian.AppendUint64(b, r.Seq)
 	}
 	if c.State != nil {
-		state, _ := wire.Marshal(c.State) // every field has a form in CBOR
-		b = append(binary.BigEndian.AppendUint16(b, uint16(len(state))), state...)
+		b = appendBlock(b, c.State)
+	}
+	if flags&flagTerms != 0 {
+		b = appendBlock(b, new(termsOf(&c.Op)))
 	}
 	return append(b, c.Payload...)
 }
 
+// AppendRow is AppendChange for the disk, where a note has the data.
+func AppendRow(b []byte, c *Change) []byte {
+	if c.Data == "" {
+		return AppendChange(b, c)
+	}
+	row := *c
+	row.Data = ""
+	return AppendChange(b, &row)
+}
+
 // DecodeChange reads what AppendChange wrote. The payload shares memory with b.
-func DecodeChange(c *Change, b []byte) error {
+func DecodeChange(c *Change, b []byte) (err error) {
 	if len(b) < changeHead {
 		return ErrDamaged
 	}
 	*c = Change{Gone: b[1]&flagGone != 0, Op: Op{Kind: Kind(b[0]), To: Address{Kind: wire.Kind(b[2])}}}
 	c.Withheld, c.HasProps, c.Streamed = b[1]&flagWithheld != 0, b[1]&flagProps != 0, b[1]&flagStreamed != 0
 	c.Imported = b[1]&flagImported != 0
-	hasState := b[1]&flagState != 0
+	flags := b[1]
 	tenant, from, to, refs := int(b[3]), int(b[4]), int(b[5]), int(binary.BigEndian.Uint16(b[6:]))
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[8+8*i:]) }
 	c.Seq, c.Sender, c.ID, c.before = Seq(n(0)), n(2), n(3), At(n(4))
@@ -108,15 +124,17 @@ func DecodeChange(c *Change, b []byte) error {
 		c.Refs = append(c.Refs, Ref{Kind: wire.Kind(b[0]), To: string(b[2:end]), Seq: binary.BigEndian.Uint64(b[end:])})
 		b = b[end+8:]
 	}
-	if hasState {
-		if len(b) < 2 {
-			return ErrDamaged
+	if flags&flagState != 0 {
+		if c.State, b, err = readBlock[State](b); err != nil {
+			return err
 		}
-		end := 2 + int(binary.BigEndian.Uint16(b))
-		if c.State = new(State); len(b) < end || wire.Unmarshal(b[2:end], c.State) != nil {
-			return ErrDamaged
+	}
+	if flags&flagTerms != 0 {
+		var t *terms
+		if t, b, err = readBlock[terms](b); err != nil {
+			return err
 		}
-		b = b[end:]
+		setTerms(&c.Op, *t)
 	}
 	if len(b) > 0 {
 		c.Payload = b[:len(b):len(b)]

@@ -78,6 +78,16 @@ type Op struct {
 	// Imported says that a message was sent in another system, see import.go. It causes no push, and is
 	// never unread. It belongs to format 6.
 	Imported bool
+
+	// The following fields belong to format 7, see terms.go. Of these, a change has only Data.
+
+	Exclusive   bool   // an open message takes pieces only from its Author
+	Strict      bool   // a piece that overlaps the stored text is answered Overlaps
+	Failed      bool   // an End leaves the message incomplete
+	MostOpen    uint32 // limits the open messages of the user; 0: no limit
+	Author      uint64 // names one attempt to write a streamed message
+	StoppableBy string // the reader who may stop an open message, or "*" for all
+	Data        string // the application's JSON beside a message
 }
 
 // Change is an Op that took effect.

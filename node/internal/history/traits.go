@@ -113,8 +113,11 @@ const (
 	// Format6 begins with the first op that writes a Note, from raftfsm.ChatFeatureLevel on. It changes
 	// no existing row.
 	Format6 = 6
+	// Format7 begins with the first op that has terms or is of a later kind, from
+	// raftfsm.DeliveryFeatureLevel on. It adds notes and fields of notes, and changes no existing row.
+	Format7 = 7
 
-	NewestFormat = Format6
+	NewestFormat = Format7
 )
 
 // FormatOf returns the oldest format that has all of these ops.
@@ -131,6 +134,9 @@ func FormatOf(ops []Op) uint8 {
 		}
 		if o.Streamed || o.Imported {
 			format = max(format, Format6)
+		}
+		if hasTerms(o) {
+			format = max(format, Format7)
 		}
 	}
 	return format

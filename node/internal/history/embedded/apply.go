@@ -161,7 +161,7 @@ func (b *batch) finish() error {
 	b.rows = make([][2][]byte, 0, len(b.Fresh)+len(b.Senders)+len(b.Members))
 	for i := range b.Fresh {
 		if c := &b.Fresh[i]; c.Kind != 0 {
-			row = history.AppendChange(row[:0], c)
+			row = history.AppendRow(row[:0], c)
 			b.set(key(rowChange, nil, uint64(c.At)), row)
 		}
 	}
@@ -171,7 +171,7 @@ func (b *batch) finish() error {
 	for _, c := range b.Recalled {
 		if !b.gone[c.At] {
 			b.gone[c.At] = false
-			b.set(key(rowChange, nil, uint64(c.At)), history.AppendChange(nil, c))
+			b.set(key(rowChange, nil, uint64(c.At)), history.AppendRow(nil, c))
 			b.list(history.Place[hash]{Conversation: conversationOf(&c.Op), Seq: c.Seq}, c.At, withRecipient(append([]byte{byte(history.Send)}, nobody...), c))
 		}
 	}

@@ -35,7 +35,7 @@ func (b *batch) followLeave(join *history.Change, conv hash) error {
 		return err
 	}
 	history.SetPrevious(join, left.Changed)
-	b.set(key(rowChange, nil, uint64(join.At)), history.AppendChange(nil, join))
+	b.set(key(rowChange, nil, uint64(join.At)), history.AppendRow(nil, join))
 	return nil
 }
 
@@ -205,6 +205,6 @@ func (b *batch) rename(c *history.Change) {
 		return
 	}
 	c.From = history.Nobody
-	b.set(key(rowChange, nil, uint64(c.At)), history.AppendChange(nil, c))
+	b.set(key(rowChange, nil, uint64(c.At)), history.AppendRow(nil, c))
 	b.renamed = append(b.renamed, c.At)
 }

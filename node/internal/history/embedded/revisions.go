@@ -21,7 +21,7 @@ func (b *batch) rewrite() error {
 		}
 		growth := len(payload) - len(c.Payload)
 		c.Payload = payload
-		b.set(key(rowChange, nil, uint64(at)), history.AppendChange(nil, c))
+		b.set(key(rowChange, nil, uint64(at)), history.AppendRow(nil, c))
 		b.s.freed.Store(false)
 		if c.Kind != history.Send {
 			continue

@@ -26,8 +26,10 @@ const (
 	version4 = 4
 	// version5 begins with the first op of history.Format6, and adds the table of notes.
 	version5 = 5
+	// version6 begins with the first op of history.Format7. Only the kinds of changes and the notes differ.
+	version6 = 6
 
-	version = version5 // the newest
+	version = version6 // the newest
 )
 
 // migrations has the statements that lead to each version. What a released list makes never
@@ -54,10 +56,12 @@ func checkVersion(found int) error {
 func (s *Store) versionFor(ops []history.Op) (needed int) {
 	for i := range ops {
 		switch {
+		case history.FormatOf(ops[i:i+1]) >= history.Format7 && !s.hasTerms:
+			return version6
 		case history.FormatOf(ops[i:i+1]) >= history.Format6 && !s.hasNotes:
-			return version5
+			needed = version5
 		case history.FormatOf(ops[i:i+1]) >= history.Format5 && !s.hasFacts:
-			needed = version4
+			needed = max(needed, version4)
 		case history.FormatOf(ops[i:i+1]) >= history.Format4 && !s.hasLedger:
 			needed = max(needed, version3)
 		case ops[i].Kind == history.Upgrade:

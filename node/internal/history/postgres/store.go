@@ -44,6 +44,7 @@ type Store struct {
 	hasLedger bool          // likewise
 	hasFacts  bool          // likewise
 	hasNotes  bool          // likewise
+	hasTerms  bool          // likewise
 	patience  time.Duration // for the next transaction, see silence; guarded by writing
 
 	seen        atomic.Pointer[sighting]      // by the last snapshot; nil: there was none

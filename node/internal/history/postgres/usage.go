@@ -77,6 +77,7 @@ func (s *Store) loadAll(b *batch) error {
 	}
 	err := b.conn.SendBatch(b.ctx, q).Close()
 	s.hasLedger = err == nil && b.Version >= version3
+	s.hasTerms = err == nil && b.Version >= version6
 	s.hasNotes = err == nil && b.Version >= version5
 	s.hasFacts = err == nil && b.Version >= version4
 	s.hasUsage = err == nil && b.Version >= version2
