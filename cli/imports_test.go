@@ -29,7 +29,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("internal/seam/adminseam", "internal/history/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access", "internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger", "internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid"),
+		"imroute/node/ops":      parts("internal/api/chat", "internal/seam/adminseam", "internal/history/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access", "internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger", "internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid"),
 		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history", "internal/history", "guard", "internal/history/homes", "internal/history/nostore", "internal/access/audience"),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
@@ -93,7 +93,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/mqtt/stored":  parts("internal/routing/everywhere", "internal/history/removed", "history", "internal/history", "internal/routing/message", "clock", "guard", "trace", "internal/routing/filter", "internal/history/ledger", "internal/history/line", "internal/routing/message"),
 		"imroute/node/internal/history/line": parts("history", "internal/history", "clock"),
 
-		"imroute/node/internal/history": parts("clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
+		"imroute/node/internal/history": parts("admin", "clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 
 		"imroute/node/internal/access/audience": {"imroute/raftfsm", "imroute/node/datadir"},
@@ -101,6 +101,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/seam":            {"imroute/node/auth"},
 		"imroute/node/internal/seam/adminseam":  {"imroute/node/admin"},
 	}
+	allowed["imroute/node/admin/server"] = append([]string{"imroute/node/internal/api/chat"}, allowed["imroute/node/admin"]...)
 	const store = "imroute/node/internal/history"
 	allowed[store+"/embedded"] = append(parts("datadir", "internal/base/scrub"), allowed[store]...)
 	allowed["imroute/node/internal/base/scrub"] = []string{"imroute/node/clock"}

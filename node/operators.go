@@ -53,8 +53,12 @@ func (n *Node) apiBackend() wholeBackend {
 	}{
 		n.ops,
 		&backends.API{Clients: n.sessions, Store: n.stored, Now: n.wall.Now, MaxPayload: n.cfg.MaxPayload},
-		&chat.Calls{Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen},
+		n.chatCalls(),
 	}
+}
+
+func (n *Node) chatCalls() *chat.Calls {
+	return &chat.Calls{Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen}
 }
 
 // openAdmin starts the API.
@@ -65,6 +69,7 @@ func (n *Node) openAdmin() (err error) {
 	cfg := server.Config{
 		Bind: n.cfg.Admin.Bind, DevMode: n.cfg.Dev, Cluster: n.ClusterID(), Backend: n.apiBackend(), Logger: n.log.With("part", "admin"), Audit: n.audit.Logger,
 		MaxPayload: n.cfg.MaxPayload, Metrics: n.metrics.observe.Handler(n.log), Console: web.Console(),
+		Chat:            chat.RefTo(n.chatCalls()),
 		Throttle:        n.gateway.Throttle,
 		ReadyForRollout: n.ops.ReadyForRollout,
 		AcknowledgeLoss: n.keep.AcknowledgeLoss,

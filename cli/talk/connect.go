@@ -168,26 +168,6 @@ func (o *connectOptions) showMessage(m client.Message) error {
 	return o.Event(e, "%s: %s\n", from, text)
 }
 
-// showChange prints news about stored conversations.
-func (o *connectOptions) showChange(c client.Change) {
-	switch {
-	case c.Conversation != nil:
-		v := c.Conversation
-		o.Event(connectEvent{Event: "conversation", With: v.With.Name(), Seq: v.Last, Unread: &v.Unread}, "* %s: %d unread\n", v.With.Name(), v.Unread)
-	case c.Read != nil:
-		m := c.Read
-		o.Event(connectEvent{Event: "read", From: m.From, With: m.With.Name(), Seq: m.Seq, At: m.At}, "* %s: %s has read up to %d\n", m.With.Name(), m.From, m.Seq)
-	case c.Recalled != nil && c.Recalled.All:
-		m := c.Recalled
-		o.Event(connectEvent{Event: "deleted", With: m.With.Name(), Seq: m.Seq, At: m.At}, "* %s: the messages up to %d are deleted\n", m.With.Name(), m.Seq)
-	case c.Recalled != nil:
-		m := c.Recalled
-		o.Event(connectEvent{Event: "recalled", From: m.From, With: m.With.Name(), Seq: m.Seq, At: m.At}, "* %s: %s has recalled %d\n", m.With.Name(), m.From, m.Seq)
-	case c.Left != nil:
-		o.showLeft(c.Left.With.Name(), wire.Errorf(wire.Left, "the lasting membership has ended"))
-	}
-}
-
 func (o *connectOptions) showReset() {
 	o.Event(connectEvent{Event: "reset"}, "* the store was wiped or restored, so this position is void: starting afresh\n")
 }

@@ -120,9 +120,6 @@ const MaxLoginHeader = MaxHeader + MaxLoginToken
 // Type is a frame's type.
 type Type uint8
 
-// Revises reports whether frames of this type change a stored message.
-func (t Type) Revises() bool { return t >= TypeEdit && t <= TypeUnreact }
-
 // Flag is 1 (yes) or 0 (no). JSON has true and false.
 type Flag uint8
 

@@ -34,7 +34,6 @@ func CheckReactionKey(key string) error {
 
 // revisions checks the fields that come with the revisions of stored messages.
 func (f *Frame) revisions() error {
-	keyed := f.Type == TypeReact || f.Type == TypeUnreact || f.Type == TypeReactions
 	switch {
 	case f.Type == TypeSend && f.Open != 0 && f.Keep == 0:
 		return errors.New("open is allowed only in messages that are stored: set keep")
@@ -42,7 +41,7 @@ func (f *Frame) revisions() error {
 		return errors.New("reactions is not allowed here")
 	case len(f.Reactions) > MaxReactionKeys:
 		return fmt.Errorf("reactions has %d entries: at most %d", len(f.Reactions), MaxReactionKeys)
-	case len(f.Key) > MaxReactionKey || keyed:
+	case len(f.Key) > MaxReactionKey || f.Type.has(withKey):
 		return CheckReactionKey(f.Key)
 	}
 	for _, r := range f.Reactions {

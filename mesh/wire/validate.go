@@ -23,60 +23,97 @@ const MaxLoginToken = 24 << 10
 // carriesToken reports whether frames of this type may be as long as MaxLoginHeader.
 func (t Type) carriesToken() bool { return t == TypeLogin || t == TypeRenew }
 
-// typeRules holds, for each type: the name in JSON, the sender, and the fields that must be there.
-var typeRules = [...]struct {
-	name     string
-	client   bool // clients send this type
-	server   bool // servers send this type
-	required []requiredField
-}{
-	TypeLogin:    {"login", true, false, []requiredField{needClient, needInstance, needAttempt, needVersion}},
-	TypeWelcome:  {"welcome", false, true, []requiredField{needEpoch, needNode, needIdle, needMaxPayload}},
-	TypeWaiting:  {"waiting", false, true, []requiredField{needTimeout}},
-	TypeSend:     {"send", true, false, []requiredField{needRecipient, needID}},
-	TypeDeliver:  {"deliver", false, true, []requiredField{needFrom, needInstance, needID, needEpoch}},
-	TypeAck:      {"ack", true, false, []requiredField{needInstance, needID}},
-	TypeResult:   {"result", false, true, []requiredField{needID, needCode}},
-	TypePing:     {"ping", true, false, nil},
-	TypePong:     {"pong", false, true, nil},
-	TypeKick:     {"kick", false, true, []requiredField{needCode}},
-	TypeGoaway:   {"goaway", false, true, []requiredField{needCode}},
-	TypeBye:      {"bye", true, false, nil},
-	TypeJoin:     {"join", true, false, []requiredField{needTo, needID}},
-	TypeLeave:    {"leave", true, true, []requiredField{needTo}}, // and id or code: see missing
-	TypeWatch:    {"watch", true, false, []requiredField{needIDs, needID}},
-	TypeUnwatch:  {"unwatch", true, false, []requiredField{needID}},
-	TypePresence: {"presence", false, true, []requiredField{needClient, needOwner, needOwnerEpoch}},
+// typeRule declares a type of frame. Nodes and the Go SDK read it through the methods in traits.go.
+type typeRule struct {
+	name     string // in JSON
+	traits   trait
+	since    uint32 // the Revision that added the type
+	required needs
+}
 
-	TypeSync:   {"sync", true, false, []requiredField{needID}},
-	TypeHead:   {"head", false, true, []requiredField{needTo}},
-	TypeFetch:  {"fetch", true, false, []requiredField{needTo, needID}},
-	TypeEntry:  {"entry", false, true, []requiredField{needRe, needFrom, needInstance, needSeq}},
-	TypeMark:   {"mark", true, true, []requiredField{needTo, needSeq}},
-	TypeRecall: {"recall", true, true, []requiredField{needTo, needSeq}},
+type needs []requiredField
 
-	TypeMembers: {"members", false, true, []requiredField{needTo}},
+var typeRules = [...]typeRule{
+	TypeLogin: {
+		name: "login", traits: byClient,
+		required: needs{needClient, needInstance, needAttempt, needVersion},
+	},
+	TypeWelcome: {
+		name: "welcome", traits: byServer,
+		required: needs{needEpoch, needNode, needIdle, needMaxPayload},
+	},
+	TypeWaiting: {name: "waiting", traits: byServer, required: needs{needTimeout}},
+	TypeSend:    {name: "send", traits: byClient | answered | withPayload, required: needs{needRecipient, needID}},
+	TypeDeliver: {
+		name: "deliver", traits: byServer | withPayload,
+		required: needs{needFrom, needInstance, needID, needEpoch},
+	},
+	TypeAck:      {name: "ack", traits: byClient, required: needs{needInstance, needID}},
+	TypeResult:   {name: "result", traits: byServer, required: needs{needID, needCode}},
+	TypePing:     {name: "ping", traits: byClient},
+	TypePong:     {name: "pong", traits: byServer},
+	TypeKick:     {name: "kick", traits: byServer, required: needs{needCode}},
+	TypeGoaway:   {name: "goaway", traits: byServer, required: needs{needCode}},
+	TypeBye:      {name: "bye", traits: byClient},
+	TypeJoin:     {name: "join", traits: byClient | answered, required: needs{needTo, needID}},
+	TypeLeave:    {name: "leave", traits: byBoth | answered, required: needs{needTo}}, // and id or code: see missing
+	TypeWatch:    {name: "watch", traits: byClient | answered | withIDs, required: needs{needIDs, needID}},
+	TypeUnwatch:  {name: "unwatch", traits: byClient | answered | withIDs, required: needs{needID}},
+	TypePresence: {name: "presence", traits: byServer, required: needs{needClient, needOwner, needOwnerEpoch}},
 
-	TypeRenew: {"renew", true, false, []requiredField{needID, needToken}},
-	TypeReset: {"reset", false, true, nil},
+	TypeSync:  {name: "sync", traits: byClient | storedQuery, required: needs{needID}},
+	TypeHead:  {name: "head", traits: byServer | inConversation, required: needs{needTo}},
+	TypeFetch: {name: "fetch", traits: byClient | storedQuery | inConversation, required: needs{needTo, needID}},
+	TypeEntry: {
+		name: "entry", traits: byServer | withPayload,
+		required: needs{needRe, needFrom, needInstance, needSeq},
+	},
+	TypeMark:   {name: "mark", traits: byBoth | storedChange, required: needs{needTo, needSeq}},
+	TypeRecall: {name: "recall", traits: byBoth | storedChange, required: needs{needTo, needSeq}},
 
-	TypeBlock:   {"block", true, false, []requiredField{needTo, needID}},
-	TypeUnblock: {"unblock", true, false, []requiredField{needTo, needID}},
-	TypeBlocked: {"blocked", true, true, []requiredField{needID}},
+	TypeMembers: {name: "members", traits: byServer | withIDs, required: needs{needTo}},
 
-	TypeList: {"list", true, false, []requiredField{needID}},
+	TypeRenew: {name: "renew", traits: byClient | answered, required: needs{needID, needToken}},
+	TypeReset: {name: "reset", traits: byServer},
 
-	TypeEdit:      {"edit", true, true, []requiredField{needTo, needSeq}},
-	TypeAppend:    {"append", true, true, []requiredField{needTo, needSeq}},
-	TypeReact:     {"react", true, true, []requiredField{needTo, needSeq}},
-	TypeUnreact:   {"unreact", true, true, []requiredField{needTo, needSeq}},
-	TypeReactions: {"reactions", true, true, []requiredField{needTo, needSeq, needID}},
+	TypeBlock:   {name: "block", traits: byClient | answered, since: Revision, required: needs{needTo, needID}},
+	TypeUnblock: {name: "unblock", traits: byClient | answered, since: Revision, required: needs{needTo, needID}},
+	TypeBlocked: {name: "blocked", traits: byBoth | answered | withIDs, since: Revision, required: needs{needID}},
 
-	TypeRoom:   {"room", false, true, []requiredField{needTo}},
-	TypeRoster: {"roster", true, true, []requiredField{needTo, needID}},
+	TypeList: {
+		name: "list", traits: byClient | storedQuery | inConversation, since: Revision,
+		required: needs{needID},
+	},
 
-	TypePrefer: {"prefer", true, true, []requiredField{needTo}},
-	TypeUnread: {"unread", true, false, []requiredField{needID}},
+	TypeEdit: {
+		name: "edit", traits: byBoth | storedRevision | withText | withPayload, since: ChatRevision,
+		required: needs{needTo, needSeq},
+	},
+	TypeAppend: {
+		name: "append", traits: byBoth | storedRevision | withText | withPayload, since: ChatRevision,
+		required: needs{needTo, needSeq},
+	},
+	TypeReact: {
+		name: "react", traits: byBoth | storedRevision | withText | withKey, since: ChatRevision,
+		required: needs{needTo, needSeq},
+	},
+	TypeUnreact: {
+		name: "unreact", traits: byBoth | storedRevision | withKey, since: ChatRevision,
+		required: needs{needTo, needSeq},
+	},
+	TypeReactions: {
+		name: "reactions", traits: byBoth | storedQuery | inConversation | withKey | withIDs, since: ChatRevision,
+		required: needs{needTo, needSeq, needID},
+	},
+
+	TypeRoom: {name: "room", traits: byServer | inConversation, since: ChatRevision, required: needs{needTo}},
+	TypeRoster: {
+		name: "roster", traits: byBoth | storedQuery | inConversation, since: ChatRevision,
+		required: needs{needTo, needID},
+	},
+
+	TypePrefer: {name: "prefer", traits: byBoth | storedChange, since: ChatRevision, required: needs{needTo}},
+	TypeUnread: {name: "unread", traits: byClient | storedQuery, since: ChatRevision, required: needs{needID}},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -110,12 +147,7 @@ var (
 )
 
 // name is the type's name in JSON, or "" for an unknown type.
-func (t Type) name() string {
-	if int(t) < len(typeRules) {
-		return typeRules[t].name
-	}
-	return ""
-}
+func (t Type) name() string { return t.rule().name }
 
 func (t Type) String() string {
 	if n := t.name(); n != "" {
@@ -138,11 +170,10 @@ func (f *Frame) Validate(fromClient bool) error {
 		return fmt.Errorf("type is %d: not one of version %d", uint8(f.Type), ProtocolVersion)
 	}
 	rules := &typeRules[f.Type]
-	if fromClient && !rules.client {
-		return fmt.Errorf("%s: only servers send this; clients send login, send, ack, join, leave, watch, unwatch, sync, fetch, list, mark, recall, "+
-			"edit, append, react, unreact, reactions, roster, prefer, unread, block, unblock, blocked, renew, ping or bye", f.Type)
+	if fromClient && !f.Type.has(byClient) {
+		return fmt.Errorf("%s: only servers send this; clients send %s", f.Type, clientTypes())
 	}
-	if !fromClient && !rules.server {
+	if !fromClient && !f.Type.has(byServer) {
 		return fmt.Errorf("%s: only clients send this", f.Type)
 	}
 	for i := range rules.required {
@@ -153,7 +184,7 @@ func (f *Frame) Validate(fromClient bool) error {
 	if f.Type == TypeLeave && (fromClient && f.ID == 0 || !fromClient && f.Code == 0) {
 		return fmt.Errorf("leave: %s is missing", map[bool]string{true: "id", false: "code"}[fromClient])
 	}
-	if fromClient && (f.Type == TypeMark || f.Type == TypeRecall || f.Type == TypePrefer || f.Type.Revises()) && f.ID == 0 {
+	if fromClient && f.Type.ChangesStore() && f.ID == 0 {
 		return fmt.Errorf("%s: id is missing", f.Type)
 	}
 	if err := f.fields(); err != nil {
@@ -172,12 +203,11 @@ func (f *Frame) fields() error {
 		return fmt.Errorf("keep is %d: want 0 or 1", uint8(f.Keep))
 	case f.Online > 1:
 		return fmt.Errorf("online is %d: want 0 or 1", uint8(f.Online))
-	case len(f.Payload) > 0 && !message && f.Type != TypeEdit && f.Type != TypeAppend:
+	case len(f.Payload) > 0 && !f.Type.has(withPayload):
 		return errors.New("payload is not allowed here")
 	case len(f.Trace) > MaxTrace || f.Trace != "" && !message:
 		return fmt.Errorf("traceparent: want at most %d bytes, and only with a message", MaxTrace)
-	case len(f.IDs) > 0 && (f.Type != TypeWatch && f.Type != TypeUnwatch && f.Type != TypeMembers && f.Type != TypeBlocked && f.Type != TypeReactions ||
-		len(f.Groups) > 0 || len(f.Addrs) > 0 || f.Text != ""):
+	case len(f.IDs) > 0 && (!f.Type.has(withIDs) || len(f.Groups) > 0 || len(f.Addrs) > 0 || f.Text != ""):
 		return errors.New("ids is not allowed here")
 	case len(f.Left) > 0 && (f.Type != TypeMembers || f.Token != ""):
 		return errors.New("left is not allowed here")
@@ -244,6 +274,9 @@ func CheckRefs(refs []Ref) error {
 // address checks to. The rules depend on the kind.
 func (f *Frame) address() error {
 	kind := f.Kind
+	if f.Type.has(inConversation) && kind != ToClient && kind != ToUser && kind != ToGroup {
+		return fmt.Errorf("kind is %s: want client or group", kind)
+	}
 	switch f.Type {
 	case TypeJoin, TypeLeave:
 		if kind == ToClient {
@@ -254,10 +287,6 @@ func (f *Frame) address() error {
 		}
 		if kind == ToService && f.Keep != 0 {
 			return errors.New("keep is allowed only for groups")
-		}
-	case TypeHead, TypeFetch, TypeList, TypeMark, TypeRecall, TypeEdit, TypeAppend, TypeReact, TypeUnreact, TypeReactions, TypeRoom, TypeRoster, TypePrefer:
-		if kind != ToClient && kind != ToUser && kind != ToGroup {
-			return fmt.Errorf("kind is %s: want client or group", kind)
 		}
 	case TypeBlock, TypeUnblock:
 		if kind != ToClient && kind != ToUser {

@@ -39,7 +39,7 @@ func (c *Client) sawUsers(s *session, f *wire.Frame) {
 
 // unknownAt returns an error if the node of a session would end it for a frame of this type.
 func unknownAt(s *session, t wire.Type) error {
-	if s == nil || t <= wire.TypeReset || t <= wire.TypeList && s.revision > 0 || s.revision > 1 {
+	if s == nil || s.revision >= t.Since() {
 		return nil
 	}
 	return wire.Errorf(wire.Refused, "node %s is too old for %s: upgrade the cluster", s.node, t)

@@ -31,8 +31,7 @@ func inDoubt(refusal error) *wire.Error {
 // doubts tells whether the refusal of a repeated control frame leaves its outcome open.
 func doubts(f *wire.Frame, code wire.Code) bool {
 	switch {
-	case f.Type == wire.TypeFetch, f.Type == wire.TypeList, f.Type == wire.TypeBlocked, f.Type == wire.TypeReactions, f.Type == wire.TypeRoster,
-		f.Type == wire.TypeUnread, code == wire.Timeout, code == wire.BadRequest:
+	case f.Type.QueriesStore(), f.Type == wire.TypeBlocked, code == wire.Timeout, code == wire.BadRequest:
 		return false
 	case f.Type == wire.TypeAppend: // its Stream repeats it, or fails as a whole
 		return false

@@ -262,8 +262,6 @@ func (s *session) handle(f *wire.Frame) *ending {
 		s.c.saw(s, f)
 	case wire.TypeHead, wire.TypeMark, wire.TypeRecall:
 		s.news(f)
-	case wire.TypeEdit, wire.TypeAppend, wire.TypeReact, wire.TypeUnreact:
-		s.revised(f)
 	case wire.TypePrefer:
 		s.preferred(f)
 	case wire.TypeReset:
@@ -296,7 +294,10 @@ func (s *session) handle(f *wire.Frame) *ending {
 		if f.Type == 0 || f.Type <= wire.TypeBye {
 			return protocolError("%s out of place", f.Type)
 		}
-		// a frame type of a later version: ignore it
+		if f.Type.Revises() {
+			s.revised(f)
+		}
+		// any other type is of a later version: ignore it
 	}
 	return nil
 }

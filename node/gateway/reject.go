@@ -13,7 +13,7 @@ import (
 // Frames that never get a result end the session instead: reject then returns why.
 func (s *Session) reject(f *wire.Frame, err error) *wire.Error {
 	unreadable := f.Type == 0 && errors.Is(err, wire.ErrReadPast)
-	if !unreadable && !getsResult(f.Type) {
+	if !unreadable && !f.Type.GetsResult() {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	}
 	if f.Type == wire.TypeSend {
@@ -31,16 +31,4 @@ func (s *Session) reject(f *wire.Frame, err error) *wire.Error {
 		s.refuse(f, wire.Frame{Code: wire.BadRequest, Text: strings.TrimPrefix(err.Error(), wire.ErrMalformed.Error()+": ")})
 	}
 	return nil
-}
-
-// getsResult reports whether clients send frames of this type and expect a result.
-func getsResult(t wire.Type) bool {
-	switch t {
-	case wire.TypeSend, wire.TypeJoin, wire.TypeLeave, wire.TypeWatch, wire.TypeUnwatch,
-		wire.TypeSync, wire.TypeFetch, wire.TypeList, wire.TypeMark, wire.TypeRecall, wire.TypeRenew,
-		wire.TypeBlock, wire.TypeUnblock, wire.TypeBlocked, wire.TypeReactions, wire.TypeRoster,
-		wire.TypePrefer, wire.TypeUnread:
-		return true
-	}
-	return t.Revises()
 }

@@ -121,12 +121,17 @@ func (s *Session) send(f *wire.Frame) {
 func (s *Session) handle(f *wire.Frame) *wire.Error {
 	node, service := s.g.cfg.Backend, f.Kind == wire.ToService
 	forGood := f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave)
-	if forGood || f.Type == wire.TypeMark || f.Type == wire.TypeRecall || f.Type == wire.TypePrefer || f.Type.Revises() {
+	if forGood || f.Type.ChangesStore() {
 		s.paceBytes(len(f.Payload) + len(f.OwnData))
 		f.Ack = wire.AckOwner // the frame waits for the store like a message
 		if !s.muted.Load() && s.mayWait(f) {
 			node.Stored(s, f)
 		}
+		return nil
+	}
+	if f.Type.QueriesStore() {
+		s.pace()
+		node.Stored(s, f)
 		return nil
 	}
 	switch f.Type {
@@ -149,9 +154,6 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		} else {
 			node.Leave(s, f.To, f.ID)
 		}
-	case wire.TypeSync, wire.TypeFetch, wire.TypeList, wire.TypeReactions, wire.TypeRoster, wire.TypeUnread:
-		s.pace()
-		node.Stored(s, f)
 	case wire.TypeWatch:
 		s.pace()
 		node.Watch(s, f)

@@ -24,27 +24,6 @@ func (k *Keeper) IsMember(ctx context.Context, group wire.Topic, user string) (b
 	return len(r.Heads) > 0, err
 }
 
-// Exclude stops the sessions of a user from following a group. What they have read of the store so
-// far, and the changes that are on their way here, may still show the user as a member. So they
-// follow the group again only if a new read says so. Exclude does not block.
-//
-// Without a user, it concerns all sessions that are about to follow the group, and none that does already.
-func (k *Keeper) Exclude(group wire.Topic, user string) {
-	if user == "" {
-		k.excludeUnnamed(group)
-		return
-	}
-	for _, r := range k.readersOf(wire.ClientID{Tenant: group.Tenant, ID: user}) {
-		r.mu.Lock()
-		r.exclusions++
-		if r.groups.Lasting(group) {
-			r.groups.Unfollow(group)
-		}
-		r.askAgainLocked()
-		r.mu.Unlock()
-	}
-}
-
 // Flush returns once the ops that this node has taken so far are answered.
 func (k *Keeper) Flush(ctx context.Context) error {
 	if k.line.Waiting() == 0 {
@@ -54,19 +33,12 @@ func (k *Keeper) Flush(ctx context.Context) error {
 	return err
 }
 
-// exclusionsSoFar is for a read to note before it asks the store.
-func (r *Reader) exclusionsSoFar() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.exclusions
-}
-
 // followReply makes the session follow the groups of a reply, and returns true if that changed
 // anything. It also returns true, and follows nothing, if there was an exclusion since the question.
-func (r *Reader) followReply(reply *history.Reply, exclusions int) (news bool) {
+func (r *Reader) followReply(reply *history.Reply) (news bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.exclusions != exclusions || slices.ContainsFunc(reply.Members, r.doubtsLocked) {
+	if slices.ContainsFunc(reply.Members, r.doubtsLocked) {
 		return true
 	}
 	r.sight.noteReply(reply)

@@ -2,11 +2,8 @@ package keep
 
 import (
 	"context"
-	"encoding/base64"
 	"math"
-	"unicode/utf8"
 
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/history"
 )
@@ -49,69 +46,8 @@ func (k *Keeper) Changes(ctx context.Context, q admin.ChangeQuery) (page admin.C
 func describeAll(changes []history.Change) (out []admin.Change) {
 	for i := range changes {
 		if c := &changes[i]; history.TraitsOf(c.Kind).InFeed != "" {
-			out = append(out, describe(c))
+			out = append(out, history.FeedEntryOf(c))
 		}
 	}
 	return out
-}
-
-// describe returns a change as back ends see it.
-func describe(c *history.Change) admin.Change {
-	out := admin.Change{
-		At: uint64(c.At), Type: history.TraitsOf(c.Kind).InFeed, Time: history.SentAt(c).UTC(), Tenant: c.Tenant,
-		Kind: kindForBackEnds(c.To.Kind), To: c.To.Name, From: c.From, Seq: uint64(c.Seq),
-	}
-	if c.Kind == history.Forget { // nobody made it
-		out.From = history.UserOf(c.From)
-		if c.To.Kind == wire.ToGroup {
-			out.From = ""
-		}
-	}
-	switch c.Kind {
-	case history.Send, history.End, history.Abandon:
-		out.ID = wire.MessageID{Instance: c.Sender, Counter: c.ID}.String()
-		out.Open, out.Incomplete = history.IsStreaming(c), c.Kind == history.Abandon
-		out.Imported = c.Imported
-	case history.SetRoom:
-		room := history.RoomOf(c)
-		out.From, out.History, out.Data = "", admin.HistoryJoined, admin.JSON(room.Data)
-		if room.AllHistory {
-			out.History = admin.HistoryAll
-		}
-		return out
-	case history.DeleteRoom:
-		out.From = ""
-		return out
-	case history.Edit:
-	case history.Prefer:
-		muted, data := history.PreferencesOf(c)
-		out.Muted, out.OwnData = &muted, data
-		return out
-	case history.React, history.Unreact:
-		key, count := history.ReactionOf(c)
-		out.Key, out.Count = key, &count
-		return out
-	default:
-		return out
-	}
-	_, payload := c.Content()
-	switch {
-	case c.Gone:
-		out.Recalled = true
-	case utf8.Valid(payload):
-		out.Payload = new(string(payload))
-	default:
-		out.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
-	}
-	for _, r := range c.Refs {
-		out.Refs = append(out.Refs, admin.MessageRef{Kind: kindForBackEnds(r.Kind), With: r.To, Seq: r.Seq})
-	}
-	return out
-}
-
-func kindForBackEnds(k wire.Kind) wire.Kind {
-	if k == wire.ToClient {
-		return wire.ToUser
-	}
-	return k
 }

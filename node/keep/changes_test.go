@@ -13,7 +13,7 @@ func TestTypesInFeed(t *testing.T) {
 		history.Send: admin.ChangeMessage, history.Recall: admin.ChangeRecall, history.Read: admin.ChangeRead,
 		history.Join: admin.ChangeJoin, history.Leave: admin.ChangeLeave, history.Forget: admin.ChangeDelete, history.Erase: admin.ChangeErase,
 	} {
-		if got := describe(&history.Change{Op: history.Op{Kind: kind}}).Type; got != want {
+		if got := history.FeedEntryOf(&history.Change{Op: history.Op{Kind: kind}}).Type; got != want {
 			t.Errorf("kind %d is %q in the feed, want %q", kind, got, want)
 		}
 	}

@@ -1,10 +1,12 @@
 package keep
 
 import (
+	"fmt"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
@@ -15,14 +17,18 @@ func (k *Keeper) revised() bool {
 }
 
 // lacksChat returns why the ops and queries of raftfsm.ChatFeatureLevel cannot be used, or nil.
-func (k *Keeper) lacksChat() *wire.Error {
+func (k *Keeper) lacksChat() *wire.Error { return k.lacksLevel(raftfsm.ChatFeatureLevel) }
+
+// lacksLevel returns why the ops and queries of a feature level cannot be used, or nil.
+func (k *Keeper) lacksLevel(level uint32) *wire.Error {
+	agreed := k.cfg.Table.FeatureLevel()
 	switch {
-	case k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel:
+	case agreed >= level:
 		return nil
 	case k.cfg.Life() == nil:
 		return errStarting
 	}
-	return wire.Errorf(wire.Refused, "this needs feature level %d: once all nodes run this version, `imctl cluster upgrade`", raftfsm.ChatFeatureLevel)
+	return refusal.BelowLevel(wire.Refused, fmt.Sprintf("this needs feature level %d", level))
 }
 
 // upgrade brings the store to the newest format, once no node of an earlier release can use it. Only

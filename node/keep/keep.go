@@ -18,6 +18,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/guard"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/homes"
 	"imroute/node/internal/history/line"
@@ -91,7 +92,7 @@ type Keeper struct {
 	writer   writer
 	prover   prover
 	formers  formers
-	emptied  emptied
+	expelled exclusions
 	feeder   atomic.Pointer[feeder] // nil: this node posts no changes
 	position atomic.Uint64          // the last change that the sessions here have got
 	told     atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
@@ -181,7 +182,7 @@ func (k *Keeper) found() *wire.Error {
 	case k.cfg.Life() == nil:
 		return errStarting
 	case k.cfg.Table.FeatureLevel() < raftfsm.HistoryFeatureLevel:
-		return wire.Errorf(wire.Refused, "this cluster does not store messages yet: once all nodes run this version, `imctl cluster upgrade`")
+		return refusal.BelowLevel(wire.Refused, "this cluster does not store messages yet")
 	}
 	if why := k.cannotFound(); why != nil || !k.founding.CompareAndSwap(false, true) {
 		return why

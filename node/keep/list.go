@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/history"
 )
 
@@ -36,7 +37,7 @@ func (r *Reader) passList(f *wire.Frame) (next history.At, err error) {
 		if r.k.cfg.Life() == nil {
 			return 0, errStarting
 		}
-		return 0, wire.Errorf(wire.Refused, "this cluster does not list conversations yet: once all nodes run this version, `imctl cluster upgrade`")
+		return 0, refusal.BelowLevel(wire.Refused, "this cluster does not list conversations yet")
 	}
 	q := history.ListQuery{
 		Tenant: r.s.Client().Tenant, User: r.s.Client().User(),

@@ -3,32 +3,10 @@ package keep
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 )
-
-// prefer sets a user's preferences for a conversation. Its change has no Sender, so the client gets the
-// whole result as its other devices do.
-func (k *Keeper) prefer(s Session, f *wire.Frame) {
-	var p history.Preference
-	if f.SetMuted != 0 {
-		p.Muted = new(f.Muted != 0)
-	}
-	if f.SetOwnData != 0 {
-		p.OwnData = &f.OwnData
-	}
-	id, op := f.ID, p.Op(s.Client().Tenant, s.Client().ID, history.AddressOf(f.Kind, strings.Clone(f.To)))
-	op.Sender, op.ID = senderOf(s), id
-	k.Do(op, defaultTimeout, func(a history.Answer, why *wire.Error) {
-		o := outcome(a, why)
-		if why == nil && a.Code == wire.Forbidden {
-			o.Text = history.NoSuchConversation
-		}
-		s.Ended(id, o)
-	})
-}
 
 // addPreferences adds those of a head to its frame.
 func addPreferences(f *wire.Frame, h *history.Head) {

@@ -18,7 +18,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	defer stop()
 	known := r.k.position.Load()
 	r.beginRead()
-	upsets, exclusions := r.upsets.Load(), r.exclusionsSoFar()
+	upsets := r.upsets.Load()
 	reply, proven, err := r.ask(since, limit)
 	if err != nil {
 		r.reached(since, true)
@@ -32,7 +32,7 @@ func (r *Reader) read(since history.At, limit int) error {
 	if r.whole == 0 { // only the first answer to a sync may leave out old messages
 		r.whole = history.At(cmp.Or(max(known, uint64(proven)), r.k.position.Load(), 1))
 	}
-	news := r.followReply(&reply, exclusions)
+	news := r.followReply(&reply)
 	for _, span := range reply.Spans {
 		news = r.followFormer(span.Group, span.Until) || news
 	}

@@ -3,7 +3,6 @@ package keep
 import (
 	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -84,8 +83,7 @@ type Reader struct {
 	sight   sight
 	counted map[wire.MessageID]bool // see noteCountedLocked
 
-	exclusions int    // so far, see Keeper.Exclude; guarded by mu
-	emptyings  uint64 // when the last read began, see emptied; guarded by mu
+	exclusions uint64 // their number when the last read began; guarded by mu
 
 	// Guarded by formers.mu.
 	former map[wire.Topic]struct{}
@@ -152,10 +150,7 @@ func (k *Keeper) begins(at history.At) {
 	case at < was: // the database was set back
 		k.told.Store(0)
 	}
-	k.mu.Lock()
-	all := slices.Concat(slices.Collect(maps.Values(k.readers))...)
-	k.mu.Unlock()
-	for _, r := range all {
+	for _, r := range k.allReaders() {
 		r.askAgain()
 	}
 }

@@ -7,32 +7,9 @@ import (
 	"imroute/node/internal/history"
 )
 
-// This file has the revisions of messages: how a client makes them, and which sessions get them.
+// This file decides which sessions get the revisions of messages.
 
 func revises(c *history.Change) bool { return history.TraitsOf(c.Kind).Revises }
-
-// revise carries out a client's revision. Its change has no Sender, so the client hears of the change as
-// its other devices do.
-func (k *Keeper) revise(s Session, f *wire.Frame, kind history.Kind) {
-	id, op := f.ID, opOf(s, f, kind)
-	op.ID, op.Payload = f.ID, slices.Clone(f.Payload)
-	switch kind {
-	case history.React, history.Unreact:
-		op.Payload = []byte(f.Key)
-	case history.Append:
-		op.Sender, op.ID = 0, uint64(f.Offset) // the offset tells a repeat
-		if f.End != 0 {
-			op.Kind = history.End
-		}
-	}
-	k.Do(op, defaultTimeout, func(a history.Answer, why *wire.Error) {
-		o := outcome(a, why)
-		if text := history.WhyNot(kind, a); why == nil && text != "" {
-			o = wire.Outcome{Code: a.Code, Text: text}
-		}
-		s.Ended(id, o)
-	})
-}
 
 // sight says which messages of its groups a session may read, and so whose revisions it gets. Those
 // have texts, which a member who joined later must not see. Reader.mu guards the fields.

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/api/apiid"
+	"imroute/node/internal/api/refusal"
 	"imroute/raftfsm"
 )
 
@@ -21,7 +22,7 @@ func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, 
 	case err != nil:
 		return err
 	case !revised:
-		return wire.Errorf(wire.Refused, "this cluster does not know blocking yet: once all nodes run this version, run `imctl cluster upgrade`")
+		return refusal.BelowLevel(wire.Refused, "this cluster does not know blocking yet")
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user, Blocked: []string{other}}}}
 	if blocked {

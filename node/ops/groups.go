@@ -152,21 +152,18 @@ func unfenced(err error) error {
 // removeMember stores the end of a persistent membership, and then takes the user's sessions out of
 // the group on all nodes. That goes on if the caller gives up.
 func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave history.Op) error {
-	result := make(chan error, 1)
-	o.Access.Start(func(ctx context.Context) error {
+	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
 		if err := o.store(ctx, leave); err != nil {
 			return err
 		}
 		return o.fenceRemoval(ctx, group, leave.From)
-	}, func(err error) { result <- err })
-	select {
-	case err := <-result:
+	})
+	if done {
 		return err
-	case <-ctx.Done():
-		return &admin.Error{
-			Code: wire.Timeout, Status: admin.StatusTimeout, Err: context.Cause(ctx), Hint: repeatHint,
-			Text: "the removal may not hold on all nodes yet: a node or the store has not answered",
-		}
+	}
+	return &admin.Error{
+		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err, Hint: repeatHint,
+		Text: "the removal may not hold on all nodes yet: a node or the store has not answered",
 	}
 }
 

@@ -3,30 +3,18 @@ package ops
 import (
 	"context"
 
-	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 	"imroute/raftfsm"
 )
 
-// revised reports whether the cluster has agreed on raftfsm.RevisionFeatureLevel. This node's table
-// may lag behind, so it says no only after a linearizable read.
+func (o *Ops) agreed() chat.Levels { return chat.Levels{Table: o.Table, Quorum: o.Quorum} }
+
+// revised reports whether the cluster has agreed on raftfsm.RevisionFeatureLevel.
 func (o *Ops) revised(ctx context.Context) (bool, error) {
-	if o.Table.FeatureLevel() >= raftfsm.RevisionFeatureLevel {
-		return true, nil
-	}
-	if err := o.Quorum.Refresh(ctx); err != nil {
-		return false, err
-	}
-	return o.Table.FeatureLevel() >= raftfsm.RevisionFeatureLevel, nil
+	return o.agreed().Has(ctx, raftfsm.RevisionFeatureLevel)
 }
 
 // needRevision returns an error that names a feature, unless the cluster is revised.
 func (o *Ops) needRevision(ctx context.Context, feature string) error {
-	switch revised, err := o.revised(ctx); {
-	case err != nil:
-		return noQuorum(err, "whether the cluster has "+feature)
-	case !revised:
-		return admin.Errorf(admin.StatusConflict, "this cluster has no %s yet", feature).
-			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
-	}
-	return nil
+	return o.agreed().Need(ctx, raftfsm.RevisionFeatureLevel, "this cluster has no "+feature+" yet")
 }

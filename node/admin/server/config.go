@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 )
 
 // Config configures a Server. Fields are required unless their comment says otherwise.
@@ -45,6 +46,7 @@ type Config struct {
 	DevMode bool
 	Cluster string // id of the node's cluster
 	Backend Backend
+	Chat    chat.Ref     // answers the calls that Backend lacks. Zero: they are not found
 	Metrics http.Handler // serves /metrics
 	Console http.Handler // serves the console's files, which anybody may read
 	Logger  *slog.Logger

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/routing/filter"
 	"imroute/raftfsm"
 )
@@ -106,8 +107,7 @@ func (p *Policy) ScreenSubscription(ctx context.Context, c Client, subscription 
 // or returns why the client may not have it. For a group it waits and calls enter like Enter.
 func (p *Policy) Subscribe(ctx context.Context, c Client, subscription string, enter func(row wire.Topic)) *wire.Error {
 	if p.Table.FeatureLevel() < raftfsm.FilterFeatureLevel {
-		return wire.Errorf(wire.Unavailable,
-			"this cluster does not know filters yet: once all nodes run this version, `imctl cluster upgrade`")
+		return refusal.BelowLevel(wire.Unavailable, "this cluster does not know filters yet")
 	}
 	_, text := filter.Split(subscription)
 	if levels := len(filter.ShapeOf(text)); levels > filter.MaxLevels {
@@ -129,6 +129,5 @@ func (p *Policy) knowsTopics() *wire.Error {
 	if p.Table.FeatureLevel() >= raftfsm.TopicFeatureLevel {
 		return nil
 	}
-	return &wire.Error{Code: wire.Refused, Text: "this cluster does not know groups and services yet: " +
-		"once all nodes run this version, `imctl cluster upgrade`"}
+	return refusal.BelowLevel(wire.Refused, "this cluster does not know groups and services yet")
 }

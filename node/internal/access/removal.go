@@ -46,3 +46,15 @@ func (g *Guard) start(slots chan struct{}, removal func(context.Context) error, 
 		done(errEnding)
 	}
 }
+
+// Remove starts a removal and waits for it. If ctx ends first, the removal goes on and done is false.
+func Remove(ctx context.Context, g *Guard, removal func(context.Context) error) (done bool, _ error) {
+	result := make(chan error, 1)
+	g.Start(removal, func(err error) { result <- err })
+	select {
+	case err := <-result:
+		return true, err
+	case <-ctx.Done():
+		return false, context.Cause(ctx)
+	}
+}

@@ -55,7 +55,7 @@ var kinds = [256]Traits{
 	Send: {
 		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,
 		need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
-		Audience: Recipients, tell: tellMessage, InFeed: "message",
+		Audience: Recipients, tell: tellMessage, InFeed: "message", describe: describeMessage,
 	},
 	Recall: {
 		Maker: Author, Frame: wire.TypeRecall, In: AnyConversation, Format: Format2,
@@ -69,18 +69,20 @@ var kinds = [256]Traits{
 	},
 	Join: {
 		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Room: NeedsRoom,
+		build: buildMembership, explain: whyNoJoin,
 		need: drafting.needJoin, rule: drafting.join, write: Rows.AddJoin,
 		Audience: Parties, tell: tellJoin, InFeed: "join",
 	},
 	Leave: {
 		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
-		need: drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
+		build: buildMembership,
+		need:  drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
 		Audience: Parties, tell: tellLeave, InFeed: "leave",
 	},
 	Forget: {
 		Maker: Operator, In: AnyConversation, Format: Format2, Bulk: true,
 		need: drafting.needMembers, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
-		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete",
+		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete", describe: describeForget,
 	},
 	Erase: {
 		Maker: Operator, In: AnyConversation, Format: Format3, Bulk: true,
@@ -90,33 +92,38 @@ var kinds = [256]Traits{
 
 	Edit: {
 		Maker: Author, Frame: wire.TypeEdit, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildEdit, explain: WhyNot,
 		need: drafting.needEdit, rule: drafting.edit, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, Removes: FormerText, tell: tellEdit, InFeed: "edit",
+		Audience: Readers, Revises: true, Removes: FormerText, tell: tellEdit, InFeed: "edit", describe: describeContent,
 	},
 	React: {
 		Maker: Reader, Frame: wire.TypeReact, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildReaction, explain: WhyNot,
 		check: checkReaction, need: drafting.needReaction, rule: drafting.react, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellReact, InFeed: "react",
+		Audience: Readers, Revises: true, tell: tellReact, InFeed: "react", describe: describeReaction,
 	},
 	Unreact: {
 		Maker: Reader, Frame: wire.TypeUnreact, In: AnyConversation, Format: Format6,
+		build: buildReaction, explain: WhyNot,
 		check: checkReaction, need: drafting.needReaction, rule: drafting.unreact, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellUnreact, InFeed: "unreact",
+		Audience: Readers, Revises: true, tell: tellUnreact, InFeed: "unreact", describe: describeReaction,
 	},
 	Append: { // the feed has only the end
 		Maker: Author, Frame: wire.TypeAppend, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
+		build: buildPiece, explain: WhyNot,
 		check: checkPiece, need: drafting.needState, rule: drafting.append, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellAppend,
 	},
 	End: { // a full store takes it, so that the message is not marked as incomplete
 		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6,
-		check: checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end",
+		explain: WhyNot,
+		check:   checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
 	},
 	Abandon: {
 		Maker: Node, In: AnyConversation, Format: Format6,
 		need: drafting.needEnd, rule: drafting.abandon, write: Rows.AddRevision,
-		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end",
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
 	},
 	Retract: { // its change is an Unreact
 		Maker: Operator, In: OnlyGroups, Format: Format6, check: checkReaction, need: drafting.needReaction, rule: drafting.retract,
@@ -125,12 +132,12 @@ var kinds = [256]Traits{
 	SetRoom: {
 		Maker: Operator, In: OnlyGroups, Format: Format6, Room: NeedsRoom,
 		check: checkRoom, need: drafting.needRoom, rule: drafting.setRoom, write: Rows.AddMark,
-		Audience: Readers, tell: tellRoom, InFeed: "room",
+		Audience: Readers, tell: tellRoom, InFeed: "room", describe: describeRoom,
 	},
 	DeleteRoom: {
 		Maker: Operator, In: OnlyGroups, Format: Format6,
 		need: drafting.needRoom, rule: drafting.deleteRoom, write: Rows.AddMark,
-		Audience: Readers, tell: tellRoom, InFeed: "room_deleted",
+		Audience: Readers, tell: tellRoom, InFeed: "room_deleted", describe: describeRoomDeletion,
 	},
 	Reveal: { // a SetRoom follows as its change
 		Maker: Operator, In: OnlyGroups, Format: Format6, need: drafting.needJoin, rule: drafting.reveal,
@@ -138,8 +145,9 @@ var kinds = [256]Traits{
 
 	Prefer: {
 		Maker: Member, Frame: wire.TypePrefer, In: AnyConversation, Format: Format6, Room: NeedsRoom,
+		build: buildPrefer, explain: whyNoPreference,
 		check: checkPreference, need: drafting.needPreferences, rule: drafting.prefer, write: Rows.AddMark,
-		Audience: OwnDevices, tell: tellPrefer, InFeed: "prefer",
+		Audience: OwnDevices, tell: tellPrefer, InFeed: "prefer", describe: describePreferences,
 	},
 	// These two write only notes. Their conversation is that of the user with themself.
 	Sight:   {Maker: Node, In: AnyConversation, Format: Format6, Room: NeedsRoom, need: drafting.needLastSeen, rule: drafting.sight},

@@ -6,16 +6,19 @@ import (
 	"math"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin"
 )
 
 // Traits are what is true of all ops of a Kind. kinds.go has the table.
 type Traits struct {
 	// Who may make it.
-	Maker  Maker
-	Frame  wire.Type // with which a client asks for it; 0: there is none
-	In     Scope
-	Blocks Blocks
-	check  func(*Op) error // what else Op.Check asks; may be nil
+	Maker   Maker
+	Frame   wire.Type                 // with which a client asks for it; 0: there is none
+	build   func(*Op, *wire.Frame)    // completes the op of such a frame, see OpOfFrame; may be nil
+	explain func(Kind, Answer) string // says why it was refused; may be nil
+	In      Scope
+	Blocks  Blocks
+	check   func(*Op) error // what else Op.Check asks; may be nil
 
 	// What it needs of the store.
 	Format uint8 // the oldest one that has the kind
@@ -32,8 +35,9 @@ type Traits struct {
 	Audience Audience
 	Revises  bool // it changes message Seq, and is for those who may read that
 	Removes  Removal
-	tell     func(*wire.Frame, *Change) // fills in the frame for clients
-	InFeed   string                     // its type in the feed for back ends
+	tell     func(*wire.Frame, *Change)   // fills in the frame for clients
+	InFeed   string                       // its type in the feed for back ends
+	describe func(*admin.Change, *Change) // completes its entry there; may be nil
 }
 
 // Maker says who may make an op. The Draft checks Member, Author and Reader. No client's frame becomes an op

@@ -102,7 +102,7 @@ func (h hooked) Join(s *gateway.Session, group string, id uint64) {
 
 func (h hooked) Stored(s *gateway.Session, f *wire.Frame) {
 	f = f.Clone()
-	if speaks(f) {
+	if f.Type.CarriesText() {
 		h.speak(s, f)
 		return
 	}

@@ -40,7 +40,7 @@ func (m mqttSession) Ready() *wire.Error {
 	if c.Quorum.Refresh(ctx) == nil && upgraded() { // `cluster upgrade` does not wait for every node
 		return nil
 	}
-	return wire.Errorf(wire.Unavailable, "this cluster does not know MQTT yet: once all nodes run this version, `imctl cluster upgrade`")
+	return refusal.BelowLevel(wire.Unavailable, "this cluster does not know MQTT yet")
 }
 
 func (m mqttSession) Authenticate(ctx context.Context, clientID, userName, password string) (auth.Identity, *wire.Error) {

@@ -11,10 +11,7 @@ import (
 	"imroute/node/internal/history"
 )
 
-// speaks tells whether a frame adds a text to a message that exists. It needs what a new message needs.
-func speaks(f *wire.Frame) bool { return f.Type.Revises() && f.Type != wire.TypeUnreact }
-
-// maySpeak asks the policy about such a frame.
+// maySpeak asks the policy about a frame that adds a text to a stored message.
 func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Error {
 	if most := min(c.MaxPayload, history.MaxStream); f.Type == wire.TypeAppend && int64(f.Offset)+int64(len(f.Payload)) > int64(most) {
 		return wire.Errorf(wire.TooLarge, "a streamed message has at most %d bytes", most)

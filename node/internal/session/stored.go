@@ -20,8 +20,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 		c.Keeper.Handle(s, lastingGroups{a.member, c, s}, f)
 		return
 	}
-	reads := f.Type == wire.TypeSync || f.Type == wire.TypeFetch || f.Type == wire.TypeList || f.Type == wire.TypeReactions || f.Type == wire.TypeUnread
-	if !reads && c.awaitLease(s, a, DefaultTimeout) <= 0 {
+	if !f.Type.QueriesStore() && c.awaitLease(s, a, DefaultTimeout) <= 0 {
 		s.Ended(f.ID, wire.Outcome{Code: ErrNoLease.Code, Text: ErrNoLease.Text})
 		return
 	}
@@ -32,7 +31,7 @@ func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
 	if f.Type == wire.TypeSync && a.oldSDK {
 		c.Keeper.PredatesStreams(s, lastingGroups{a.member, c, s})
 	}
-	if speaks(f) {
+	if f.Type.CarriesText() {
 		if why := c.maySpeak(s, a, f); why != nil {
 			s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text})
 			return

@@ -1,13 +1,13 @@
-// Package chat answers the calls of the HTTP API that raftfsm.ChatFeatureLevel has brought. Package ops
+// Package chat answers the calls of the HTTP API from raftfsm.ChatFeatureLevel on. Package ops
 // has the older calls.
 package chat
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/admin"
 	"imroute/node/internal/access"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/lastseen"
@@ -28,25 +28,25 @@ type Calls struct {
 // storeWait is how long a change waits for a node that writes stored conversations.
 const storeWait = 5 * time.Second
 
-// needLevel returns an error unless the cluster has raftfsm.ChatFeatureLevel. This node's table may lag
-// behind, so it says no only after a linearizable read.
-func (a *Calls) needLevel(ctx context.Context) error {
-	if a.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel {
-		return nil
-	}
-	if err := a.Quorum.Refresh(ctx); err != nil {
-		return wire.Errorf(wire.Unavailable, "the feature level of the cluster cannot be read: %v", err)
-	}
-	if a.Table.FeatureLevel() < raftfsm.ChatFeatureLevel {
-		return admin.Errorf(admin.StatusConflict, "this call needs feature level %d", raftfsm.ChatFeatureLevel).
-			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
-	}
-	return nil
+// Ref carries Calls through a public Config, where a release would freeze their methods.
+type Ref struct{ calls *Calls }
+
+// RefTo wraps calls.
+func RefTo(calls *Calls) Ref { return Ref{calls} }
+
+// CallsOf is the reverse of RefTo. It returns nil for the zero Ref.
+func CallsOf(ref Ref) *Calls { return ref.calls }
+
+func (a *Calls) levels() Levels { return Levels{Table: a.Table, Quorum: a.Quorum} }
+
+// needLevel returns an error unless the cluster has a feature level.
+func (a *Calls) needLevel(ctx context.Context, level uint32) error {
+	return a.levels().Need(ctx, level, fmt.Sprintf("this call needs feature level %d", level))
 }
 
 // do carries out an op, and returns the store's answer.
 func (a *Calls) do(ctx context.Context, op history.Op) (history.Answer, error) {
-	if err := a.needLevel(ctx); err != nil {
+	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return history.Answer{}, err
 	}
 	answers, err := a.Keeper.DoAll(ctx, storeWait, op)

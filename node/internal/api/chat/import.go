@@ -7,11 +7,12 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/history"
 	"imroute/node/internal/seam/adminseam"
+	"imroute/raftfsm"
 )
 
 // Import stores messages of another system. They share this node's line, so they keep their order.
 func (a *Calls) Import(ctx context.Context, tenant string, messages []adminseam.Imported) (out admin.ImportResult, _ error) {
-	if err := a.needLevel(ctx); err != nil {
+	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return out, err
 	}
 	ops := make([]history.Op, len(messages))

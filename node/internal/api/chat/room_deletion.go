@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/access"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/routing/everywhere"
@@ -17,17 +18,10 @@ import (
 // DeleteGroup ends all memberships of a group, takes all sessions out of it, and deletes its messages and
 // data. That goes on if the caller gives up, and a repeated call finds what is left.
 func (a *Calls) DeleteGroup(ctx context.Context, group wire.Topic) error {
-	if err := a.needLevel(ctx); err != nil {
+	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return err
 	}
-	result := make(chan error, 1)
-	a.Access.Start(func(ctx context.Context) error { return a.deleteGroup(ctx, group) }, func(err error) { result <- err })
-	var err error
-	select {
-	case err = <-result:
-	case <-ctx.Done():
-		err = context.Cause(ctx)
-	}
+	_, err := access.Remove(ctx, a.Access, func(ctx context.Context) error { return a.deleteGroup(ctx, group) })
 	if err == nil {
 		return nil
 	}

@@ -79,7 +79,7 @@ func memberOp(kind history.Kind, group wire.Topic, user string) history.Op {
 
 // AddStoredGroups implements adminseam.Rooms.
 func (a *Calls) AddStoredGroups(ctx context.Context, q admin.GroupQuery, to *admin.GroupPage) error {
-	if err := a.needLevel(ctx); err != nil {
+	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return err
 	}
 	r, err := a.asking(ctx)(history.RoomsQuery{Tenant: q.Tenant, After: q.Cursor, Limit: q.Limit})
