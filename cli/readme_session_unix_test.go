@@ -41,7 +41,7 @@ const freePorts = " --mesh 127.0.0.1:0 --client 127.0.0.1:0 --client-ws 127.0.0.
 var (
 	loopbackAddr = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 	// varying matches what differs between runs. Either of n2 and n3 may take over from n1.
-	varying = regexp.MustCompile(loopbackAddr.String() + `|\b\d+\b|\bn[23]\b|…`)
+	varying = regexp.MustCompile(loopbackAddr.String() + `|epoch:? +\d+|\bn[23]\b|…`)
 )
 
 func (s *shellSession) run(t *testing.T, line string, want []string) {
@@ -111,7 +111,7 @@ func linePattern(line string) *regexp.Regexp {
 		case part[0] == 'n':
 			pattern += "n[23]"
 		default:
-			pattern += `\d+`
+			pattern += `epoch:? +\d+`
 		}
 		pattern += regexp.QuoteMeta(fixed[i+1])
 	}

@@ -181,7 +181,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	if st.NodesUp > 0 && open == 0 {
 		f.add(admin.HealthDegraded, "no client can log in: every node that is up is draining")
 	}
-	if target := st.Settings.TargetVoters; st.Voters < target && eligible >= int(target) {
+	if target := votersDue(eligible, st.Settings.TargetVoters); st.Voters < target {
 		f.add(admin.HealthDegraded, "%d voters, but the target is %d: further nodes are promoted as soon as they have caught up", st.Voters, target)
 	} else if st.Voters == 2 {
 		f.add(admin.HealthDegraded, "two voters: if either stops, the cluster has no quorum; add a third node")
@@ -202,6 +202,15 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed. "+
 			"Start the missing voters before you stop another node", live, st.Voters, st.Quorum)
 	}
+}
+
+// votersDue returns how many of the eligible nodes the leader will make voters. It keeps their number odd.
+func votersDue(eligible int, target uint32) uint32 {
+	due := min(uint32(eligible), target)
+	if due > 0 && due%2 == 0 {
+		due--
+	}
+	return due
 }
 
 // checkLanes names each pair of living nodes between which messages do not arrive, or take a detour.
