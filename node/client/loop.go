@@ -216,12 +216,22 @@ func (c *Client) login() {
 		patience /= 2
 	}
 	s.patience = time.AfterFunc(patience, func() {
-		s.cancel(&ending{code: wire.LoginTimeout, text: "no answer to login in time"})
+		select {
+		case c.events <- s.timeOutLogin:
+		case <-s.ctx.Done():
+		}
 	})
 	l.next = s
 	l.live = append(l.live, s)
 	c.log.Debug("logging in", "addr", a.String(), "attempt", s.attempt)
 	go s.run()
+}
+
+// timeOutLogin runs in the loop, because in a busy process the welcome may overtake a timer that has fired.
+func (s *session) timeOutLogin() {
+	if s.state == loggingIn {
+		s.cancel(&ending{code: wire.LoginTimeout, text: "no answer to login in time"})
+	}
 }
 
 func (c *Client) waiting(s *session, left time.Duration) {
