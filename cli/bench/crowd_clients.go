@@ -96,7 +96,11 @@ func (c *crowd) changed(i, logouts int, s client.State) {
 		m.node, m.addr, m.up = s.Node, s.Addr, true
 	case s.Kind == client.Closed && m.up:
 		m.up = false
-		if !c.ofVictimLocked(m) {
+		switch {
+		case c.ofVictimLocked(m):
+		case s.Code == wire.Superseded: // by the client's own spare login
+			c.verdict.Switched++
+		default:
 			c.verdict.Faults["sessions of running nodes ended ("+s.Code.String()+")"]++
 		}
 	}

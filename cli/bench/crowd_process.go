@@ -55,6 +55,7 @@ type crowdReport struct {
 
 	// Of stepCheck.
 	Checked, Lost, Duplicated, Damaged int64
+	Switched                           int64            // sessions that their clients replaced, because a node answered late
 	Faults                             map[string]int64 // other things that must not happen
 }
 
@@ -69,6 +70,7 @@ func (r *crowdReport) add(part crowdReport) {
 	r.Back = append(r.Back, part.Back...)
 	r.Away += part.Away
 	r.Checked += part.Checked
+	r.Switched += part.Switched
 	r.Lost += part.Lost
 	r.Duplicated += part.Duplicated
 	r.Damaged += part.Damaged

@@ -35,7 +35,8 @@ type crowdResult struct {
 	ReturnRate  float64      `json:"returns_per_s"` // between the first and the last
 	BackoffMS   int64        `json:"backoff_ms"`    // limits that rate; 0: as in the SDK
 
-	Checked int64 `json:"checked"` // acknowledged messages of the whole run
+	Checked  int64 `json:"checked"`  // acknowledged messages of the whole run
+	Switched int64 `json:"switched"` // sessions that their clients replaced, because a node answered late
 }
 
 // crowdTraffic is what the clients of a crowd did in one part of the run.
@@ -97,7 +98,7 @@ func (c *crowdResult) setReturns(killed time.Time, back []time.Time, away int64)
 
 // crowdVerdict adds the outcome of the final check.
 func (r *Result) crowdVerdict(got crowdReport) {
-	r.crowd.Checked = got.Checked
+	r.crowd.Checked, r.crowd.Switched = got.Checked, got.Switched
 	r.Lost, r.Duplicated, r.Damaged = got.Lost, got.Duplicated, got.Damaged
 	r.books(" after the acknowledgement")
 	if len(got.Faults) > 0 {
@@ -129,6 +130,7 @@ func (c *crowdResult) show(f *kit.Table) {
 	}
 	f.Field("clients returned", returned)
 	c.Meanwhile.show(f, " meanwhile")
+	f.Field("slow sessions replaced", count(float64(c.Switched)))
 	f.Field("messages checked", count(float64(c.Checked)))
 }
 

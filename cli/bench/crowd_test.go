@@ -59,6 +59,15 @@ func TestCrowdCountsOnlyTheVictimsClients(t *testing.T) {
 	}
 }
 
+func TestCrowdCountsSpareLoginsApart(t *testing.T) {
+	c := newCrowd(crowdShare{Clients: 1})
+	c.changed(0, 0, client.State{Kind: client.Connected, Node: "n1"})
+	c.changed(0, 0, client.State{Kind: client.Closed, Code: wire.Superseded})
+	if c.verdict.Switched != 1 || len(c.verdict.Faults) != 0 {
+		t.Errorf("%+v", c.verdict)
+	}
+}
+
 func TestCrowdReturnRate(t *testing.T) {
 	var r crowdResult
 	r.setReturns(time.Unix(0, 0), []time.Time{time.Unix(8, 0), time.Unix(4, 0), time.Unix(5, 0)}, 0)
