@@ -71,6 +71,11 @@ func mutations() []mutation {
 			why: "the workloads of real processes have no private groups",
 		},
 		{
+			name: "own-clock-trusted", rule: "nothing expires by a clock that the majority contradicts",
+			standIn: [2]string{"./node/internal/e2e/clocktest", "TestOneWrongClock"},
+			why:     "the clock of a real process can only be shifted in a special build",
+		},
+		{
 			name: "line-overtakes", rule: "no message overtakes an earlier one that failed", standIn: [2]string{"./node/keep", "TestNoOvertaking"},
 			why: "the store would have to fail between two batches",
 		},

@@ -13,11 +13,7 @@ import (
 // refuses expects the only node of a cluster to stop with advice that keeps its data.
 func (m *machine) refuses() {
 	m.t.Helper()
-	err := m.open()
-	if err == nil {
-		err = m.ends()
-	}
-	must(m.t, mentions(err, "keep a copy of the data folder", "Damaged disks"))
+	must(m.t, mentions(m.fails(), "keep a copy of the data folder", "Damaged disks"))
 }
 
 func TestOnlyLogIsSalvaged(t *testing.T) {

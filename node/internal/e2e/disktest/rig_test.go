@@ -109,6 +109,14 @@ func (m *machine) ends() error {
 	return errors.Join(n.Wait(), n.Close(ctx))
 }
 
+// fails returns why the node does not start, or stops right after.
+func (m *machine) fails() error {
+	if err := m.open(); err != nil {
+		return err
+	}
+	return m.ends()
+}
+
 func (m *machine) recoverAlone() {
 	m.t.Helper()
 	_, err := member.Recover(member.RecoverConfig{Data: m.cfg.Data, Peers: []member.RecoverPeer{{Node: m.cfg.Name, Voter: true}}})
@@ -222,4 +230,8 @@ func (m *machine) remove(pattern string) {
 	for _, file := range m.files(pattern) {
 		wait.For(m.t, "a deleted file", func() error { return os.RemoveAll(file) })
 	}
+}
+
+func (m *machine) write(file, text string) {
+	must(m.t, os.WriteFile(filepath.Join(m.cfg.Data, file), []byte(text), 0o600))
 }
