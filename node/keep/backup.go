@@ -66,5 +66,14 @@ func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
 	if _, err := w.lead(c); err != nil { // the store may not have its first life yet
 		return errNewWriter
 	}
+	if w.k.home.OnNodes() { // unlike a transaction, a snapshot cannot be taken back when the caller has gone
+		ctx = w.k.ctx
+	}
+	select { // what retention has found in the former content must not be deleted from the backup's
+	case w.tidying <- struct{}{}:
+		defer func() { <-w.tidying }()
+	case <-time.After(defaultTimeout):
+		return wire.Errorf(wire.Overloaded, "outdated messages are being deleted, and nothing was changed: try again")
+	}
 	return c.RestoreBackup(ctx, backup)
 }

@@ -39,6 +39,12 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 	if _, err := w.lead(c); err != nil {
 		return err
 	}
+	select {
+	case w.tidying <- struct{}{}:
+		defer func() { <-w.tidying }()
+	default:
+		return history.ErrNotWriter // the next tick tries again
+	}
 	now := walltime.Read(w.k.cfg.Now)
 	for from, first := []byte(nil), true; first || len(from) > 0; first = false {
 		ops, next, err := c.Outdated(ctx, now, from)

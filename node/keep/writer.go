@@ -30,6 +30,8 @@ type writer struct {
 	lines    *line.Server
 	riders   riders
 
+	tidying chan struct{} // full during tidy and during a restore
+
 	begun atomic.Bool // this node has sent the store a history.Begin
 
 	leads  chan struct{} // full while lead runs, which takes time
@@ -63,7 +65,7 @@ const (
 func weight(op *history.Op) int64 { return int64(200 + (len(op.Payload)+wire.RefBytes(op.Refs))/3) }
 
 func (w *writer) init(k *Keeper) {
-	w.enough = make(chan struct{}, 1)
+	w.enough, w.tidying = make(chan struct{}, 1), make(chan struct{}, 1)
 	w.k, w.slots, w.leads = k, make(chan struct{}, 2), make(chan struct{}, 1)
 	w.riders.overdue = w.queueRiders
 	w.lines = line.NewServer(k.ctx, k.cfg.Self, &k.group, w)

@@ -18,7 +18,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
-	"imroute/node/keep"
+	"imroute/node/internal/history/ledger"
 	"imroute/raftfsm"
 )
 
@@ -203,13 +203,12 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 	if h.Settings.Inherited != (raftfsm.Inherited{}) {
 		needs = max(needs, raftfsm.RevisionFeatureLevel)
 	}
+	if h.Conversations > 0 && o.Keeper.InDatabase() {
+		needs = max(needs, raftfsm.DeliveryFeatureLevel)
+	}
 	if level := o.Table.FeatureLevel(); level < needs {
 		return admin.Errorf(admin.StatusConflict, "this cluster cannot restore backups of feature level %d yet: it has agreed on %d", needs, level).
 			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
-	}
-	if h.Conversations > 0 && o.Keeper.InDatabase() {
-		return admin.Errorf(admin.StatusConflict, "the backup has stored conversations, and this cluster keeps its own in a database").
-			WithHint("restore into a cluster whose nodes run without --store")
 	}
 	if replace {
 		return nil
@@ -227,21 +226,43 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, replace bool) error
 	if o.Table.GroupRules().Len() > 0 {
 		has = append(has, "rules for groups")
 	}
-	var copies []keep.Copy
 	if h.Conversations > 0 {
-		copies = o.Keeper.Nodes(ctx)
-	}
-	if slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Changes > 0 }) {
-		has = append(has, "stored conversations")
-	}
-	if slices.ContainsFunc(copies, func(c keep.Copy) bool { return c.Sessions }) {
-		has = append(has, "stored sessions or retained messages")
+		changes, sessions, err := o.storeHas(ctx)
+		if err != nil {
+			return err
+		}
+		if changes {
+			has = append(has, "stored conversations")
+		}
+		if sessions {
+			has = append(has, "stored sessions or retained messages")
+		}
 	}
 	if len(has) == 0 {
 		return nil
 	}
 	return admin.Errorf(admin.StatusConflict, "this cluster is not empty: it has %s", strings.Join(has, " and ")).
 		WithHint("restore into a new cluster, whose nodes start with empty data folders. To replace what this one has, or to repeat an interrupted restore, add --replace")
+}
+
+// storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
+// answer.
+func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
+	if o.Keeper.InDatabase() {
+		r, err := o.askHistory(ctx, history.FeedQuery{AllTenants: true, Limit: 1})
+		var st ledger.Stats
+		if err == nil && o.Stored != nil {
+			st, err = o.Stored.Stats(ctx)
+		}
+		if err != nil {
+			return false, false, err
+		}
+		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
+	}
+	for _, c := range o.Keeper.Nodes(ctx) {
+		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
+	}
+	return changes, sessions, nil
 }
 
 // restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be

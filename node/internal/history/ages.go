@@ -64,6 +64,13 @@ func (a *Ages) OlderThan(age time.Duration, now time.Time, times Times) (At, err
 	return mark.upTo, err
 }
 
+// Forget must follow a restore, after which the same numbers may stand for younger changes.
+func (a *Ages) Forget() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.marks = nil
+}
+
 // maxAgeMarks bounds the marks, because those of former rules stay.
 const maxAgeMarks = 4096
 

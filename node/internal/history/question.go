@@ -3,6 +3,8 @@ package history
 import (
 	"context"
 	"time"
+
+	"imroute/mesh/wire"
 )
 
 // This file is the edge towards the releases. Nothing else reads the fields of a Question.
@@ -110,6 +112,23 @@ func (q *Question) device() DeviceQuery {
 	sync := SyncQuery{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups}
 	sync.Joined, sync.Muted, sync.Backlog = q.Joined, q.Muted, q.Backlog
 	return DeviceQuery{SyncQuery: sync, Begun: q.Begun}
+}
+
+// UsersOf returns the users whose rows a query reads. One without an ID stands for a tenant.
+func UsersOf(query Query) (users []wire.ClientID) {
+	switch q := query.question(); {
+	case q.Notes != nil:
+		for _, in := range q.Notes.Ranges {
+			users = append(users, wire.ClientID{Tenant: in.Shelf.Tenant, ID: in.Shelf.User})
+		}
+		return users
+	case q.Roster != nil:
+		return []wire.ClientID{{Tenant: q.Roster.Tenant}}
+	case q.Rooms != nil:
+		return []wire.ClientID{{Tenant: q.Rooms.Tenant}}
+	default:
+		return []wire.ClientID{{Tenant: q.Tenant, ID: q.User}}
+	}
 }
 
 // QuestionOf is the reverse of QueryOf.

@@ -23,6 +23,13 @@ func listedRoomKey(tenant, group string) []byte {
 	return []byte(string(roomKey) + tenant + "\x00" + group)
 }
 
+// ListedRoom returns the room that a key of the store's shelf lists, if it lists one.
+func ListedRoom(key []byte) (room Shelf, listed bool) {
+	names, listed := bytes.CutPrefix(key, roomKey)
+	tenant, group, _ := bytes.Cut(names, []byte{0})
+	return roomShelf(string(tenant), string(group)), listed
+}
+
 func roomShelf(tenant, group string) Shelf {
 	return Shelf{Tenant: tenant, With: Address{wire.ToGroup, group}}
 }

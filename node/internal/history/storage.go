@@ -77,8 +77,8 @@ type Upgrading interface {
 	Unmigrated() bool
 }
 
-// Copying is the part of a Storage that deals with it as a whole. Unless Home.OnNodes is true, the
-// methods return ErrDatabase.
+// Copying is the part of a Storage that deals with it as a whole. Unless Home.OnNodes is true,
+// Backup and Checksum return ErrDatabase.
 type Copying interface {
 	// Backup returns everything that is stored as one stream, and its size. It has nothing that was
 	// deleted before the call. That takes a read of all rows, which ends with ctx.

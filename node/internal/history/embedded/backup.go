@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/walltime"
@@ -46,17 +47,8 @@ func (g *Group) RestoreBackup(ctx context.Context, r io.Reader) error {
 	m := g.machine
 	dir := m.Dir + ".backup"
 	defer func() { _ = m.FS.RemoveAll(dir) }() // tidy repeats it
-	if _, err := io.ReadFull(r, make([]byte, 8)); err != nil {
-		return fmt.Errorf("this is no backup: %w", err)
-	}
-	err := unpack(m.FS, dir, r)
-	if err == nil {
-		if _, end := io.ReadFull(r, make([]byte, 1)); !errors.Is(end, io.EOF) {
-			err = errors.New("something follows its end")
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("the backup is incomplete or damaged: %w", err)
+	if err := unpackBackup(m.FS, dir, r); err != nil {
+		return err
 	}
 	cfg := m.StateConfig
 	cfg.Dir, cfg.Fatal = dir, func(error) {} // the check below fails then
@@ -80,6 +72,26 @@ func (g *Group) RestoreBackup(ctx context.Context, r io.Reader) error {
 	}
 	defer files.Close()
 	return g.Store.Replace(ctx, index, size, files)
+}
+
+// unpackBackup writes the files of a backup to a new folder, and compares its checksum.
+func unpackBackup(fs vfs.FS, dir string, r io.Reader) error {
+	if _, err := io.ReadFull(r, make([]byte, 8)); err != nil {
+		return fmt.Errorf("this is no backup: %w", err)
+	}
+	err := unpack(fs, dir, r)
+	if err == nil {
+		if _, end := io.ReadFull(r, make([]byte, 1)); !errors.Is(end, io.EOF) {
+			err = errors.New("something follows its end")
+		}
+	}
+	if noRoom(err) {
+		return fmt.Errorf("the writer has no disk space to unpack the backup: %w", err)
+	}
+	if err != nil {
+		return fmt.Errorf("the backup is incomplete or damaged: %w", err)
+	}
+	return nil
 }
 
 // renumber makes a backup the state after an entry of the log, in place of the one before. Its last

@@ -1,35 +1,19 @@
 package embedded
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 
-	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 )
 
 // hash names a conversation or a user in few bytes.
-type hash [16]byte
+type hash = history.Hash
 
-func hashOf(kind wire.Kind, names ...string) hash {
-	var b [256]byte
-	s := append(b[:0], byte(kind))
-	for _, n := range names {
-		s = binary.BigEndian.AppendUint32(s, uint32(len(n))) // ("ab", "c") is not ("a", "bc")
-		s = append(s, n...)
-	}
-	sum := sha256.Sum256(s)
-	return hash(sum[:16])
-}
-
-func hashOfUser(tenant, user string) hash { return hashOf(wire.ToUser, tenant, user) }
+func hashOfUser(tenant, user string) hash { return history.HashOfUser(tenant, user) }
 
 // conversation names the conversation that a user sees at an address.
 func conversation(tenant, user string, with history.Address) hash {
-	if with.Kind == wire.ToGroup {
-		return hashOf(wire.ToGroup, tenant, with.Name)
-	}
-	return hashOf(wire.ToClient, tenant, min(user, with.Name), max(user, with.Name))
+	return history.HashOfConversation(tenant, user, with)
 }
 
 func conversationOf(o *history.Op) hash { return conversation(o.Tenant, history.UserOf(o.From), o.To) }

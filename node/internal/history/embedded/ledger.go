@@ -92,7 +92,8 @@ func (r ledgerRows) Kept(at []uint64) ([]*ledger.Kept, error) {
 func (r ledgerRows) Members(seats []ledger.Seat) ([]bool, error) {
 	taken := make([]bool, len(seats))
 	for i, seat := range seats {
-		m, err := r.s.membership(hashOfUser(seat.Tenant, seat.User), hashOf(wire.ToGroup, seat.Tenant, seat.Group))
+		group := conversation(seat.Tenant, "", history.AddressOf(wire.ToGroup, seat.Group))
+		m, err := r.s.membership(hashOfUser(seat.Tenant, seat.User), group)
 		if err != nil {
 			return nil, err
 		}

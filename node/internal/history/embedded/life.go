@@ -39,7 +39,14 @@ func (s *State) readLife(at history.At, back bool) (history.Life, error) {
 	if k != nil && (len(k) != 1+8 || len(v) != 3*8) {
 		return history.Life{}, history.ErrDamaged
 	}
-	return history.Life{From: history.At(number(k, 0)), After: history.At(number(v, 2)), Seq: history.Seq(number(v, 1)), Changes: number(v, 0)}, err
+	return decodeLife(k, v), err
+}
+
+func decodeLife(k, v []byte) history.Life {
+	return history.Life{
+		From: history.At(number(k, 0)), After: history.At(number(v, 2)),
+		Seq: history.Seq(number(v, 1)), Changes: number(v, 0),
+	}
 }
 
 // skipped tells whether a number lies between two lives of this store.

@@ -41,16 +41,25 @@ func (r noteReader) scan(shelf hash, from, to []byte, most int) (found []history
 		if err != nil {
 			return nil, err
 		}
-		if len(v) < noteNumbers {
-			return nil, history.ErrDamaged
+		note, err := decodeNote(r.Key(), v)
+		if err != nil {
+			return nil, err
 		}
-		n := v[:noteNumbers]
-		found = append(found, history.Note{
-			Key: bytes.Clone(r.Key()[1+len(shelf):]), Value: append([]byte(nil), v[noteNumbers:]...),
-			Size: int(number(n, 2)), At: history.At(number(n, 1)), Place: history.Seq(number(n, 0)),
-		})
+		found = append(found, note)
 	}
 	return found, r.Error()
+}
+
+// decodeNote returns a note that shares no memory with its row.
+func decodeNote(k, v []byte) (history.Note, error) {
+	if len(v) < noteNumbers {
+		return history.Note{}, history.ErrDamaged
+	}
+	n := v[:noteNumbers]
+	return history.Note{
+		Key: bytes.Clone(k[1+len(hash{}):]), Value: append([]byte(nil), v[noteNumbers:]...),
+		Size: int(number(n, 2)), At: history.At(number(n, 1)), Place: history.Seq(number(n, 0)),
+	}, nil
 }
 
 // Notes implements history.Answerer.

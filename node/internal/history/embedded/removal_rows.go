@@ -74,7 +74,11 @@ func (b *batch) noteDeletion(c *history.Change, conv hash) error {
 
 func (s *State) deletion(conv hash) (history.Deletion, error) {
 	v, err := s.get(key(rowDeletion, []hash{conv})) // no row counts as zeros
-	return history.Deletion{Seq: history.Seq(number(v, 1)), At: history.At(number(v, 0))}, err
+	return decodeDeletion(v), err
+}
+
+func decodeDeletion(v []byte) history.Deletion {
+	return history.Deletion{Seq: history.Seq(number(v, 1)), At: history.At(number(v, 0))}
 }
 
 func (b *batch) setSpan(user, conv hash, s history.Span) {

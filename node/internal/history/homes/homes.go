@@ -13,7 +13,7 @@ import (
 // Choose returns the home that a node was started for.
 func Choose(host history.Host) history.Home {
 	if host.Database != "" {
-		return postgres.NewHome(host)
+		return postgres.NewHome(host, embedded.OpenDump)
 	}
 	return embedded.NewHome(host)
 }

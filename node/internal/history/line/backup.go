@@ -69,7 +69,25 @@ func (w *Server) backup(ctx context.Context, kind byte, in *bufio.Reader, r *car
 	if err != nil {
 		return nil, err
 	}
-	return nil, w.writer.Restore(ctx, io.LimitReader(in, size))
+	return nil, w.restore(ctx, in, size)
+}
+
+// restore gives the writer a context that ends if the other side goes away.
+func (w *Server) restore(ctx context.Context, in *bufio.Reader, size int64) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	backup, fill := io.Pipe()
+	defer backup.Close()
+	if !w.group.Go(func() {
+		defer cancel()
+		_, err := io.CopyN(fill, in, size)
+		if _ = fill.CloseWithError(err); err == nil {
+			_, _ = in.ReadByte() // nothing follows, so this waits for the end of the connection
+		}
+	}) {
+		return net.ErrClosed
+	}
+	return w.writer.Restore(ctx, backup)
 }
 
 // Backup returns the writer's backup as one stream, and its size. The stream ends with ctx.

@@ -11,7 +11,18 @@ import (
 
 // Ask implements history.Storage.
 func (s *Store) Ask(ctx context.Context, q history.Query, known history.At) (history.Reply, error) {
-	return history.AskOf(&answerer{s: s, ctx: ctx, known: known}, q)
+	for {
+		done := s.resolved.Load()
+		if done != nil {
+			if err := s.resolve(ctx, done, history.UsersOf(q)); err != nil {
+				return history.Reply{}, err
+			}
+		}
+		r, err := history.AskOf(&answerer{s: s, ctx: ctx, known: known}, q)
+		if s.resolved.Load() == done { // otherwise this node has just learned of a restore
+			return r, err
+		}
+	}
 }
 
 // answerer implements history.Answerer.

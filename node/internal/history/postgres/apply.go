@@ -64,6 +64,9 @@ type membership struct {
 func (s *Store) apply(ops []history.Op) (answers []history.Answer, err error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	if err := s.resolveOps(ops); err != nil {
+		return nil, err
+	}
 	answers, err = s.attemptLocked(ops)
 	if errors.Is(err, errOutdated) { // the attempt has shown the version of the tables
 		answers, err = s.attemptLocked(ops)

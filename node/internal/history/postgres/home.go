@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,13 +21,16 @@ import (
 // home implements history.Home. The leader of the routing table is the writer.
 type home struct {
 	history.Host
+	openDump history.OpenDump
 
 	open     atomic.Pointer[storage]         // nil: this node has not connected yet
 	unopened atomic.Pointer[history.Failure] // why the last attempt has failed
 }
 
 // NewHome returns the home of conversations that are stored in host.Database. It does not connect yet.
-func NewHome(host history.Host) history.Home { return &home{Host: host} }
+func NewHome(host history.Host, openDump history.OpenDump) history.Home {
+	return &home{Host: host, openDump: openDump}
+}
 
 func (*home) Exists() bool             { return true }
 func (h *home) Election() *store.Store { return h.Routing }
@@ -62,6 +66,7 @@ func (h *home) Tend(ctx context.Context) error {
 	if h.open.Load() != nil {
 		return nil
 	}
+	_ = os.RemoveAll(h.dumpDir()) // of a restore that a crash has ended; the next one reports an error
 	db, err := open(ctx, credentials{url: h.Database, file: h.DatabaseFile}, h.Log)
 	if err != nil {
 		h.unopened.Store(history.FailureOf(err))

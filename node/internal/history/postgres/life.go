@@ -31,6 +31,8 @@ type life struct {
 	history.Life
 	Recoveries uint16 // of the cluster that wrote last
 	Lost       bool   `json:",omitempty"` // see loss.go
+
+	Placeholders bool `json:",omitempty"` // see placeholders.go
 }
 
 // Life returns the latest life that this node knows of.
@@ -43,8 +45,17 @@ func (s *Store) Life() history.Life {
 func (s *Store) noteLife(l life) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l.From > s.life.From {
-		s.life = l.Life
+	if l.From <= s.life.From {
+		return
+	}
+	if l.Seq != s.life.Seq {
+		s.ages.Forget()
+	}
+	s.life = l.Life
+	if l.Placeholders {
+		s.resolved.Store(newResolved())
+	} else {
+		s.resolved.Store(nil)
 	}
 }
 

@@ -89,14 +89,8 @@ func (s *Store) migrateLocked(version int) error {
 	if found >= version {
 		return nil
 	}
-	err = s.useLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
-		return s.whileReachable(ctx, conn.Conn().PgConn().Conn().RemoteAddr(), func(ctx context.Context) error {
-			err := s.migrate(ctx, conn, version)
-			if err != nil && !conn.Conn().IsClosed() {
-				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
-			}
-			return err
-		})
+	err = s.useLongLocked(s.ctx, migrationWait, func(ctx context.Context, conn *pgxpool.Conn) error {
+		return s.migrate(ctx, conn, version)
 	})
 	s.noteMigration(version, err)
 	return err

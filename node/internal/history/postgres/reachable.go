@@ -9,7 +9,21 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
+
+// useLongLocked is useLocked for a transaction that may take long. f must begin and commit it.
+func (s *Store) useLongLocked(ctx context.Context, limit time.Duration, f func(context.Context, *pgxpool.Conn) error) error {
+	return s.useLocked(ctx, limit, func(ctx context.Context, conn *pgxpool.Conn) error {
+		return s.whileReachable(ctx, conn.Conn().PgConn().Conn().RemoteAddr(), func(ctx context.Context) error {
+			err := f(ctx, conn)
+			if err != nil && !conn.Conn().IsClosed() {
+				_, _ = conn.Exec(ctx, "rollback") // otherwise the connection ends, and the transaction with it
+			}
+			return err
+		})
+	})
+}
 
 // whileReachable runs f, which may use the connection for writing for much longer than silence. No
 // probe passes through that connection meanwhile, and a busy server looks like a silent one on it.

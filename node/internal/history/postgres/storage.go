@@ -133,8 +133,6 @@ func (*storage) Backup(context.Context) (io.ReadCloser, int64, error) {
 	return nil, 0, history.ErrDatabase
 }
 
-func (*storage) RestoreBackup(context.Context, io.Reader) error { return history.ErrDatabase }
-
 func (*storage) Checksum(context.Context, uint64) (uint64, int, error) {
 	return 0, 0, history.ErrDatabase
 }

@@ -48,6 +48,7 @@ type Store struct {
 	patience  time.Duration // for the next transaction, see silence; guarded by writing
 
 	seen        atomic.Pointer[sighting]      // by the last snapshot; nil: there was none
+	resolved    atomic.Pointer[resolved]      // nil: the tables have no placeholders
 	hasRemovals atomic.Bool                   // see remembers
 	ledger      atomic.Pointer[ledger.Ledger] // nil: it must be loaded; changed under writing
 	broken      atomic.Pointer[ledger.Ledger] // its predecessor in this term, if a batch has failed in that
