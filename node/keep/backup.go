@@ -67,7 +67,7 @@ func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
 		return errNewWriter
 	}
 	if w.k.home.OnNodes() { // unlike a transaction, a snapshot cannot be taken back when the caller has gone
-		ctx = w.k.ctx
+		return c.RestoreBackup(w.k.ctx, backup)
 	}
 	select { // what retention has found in the former content must not be deleted from the backup's
 	case w.tidying <- struct{}{}:

@@ -30,7 +30,7 @@ type writer struct {
 	lines    *line.Server
 	riders   riders
 
-	tidying chan struct{} // full during tidy and during a restore
+	tidying chan struct{} // full during tidy and during a restore into a database
 
 	begun atomic.Bool // this node has sent the store a history.Begin
 
