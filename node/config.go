@@ -119,6 +119,9 @@ type Config struct {
 	// can still make them. Give all nodes the same values.
 	NoClientEdits   bool
 	NoClientStreams bool
+	// MaxOpenStreams limits the streamed messages that one user has open in the cluster, also through the
+	// HTTP API. Give all nodes the same value. 0: no limit.
+	MaxOpenStreams uint32
 
 	Spans trace.Export // where spans of messages with a trace context go; default: nowhere
 

@@ -25,6 +25,8 @@ func (s *settings) hookFlags(f *pflag.FlagSet) {
 		"what happens to a message or join when its webhook fails or is late: refuse or allow (default refuse)")
 	f.BoolVar(&s.NoClientEdits, "no-client-edits", false, "refuse edits from clients; back ends can still edit messages")
 	f.BoolVar(&s.NoClientStreams, "no-client-streams", false, "refuse streamed messages from clients; back ends can still stream")
+	f.Uint32Var(&s.MaxOpenStreams, "max-open-streams", 0,
+		"most streamed messages that one user has open in the cluster, also through the HTTP API (default: no limit)")
 	s.topicFlags(f)
 }
 

@@ -42,6 +42,8 @@ const (
 	Stored      Code = 14 // on the disks of a majority
 	Gone        Code = 15 // the message was recalled, has expired or was never stored
 	Full        Code = 16 // there is no room to store messages
+	NotAuthor   Code = 17 // another author has the streamed message, or may take it
+	Stopped     Code = 18 // a reader or back end has stopped the streamed message
 	Joined      Code = 20 // the session is a member and gets all later messages
 	Left        Code = 21 // the session is no longer a member
 	GroupClosed Code = 22 // an operator closed the group and removed all members
@@ -100,6 +102,7 @@ var codes = map[Code]struct {
 	AlreadyOnline: {"already_online", Final}, LoginTimeout: {"login_timeout", RetryElsewhere},
 	BadVersion: {"bad_version", Final}, ShuttingDown: {"shutting_down", RetryElsewhere},
 	ConnectionLost: {"connection_lost", RetryElsewhere}, NoQuorum: {"no_quorum", RetryElsewhere},
+	NotAuthor: {"not_author", Final}, Stopped: {"stopped", Final},
 	OK: {"ok", Final}, NotLeader: {"not_leader", RetryElsewhere}, NotMember: {"not_member", Final},
 	BadIncarnation: {"bad_incarnation", Final}, NotReady: {"not_ready", RetryHere},
 	Refused: {"refused", Final}, Internal: {"internal", RetryHere},

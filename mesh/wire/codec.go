@@ -20,7 +20,8 @@ func (f *Frame) stored() Frame {
 	g := Frame{
 		Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Trace: f.Trace, Replayed: f.Replayed,
 		Revised: f.Revised, Edited: f.Edited, Reactions: f.Reactions, Open: f.Open, Incomplete: f.Incomplete,
-		Imported: f.Imported,
+		Imported: f.Imported, Data: f.Data, Stopped: f.Stopped,
+		Author: f.Author, Exclusive: f.Exclusive, StoppableBy: f.StoppableBy,
 	}
 	if f.Type.Revises() {
 		g.Key, g.Count, g.Offset, g.End = f.Key, f.Count, f.Offset, f.End
@@ -36,7 +37,8 @@ func (f *Frame) hasStored() bool {
 
 // hasState reports whether f has a field that comes with revisions.
 func (f *Frame) hasState() bool {
-	return f.Revised|f.Edited != 0 || f.Open|f.Incomplete|f.Imported != 0 || len(f.Reactions) > 0 || f.Type.Revises()
+	return f.Revised|f.Edited != 0 || f.Open|f.Incomplete|f.Imported != 0 || len(f.Reactions) > 0 || f.Type.Revises() ||
+		f.Stopped != 0 || f.hasTerms()
 }
 
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
@@ -49,7 +51,7 @@ func FrameSize(f *Frame) int {
 		}
 	}
 	if f.hasState() {
-		n += 96 + len(f.Key)
+		n += 128 + len(f.Key) + len(f.Data) + len(f.StoppableBy)
 		for _, r := range f.Reactions {
 			n += 12 + len(r.Key)
 		}
@@ -59,7 +61,7 @@ func FrameSize(f *Frame) int {
 	}
 	n += 256 + len(f.Client) + len(f.Token) + len(f.Text) + len(f.Tenant) + len(f.Addr) + len(f.Key) // 256: keys and numbers
 
-	n += 48 + len(f.Data) + len(f.OwnData) // 48: the keys and numbers that come with these
+	n += 48 + len(f.Data) + len(f.OwnData) + len(f.Claim) // 48: the keys and numbers that come with these
 	for _, list := range [...][]string{f.Addrs, f.Groups, f.IDs, f.MissedIDs, f.Left} {
 		for _, s := range list {
 			n += 3 + len(s)
@@ -84,10 +86,11 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	if f.Type == TypeResult {
 		h.instance, h.code, h.from = 0, f.Code, f.Node
 		dst = h.append(dst)
-		if f.RetryMS != 0 || f.Text != "" || f.Count != 0 || f.Missed != 0 || len(f.MissedIDs) != 0 || f.Seq|f.At|f.Before != 0 || f.TokenMS != 0 {
+		if f.RetryMS != 0 || f.Text != "" || f.Count != 0 || f.Missed != 0 || len(f.MissedIDs) != 0 || f.Seq|f.At|f.Before != 0 ||
+			f.TokenMS != 0 || f.Claim != "" {
 			dst = appendFields(dst, resultFields{
 				RetryMS: f.RetryMS, Text: f.Text, Count: f.Count, Missed: f.Missed, MissedIDs: f.MissedIDs, Seq: f.Seq, At: f.At,
-				Before: f.Before, TokenMS: f.TokenMS,
+				Before: f.Before, TokenMS: f.TokenMS, Claim: f.Claim,
 			})
 		}
 		return setLength(dst, start)
@@ -113,6 +116,7 @@ type resultFields struct {
 	At        uint64   `cbor:"35,keyasint,omitempty"`
 	Before    uint64   `cbor:"39,keyasint,omitempty"`
 	TokenMS   uint32   `cbor:"47,keyasint,omitempty"`
+	Claim     string   `cbor:"104,keyasint,omitempty"`
 }
 
 // appendFields appends f as a CBOR map. The copy of f lets the caller's frame stay on the stack.
@@ -241,6 +245,7 @@ func (f *Frame) Clone() *Frame {
 	for _, s := range [...]*string{&g.Client, &g.To, &g.From, &g.Node, &g.Token, &g.Text, &g.Tenant, &g.Addr} {
 		*s = strings.Clone(*s)
 	}
+	g.Data, g.StoppableBy = strings.Clone(f.Data), strings.Clone(f.StoppableBy)
 	for _, list := range [...]*[]string{&g.Addrs, &g.Groups, &g.IDs, &g.MissedIDs, &g.Left} {
 		*list = slices.Clone(*list)
 		for i, s := range *list {

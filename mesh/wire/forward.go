@@ -55,6 +55,8 @@ type Forward struct {
 
 	// Open says that a message to be stored will grow. It never travels either.
 	Open bool
+	// Terms of a message to be stored may be nil, and do not travel.
+	Terms *Terms
 
 	// Memo belongs to the receiving node. All messages that a lane receives under one context share
 	// one Memo: they have the same Tenant, To, Incarnation, Epoch, From and Instance. Only the

@@ -16,7 +16,7 @@ package wire
 //	Steady state:  C → S  send, ack, join, leave, watch, unwatch, renew, ping, bye
 //	               S → C  deliver, result, leave, presence, members, pong, goaway, kick
 //	Stored:        C → S  sync, fetch, list, mark, recall    S → C  head, entry, mark, recall, reset
-//	Revisions:     both ways: edit, append, react, unreact, reactions
+//	Revisions:     both ways: edit, append, react, unreact, reactions, data    C → S  stop    S → C  restart
 //	Rooms:         C → S  roster      S → C  room, roster
 //	Preferences:   C → S  prefer, unread               S → C  prefer
 //	Blocking:      C → S  block, unblock, blocked      S → C  blocked
@@ -96,13 +96,19 @@ const (
 	// A user's preferences for a conversation, and total of unread messages. The rules for revision 2 apply.
 	TypePrefer Type = 40 // C → S  id, to, [kind, set_muted, muted, set_own_data, own_data].  S → C  to, at, [kind, muted, own_data]
 	TypeUnread Type = 41 // C → S  id; the result has count and at
+
+	// More revisions, with the same fields and rules, but for revision 3.
+	TypeData    Type = 42 // [author] · payload: the message's new data, in JSON; none removes it
+	TypeStop    Type = 43 // C → S  ends an open message with its text so far
+	TypeRestart Type = 44 // S → C  [data] · payload: another author has begun the text again
 )
 
 // Revisions count the additions of frame types that clients send. A welcome has the node's, because a
 // node ends the session of a client that sends a type which the node does not know.
 const (
-	Revision     = 1 // the first addition
-	ChatRevision = 2 // the types from TypeEdit to TypeUnread
+	Revision       = 1 // the first addition
+	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
+	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
 )
 
 // ProtocolVersion is the version that a login must name.
@@ -213,7 +219,7 @@ type Frame struct {
 	Reactions  []Reaction `cbor:"78,keyasint,omitempty"` // to a stored message
 
 	// Of a room, also in the head of a list.
-	Data       string `cbor:"79,keyasint,omitempty"` // the application's JSON
+	Data       string `cbor:"79,keyasint,omitempty"` // the application's JSON; a stored message may have some too
 	AllHistory Flag   `cbor:"80,keyasint,omitempty"` // members read what was said before they joined
 	RoomAt     uint64 `cbor:"81,keyasint,omitempty"` // head: the at of the last room frame
 
@@ -224,6 +230,13 @@ type Frame struct {
 	SetOwnData Flag   `cbor:"91,keyasint,omitempty"` // likewise for own_data
 	LastSeen   uint64 `cbor:"92,keyasint,omitempty"` // when a user who is offline was last connected, in milliseconds since 1970
 	Imported   Flag   `cbor:"93,keyasint,omitempty"` // a stored message has its original time, and is never unread
+
+	// Of streamed messages, see Terms.
+	Exclusive   Flag   `cbor:"100,keyasint,omitempty"`
+	Stopped     Flag   `cbor:"101,keyasint,omitempty"` // it was ended by a stop
+	Author      uint64 `cbor:"102,keyasint,omitempty"`
+	StoppableBy string `cbor:"103,keyasint,omitempty"`
+	Claim       string `cbor:"104,keyasint,omitempty"` // result of an open message: ClaimWon, ClaimHeld or ClaimEnded
 
 	Payload []byte `cbor:"-"`
 	Props   []byte `cbor:"-"` // see Forward.Props; no form of this package has them

@@ -101,6 +101,11 @@ var jsonFields = [...]struct {
 	{"set_own_data", func(f *Frame) any { return &f.SetOwnData }},
 	{"last_seen", func(f *Frame) any { return &f.LastSeen }},
 	{"imported", func(f *Frame) any { return &f.Imported }},
+	{"exclusive", func(f *Frame) any { return &f.Exclusive }},
+	{"stopped", func(f *Frame) any { return &f.Stopped }},
+	{"author", func(f *Frame) any { return &f.Author }},
+	{"stoppable_by", func(f *Frame) any { return &f.StoppableBy }},
+	{"claim", func(f *Frame) any { return &f.Claim }},
 }
 
 // AppendFrameJSON appends the WebSocket form of f. Fields that are zero are left out, except online

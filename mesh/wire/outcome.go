@@ -9,4 +9,5 @@ type Outcome struct {
 	Missed Missed // of a message to many: recipients not reached
 
 	Seq, At uint64 // of a stored message: its number in the conversation, and among all changes
+	Claim   string // of an open message: ClaimWon, ClaimHeld or ClaimEnded
 }

@@ -11,7 +11,7 @@ const MaxRoomData = 4 << 10
 // room checks the fields that come with rooms.
 func (f *Frame) room() error {
 	switch {
-	case f.Data != "" && f.Type != TypeRoom && f.Type != TypeHead:
+	case f.Data != "" && !f.Type.has(withData):
 		return errors.New("data is not allowed here")
 	case len(f.Data) > MaxRoomData:
 		return fmt.Errorf("data has %d bytes: at most %d", len(f.Data), MaxRoomData)

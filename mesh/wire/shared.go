@@ -27,7 +27,7 @@ func NewShared(f *Frame) *Shared {
 	g := Frame{
 		Type: TypeDeliver, From: f.From, To: f.To, ID: f.ID, Instance: f.Instance, Ack: f.Ack, Kind: f.Kind,
 		Payload: f.Payload, Epoch: math.MaxUint64, Seq: f.Seq, At: f.At, Time: f.Time, Refs: f.Refs, Code: f.Code, Trace: f.Trace,
-		Open: f.Open, Imported: f.Imported,
+		Open: f.Open, Imported: f.Imported, Data: f.Data, Incomplete: f.Incomplete, Stopped: f.Stopped,
 	}
 	s := &Shared{tcp: AppendFrame(make([]byte, 0, FrameSize(&g)+len(f.Props)), &g), epoch: LengthBytes + fixedHeader}
 	if f.Instance != 0 {

@@ -16,6 +16,7 @@ const (
 	withText       // it adds a user's text to a stored message
 	withPayload
 	withIDs
+	withData
 	withKey // of a reaction
 
 	byBoth         = byClient | byServer

@@ -43,9 +43,9 @@ var typeRules = [...]typeRule{
 		required: needs{needEpoch, needNode, needIdle, needMaxPayload},
 	},
 	TypeWaiting: {name: "waiting", traits: byServer, required: needs{needTimeout}},
-	TypeSend:    {name: "send", traits: byClient | answered | withPayload, required: needs{needRecipient, needID}},
+	TypeSend:    {name: "send", traits: byClient | answered | withPayload | withData, required: needs{needRecipient, needID}},
 	TypeDeliver: {
-		name: "deliver", traits: byServer | withPayload,
+		name: "deliver", traits: byServer | withPayload | withData,
 		required: needs{needFrom, needInstance, needID, needEpoch},
 	},
 	TypeAck:      {name: "ack", traits: byClient, required: needs{needInstance, needID}},
@@ -62,10 +62,10 @@ var typeRules = [...]typeRule{
 	TypePresence: {name: "presence", traits: byServer, required: needs{needClient, needOwner, needOwnerEpoch}},
 
 	TypeSync:  {name: "sync", traits: byClient | storedQuery, required: needs{needID}},
-	TypeHead:  {name: "head", traits: byServer | inConversation, required: needs{needTo}},
+	TypeHead:  {name: "head", traits: byServer | inConversation | withData, required: needs{needTo}},
 	TypeFetch: {name: "fetch", traits: byClient | storedQuery | inConversation, required: needs{needTo, needID}},
 	TypeEntry: {
-		name: "entry", traits: byServer | withPayload,
+		name: "entry", traits: byServer | withPayload | withData,
 		required: needs{needRe, needFrom, needInstance, needSeq},
 	},
 	TypeMark:   {name: "mark", traits: byBoth | storedChange, required: needs{needTo, needSeq}},
@@ -90,7 +90,7 @@ var typeRules = [...]typeRule{
 		required: needs{needTo, needSeq},
 	},
 	TypeAppend: {
-		name: "append", traits: byBoth | storedRevision | withText | withPayload, since: ChatRevision,
+		name: "append", traits: byBoth | storedRevision | withText | withPayload | withData, since: ChatRevision,
 		required: needs{needTo, needSeq},
 	},
 	TypeReact: {
@@ -106,7 +106,7 @@ var typeRules = [...]typeRule{
 		required: needs{needTo, needSeq, needID},
 	},
 
-	TypeRoom: {name: "room", traits: byServer | inConversation, since: ChatRevision, required: needs{needTo}},
+	TypeRoom: {name: "room", traits: byServer | inConversation | withData, since: ChatRevision, required: needs{needTo}},
 	TypeRoster: {
 		name: "roster", traits: byBoth | storedQuery | inConversation, since: ChatRevision,
 		required: needs{needTo, needID},
@@ -114,6 +114,16 @@ var typeRules = [...]typeRule{
 
 	TypePrefer: {name: "prefer", traits: byBoth | storedChange, since: ChatRevision, required: needs{needTo}},
 	TypeUnread: {name: "unread", traits: byClient | storedQuery, since: ChatRevision, required: needs{needID}},
+
+	TypeData: {
+		name: "data", traits: byBoth | storedRevision | withText | withPayload, since: StreamRevision,
+		required: needs{needTo, needSeq},
+	},
+	TypeStop: {name: "stop", traits: byClient | storedRevision, since: StreamRevision, required: needs{needTo, needSeq}},
+	TypeRestart: {
+		name: "restart", traits: byServer | revises | inConversation | withPayload | withData, since: StreamRevision,
+		required: needs{needTo, needSeq},
+	},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -216,7 +226,7 @@ func (f *Frame) fields() error {
 	case len(f.Groups) > 0 && (f.Type != TypeLogin || len(f.Addrs) > 0 || f.Text != ""):
 		return errors.New("groups is not allowed here")
 	}
-	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.preferences()); err != nil {
+	if err := cmp.Or(f.refs(), f.revisions(), f.room(), f.terms(), f.preferences()); err != nil {
 		return err
 	}
 	if f.Type != TypeEntry && (f.Re != 0 || f.ReInstance != 0 || f.Fault != 0) {

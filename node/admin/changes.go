@@ -54,7 +54,8 @@ const (
 // Change is something that happened in a stored conversation.
 type Change struct {
 	At uint64 `json:"at,string"` // number among all changes; it rises, with gaps
-	// message, recall, edit, react, unreact, end, prefer, read, join, leave, room, room_deleted, delete (all messages up to seq), or erase
+	// message, recall, edit, react, unreact, data, end, stalled, restart,
+	// prefer, read, join, leave, room, room_deleted, delete (all messages up to seq), or erase
 	// (the user in from was deleted, and with them the messages of a direct conversation up to seq). Ignore other types.
 	Type   string    `json:"type"`
 	Time   time.Time `json:"time"`
@@ -74,14 +75,16 @@ type Change struct {
 	Count *uint32 `json:"count,omitzero"` // users who have set the key after this change
 
 	History string `json:"history,omitempty"` // of a room: joined or all
-	Data    JSON   `json:"data,omitzero"`     // of a room
+	Data    JSON   `json:"data,omitzero"`     // of a room or a message
 
 	Open       bool `json:"open,omitzero"`       // the message was sent open: an end follows with its whole text
-	Incomplete bool `json:"incomplete,omitzero"` // of an end: the author fell silent
+	Incomplete bool `json:"incomplete,omitzero"` // of an end: the author fell silent or failed
 
 	Imported bool   `json:"imported,omitzero"`  // the message was imported, and time is its original one
 	Muted    *bool  `json:"muted,omitzero"`     // of a prefer
 	OwnData  string `json:"own_data,omitempty"` // of a prefer
+
+	Stopped bool `json:"stopped,omitzero"` // of an end: the message was stopped
 }
 
 // Changes returns the stored changes after a position. An error with StatusPositionVoid or

@@ -34,6 +34,11 @@ const (
 	StatusPositionVoid Status = "position_void"
 	// 410: retention has deleted changes after that position of the feed
 	StatusPositionExpired Status = "position_expired"
+
+	// 409: another author has the streamed message, or may take it
+	StatusNotAuthor Status = "not_author"
+	// 409: the streamed message was stopped
+	StatusStopped Status = "stopped"
 )
 
 // Error is an error of the API, the same on both sides of the wire.
@@ -123,6 +128,8 @@ var statuses = map[Status]struct {
 
 	StatusPositionVoid:    {http.StatusGone, wire.Gone},
 	StatusPositionExpired: {http.StatusGone, wire.Gone},
+	StatusNotAuthor:       {http.StatusConflict, wire.NotAuthor},
+	StatusStopped:         {http.StatusConflict, wire.Stopped},
 }
 
 // HTTP returns the HTTP status that goes with s; 0: s never goes over the wire.
@@ -133,6 +140,9 @@ func (s Status) Code() wire.Code { return statuses[s].code }
 
 // statusOfHTTP reads the answers of other programs, such as a proxy.
 func statusOfHTTP(code int) Status {
+	if code == http.StatusConflict { // several have it
+		return StatusConflict
+	}
 	for s, usual := range statuses {
 		if usual.http == code && code != http.StatusGone { // a proxy knows no positions
 			return s

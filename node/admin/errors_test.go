@@ -11,6 +11,9 @@ import (
 func TestStatusHTTP(t *testing.T) {
 	for s := range statuses {
 		want := s
+		if s == StatusNotAuthor || s == StatusStopped {
+			want = StatusConflict
+		}
 		if s == StatusPositionVoid || s == StatusPositionExpired { // only a node's own answer says that
 			want = StatusBadRequest
 		}

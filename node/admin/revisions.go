@@ -14,11 +14,22 @@ type EditRequest struct {
 
 // AppendRequest has a piece of a message that was sent open.
 type AppendRequest struct {
-	// bytes of the message before this piece, in UTF-8. What the message has already is ignored
+	// bytes of the message before this piece, in UTF-8. What the message has already must be the same.
+	// Only a stop has no offset: it has nothing but "end"
 	Offset     *uint32 `json:"offset"`
 	Payload    *string `json:"payload,omitzero"`     // text; without any, the call only keeps the message open, or ends it
 	PayloadB64 *string `json:"payload_b64,omitzero"` // in place of payload, for bytes
 	End        bool    `json:"end,omitzero"`         // this is the last piece
+
+	Author     string `json:"author,omitempty"`    // with which an exclusive message was won
+	Incomplete bool   `json:"incomplete,omitzero"` // with end: the author has failed
+	Data       JSON   `json:"data,omitzero"`       // with end: replaces the message's data
+}
+
+// DataRequest has the new data of a stored message.
+type DataRequest struct {
+	Data   JSON   `json:"data"`             // any JSON of up to 4096 bytes; null removes it
+	Author string `json:"author,omitempty"` // needed while an exclusive message is open
 }
 
 // Piece is a part of a message that was sent open.
@@ -26,6 +37,10 @@ type Piece struct {
 	Offset  uint32 // bytes of the message before it
 	Payload []byte // may be empty
 	End     bool   // it is the last one
+
+	Author     string // see SendRequest.Author
+	Incomplete bool   // with End: the author has failed
+	Data       JSON   // with End: replaces the message's data, unless it is empty
 }
 
 // messagePath returns the path of a message, or of something below it.
@@ -42,7 +57,18 @@ func (c *Client) Edit(ctx context.Context, of ConversationRef, seq uint64, paylo
 
 // Append adds a piece to an open message of the user. Calls may be repeated, and may run at the same time.
 func (c *Client) Append(ctx context.Context, of ConversationRef, seq uint64, p Piece) error {
-	q := AppendRequest{Offset: &p.Offset, End: p.End}
+	q := AppendRequest{Offset: &p.Offset, End: p.End, Author: p.Author, Incomplete: p.Incomplete, Data: p.Data}
 	q.Payload, q.PayloadB64 = textOrBase64(p.Payload)
 	return c.do(ctx, call{method: http.MethodPost, path: of.messagePath(seq, "/append"), in: q})
+}
+
+// Stop ends an open message with its text so far. The user is its sender, or a reader whom
+// SendRequest.StoppableBy allows. A message that has ended stays as it is.
+func (c *Client) Stop(ctx context.Context, of ConversationRef, seq uint64) error {
+	return c.do(ctx, call{method: http.MethodPost, path: of.messagePath(seq, "/append"), in: AppendRequest{End: true}})
+}
+
+// SetData replaces the data of a message that the user has sent.
+func (c *Client) SetData(ctx context.Context, of ConversationRef, seq uint64, q DataRequest) error {
+	return c.do(ctx, call{method: http.MethodPut, path: of.messagePath(seq, "/data"), in: q})
 }

@@ -58,6 +58,13 @@ type SendRequest struct {
 	// Stored messages that this one passes on, as "from" sees them. Needs "keep" and the scope
 	// history.
 	Refs []MessageRef `json:"refs,omitempty"`
+	// Any JSON of up to 4096 bytes, stored beside the payload. It implies "keep".
+	Data JSON `json:"data,omitzero"`
+	// Makes an open message exclusive: only calls with this text can add to it. Take a random one for each
+	// attempt to write the message, and keep it when you repeat a call.
+	Author string `json:"author,omitempty"`
+	// The user who may stop an open message, or * for all its readers.
+	StoppableBy string `json:"stoppable_by,omitempty"`
 }
 
 // SendResult is the outcome of a message. Every outcome has HTTP status 200.
@@ -80,6 +87,8 @@ type SendResult struct {
 	Seq uint64 `json:"seq,omitzero,string"`
 	// of a stored message: its number among all changes
 	At uint64 `json:"at,omitzero,string"`
+	// of an open message: won (the caller is its author), held (another author is writing) or ended
+	Stream string `json:"stream,omitempty"`
 }
 
 // SendManyRequest is one message to several clients. Its fields are those of SendRequest.

@@ -76,9 +76,11 @@ type StoredMessage struct {
 
 	Edited     time.Time  `json:"edited,omitzero"`     // when its author last replaced the payload
 	Open       bool       `json:"open,omitzero"`       // it is being streamed, and has the text so far
-	Incomplete bool       `json:"incomplete,omitzero"` // it was ended because its author fell silent
+	Incomplete bool       `json:"incomplete,omitzero"` // it was ended because its author fell silent or failed
 	Reactions  []Reaction `json:"reactions,omitempty"` // sorted by key
 	Imported   bool       `json:"imported,omitzero"`   // it was sent in another system, at this time
+	Stopped    bool       `json:"stopped,omitzero"`    // it was ended by a stop
+	Data       JSON       `json:"data,omitzero"`       // what its author has stored beside the payload
 }
 
 // MessageRef names a stored message as its reader sees the conversation.

@@ -51,6 +51,7 @@ type PendingMessage struct {
 	//	edit    Payload is the new text
 	//	react   Payload is the key, which the hook cannot replace
 	//	append  Payload is a piece of a streamed message, after Offset bytes
+	//	data    Payload is the data of a message, and must stay JSON. Without Seq, the message is new
 	//
 	// A "message" with a Seq is the whole text of that streamed message, or with Open its text so far. It
 	// has an ID of its own. A refusal recalls the message, and another Payload replaces the text at its end.

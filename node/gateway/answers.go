@@ -75,7 +75,7 @@ func (s *Session) mayWait(f *wire.Frame) bool {
 	if f.Ack == wire.AckNone && s.openBytes.Load() == 0 {
 		return true
 	}
-	size := len(f.Payload) + wire.RefBytes(f.Refs) + openCost
+	size := len(f.Payload) + len(f.Data) + wire.RefBytes(f.Refs) + openCost
 	s.mu.Lock()
 	now, again := s.open[f.ID]
 	if f.Ack == wire.AckNone && !again {
@@ -132,7 +132,7 @@ func (s *Session) result(what refusal.What, id uint64, o *wire.Outcome) {
 	s.noteResult(what, o)
 	s.answer(wire.Frame{
 		Type: wire.TypeResult, ID: id, Code: o.Code, Node: o.Node, Text: clip(o.Text),
-		Count: o.Count, Missed: o.Missed.Count, MissedIDs: o.Missed.IDs, Seq: o.Seq, At: o.At,
+		Count: o.Count, Missed: o.Missed.Count, MissedIDs: o.Missed.IDs, Seq: o.Seq, At: o.At, Claim: o.Claim,
 	})
 }
 

@@ -270,6 +270,11 @@ func (ts *tenants) second(now int64) {
 // charge takes one message of size bytes from all buckets that apply, or from none. It returns how
 // long to wait and why, or 0.
 func (ts *tenants) charge(t *tenant, own *meter, size int, now int64) (wait int64, why Drop) {
+	return ts.chargeWithin(ts.limiting.Burst, t, own, size, now)
+}
+
+// chargeWithin is charge, but may use only a part of the burst.
+func (ts *tenants) chargeWithin(burst time.Duration, t *tenant, own *meter, size int, now int64) (wait int64, why Drop) {
 	nodes, limits := int(ts.nodes.Load()), t.limits.Load()
 	buckets := [...]struct {
 		b              *bucket
@@ -286,7 +291,7 @@ func (ts *tenants) charge(t *tenant, own *meter, size int, now int64) (wait int6
 		if x.rate == 0 {
 			continue
 		}
-		if wait = x.b.take(price(x.n, x.rate, x.nodes), int64(ts.limiting.Burst), now); wait == 0 {
+		if wait = x.b.take(price(x.n, x.rate, x.nodes), int64(burst), now); wait == 0 {
 			continue
 		}
 		for _, taken := range buckets[:i] {
@@ -336,7 +341,7 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 	if !s.metered() {
 		return true
 	}
-	wait, why := s.g.tenants.charge(s.tenant, s.meter, len(f.Payload), int64(s.g.coarseNow()))
+	wait, why := s.g.tenants.charge(s.tenant, s.meter, len(f.Payload)+len(f.Data), int64(s.g.coarseNow()))
 	if wait == 0 {
 		return true
 	}
@@ -361,12 +366,29 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 func (s *Session) pace() { s.paceBytes(0) }
 
 // paceBytes waits until the session may send a message of size bytes.
-func (s *Session) paceBytes(size int) {
+func (s *Session) paceBytes(size int) { s.paceWithin(1, size) }
+
+// pieceShare divides the burst for the pieces of streams. They would use up any rate, but lose nothing by
+// waiting: their author joins them. So the rest of the burst stays free for messages, which are refused.
+const pieceShare = 3
+
+// paceChange waits until the session may make a stored change.
+func (s *Session) paceChange(f *wire.Frame) {
+	if f.Type == wire.TypeAppend {
+		s.paceWithin(pieceShare, len(f.Payload))
+	} else {
+		s.paceBytes(len(f.Payload) + len(f.OwnData))
+	}
+}
+
+// paceWithin is paceBytes with the burst divided by share.
+func (s *Session) paceWithin(share time.Duration, size int) {
 	if !s.metered() {
 		return
 	}
+	burst := s.g.tenants.limiting.Burst / share
 	for {
-		wait, _ := s.g.tenants.charge(s.tenant, s.meter, size, int64(s.g.coarseNow()))
+		wait, _ := s.g.tenants.chargeWithin(burst, s.tenant, s.meter, size, int64(s.g.coarseNow()))
 		if wait == 0 {
 			return
 		}

@@ -122,7 +122,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	node, service := s.g.cfg.Backend, f.Kind == wire.ToService
 	forGood := f.Keep != 0 && (f.Type == wire.TypeJoin || f.Type == wire.TypeLeave)
 	if forGood || f.Type.ChangesStore() {
-		s.paceBytes(len(f.Payload) + len(f.OwnData))
+		s.paceChange(f)
 		f.Ack = wire.AckOwner // the frame waits for the store like a message
 		if !s.muted.Load() && s.mayWait(f) {
 			node.Stored(s, f)

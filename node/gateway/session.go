@@ -182,7 +182,7 @@ func (s *Session) Open(epoch wire.Epoch) {
 	f := wire.Frame{
 		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance),
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
-		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.ChatRevision,
+		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.StreamRevision,
 	}
 	if s.spoken == nil {
 		f.Addr, f.Addrs = s.g.advertised(s.Transport()), s.g.alternatives(s.Transport())

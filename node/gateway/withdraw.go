@@ -51,7 +51,7 @@ func (s *Session) withdrawLocked(c *chunk, it *item) {
 		it.expires, c.expires = longAgo, longAgo
 		return
 	}
-	f.Code, f.Payload, f.Props, f.Refs, f.Open = wire.Gone, nil, nil, nil, 0
+	f.Code, f.Payload, f.Props, f.Refs, f.Data, f.Open = wire.Gone, nil, nil, nil, "", 0
 	s.replaceLocked(c, it, &f)
 }
 

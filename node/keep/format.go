@@ -31,6 +31,20 @@ func (k *Keeper) lacksLevel(level uint32) *wire.Error {
 	return refusal.BelowLevel(wire.Refused, fmt.Sprintf("this needs feature level %d", level))
 }
 
+// hasFormat7 tells whether all nodes know the ops of history.Format7.
+func (k *Keeper) hasFormat7() bool { return k.cfg.Table.FeatureLevel() >= raftfsm.DeliveryFeatureLevel }
+
+// lacksFormat returns why ops of a format cannot be used, or nil.
+func (k *Keeper) lacksFormat(format uint8) *wire.Error {
+	switch format {
+	case history.Format7:
+		return k.lacksLevel(raftfsm.DeliveryFeatureLevel)
+	case history.Format6:
+		return k.lacksChat()
+	}
+	return nil
+}
+
 // upgrade brings the store to the newest format, once no node of an earlier release can use it. Only
 // the writer may call it. After a refusal, finishUpgrade tries again.
 func (w *writer) upgrade(c history.Storage) error {

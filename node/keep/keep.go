@@ -67,6 +67,8 @@ type Config struct {
 	ToFilters func(group wire.Topic, message func() *wire.Shared)
 	// ToShares gets each message to a group that a sender here has stored; may be nil. It must not block.
 	ToShares func(op *history.Op)
+	// MaxOpenStreams limits the streamed messages that a user has open; 0: no limit.
+	MaxOpenStreams uint32
 	// Withdraw takes recalled and deleted texts out of the node's queues; may be nil. It must not block.
 	Withdraw func(removed.Notice)
 
@@ -91,6 +93,7 @@ type Keeper struct {
 	gathered gathering // owned by the goroutine that reads the line
 	writer   writer
 	prover   prover
+	compares chan struct{} // capacity comparesAtOnce
 	formers  formers
 	expelled exclusions
 	feeder   atomic.Pointer[feeder] // nil: this node posts no changes
@@ -116,6 +119,7 @@ func New(ctx context.Context, cfg Config) *Keeper {
 	k.line = k.newLine()
 	k.reads = line.NewReader(k.line.Writer, k.callWriter)
 	k.prover.init(k)
+	k.compares = make(chan struct{}, comparesAtOnce)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
 	cfg.Mesh.Handle(wire.CallStore, wire.Answer(whileOpen(k, k.handleCare)))
 	cfg.Mesh.Handle(wire.CallBackground, wire.Answer(k.handleBackground))
@@ -215,6 +219,16 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 
 // ask is Ask for a reply that also has every change up to least.
 func (k *Keeper) ask(ctx context.Context, q history.Query, least history.At, fresh bool) (history.Reply, error) {
+	r, err := k.askStore(ctx, q, least, fresh)
+	if err != nil || !k.hasFormat7() {
+		return r, err
+	}
+	notes := func(q history.Query) (history.Reply, error) { return k.askStore(ctx, q, r.At, false) }
+	err = history.AddDataToReply(notes, q, &r)
+	return r, err
+}
+
+func (k *Keeper) askStore(ctx context.Context, q history.Query, least history.At, fresh bool) (history.Reply, error) {
 	if wrong := k.home.Mismatch(); wrong != nil {
 		return history.Reply{}, wrong
 	}

@@ -208,7 +208,7 @@ func (r *Reader) offer(c *live) {
 	case len(r.later) < maxLater && r.size+len(c.Payload) <= maxLaterBytes && c.Kind != history.Join:
 		kept := *c
 		kept.Payload, kept.gather = slices.Clone(c.Payload), nil
-		r.later, r.size = append(r.later, &kept), r.size+len(c.Payload)
+		r.later, r.size = append(r.later, &kept), r.size+len(c.Payload)+len(c.Data)
 	default: // a group's changes come only to its members; the session joins with the next read
 		r.later, r.size, r.missed = nil, 0, true
 	}

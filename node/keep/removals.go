@@ -110,7 +110,7 @@ var errOutdated = errors.New("messages may have been recalled while the reply wa
 // an entry of that fetch. It waits for room. After errOutdated, the store must be asked again.
 func (r *Reader) queueStored(c *history.Change, since *removals, fetch uint64) error {
 	if forOtherDevice(r.s, c) { // a page keeps its length
-		c.Gone, c.Payload, c.Refs = true, nil, nil
+		c.Gone, c.Payload, c.Data, c.Refs = true, nil, "", nil
 	}
 	for {
 		code, err := r.tryStored(c, since, fetch)

@@ -91,6 +91,8 @@ func (r *Reader) getsLocked(c *history.Change) bool {
 		return false
 	case traits.Format >= history.Format6 && !r.knows(), traits.Revises && !r.follows.Load():
 		return false
+	case traits.Format >= history.Format7 && !history.Ends(c.Kind) && r.revision.Load() < wire.StreamRevision:
+		return false
 	case !traits.Revises:
 		return c.Sender != r.sender
 	}

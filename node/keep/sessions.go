@@ -37,6 +37,16 @@ func (k *Keeper) Send(end route.Sender, m *wire.Forward, id wire.MessageID, refs
 	op.Refs = slices.Clone(refs)
 	op.SetContent(m.Props, m.Payload)
 	op.Streamed = m.Open
+	if t := m.Terms; t != nil {
+		op.Data, op.Author, op.Exclusive, op.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
+	}
+	if op.Streamed && k.hasFormat7() {
+		k.open(op, timeout, func(o wire.Outcome) { end.Ended(counter, o) })
+		return
+	}
+	if !op.Exclusive { // the caller has asked for nothing that needs the later format
+		op.Author = 0
+	}
 	answer := func(a history.Answer, why *wire.Error) { end.Ended(counter, outcome(a, why)) }
 	if k.mayReachShares(&op) && !(op.Streamed && k.wholeStreams()) {
 		answer = k.alsoToShares(op, answer)
@@ -82,10 +92,11 @@ func outcome(a history.Answer, why *wire.Error) wire.Outcome {
 
 // reasons explain answers of the store.
 var reasons = map[wire.Code]string{
-	wire.BadRequest: "this sender has used this key or id for another message: each message needs its own, across all conversations",
-	wire.Gone:       "the message, or one that it passes on, was recalled, deleted or never stored",
-	wire.OutOfOrder: "a message with a higher id was stored first, and this one was not stored or has been deleted",
-	wire.Unknown:    "this id is so old that the search for its message was given up: check the history",
+	wire.BadRequest:  "this sender has used this key or id for another message: each message needs its own, across all conversations",
+	wire.Gone:        "the message, or one that it passes on, was recalled, deleted or never stored",
+	wire.OutOfOrder:  "a message with a higher id was stored first, and this one was not stored or has been deleted",
+	wire.RateLimited: "this user has as many streamed messages open as --max-open-streams allows",
+	wire.Unknown:     "this id is so old that the search for its message was given up: check the history",
 }
 
 // Do brings an op to the writer. answer is called once, from any goroutine. With wire.Timeout the
@@ -101,11 +112,9 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		answer(history.Answer{}, wire.Errorf(wire.TooLarge, "a stored message has at most %d bytes", line.MaxPayload))
 		return
 	}
-	if history.FormatOf([]history.Op{op}) >= history.Format6 {
-		if why := k.lacksChat(); why != nil {
-			answer(history.Answer{}, why)
-			return
-		}
+	if why := k.lacksFormat(history.FormatOf([]history.Op{op})); why != nil {
+		answer(history.Answer{}, why)
+		return
 	}
 	op.Withheld = k.withholds(&op)
 	if refusedHere(&op) {
@@ -118,6 +127,10 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 	}
 	if history.Ends(op.Kind) && k.mayReachShares(&op) && k.wholeStreams() {
 		answer = k.endToShares(op, answer)
+	}
+	if (op.Kind == history.Append || op.Kind == history.End) && k.hasFormat7() {
+		k.addPiece(op, timeout, answer)
+		return
 	}
 	k.line.Add(op, timeout, answer)
 }

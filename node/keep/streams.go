@@ -10,9 +10,9 @@ import (
 )
 
 // silenceTick is the time between two looks at the open messages.
-const silenceTick = 2 * time.Second
+const silenceTick = time.Second
 
-// keepEnding ends the streamed messages whose authors have fallen silent, while this node is elected.
+// keepEnding stalls and ends the streamed messages whose authors have fallen silent, while this node is elected.
 func (k *Keeper) keepEnding() {
 	var silence history.Silence
 	for clock.Sleep(k.ctx, silenceTick) {

@@ -81,7 +81,7 @@ func (w *writer) append(all []written) {
 	for len(all) > 0 {
 		size, n := 0, 0
 		for ; n < min(len(all), batchOps) && size < batchBytes; n++ {
-			size += len(all[n].op.Payload) + wire.RefBytes(all[n].op.Refs)
+			size += len(all[n].op.Payload) + len(all[n].op.Data) + wire.RefBytes(all[n].op.Refs)
 			if len(all)-n <= others { // no pause waits for the sender of a rider
 				senders |= bit(&all[n].op)
 			}

@@ -55,6 +55,7 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	f := wire.Forward{
 		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
 		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Open: adminseam.IsOpen(ctx),
+		Terms: adminseam.TermsOf(ctx),
 	}
 	if m.From == "" {
 		f.From = apiid.DefaultFrom
@@ -62,6 +63,9 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 		f.Epoch = wire.WholeSender
 	}
 	envelope := apiid.Envelope{Tenant: f.Tenant, From: f.From, Kind: f.Kind, To: f.To, Keep: m.Keep}
+	if f.Terms != nil && f.Terms.Exclusive { // the devices of a user compete for it
+		envelope.From = wire.ClientID{ID: f.From}.User()
+	}
 	f.Instance = envelope.Sender(m.ID.Instance)
 	id := envelope.Seen(m.ID)
 	end := make(outcome, 1)
@@ -90,7 +94,7 @@ func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, err
 	return admin.SendResult{
 		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: m.ID.String(), SeenID: id.String(),
 		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
-		RTTUS: uint32(time.Since(started).Microseconds()),
+		RTTUS: uint32(time.Since(started).Microseconds()), Stream: out.Claim,
 	}, nil
 }
 

@@ -119,6 +119,7 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) history.Query {
 func stored(c *history.Change) admin.StoredMessage {
 	m := admin.StoredMessage{Seq: uint64(c.Seq), At: uint64(c.At), Time: history.SentAt(c).UTC(), From: c.From, Recalled: c.Gone, Imported: c.Imported}
 	addState(&m, c.State)
+	m.Data = admin.JSON(c.Data)
 	_, payload := c.Content()
 	switch {
 	case c.Gone:
@@ -287,7 +288,7 @@ func addState(m *admin.StoredMessage, s *history.State) {
 	if s == nil {
 		return
 	}
-	m.Open, m.Incomplete = s.Open, s.Incomplete
+	m.Open, m.Incomplete, m.Stopped = s.Open, s.Incomplete, s.Stopped
 	if s.Edited != 0 {
 		m.Edited = time.UnixMilli(s.Edited).UTC()
 	}

@@ -164,11 +164,18 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	terms, err := termsOf(q, m.Refs)
+	if err != nil {
+		return nil, err
+	}
 	r.note("id", m.ID.String(), "bytes", len(m.Payload))
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
 	defer cancel()
 	if q.Open {
 		ctx = adminseam.WithOpen(ctx)
+	}
+	if m.Keep {
+		ctx = adminseam.WithTerms(ctx, terms)
 	}
 	res, err := r.s.cfg.Backend.Send(ctx, m)
 	if err != nil {

@@ -46,7 +46,7 @@ func checkMessage(r *request, q *admin.SendRequest) (m Message, err error) {
 	if q.Key == "" && hasKey(r.raw) {
 		return m, badRequest(`field "key" is empty`).WithHint(`name the message, or use "keep" to store it without a key`)
 	}
-	m.Keep = q.Keep || q.Key != "" || q.Open
+	m.Keep = q.Keep || q.Key != "" || q.Open || q.Data != "" && q.Data != admin.Null
 	for _, ref := range q.Refs {
 		if refused := r.who.may(wire.ScopeHistory); refused != nil { // the recipient can read them
 			return m, refused

@@ -92,7 +92,8 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Mark everything up to a message as read", query: []string{"tenant"}, out: done{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}":      {summary: "Replace the payload of a message that the user has sent", query: []string{"tenant"}, in: admin.EditRequest{}, out: done{}, example: `{"payload":"hello again"}`},
 
-	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append":            {summary: "Add a piece to an open message of the user, or end it", query: []string{"tenant"}, in: admin.AppendRequest{}, required: []string{"offset"}, out: done{}, example: `{"offset":5,"payload":" world","end":true}`},
+	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append":            {summary: "Add a piece to an open message of the user, end it, or stop it", query: []string{"tenant"}, in: admin.AppendRequest{}, out: done{}, example: `{"offset":5,"payload":" world","end":true}`},
+	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data":               {summary: "Replace the data of a message that the user has sent", query: []string{"tenant"}, in: admin.DataRequest{}, required: []string{"data"}, out: done{}, example: `{"data":{"sources":["faq"]}}`},
 	"GET /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions":          {summary: "One page of who has reacted to a message", query: []string{"key", "cursor", "limit:integer", "tenant"}, out: admin.ReactionPage{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}":    {summary: "Set a reaction of the user", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}": {summary: "Remove a reaction of the user", query: []string{"tenant"}, out: done{}},

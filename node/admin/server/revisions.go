@@ -42,10 +42,21 @@ func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error)
 }
 
 func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, err error) {
+	if *q == (admin.AppendRequest{End: true}) {
+		return stopStream(r, m)
+	}
+	if !q.End && (q.Incomplete || q.Data != "") {
+		return nil, badRequest(`fields "incomplete" and "data" need "end"`)
+	}
 	if q.Offset == nil {
-		return nil, badRequest(`field "offset" is missing`).WithHint("give the number of bytes that the message has before this piece")
+		return nil, badRequest(`field "offset" is missing`).
+			WithHint(`give the number of bytes that the message has before this piece, or stop it with only {"end":true}`)
 	}
 	p, most := admin.Piece{Offset: *q.Offset, End: q.End}, min(r.s.cfg.MaxPayload, wire.MaxPayload)
+	p.Author, p.Incomplete = q.Author, q.Incomplete
+	if p.Data, err = messageData(q.Data); err != nil {
+		return nil, err
+	}
 	if q.Payload != nil || q.PayloadB64 != nil {
 		if p.Payload, err = payload(q.Payload, q.PayloadB64, most); err != nil {
 			return nil, err

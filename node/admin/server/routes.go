@@ -105,6 +105,7 @@ func table() []route {
 		{method: del, path: conversationPath + "/{seq}", query: "tenant", scope: history, action: "message.recall", handle: ofMessage(Backend.Recall)},
 		{method: put, path: conversationPath + "/{seq}", query: "tenant", scope: history, action: "message.edit", handle: ofStored(editMessage)},
 		{method: post, path: conversationPath + "/{seq}/append", query: "tenant", scope: history, action: "message.append", handle: ofStored(appendPiece)},
+		{method: put, path: conversationPath + "/{seq}/data", query: "tenant", scope: history, action: "message.data", handle: ofStored(setMessageData)},
 		{method: get, path: reactionsPath, query: pageQuery + " key", scope: history, handle: ofStored(listReactions)},
 		{method: put, path: reactionsPath + "/{key}", query: "tenant", scope: history, action: "message.react", handle: setReaction(true)},
 		{method: del, path: reactionsPath + "/{key}", query: "tenant", scope: history, action: "message.unreact", handle: setReaction(false)},

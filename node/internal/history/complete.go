@@ -90,7 +90,9 @@ func addStates(a Answerer, r *Reply, user string) error {
 			c.State = &s
 			details.addOwn(c, user)
 			switch {
-			case !s.Open || s.Pieces == 0:
+			case !s.Open || s.Pieces == 0 && !s.Restarted:
+			case s.Length == 0: // the row may have been read before the restart
+				c.Payload = nil
 			case s.Length <= room:
 				room -= s.Length
 				details.addPieces(c)
@@ -165,14 +167,14 @@ func OneMessageQuery(o *Op) FormerQuery {
 }
 
 // Withdraw makes of a message, or of its revision, what a recall leaves.
-func Withdraw(c *Change) { c.Gone, c.Payload, c.Refs, c.State = true, nil, nil, nil }
+func Withdraw(c *Change) { c.Gone, c.Payload, c.Data, c.Refs, c.State = true, nil, "", nil, nil }
 
 // ReplaceText makes of a message, or of its revision, what a later edit leaves.
 func ReplaceText(c *Change, text []byte) {
 	switch {
 	case c.Kind == Send, c.Kind == Edit, Ends(c.Kind):
 		c.Payload = text
-	case c.Kind == Append:
+	case c.Kind == Append, c.Kind == Reappend, c.Kind == Claim:
 		Withdraw(c)
 	}
 }

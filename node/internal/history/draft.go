@@ -103,6 +103,9 @@ type drafting interface {
 	needState(*Op)
 	needEdit(*Op)
 	needEnd(*Op)
+	needData(*Op)
+	needClaim(*Op)
+	needListed(*Op)
 	needReaction(*Op)
 	needPreferences(*Op)
 	needLastSeen(*Op)
@@ -121,6 +124,10 @@ type drafting interface {
 	append(*Op) Answer
 	end(*Op) Answer
 	abandon(*Op) Answer
+	setData(*Op) Answer
+	claim(*Op) Answer
+	stop(*Op) Answer
+	stall(*Op) Answer
 	react(*Op) Answer
 	unreact(*Op) Answer
 	retract(*Op) Answer
@@ -141,6 +148,7 @@ func (d *Draft[K]) needSend(o *Op) {
 	if o.Withheld {
 		d.Members[d.other(o)] = nil
 	}
+	d.needOpenCount(o)
 	from := UserOf(o.From)
 	for _, r := range o.Refs {
 		of := d.conversation(o.Tenant, from, Address{r.Kind, r.To})
@@ -232,6 +240,8 @@ func (d *Draft[K]) send(o *Op) Answer {
 			return Answer{Code: wire.OutOfOrder}
 		case d.conversation(c.Tenant, UserOf(c.From), c.To) != conv: // an id names one message
 			return Answer{Code: wire.BadRequest}
+		case o.Author != 0:
+			return Answer{Reopens, c.Seq, c.At}
 		default:
 			return Answer{wire.Stored, c.Seq, c.At}
 		}
@@ -242,7 +252,10 @@ func (d *Draft[K]) send(o *Op) Answer {
 			return Answer{Code: wire.Gone}
 		}
 	}
-	if !d.take(o.Tenant, MessageBytes+len(o.Payload)) {
+	if d.hasMostOpen(o) {
+		return Answer{Code: wire.RateLimited}
+	}
+	if !d.take(o.Tenant, MessageBytes+len(o.Payload)+len(o.Data)) {
 		return d.overQuota(o.Tenant)
 	}
 	top := d.Tops[conv].Seq
@@ -260,8 +273,8 @@ func (d *Draft[K]) send(o *Op) Answer {
 	if _, named := d.Named[at]; named {
 		d.Named[at] = c
 	}
-	if c.Streamed {
-		d.open(c)
+	if o.Streamed || o.Data != "" {
+		d.begin(*o, c.Seq, &State{})
 	}
 	return Answer{wire.Stored, c.Seq, c.At}
 }
@@ -279,7 +292,7 @@ func (d *Draft[K]) recall(o *Op) Answer {
 	if c.Gone {
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	}
-	c.Gone, c.Payload, c.Refs = true, nil, nil
+	Withdraw(c)
 	d.Recalled = append(d.Recalled, c)
 	delete(d.Rewritten, c.At)
 	d.dropRevisions(o.Seq, o.Seq)

@@ -24,8 +24,16 @@ func FeedEntryOf(c *Change) admin.Change {
 func describeMessage(entry *admin.Change, c *Change) {
 	entry.ID = wire.MessageID{Instance: c.Sender, Counter: c.ID}.String()
 	entry.Open, entry.Incomplete, entry.Imported = IsStreaming(c), c.Kind == Abandon, c.Imported
+	entry.Stopped, entry.Data = c.Kind == Stop, admin.JSON(c.Data)
 	describeContent(entry, c)
 }
+
+func describeStall(entry *admin.Change, c *Change) {
+	describeMessage(entry, c)
+	entry.Payload = nil
+}
+
+func describeData(entry *admin.Change, c *Change) { entry.Data = admin.JSON(c.Payload) }
 
 func describeContent(entry *admin.Change, c *Change) {
 	_, payload := c.Content()

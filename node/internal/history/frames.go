@@ -19,6 +19,7 @@ func tellMessage(f *wire.Frame, c *Change) {
 	f.Type, f.From, f.Kind, f.To = wire.TypeDeliver, c.From, c.To.Kind, c.To.Name
 	f.Instance, f.ID, f.Time, f.Refs = c.Sender, c.ID, uint64(SentAt(c).UnixMilli()), c.Refs
 	f.Props, f.Payload = c.Content()
+	f.Data = c.Data
 	if c.Gone {
 		f.Code = wire.Gone
 	}
@@ -26,6 +27,9 @@ func tellMessage(f *wire.Frame, c *Change) {
 		f.Revised, f.Edited, f.Reactions = uint64(s.Revised), uint64(s.Edited), s.Reactions
 		if s.Incomplete {
 			f.Incomplete = 1
+		}
+		if s.Stopped {
+			f.Stopped = 1
 		}
 	}
 	if c.Imported {

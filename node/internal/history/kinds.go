@@ -47,6 +47,13 @@ const (
 	Prefer  Kind = 30 // a user's preferences for a conversation, see preferences.go
 	Sight   Kind = 31 // when a user was last seen, see seen.go
 	Unsight Kind = 32
+
+	// More revisions.
+	SetData  Kind = 40 // see data.go
+	Claim    Kind = 41 // see authors.go; its change begins the text again
+	Reappend Kind = 42 // the change of an Append after that
+	Stop     Kind = 43 // an End at whatever length the text has
+	Stall    Kind = 44 // the author has fallen silent, so a Claim wins
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
@@ -54,7 +61,7 @@ const (
 var kinds = [256]Traits{
 	Send: {
 		Maker: AnyUser, In: AnyConversation, Blocks: RecipientsBlock, Format: Format2, Room: NeedsRoom,
-		need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
+		check: checkTerms, need: drafting.needSend, rule: drafting.send, write: Rows.AddMessage,
 		Audience: Recipients, tell: tellMessage, InFeed: "message", describe: describeMessage,
 	},
 	Recall: {
@@ -127,6 +134,31 @@ var kinds = [256]Traits{
 	},
 	Retract: { // its change is an Unreact
 		Maker: Operator, In: OnlyGroups, Format: Format6, check: checkReaction, need: drafting.needReaction, rule: drafting.retract,
+	},
+	SetData: {
+		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Room: NeedsRoom,
+		build: buildData, explain: WhyNot,
+		check: checkData, need: drafting.needData, rule: drafting.setData, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellData, InFeed: "data", describe: describeData,
+	},
+	Claim: { // a full store takes it, because it mostly answers a repeat
+		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7,
+		need: drafting.needClaim, rule: drafting.claim, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellRestart, InFeed: "restart", describe: describeMessage,
+	},
+	Reappend: { // no op has this kind. Its format keeps it from clients that would add it to the former text
+		Maker: Node, In: AnyConversation, Format: Format7, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellAppend,
+	},
+	Stop: { // the rule checks its maker
+		Maker: AnyUser, Frame: wire.TypeStop, In: AnyConversation, Format: Format7, explain: WhyNot,
+		need: drafting.needEnd, rule: drafting.stop, write: Rows.AddRevision,
+		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
+	},
+	Stall: { // only back ends hear of it
+		Maker: Node, In: AnyConversation, Format: Format7,
+		need: drafting.needListed, rule: drafting.stall, write: Rows.AddMark,
+		InFeed: "stalled", describe: describeStall,
 	},
 
 	SetRoom: {

@@ -30,13 +30,16 @@ func TestTableIsComplete(t *testing.T) {
 		if Kind(kind) == Sight || Kind(kind) == Unsight { // they make no change
 			continue
 		}
+		if Kind(kind) == Reappend || Kind(kind) == Stall { // the one is no op, and no client hears of the other
+			continue
+		}
 		if isChange := k.In != NoConversation; slices.Contains(parts, !isChange) {
 			t.Errorf("kind %d has only some parts of a change: %v", kind, parts)
 		}
 		if k.Frame != 0 && (k.Maker == Operator || k.Maker == Node || frames[k.Frame]) {
 			t.Errorf("frame %v must not make an op of kind %d", k.Frame, kind)
 		}
-		if k.InFeed != "" && feed[k.InFeed] && Kind(kind) != Abandon {
+		if k.InFeed != "" && feed[k.InFeed] && !Ends(Kind(kind)) {
 			t.Errorf("two kinds are called %q in the feed", k.InFeed)
 		}
 		frames[k.Frame], feed[k.InFeed] = true, true
@@ -62,7 +65,7 @@ func TestReleasedFormats(t *testing.T) {
 func TestUnknownKindsAreRefused(t *testing.T) {
 	name := func(_, user string) string { return user }
 	for kind := range kinds {
-		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("x")}
+		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("1")}
 		d := NewDraft([]Op{op}, func(_, _ string, with Address) string { return with.Name }, name)
 		checked, answer := op.Check(), d.Apply(0)
 		if known := Known(op.Kind); known != (checked == nil) || known == (answer.Code == wire.BadRequest) {

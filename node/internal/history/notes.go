@@ -165,7 +165,7 @@ func (d *Draft[K]) release(shelf K, key []byte) {
 	}
 	delete(d.shelves[shelf], string(key))
 	if c := d.fresh(n.At); c != nil {
-		c.Kind, c.Gone, c.Payload = 0, true, nil
+		c.Kind, c.Gone, c.Payload, c.Data = 0, true, nil, ""
 	}
 }
 

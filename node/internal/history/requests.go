@@ -66,8 +66,13 @@ func whyNoPreference(_ Kind, a Answer) string {
 
 func buildPiece(o *Op, f *wire.Frame) {
 	o.Sender, o.ID = 0, uint64(f.Offset) // the offset tells a repeat
-	o.Payload = slices.Clone(f.Payload)
+	o.Payload, o.Author = slices.Clone(f.Payload), f.Author
 	if f.End != 0 {
-		o.Kind = End
+		o.Kind, o.Failed = End, f.Incomplete != 0
 	}
+}
+
+func buildData(o *Op, f *wire.Frame) {
+	buildEdit(o, f)
+	o.Author = f.Author
 }

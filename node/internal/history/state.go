@@ -17,7 +17,11 @@ import (
 //	m seq r key 0 user  owns the React of a key that the user has set
 //	m seq u key 0 user  owns the Unreact of one that the user has removed
 //	m seq p offset → a piece of an open message; owns its Append
-//	m seq e             owns the End or Abandon
+//	m seq e             owns the End, Abandon or Stop
+//	m seq b             owns the last Claim of an open message
+//	m seq w             owns its Stall
+//	m seq d → its data
+//	m seq v             owns the last SetData
 //
 // The values of t, r and u name the frame that made the change: see overtaken.go.
 const (
@@ -29,6 +33,11 @@ const (
 	noteUnset = 'u'
 	notePiece = 'p'
 	noteEnd   = 'e'
+
+	noteClaim   = 'b'
+	noteStall   = 'w'
+	noteData    = 'd'
+	noteSetData = 'v'
 )
 
 // messageKey returns the key of a message's note, or a prefix of such keys.
@@ -55,7 +64,17 @@ type State struct {
 	Incomplete bool `cbor:"7,keyasint,omitempty"`
 	Length     int  `cbor:"8,keyasint,omitempty"` // of the text that was streamed
 	Pieces     int  `cbor:"9,keyasint,omitempty"`
-	Ended      At   `cbor:"10,keyasint,omitempty"` // the End or Abandon
+	Ended      At   `cbor:"10,keyasint,omitempty"` // the change that ended it
+
+	// Of a streamed message in Format7, see authors.go.
+	Author      uint64 `cbor:"12,keyasint,omitempty"`
+	Exclusive   bool   `cbor:"13,keyasint,omitempty"`
+	Vacant      bool   `cbor:"14,keyasint,omitempty"` // a successor may begin the text again
+	Restarted   bool   `cbor:"15,keyasint,omitempty"` // one has done so
+	StoppableBy string `cbor:"16,keyasint,omitempty"`
+	Stopped     bool   `cbor:"17,keyasint,omitempty"`
+
+	HasData bool `cbor:"18,keyasint,omitempty"`
 }
 
 func sumOf(payload []byte) []byte {
@@ -133,6 +152,16 @@ func WhyNot(kind Kind, a Answer) string {
 	switch {
 	case a.Code == wire.Gone:
 		return "there is no such message: it was recalled, deleted or never stored, or is not for this user"
+	case a.Code == wire.NotAuthor:
+		return "this caller is not the author of the streamed message: it has not won it, or was silent for too long"
+	case a.Code == wire.Stopped:
+		return "the message was stopped"
+	case a.Code == wire.Forbidden && kind == Stop:
+		return "the author has not allowed this user to stop the message"
+	case a.Code == wire.Refused && kind == Stop:
+		return "the message was not streamed"
+	case a.Code == wire.BadRequest && (kind == SetData || kind == End):
+		return "a message that forwards others cannot have data"
 	case a.Code == wire.Forbidden && kind == React:
 		return "this user may not react to this message"
 	case a.Code == wire.Refused && kind == React && a.Seq == MaxReacted:

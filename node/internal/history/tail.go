@@ -49,7 +49,7 @@ func (t *Tail) dropFirst() {
 func (t *Tail) Erase(at At, deleted bool) {
 	if c := t.Find(at); c != nil {
 		t.size -= Size(c)
-		if c.Gone, c.Payload, c.Refs = true, nil, nil; deleted {
+		if Withdraw(c); deleted {
 			c.Kind = 0
 		}
 		t.size += Size(c)

@@ -100,6 +100,21 @@ func (m *waitingMessage) ask(ctx context.Context) {
 	if m.why == nil && pending.Open {
 		m.why = keepsLength(pending.Payload, f.Payload)
 	}
+	if m.why == nil && f.Data != "" {
+		m.why = m.askData(ctx, pending)
+	}
+}
+
+// askData gives the hook the data of a message as a payload, so that a filter of texts covers it.
+func (m *waitingMessage) askData(ctx context.Context, pending access.PendingMessage) *wire.Error {
+	pending.ID.Instance = ^pending.ID.Instance // a hook may remember its answer by the id
+	pending.Change, pending.Payload, pending.Open = wire.TypeData.String(), []byte(m.f.Data), false
+	data, why := m.Policy.ScreenMessage(screening(ctx, m.s), m.s, pending, m.f.Re != 0)
+	if why != nil {
+		return why
+	}
+	m.f.Data = string(data)
+	return staysData(data)
 }
 
 func (m *waitingMessage) send() {

@@ -18,7 +18,8 @@ func (c *Clients) maySpeak(s *gateway.Session, a *state, f *wire.Frame) *wire.Er
 	}
 	deadline := clock.Now() + DefaultTimeout
 	check := groupCheck{s: s, a: a, group: f.To}
-	m := access.Message{Kind: f.Kind, To: f.To, Edit: f.Type == wire.TypeEdit, Streamed: f.Type == wire.TypeAppend}
+	m := access.Message{Kind: f.Kind, To: f.To, Streamed: f.Type == wire.TypeAppend}
+	m.Edit = f.Type == wire.TypeEdit || f.Type == wire.TypeData
 	why := c.Policy.MaySend(c.ctx, s, m, check.joined)
 	if why == nil && check.waited {
 		why = c.afterWait(&check, deadline)
@@ -77,6 +78,9 @@ func (h hooked) screen(ctx context.Context, s *gateway.Session, f *wire.Frame) (
 	if why == nil && f.Type == wire.TypeAppend {
 		return keepsLength(pending.Payload, f.Payload)
 	}
+	if why == nil && f.Type == wire.TypeData {
+		return staysData(f.Payload)
+	}
 	return why
 }
 
@@ -85,6 +89,14 @@ func (h hooked) screen(ctx context.Context, s *gateway.Session, f *wire.Frame) (
 func keepsLength(sent, screened []byte) *wire.Error {
 	if len(sent) != len(screened) {
 		return wire.Errorf(wire.Forbidden, "the back end has changed the length of a piece of a streamed message")
+	}
+	return nil
+}
+
+// staysData refuses data that the hook has replaced by something else.
+func staysData(screened []byte) *wire.Error {
+	if err := wire.CheckMessageData(string(screened)); err != nil {
+		return wire.Errorf(wire.Forbidden, "the back end has changed the data: %v", err)
 	}
 	return nil
 }

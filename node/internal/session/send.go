@@ -60,6 +60,7 @@ func (c *Clients) send(s *gateway.Session, a *state, f *wire.Frame) {
 		return
 	}
 	if f.Keep != 0 {
+		a.m.Terms = wire.TermsOf(f)
 		c.Keeper.Send(c.Router.Follow(s, a.m, true), a.m, storedID(s, a.sender, f), f.Refs, timeout)
 		return
 	}
@@ -109,7 +110,11 @@ func (c *Clients) afterWait(g *groupCheck, deadline time.Duration) *wire.Error {
 // storedID returns the id of a message with keep. sender is the instance in the session's messages.
 func storedID(s *gateway.Session, sender uint64, f *wire.Frame) wire.MessageID {
 	if key := f.Instance; key != 0 && key != s.ID().Instance && key != sender {
-		return wire.MessageID{Instance: wire.Sender(s.Client(), key), Counter: 1}
+		owner := s.Client()
+		if f.Exclusive != 0 { // the devices of a user compete for it
+			owner.ID = owner.User()
+		}
+		return wire.MessageID{Instance: wire.Sender(owner, key), Counter: 1}
 	}
 	return wire.MessageID{Instance: sender, Counter: f.ID}
 }

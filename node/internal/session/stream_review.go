@@ -45,7 +45,8 @@ type review struct {
 	from wire.ClientID
 	kind wire.Kind
 
-	length int // of the open text at the last decision; owned by the review's goroutine
+	length    int    // of the open text at the last decision; owned by the review's goroutine
+	writtenBy uint64 // its State.Author; likewise
 
 	// Guarded by reviews.mu.
 	touched bool              // a piece has come since the last regular review
@@ -141,7 +142,7 @@ func (c *Clients) reviewStored(r *review) (done bool) {
 		return err == nil
 	}
 	open := m.State.Open
-	if open && len(m.Payload) == r.length {
+	if open && len(m.Payload) == r.length && m.State.Author == r.writtenBy {
 		return false
 	}
 	replacement, why := c.judge(c.ctx, r, m, m.Payload, open)
@@ -149,7 +150,7 @@ func (c *Clients) reviewStored(r *review) (done bool) {
 	case why != nil:
 		return false
 	case open: // it cannot be edited yet
-		r.length = len(m.Payload)
+		r.length, r.writtenBy = len(m.Payload), m.State.Author
 		return false
 	case replacement == nil:
 		return true
@@ -181,6 +182,9 @@ func (c *Clients) reviewPiece(ctx context.Context, s *gateway.Session, f *wire.F
 	}
 	if m == nil || !m.State.Open || len(m.Payload) < offset || len(m.Payload) > offset+len(f.Payload) {
 		return nil, nil // the store knows the answer to such an end
+	}
+	if m.State.Exclusive && m.State.Author != f.Author { // its bytes must not get the successor's text recalled
+		return nil, nil
 	}
 	return c.judge(ctx, r, m, slices.Concat(m.Payload, f.Payload[len(m.Payload)-offset:]), false)
 }

@@ -21,6 +21,7 @@ func revisionOf(kind history.Kind, of admin.ConversationRef, seq uint64, payload
 var statuses = map[wire.Code]admin.Status{
 	wire.Gone: admin.StatusNotFound, wire.Forbidden: admin.StatusForbidden, wire.Refused: admin.StatusConflict,
 	wire.OutOfOrder: admin.StatusConflict, wire.TooLarge: admin.StatusTooLarge,
+	wire.NotAuthor: admin.StatusNotAuthor, wire.Stopped: admin.StatusStopped, wire.BadRequest: admin.StatusBadRequest,
 }
 
 func refusalOf(kind history.Kind, answer history.Answer) error {

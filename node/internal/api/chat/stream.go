@@ -2,6 +2,8 @@ package chat
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"time"
 
 	"imroute/mesh/wire"
@@ -18,8 +20,9 @@ const gapWait = 5 * time.Second
 // so a piece that leaves a gap is tried again for a while.
 func (a *Calls) Append(ctx context.Context, of admin.ConversationRef, seq uint64, p admin.Piece) error {
 	op := revisionOf(history.Append, of, seq, p.Payload)
+	op.Author = AuthorOf(p.Author)
 	if op.ID = uint64(p.Offset); p.End {
-		op.Kind = history.End
+		op.Kind, op.Failed, op.Data = history.End, p.Incomplete, string(p.Data)
 	}
 	pauses := backoff.Policy{First: 4 * time.Millisecond, Max: 50 * time.Millisecond, Jitter: backoff.Around}
 	for try, until := 0, clock.Now()+gapWait; ; try++ {
@@ -31,4 +34,25 @@ func (a *Calls) Append(ctx context.Context, of admin.ConversationRef, seq uint64
 			return refusalOf(op.Kind, answer)
 		}
 	}
+}
+
+// AuthorOf returns the number that stands for a back end's name of an author, or 0 for none.
+func AuthorOf(name string) uint64 {
+	if name == "" {
+		return 0
+	}
+	sum := sha256.Sum256([]byte(name))
+	return binary.BigEndian.Uint64(sum[:]) | 1
+}
+
+// Stop ends an open message with its text so far.
+func (a *Calls) Stop(ctx context.Context, of admin.ConversationRef, seq uint64) error {
+	return a.revise(ctx, revisionOf(history.Stop, of, seq, nil))
+}
+
+// SetData replaces the data of a message.
+func (a *Calls) SetData(ctx context.Context, of admin.ConversationRef, seq uint64, data admin.JSON, author string) error {
+	op := revisionOf(history.SetData, of, seq, []byte(data))
+	op.Author = AuthorOf(author)
+	return a.revise(ctx, op)
 }

@@ -61,16 +61,19 @@ func (b *batch) load() error {
 }
 
 // named returns the reader for Draft.Named. A small frame can name 100 large messages. So a message
-// is read only if it was recalled or withheld, or if its author recalls or revises it now. Any other is an
-// empty Change.
+// is read only if it was recalled or withheld, if its author recalls or revises it now, or if it is being
+// stopped. Any other is an empty Change.
 func (b *batch) named() func(history.Place[hash]) (*history.Change, error) {
 	type recall struct {
 		history.Place[hash]
 		by [4]byte
 	}
 	recalls := map[recall]bool{}
+	stops := map[history.Place[hash]]bool{}
 	for i := range b.ops {
-		if o := &b.ops[i]; history.TraitsOf(o.Kind).Maker == history.Author || o.Kind == history.Abandon {
+		if o := &b.ops[i]; o.Kind == history.Stop {
+			stops[history.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}] = true
+		} else if history.ReadsMessage(o.Kind) {
 			by := hashOfUser(o.Tenant, history.UserOf(o.From))
 			recalls[recall{history.Place[hash]{Conversation: conversationOf(o), Seq: o.Seq}, [4]byte(by[:])}] = true
 		}
@@ -80,6 +83,7 @@ func (b *batch) named() func(history.Place[hash]) (*history.Change, error) {
 		switch {
 		case at <= b.s.first:
 			return nil, err
+		case stops[p]:
 		case len(v) <= indexBytes+1 && !bytes.Equal(v[1:indexBytes], nobody) && !recalls[recall{p, [4]byte(v[1:])}]:
 			return &history.Change{}, nil
 		}

@@ -273,7 +273,9 @@ func (s *State) Feed(after history.At) (some []history.Change, err error) {
 	last, some := s.last, s.tail.After(after)
 	s.mu.RUnlock()
 	if len(some) == 0 && after < last {
-		some, err = s.between(after, last)
+		if some, err = s.between(after, last); err == nil {
+			err = s.addData(some)
+		}
 	}
 	return some, err
 }

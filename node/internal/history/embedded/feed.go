@@ -8,6 +8,9 @@ func (s *State) feed(q *history.FeedQuery, r *history.Reply) (err error) {
 		return err
 	}
 	some, err := s.Feed(max(q.Since, s.now().first))
+	if err == nil { // the tail has the data that a message was sent with
+		err = s.addData(some)
+	}
 	if err != nil {
 		return err
 	}
@@ -15,6 +18,16 @@ func (s *State) feed(q *history.FeedQuery, r *history.Reply) (err error) {
 	row, err := s.get([]byte{rowProgress})
 	q.Fill(r, some, history.At(number(row, progressFirst)), r.At)
 	return err
+}
+
+func (s *State) addData(changes []history.Change) error {
+	if s.now().format < history.Format7 {
+		return nil
+	}
+	return history.AddData(func(q history.NotesQuery) (r history.Reply, err error) {
+		r.Notes, err = s.notesIn(q.Ranges)
+		return r, err
+	}, changes)
 }
 
 // progressFirst is the place of progress.first in its row, counted from the end.

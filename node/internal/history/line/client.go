@@ -145,7 +145,7 @@ func (l *Client) Add(op history.Op, timeout time.Duration, answer func(history.A
 	work.Wake(l.news)
 }
 
-func cost(op *history.Op) int { return 200 + len(op.Payload) + wire.RefBytes(op.Refs) }
+func cost(op *history.Op) int { return 200 + len(op.Payload) + len(op.Data) + wire.RefBytes(op.Refs) }
 
 // take removes a request, or returns nil if it was answered already.
 func (l *Client) take(ref uint64) *request {

@@ -61,7 +61,7 @@ type routed struct {
 	history.Change
 }
 
-func (r *routed) cost() int { return 256 + len(r.Payload) + wire.RefBytes(r.Refs) }
+func (r *routed) cost() int { return 256 + len(r.Payload) + len(r.Data) + wire.RefBytes(r.Refs) }
 
 // delivery is what a line writes next.
 type delivery struct {

@@ -149,7 +149,9 @@ func (b *batch) load(q *pgx.Batch) {
 	for id := range b.Sent {
 		sent = append(sent, message{int64(id.Instance), int64(id.Counter)})
 	}
-	const stored = `select c.at, c.conversation, c.place, c.kind, c.author, c.seq, c.sender, c.id, c.time, c.gone, null::jsonb, null::bytea, 0
+	// The rules need no payload, and of the refs only whether there are any.
+	const stored = `select c.at, c.conversation, c.place, c.kind, c.author, c.seq, c.sender, c.id, c.time, c.gone,
+		case when c.refs is not null then jsonb_build_array(c.refs -> 0) end, null::bytea, 0
 		from jsonb_populate_recordset(null::imroute.change, $1) as k
 		cross join lateral (select * from imroute.change where kind = 1 and %s limit 1) as c`
 	q.Queue(fmt.Sprintf(stored, "sender = k.sender and id = k.id"), sent).Query(each(func(r *row) {

@@ -62,7 +62,7 @@ func (s *Store) behind(ctx context.Context, after history.At) ([]history.Change,
 	if n := len(rows); n == 0 || n == rows[0].Found && n < history.MaxFeed && rows[n-1].At < last {
 		list = append(list, history.Change{At: last}) // the others were deleted
 	}
-	return list, nil
+	return list, s.addData(ctx, list, last)
 }
 
 // written selects the groups in which user $1 has written. Their conversations begin with $2. It

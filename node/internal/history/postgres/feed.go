@@ -43,9 +43,21 @@ func (s *Store) feed(ctx context.Context, q *history.FeedQuery, known history.At
 	if last < known {
 		return r, history.ErrBehind
 	}
-	q.Fill(&r, changes(rows), expired, last)
+	list := changes(rows)
+	if err := s.addData(ctx, list, last); err != nil {
+		return r, err
+	}
+	q.Fill(&r, list, expired, last)
 	r.Void, err = s.skipped(ctx, q.Since)
 	return r, err
+}
+
+// addData follows the snapshot in which the changes were read, which had all up to last.
+func (s *Store) addData(ctx context.Context, list []history.Change, last history.At) error {
+	if seen := s.seen.Load(); seen != nil && seen.last >= last && seen.version < version6 {
+		return nil
+	}
+	return history.AddData(func(q history.NotesQuery) (history.Reply, error) { return s.notes(ctx, &q, last) }, list)
 }
 
 // expiredBy returns the change up to which ops delete everything, or 0.

@@ -3,6 +3,7 @@ package adminseam
 import (
 	"context"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -39,3 +40,16 @@ func WithOpen(ctx context.Context) context.Context { return context.WithValue(ct
 
 // IsOpen is the reverse of WithOpen.
 func IsOpen(ctx context.Context) bool { return ctx.Value(openKey{}) != nil }
+
+type termsKey struct{}
+
+// WithTerms is WithOpen for the terms of a stored message.
+func WithTerms(ctx context.Context, t *wire.Terms) context.Context {
+	return context.WithValue(ctx, termsKey{}, t)
+}
+
+// TermsOf is the reverse of WithTerms. It may return nil.
+func TermsOf(ctx context.Context) *wire.Terms {
+	t, _ := ctx.Value(termsKey{}).(*wire.Terms)
+	return t
+}

@@ -1,0 +1,90 @@
+package wire
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+// Terms are what a stored message may have from StreamRevision on. All but Data are for open messages.
+type Terms struct {
+	Data        string // the application's JSON
+	Author      uint64 // names one attempt to write the text, and stays the same in its repeats
+	Exclusive   bool   // only Author may add to the text, until a successor replaces it
+	StoppableBy string // the reader who may stop it, or AnyReader
+}
+
+// AnyReader lets every reader of an open message stop it.
+const AnyReader = "*"
+
+// What the sender of an open message learns.
+const (
+	ClaimWon   = "won"   // the sender is its author
+	ClaimHeld  = "held"  // another author is writing it
+	ClaimEnded = "ended" // nothing more can be written
+)
+
+// MaxMessageData limits the data of a stored message, in bytes. In MaxHeader it takes the place of the
+// refs, so no message has both.
+const MaxMessageData = maxRefsBytes
+
+// CheckMessageData tells why a text cannot be the data of a message. An empty one stands for none.
+func CheckMessageData(data string) error {
+	switch {
+	case len(data) > MaxMessageData:
+		return fmt.Errorf("data has %d bytes: at most %d", len(data), MaxMessageData)
+	case data != "" && !(utf8.ValidString(data) && json.Valid([]byte(data))):
+		return errors.New("data must be JSON in UTF-8")
+	}
+	return nil
+}
+
+// Check tells why a stored message cannot have these terms.
+func (t Terms) Check(open bool, refs []Ref) error {
+	reader := ClientID{ID: t.StoppableBy}
+	switch {
+	case !open && t != Terms{Data: t.Data}:
+		return errors.New("author, exclusive and stoppable_by are only for open messages")
+	case t.Exclusive && t.Author == 0:
+		return errors.New("an exclusive message needs an author")
+	case reader.ID != "" && reader.ID != AnyReader && (reader.Validate() != nil || reader.User() != reader.ID):
+		return fmt.Errorf("stoppable_by is %.40q: want a user without a device, or %s", reader.ID, AnyReader)
+	case t.Data != "" && len(refs) > 0:
+		return errors.New("a message that forwards others cannot have data")
+	}
+	return CheckMessageData(t.Data)
+}
+
+// TermsOf returns a copy of the terms of a send frame, or nil if it has none.
+func TermsOf(f *Frame) *Terms {
+	if !f.hasTerms() {
+		return nil
+	}
+	return &Terms{
+		Data: strings.Clone(f.Data), Author: f.Author, Exclusive: f.Exclusive != 0,
+		StoppableBy: strings.Clone(f.StoppableBy),
+	}
+}
+
+func (f *Frame) hasTerms() bool {
+	return f.Data != "" || f.Author != 0 || f.Exclusive != 0 || f.StoppableBy != ""
+}
+
+// terms checks the fields that come with StreamRevision.
+func (f *Frame) terms() error {
+	switch {
+	case len(f.Claim) > maxNodeName || f.Claim != "" && f.Type != TypeResult:
+		return errors.New("claim is not allowed here")
+	case f.StoppableBy != "" && f.Type != TypeSend:
+		return errors.New("stoppable_by is not allowed here")
+	case f.Type == TypeData:
+		return CheckMessageData(string(f.Payload))
+	case !f.hasTerms() || f.Type != TypeSend && len(f.Refs) == 0:
+		return nil
+	case f.Type == TypeSend && f.Keep == 0:
+		return errors.New("data and author are allowed only in messages that are stored: set keep")
+	}
+	return TermsOf(f).Check(f.Open != 0, f.Refs)
+}
