@@ -26,6 +26,7 @@ func (o *historyOptions) revisionCmds() []*cobra.Command {
 		o.newMessageCmd("edit", "Replace the text of a message that the user sent", "%s has edited message %d\n", edit, "TEXT"),
 		o.newMessageCmd("react", "Set a reaction of the user, such as an emoji", "%s has reacted to message %d\n", react, "KEY"),
 		o.newMessageCmd("unreact", "Remove a reaction of the user", "%s has removed the reaction to message %d\n", unreact, "KEY"),
+		o.newMessageCmd("stop", "End an open message with its text so far", "%s has stopped message %d\n", (*admin.Client).Stop),
 		o.newReactionsCmd(), o.newAppendCmd(),
 	}
 }
@@ -82,6 +83,9 @@ func stateText(m *admin.StoredMessage) (text string) {
 	}
 	if m.Incomplete {
 		text += " (incomplete)"
+	}
+	if m.Stopped {
+		text += " (stopped)"
 	}
 	if !m.Edited.IsZero() {
 		text += " (edited)"

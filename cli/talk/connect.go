@@ -83,6 +83,7 @@ type connectEvent struct {
 	Edited     bool              `json:"edited,omitempty"`
 	Open       bool              `json:"open,omitempty"`
 	Incomplete bool              `json:"incomplete,omitempty"`
+	Stopped    bool              `json:"stopped,omitempty"`
 	Offset     *int              `json:"offset,omitempty"`
 	Reactions  []client.Reaction `json:"reactions,omitempty"`
 }
@@ -151,6 +152,7 @@ func (o *connectOptions) showMessage(m client.Message) error {
 	if m.Seq != 0 {
 		e.With, e.Seq, e.At, e.Recalled = o.with(&m).Name(), m.Seq, m.At, m.Recalled
 		e.Edited, e.Open, e.Incomplete, e.Reactions = !m.Edited.IsZero(), m.Open, m.Incomplete, m.Reactions
+		e.Stopped, e.Data = m.Stopped, []byte(m.Data)
 	}
 	if m.Kind != wire.ToClient {
 		e.Kind = m.Kind.String()

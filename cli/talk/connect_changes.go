@@ -22,6 +22,7 @@ var changeWordings = map[string]string{
 	"react":        "{from} has set {text} on {seq}",
 	"unreact":      "{from} has removed {text} on {seq}",
 	"append":       "{from} adds to {seq}: {text}",
+	"restart":      "{from} begins {seq} again: {text}",
 	"end":          "{from} {ended} {seq}: {text}",
 }
 
@@ -32,6 +33,9 @@ func (o *connectOptions) printChange(e connectEvent, text string) {
 	ended := "has finished"
 	if e.Incomplete {
 		ended = "has broken off"
+	}
+	if e.Stopped {
+		ended = "was stopped in"
 	}
 	fill := strings.NewReplacer(
 		"{event}", e.Event, "{from}", e.From, "{seq}", strconv.FormatUint(e.Seq, 10), "{ended}", ended, "{text}", text,
@@ -67,6 +71,10 @@ func (o *connectOptions) showRevision(r client.Revision) {
 		e.Key, e.Count, content = r.Key, &r.Count, []byte(r.Key)
 	} else {
 		e.payloadJSON, e.Incomplete = toJSON(r.Payload), r.Incomplete
+	}
+	e.Stopped, e.Data = r.Stopped, json.RawMessage(r.Data)
+	if r.Kind == client.DataSet {
+		content = e.Data
 	}
 	if r.Kind == client.Appended {
 		e.Offset = &r.Offset

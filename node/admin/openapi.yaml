@@ -204,11 +204,19 @@ components:
       additionalProperties: false
       description: AppendRequest has a piece of a message that was sent open.
       properties:
+        author:
+          description: with which an exclusive message was won
+          type: string
+        data:
+          description: 'with end: replaces the message''s data'
         end:
           description: this is the last piece
           type: boolean
+        incomplete:
+          description: 'with end: the author has failed'
+          type: boolean
         offset:
-          description: bytes of the message before this piece, in UTF-8. What the message has already is ignored
+          description: 'bytes of the message before this piece, in UTF-8. What the message has already must be the same. Only a stop has no offset: it has nothing but "end"'
           format: int64
           minimum: 0
           type: integer
@@ -218,8 +226,6 @@ components:
         payload_b64:
           description: in place of payload, for bytes
           type: string
-      required:
-        - offset
       type: object
     AssignPolicy:
       description: How a node is chosen for a client.
@@ -379,7 +385,7 @@ components:
           minimum: 0
           type: integer
         data:
-          description: of a room
+          description: of a room or a message
         from:
           description: 'the client or user that made the change; of a delete: a user of a direct conversation'
           type: string
@@ -396,7 +402,7 @@ components:
           description: the message was imported, and time is its original one
           type: boolean
         incomplete:
-          description: 'of an end: the author fell silent'
+          description: 'of an end: the author fell silent or failed'
           type: boolean
         key:
           description: of a reaction
@@ -434,6 +440,9 @@ components:
           description: number of the message in its conversation
           pattern: ^[0-9]+$
           type: string
+        stopped:
+          description: 'of an end: the message was stopped'
+          type: boolean
         tenant:
           type: string
         time:
@@ -443,7 +452,7 @@ components:
           description: the other user, or the group
           type: string
         type:
-          description: message, recall, edit, react, unreact, end, prefer, read, join, leave, room, room_deleted, delete (all messages up to seq), or erase (the user in from was deleted, and with them the messages of a direct conversation up to seq). Ignore other types. A value of ChangeType, or one that a later release adds.
+          description: message, recall, edit, react, unreact, data, end, stalled, restart, prefer, read, join, leave, room, room_deleted, delete (all messages up to seq), or erase (the user in from was deleted, and with them the messages of a direct conversation up to seq). Ignore other types. A value of ChangeType, or one that a later release adds.
           type: string
           x-extensible-enum:
             - message
@@ -709,6 +718,8 @@ components:
         - stored
         - gone
         - full
+        - not_author
+        - stopped
         - joined
         - left
         - group_closed
@@ -828,6 +839,18 @@ components:
         - conversations
         - tenant
         - user
+      type: object
+    DataRequest:
+      additionalProperties: false
+      description: DataRequest has the new data of a stored message.
+      properties:
+        author:
+          description: needed while an exclusive message is open
+          type: string
+        data:
+          description: any JSON of up to 4096 bytes; null removes it
+      required:
+        - data
       type: object
     Detail:
       description: Detail is the internal state of one node.
@@ -1050,6 +1073,8 @@ components:
                 - timeout
                 - position_void
                 - position_expired
+                - not_author
+                - stopped
           required:
             - code
             - message
@@ -1074,6 +1099,8 @@ components:
         - timeout
         - position_void
         - position_expired
+        - not_author
+        - stopped
       type: string
     FilterPage:
       description: FilterPage is a part of a tenant's MQTT subscriptions, ordered by the position of their wildcards. Subscriptions that name a group are in the list of groups instead.
@@ -1517,6 +1544,8 @@ components:
             - stored
             - gone
             - full
+            - not_author
+            - stopped
             - joined
             - left
             - group_closed
@@ -3067,6 +3096,8 @@ components:
             - timeout
             - position_void
             - position_expired
+            - not_author
+            - stopped
         tenant:
           type: string
       required:
@@ -3279,6 +3310,11 @@ components:
         ack:
           $ref: '#/components/schemas/Ack'
           description: none, owner (default) or client
+        author:
+          description: 'Makes an open message exclusive: only calls with this text can add to it. Take a random one for each attempt to write the message, and keep it when you repeat a call.'
+          type: string
+        data:
+          description: Any JSON of up to 4096 bytes, stored beside the payload. It implies "keep".
         from:
           description: the sender that the recipient sees; default api
           type: string
@@ -3308,6 +3344,9 @@ components:
           items:
             $ref: '#/components/schemas/MessageRef'
           type: array
+        stoppable_by:
+          description: The user who may stop an open message, or * for all its readers.
+          type: string
         tenant:
           type: string
         timeout_ms:
@@ -3370,6 +3409,8 @@ components:
             - stored
             - gone
             - full
+            - not_author
+            - stopped
             - joined
             - left
             - group_closed
@@ -3409,6 +3450,9 @@ components:
         seq:
           description: 'of a stored message: its number in the conversation'
           pattern: ^[0-9]+$
+          type: string
+        stream:
+          description: 'of an open message: won (the caller is its author), held (another author is writing) or ended'
           type: string
         text:
           description: why the message was refused
@@ -3717,6 +3761,8 @@ components:
           description: among all changes
           pattern: ^[0-9]+$
           type: string
+        data:
+          description: what its author has stored beside the payload
         edited:
           description: when its author last replaced the payload
           format: date-time
@@ -3728,7 +3774,7 @@ components:
           description: it was sent in another system, at this time
           type: boolean
         incomplete:
-          description: it was ended because its author fell silent
+          description: it was ended because its author fell silent or failed
           type: boolean
         open:
           description: it is being streamed, and has the text so far
@@ -3756,6 +3802,9 @@ components:
           description: 'in the conversation: 1, 2, 3 and so on'
           pattern: ^[0-9]+$
           type: string
+        stopped:
+          description: it was ended by a stop
+          type: boolean
         time:
           format: date-time
           type: string
@@ -3936,6 +3985,8 @@ components:
             - timeout
             - position_void
             - position_expired
+            - not_author
+            - stopped
         tenant:
           type: string
         text:
@@ -8008,7 +8059,70 @@ paths:
           $ref: '#/components/responses/Unavailable'
         "504":
           $ref: '#/components/responses/Timeout'
-      summary: Add a piece to an open message of the user, or end it
+      summary: Add a piece to an open message of the user, end it, or stop it
+      x-scope: history
+  /v1/users/{user}/conversations/{kind}/{with}/{seq}/data:
+    put:
+      operationId: setMessageData
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: kind
+          required: true
+          schema:
+            $ref: '#/components/schemas/ConversationKind'
+        - in: path
+          name: with
+          required: true
+          schema:
+            type: string
+        - in: path
+          name: seq
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/DataRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Replace the data of a message that the user has sent
       x-scope: history
   /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions:
     get:

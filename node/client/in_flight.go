@@ -37,7 +37,7 @@ type inFlight struct {
 var inFlightPool = sync.Pool{New: func() any { return new(inFlight) }}
 
 // cost is the memory that a message counts for.
-func cost(f *wire.Frame) int { return len(f.Payload) + len(f.To) + inFlightCost }
+func cost(f *wire.Frame) int { return len(f.Payload) + len(f.Data) + len(f.To) + inFlightCost }
 
 // trackLocked adds a message to those in flight. left is the time until its deadline.
 func (c *Client) trackLocked(f *wire.Frame, id wire.MessageID, left int64, done func(Result)) *inFlight {
@@ -131,6 +131,7 @@ func (c *Client) settle(s *session, f *wire.Frame) {
 	}
 	c.mu.Unlock()
 	r := Result{Code: f.Code, Seq: f.Seq, At: f.At, Count: int(f.Count), Missed: int(f.Missed), Retry: time.Duration(f.RetryMS) * time.Millisecond, Text: strings.Clone(f.Text), Owner: s.nodeName(f.Node)}
+	r.claim = strings.Clone(f.Claim)
 	for _, id := range f.MissedIDs {
 		r.MissedIDs = append(r.MissedIDs, strings.Clone(id))
 	}
@@ -218,6 +219,7 @@ func (c *Client) resendLocked(s *session) (tooLarge []*inFlight) {
 		switch {
 		case p.deadline <= now: // expire ends it next
 		case p.kind == wire.ToService && p.tries > 0: // never repeated: see lostWith
+		case ignoredAt(s, &f) != nil: // it waits for a newer node
 		case len(f.Payload) > s.maxPayload:
 			c.inFlight.unlink(p)
 			tooLarge = append(tooLarge, p)

@@ -39,7 +39,9 @@ type Message struct {
 	Edited     time.Time  // when its payload was last replaced; zero: never
 	Reactions  []Reaction // sorted by key
 	Open       bool       // it is being streamed: Payload has the text so far
-	Incomplete bool       // it was ended because its author fell silent
+	Incomplete bool       // it was ended because its author fell silent or failed
+	Stopped    bool       // it was ended by a stop
+	Data       string     // the JSON beside its payload, see WithData
 
 	c   *Client // set if the sender wants an acknowledgement
 	via *Client // for Reply

@@ -33,6 +33,8 @@ func doubts(f *wire.Frame, code wire.Code) bool {
 	switch {
 	case f.Type.QueriesStore(), f.Type == wire.TypeBlocked, code == wire.Timeout, code == wire.BadRequest:
 		return false
+	case f.Type == wire.TypeStop, f.Type == wire.TypeData:
+		return code != wire.Gone && code != wire.Forbidden && code != wire.NotAuthor
 	case f.Type == wire.TypeAppend: // its Stream repeats it, or fails as a whole
 		return false
 	case f.Type == wire.TypeRecall, f.Type == wire.TypeEdit: // the message is gone or another user's, whatever came before

@@ -19,9 +19,11 @@ type Revision struct {
 	At   uint64  // number among all changes
 	Time time.Time
 
-	Payload    []byte // Edited and Ended: the whole text. Appended: the piece, which may split a character
+	Payload    []byte // Edited, Restarted and Ended: the whole text. Appended: the piece, which may split a character
 	Offset     int    // Appended: bytes of the message before the piece
-	Incomplete bool   // Ended: the author fell silent
+	Incomplete bool   // Ended: the author fell silent or failed
+	Stopped    bool   // Ended: by a stop
+	Data       string // DataSet, Restarted and Ended: the data of the message
 
 	// Of Reacted and Unreacted.
 	Key   string
@@ -39,6 +41,8 @@ const (
 	Ended     RevisionKind = "end"    // it is whole
 	Reacted   RevisionKind = "react"
 	Unreacted RevisionKind = "unreact"
+	DataSet   RevisionKind = "data"    // its data was replaced
+	Restarted RevisionKind = "restart" // another author has begun the text again, and it is open
 )
 
 // Edit replaces the payload of a message that this user sent. The former one is deleted.
@@ -64,6 +68,11 @@ func (m *Message) Apply(r *Revision) bool {
 		m.Payload = text
 	case Ended:
 		m.Payload, m.Open, m.Incomplete = slices.Clip(r.Payload), false, r.Incomplete
+		m.Stopped, m.Data = r.Stopped, r.Data
+	case Restarted:
+		m.Payload, m.Data, m.Open, m.Incomplete = slices.Clip(r.Payload), r.Data, true, false
+	case DataSet:
+		m.Data = r.Data
 	case Reacted, Unreacted:
 		m.Reactions = withReaction(m.Reactions, r)
 	default:
@@ -76,6 +85,7 @@ func (m *Message) Apply(r *Revision) bool {
 // addState adds what revisions have made of a message.
 func (m *Message) addState(f *wire.Frame) {
 	m.Revised, m.Reactions, m.Open, m.Incomplete = f.Revised, f.Reactions, f.Open != 0, f.Incomplete != 0
+	m.Stopped, m.Data = f.Stopped != 0, strings.Clone(f.Data)
 	m.Payload = slices.Clip(m.Payload) // other messages may follow it in memory
 	if f.Edited != 0 {
 		m.Edited = time.UnixMilli(int64(f.Edited))
@@ -86,6 +96,7 @@ func (m *Message) addState(f *wire.Frame) {
 func (m *Message) withdraw() {
 	m.Payload, m.Refs, m.Recalled = nil, nil, true
 	m.Edited, m.Reactions, m.Open, m.Incomplete = time.Time{}, nil, false, false
+	m.Stopped, m.Data = false, ""
 }
 
 // revised handles the frame of a revision.
@@ -95,10 +106,13 @@ func (s *session) revised(f *wire.Frame) {
 		Kind: RevisionKind(f.Type.String()), With: conversationWith(f), Seq: f.Seq, From: strings.Clone(f.From), At: f.At,
 		Time: time.UnixMilli(int64(f.Time)), Payload: slices.Clone(f.Payload),
 		Key: f.Key, Count: int(f.Count), Own: userOf(f.From) == userOf(c.cfg.Client),
-		Offset: int(f.Offset), Incomplete: f.Incomplete != 0,
+		Offset: int(f.Offset), Incomplete: f.Incomplete != 0, Stopped: f.Stopped != 0, Data: strings.Clone(f.Data),
 	}
 	if f.End != 0 {
 		r.Kind = Ended
+	}
+	if r.Kind == DataSet {
+		r.Data, r.Payload = string(r.Payload), nil
 	}
 	c.mu.Lock()
 	if c.page != nil {

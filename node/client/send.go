@@ -26,6 +26,7 @@ type Result struct {
 	// Of a stored message: its number in the conversation, and among all changes.
 	Seq, At uint64
 	err     error
+	claim   string // see Stream.Claim
 }
 
 // Err returns nil for Delivered, Accepted and None (a queued message with AckNone). Otherwise the
@@ -53,6 +54,7 @@ type sendOptions struct {
 	key     uint64    // see KeepOnce; 0: none
 	refs    []Ref
 	trace   string
+	terms   wire.Terms
 }
 
 // with returns o after opts. Options put their copy on the heap, so most messages avoid this call.
@@ -75,6 +77,10 @@ func (c *Client) message(f *wire.Frame, to Address, payload []byte, o *sendOptio
 	}
 	f.Type, f.Kind, f.To, f.Payload = wire.TypeSend, to.kind, to.to, payload
 	f.Ack, f.Trace, f.Keep, f.Open, f.Instance, f.Refs = o.ack, o.trace, o.keep, o.open, o.key, o.refs
+	f.Data, f.Author, f.StoppableBy = o.terms.Data, o.terms.Author, o.terms.StoppableBy
+	if o.terms.Exclusive {
+		f.Exclusive = 1
+	}
 	if len(opts) > 0 || o.ack > wire.AckClient { // few messages need the check, which allocates memory
 		checked := *f
 		checked.ID = 1
@@ -211,6 +217,9 @@ func (c *Client) enqueue(f *wire.Frame, timeout time.Duration, done func(Result)
 	}
 	if len(f.Payload) > c.maxPayload {
 		return id, wire.Errorf(wire.TooLarge, "payload of %d bytes: the cluster takes %d at most", len(f.Payload), c.maxPayload)
+	}
+	if err := ignoredAt(c.cur, f); err != nil {
+		return id, err
 	}
 	if held := c.heldLocked(); held > 0 && held+cost(f) > c.cfg.QueueBytes || f.Ack != wire.AckNone && c.inFlight.asked >= c.cfg.MaxInFlight {
 		return id, ErrOverloaded

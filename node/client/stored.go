@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
@@ -86,7 +87,7 @@ func (c *Client) syncLocked(s *session) {
 		f.First = 1
 	}
 	if c.cfg.Sync.wantsChatFrames() {
-		f.Revision = wire.ChatRevision
+		f.Revision = wire.StreamRevision
 		if c.cfg.Sync.OnRevision == nil { // streamed messages come at their end
 			f.End = 1
 		}
@@ -249,7 +250,7 @@ func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 			defer c.mu.Unlock()
 			return c.ended
 		}
-		if err := unknownAt(c.cur, f.Type); err != nil {
+		if err := cmp.Or(unknownAt(c.cur, f.Type), ignoredAt(c.cur, &f)); err != nil {
 			c.mu.Unlock()
 			return err
 		}

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -15,18 +17,23 @@ import (
 // Stream is a stored message that grows, such as the answer of a language model. It is an
 // io.WriteCloser, for one goroutine at a time.
 type Stream struct {
-	c    *Client
-	with Address
-	seq  uint64
+	c      *Client
+	with   Address
+	seq    uint64
+	author uint64 // 0 unless it is exclusive
+	claim  string
+	ctx    context.Context
+	cancel context.CancelCauseFunc
 
 	news chan struct{} // capacity 1: something was written, or Close was called
 	done chan struct{} // closed when run has returned
 
-	mu      sync.Mutex
-	stored  int    // bytes that the cluster has confirmed
-	pending []byte // the others
-	closed  bool
-	err     error // why the stream has failed
+	mu         sync.Mutex
+	stored     int    // bytes that the cluster has confirmed
+	pending    []byte // the others
+	closed     bool
+	incomplete wire.Flag // it was closed by Fail
+	err        error     // why the stream has failed
 }
 
 // Stream stores an empty message that stays open until Close. Recipients get what is written as it comes,
@@ -41,20 +48,58 @@ func (c *Client) Stream(ctx context.Context, to Address, opts ...SendOption) (*S
 	if err != nil {
 		return nil, err
 	}
-	open := func(o *sendOptions) { o.keep, o.open = 1, 1 }
+	var terms wire.Terms
+	open := func(o *sendOptions) {
+		o.keep, o.open, o.terms.Author = 1, 1, rand.Uint64()|1
+		terms = o.terms
+	}
 	r, err := c.SendTo(ctx, to, nil, append(slices.Clip(opts), open)...)
 	if err != nil {
 		return nil, err
 	}
 	s := &Stream{c: c, with: to, seq: r.Seq, news: make(chan struct{}, 1), done: make(chan struct{})}
-	go func() {
-		defer close(s.done)
-		err := s.run(ctx)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.err = err
-	}()
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.claim = cmp.Or(r.claim, wire.ClaimWon) // an older cluster does not say
+	if terms.Exclusive {
+		s.author, s.claim = terms.Author, cmp.Or(r.claim, wire.ClaimHeld)
+	}
+	if terms.Exclusive && !s.Won() {
+		s.finish(wire.Errorf(wire.NotAuthor, "the stream was not won: it is %s", s.claim))
+	} else {
+		go func() { s.finish(s.run(ctx)) }()
+	}
 	return s, nil
+}
+
+func (s *Stream) finish(err error) {
+	s.mu.Lock()
+	s.err = err
+	s.mu.Unlock()
+	s.cancel(err)
+	close(s.done)
+}
+
+// Claim returns wire.ClaimWon if this Stream is the author of its message. Otherwise the key has been used:
+// wire.ClaimHeld says that another author is writing, and wire.ClaimEnded that the message has ended.
+// An Exclusive stream that has not won needs no Close.
+func (s *Stream) Claim() string { return s.claim }
+
+// Won reports whether Claim is wire.ClaimWon.
+func (s *Stream) Won() bool { return s.claim == wire.ClaimWon }
+
+// Context ends with the stream, so pass it to the model. Its cause has the code wire.Stopped about a second
+// after a stop, and wire.NotAuthor once a successor has taken over.
+func (s *Stream) Context() context.Context { return s.ctx }
+
+// SetData is Client.SetData in the name of this author.
+func (s *Stream) SetData(ctx context.Context, json string) error {
+	f := s.frame(wire.TypeData)
+	f.Payload = []byte(json)
+	return s.c.ask(ctx, f, nil)
+}
+
+func (s *Stream) frame(t wire.Type) wire.Frame {
+	return wire.Frame{Type: t, Kind: s.with.kind, To: s.with.to, Seq: s.seq, Author: s.author}
 }
 
 // Seq returns the number of the message in its conversation.
@@ -84,17 +129,26 @@ func (s *Stream) Write(p []byte) (int, error) {
 }
 
 // Close ends the message, and returns once all of it is stored. It may be called again.
-func (s *Stream) Close() error {
+func (s *Stream) Close() error { return s.end(0) }
+
+// Fail is Close, but marks the message as incomplete, such as after an error of the model. No successor
+// begins it again. After Close it changes nothing, so it can be deferred.
+func (s *Stream) Fail() error { return s.end(1) }
+
+func (s *Stream) end(incomplete wire.Flag) error {
 	s.mu.Lock()
-	s.closed = true
+	if !s.closed {
+		s.closed, s.incomplete = true, incomplete
+	}
 	s.mu.Unlock()
 	work.Wake(s.news)
 	<-s.done
 	return s.err
 }
 
-// streamAlive is the time between two signs of life of a stream to which nothing is written.
-const streamAlive = 10 * time.Second
+// streamAlive is the time between two signs of life of a stream to which nothing is written. Their
+// results tell of a stop.
+const streamAlive = time.Second
 
 // run sends all that is pending as one piece, whenever the piece before has its result.
 func (s *Stream) run(ctx context.Context) error {
@@ -110,7 +164,8 @@ func (s *Stream) run(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		s.mu.Lock()
-		f := wire.Frame{Type: wire.TypeAppend, Kind: s.with.kind, To: s.with.to, Seq: s.seq, Offset: uint32(s.stored), Payload: s.pending}
+		f := s.frame(wire.TypeAppend)
+		f.Offset, f.Payload, f.Incomplete = uint32(s.stored), s.pending, s.incomplete
 		if s.closed {
 			f.End = 1
 		}

@@ -35,6 +35,8 @@ export type Reason =
   | "stored"
   | "gone"
   | "full"
+  | "not_author"
+  | "stopped"
   | "joined"
   | "left"
   | "group_closed"
@@ -237,8 +239,11 @@ export interface Reaction {
 
 /** A change to the stored message `seq`. Threads and the inbox apply it by themselves; otherwise see `Message.apply`. */
 export interface Revision {
-  /** `append`: an open message has grown. `end`: it is whole. More kinds may be added. */
-  readonly kind: "edit" | "append" | "end" | "react" | "unreact";
+  /**
+   * `append`: an open message has grown. `end`: it is whole. `restart`: another author has begun it again
+   * with this text. `data`: its data was replaced. More kinds may be added.
+   */
+  readonly kind: "edit" | "append" | "end" | "react" | "unreact" | "restart" | "data";
   readonly with: Conversation;
   readonly seq: string;
   /** The client that made the change, and its user. */
@@ -254,8 +259,12 @@ export interface Revision {
   readonly bytes: Uint8Array;
   /** Of `append`: bytes of the message before the piece. */
   readonly offset: number;
-  /** Of `end`: the author fell silent. */
+  /** Of `end`: the author fell silent or failed. */
   readonly incomplete: boolean;
+  /** Of `end`: the message was stopped. */
+  readonly stopped: boolean;
+  /** Of `data`, `restart` and `end`: the data of the message. */
+  readonly data: unknown;
   /** Of `react` and `unreact`: the key, and how many users have set it now. */
   readonly key: string;
   readonly count: number;
@@ -288,7 +297,15 @@ export interface Member {
   read: string;
 }
 
-export interface StreamOptions extends Pick<SendOptions, "key" | "refs" | "traceparent"> {
+export interface StreamOptions extends Pick<SendOptions, "key" | "data" | "refs" | "traceparent"> {
+  /**
+   * One author at a time: of all devices of this user that open the stream with the same `key`, one wins, and
+   * the others cannot write. Once the winner has been silent for some seconds, the next one that opens it
+   * wins, and begins the text again.
+   */
+  exclusive?: boolean;
+  /** The user who may `stop` it, or "*" for all its readers. */
+  stoppableBy?: string;
   /** Bounds the wait until the empty message is stored. Default: the client's `timeout`. */
   timeout?: number;
   /** Gives the stream up at any time. Half a minute later, the cluster marks the message as incomplete. */
@@ -297,7 +314,7 @@ export interface StreamOptions extends Pick<SendOptions, "key" | "refs" | "trace
 
 /**
  * A stored message that grows, such as the answer of a language model. It survives reconnects, and stays
- * open until `end`, however long nothing is written. So call `end` after a failure of the model, too.
+ * open until `end`, however long nothing is written. So call `fail` after an error of the model.
  */
 export interface Stream {
   readonly with: Conversation;
@@ -309,6 +326,19 @@ export interface Stream {
   readonly write: (payload: Payload) => void;
   /** Ends the message, and resolves once all of it is stored. It may be called again. */
   readonly end: () => Promise<void>;
+  /** Like `end`, but marks the message as incomplete. No successor begins it again. After `end` it changes nothing. */
+  readonly fail: () => Promise<void>;
+  /** `won`: this is the message's author. `held`: another one is writing under this `key`. `ended`: that has ended. */
+  readonly claim: "won" | "held" | "ended";
+  /** Whether `claim` is `won`. An exclusive stream that has not won needs no `end`. */
+  readonly won: boolean;
+  /**
+   * Aborts when the stream cannot go on, so pass it to the model. Its reason is the error that `write` throws
+   * from then on: `stopped` about a second after a stop, or `not_author` once a successor has taken over.
+   */
+  readonly signal: AbortSignal;
+  /** `Client.setData` in the name of this author. */
+  readonly setData: (data: unknown, options?: CallOptions) => Promise<void>;
 }
 
 /** Which users `reactors` and `roster` return. */
@@ -432,7 +462,7 @@ export interface Outgoing {
 }
 
 /** `key` is random by default. A key that is in the outbox already adds nothing. */
-export type EnqueueOptions = Pick<SendOptions, "key" | "refs" | "traceparent">;
+export type EnqueueOptions = Pick<SendOptions, "key" | "data" | "refs" | "traceparent">;
 
 /**
  * One conversation. It loads its latest 30 messages and stays current while it has subscribers. For a
@@ -457,7 +487,7 @@ export interface Thread extends ClientStore<ThreadSnapshot> {
   /**
    * Marks `messages` as read, or without subscribers the whole conversation. It sends nothing if
    * nothing is unread. The SDK never calls it: only the application knows what the user has seen. It stops
-   * before a message that is still being streamed, so call it again when `messages` changes.
+   * before the last messages while they are being streamed, so call it again when `messages` changes.
    */
   readonly markRead: () => Promise<void>;
   readonly recall: (seq: string) => Promise<void>;
@@ -466,6 +496,8 @@ export interface Thread extends ClientStore<ThreadSnapshot> {
   readonly react: (seq: string, key: string, options?: CallOptions) => Promise<void>;
   readonly unreact: (seq: string, key: string, options?: CallOptions) => Promise<void>;
   readonly stream: (options?: StreamOptions) => Promise<Stream>;
+  readonly stop: (seq: string, options?: CallOptions) => Promise<void>;
+  readonly setData: (seq: string, data: unknown, options?: CallOptions) => Promise<void>;
   readonly setMuted: (muted: boolean, options?: CallOptions) => Promise<void>;
   readonly setOwnData: (data: string, options?: CallOptions) => Promise<void>;
 }
@@ -520,6 +552,8 @@ export interface SendOptions {
   key?: string;
   /** Up to 100 stored messages that this one passes on. Needs `keep`. */
   refs?: Ref[];
+  /** Any value of up to 4 KiB in JSON, stored beside the payload. It implies `keep`, and excludes `refs`. */
+  data?: unknown;
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too, unless it is invalid. */
   traceparent?: string;
   timeout?: number;
@@ -686,8 +720,12 @@ export interface Message {
   readonly edited: Date | null;
   /** This stored message is still being streamed. `text` has its whole characters so far. */
   readonly open: boolean;
-  /** Its stream ended because the author fell silent. */
+  /** Its stream ended because the author fell silent or failed. */
   readonly incomplete: boolean;
+  /** Its stream was stopped. */
+  readonly stopped: boolean;
+  /** What its author has stored beside the payload, otherwise undefined. */
+  readonly data: unknown;
   /** Sorted by key. */
   readonly reactions: readonly Reaction[];
   /** `at` of the last revision that this message includes, otherwise "". */
@@ -857,6 +895,13 @@ export class Client {
    * and count it as one message.
    */
   stream(conversation: ConversationName, options?: StreamOptions): Promise<Stream>;
+  /**
+   * Ends an open message with its text so far. This user must have sent it, or be allowed by `stoppableBy`.
+   * A message that has ended stays as it is.
+   */
+  stop(conversation: ConversationName, seq: string, options?: CallOptions): Promise<void>;
+  /** Replaces the data of a message that this user sent. null removes it. */
+  setData(conversation: ConversationName, seq: string, data: unknown, options?: CallOptions): Promise<void>;
   /**
    * Stops or resumes this user's pushes for a conversation. A muted one keeps its own unread count, but is
    * left out of the total. Rejects with `forbidden` unless the conversation is in the user's list.

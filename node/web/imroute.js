@@ -236,6 +236,8 @@ const table = [
   [14, "stored", "final"],
   [15, "gone", "final"],
   [16, "full", "retry-here"],
+  [17, "not_author", "final"],
+  [18, "stopped", "final"],
   [20, "joined", "final"],
   [21, "left", "final"],
   [22, "group_closed", "final"],
@@ -297,6 +299,7 @@ function hidesFirstAttempt(frame, code) {
   if (READS.has(frame.type) || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall" || frame.type === "edit") return code !== codes.gone && code !== codes.forbidden;
+  if (frame.type === "stop" || frame.type === "data") return ![codes.gone, codes.forbidden, codes.not_author].includes(code);
   // Results such as offline describe the recipient, and stay true.
   if (frame.type === "send" && !frame.keep) return [codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
   return true;
@@ -372,6 +375,9 @@ function tell(f, news) {
 /** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
 const CHAT_REVISION = 2;
 
+/** The one that brought the data of messages, and the authors and the stop of streams. */
+const STREAM_REVISION = 3;
+
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
   list: [1, "list conversations"],
@@ -386,6 +392,8 @@ const LATER_CALLS = {
   roster: [CHAT_REVISION, "list the members of a group"],
   prefer: [CHAT_REVISION, "keep preferences"],
   unread: [CHAT_REVISION, "count all unread messages"],
+  data: [STREAM_REVISION, "keep the data of messages"],
+  stop: [STREAM_REVISION, "stop streams or give them an author"],
 };
 
 /**
@@ -395,9 +403,20 @@ const LATER_CALLS = {
  * @returns {ImrouteError | null}
  */
 function tooOldFor(frame, session) {
-  const later = LATER_CALLS[frame.open ? "append" : frame.type];
+  const later = LATER_CALLS[callOf(frame)];
   if (!later || session.revision >= later[0]) return null;
   return new ImrouteError(codes.refused, `node ${session.node} is too old to ${later[1]}: upgrade the cluster`);
+}
+
+/**
+ * A node ignores fields that it does not know, so a frame counts as the call that came with its newest one.
+ * @param {Frame} frame
+ * @returns {string}
+ */
+function callOf(frame) {
+  if (frame.data) return "data";
+  if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
+  return frame.open ? "append" : frame.type;
 }
 
 // ---- utf8.js ----
@@ -645,9 +664,9 @@ function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "refs", "traceparent", "timeout", "signal"],
-  enqueue: ["key", "refs", "traceparent"],
-  stream: ["key", "refs", "traceparent", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "timeout", "signal"],
+  enqueue: ["key", "data", "refs", "traceparent"],
+  stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
   request: ["kind", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;
@@ -769,6 +788,41 @@ function badName(s) {
   if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
   if (wellFormed(s) !== s) return "a surrogate without its other half is no text";
   return "";
+}
+
+// ---- data.js ----
+// The JSON beside the payload of a stored message. Frames have it as text.
+
+const MAX_MESSAGE_DATA = 4 << 10; // bytes
+
+/**
+ * @param {unknown} value
+ * @returns {string} empty for undefined and null
+ */
+function encodeData(value) {
+  if (value === undefined || value === null) return "";
+  let json, cause;
+  try {
+    json = JSON.stringify(value);
+  } catch (err) {
+    cause = err;
+  }
+  if (json === undefined) throw new ImrouteError(codes.bad_request, "data: want a value that JSON can hold", { cause });
+  const size = encoder.encode(json).length;
+  if (size > MAX_MESSAGE_DATA) throw new ImrouteError(codes.too_large, `data of ${size} bytes: at most ${MAX_MESSAGE_DATA}`);
+  return json;
+}
+
+/**
+ * @param {unknown} json a field of a frame
+ * @returns {unknown} undefined if it has no JSON
+ */
+function decodeData(json) {
+  try {
+    return typeof json === "string" && json ? JSON.parse(json) : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 // ---- ids.js ----
@@ -1131,7 +1185,7 @@ class Content {
 }
 
 /**
- * @param {import("./types.js").Frame} f an edit, append, react or unreact frame
+ * @param {import("./types.js").Frame} f the frame of a revision
  * @param {string} me this user
  * @returns {import("../imroute.js").Revision}
  */
@@ -1148,6 +1202,8 @@ function revisionOf(f, me) {
     time: new Date(Number(u64(f, "time"))),
     offset: number(f.offset),
     incomplete: f.incomplete === true,
+    stopped: f.stopped === true,
+    data: decodeData(f.type === "data" ? new Content(f).text : f.data),
     key: text(f.key),
     count: number(f.count),
   };
@@ -1159,7 +1215,7 @@ class Message extends Content {
   #ack;
   #reply;
   #body; // {text, bytes} in place of the frame's payload; a Growing while the message is open
-  constructor(ack, reply, f, me, body) {
+  constructor(ack, reply, f, me, body, data = decodeData(f.data)) {
     super(f);
     this.from = f.from;
     this.user = userOf(text(f.from));
@@ -1182,6 +1238,8 @@ class Message extends Content {
     this.edited = u64(state, "edited") ? new Date(Number(u64(state, "edited"))) : null;
     this.open = state.open === true;
     this.incomplete = state.incomplete === true;
+    this.stopped = state.stopped === true;
+    this.data = this.recalled ? undefined : data;
     this.reactions = reactionsOf(state.reactions);
     this.#body = body ?? (this.open ? new Growing().with(new Content(f).bytes) : null);
     this.traceparent = text(f.traceparent);
@@ -1199,15 +1257,19 @@ class Message extends Content {
   /** Returns this message as it is after a revision from its conversation. */
   apply(revision) {
     if (revision.seq !== this.seq || this.recalled || !isAfter(revision.at, this.revised)) return this;
-    const revised = (fields, body) => {
+    const revised = (fields, body, { data } = this) => {
       const f = { ...stateOf(this), ...fields, revised: revision.at };
-      return new Message(this.#ack, this.#reply, f, this.mine ? this.user : "", body);
+      return new Message(this.#ack, this.#reply, f, this.mine ? this.user : "", body, data);
     };
     switch (revision.kind) {
       case "edit":
         return revised({ edited: revision.time.getTime(), open: false }, revision);
       case "end":
-        return revised({ open: false, incomplete: revision.incomplete }, revision);
+        return revised({ open: false, incomplete: revision.incomplete, stopped: revision.stopped }, revision, revision);
+      case "restart":
+        return revised({ open: true, incomplete: false }, new Growing().with(revision.bytes), revision);
+      case "data":
+        return revised({}, this.#body ?? this, revision);
       case "append": {
         const known = this.open ? this.bytes.length - revision.offset : -1;
         return known < 0 ? this : revised({}, this.#body.with(revision.bytes.subarray(known))); // after a gap, the end brings the text
@@ -1245,8 +1307,8 @@ function identityOf({ from, kind, to, instance, id, epoch, seq, at, replayed, im
  * @param {import("../imroute.js").Message} m
  */
 function stateOf(m) {
-  const { traceparent, refs, open, incomplete, reactions } = m;
-  return { ...identityOf(m), traceparent, refs, open, incomplete, reactions, edited: m.edited?.getTime() };
+  const { traceparent, refs, open, incomplete, stopped, reactions } = m;
+  return { ...identityOf(m), traceparent, refs, open, incomplete, stopped, reactions, edited: m.edited?.getTime() };
 }
 
 /**
@@ -1585,13 +1647,14 @@ class Outbox {
     const { key = randomID(), refs, traceparent } = options;
     if (typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key: want a text that is not empty");
     const { size, field, value } = encodePayload(payload);
+    const data = decodeData(encodeData(options.data)); // a checked copy
     if (this.#entries.has(key)) return key;
     this.#checkRoom(size);
     const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
       shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null }),
       payload: field === "payload" ? text : bytes,
-      options: { key, refs, traceparent },
+      options: { key, refs, traceparent, data },
       doubtful: false,
       seq: "",
     });
@@ -1800,6 +1863,8 @@ class ThreadView {
       react: client.react.bind(client, of),
       unreact: client.unreact.bind(client, of),
       stream: client.stream.bind(client, of),
+      stop: client.stop.bind(client, of),
+      setData: client.setData.bind(client, of),
       setMuted: client.setMuted.bind(client, of),
       setOwnData: client.setOwnData.bind(client, of),
     });
@@ -1867,8 +1932,9 @@ class ThreadView {
     const summary = this.#list.summary();
     const read = summary?.read ?? "";
     // A mark would cancel the push at the end of an open message, which the user may not stay for.
-    const growing = this.#range.messages.findIndex((m) => m.open && !m.mine && isAfter(m.seq, read));
-    const messages = this.#range.messages.slice(0, growing < 0 ? undefined : growing);
+    // Only the last messages are spared, because an open one must not keep later ones unread.
+    const messages = [...this.#range.messages];
+    while (messages.at(-1)?.open && !messages.at(-1)?.mine) messages.pop();
     const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
     const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
     return unread && isAfter(seq, read) ? seq : "";
@@ -2523,8 +2589,8 @@ class Unfinished {
     const frame = this.#held.get(key)?.frame;
     this.#held.delete(key);
     if (!frame || revision.kind !== "end") return frame;
-    const { at, incomplete, payload, payload_b64 } = f;
-    return { ...frame, open: false, at, revised: at, incomplete, payload, payload_b64 };
+    const { at, incomplete, stopped, data, payload, payload_b64 } = f;
+    return { ...frame, open: false, at, revised: at, incomplete, stopped, data, payload, payload_b64 };
   }
 
   /**
@@ -2683,6 +2749,26 @@ class Stored {
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     await this.#call({ type: "edit", ...checkMessage(conversation, seq), [field]: value }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {unknown} data
+   * @param {{signal?: AbortSignal}} [options]
+   * @param {string} [author] of an exclusive stream
+   */
+  async setData(conversation, seq, data, { signal } = {}, author = undefined) {
+    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {{signal?: AbortSignal}} [options]
+   */
+  async stop(conversation, seq, { signal } = {}) {
+    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
   }
 
   /**
@@ -2873,7 +2959,7 @@ class Stored {
     /** @type {Frame} */
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
-    if (revision >= CHAT_REVISION) frame.revision = CHAT_REVISION;
+    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
@@ -3014,12 +3100,32 @@ function checkMessage(conversation, seq) {
 // Writes a stored message that grows. Whenever a piece has its result, all that was written meanwhile
 // goes out as the next one.
 
-const STREAM_ALIVE = 10_000; // between two signs of life; the cluster waits 30 s for one
+const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
 /** Results after which a piece is sent again. The cluster ignores bytes that it has already. */
 const PASSING = new Set([codes.timeout, codes.unavailable, codes.unknown, codes.overloaded, codes.rate_limited]);
+
+/**
+ * Returns the fields that make a send frame open a stream.
+ * @param {StreamOptions} options
+ */
+function openingOf({ exclusive, stoppableBy }) {
+  if (stoppableBy !== undefined && (typeof stoppableBy !== "string" || !stoppableBy)) {
+    throw new ImrouteError(codes.bad_request, 'stoppableBy: want a user, or "*" for all readers');
+  }
+  return { open: true, author: randomID(), exclusive: exclusive ? true : undefined, stoppable_by: stoppableBy };
+}
+
+/**
+ * @typedef {object} Opened
+ * @property {Conversation} of
+ * @property {string} seq
+ * @property {Stream["claim"]} [claim] an older cluster names none
+ * @property {string} [author] if the stream is exclusive
+ * @property {Stream["setData"]} setData
+ */
 
 class StreamWriter {
   #link;
@@ -3030,7 +3136,9 @@ class StreamWriter {
   /** @type {Uint8Array[]} written since the last piece was made */
   #pending = [];
   #half = ""; // a surrogate whose other half may come with the next write
-  #ending = false;
+  /** @type {{end: true, incomplete?: true} | null} the fields of the last piece */
+  #ending = null;
+  #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
   #idle = false; // #run waits for something to send
@@ -3039,26 +3147,38 @@ class StreamWriter {
   /**
    * @param {Link} link
    * @param {Environment} env
-   * @param {Conversation} of
-   * @param {string} seq of an open message
+   * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, of, seq, signal) {
+  constructor(link, env, { of, seq, author, claim = author ? "held" : "won", setData }, signal) {
     this.#link = link;
     this.#env = env;
-    this.#message = { ...of, seq };
+    this.#message = { ...of, seq, author };
+    const won = claim === "won";
+    if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
     /** Resolves when the message is whole, or the stream has failed. */
     this.done = this.#run().then(() => signal?.removeEventListener("abort", abort));
     /** @type {Stream} */
-    this.api = Object.freeze({ with: Object.freeze(of), seq, write: this.#write.bind(this), end: this.#end.bind(this) });
+    this.api = Object.freeze({
+      with: Object.freeze(of),
+      seq,
+      claim,
+      won,
+      signal: this.#failure.signal,
+      write: this.#write.bind(this),
+      end: () => this.#end({ end: true }),
+      fail: () => this.#end({ end: true, incomplete: true }),
+      setData,
+    });
   }
 
   /** @param {Error} error */
   fail(error) {
     this.#error ??= error;
+    this.#failure.abort(this.#error);
     this.#wake();
   }
 
@@ -3095,9 +3215,10 @@ class StreamWriter {
     if (this.#idle) this.#wake();
   }
 
-  async #end() {
+  /** @param {{end: true, incomplete?: true}} ending */
+  async #end(ending) {
     this.#addHalf();
-    this.#ending = true;
+    this.#ending ??= ending;
     if (this.#idle) this.#wake();
     await this.done;
     if (this.#error) throw this.#error;
@@ -3112,7 +3233,7 @@ class StreamWriter {
       }
       const [piece, end] = [this.#takePending(), this.#ending];
       const { field, value } = encodePayload(piece);
-      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...(end && { end }) });
+      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...end });
       this.#stored += piece.length;
       if (end) return;
     }
@@ -3677,12 +3798,17 @@ class Client {
   /** Sends a message whose frame has further fields. */
   #send(to, payload, options, fields) {
     return new Promise((resolve, reject) => {
-      const { kind = "client", key, keep = key !== undefined, ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
+      const data = encodeData(options.data);
+      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (data) {
+        if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
+        more.data = data;
+      }
       if (key !== undefined) {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
         more.instance = String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
@@ -3700,7 +3826,7 @@ class Client {
     this.#checkAlive();
     const { size, field, value } = payload;
     if (size > this.#maxPayload) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#maxPayload} at most`);
-    const cost = size + byteLength(to) + COST;
+    const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
     if ((this.#bytes > 0 && this.#bytes + cost > this.#cfg.queueBytes) || (ack !== "none" && this.#inFlight >= this.#cfg.maxInFlight)) {
       throw new ImrouteError(codes.overloaded, "too much is waiting in this client: wait for results, or raise queueBytes or maxInFlight");
     }
@@ -3848,13 +3974,25 @@ class Client {
   async stream(conversation, options = {}) {
     const of = checkConversation(conversation);
     warnOfUnknownOptions("stream", options);
-    const { key, refs, traceparent, timeout, signal } = options;
-    const { seq } = await this.#send(of.to, "", { kind: of.kind, keep: true, key, refs, traceparent, timeout, signal }, { open: true });
+    const { key, data, refs, traceparent, timeout, signal } = options;
+    const fields = openingOf(options);
+    const sending = { kind: of.kind, keep: true, key, data, refs, traceparent, timeout, signal };
+    const { seq, claim } = await this.#send(of.to, "", sending, fields);
     this.#checkAlive();
-    const writer = new StreamWriter(this.#link, this.#env, of, seq, signal);
+    const author = fields.exclusive ? fields.author : undefined;
+    const setData = (value, call) => this.#stored.setData(of, seq, value, call, author);
+    const writer = new StreamWriter(this.#link, this.#env, { of, seq, claim, author, setData }, signal);
     this.#streams.add(writer);
     writer.done.then(() => this.#streams.delete(writer));
     return writer.api;
+  }
+
+  stop(conversation, seq, options) {
+    return this.#stored.stop(conversation, seq, options);
+  }
+
+  setData(conversation, seq, data, options) {
+    return this.#stored.setData(conversation, seq, data, options);
   }
 
   setMuted(conversation, muted, options) {
@@ -4443,6 +4581,8 @@ class Client {
         return this.#stored.changed(f);
       case "edit":
       case "append":
+      case "restart":
+      case "data":
       case "react":
       case "unreact":
         return this.#stored.revised(f);
@@ -4687,10 +4827,11 @@ class Client {
     return true;
   }
 
-  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", cause } = {}) {
+  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", claim, cause } = {}) {
     if (!this.#drop(p)) return;
     if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
     const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#env.now() - p.start };
+    if (claim) result.claim = claim;
     if (p.frame.keep) this.#stored.sent(p.frame, code);
     if (p.ack === "none") return void this.#emit("refused", result);
     if (SENT.has(code)) return p.resolve(result);
@@ -4723,6 +4864,7 @@ class Client {
       return;
     }
     const said = { node: text(f.node), count: number(f.count), missed: number(f.missed), missedIds: texts(f.missed_ids), seq: numeral(f, "seq"), at: numeral(f, "at"), text: text(f.text) };
+    said.claim = text(f.claim);
     if (p?.tries > 1 && hidesFirstAttempt(p.frame, code)) this.#settle(p, codes.unknown, { text: inDoubt(code, said.text) });
     else if (p) this.#settle(p, code, said);
     else if (this.#late.delete(id)) return;

@@ -73,6 +73,7 @@ var operationIDs = map[string]string{
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": "markRead",
 
 	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append":            "appendToMessage",
+	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data":               "setMessageData",
 	"GET /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions":          "listReactions",
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}":    "addReaction",
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}": "removeReaction",

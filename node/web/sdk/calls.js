@@ -8,6 +8,9 @@ import { ImrouteError } from "./errors.js";
 /** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
 export const CHAT_REVISION = 2;
 
+/** The one that brought the data of messages, and the authors and the stop of streams. */
+export const STREAM_REVISION = 3;
+
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
   list: [1, "list conversations"],
@@ -22,6 +25,8 @@ const LATER_CALLS = {
   roster: [CHAT_REVISION, "list the members of a group"],
   prefer: [CHAT_REVISION, "keep preferences"],
   unread: [CHAT_REVISION, "count all unread messages"],
+  data: [STREAM_REVISION, "keep the data of messages"],
+  stop: [STREAM_REVISION, "stop streams or give them an author"],
 };
 
 /**
@@ -31,7 +36,18 @@ const LATER_CALLS = {
  * @returns {ImrouteError | null}
  */
 export function tooOldFor(frame, session) {
-  const later = LATER_CALLS[frame.open ? "append" : frame.type];
+  const later = LATER_CALLS[callOf(frame)];
   if (!later || session.revision >= later[0]) return null;
   return new ImrouteError(codes.refused, `node ${session.node} is too old to ${later[1]}: upgrade the cluster`);
+}
+
+/**
+ * A node ignores fields that it does not know, so a frame counts as the call that came with its newest one.
+ * @param {Frame} frame
+ * @returns {string}
+ */
+function callOf(frame) {
+  if (frame.data) return "data";
+  if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
+  return frame.open ? "append" : frame.type;
 }

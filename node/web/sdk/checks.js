@@ -41,9 +41,9 @@ export function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "refs", "traceparent", "timeout", "signal"],
-  enqueue: ["key", "refs", "traceparent"],
-  stream: ["key", "refs", "traceparent", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "timeout", "signal"],
+  enqueue: ["key", "data", "refs", "traceparent"],
+  stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
   request: ["kind", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;

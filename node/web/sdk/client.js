@@ -4,6 +4,7 @@ import { AddressBook, parseAddress, secure } from "./addresses.js";
 import { tooOldFor } from "./calls.js";
 import { badClient, checkConfig, checkConversation, checkFrame, checkRefs, checkSignal, checkTimeout, checkTo, positive, warnOfUnknownOptions } from "./checks.js";
 import { SENT, codeClass, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
+import { encodeData } from "./data.js";
 import { deviceName } from "./device.js";
 import { NO_WEBSOCKET, browser, withResolvers } from "./environment.js";
 import { FAILED, Fault, ImrouteError, complain, faults, isPromise, tell } from "./errors.js";
@@ -22,7 +23,7 @@ import { Probes } from "./probes.js";
 import { Session, deadline, ending, kicked, renewIn, unanswered } from "./session.js";
 import { Snapshots } from "./snapshots.js";
 import { Stored } from "./stored.js";
-import { StreamWriter } from "./stream.js";
+import { openingOf, StreamWriter } from "./stream.js";
 import { startTicker } from "./ticker.js";
 import { byteLength, encoder } from "./utf8.js";
 import { Watches } from "./watches.js";
@@ -232,12 +233,17 @@ export class Client {
   /** Sends a message whose frame has further fields. */
   #send(to, payload, options, fields) {
     return new Promise((resolve, reject) => {
-      const { kind = "client", key, keep = key !== undefined, ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
+      const data = encodeData(options.data);
+      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
       warnOfUnknownOptions("send", options);
       if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (data) {
+        if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
+        more.data = data;
+      }
       if (key !== undefined) {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
         more.instance = String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
@@ -255,7 +261,7 @@ export class Client {
     this.#checkAlive();
     const { size, field, value } = payload;
     if (size > this.#maxPayload) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#maxPayload} at most`);
-    const cost = size + byteLength(to) + COST;
+    const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
     if ((this.#bytes > 0 && this.#bytes + cost > this.#cfg.queueBytes) || (ack !== "none" && this.#inFlight >= this.#cfg.maxInFlight)) {
       throw new ImrouteError(codes.overloaded, "too much is waiting in this client: wait for results, or raise queueBytes or maxInFlight");
     }
@@ -403,13 +409,25 @@ export class Client {
   async stream(conversation, options = {}) {
     const of = checkConversation(conversation);
     warnOfUnknownOptions("stream", options);
-    const { key, refs, traceparent, timeout, signal } = options;
-    const { seq } = await this.#send(of.to, "", { kind: of.kind, keep: true, key, refs, traceparent, timeout, signal }, { open: true });
+    const { key, data, refs, traceparent, timeout, signal } = options;
+    const fields = openingOf(options);
+    const sending = { kind: of.kind, keep: true, key, data, refs, traceparent, timeout, signal };
+    const { seq, claim } = await this.#send(of.to, "", sending, fields);
     this.#checkAlive();
-    const writer = new StreamWriter(this.#link, this.#env, of, seq, signal);
+    const author = fields.exclusive ? fields.author : undefined;
+    const setData = (value, call) => this.#stored.setData(of, seq, value, call, author);
+    const writer = new StreamWriter(this.#link, this.#env, { of, seq, claim, author, setData }, signal);
     this.#streams.add(writer);
     writer.done.then(() => this.#streams.delete(writer));
     return writer.api;
+  }
+
+  stop(conversation, seq, options) {
+    return this.#stored.stop(conversation, seq, options);
+  }
+
+  setData(conversation, seq, data, options) {
+    return this.#stored.setData(conversation, seq, data, options);
   }
 
   setMuted(conversation, muted, options) {
@@ -998,6 +1016,8 @@ export class Client {
         return this.#stored.changed(f);
       case "edit":
       case "append":
+      case "restart":
+      case "data":
       case "react":
       case "unreact":
         return this.#stored.revised(f);
@@ -1242,10 +1262,11 @@ export class Client {
     return true;
   }
 
-  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", cause } = {}) {
+  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", claim, cause } = {}) {
     if (!this.#drop(p)) return;
     if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
     const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#env.now() - p.start };
+    if (claim) result.claim = claim;
     if (p.frame.keep) this.#stored.sent(p.frame, code);
     if (p.ack === "none") return void this.#emit("refused", result);
     if (SENT.has(code)) return p.resolve(result);
@@ -1278,6 +1299,7 @@ export class Client {
       return;
     }
     const said = { node: text(f.node), count: number(f.count), missed: number(f.missed), missedIds: texts(f.missed_ids), seq: numeral(f, "seq"), at: numeral(f, "at"), text: text(f.text) };
+    said.claim = text(f.claim);
     if (p?.tries > 1 && hidesFirstAttempt(p.frame, code)) this.#settle(p, codes.unknown, { text: inDoubt(code, said.text) });
     else if (p) this.#settle(p, code, said);
     else if (this.#late.delete(id)) return;

@@ -19,6 +19,8 @@ const table = [
   [14, "stored", "final"],
   [15, "gone", "final"],
   [16, "full", "retry-here"],
+  [17, "not_author", "final"],
+  [18, "stopped", "final"],
   [20, "joined", "final"],
   [21, "left", "final"],
   [22, "group_closed", "final"],
@@ -80,6 +82,7 @@ export function hidesFirstAttempt(frame, code) {
   if (READS.has(frame.type) || SENT.has(code) || [codes.timeout, codes.unknown, codes.bad_request].includes(code)) return false;
   // The message is gone or another user's, whatever came before.
   if (frame.type === "recall" || frame.type === "edit") return code !== codes.gone && code !== codes.forbidden;
+  if (frame.type === "stop" || frame.type === "data") return ![codes.gone, codes.forbidden, codes.not_author].includes(code);
   // Results such as offline describe the recipient, and stay true.
   if (frame.type === "send" && !frame.keep) return [codes.overloaded, codes.rate_limited, codes.too_large].includes(code);
   return true;

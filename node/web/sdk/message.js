@@ -1,6 +1,7 @@
 // Received messages, their revisions, requests and answers.
 
 import { codes } from "./codes.js";
+import { decodeData } from "./data.js";
 import { Fault } from "./errors.js";
 import { conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, u64, userOf } from "./frames.js";
 import { Growing } from "./growing.js";
@@ -25,7 +26,7 @@ export class Content {
 }
 
 /**
- * @param {import("./types.js").Frame} f an edit, append, react or unreact frame
+ * @param {import("./types.js").Frame} f the frame of a revision
  * @param {string} me this user
  * @returns {import("../imroute.js").Revision}
  */
@@ -42,6 +43,8 @@ export function revisionOf(f, me) {
     time: new Date(Number(u64(f, "time"))),
     offset: number(f.offset),
     incomplete: f.incomplete === true,
+    stopped: f.stopped === true,
+    data: decodeData(f.type === "data" ? new Content(f).text : f.data),
     key: text(f.key),
     count: number(f.count),
   };
@@ -53,7 +56,7 @@ export class Message extends Content {
   #ack;
   #reply;
   #body; // {text, bytes} in place of the frame's payload; a Growing while the message is open
-  constructor(ack, reply, f, me, body) {
+  constructor(ack, reply, f, me, body, data = decodeData(f.data)) {
     super(f);
     this.from = f.from;
     this.user = userOf(text(f.from));
@@ -76,6 +79,8 @@ export class Message extends Content {
     this.edited = u64(state, "edited") ? new Date(Number(u64(state, "edited"))) : null;
     this.open = state.open === true;
     this.incomplete = state.incomplete === true;
+    this.stopped = state.stopped === true;
+    this.data = this.recalled ? undefined : data;
     this.reactions = reactionsOf(state.reactions);
     this.#body = body ?? (this.open ? new Growing().with(new Content(f).bytes) : null);
     this.traceparent = text(f.traceparent);
@@ -93,15 +98,19 @@ export class Message extends Content {
   /** Returns this message as it is after a revision from its conversation. */
   apply(revision) {
     if (revision.seq !== this.seq || this.recalled || !isAfter(revision.at, this.revised)) return this;
-    const revised = (fields, body) => {
+    const revised = (fields, body, { data } = this) => {
       const f = { ...stateOf(this), ...fields, revised: revision.at };
-      return new Message(this.#ack, this.#reply, f, this.mine ? this.user : "", body);
+      return new Message(this.#ack, this.#reply, f, this.mine ? this.user : "", body, data);
     };
     switch (revision.kind) {
       case "edit":
         return revised({ edited: revision.time.getTime(), open: false }, revision);
       case "end":
-        return revised({ open: false, incomplete: revision.incomplete }, revision);
+        return revised({ open: false, incomplete: revision.incomplete, stopped: revision.stopped }, revision, revision);
+      case "restart":
+        return revised({ open: true, incomplete: false }, new Growing().with(revision.bytes), revision);
+      case "data":
+        return revised({}, this.#body ?? this, revision);
       case "append": {
         const known = this.open ? this.bytes.length - revision.offset : -1;
         return known < 0 ? this : revised({}, this.#body.with(revision.bytes.subarray(known))); // after a gap, the end brings the text
@@ -139,8 +148,8 @@ function identityOf({ from, kind, to, instance, id, epoch, seq, at, replayed, im
  * @param {import("../imroute.js").Message} m
  */
 function stateOf(m) {
-  const { traceparent, refs, open, incomplete, reactions } = m;
-  return { ...identityOf(m), traceparent, refs, open, incomplete, reactions, edited: m.edited?.getTime() };
+  const { traceparent, refs, open, incomplete, stopped, reactions } = m;
+  return { ...identityOf(m), traceparent, refs, open, incomplete, stopped, reactions, edited: m.edited?.getTime() };
 }
 
 /**

@@ -8,6 +8,7 @@
 /** @import { ImrouteError as Failure } from "../imroute.js" */
 import { warnOfUnknownOptions } from "./checks.js";
 import { codes, inDoubt } from "./codes.js";
+import { decodeData, encodeData } from "./data.js";
 import { ImrouteError } from "./errors.js";
 import { encodePayload, isAfter } from "./frames.js";
 import { randomID } from "./ids.js";
@@ -66,13 +67,14 @@ export class Outbox {
     const { key = randomID(), refs, traceparent } = options;
     if (typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key: want a text that is not empty");
     const { size, field, value } = encodePayload(payload);
+    const data = decodeData(encodeData(options.data)); // a checked copy
     if (this.#entries.has(key)) return key;
     this.#checkRoom(size);
     const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
       shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null }),
       payload: field === "payload" ? text : bytes,
-      options: { key, refs, traceparent },
+      options: { key, refs, traceparent, data },
       doubtful: false,
       seq: "",
     });

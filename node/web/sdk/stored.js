@@ -3,9 +3,10 @@
 
 /** @import { Conversation, ConversationList, ListPage, Member, Message, Page, Payload, Revision, Sync, UserPage } from "../imroute.js" */
 /** @import { Frame, Link, News } from "./types.js" */
-import { CHAT_REVISION, tooOldFor } from "./calls.js";
+import { CHAT_REVISION, STREAM_REVISION, tooOldFor } from "./calls.js";
 import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkSignal, checkTo } from "./checks.js";
 import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
+import { encodeData } from "./data.js";
 import { ImrouteError, tell } from "./errors.js";
 import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64, userOf } from "./frames.js";
 import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
@@ -153,6 +154,26 @@ export class Stored {
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
     await this.#call({ type: "edit", ...checkMessage(conversation, seq), [field]: value }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {unknown} data
+   * @param {{signal?: AbortSignal}} [options]
+   * @param {string} [author] of an exclusive stream
+   */
+  async setData(conversation, seq, data, { signal } = {}, author = undefined) {
+    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {{signal?: AbortSignal}} [options]
+   */
+  async stop(conversation, seq, { signal } = {}) {
+    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
   }
 
   /**
@@ -343,7 +364,7 @@ export class Stored {
     /** @type {Frame} */
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
-    if (revision >= CHAT_REVISION) frame.revision = CHAT_REVISION;
+    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts

@@ -2,19 +2,40 @@
 // Writes a stored message that grows. Whenever a piece has its result, all that was written meanwhile
 // goes out as the next one.
 
-/** @import { Conversation, Environment, Payload, Stream } from "../imroute.js" */
+/** @import { Conversation, Environment, Payload, Stream, StreamOptions } from "../imroute.js" */
 /** @import { Frame, Link } from "./types.js" */
 import { tooOldFor } from "./calls.js";
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { encodePayload, number, payloadBytes, text } from "./frames.js";
+import { randomID } from "./ids.js";
 
-const STREAM_ALIVE = 10_000; // between two signs of life; the cluster waits 30 s for one
+const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
 /** Results after which a piece is sent again. The cluster ignores bytes that it has already. */
 const PASSING = new Set([codes.timeout, codes.unavailable, codes.unknown, codes.overloaded, codes.rate_limited]);
+
+/**
+ * Returns the fields that make a send frame open a stream.
+ * @param {StreamOptions} options
+ */
+export function openingOf({ exclusive, stoppableBy }) {
+  if (stoppableBy !== undefined && (typeof stoppableBy !== "string" || !stoppableBy)) {
+    throw new ImrouteError(codes.bad_request, 'stoppableBy: want a user, or "*" for all readers');
+  }
+  return { open: true, author: randomID(), exclusive: exclusive ? true : undefined, stoppable_by: stoppableBy };
+}
+
+/**
+ * @typedef {object} Opened
+ * @property {Conversation} of
+ * @property {string} seq
+ * @property {Stream["claim"]} [claim] an older cluster names none
+ * @property {string} [author] if the stream is exclusive
+ * @property {Stream["setData"]} setData
+ */
 
 export class StreamWriter {
   #link;
@@ -25,7 +46,9 @@ export class StreamWriter {
   /** @type {Uint8Array[]} written since the last piece was made */
   #pending = [];
   #half = ""; // a surrogate whose other half may come with the next write
-  #ending = false;
+  /** @type {{end: true, incomplete?: true} | null} the fields of the last piece */
+  #ending = null;
+  #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
   #idle = false; // #run waits for something to send
@@ -34,26 +57,38 @@ export class StreamWriter {
   /**
    * @param {Link} link
    * @param {Environment} env
-   * @param {Conversation} of
-   * @param {string} seq of an open message
+   * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, of, seq, signal) {
+  constructor(link, env, { of, seq, author, claim = author ? "held" : "won", setData }, signal) {
     this.#link = link;
     this.#env = env;
-    this.#message = { ...of, seq };
+    this.#message = { ...of, seq, author };
+    const won = claim === "won";
+    if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
     if (signal?.aborted) abort();
     signal?.addEventListener("abort", abort);
     /** Resolves when the message is whole, or the stream has failed. */
     this.done = this.#run().then(() => signal?.removeEventListener("abort", abort));
     /** @type {Stream} */
-    this.api = Object.freeze({ with: Object.freeze(of), seq, write: this.#write.bind(this), end: this.#end.bind(this) });
+    this.api = Object.freeze({
+      with: Object.freeze(of),
+      seq,
+      claim,
+      won,
+      signal: this.#failure.signal,
+      write: this.#write.bind(this),
+      end: () => this.#end({ end: true }),
+      fail: () => this.#end({ end: true, incomplete: true }),
+      setData,
+    });
   }
 
   /** @param {Error} error */
   fail(error) {
     this.#error ??= error;
+    this.#failure.abort(this.#error);
     this.#wake();
   }
 
@@ -90,9 +125,10 @@ export class StreamWriter {
     if (this.#idle) this.#wake();
   }
 
-  async #end() {
+  /** @param {{end: true, incomplete?: true}} ending */
+  async #end(ending) {
     this.#addHalf();
-    this.#ending = true;
+    this.#ending ??= ending;
     if (this.#idle) this.#wake();
     await this.done;
     if (this.#error) throw this.#error;
@@ -107,7 +143,7 @@ export class StreamWriter {
       }
       const [piece, end] = [this.#takePending(), this.#ending];
       const { field, value } = encodePayload(piece);
-      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...(end && { end }) });
+      await this.#deliver({ type: "append", ...this.#message, offset: this.#stored, [field]: value, ...end });
       this.#stored += piece.length;
       if (end) return;
     }

@@ -74,6 +74,8 @@ export class ThreadView {
       react: client.react.bind(client, of),
       unreact: client.unreact.bind(client, of),
       stream: client.stream.bind(client, of),
+      stop: client.stop.bind(client, of),
+      setData: client.setData.bind(client, of),
       setMuted: client.setMuted.bind(client, of),
       setOwnData: client.setOwnData.bind(client, of),
     });
@@ -141,8 +143,9 @@ export class ThreadView {
     const summary = this.#list.summary();
     const read = summary?.read ?? "";
     // A mark would cancel the push at the end of an open message, which the user may not stay for.
-    const growing = this.#range.messages.findIndex((m) => m.open && !m.mine && isAfter(m.seq, read));
-    const messages = this.#range.messages.slice(0, growing < 0 ? undefined : growing);
+    // Only the last messages are spared, because an open one must not keep later ones unread.
+    const messages = [...this.#range.messages];
+    while (messages.at(-1)?.open && !messages.at(-1)?.mine) messages.pop();
     const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
     const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
     return unread && isAfter(seq, read) ? seq : "";

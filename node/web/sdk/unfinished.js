@@ -35,8 +35,8 @@ export class Unfinished {
     const frame = this.#held.get(key)?.frame;
     this.#held.delete(key);
     if (!frame || revision.kind !== "end") return frame;
-    const { at, incomplete, payload, payload_b64 } = f;
-    return { ...frame, open: false, at, revised: at, incomplete, payload, payload_b64 };
+    const { at, incomplete, stopped, data, payload, payload_b64 } = f;
+    return { ...frame, open: false, at, revised: at, incomplete, stopped, data, payload, payload_b64 };
   }
 
   /**

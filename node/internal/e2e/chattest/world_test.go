@@ -127,6 +127,12 @@ func (w *world) feed() string {
 			if c.Payload != nil {
 				text += ":" + *c.Payload
 			}
+			if c.Stopped {
+				text += "(stopped)"
+			}
+			if c.Seq != 0 {
+				text += string(c.Data)
+			}
 			if c.Key != "" {
 				text += fmt.Sprintf(":%s:%s=%d", c.From, c.Key, *c.Count)
 			}
@@ -274,6 +280,10 @@ func show(messages []client.Message) string {
 		if m.Incomplete {
 			text += "(incomplete)"
 		}
+		if m.Stopped {
+			text += "(stopped)"
+		}
+		text += m.Data
 		if !m.Edited.IsZero() {
 			text += "(edited)"
 		}
