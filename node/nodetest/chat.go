@@ -63,6 +63,10 @@ func (w *Workload) startChat(t testing.TB) {
 			w.addScreen(user, habit)
 		}
 	}
+	if w.o.rivals {
+		w.chat.working.Add(1)
+		w.wg.Go(w.compete)
+	}
 }
 
 // chatter makes the changes of one user, one after another. Only its streams run beside them.

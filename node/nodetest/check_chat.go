@@ -79,6 +79,7 @@ func listReactions(all []client.Reaction) string {
 // checkChat: the store has every acknowledged change and nothing else, and every device shows the store's
 // texts, reactions and unread counts.
 func checkChat(e *chatEvidence) (out []string) {
+	out = checkAuthors(e.Posts)
 	for _, user := range chatters {
 		for _, with := range partners(user) {
 			in := seat{user, with}

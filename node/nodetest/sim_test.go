@@ -152,7 +152,7 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			w := s.c.Load(t, LoadOptions{
 				Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true,
 				MQTT: withMQTT, values: true, hoarder: true, club: true,
-				chat: true, awaitSilence: seed%4 == 0,
+				chat: true, rivals: true, awaitSilence: seed%4 == 0,
 			})
 			rooms := usePrivateRooms(w)
 			s.torment(length)

@@ -38,6 +38,7 @@ type LoadOptions struct {
 	club      bool          // with MQTT: clients try the rules of private groups; needs the newest feature level too
 
 	chat         bool // with Writers: users edit, react and stream; needs the newest feature level
+	rivals       bool // with chat: workers compete for answers, and pause for long enough to be replaced
 	awaitSilence bool // with chat: the check waits half a minute for the store to end the streams of silent authors
 }
 

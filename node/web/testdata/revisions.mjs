@@ -103,6 +103,41 @@ async function streamsThatFail() {
   await assert.rejects(orphan.end(), { reason: "bye" });
 }
 
+async function answersWithAnAuthor() {
+  const [one, two, fay] = [await openTab("ai", 1, "fay"), await openTab("ai", 2, "fay"), await openTab("fay", 1, "ai")];
+  await fay.client.send("ai", "why?", { data: { topic: "é" } });
+  await until(() => assert.deepEqual(one.last()?.data, { topic: "é" }));
+  await assert.rejects(fay.thread.send("", { data: "x".repeat(5000) }), { reason: "too_large" });
+
+  const options = { key: "answer", exclusive: true, stoppableBy: "fay" };
+  const death = new AbortController();
+  const first = await one.thread.stream({ ...options, data: 1, signal: death.signal });
+  let second = await two.thread.stream(options);
+  assert.deepEqual([first.claim, second.claim, second.signal.aborted], ["won", "held", true]);
+  assert.throws(() => second.write("no"), { reason: "not_author" });
+  first.write("Yes, you can");
+  await until(() => assert.deepEqual([fay.last().text, fay.last().data], ["Yes, you can", 1]));
+  death.abort();
+  while (!second.won) second = await pause(250).then(() => two.thread.stream(options));
+  second.write("No");
+  await until(() => assert.deepEqual([fay.last().text, fay.last().data, fay.last().open], ["No", undefined, true]));
+  await second.setData(["source"]);
+  await until(() => assert.deepEqual([fay.last().text, fay.last().data], ["No", ["source"]]));
+
+  // The open message keeps no later one unread.
+  await (await one.thread.stream()).fail();
+  await until(() => assert.equal(fay.last().incomplete, true));
+  await fay.thread.markRead();
+  assert.equal(await fay.client.unread(), 0);
+
+  await fay.thread.stop(second.seq);
+  await until(() => assert.equal(second.signal.reason?.reason, "stopped"));
+  await until(() => {
+    const { text, open, stopped, data } = fay.thread.getSnapshot().messages[1];
+    assert.deepEqual([text, open, stopped, data], ["No", false, true, ["source"]]);
+  });
+}
+
 async function aStreamOverAFailover() {
   const [bot, eve] = [await openTab("bot", 0, "eve"), await openTab("eve", 0, "bot")];
   const answer = Array.from({ length: 300 }, (_, i) => `${i} größer 漢字 😀`).join(" ");
@@ -142,5 +177,6 @@ async function aStreamOverAFailover() {
 
 await editsAndReactions();
 await streamsThatFail();
+await answersWithAnAuthor();
 await aStreamOverAFailover();
 console.log('"ok"');

@@ -34,6 +34,7 @@ var entrances = []entrance{
 	{name: "HTTP with QoS 0", open: byHTTP(0)},
 	{name: "HTTP with QoS 1", stored: true, open: byHTTP(1)},
 	{name: "edit", stored: true, revises: samHasSaid, open: byEdit},
+	{name: "data", stored: true, revises: samHasSaid, open: byData},
 	{name: "piece", stored: true, revises: samHasSaid, open: byPiece},
 	{name: "reaction", stored: true, revises: samCanRead, open: byReaction},
 }

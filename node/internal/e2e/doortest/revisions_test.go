@@ -16,7 +16,7 @@ func (s *scene) inFeed() bool {
 		page, err = s.Admin.Changes(s.ctx(), admin.ChangeQuery{Tenant: &s.tenant, Since: page.Next})
 		s.check(err)
 		for _, c := range page.Changes {
-			if c.Key == secret || c.Payload != nil && *c.Payload == secret {
+			if c.Key == secret || c.Data == `"`+secret+`"` || c.Payload != nil && *c.Payload == secret {
 				return true
 			}
 		}
@@ -44,6 +44,15 @@ func byEdit(s *scene) func() {
 	return func() {
 		if sam != nil {
 			_ = sam.Edit(s.ctx(), client.ToGroup(room), s.said, []byte(secret)) // the feed tells what became of it
+		}
+	}
+}
+
+func byData(s *scene) func() {
+	sam := s.sdk("sam", nil)
+	return func() {
+		if sam != nil {
+			_ = sam.SetData(s.ctx(), client.ToGroup(room), s.said, `"`+secret+`"`) // likewise
 		}
 	}
 }

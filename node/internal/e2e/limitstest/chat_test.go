@@ -11,6 +11,9 @@ var chatTrials = map[string]trial{
 	"`data` of a [room](../build/groups.md#rooms)": request("PUT /v1/groups/titled", `{"data":%s}`, func(n int) string { return text(n - len(`""`)) }),
 	"messages in one import":                       request("POST /v1/import", `{"messages":[%s]}`, imported),
 
+	"`data` of a stored message": request("POST /v1/messages", `{"kind":"user","to":"bob","payload":"","data":%s}`,
+		func(n int) string { return text(n - len(`""`)) }),
+
 	"a user's own data for a conversation": tryOwnData,
 	"reactions to a stored message":        tryReactions,
 }

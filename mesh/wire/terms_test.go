@@ -1,0 +1,40 @@
+package wire
+
+import (
+	"math"
+	"strings"
+	"testing"
+)
+
+// A released SDK ends its session over a longer header.
+func TestLargestDataFitsTheHeader(t *testing.T) {
+	const most = math.MaxUint64
+	name := strings.Repeat("n", maxName)
+	f := Frame{
+		Type: TypeEntry, From: name, To: name, Instance: most, Re: most, Seq: most, At: most, Time: most,
+		Revised: most, Edited: most, Stopped: 1, Data: strings.Repeat("1", MaxMessageData),
+	}
+	for range MaxReactionKeys {
+		f.Reactions = append(f.Reactions, Reaction{Key: name[:MaxReactionKey], Count: math.MaxUint32, Own: true})
+	}
+	if size, err := len(AppendFrame(nil, &f)), f.Validate(false); err != nil || size > min(MaxHeader, FrameSize(&f)) {
+		t.Errorf("%d bytes, and FrameSize says %d: %v", size, FrameSize(&f), err)
+	}
+}
+
+func TestWrongTermsAreRefused(t *testing.T) {
+	for want, f := range map[string]Frame{
+		"set keep":         {Data: "1"},
+		"must be JSON":     {Keep: 1, Data: "{"},
+		"at most 4096":     {Keep: 1, Data: strings.Repeat("1", MaxMessageData+1)},
+		"forwards others":  {Keep: 1, Data: "1", Refs: []Ref{{To: "bob", Seq: 1}}},
+		"only for open":    {Keep: 1, StoppableBy: "bob"},
+		"needs an author":  {Keep: 1, Open: 1, Exclusive: 1},
+		"without a device": {Keep: 1, Open: 1, StoppableBy: "bob/phone"},
+	} {
+		f.Type, f.To, f.ID = TypeSend, "bob", 1
+		if err := f.Validate(true); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+}
