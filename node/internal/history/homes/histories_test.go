@@ -100,6 +100,24 @@ func (s *story) silence(kind history.Kind) history.Op {
 	return o
 }
 
+// successor makes the Claim of a stalled stream, or the piece that follows it.
+func (s *story) successor(kind history.Kind) history.Op {
+	o := s.silence(history.Stall)
+	s.apply(o)
+	o.Kind, o.ID, o.Streamed, o.Exclusive, o.Author, o.Data = history.Claim, 0, true, true, s.nextID(), "{}"
+	if kind == history.Reappend {
+		s.apply(o)
+		o.Kind, o.Streamed, o.Data, o.Payload = history.Append, false, "", s.text()
+	}
+	return o
+}
+
+func (s *story) data(kind history.Kind) history.Op {
+	o := s.byAuthor(kind)
+	o.Payload = fmt.Append(nil, s.nextID())
+	return o
+}
+
 func (s *story) reaction(kind history.Kind) history.Op {
 	o := s.byAuthor(history.React)
 	o.Payload = []byte(pick(s, []string{"+", "👍"}))
@@ -151,6 +169,11 @@ var makers = map[history.Kind]func(*story, history.Kind) history.Op{
 	history.Retract:    (*story).reaction,
 	history.Append:     (*story).piece,
 	history.End:        (*story).piece,
+	history.Stop:       (*story).onOpen,
+	history.Stall:      (*story).silence,
+	history.Claim:      (*story).successor,
+	history.Reappend:   (*story).successor,
+	history.SetData:    (*story).data,
 	history.Abandon:    (*story).silence,
 	history.Command:    (*story).command,
 	history.Check:      (*story).bare,
