@@ -36,7 +36,7 @@ const aboutImctl = "imctl itself"
 // commandGroups sorts the commands of "imctl --help" by task.
 var commandGroups = []struct{ title, names string }{
 	{"Try it out", "dev chat client"},
-	{"Run a cluster", "node cluster deploy store api"},
+	{"Run a cluster", "node cluster deploy store backup api"},
 	{"Clients and their messages", "route presence group service user history conversation mqtt"},
 	{"Diagnose and measure", "doctor top trace raft bench"},
 	{aboutImctl, "context version"},

@@ -37,6 +37,10 @@ const environmentHelp = `Environment variables of imctl
   IMROUTE_NAME, IMROUTE_CLIENT_WS, …  set the flag of that name for "node start"
   IMROUTE_STORE_FILE, …  the same, with the value read from a file
 
+  AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY  credentials for backups in S3. Also
+                     AWS_SESSION_TOKEN, AWS_PROFILE, AWS_REGION, AWS_ENDPOINT_URL and
+                     AWS_CA_BUNDLE work as in Amazon's tools
+
   OTEL_EXPORTER_OTLP_ENDPOINT  "node start" sends spans to this OTLP receiver over
                      HTTP, for messages whose senders give a traceparent. Also
                      _HEADERS, _TIMEOUT, _COMPRESSION, _CERTIFICATE, _CLIENT_CERTIFICATE

@@ -149,6 +149,8 @@ type Config struct {
 	// 0: as the disk allows.
 	StoreMax uint64
 
+	Backups Backups // default: none
+
 	// For tests: the feature level that this node claims, and how long certificates are valid.
 	FeatureLevel uint32        // default raftfsm.MaxFeatureLevel
 	CertValidity time.Duration // default 90 days; renewed after two thirds
@@ -207,6 +209,9 @@ func (c *Config) validate() error {
 		return err
 	}
 	if err := c.validateClientTLS(); err != nil {
+		return err
+	}
+	if err := c.Backups.validate(); err != nil {
 		return err
 	}
 	c.Discover.Choose(c.Join)

@@ -24,4 +24,5 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallCensus, n.counts.Handle)
 	handle(wire.CallClock, wire.Answer(n.handleClock))
 	n.ops.Register()
+	n.mesh.Handle(wire.CallBackups, wire.Answer(n.backups.Answer))
 }

@@ -22,6 +22,7 @@ type nodeMetrics struct {
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = observe.New(observe.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
+		Upkeep: n.upkeep,
 		AdminRefused: func() uint64 {
 			if n.admin == nil {
 				return 0
@@ -30,6 +31,19 @@ func (n *Node) openMetrics() (err error) {
 		},
 	})
 	return err
+}
+
+func (n *Node) upkeep() observe.Upkeep {
+	backups := n.backups.Status()
+	u := observe.Upkeep{
+		LastBackup: backups.Newest, BackupOverdue: backups.Overdue, BackupFailures: backups.Failures,
+		CertificateEnds: map[string]int64{}, CertificatesExpiring: map[string]int{},
+	}
+	for _, source := range n.certificates() {
+		u.CertificateEnds[source.Name] = source.Ends.Unix()
+		u.CertificatesExpiring[source.Name] = len(source.Ending)
+	}
+	return u
 }
 
 // Build describes this program. The commit is empty if the build did not record it, as with

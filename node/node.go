@@ -27,6 +27,7 @@ import (
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/hook"
 	"imroute/node/internal/access/revocation"
+	"imroute/node/internal/api/autobackup"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history/lastseen"
@@ -71,6 +72,7 @@ type Node struct {
 	revoked  *revocation.Lists // nil without MQTTOptions.ClientCRL
 	gateway  *gateway.Gateway
 	ops      *ops.Ops
+	backups  *autobackup.Scheduler
 	admin    *server.Server
 	lead     *lead.Leader
 	quorum   *quorum.Client
@@ -278,6 +280,8 @@ func (n *Node) makeParts() (err error) {
 	n.own = n.newOwner()
 	n.lead = n.newLeader()
 	n.ops = n.newOps()
+	n.backups = n.newBackups()
+	n.trackCertificates()
 	n.program = hold.New(hold.Config{
 		Name: "node:" + n.name, Log: n.log, Connect: n.gateway.Connect, CloseAll: n.gateway.ClosePrograms,
 		LeaseLeft: n.sessions.LeaseLeft,
@@ -333,7 +337,7 @@ func (n *Node) run() {
 		}
 	})
 	for _, run := range []func(context.Context){
-		n.removals.Run, n.wall.Run,
+		n.removals.Run, n.wall.Run, n.backups.Run,
 		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })

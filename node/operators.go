@@ -35,7 +35,7 @@ func (n *Node) newOps() *ops.Ops {
 
 func (n *Node) hints() []string {
 	return slices.Concat(n.loginHints(), n.cfg.mqttListeners().Hints(n.revoked), n.accountHints(), n.stored.Hints(), n.sessions.Hints(),
-		n.keep.Hints(), n.roomHints())
+		n.keep.Hints(), n.roomHints(), n.certificateHints(), n.backups.Status().Hints)
 }
 
 // wholeBackend has every call of the API. The server would answer a missing one with "not found".
@@ -100,6 +100,7 @@ func (n *Node) problems() (out []string) {
 			"If it lasts, add processors or nodes, or check --login-rate")
 	}
 	out = append(out, n.hooks.Problems()...)
+	out = append(out, n.backups.Status().Problems...)
 	return append(append(out, n.member.Problems()...), n.backends.Problems()...)
 }
 

@@ -19,6 +19,7 @@ const maxNodes = 9
 var (
 	setName     = regexp.MustCompile(`^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$`) // of a StatefulSet and its Services
 	namespace   = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+	objectName  = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
 	projectName = regexp.MustCompile(`^[a-zA-Z0-9][-\w.]*$`)
 	hostName    = regexp.MustCompile(`^\w([-\w]{0,61}\w)?(\.\w([-\w]{0,61}\w)?)*$`)
 	plainWord   = regexp.MustCompile(`^[-\w./]+$`)
@@ -64,6 +65,9 @@ func (v *values) checkKubernetes() error {
 	}
 	if !namespace.MatchString(v.Namespace) {
 		return kit.Usage("", "--namespace %q: want at most 63 letters, digits and hyphens, all in lower case, with no hyphen first or last", v.Namespace)
+	}
+	if v.ExistingSecret != "" && !objectName.MatchString(v.ExistingSecret) {
+		return kit.Usage("", "--existing-secret: want the name of a Secret, in lower-case letters, digits, hyphens and dots")
 	}
 	if v.Host == "" {
 		return nil

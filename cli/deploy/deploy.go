@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/backups"
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node"
@@ -29,9 +30,9 @@ type output struct {
 }
 
 var outputs = []output{
-	{"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml", []string{"name", "namespace", "nodes", "image", "host", "mqtt"}},
-	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", []string{"hosts", "name", "config", "binary", "mqtt"}},
-	{"compose", "Print a file for Docker Compose", "compose.yaml", []string{"name", "nodes", "image", "mqtt"}},
+	{"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml", withBackups("name", "namespace", "nodes", "image", "host", "mqtt", "existing-secret")},
+	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", withBackups("hosts", "name", "config", "binary", "mqtt")},
+	{"compose", "Print a file for Docker Compose", "compose.yaml", withBackups("name", "nodes", "image", "mqtt")},
 	{"docker", "Print a Dockerfile for an image of one static binary", "Dockerfile", []string{"image"}},
 	{"grafana", "Print a dashboard for Grafana", "grafana.json", nil},
 	{"alerts", "Print alert rules for Prometheus, each with its meaning and remedy", "alerts.yaml", nil},
@@ -56,6 +57,10 @@ type values struct {
 	MQTT      bool   // the nodes serve MQTT too
 	Secret    string // a new one each time
 	Suffix    string // for the name of an object that is new each time
+
+	ExistingSecret string // name of a Secret that replaces the new one
+	Backup         backupValues
+	backupFlags    backups.Flags
 }
 
 func (v *values) flags() *pflag.FlagSet {
@@ -69,6 +74,9 @@ func (v *values) flags() *pflag.FlagSet {
 	flagkind.Text(f, &v.Config, "config", "", "instead of --hosts: path of a file on the machines that has the node's settings")
 	flagkind.Text(f, &v.Binary, "binary", "/usr/local/bin/imctl", "path of imctl on the machines")
 	f.BoolVar(&v.MQTT, "mqtt", false, "also serve MQTT: on port 8883 with TLS, and otherwise on 1883")
+	flagkind.Text(f, &v.ExistingSecret, "existing-secret", "",
+		"`name` of your Secret whose key \"secret\" the nodes share (default: each print makes a new one)")
+	v.backupFlags.Define(f)
 	return f
 }
 
@@ -99,11 +107,14 @@ func newOutputCmd(a *kit.App, o output) *cobra.Command {
 			}
 			return kit.Args(0)(cmd, args)
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(_ *cobra.Command, args []string) (err error) {
 			v.Hosts = append(v.Hosts, kit.SplitAddrs(args...)...)
 			v.dropFinalDots()
 			v.Image = cmp.Or(v.Image, "imroute:"+strings.ReplaceAll(v.Version, "+", "-")) // a tag has no +
 			if err := v.check(o.use); err != nil {
+				return err
+			}
+			if v.Backup, err = planBackups(&v.backupFlags, o.use); err != nil {
 				return err
 			}
 			var b strings.Builder

@@ -14,6 +14,19 @@ var panels = []panel{
 	{"Clients", "Open sessions. After a node fails, its clients appear on the others.", "none", `imroute_sessions`, "{{instance}}"},
 	{"Lease", "Time until a node must stop to deliver. It stays above 0 while the cluster has a quorum.", "s", `imroute_lease_left_seconds`, "{{instance}}"},
 
+	{
+		"Leader", "1: the node leads. Frequent changes point to a slow disk or network.",
+		"none", `imroute_raft_state{state="leader"}`, "{{instance}}",
+	},
+	{
+		"Quorum", "Voters that each node is connected to, itself included, and how many are needed.",
+		"none", `imroute_voters_connected or label_replace(max(imroute_quorum), "instance", "needed", "", "")`, "{{instance}}",
+	},
+	{
+		"Certificates", "Time until the first certificate of each flag or purpose expires.",
+		"s", `min by (source) (imroute_certificate_expiry_timestamp_seconds) - time()`, "{{source}}",
+	},
+
 	{"Messages by result", "Messages a second of clients and of the HTTP API.", "ops", `sum by (result) (rate(imroute_sends_total[$__rate_interval]))`, "{{result}}"},
 	{"Time to the outcome, median", "From a message to one client until its sender hears the outcome.", "s", `histogram_quantile(0.5, sum by (result, le) (rate(imroute_delivery_seconds_bucket[$__rate_interval])))`, "{{result}}"},
 	{"Time to the outcome, slowest 1%", "If only this rises, look for single slow clients or nodes.", "s", `histogram_quantile(0.99, sum by (result, le) (rate(imroute_delivery_seconds_bucket[$__rate_interval])))`, "{{result}}"},
@@ -37,6 +50,11 @@ var panels = []panel{
 	{"Clients by transport", "Open sessions of all nodes.", "none", `sum by (transport) (imroute_transport_sessions)`, "{{transport}}"},
 	{"MQTT messages", "Messages per second that MQTT clients publish.", "ops", `rate(imroute_mqtt_published_total[$__rate_interval])`, "{{instance}}"},
 	{"Shared subscriptions", "Messages per second. refused: all members read too slowly.", "ops", `sum by (result) (rate(imroute_mqtt_shared_total[$__rate_interval]))`, "{{result}}"},
+
+	{
+		"Age of the last backup", "Of automatic backups. 0: there is none.",
+		"s", `time() - max(imroute_backup_last_timestamp_seconds > 0) or vector(0)`, "age",
+	},
 }
 
 // Three charts stand side by side.

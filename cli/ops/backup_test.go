@@ -25,6 +25,18 @@ func TestProgress(t *testing.T) {
 	}
 }
 
+func TestProgressOnATerminal(t *testing.T) {
+	var screen strings.Builder
+	p := &progress{a: kit.NewApp(kit.IOStreams{Err: &screen, ErrTTY: true}), doing: "backing up", total: 100}
+	_, _ = p.Write(make([]byte, 25))
+	_, _ = p.Write(make([]byte, 75))
+	p.end()
+	got := screen.String()
+	if !strings.HasPrefix(got, "\rbacking up: 25 %") || !strings.Contains(got, "100 %") || strings.Count(got, "\n") != 1 {
+		t.Errorf("%q", got)
+	}
+}
+
 type zeros struct{}
 
 func (zeros) ReadAt(b []byte, _ int64) (int, error) { return len(b), nil }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"imroute/cli/internal/backups"
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node"
@@ -22,6 +23,7 @@ type settings struct {
 	follows                                      bool // the mesh listens at its advertised address
 
 	logLevel, logFormat string
+	backup              backups.Flags
 }
 
 // nodeConfig completes the configuration of the node. Others connect to the advertised address of a
@@ -172,6 +174,7 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.DurationVar(&s.Webhook.FriendsTTL, "friends-ttl", 0, "how long an answer of --friends-webhook is valid (default 30s)")
 	flagkind.Keywords(f, &s.Webhook.Events, "webhook-events", "events to send: connected, disconnected, undeliverable, kept, change, publish (default: the first four; --webhook-topics adds publish)")
 	s.hookFlags(f)
+	s.backup.Define(f)
 
 	flagkind.File(f, &s.Journal, "journal", "write every delivery to this file, for tests")
 	f.IntVar(&s.StoreLog, "store-log", 0, "bytes of the log of stored conversations between two snapshots, for tests")

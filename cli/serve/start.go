@@ -122,6 +122,9 @@ func (o *startOptions) run(ctx context.Context) error {
 	if err := o.check(); err != nil {
 		return err
 	}
+	if err := o.planBackups(); err != nil {
+		return err
+	}
 	log, err := newLogger(o.IO.Err, o.logLevel, o.logFormat)
 	if err != nil {
 		return err

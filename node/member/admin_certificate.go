@@ -47,6 +47,9 @@ func (m *Member) AdminCertificate(h *tls.ClientHelloInfo) (*tls.Certificate, err
 	return &m.self.Identity().Cert, nil
 }
 
+// IssuedAdminCertificate returns the last certificate that was signed for the admin API, or nil.
+func (m *Member) IssuedAdminCertificate() *tls.Certificate { return m.adminCert.cert.Load() }
+
 // keepAdminCertificate gets the first certificate as soon as a voter can be asked, and renews it.
 func (m *Member) keepAdminCertificate(ctx context.Context) {
 	err := m.firstAdminCertificate(ctx)

@@ -14,7 +14,7 @@ import (
 	"imroute/node/presence"
 )
 
-// Parts are what is observed. Every field but Hooks is required.
+// Parts are what is observed. Every field but Hooks and Upkeep is required.
 type Parts struct {
 	*ops.Ops
 	Presence *presence.Presence
@@ -24,6 +24,7 @@ type Parts struct {
 
 	Registrations *wire.CodeCounts
 	AdminRefused  func() uint64 // calls of the admin API
+	Upkeep        func() Upkeep
 }
 
 // New makes the values of a node readable for Prometheus.
@@ -34,6 +35,8 @@ func New(p Parts) (*metrics.Metrics, error) {
 		p.messages(v)
 		p.hooks(v)
 		p.cluster(v)
+		p.quorum(v)
+		p.upkeep(v)
 		p.history(v)
 		p.stored(v)
 	})

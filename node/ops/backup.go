@@ -46,6 +46,8 @@ type backupHead struct {
 
 	Blocks     []raftfsm.BlockList `cbor:"9,keyasint,omitempty"`  // from raftfsm.RevisionFeatureLevel on
 	GroupRules []raftfsm.GroupRule `cbor:"10,keyasint,omitempty"` // likewise
+
+	MadeUnix int64 `cbor:"11,keyasint,omitempty"` // only describes the backup; earlier releases ignore it
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -61,12 +63,17 @@ func (h *backupHead) encode() ([]byte, error) {
 func readHead(r io.Reader) (*backupHead, error) {
 	start := make([]byte, backupStart)
 	_, err := io.ReadFull(r, start)
+	if bytes.HasPrefix(start, []byte("age-encryption")) {
+		return nil, admin.Errorf(admin.StatusBadRequest, "the backup is encrypted").
+			WithHint("restore it with `imctl cluster restore --identity FILE`, or decrypt it with age")
+	}
 	rest, ok := bytes.CutPrefix(start, []byte(backupMagic))
 	if !ok {
 		return nil, admin.Errorf(admin.StatusBadRequest, "this is no backup of a cluster").WithHint("give a file that `imctl cluster backup` has written")
 	}
 	newer := admin.Errorf(admin.StatusBadRequest, "a newer version of imroute has made this backup").
 		WithHint("it was %v on all nodes, then restore again", wire.ErrNewer)
+	newer.Err = wire.ErrNewer
 	if err == nil && binary.BigEndian.Uint16(rest) > backupVersion {
 		return nil, newer
 	}
@@ -108,22 +115,35 @@ func (o *Ops) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	h := backupHead{
-		Cluster: o.Table.ClusterID(), Generation: o.Table.Generation(), FeatureLevel: o.Table.FeatureLevel(), Settings: o.Table.Settings(),
-		LoginKeys: o.Table.LoginKeys(), APIKeys: o.Table.APIKeys(), Bans: o.Table.Bans(), Conversations: size,
-		Blocks: o.Table.Grab().BlockLists(), GroupRules: slices.Collect(o.Table.GroupRules().All()),
+	return headOf(o.Table, o.Member.Inherited(), o.now()).stream(conversations, size)
+}
+
+func headOf(table *raftfsm.FSM, inherited raftfsm.Inherited, now time.Time) *backupHead {
+	h := &backupHead{
+		Cluster: table.ClusterID(), Generation: table.Generation(), FeatureLevel: table.FeatureLevel(),
+		Settings: table.Settings(), LoginKeys: table.LoginKeys(), APIKeys: table.APIKeys(), Bans: table.Bans(),
+		Blocks: table.Grab().BlockLists(), GroupRules: slices.Collect(table.GroupRules().All()), MadeUnix: now.Unix(),
 	}
 	// Login tokens outlive the cluster. Admin tokens do not.
-	h.Settings.Inherited = o.Member.Inherited()
+	h.Settings.Inherited = inherited
 	h.Settings.Inherited.Admin = wire.Key{}
+	return h
+}
+
+// stream returns the whole backup and its size. It takes over conversations, which may be nil.
+func (h *backupHead) stream(conversations io.ReadCloser, size int64) (io.ReadCloser, int64, error) {
+	h.Conversations = size
 	head, err := h.encode()
 	if conversations == nil {
 		return io.NopCloser(bytes.NewReader(head)), int64(len(head)), err
 	}
+	if err != nil {
+		return nil, 0, errors.Join(err, conversations.Close())
+	}
 	return struct {
 		io.Reader
 		io.Closer
-	}{io.MultiReader(bytes.NewReader(head), conversations), conversations}, int64(len(head)) + size, err
+	}{io.MultiReader(bytes.NewReader(head), conversations), conversations}, int64(len(head)) + size, nil
 }
 
 // Restore brings a backup into this cluster. The conversations come first: their writer checks

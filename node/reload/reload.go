@@ -5,6 +5,7 @@ package reload
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"log/slog"
@@ -26,8 +27,9 @@ type Files struct {
 	log *slog.Logger
 	now chan struct{} // asks Run to read everything
 
-	mu  sync.Mutex
-	all []*source
+	mu      sync.Mutex
+	all     []*source
+	tracked []tracked
 }
 
 // source is an address, or one or more files that belong together.
@@ -148,6 +150,7 @@ func (f *Files) Certificate(flags, certFile, keyFile string) (*tls.Config, error
 	if err := f.addFiles(s); err != nil {
 		return nil, err
 	}
+	f.Track(flags, func() []*x509.Certificate { return Chain(s.cert.Load()) })
 	return &tls.Config{
 		MinVersion:     tls.VersionTLS12,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return s.cert.Load(), nil },

@@ -54,6 +54,14 @@ func newExporter(cfg Export) (*exporter, error) {
 	return &exporter{cfg: cfg, client: client, sleep: clock.Sleep}, nil
 }
 
+// CertificateFiles returns the paths of the exporter's certificates by their variable. A path may be empty.
+func (e *Export) CertificateFiles() map[string]string {
+	return map[string]string{
+		"OTEL_EXPORTER_OTLP_CERTIFICATE":        e.caFile,
+		"OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE": e.certFile,
+	}
+}
+
 // maxPEM bounds a file of certificates or keys in bytes.
 const maxPEM = 1 << 20
 

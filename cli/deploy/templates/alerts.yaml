@@ -81,3 +81,19 @@ groups:
           summary: "The stored conversations on {{ $labels.instance }} lag behind"
           meaning: The copy of this node lacks changes that the others have. If others fail, messages cannot be stored.
           remedy: Check the disk and the network of the node. `imctl store status` shows all copies.
+      - alert: ImrouteBackupOverdue
+        expr: max(imroute_backup_overdue) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The automatic backup is overdue
+          meaning: If all nodes were lost now, more than one period of changes would be lost with them.
+          remedy: "`imctl cluster health` says why it fails. Check the place that `--backup-to` names, its free space and its credentials."
+      - alert: ImrouteCertificateExpiring
+        expr: imroute_certificates_expiring > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate of {{ $labels.source }} on {{ $labels.instance }} expires soon, or has expired"
+          meaning: Connections that depend on it fail once it has expired.
+          remedy: "`imctl cluster health` names the certificate, its end, and how to replace it."

@@ -2,6 +2,12 @@
 #
 #   imctl deploy docker > Dockerfile      # and build the image as it says
 #   openssl rand -base64 24 > secret
+[[- with .Backup.Folder]]
+#   install -d -m 700 -o 65532 [[.]]
+[[- end]]
+[[- if .Backup.S3]]
+#   $EDITOR backup.env                    # AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...
+[[- end]]
 #   docker compose up --detach --wait
 #   docker compose exec n1 imctl cluster health
 #
@@ -35,6 +41,12 @@ x-node: &node
     - --admin=:7903
     - --admin-node-cert
     - --behind-tls-proxy
+[[- range .Backup.Flags]]
+    - --[[.Name]]=[[.Value]]
+[[- end]]
+[[- if .Backup.S3]]
+  env_file: [{path: backup.env, required: false}]
+[[- end]]
   secrets: [secret]
   restart: unless-stopped
   stop_grace_period: 45s # a node that is stopped first moves its clients to the others
@@ -49,7 +61,7 @@ services:
     <<: *node
     hostname: n[[inc $i]]
     command: [--name=n[[inc $i]], --advertise=n[[inc $i]]]
-    volumes: ["n[[inc $i]]:/home/nonroot"]
+    volumes: ["n[[inc $i]]:/home/nonroot"[[with $.Backup.Folder]], "[[.]]:[[.]]"[[end]]]
     ports: ["127.0.0.1:79[[$i]]1:7901", "127.0.0.1:79[[$i]]2:7902"[[if $.MQTT]], "127.0.0.1:[[add 1883 $i]]:1883"[[end]]]
 [[- end]]
 

@@ -4,6 +4,12 @@
 [[- if .Host]]
 #   kubectl -n [[.Namespace]] create secret tls [[.Name]]-tls --cert=client.crt --key=client.key
 [[- end]]
+[[- if .ExistingSecret]]
+#   kubectl -n [[.Namespace]] create secret generic [[.ExistingSecret]] --from-literal=secret="$(openssl rand -base64 24)"
+[[- end]]
+[[- if .Backup.S3]]
+#   kubectl -n [[.Namespace]] create secret generic [[.Name]]-backup --from-env-file=backup.env  # AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...
+[[- end]]
 #   imctl deploy kubernetes ... | kubectl apply -f -
 #   kubectl -n [[.Namespace]] exec [[.Name]]-0 -- imctl cluster health
 #
@@ -20,6 +26,11 @@
 # Clients connect without TLS, from other pods only. For clients elsewhere, print this file with
 # --host, or put a proxy that encrypts in front of the service [[.Name]].
 [[- end]]
+[[- if .Backup.Folder]]
+#
+# The backups need your PersistentVolumeClaim [[.Name]]-backup, with the access mode ReadWriteMany.
+[[- end]]
+[[- if not .ExistingSecret]]
 ---
 # The secret by which the nodes recognise each other. Each print of this file makes a new one under
 # a new name, so the nodes take it over as they restart. Then the former one may be deleted.
@@ -29,6 +40,7 @@ metadata: {name: [[.Name]]-[[.Suffix]], namespace: "[[.Namespace]]"}
 immutable: true
 stringData:
   secret: "[[.Secret]]"
+[[- end]]
 ---
 # A DNS name for each pod. Nodes need each other's names before they are ready.
 apiVersion: v1
@@ -106,6 +118,9 @@ spec:
 [[- if eq .Nodes 1]]
             - {name: IMROUTE_FOUNDERS, value: listed} # pods that "kubectl scale" adds only join
 [[- end]]
+[[- if .Backup.S3]]
+          envFrom: [{secretRef: {name: [[.Name]]-backup, optional: true}}] # not needed if the pod has a role
+[[- end]]
           args: # the same for every node and every start
             - node
             - start
@@ -139,6 +154,9 @@ spec:
             - --behind-tls-proxy
 [[- end]]
             - --log-format=json
+[[- range .Backup.Flags]]
+            - --[[.Name]]=[[.Value]]
+[[- end]]
           ports:
             - {name: mesh, containerPort: 7900, protocol: UDP}
             - {name: discovery, containerPort: 7904, protocol: UDP}
@@ -174,9 +192,16 @@ spec:
 [[- if .Host]]
             - {name: tls, mountPath: /etc/imroute-tls, readOnly: true}
 [[- end]]
+[[- with .Backup.Folder]]
+            - {name: backup, mountPath: [[.]]}
+[[- end]]
       volumes:
+[[- if .Backup.Folder]]
+        - name: backup
+          persistentVolumeClaim: {claimName: [[.Name]]-backup}
+[[- end]]
         - name: secret
-          secret: {secretName: [[.Name]]-[[.Suffix]], defaultMode: 0440}
+          secret: {secretName: [[with .ExistingSecret]]"[[.]]"[[else]][[.Name]]-[[.Suffix]][[end]], defaultMode: 0440}
 [[- if .Host]]
         - name: tls
           secret: {secretName: [[.Name]]-tls, defaultMode: 0440}

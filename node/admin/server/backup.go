@@ -78,6 +78,9 @@ func (s *Server) beginIfSlow(w http.ResponseWriter, prepare func()) (begun bool)
 	return begun
 }
 
+// uploadPause is how many write time-outs the reader of a backup may pause, as it does to upload a part.
+const uploadPause = 12
+
 // slowWriter gives each piece of an answer its own deadline.
 type slowWriter struct {
 	s *Server
@@ -85,7 +88,7 @@ type slowWriter struct {
 }
 
 func (w slowWriter) Write(b []byte) (int, error) {
-	w.s.writeDeadline(w.w, w.s.cfg.WriteTimeout)
+	w.s.writeDeadline(w.w, uploadPause*w.s.cfg.WriteTimeout)
 	return w.w.Write(b)
 }
 

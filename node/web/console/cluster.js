@@ -27,6 +27,19 @@ function rate(node) {
   return (node.detail.sends - old.sends) / seconds;
 }
 
+/**
+ * Shows a problem or a hint, with its remedy in a line of its own.
+ * @param {HTMLElement} li
+ * @param {string} text
+ */
+function drawFinding(li, text) {
+  if (li.firstChild) return;
+  const [, what, remedy] = /^(.*?)(?:: (.*))?$/s.exec(text);
+  li.append(element("b"), element("span"));
+  li.firstElementChild.append(...withCode(what));
+  li.lastElementChild.append(...withCode(remedy ?? ""));
+}
+
 function draw(mayDrain) {
   const { cluster: c, nodes } = latest();
   const rates = new Map(nodes.map((n) => [n.id, rate(n)]));
@@ -42,13 +55,9 @@ function draw(mayDrain) {
 
   $("problems").hidden = c.problems.length === 0;
   $("problem-list").dataset.kind = c.health; // the first problem is the reason
-  show($("problem-list"), "li", c.problems, (p) => p, (li, p) => {
-    if (li.firstChild) return;
-    const [, what, remedy] = /^(.*?)(?:: (.*))?$/s.exec(p);
-    li.append(element("b"), element("span"));
-    li.firstChild.append(...withCode(what));
-    li.lastChild.append(...withCode(remedy ?? ""));
-  });
+  show($("problem-list"), "li", c.problems, (p) => p, drawFinding);
+  $("hints").hidden = !c.hints?.length;
+  show($("hint-list"), "li", c.hints ?? [], (h) => h, drawFinding);
 
   const heads = ["Node", "State", "Role", "Clients", "Messages/s", "Lease", "Free disk", "Disk write", "Up for", "Version"];
   cells($("node-heads"), mayDrain ? [...heads, ""] : heads, [], "th");

@@ -4,6 +4,7 @@ package homes
 
 import (
 	"context"
+	"io"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
@@ -16,6 +17,11 @@ func Choose(host history.Host) history.Home { return &absent{host} }
 
 // Recover does nothing, because the node has no copy.
 func Recover(string, bool, store.Config, []wire.NodeID) error { return nil }
+
+// BackupScratch fails, because this program cannot read a copy.
+func BackupScratch(context.Context, string, store.Config) (io.ReadCloser, int64, error) {
+	return nil, 0, nostore.ErrRefused
+}
 
 // absent implements history.Home for a node without a store. It takes the cluster's choice from the
 // routing table.

@@ -3,6 +3,9 @@
 package homes
 
 import (
+	"context"
+	"io"
+
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/embedded"
@@ -22,4 +25,9 @@ func Choose(host history.Host) history.Home {
 // voters. See store.Recover. raft needs only Local and Logger.
 func Recover(dir string, wasMember bool, raft store.Config, voters []wire.NodeID) error {
 	return embedded.Recover(embedded.GroupConfig{Dir: dir, WasMember: wasMember, Raft: raft}, voters)
+}
+
+// BackupScratch makes a backup from a scratch copy of a stopped node's folder. raft is as for Recover.
+func BackupScratch(ctx context.Context, dir string, raft store.Config) (io.ReadCloser, int64, error) {
+	return embedded.BackupScratch(ctx, embedded.GroupConfig{Dir: dir, WasMember: true, Raft: raft})
 }

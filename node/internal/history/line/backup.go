@@ -51,10 +51,21 @@ func (w *Server) care(s *served, kind byte, in *bufio.Reader) {
 	err = sendFrame(s.out, kind, &r)
 	if from != nil {
 		if err == nil {
-			_, _ = io.Copy(patient{s.conn}, from) // the other side counts the bytes
+			_, _ = io.Copy(uploader{s.conn}, from) // the other side counts the bytes
 		}
 		_ = from.Close()
 	}
+}
+
+// uploadPause is how long the reader of a backup may pause, as it does to upload a part.
+const uploadPause = 2 * time.Minute
+
+// uploader is the connection to such a reader.
+type uploader struct{ net.Conn }
+
+func (u uploader) Write(b []byte) (int, error) {
+	_ = u.SetWriteDeadline(time.Now().Add(uploadPause))
+	return u.Conn.Write(b)
 }
 
 var errBusy error = wire.Errorf(wire.Overloaded, "another backup is being made or restored: try again when that has ended")

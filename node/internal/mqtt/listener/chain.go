@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -38,7 +37,18 @@ func (t TLS) completeChain(spec Spec, base *tls.Config) (*tls.Config, error) {
 		}
 		return current.Load().complete(own)
 	}
-	return conf, t.Files.Add("chain of --mqtt-listener "+spec.Addr, load, spec.Chain)
+	flag := "chain of --mqtt-listener " + spec.Addr
+	if err := t.Files.Add(flag, load, spec.Chain); err != nil {
+		return nil, err
+	}
+	t.Files.Track(flag, func() []*x509.Certificate {
+		whole, err := conf.GetCertificate(nil)
+		if err != nil {
+			return nil
+		}
+		return reload.Chain(whole)[1:] // the first is the listener's own
+	})
+	return conf, nil
 }
 
 // issuers is one version of a Spec.Chain. It is safe for concurrent use.
@@ -94,13 +104,7 @@ func readCertificates(path string) (all []*x509.Certificate, _ error) {
 	return all, nil
 }
 
-// readPEM skips what it cannot parse, as some certificates in a system's bundle.
-func readPEM(file string) (all []*x509.Certificate, _ error) {
+func readPEM(file string) ([]*x509.Certificate, error) {
 	text, err := reload.ReadText(file, maxCAFile)
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-			all = append(all, c)
-		}
-	}
-	return all, err
+	return reload.ParseCertificates(text), err
 }

@@ -72,6 +72,7 @@ func (t TLS) askForCertificates(spec Spec, base *tls.Config) (*tls.Config, error
 		asking.VerifyConnection = t.refuseRevoked
 	}
 	var current atomic.Pointer[tls.Config]
+	var authorities atomic.Pointer[[]*x509.Certificate]
 	load := func() error {
 		text, err := reload.ReadText(spec.ClientCA, maxCAFile)
 		if err != nil {
@@ -83,6 +84,7 @@ func (t TLS) askForCertificates(spec Spec, base *tls.Config) (*tls.Config, error
 			return fmt.Errorf("%s has no certificate in PEM form", spec.ClientCA)
 		}
 		current.Store(conf)
+		authorities.Store(new(reload.ParseCertificates(text)))
 		return nil
 	}
 	flag := "--mqtt-client-ca"
@@ -91,7 +93,11 @@ func (t TLS) askForCertificates(spec Spec, base *tls.Config) (*tls.Config, error
 	}
 	conf := base.Clone()
 	conf.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return current.Load(), nil }
-	return conf, t.Files.Add(flag, load, spec.ClientCA)
+	if err := t.Files.Add(flag, load, spec.ClientCA); err != nil {
+		return nil, err
+	}
+	t.Files.Track(flag, func() []*x509.Certificate { return *authorities.Load() })
+	return conf, nil
 }
 
 func (t TLS) refuseRevoked(state tls.ConnectionState) error {

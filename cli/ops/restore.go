@@ -1,0 +1,113 @@
+package ops
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"imroute/cli/kit"
+	"imroute/node/admin"
+)
+
+const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +
+	"that cluster's authority (--admin-node-cert) refuse this one: give them identity/ca.crt from a data folder of this cluster"
+
+const noAudience = "this cluster refuses login tokens that name an audience (aud), which the former one may have accepted: " +
+	"start every node with --client-audience, or with --client-audience any to accept all"
+
+// refusesAudiences reports whether a node is known to refuse tokens that name an audience. The answer
+// is only advice, so a failure must not prevent the restore.
+func refusesAudiences(ctx context.Context, c *admin.Client) bool {
+	overview, err := c.Overview(ctx)
+	return err == nil && slices.ContainsFunc(overview.Nodes, func(n admin.NodeDetail) bool {
+		return n.Detail != nil && n.Detail.RefusesAudiences
+	})
+}
+
+func newRestoreCmd(a *kit.App) *cobra.Command {
+	var replace bool
+	source := &backupSource{App: a}
+	c := &cobra.Command{
+		Use: "restore FILE", Short: "Bring a backup into a new cluster", Args: kit.Args(1, "FILE"),
+		Long: `Restore gives an empty cluster what "cluster backup" has written to FILE. API keys and login tokens
+of the former cluster work again, until they expire. "cluster rotate client-key" ends those login
+tokens. Clients that are connected have to log in again, which SDKs do by themselves.
+
+FILE may also be s3://BUCKET/KEY, or - for the standard input. These are first copied to a temporary
+file. A cluster with --store takes a backup of the embedded store too, and writes it to its database
+in one transaction.
+
+The new cluster keeps its own certificate authority. Back ends that verify the admin API with the
+former identity/ca.crt need the new one.
+
+What was undone since the backup comes back: revoked API keys, lifted bans and forgotten users.
+
+A damaged file changes nothing. Each node needs free disk space of three times the size of FILE.
+
+With --replace, the cluster need not be empty. Its stored conversations are lost, and those of FILE
+take their place. Its other API keys, bans and blocks stay. In the cluster that made the backup, --replace
+brings back only the conversations, with the rules of "store keep". Clients stay connected. They do
+not hear of messages that are gone.
+
+The numbers of new messages jump, so that none comes twice.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			defer source.close()
+			if err := source.open(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			backup, size, err := source.plain(cmd.Context())
+			if err != nil {
+				return err
+			}
+			upload := &progress{ReaderAt: backup, a: a, doing: "restoring", total: size}
+			return a.FollowAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error {
+				return restore(ctx, a, c, args[0], upload, replace)
+			})
+		},
+	}
+	c.Flags().BoolVar(&replace, "replace", false, "replace what a cluster has that is not empty")
+	source.flags(c.Flags())
+	return c
+}
+
+func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, upload *progress, replace bool) error {
+	if replace {
+		if err := confirmReplace(ctx, a, c); err != nil {
+			return err
+		}
+	}
+	refuses := refusesAudiences(ctx, c)
+	err := c.Restore(ctx, upload, upload.total, replace)
+	upload.end()
+	if err != nil {
+		return err
+	}
+	result := map[string]any{"restored": fullName(file), "bytes": upload.total, "warning": newAuthority}
+	if refuses {
+		result["login_warning"] = noAudience
+	}
+	return a.Answer(result, func() {
+		a.Printf("the cluster has the content of %s\n", file)
+		a.Note("warning: %s", newAuthority)
+		if refuses {
+			a.Note("warning: %s", noAudience)
+		}
+	})
+}
+
+// confirmReplace says what will be lost, and asks for a confirmation.
+func confirmReplace(ctx context.Context, a *kit.App, c *admin.Client) error {
+	st, err := c.StoreStatus(ctx)
+	if err != nil {
+		return err
+	}
+	most := uint64(0)
+	for _, n := range st.Nodes {
+		most = max(most, n.Changes)
+	}
+	if !a.Yes && most > 0 {
+		a.Note("all stored conversations of this cluster, which had %d changes, will be lost for good", most)
+	}
+	return a.Confirm(ctx, "replace what this cluster has by the backup?")
+}

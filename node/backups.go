@@ -1,0 +1,76 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/api/autobackup"
+	"imroute/raftfsm"
+)
+
+// Backups makes the cluster back itself up. One of the nodes that have a place makes each backup.
+type Backups struct {
+	To    BackupPlace   // default: this node makes no backups
+	Every time.Duration // default 24 h; at least a minute
+	Keep  int           // how many of this cluster's backups the place keeps; default 7
+}
+
+// BackupPlace stores backups. The id of its cluster and a time in whole seconds identify each one. A node
+// makes one call at a time.
+type BackupPlace interface {
+	// List returns the times of a cluster's complete backups, in any order.
+	List(ctx context.Context, cluster string) ([]time.Time, error)
+	// Save stores a backup of size bytes, and checks what it has stored. After a success, the node removes
+	// older backups. List must never show an incomplete one.
+	Save(ctx context.Context, cluster string, at time.Time, backup io.Reader, size int64) error
+	Remove(ctx context.Context, cluster string, at time.Time) error
+}
+
+func (b Backups) validate() error {
+	switch {
+	case b.To == nil && (b.Every != 0 || b.Keep != 0):
+		return errors.New("backups need a place: set Backups.To")
+	case b.Every != 0 && b.Every < time.Minute:
+		return fmt.Errorf("backup-every is %v: want at least 1m", b.Every)
+	case b.Keep < 0:
+		return fmt.Errorf("backup-keep is %d: want at least 1", b.Keep)
+	}
+	return nil
+}
+
+// newBackups needs n.ops.
+func (n *Node) newBackups() *autobackup.Scheduler {
+	return autobackup.New(autobackup.Config{
+		Place: n.cfg.Backups.To,
+		Every: cmp.Or(n.cfg.Backups.Every, 24*time.Hour),
+		Keep:  cmp.Or(n.cfg.Backups.Keep, 7),
+
+		Self: n.id, Name: n.name, Cluster: n.ClusterID(), Log: n.log.With("part", "backup"),
+
+		Now:        n.wall.Now,
+		Ready:      func() bool { return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 },
+		Generation: n.fsm.Generation,
+		Peers:      n.backupPeers,
+		Backup:     n.ops.Backup,
+		Exchange: func(ctx context.Context, to wire.NodeID, own autobackup.Report) (r autobackup.Report, err error) {
+			err = n.quorum.Ask(ctx, to, wire.CallBackups, &own, &r)
+			return r, err
+		},
+	})
+}
+
+func (n *Node) backupPeers() map[wire.NodeID]bool {
+	up := map[wire.NodeID]bool{}
+	for _, peer := range n.fsm.Nodes() {
+		if peer.ID != n.id {
+			up[peer.ID] = peer.State != raftfsm.Down
+		}
+	}
+	return up
+}

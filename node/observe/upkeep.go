@@ -1,0 +1,56 @@
+package observe
+
+import (
+	"time"
+
+	"imroute/node/admin/metrics"
+)
+
+// Upkeep is the state of backups and certificates.
+type Upkeep struct {
+	LastBackup     time.Time // zero: none
+	BackupOverdue  bool
+	BackupFailures uint64
+
+	// By the flag or purpose of the certificates: the earliest end in seconds since 1970, and how many end soon.
+	CertificateEnds      map[string]int64
+	CertificatesExpiring map[string]int
+}
+
+func (p *Parts) upkeep(v *metrics.Values) {
+	var u Upkeep
+	if p.Upkeep != nil {
+		u = p.Upkeep()
+	}
+	overdue := 0
+	if u.BackupOverdue {
+		overdue = 1
+	}
+	metrics.Gauge(v, "imroute_backup_last_timestamp_seconds",
+		"When the cluster's last automatic backup began; 0 if there is none, or this node lacks `--backup-to`.",
+		max(u.LastBackup.Unix(), 0))
+	metrics.Gauge(v, "imroute_backup_overdue", "1 while the cluster's automatic backup is overdue.", overdue)
+	metrics.Counter(v, "imroute_backup_failures_total",
+		"Failed attempts of this node to make, list or delete automatic backups.", u.BackupFailures)
+	metrics.GaugeBy(v, "imroute_certificate_expiry_timestamp_seconds",
+		"When the first certificate of a flag or purpose expires.", "source", u.CertificateEnds)
+	metrics.GaugeBy(v, "imroute_certificates_expiring",
+		"Certificates that have expired, or do so within 14 days, or within a fifth of their life if that is less.",
+		"source", u.CertificatesExpiring)
+}
+
+func (p *Parts) quorum(v *metrics.Values) {
+	members, _, _ := p.Store.Members() // none if the configuration is unreadable
+	voters, connected := 0, 0
+	for _, m := range members {
+		if !m.Voter {
+			continue
+		}
+		voters++
+		if m.ID == p.Self || p.Mesh.Connected(m.ID) {
+			connected++
+		}
+	}
+	metrics.Gauge(v, "imroute_quorum", "How many voters must agree.", voters/2+1)
+	metrics.Gauge(v, "imroute_voters_connected", "Voters that this node is connected to, itself included.", connected)
+}
