@@ -131,6 +131,7 @@ func TestImportRules(t *testing.T) {
 		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
 			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/seam")
 			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
+			common = append(common, "imroute/node/internal/api/order")
 			common = append(common, "imroute/node/internal/base/walltime")
 		}
 		for _, imp := range p.Imports {

@@ -92,6 +92,7 @@ type Command struct {
 	Inherited   Inherited        `cbor:"30,keyasint,omitzero"`
 	Blocks      []BlockList      `cbor:"31,keyasint,omitempty"`
 	GroupRules  []GroupRule      `cbor:"32,keyasint,omitempty"`
+	Stamp       wire.Stamp       `cbor:"43,keyasint,omitzero"` // of one ban, block or group rule, see stamps.go
 }
 
 // OpKind names an op of a batch. Numbers are append-only.
@@ -196,6 +197,8 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
+	case c.Stamp != (wire.Stamp{}):
+		return DeliveryFeatureLevel
 	case c.Addrs.MQTT != "", slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Topic.Kind >= wire.TopicFilter }):
 		return FilterFeatureLevel
 	case c.Kind == KindRecover && c.Seq != 0, c.Kind == KindBlock, c.Kind == KindUnblock, c.Kind == KindGroupRules:

@@ -194,6 +194,8 @@ func (sr *snapshotReader) readChunk(kind byte, payload []byte) error {
 		return readList(sr, payload, func(l BlockList) { t.setBlocked(l.User, l.Blocked) })
 	case chunkGroupRules:
 		return readList(sr, payload, func(r GroupRule) { t.groups = t.groups.with([]GroupRule{r}, &t.ruleBytesOf) })
+	case chunkStamps:
+		return readList(sr, payload, t.putStamps)
 	default:
 		return damaged("chunk of unknown kind %d", kind)
 	}

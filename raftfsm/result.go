@@ -57,6 +57,7 @@ type Result struct {
 	Boot        wire.Boot        `cbor:"5,keyasint,omitempty"` // NodeUp: the boot that has this incarnation; a later one may have overtaken the caller's
 	Replaced    wire.NodeID      `cbor:"6,keyasint,omitempty"` // NodeJoin: the member that was Down under this name, now removed
 	Ops         []OpResult       `cbor:"7,keyasint,omitempty"` // Batch: one for each op, in order
+	Superseded  uint64           `cbor:"8,keyasint,omitempty"` // of a command with a Stamp: this number was applied before
 }
 
 // Err returns nil if the code is OK, else a *wire.Error.

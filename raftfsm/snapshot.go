@@ -13,8 +13,8 @@ import (
 )
 
 // A snapshot is: magic (8 bytes) · format version (2, big-endian) · chunks. The chunks are one
-// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks, rules for groups and
-// one trailer. Nothing may follow. Version 2 added topics. It is written only after
+// header, nodes, tokens, removed ids, routes, topics, API keys, bans, blocks, rules for groups,
+// stamps and one trailer. Nothing may follow. Version 2 added topics. It is written only after
 // TopicFeatureLevel is agreed, so that older members can read the snapshots before.
 //
 //	chunk: kind (1 byte) · length of the payload (4, big-endian) · payload · CRC-32C (4)
@@ -38,6 +38,7 @@ const (
 	chunkBlocks  = 10 // comes before the trailer, from RevisionFeatureLevel on
 
 	chunkGroupRules = 11 // comes before the trailer, from RevisionFeatureLevel on
+	chunkStamps     = 12 // comes before the trailer, from DeliveryFeatureLevel on
 
 	routesChunk = 64 << 10  // a chunk of routes or topics is written once it has this many bytes
 	maxChunk    = 512 << 10 // the largest chunk is a node with the results of a full batch
@@ -163,6 +164,9 @@ func (v *View) WriteSnapshot(w io.Writer) error {
 	}
 	for part := range SplitGroupRules(v.groups.All()) {
 		cw.value(chunkGroupRules, part)
+	}
+	for part := range v.stamps.parts() {
+		cw.value(chunkStamps, part)
 	}
 	cw.value(chunkTrailer, snapshotTrailer{cw.chunks + 1, routes, topics})
 	if cw.err != nil {

@@ -18,6 +18,7 @@ type Table struct {
 	bans    bans
 	blocks  blocks
 	groups  *GroupRules
+	stamps  stampLogs
 
 	blocksOf, ruleBytesOf tally
 
@@ -119,6 +120,9 @@ func (t *Table) execute(l locks, index, term uint64, c *Command) (Result, []Even
 	}
 	l.lockAll()
 	defer l.unlockAll()
+	if c.Stamp.Number != 0 {
+		return t.changeOnce(index, term, c)
+	}
 	return t.change(index, term, c)
 }
 

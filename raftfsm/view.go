@@ -21,6 +21,7 @@ type View struct {
 	bans    bans
 	blocks  blocks
 	groups  *GroupRules
+	stamps  stampLogs
 	owners  []owner
 	counts  []int // rows by owner
 	rows    int   // without void rows
@@ -40,7 +41,7 @@ func (t *Table) Grab(index uint64) *View {
 	v := &View{
 		Index: index, meta: t.meta, rows: t.rows - t.owners.void,
 		owners: slices.Clone(t.owners.list), counts: slices.Clone(t.owners.rows), tokens: byKey(t.tokens), keys: byKey(t.keys), bans: t.bans,
-		blocks: t.blocks, groups: t.groups,
+		blocks: t.blocks, groups: t.groups, stamps: maps.Clone(t.stamps),
 	}
 	for _, m := range byKey(t.nodes) {
 		v.members = append(v.members, *m)
@@ -125,6 +126,9 @@ func (v *View) Hash() uint64 {
 		add(part)
 	}
 	for part := range SplitGroupRules(v.groups.All()) {
+		add(part)
+	}
+	for part := range v.stamps.parts() {
 		add(part)
 	}
 	if v.holds > 0 { // likewise for topics

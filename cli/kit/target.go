@@ -145,6 +145,7 @@ func (t Target) Dial(a *App) (*admin.Client, error) {
 		return nil, err
 	}
 	cfg := admin.ClientConfig{Addrs: t.Admin, Token: t.Token, MoreTokens: t.more, TLS: tc, Timeout: a.Timeout}
+	cfg.Caller = callerName()
 	if t.fromContext || t.Token != "" && t.Token == t.context.Token { // another cluster may be there by now
 		cfg.Cluster, cfg.AnyCluster = t.context.Cluster, !t.fromContext
 	}

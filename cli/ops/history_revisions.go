@@ -13,9 +13,6 @@ import (
 
 // revisionCmds returns the commands that change a stored message.
 func (o *historyOptions) revisionCmds() []*cobra.Command {
-	edit := func(c *admin.Client, ctx context.Context, of admin.ConversationRef, seq uint64) error {
-		return c.Edit(ctx, of, seq, []byte(o.more[0]))
-	}
 	react := func(c *admin.Client, ctx context.Context, of admin.ConversationRef, seq uint64) error {
 		return c.React(ctx, of, seq, o.more[0])
 	}
@@ -23,12 +20,26 @@ func (o *historyOptions) revisionCmds() []*cobra.Command {
 		return c.Unreact(ctx, of, seq, o.more[0])
 	}
 	return []*cobra.Command{
-		o.newMessageCmd("edit", "Replace the text of a message that the user sent", "%s has edited message %d\n", edit, "TEXT"),
+		o.newEditCmd(),
 		o.newMessageCmd("react", "Set a reaction of the user, such as an emoji", "%s has reacted to message %d\n", react, "KEY"),
 		o.newMessageCmd("unreact", "Remove a reaction of the user", "%s has removed the reaction to message %d\n", unreact, "KEY"),
 		o.newMessageCmd("stop", "End an open message with its text so far", "%s has stopped message %d\n", (*admin.Client).Stop),
 		o.newReactionsCmd(), o.newAppendCmd(),
 	}
+}
+
+func (o *historyOptions) newEditCmd() (cmd *cobra.Command) {
+	var version uint64
+	edit := func(c *admin.Client, ctx context.Context, of admin.ConversationRef, seq uint64) error {
+		if cmd.Flags().Changed("if-version") {
+			return c.EditIf(ctx, of, seq, version, []byte(o.more[0]))
+		}
+		return c.Edit(ctx, of, seq, []byte(o.more[0]))
+	}
+	const short = "Replace the text of a message that the user sent"
+	cmd = o.newMessageCmd("edit", short, "%s has edited message %d\n", edit, "TEXT")
+	cmd.Flags().Uint64Var(&version, "if-version", 0, "only if the text has not changed since this version of the message")
+	return cmd
 }
 
 func (o *historyOptions) newAppendCmd() *cobra.Command {

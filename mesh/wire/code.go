@@ -49,6 +49,11 @@ const (
 	GroupClosed Code = 22 // an operator closed the group and removed all members
 )
 
+// Results of a change to a stored message.
+const (
+	VersionMismatch Code = 25 // the text has changed since the version that the edit names
+)
+
 // Reasons why a session was closed or a login refused.
 const (
 	Bye            Code = 100 // the client asked for it
@@ -94,7 +99,7 @@ var codes = map[Code]struct {
 	Accepted: {"accepted", Final}, NotOwner: {"not_owner", RetryHere},
 	RateLimited: {"rate_limited", RetryHere}, Joined: {"joined", Final}, Left: {"left", Final},
 	GroupClosed: {"group_closed", Final}, Stored: {"stored", Final}, Gone: {"gone", Final}, Full: {"full", RetryHere}, Bye: {"bye", Final}, Replaced: {"replaced", Final},
-	Superseded: {"superseded", Final}, Kicked: {"kicked", Final},
+	VersionMismatch: {"version_mismatch", Final}, Superseded: {"superseded", Final}, Kicked: {"kicked", Final},
 	IdleTimeout: {"idle_timeout", RetryHere}, Draining: {"draining", RetryElsewhere},
 	LeaseLost: {"lease_lost", RetryElsewhere}, BadToken: {"bad_token", Final},
 	TokenExpired: {"token_expired", RetryHere}, SlowReader: {"slow_reader", RetryHere},

@@ -24,6 +24,7 @@ func (f *Frame) stored() Frame {
 		Author: f.Author, Exclusive: f.Exclusive, StoppableBy: f.StoppableBy,
 	}
 	if f.Type.Revises() {
+		g.Order, g.IfVersion = f.Order, f.IfVersion
 		g.Key, g.Count, g.Offset, g.End = f.Key, f.Count, f.Offset, f.End
 	}
 	return g
@@ -55,6 +56,9 @@ func FrameSize(f *Frame) int {
 		for _, r := range f.Reactions {
 			n += 12 + len(r.Key)
 		}
+	}
+	if f.Order|f.IfVersion != 0 {
+		n += 22
 	}
 	if f.Type.hot() && f.Type != TypeResult {
 		return n

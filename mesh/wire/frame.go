@@ -218,6 +218,9 @@ type Frame struct {
 	Incomplete Flag       `cbor:"77,keyasint,omitempty"` // it was ended because its author fell silent
 	Reactions  []Reaction `cbor:"78,keyasint,omitempty"` // to a stored message
 
+	Order     uint64 `cbor:"115,keyasint,omitempty"` // of a change: rises with each call, and stays in its repeats
+	IfVersion uint64 `cbor:"116,keyasint,omitempty"` // edit: only if the text is as it was after this change
+
 	// Of a room, also in the head of a list.
 	Data       string `cbor:"79,keyasint,omitempty"` // the application's JSON; a stored message may have some too
 	AllHistory Flag   `cbor:"80,keyasint,omitempty"` // members read what was said before they joined

@@ -92,6 +92,8 @@ var jsonFields = [...]struct {
 	{"incomplete", func(f *Frame) any { return &f.Incomplete }},
 	{"reactions", func(f *Frame) any { return &f.Reactions }},
 	{"data", func(f *Frame) any { return &f.Data }},
+	{"order", func(f *Frame) any { return &f.Order }},
+	{"if_version", func(f *Frame) any { return &f.IfVersion }},
 	{"all_history", func(f *Frame) any { return &f.AllHistory }},
 	{"room_at", func(f *Frame) any { return &f.RoomAt }},
 	{"muted", func(f *Frame) any { return &f.Muted }},

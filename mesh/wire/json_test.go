@@ -257,7 +257,7 @@ func fullFrame() Frame {
 		Kind: ToGroup, Groups: []string{"lobby", "größe"}, Count: 70000, Re: 1 << 50, ReInstance: 1 << 51, Fault: 70001,
 		IDs: []string{"bob", "größe"}, Online: 1, Since: 1 << 41, Missed: 70001, MissedIDs: []string{"bob/web", "größe"}, Clock: 77, IfFree: 1,
 		Keep: 1, Seq: 1 << 49, At: 1 << 50, Time: 1 << 41, Refs: []Ref{{ToGroup, "größe", 1 << 55}, {To: "bob", Seq: 7}}, RefsOf: 3, Before: 4, After: 5, Limit: 6,
-		Data: `"größe"`, AllHistory: 1, RoomAt: 1 << 53,
+		Data: `"größe"`, AllHistory: 1, Order: 115, IfVersion: 116, RoomAt: 1 << 53,
 		Revised: 1 << 52, Edited: 1 << 42, Offset: 70002, Open: 1, End: 1, Incomplete: 1, Key: "größe", Reactions: []Reaction{{"größe", 70000, true}, {"+1", 1, false}},
 		Exclusive: 1, Stopped: 1, Author: 1 << 60, StoppableBy: "größe", Claim: ClaimWon,
 		Muted: 1, OwnData: "größe", OwnAt: 1 << 51, SetMuted: 1, SetOwnData: 1, LastSeen: 1 << 41, Imported: 1,

@@ -45,6 +45,10 @@ type ClientConfig struct {
 	DialTimeout time.Duration
 	// Timeout limits a call whose context has no deadline. The watch has no limit. 0: 30 s.
 	Timeout time.Duration
+	// Caller orders the changes of several Clients, such as the runs of a script: see OrderHeader. Clients
+	// with the same Caller must be on one machine, whose clock numbers their changes. Empty: the Client
+	// orders only its own changes.
+	Caller string
 }
 
 // Client calls a cluster's admin API. Several goroutines may use it at once. Errors are *Error.
@@ -62,6 +66,8 @@ type Client struct {
 	http  *http.Client
 	first atomic.Int32 // index of the address that answered last
 
+	order *numbering
+
 	clusters sync.Map // base → id of its cluster; "" if the node does not tell
 }
 
@@ -73,7 +79,7 @@ func NewClient(cfg ClientConfig) (*Client, error) {
 	if cfg.Timeout <= 0 {
 		cfg.Timeout = 30 * time.Second
 	}
-	c := &Client{cfg: cfg}
+	c := &Client{cfg: cfg, order: newNumbering(cfg.Caller)}
 	for _, a := range cfg.Addrs {
 		base, err := baseURL(a, cfg.TLS != nil)
 		if err != nil {
@@ -178,7 +184,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 	} else if k.upload != nil {
 		body = &content{k.upload, k.size, "application/octet-stream"}
 	}
-	return c.each(ctx, k, func(ctx context.Context, base string) error {
+	return c.inOrder(ctx, k, func(ctx context.Context, base string) error {
 		resp, err := c.send(ctx, k.method, base, k.path, body)
 		if e, ok := errors.AsType[*Error](err); ok && e.Status == StatusTimeout && k.asks() {
 			e.Hint = "the node may be stopped or cut off: try another one with --addr, or more time with --timeout"
@@ -373,7 +379,7 @@ func (c *Client) sendWith(ctx context.Context, token, method, base, path string,
 	if deadline, ok := ctx.Deadline(); ok {
 		req.Header.Set(TimeoutHeader, strconv.FormatInt(time.Until(deadline).Milliseconds(), 10))
 	}
-	resp, err := c.http.Do(req)
+	resp, err := c.exchange(req)
 	if err != nil {
 		return nil, unreachable(base, err)
 	}

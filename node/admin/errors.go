@@ -30,6 +30,8 @@ const (
 	StatusUnreachable  Status = "unreachable"   // made by Client: no node answered
 	StatusOtherCluster Status = "other_cluster" // made by Client: see ClientConfig.Cluster
 
+	// 409: the text has changed since the version that the edit names
+	StatusVersionMismatch Status = "version_mismatch"
 	// 410: the store never had that position of the feed, or was wiped, restored or recovered since
 	StatusPositionVoid Status = "position_void"
 	// 410: retention has deleted changes after that position of the feed
@@ -126,6 +128,7 @@ var statuses = map[Status]struct {
 	StatusUnavailable:  {http.StatusServiceUnavailable, wire.Unavailable},
 	StatusTimeout:      {http.StatusGatewayTimeout, wire.Timeout},
 
+	StatusVersionMismatch: {http.StatusConflict, wire.VersionMismatch},
 	StatusPositionVoid:    {http.StatusGone, wire.Gone},
 	StatusPositionExpired: {http.StatusGone, wire.Gone},
 	StatusNotAuthor:       {http.StatusConflict, wire.NotAuthor},

@@ -11,7 +11,7 @@ import (
 func TestStatusHTTP(t *testing.T) {
 	for s := range statuses {
 		want := s
-		if s == StatusNotAuthor || s == StatusStopped {
+		if s == StatusNotAuthor || s == StatusStopped || s == StatusVersionMismatch {
 			want = StatusConflict
 		}
 		if s == StatusPositionVoid || s == StatusPositionExpired { // only a node's own answer says that

@@ -723,6 +723,7 @@ components:
         - joined
         - left
         - group_closed
+        - version_mismatch
         - bye
         - replaced
         - superseded
@@ -1037,6 +1038,10 @@ components:
       additionalProperties: false
       description: EditRequest has the new text of a stored message.
       properties:
+        if_version:
+          description: the version of the message as you have read it; if its text has changed since, the edit gets 409
+          pattern: ^[0-9]+$
+          type: string
         payload:
           description: text
           type: string
@@ -1071,6 +1076,7 @@ components:
                 - internal
                 - unavailable
                 - timeout
+                - version_mismatch
                 - position_void
                 - position_expired
                 - not_author
@@ -1097,6 +1103,7 @@ components:
         - internal
         - unavailable
         - timeout
+        - version_mismatch
         - position_void
         - position_expired
         - not_author
@@ -1549,6 +1556,7 @@ components:
             - joined
             - left
             - group_closed
+            - version_mismatch
             - bye
             - replaced
             - superseded
@@ -3094,6 +3102,7 @@ components:
             - internal
             - unavailable
             - timeout
+            - version_mismatch
             - position_void
             - position_expired
             - not_author
@@ -3414,6 +3423,7 @@ components:
             - joined
             - left
             - group_closed
+            - version_mismatch
             - bye
             - replaced
             - superseded
@@ -3808,6 +3818,10 @@ components:
         time:
           format: date-time
           type: string
+        version:
+          description: the last change that it includes, for the if_version of an edit
+          pattern: ^[0-9]+$
+          type: string
       required:
         - at
         - from
@@ -3983,6 +3997,7 @@ components:
             - internal
             - unavailable
             - timeout
+            - version_mismatch
             - position_void
             - position_expired
             - not_author

@@ -10,6 +10,8 @@ import (
 type EditRequest struct {
 	Payload    *string `json:"payload,omitzero"`     // text
 	PayloadB64 *string `json:"payload_b64,omitzero"` // in place of payload, for bytes
+	// the version of the message as you have read it; if its text has changed since, the edit gets 409
+	IfVersion *uint64 `json:"if_version,omitzero,string"`
 }
 
 // AppendRequest has a piece of a message that was sent open.
@@ -50,7 +52,16 @@ func (of ConversationRef) messagePath(seq uint64, below string) string {
 
 // Edit replaces the payload of a message that the user has sent. The former one is deleted.
 func (c *Client) Edit(ctx context.Context, of ConversationRef, seq uint64, payload []byte) error {
-	var q EditRequest
+	return c.edit(ctx, of, seq, EditRequest{}, payload)
+}
+
+// EditIf is Edit for a message that still has the text of a StoredMessage.Version. Otherwise the error has
+// StatusVersionMismatch.
+func (c *Client) EditIf(ctx context.Context, of ConversationRef, seq, version uint64, payload []byte) error {
+	return c.edit(ctx, of, seq, EditRequest{IfVersion: &version}, payload)
+}
+
+func (c *Client) edit(ctx context.Context, of ConversationRef, seq uint64, q EditRequest, payload []byte) error {
 	q.Payload, q.PayloadB64 = textOrBase64(payload)
 	return c.do(ctx, call{method: http.MethodPut, path: of.messagePath(seq, ""), in: q})
 }

@@ -74,6 +74,8 @@ type StoredMessage struct {
 	Recalled   bool         `json:"recalled"`             // the payload is gone
 	Refs       []MessageRef `json:"refs,omitempty"`       // messages that this one passes on
 
+	Version uint64 `json:"version,string,omitzero"` // the last change that it includes, for the if_version of an edit
+
 	Edited     time.Time  `json:"edited,omitzero"`     // when its author last replaced the payload
 	Open       bool       `json:"open,omitzero"`       // it is being streamed, and has the text so far
 	Incomplete bool       `json:"incomplete,omitzero"` // it was ended because its author fell silent or failed

@@ -18,6 +18,8 @@ import (
 //
 // in.mu and mu are never held together, and never while a callback of the application runs.
 type Client struct {
+	order atomic.Uint64 // of the last change, see wire.Frame.Order
+
 	// Fixed after Dial.
 	cfg      Config
 	log      *slog.Logger

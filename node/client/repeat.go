@@ -42,3 +42,8 @@ func doubts(f *wire.Frame, code wire.Code) bool {
 	}
 	return true
 }
+
+// overwrites tells whether the repeat of a frame could undo a later change.
+func overwrites(t wire.Type) bool {
+	return !t.QueriesStore() && t != wire.TypeBlocked && t != wire.TypeAppend
+}

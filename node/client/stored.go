@@ -242,6 +242,9 @@ func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 	if err := f.Validate(true); err != nil {
 		return wire.Errorf(wire.BadRequest, "%v", err) // a node would end the session
 	}
+	if overwrites(f.Type) {
+		f.Order = c.order.Add(1)
+	}
 	unanswered := false // an earlier attempt may have taken effect
 	for {
 		answer := make(chan *wire.Frame, 1)
@@ -250,7 +253,7 @@ func (c *Client) ask(ctx context.Context, f wire.Frame, into *page) error {
 			defer c.mu.Unlock()
 			return c.ended
 		}
-		if err := cmp.Or(unknownAt(c.cur, f.Type), ignoredAt(c.cur, &f)); err != nil {
+		if err := cmp.Or(unknownAt(c.cur, f.Type), ignoredAt(c.cur, &f), uncheckedAt(c.cur, &f)); err != nil {
 			c.mu.Unlock()
 			return err
 		}

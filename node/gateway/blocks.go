@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/order"
 	"imroute/node/work"
 )
 
@@ -54,7 +55,8 @@ func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
 	case f.Type == wire.TypeBlocked:
 		list, err = s.g.node.Blocked(ctx, user)
 	default:
-		err = s.g.node.SetBlocked(ctx, user, f.To, f.Type == wire.TypeBlock)
+		stamp := wire.Stamp{Caller: wire.Sender(s.client, s.ID().Instance), Number: f.Order}
+		err = s.g.node.SetBlocked(order.With(ctx, stamp), user, f.To, f.Type == wire.TypeBlock)
 	}
 	if err != nil {
 		why := wire.ErrorOf(err, wire.Unavailable)

@@ -111,6 +111,9 @@ func (s *Session) takeLettersLocked() (c *chunk, notes []note) {
 	c = s.chunkAfterAnswersLocked(size)
 	taken := 0
 	for ; taken < count; taken++ {
+		if taken > 0 && (c.tail != nil || len(c.buf) > 2*largeChunk) { // edits have made letters longer
+			break
+		}
 		l := &p.letters[taken]
 		code := s.encodeLetter(c, l)
 		if p.held = code == wire.Overloaded; p.held {

@@ -95,6 +95,7 @@ type Keeper struct {
 	prover   prover
 	compares chan struct{} // capacity comparesAtOnce
 	formers  formers
+	stamper  stamper
 	expelled exclusions
 	feeder   atomic.Pointer[feeder] // nil: this node posts no changes
 	position atomic.Uint64          // the last change that the sessions here have got

@@ -28,7 +28,7 @@ func (r *Reader) passReply(reply *history.Reply, removed *removals, upsets uint6
 		for i := range changes {
 			c := &changes[i]
 			own := c.Sender == r.sender && !revises(c) // the client has got its result
-			wanted := !own && !forOtherDevice(r.s, c) && !(r.fresh && r.follows.Load() && told.has(c, user))
+			wanted := !own && !forOtherDevice(r.s, c) && !(r.hasNoCopies() && r.follows.Load() && told.has(c, user))
 			if wanted && (c.Kind == history.Leave || r.may(c.To)) && !r.withheld(reply, c) {
 				if err := r.queueStored(c, removed, 0); err != nil {
 					return passed, err
@@ -74,3 +74,7 @@ func (r *Reader) askForPage(q history.Query) (history.Reply, error) {
 	page, err := r.k.read(ctx, q)
 	return page, r.noteFailure(err)
 }
+
+// hasNoCopies tells whether the device has messages only from this session. After any login but its first,
+// a former session may still deliver some, although the sync had no position.
+func (r *Reader) hasNoCopies() bool { return r.fresh && r.s.ID().Attempt <= 1 }

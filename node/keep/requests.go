@@ -28,13 +28,17 @@ func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 }
 
 func (k *Keeper) handleChange(s Session, groups Groups, id uint64, op history.Op) {
+	group := wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}
 	answer := func(a history.Answer, why *wire.Error) {
+		if op.Kind == history.Join && a.Code == wire.Superseded { // the user has left since
+			groups.Leave(group)
+		}
+		a, _ = history.Settle(&op, a)
 		if text := history.Explain(op.Kind, a); why == nil && text != "" {
 			why = &wire.Error{Code: a.Code, Text: text}
 		}
 		s.Ended(id, outcome(a, why))
 	}
-	group := wire.Topic{Tenant: op.Tenant, Kind: wire.TopicGroup, Name: op.To.Name}
 	switch op.Kind {
 	case history.Join:
 		groups.Join(group, func(why *wire.Error) {

@@ -106,6 +106,7 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		answer(history.Answer{}, wire.Errorf(wire.BadRequest, "%v", err))
 		return
 	}
+	answer = k.stamp(&op, answer)
 	_, payload := op.Content()
 	tooLarge := len(payload) > line.MaxPayload || len(op.Payload) > ledger.MaxOlderCommand
 	if tooLarge && op.Kind != history.Command { // a command has a limit of its own

@@ -28,6 +28,9 @@ type chat struct {
 	mu    sync.Mutex // also guards the posts
 	posts []*post
 	marks map[seat]uint64 // the highest acknowledged read marks
+
+	repeats int      // rounds that were played to their end, see repeats.go
+	undone  []string // what went wrong in them
 }
 
 func (c *chat) note(change func()) {
@@ -52,6 +55,7 @@ func chatAddress(with string) client.Address {
 func (w *Workload) startChat(t testing.TB) {
 	t.Helper()
 	w.chat.marks = map[seat]uint64{}
+	defer w.startRepeats()
 	for i, user := range chatters {
 		c := &chatter{w: w, user: user, random: rand.New(rand.NewPCG(w.c.Seed, uint64(i)+8000))}
 		c.sdk = w.c.Dial(t, user+"/hand", w.nodesFrom(c.random)...)
@@ -283,7 +287,8 @@ func (w *Workload) judgeChat(t testing.TB) []Violation {
 		}
 	}
 	t.Logf("messages of the chat: %d, on %d devices", len(e.Posts), len(e.Devices))
-	return violations("chat", wrong)
+	t.Logf("changes that were repeated after a later one: %d", w.chat.repeats)
+	return violations("chat", append(wrong, w.chat.undone...))
 }
 
 // collectChat notes what the store and the devices show now.

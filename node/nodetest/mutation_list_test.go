@@ -80,6 +80,7 @@ func mutations() []mutation {
 			why: "the store would have to fail between two batches",
 		},
 		{name: "revisions-only-live", rule: "a device gets the revisions that it has missed", trouble: killWriterUnderChat},
+		{name: "repeat-applies-again", rule: "no repeat undoes a later change", trouble: killWriterUnderChat},
 		{name: "edit-keeps-text", rule: "an edit replaces the stored text", trouble: killWriterUnderChat},
 		{name: "own-reaction-unknown", rule: "history says which reactions are the reader's", trouble: killWriterUnderChat},
 		{

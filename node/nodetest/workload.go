@@ -462,14 +462,18 @@ func (c *Cluster) Dial(t testing.TB, name string, nodes ...*Node) *client.Client
 
 // TryDial does the same as Dial but returns an error instead of failing the test.
 func (c *Cluster) TryDial(name string, timeout time.Duration, nodes ...*Node) (*client.Client, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return client.Dial(ctx, c.clientConfig(name, nodes))
+}
+
+func (c *Cluster) clientConfig(name string, nodes []*Node) client.Config {
 	var addrs []string
 	for _, n := range nodes {
 		addrs = append(addrs, n.ClientTCP)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	return client.Dial(ctx, client.Config{
+	return client.Config{
 		Addrs: addrs, Client: name, DialContext: c.dial, DialTimeout: 500 * time.Millisecond, LoginTimeout: 3 * time.Second,
 		BackoffMin: 10 * time.Millisecond, BackoffMax: 200 * time.Millisecond, OnMessage: func(client.Message) {},
-	})
+	}
 }

@@ -25,7 +25,7 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 	if ttl > 0 {
 		b.EndsUnix = o.now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 	}
-	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
+	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.stampOf(ctx)})
 	if err != nil {
 		return admin.Ban{}, err
 	}
@@ -62,7 +62,7 @@ func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
 		return admin.Errorf(admin.StatusConflict, "%s is banned as a device of %s", client, b.Client).
 			WithHint("lift the ban of the user: `imctl route unban %s`", admin.ShellWord(b.Client.ID))
 	}
-	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}})
+	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.stampOf(ctx)})
 	return err
 }
 

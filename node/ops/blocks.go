@@ -28,6 +28,7 @@ func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, 
 	if blocked {
 		cmd.Kind = raftfsm.KindBlock
 	}
+	cmd.Stamp = o.stampOf(ctx)
 	return o.changeBlocks(ctx, cmd)
 }
 
@@ -35,7 +36,7 @@ func (o *Ops) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
 	if err := o.Table.Check(cmd); err != nil {
 		return wire.Errorf(wire.BadRequest, "%v", err)
 	}
-	r, err := o.Quorum.Propose(ctx, withCaller(ctx, cmd))
+	r, err := o.proposeForCaller(ctx, cmd)
 	if err != nil {
 		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be repeated: %v", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/access"
+	"imroute/node/internal/api/chat"
+	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
@@ -113,7 +115,8 @@ func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
 	if err := o.needRevision(ctx, "private groups and mutes"); err != nil {
 		return err
 	}
-	if err := o.proposeGroupRules(ctx, rule); err != nil {
+	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: o.stampOf(ctx)}
+	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
 	}
 	if rule.Clear&raftfsm.GroupAccess == 0 {
@@ -152,9 +155,14 @@ func unfenced(err error) error {
 // removeMember stores the end of a persistent membership, and then takes the user's sessions out of
 // the group on all nodes. That goes on if the caller gives up.
 func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave history.Op) error {
+	call := order.Of(ctx)
 	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
-		if err := o.store(ctx, leave); err != nil {
+		answer, err := chat.DoOnce(ctx, o.Keeper, call, leave)
+		if err != nil {
 			return err
+		}
+		if answer.Code != wire.Left { // with OK, the user has joined again since
+			return refusalOf(answer)
 		}
 		return o.fenceRemoval(ctx, group, leave.From)
 	})

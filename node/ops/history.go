@@ -11,6 +11,8 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
+	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/raftfsm"
@@ -118,6 +120,7 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) history.Query {
 
 func stored(c *history.Change) admin.StoredMessage {
 	m := admin.StoredMessage{Seq: uint64(c.Seq), At: uint64(c.At), Time: history.SentAt(c).UTC(), From: c.From, Recalled: c.Gone, Imported: c.Imported}
+	m.Version = uint64(history.VersionOf(c))
 	addState(&m, c.State)
 	m.Data = admin.JSON(c.Data)
 	_, payload := c.Content()
@@ -160,14 +163,14 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
 		return tooManyGroups()
 	}
-	answers, err := o.Keeper.DoAll(ctx, historyWait, op)
+	answer, err := chat.DoOnce(ctx, o.Keeper, order.Of(ctx), op)
 	if err != nil {
 		return err
 	}
-	if answers[0].Code == wire.Refused {
+	if answer.Code == wire.Refused {
 		return tooManyGroups()
 	}
-	return refusalOf(answers[0])
+	return refusalOf(answer)
 }
 
 func tooManyGroups() error {

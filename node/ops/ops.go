@@ -184,7 +184,7 @@ func errNoNode(ref string) error {
 // propose agrees on a command and waits until this node's table has applied it. All commands of
 // operators are safe to repeat.
 func (o *Ops) propose(ctx context.Context, cmd *raftfsm.Command) (raftfsm.Result, error) {
-	r, err := o.Quorum.Propose(ctx, withCaller(ctx, cmd))
+	r, err := o.proposeForCaller(ctx, cmd)
 	if err != nil {
 		return r, err
 	}

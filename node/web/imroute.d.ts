@@ -40,6 +40,7 @@ export type Reason =
   | "joined"
   | "left"
   | "group_closed"
+  | "version_mismatch"
   | "bye"
   | "replaced"
   | "superseded"
@@ -354,6 +355,11 @@ export interface CallOptions {
   signal?: AbortSignal;
 }
 
+export interface EditOptions extends CallOptions {
+  /** The `version` of the message as you saw it. If its text has changed since, the edit rejects with `version_mismatch`. */
+  ifVersion?: string;
+}
+
 /** Which conversations `conversations` returns. */
 export interface ListPage extends CallOptions {
   /** `next` of the former page. Default: the first page. */
@@ -492,7 +498,7 @@ export interface Thread extends ClientStore<ThreadSnapshot> {
   readonly markRead: () => Promise<void>;
   readonly recall: (seq: string) => Promise<void>;
   /** The client's calls of these names, for this conversation. The snapshot shows the change once it is stored. */
-  readonly edit: (seq: string, payload: Payload, options?: CallOptions) => Promise<void>;
+  readonly edit: (seq: string, payload: Payload, options?: EditOptions) => Promise<void>;
   readonly react: (seq: string, key: string, options?: CallOptions) => Promise<void>;
   readonly unreact: (seq: string, key: string, options?: CallOptions) => Promise<void>;
   readonly stream: (options?: StreamOptions) => Promise<Stream>;
@@ -730,6 +736,8 @@ export interface Message {
   readonly reactions: readonly Reaction[];
   /** `at` of the last revision that this message includes, otherwise "". */
   readonly revised: string;
+  /** The last change that a stored message includes, for `ifVersion`. */
+  readonly version: string;
   /** Stored messages that this one passes on: see `Page.passedOn`. */
   readonly refs: readonly Ref[];
   /** The trace context that the sender gave, otherwise "". */
@@ -884,7 +892,7 @@ export class Client {
    * Replaces the payload of a message that this user sent. The former one is deleted. This call and the
    * next eight reject with `refused` until the cluster is upgraded.
    */
-  edit(conversation: ConversationName, seq: string, payload: Payload, options?: CallOptions): Promise<void>;
+  edit(conversation: ConversationName, seq: string, payload: Payload, options?: EditOptions): Promise<void>;
   /** Sets a key of 1 to 64 bytes, such as an emoji, on a stored message. A message has up to 32 different keys. */
   react(conversation: ConversationName, seq: string, key: string, options?: CallOptions): Promise<void>;
   unreact(conversation: ConversationName, seq: string, key: string, options?: CallOptions): Promise<void>;

@@ -241,6 +241,7 @@ const table = [
   [20, "joined", "final"],
   [21, "left", "final"],
   [22, "group_closed", "final"],
+  [25, "version_mismatch", "final"],
   [100, "bye", "final"],
   [101, "replaced", "final"],
   [102, "superseded", "final"],
@@ -394,6 +395,7 @@ const LATER_CALLS = {
   unread: [CHAT_REVISION, "count all unread messages"],
   data: [STREAM_REVISION, "keep the data of messages"],
   stop: [STREAM_REVISION, "stop streams or give them an author"],
+  if_version: [STREAM_REVISION, "check the version of an edit"],
 };
 
 /**
@@ -414,9 +416,21 @@ function tooOldFor(frame, session) {
  * @returns {string}
  */
 function callOf(frame) {
+  if (frame.if_version) return "if_version";
   if (frame.data) return "data";
   if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
   return frame.open ? "append" : frame.type;
+}
+
+/**
+ * Adds the number of its call to a frame that changes something, if the node knows such numbers.
+ * @param {Frame} frame
+ * @param {number | undefined} order
+ * @param {{revision: number}} session
+ * @returns {Frame}
+ */
+function withOrder(frame, order, session) {
+  return READS.has(frame.type) || session.revision < STREAM_REVISION ? frame : { ...frame, order: String(order) };
 }
 
 // ---- utf8.js ----
@@ -1253,6 +1267,9 @@ class Message extends Content {
   }
   get bytes() {
     return this.#body ? this.#body.bytes : super.bytes;
+  }
+  get version() {
+    return this.revised || this.at;
   }
   /** Returns this message as it is after a revision from its conversation. */
   apply(revision) {
@@ -2621,6 +2638,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  * @property {Frame[]} parts
  * @property {(answer: Answer) => void} resolve
  * @property {(error: unknown) => void} reject
+ * @property {number} [order] the same in each attempt, so that a change takes effect once
  * @property {boolean} [repeated] a session ended after it had sent the frame
  * @property {boolean} [aborted]
  */
@@ -2637,6 +2655,7 @@ class Stored {
   #reads = new Set();
   /** @type {Call[]} without a result; the first one is on its way */
   #calls = [];
+  #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
   #unfinished = new Unfinished();
@@ -2742,13 +2761,14 @@ class Stored {
    * @param {string | Conversation} conversation
    * @param {string} seq
    * @param {Payload} payload
-   * @param {CallOptions} [options]
+   * @param {CallOptions & {ifVersion?: string}} [options]
    */
-  async edit(conversation, seq, payload, { signal } = {}) {
+  async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
     const { size, field, value } = encodePayload(payload);
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
-    await this.#call({ type: "edit", ...checkMessage(conversation, seq), [field]: value }, signal);
+    const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
+    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
   }
 
   /**
@@ -2890,6 +2910,7 @@ class Stored {
       /** @type {Call} */
       const call = {
         frame,
+        order: ++this.#order,
         parts: [],
         resolve(answer) {
           signal?.removeEventListener("abort", abort);
@@ -2927,7 +2948,7 @@ class Stored {
     const call = this.#calls[0];
     if (!call || !session) return;
     call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : call.frame, (result) => {
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
       if (!result) return void (call.repeated = true); // the next session sends it again
       this.#calls.shift();
       this.#callNext(); // first, because the news may make the application call again
@@ -2950,7 +2971,8 @@ class Stored {
     if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
     const kind = CHANGE_KINDS[frame.type];
     const of = conversationOf(frame);
-    if (kind && done) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
+    const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
+    if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
     else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
   }
 

@@ -18,6 +18,8 @@ func statusOf(c wire.Code) admin.Status {
 		return admin.StatusForbidden
 	case wire.Offline, wire.NotMember, wire.Gone:
 		return admin.StatusNotFound
+	case wire.VersionMismatch, wire.NotAuthor, wire.Stopped:
+		return admin.StatusConflict
 	case wire.NotOwner, wire.BadIncarnation, wire.Refused, wire.AlreadyOnline, wire.OutOfOrder, wire.Replaced, wire.Superseded:
 		return admin.StatusConflict
 	case wire.TooLarge:

@@ -186,7 +186,7 @@ func (d *document) checkRoute(t *testing.T, s *Server, b *fake, rt *route, op ma
 			}
 			words := map[string]string{"string": "text", "boolean": "true or false", "integer": "a whole number", "array": "a list"}
 			want := words[d.at(p)["type"].(string)]
-			if name == "max_bytes" { // too large for a JSON number
+			if name == "max_bytes" || name == "if_version" { // too large for a JSON number
 				want = "a whole number in quotes"
 			}
 			if code, body := ask("", `{"`+name+`":{}}`); code != 400 || !strings.Contains(body, `field \"`+name) || !strings.Contains(body, "want "+want) {

@@ -38,7 +38,17 @@ func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error)
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.s.more.Edit(r.ctx, m.of, m.seq, text)
+	switch {
+	case q.IfVersion == nil:
+		return done{}, r.s.more.Edit(r.ctx, m.of, m.seq, text)
+	case *q.IfVersion == 0:
+		return nil, badRequest(`field "if_version" is 0`).WithHint("give the version of the message as you have read it")
+	}
+	calls, err := r.chat()
+	if err != nil {
+		return nil, err
+	}
+	return done{}, calls.EditIf(r.ctx, m.of, m.seq, *q.IfVersion, text)
 }
 
 func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, err error) {

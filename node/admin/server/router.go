@@ -219,7 +219,7 @@ func (s *Server) call(r *request) {
 	if err == nil {
 		err = admin.Errorf(admin.StatusInternal, "the node failed at this request").
 			WithHint("its log has the details; please report them")
-		s.guard(r, func() { out, err = r.rt.handle(r) })
+		s.guard(r, func() { out, err = r.handleInOrder() })
 	}
 	status := http.StatusOK
 	if a, ok := out.(answer); ok {

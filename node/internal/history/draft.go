@@ -87,6 +87,7 @@ func NewDraft[K comparable](ops []Op, conversation func(tenant, user string, wit
 			d.conv, d.tenant = conversation(o.Tenant, UserOf(o.From), o.To), o.Tenant
 			d.in[i], d.Tops[d.conv] = d.conv, Top{}
 			need(d, o)
+			d.needStamps(o)
 		}
 	}
 	return d
@@ -182,6 +183,9 @@ func (d *Draft[K]) Apply(i int) Answer {
 	d.conv, d.tenant = d.in[i], o.Tenant
 	if code := d.refusal(o, traits.Maker); code != wire.None {
 		return Answer{Code: code}
+	}
+	if isStamped(o) {
+		return d.applyOnce(*o)
 	}
 	return traits.rule(d, o)
 }

@@ -17,6 +17,8 @@ func (d *Draft[K]) edit(o *Op) Answer {
 	switch {
 	case message == nil:
 		return Answer{Code: wire.Gone}
+	case o.IfVersion != 0 && !hasTextOf(o.IfVersion, message, &s):
+		return Answer{Code: wire.VersionMismatch}
 	case bytes.Equal(sum, s.Sum), overtaken(o, d.note(d.conv, messageKey(o.Seq, noteEdit))):
 		return Answer{Code: wire.OK, Seq: o.Seq}
 	case blocked(o, message):
@@ -36,6 +38,20 @@ func (d *Draft[K]) edit(o *Op) Answer {
 	s.Rewritten, s.Sum, s.Edited = c.At, sum, d.Time.UnixMilli()
 	d.putState(o.Seq, &s)
 	return Answer{wire.OK, o.Seq, c.At}
+}
+
+// VersionOf returns the last change that a message of a reply includes.
+func VersionOf(c *Change) At {
+	if c.State == nil {
+		return c.At
+	}
+	return max(c.At, c.State.Revised)
+}
+
+// hasTextOf tells whether a message still has the text that it had at a version. Reactions raise the
+// version too, and must not make an edit fail.
+func hasTextOf(version At, message *Change, s *State) bool {
+	return max(message.At, s.Rewritten) <= version && version <= max(message.At, s.Revised)
 }
 
 func tellEdit(f *wire.Frame, c *Change) {

@@ -88,6 +88,9 @@ type Op struct {
 	Author      uint64 // names one attempt to write a streamed message
 	StoppableBy string // the reader who may stop an open message, or "*" for all
 	Data        string // the application's JSON beside a message
+
+	Stamp     wire.Stamp // lets the op take effect once, see stamps.go
+	IfVersion At         // an Edit needs the text as it was after this change; 0: any
 }
 
 // Change is an Op that took effect.

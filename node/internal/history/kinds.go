@@ -76,14 +76,14 @@ var kinds = [256]Traits{
 	},
 	Join: {
 		Maker: AnyUser, Frame: wire.TypeJoin, In: OnlyGroups, Format: Format2, Room: NeedsRoom,
-		build: buildMembership, explain: whyNoJoin,
+		build: buildMembership, explain: whyNoJoin, targets: only("membership"),
 		need: drafting.needJoin, rule: drafting.join, write: Rows.AddJoin,
 		Audience: Parties, tell: tellJoin, InFeed: "join",
 	},
 	Leave: {
 		Maker: AnyUser, Frame: wire.TypeLeave, In: OnlyGroups, Format: Format2,
-		build: buildMembership,
-		need:  drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
+		build: buildMembership, targets: only("membership"),
+		need: drafting.needMembers, rule: drafting.leave, write: Rows.AddLeave,
 		Audience: Parties, tell: tellLeave, InFeed: "leave",
 	},
 	Forget: {
@@ -99,19 +99,19 @@ var kinds = [256]Traits{
 
 	Edit: {
 		Maker: Author, Frame: wire.TypeEdit, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
-		build: buildEdit, explain: WhyNot,
+		build: buildEdit, explain: WhyNot, targets: only("text"),
 		need: drafting.needEdit, rule: drafting.edit, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, Removes: FormerText, tell: tellEdit, InFeed: "edit", describe: describeContent,
 	},
 	React: {
 		Maker: Reader, Frame: wire.TypeReact, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6, Room: NeedsRoom,
-		build: buildReaction, explain: WhyNot,
+		build: buildReaction, explain: WhyNot, targets: reactionTargets,
 		check: checkReaction, need: drafting.needReaction, rule: drafting.react, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellReact, InFeed: "react", describe: describeReaction,
 	},
 	Unreact: {
 		Maker: Reader, Frame: wire.TypeUnreact, In: AnyConversation, Format: Format6,
-		build: buildReaction, explain: WhyNot,
+		build: buildReaction, explain: WhyNot, targets: reactionTargets,
 		check: checkReaction, need: drafting.needReaction, rule: drafting.unreact, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellUnreact, InFeed: "unreact", describe: describeReaction,
 	},
@@ -137,7 +137,7 @@ var kinds = [256]Traits{
 	},
 	SetData: {
 		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Room: NeedsRoom,
-		build: buildData, explain: WhyNot,
+		build: buildData, explain: WhyNot, targets: only("data"),
 		check: checkData, need: drafting.needData, rule: drafting.setData, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellData, InFeed: "data", describe: describeData,
 	},
@@ -163,6 +163,7 @@ var kinds = [256]Traits{
 
 	SetRoom: {
 		Maker: Operator, In: OnlyGroups, Format: Format6, Room: NeedsRoom,
+		targets: roomTargets, omit: omitRoomSetting,
 		check: checkRoom, need: drafting.needRoom, rule: drafting.setRoom, write: Rows.AddMark,
 		Audience: Readers, tell: tellRoom, InFeed: "room", describe: describeRoom,
 	},
@@ -177,7 +178,7 @@ var kinds = [256]Traits{
 
 	Prefer: {
 		Maker: Member, Frame: wire.TypePrefer, In: AnyConversation, Format: Format6, Room: NeedsRoom,
-		build: buildPrefer, explain: whyNoPreference,
+		build: buildPrefer, explain: whyNoPreference, targets: preferenceTargets, omit: omitPreference,
 		check: checkPreference, need: drafting.needPreferences, rule: drafting.prefer, write: Rows.AddMark,
 		Audience: OwnDevices, tell: tellPrefer, InFeed: "prefer", describe: describePreferences,
 	},

@@ -5,7 +5,7 @@ import "encoding/binary"
 // An SDK repeats an edit or a reaction at another node if its connection ends. The first node may still
 // have the op, and bring it to the writer after the client's next change. So the op has the Sender and
 // the ID of its frame, and the note that owns the change keeps both. The change itself has neither: it
-// goes to all devices, also to the one that made it.
+// goes to all devices, also to the one that made it. This orders the ops of clients that give no stamp.
 
 // takeOrigin clears the Sender and ID of an op, and returns them as the value of a note. That is nil
 // for a back end's op.
@@ -20,6 +20,9 @@ func takeOrigin(o *Op) (origin []byte) {
 // overtaken tells whether a later op of the same sender has written a note. n may be nil.
 func overtaken(o *Op, n *Note) bool {
 	if n == nil || len(n.Value) != 16 {
+		return false
+	}
+	if o.Stamp.Caller == o.Sender { // the stamp has decided, and a repeat has a new ID
 		return false
 	}
 	return binary.BigEndian.Uint64(n.Value) == o.Sender && binary.BigEndian.Uint64(n.Value[8:]) > o.ID

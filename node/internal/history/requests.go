@@ -18,6 +18,9 @@ func OpOfFrame(f *wire.Frame, client wire.ClientID, sender uint64) (o Op, isOp b
 		Kind: kind, Tenant: client.Tenant, From: client.ID, Sender: sender,
 		To: AddressOf(f.Kind, strings.Clone(f.To)), Seq: Seq(f.Seq),
 	}
+	if f.Order != 0 {
+		o.Stamp = wire.Stamp{Caller: sender, Number: f.Order}
+	}
 	if build := kinds[kind].build; build != nil {
 		build(&o, f)
 	}
@@ -35,7 +38,9 @@ func Explain(kind Kind, a Answer) string {
 // buildMembership clears Seq, because PostgreSQL would fail the whole batch for a huge one.
 func buildMembership(o *Op, _ *wire.Frame) { o.To.Kind, o.Seq = wire.ToGroup, 0 }
 
-func buildEdit(o *Op, f *wire.Frame) { o.ID, o.Payload = f.ID, slices.Clone(f.Payload) }
+func buildEdit(o *Op, f *wire.Frame) {
+	o.ID, o.Payload, o.IfVersion = f.ID, slices.Clone(f.Payload), At(f.IfVersion)
+}
 
 func buildReaction(o *Op, f *wire.Frame) { o.ID, o.Payload = f.ID, []byte(f.Key) }
 

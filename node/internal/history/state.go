@@ -17,6 +17,7 @@ import (
 //	m seq r key 0 user  owns the React of a key that the user has set
 //	m seq u key 0 user  owns the Unreact of one that the user has removed
 //	m seq p offset → a piece of an open message; owns its Append
+//	m seq x user        see stamps.go
 //	m seq e             owns the End, Abandon or Stop
 //	m seq b             owns the last Claim of an open message
 //	m seq w             owns its Stall
@@ -162,6 +163,8 @@ func WhyNot(kind Kind, a Answer) string {
 		return "the message was not streamed"
 	case a.Code == wire.BadRequest && (kind == SetData || kind == End):
 		return "a message that forwards others cannot have data"
+	case a.Code == wire.VersionMismatch:
+		return "the message does not have the text of this version: read it again"
 	case a.Code == wire.Forbidden && kind == React:
 		return "this user may not react to this message"
 	case a.Code == wire.Refused && kind == React && a.Seq == MaxReacted:

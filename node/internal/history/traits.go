@@ -31,6 +31,10 @@ type Traits struct {
 	write    func(Rows, *Change, int) error // has the store write the rows of that change
 	maintain func(Upkeep, *Op) error        // has the store do what is no change
 
+	// What it overwrites, so that a repeat could undo a later op. See stamps.go.
+	targets func(*Op) []string // nil: nothing
+	omit    func(*Op, string)  // takes one target out of an op that has several
+
 	// Who hears of it.
 	Audience Audience
 	Revises  bool // it changes message Seq, and is for those who may read that

@@ -58,7 +58,7 @@ func (b *backlog) offer() {
 		b.left[0], b.left = nil, b.left[1:]
 		b.open += backlogCost(d)
 		b.mu.Unlock()
-		m := d.m
+		m := d.current()
 		f := &wire.Forward{To: m.Topic, From: m.From, Ack: wire.AckMode(m.QoS), Props: Props(m), Payload: m.Payload}
 		b.c.node.PublishToShare(passed{b, d}, f, rowOf(d.share.Text()))
 		b.mu.Lock()
@@ -100,7 +100,7 @@ func (p passed) Ended(_ uint64, o wire.Outcome) {
 		p.b.settle(p.d, o.Code != wire.Delivered && o.Code != wire.Offline)
 		return
 	}
-	m := *p.d.m
+	m := *p.d.current()
 	m.At = 0
 	q := stored.Publication{Tenant: c.host.Client().Tenant, Message: &m, Only: o.Missed.IDs}
 	store.Publish(new(stored.Publisher), q, func(_ stored.Published, why *wire.Error) { p.b.settle(p.d, why != nil) })

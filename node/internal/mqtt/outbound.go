@@ -1,8 +1,10 @@
 package mqtt
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/walltime"
@@ -54,6 +56,9 @@ type delivery struct {
 	awaited  bool          // a sender waits for the acknowledgement
 	void     bool          // a later retained message has replaced it, or it was removed; guarded by conn.mu
 	clearance
+
+	edited  atomic.Pointer[message.Message] // replaces m, whose size still counts in the queues
+	written *message.Message                // which of the two Append has taken; owned by the writer
 }
 
 // publishOverhead bounds the bytes of a PUBLISH beside topic, payload and forwarded properties.
@@ -79,7 +84,7 @@ func (d *delivery) Append(dst []byte) ([]byte, wire.Code) {
 }
 
 func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
-	c, m, out := d.c, d.m, &d.c.out
+	c, m, out := d.c, d.current(), &d.c.out
 	if out.paused || d.how.QoS > 0 && out.window.full(len(out.flights)) {
 		out.stalled = true
 		c.watchWindowLocked()
@@ -122,6 +127,7 @@ func (d *delivery) appendLocked(dst []byte) ([]byte, wire.Code) {
 	if isValue(m) {
 		c.wroteValueLocked(d)
 	}
+	d.written = m
 	return append(buf, m.Payload[len(d.Tail()):]...), wire.None
 }
 
@@ -131,8 +137,8 @@ var _ front.Addressed = (*delivery)(nil)
 func (d *delivery) Target() string { return d.m.Topic }
 
 func (d *delivery) Tail() []byte {
-	if len(d.m.Payload) > front.LargestCopy {
-		return d.m.Payload
+	if m := cmp.Or(d.written, d.m); len(m.Payload) > front.LargestCopy {
+		return m.Payload
 	}
 	return nil
 }

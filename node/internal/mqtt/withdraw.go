@@ -1,6 +1,7 @@
 package mqtt
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -11,7 +12,7 @@ import (
 	"imroute/node/internal/seam"
 )
 
-// This file keeps texts that were recalled or deleted from the client.
+// This file keeps texts that were recalled, deleted or edited from the client.
 
 var (
 	_ seam.Withdrawer[*removed.Set] = (*conn)(nil)
@@ -44,8 +45,20 @@ func (d *delivery) Withdraw(gone *removed.Set) {
 }
 
 func (d *delivery) withdrawLocked(own wire.ClientID, gone *removed.Set) {
-	d.void = d.void || gone.HasMessage(own, d.m) && !strings.HasPrefix(d.m.Topic, presencePrefix)
+	d.void = d.void || d.update(own, gone) && !strings.HasPrefix(d.m.Topic, presencePrefix)
 }
+
+// update gives d the text of an edit, and reports whether the message is gone instead.
+func (d *delivery) update(own wire.ClientID, gone *removed.Set) (isGone bool) {
+	current := removed.Current(gone, own, d.m)
+	if current != nil && current != d.m {
+		d.edited.Store(current)
+	}
+	return current == nil
+}
+
+// current returns the message with its latest text.
+func (d *delivery) current() *message.Message { return cmp.Or(d.edited.Load(), d.m) }
 
 // appendVoidLocked stands in for a message that the client does not get. An earlier connection may have
 // got one with QoS 2. The client then holds its packet id until a PUBREL comes.
@@ -63,7 +76,7 @@ func (b *backlog) Withdraw(gone *removed.Set) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.left = slices.DeleteFunc(b.left, func(d *delivery) bool {
-		has := gone.HasMessage(b.c.host.Client(), d.m)
+		has := d.update(b.c.host.Client(), gone)
 		if has {
 			b.c.room.Give(backlogCost(d))
 		}

@@ -2,7 +2,7 @@
 // Which nodes know which calls. A node ends the session over a frame that it does not know.
 
 /** @import { Frame } from "./types.js" */
-import { codes } from "./codes.js";
+import { codes, READS } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 
 /** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
@@ -27,6 +27,7 @@ const LATER_CALLS = {
   unread: [CHAT_REVISION, "count all unread messages"],
   data: [STREAM_REVISION, "keep the data of messages"],
   stop: [STREAM_REVISION, "stop streams or give them an author"],
+  if_version: [STREAM_REVISION, "check the version of an edit"],
 };
 
 /**
@@ -47,7 +48,19 @@ export function tooOldFor(frame, session) {
  * @returns {string}
  */
 function callOf(frame) {
+  if (frame.if_version) return "if_version";
   if (frame.data) return "data";
   if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
   return frame.open ? "append" : frame.type;
+}
+
+/**
+ * Adds the number of its call to a frame that changes something, if the node knows such numbers.
+ * @param {Frame} frame
+ * @param {number | undefined} order
+ * @param {{revision: number}} session
+ * @returns {Frame}
+ */
+export function withOrder(frame, order, session) {
+  return READS.has(frame.type) || session.revision < STREAM_REVISION ? frame : { ...frame, order: String(order) };
 }

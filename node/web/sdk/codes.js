@@ -24,6 +24,7 @@ const table = [
   [20, "joined", "final"],
   [21, "left", "final"],
   [22, "group_closed", "final"],
+  [25, "version_mismatch", "final"],
   [100, "bye", "final"],
   [101, "replaced", "final"],
   [102, "superseded", "final"],
@@ -60,7 +61,7 @@ export const codes = Object.freeze(Object.fromEntries(table.map(([code, name]) =
 export const SENT = new Set([codes.delivered, codes.accepted, codes.stored]);
 
 /** Types of frames that change nothing. */
-const READS = new Set(["fetch", "list", "blocked", "reactions", "roster", "unread"]);
+export const READS = new Set(["fetch", "list", "blocked", "reactions", "roster", "unread"]);
 
 export function codeName(code) {
   return byCode.get(code)?.name ?? `code_${code}`;

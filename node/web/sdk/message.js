@@ -95,6 +95,9 @@ export class Message extends Content {
   get bytes() {
     return this.#body ? this.#body.bytes : super.bytes;
   }
+  get version() {
+    return this.revised || this.at;
+  }
   /** Returns this message as it is after a revision from its conversation. */
   apply(revision) {
     if (revision.seq !== this.seq || this.recalled || !isAfter(revision.at, this.revised)) return this;

@@ -3,7 +3,7 @@
 
 /** @import { Conversation, ConversationList, ListPage, Member, Message, Page, Payload, Revision, Sync, UserPage } from "../imroute.js" */
 /** @import { Frame, Link, News } from "./types.js" */
-import { CHAT_REVISION, STREAM_REVISION, tooOldFor } from "./calls.js";
+import { CHAT_REVISION, STREAM_REVISION, tooOldFor, withOrder } from "./calls.js";
 import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkSignal, checkTo } from "./checks.js";
 import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
@@ -26,6 +26,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  * @property {Frame[]} parts
  * @property {(answer: Answer) => void} resolve
  * @property {(error: unknown) => void} reject
+ * @property {number} [order] the same in each attempt, so that a change takes effect once
  * @property {boolean} [repeated] a session ended after it had sent the frame
  * @property {boolean} [aborted]
  */
@@ -42,6 +43,7 @@ export class Stored {
   #reads = new Set();
   /** @type {Call[]} without a result; the first one is on its way */
   #calls = [];
+  #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
   #unfinished = new Unfinished();
@@ -147,13 +149,14 @@ export class Stored {
    * @param {string | Conversation} conversation
    * @param {string} seq
    * @param {Payload} payload
-   * @param {CallOptions} [options]
+   * @param {CallOptions & {ifVersion?: string}} [options]
    */
-  async edit(conversation, seq, payload, { signal } = {}) {
+  async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
     const { size, field, value } = encodePayload(payload);
     const most = this.#link.maxPayload();
     if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
-    await this.#call({ type: "edit", ...checkMessage(conversation, seq), [field]: value }, signal);
+    const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
+    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
   }
 
   /**
@@ -295,6 +298,7 @@ export class Stored {
       /** @type {Call} */
       const call = {
         frame,
+        order: ++this.#order,
         parts: [],
         resolve(answer) {
           signal?.removeEventListener("abort", abort);
@@ -332,7 +336,7 @@ export class Stored {
     const call = this.#calls[0];
     if (!call || !session) return;
     call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : call.frame, (result) => {
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
       if (!result) return void (call.repeated = true); // the next session sends it again
       this.#calls.shift();
       this.#callNext(); // first, because the news may make the application call again
@@ -355,7 +359,8 @@ export class Stored {
     if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
     const kind = CHANGE_KINDS[frame.type];
     const of = conversationOf(frame);
-    if (kind && done) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
+    const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
+    if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
     else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
   }
 

@@ -40,6 +40,36 @@ async function openTab(user, node, conversation) {
   return { client, thread, revisions, shown, last, listed: () => client.inbox.getSnapshot().conversations[0] };
 }
 
+async function repeatsAndVersions() {
+  /** @type {(() => void) | undefined} */
+  let breakLine;
+  let losing = false;
+  class LossySocket extends WebSocket {
+    /** @param {ConstructorParameters<typeof WebSocket>} args */
+    constructor(...args) {
+      super(...args);
+      let deaf = false;
+      this.addEventListener("message", (event) => (deaf ||= losing) && event.stopImmediatePropagation());
+      breakLine = () => this.close();
+    }
+  }
+  const laptop = await openTab("ida", 1, "joe");
+  const phone = new Client({ client: "ida/phone", addrs: [addrs[2]], environment: { WebSocket: LossySocket }, timeout: PATIENCE });
+  await phone.connect();
+  const { seq } = await phone.send("joe", "at six", { keep: true });
+  losing = true;
+  const repeated = phone.edit("joe", seq, "at seven");
+  await until(() => assert.equal(laptop.last()?.text, "at seven"));
+  const ifVersion = laptop.last().version;
+  await laptop.thread.edit(seq, "at eight", { ifVersion });
+  losing = false;
+  breakLine?.();
+  await repeated;
+  await assert.rejects(phone.edit("joe", seq, "at nine", { ifVersion }), { reason: "version_mismatch" });
+  await assert.rejects(phone.edit("joe", seq, "at nine", { ifVersion: "" }), { reason: "bad_request" });
+  assert.equal((await phone.history("joe"))[0].text, "at eight");
+}
+
 async function editsAndReactions() {
   const [ann, bob] = [await openTab("ann", 1, "bob"), await openTab("bob", 2, "ann")];
   const { seq, at } = await ann.thread.send("helo");
@@ -176,6 +206,7 @@ async function aStreamOverAFailover() {
 }
 
 await editsAndReactions();
+await repeatsAndVersions();
 await streamsThatFail();
 await answersWithAnAuthor();
 await aStreamOverAFailover();

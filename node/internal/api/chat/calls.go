@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
+	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/lastseen"
 	"imroute/node/keep"
@@ -49,11 +50,23 @@ func (a *Calls) do(ctx context.Context, op history.Op) (history.Answer, error) {
 	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return history.Answer{}, err
 	}
-	answers, err := a.Keeper.DoAll(ctx, storeWait, op)
+	answer, err := DoOnce(ctx, a.Keeper, order.Of(ctx), op)
+	if err != nil {
+		return answer, err
+	}
+	return answer, fullError(answer)
+}
+
+// DoOnce carries out the op of a call, unless that call or its successor has taken effect. call may be nil.
+func DoOnce(ctx context.Context, k *keep.Keeper, call *order.Call, op history.Op) (history.Answer, error) {
+	op.Stamp = call.Stamp()
+	answers, err := k.DoAll(ctx, storeWait, op)
 	if err != nil {
 		return history.Answer{}, err
 	}
-	return answers[0], fullError(answers[0])
+	answer, applied := history.Settle(&op, answers[0])
+	call.Found(applied)
+	return answer, nil
 }
 
 // fullError returns nil unless an op has found no room.

@@ -7,6 +7,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/history"
 	"imroute/node/internal/seam/adminseam"
+	"imroute/raftfsm"
 )
 
 var _ adminseam.Reviser = (*Calls)(nil)
@@ -19,6 +20,8 @@ func revisionOf(kind history.Kind, of admin.ConversationRef, seq uint64, payload
 
 // statuses has those of the refusals that history.WhyNot explains.
 var statuses = map[wire.Code]admin.Status{
+	wire.VersionMismatch: admin.StatusVersionMismatch,
+
 	wire.Gone: admin.StatusNotFound, wire.Forbidden: admin.StatusForbidden, wire.Refused: admin.StatusConflict,
 	wire.OutOfOrder: admin.StatusConflict, wire.TooLarge: admin.StatusTooLarge,
 	wire.NotAuthor: admin.StatusNotAuthor, wire.Stopped: admin.StatusStopped, wire.BadRequest: admin.StatusBadRequest,
@@ -45,4 +48,14 @@ func (a *Calls) revise(ctx context.Context, op history.Op) error {
 // Edit replaces the payload of a message.
 func (a *Calls) Edit(ctx context.Context, of admin.ConversationRef, seq uint64, payload []byte) error {
 	return a.revise(ctx, revisionOf(history.Edit, of, seq, payload))
+}
+
+// EditIf is Edit for a message that must still have the text of a version.
+func (a *Calls) EditIf(ctx context.Context, of admin.ConversationRef, seq, version uint64, payload []byte) error {
+	if err := a.needLevel(ctx, raftfsm.DeliveryFeatureLevel); err != nil {
+		return err
+	}
+	op := revisionOf(history.Edit, of, seq, payload)
+	op.IfVersion = history.At(version)
+	return a.revise(ctx, op)
 }

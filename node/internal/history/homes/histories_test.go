@@ -75,6 +75,7 @@ func (s *story) byAuthor(kind history.Kind) history.Op {
 func (s *story) withText(kind history.Kind) history.Op {
 	o := s.byAuthor(kind)
 	o.Payload = s.text()
+	o.Stamp = wire.Stamp{Caller: 1, Number: s.nextID()}
 	return o
 }
 

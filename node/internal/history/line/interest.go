@@ -45,6 +45,9 @@ func audienceOf(c *history.Change, buf []Interest) audience {
 	if history.Ends(c.Kind) { // a new message for those who know no revisions
 		heard = history.Recipients
 	}
+	if history.TraitsOf(c.Kind).Removes == history.FormerText { // it must reach the queues that a recall does
+		heard = history.Holders
+	}
 	switch heard {
 	case history.Unheard: // deleted since
 		return audience{}

@@ -20,6 +20,7 @@ type storage struct {
 
 	fenced   atomic.Bool                     // the database has refused this node as its writer
 	migrated atomic.Bool                     // the tables are those of the agreed level, see Upgrade
+	noStamps atomic.Bool                     // the last Screen could not get the tables that its batch needs
 	refusal  atomic.Pointer[history.Failure] // why they are not
 }
 
@@ -56,6 +57,9 @@ const fencedText = "another cluster has written to this database. Give each clus
 func (s *storage) Fenced() bool { return s.fenced.Load() }
 
 func (s *storage) Append(ops []history.Op, done func([]history.Answer, error)) {
+	if s.noStamps.Load() {
+		ops = withoutStamps(ops)
+	}
 	s.Store.Append(ops, func(answers []history.Answer, err error) {
 		if errors.Is(err, history.ErrNotWriter) {
 			s.fenced.Store(true)
@@ -71,6 +75,10 @@ func (s *storage) Screen(ops []history.Op) []error {
 	small, err := s.Trim(ops)
 	later := !small && err == nil // Append meets an error again
 	refusal := s.prepareFor(ops)
+	if s.noStamps.Store(refusal != nil); refusal != nil { // an op must not fail for its stamp alone
+		ops = withoutStamps(ops)
+		refusal = s.prepareFor(ops)
+	}
 	if !later && refusal == nil {
 		return nil
 	}
@@ -84,6 +92,14 @@ func (s *storage) Screen(ops []history.Op) []error {
 		}
 	}
 	return verdicts
+}
+
+func withoutStamps(ops []history.Op) []history.Op {
+	ops = slices.Clone(ops)
+	for i := range ops {
+		ops[i].Stamp = wire.Stamp{}
+	}
+	return ops
 }
 
 // migrates tells whether an op may need tables that the database lacks.

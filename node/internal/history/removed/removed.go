@@ -50,8 +50,7 @@ type Set struct {
 	bytes    int // of those texts
 }
 
-// mostEdited bounds the new texts in a Set. Beyond it, a message that waits keeps its former text until
-// the edit follows it.
+// mostEdited is the size of the new texts in a Set at which its sweep waits no longer.
 const mostEdited = 16 << 20
 
 // SetOf returns the set of these notices.
@@ -69,9 +68,9 @@ func (s *Set) add(n Notice) {
 	case n.With == "":
 		s.users[wire.ClientID{Tenant: n.Tenant, ID: n.User}] = true
 	case n.Edit != nil:
-		if s.bytes += len(*n.Edit); s.bytes <= mostEdited {
-			s.edited[place{in, n.Seq}] = *n.Edit
-		}
+		at := place{in, n.Seq}
+		s.bytes += len(*n.Edit) - len(s.edited[at])
+		s.edited[at] = *n.Edit
 	case n.Earlier:
 		s.upTo[in] = max(s.upTo[in], n.Seq)
 	default:
@@ -121,4 +120,23 @@ func (s *Set) HasMessage(to wire.ClientID, m *message.Message) bool {
 		return s.has(to.Tenant, m.From, to.ID, false, m.Seq)
 	}
 	return s.has(to.Tenant, m.From, m.Topic, true, m.Seq)
+}
+
+// Current returns what an MQTT client may still get of a message: m, a copy with the text of an edit, or
+// nil if the text is gone. m may be nil.
+func Current(s *Set, to wire.ClientID, m *message.Message) *message.Message {
+	if m == nil || s.HasMessage(to, m) {
+		return nil
+	}
+	in := conversationOf(to.Tenant, "", m.Topic, true)
+	if strings.HasPrefix(m.Topic, message.DirectPrefix) {
+		in = conversationOf(to.Tenant, wire.ClientID{ID: m.From}.User(), to.User(), false)
+	}
+	text, edited := s.edited[place{in, m.Seq}]
+	if !edited {
+		return m
+	}
+	current := *m
+	current.Payload = text
+	return &current
 }

@@ -44,6 +44,9 @@ func (w *Sweeper) Add(n Notice) <-chan struct{} {
 		work.Wake(w.wake)
 	}
 	w.pending.add(n)
+	if w.pending.bytes > mostEdited {
+		work.Wake(w.hurry)
+	}
 	return w.swept
 }
 

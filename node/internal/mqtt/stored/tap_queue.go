@@ -134,9 +134,7 @@ func (q *TapQueue) Withdraw(gone *removed.Set) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for i, one := range q.waiting {
-		if one.message != nil && gone.HasMessage(q.session.client, one.message) {
-			q.waiting[i].message = nil
-		}
+		q.waiting[i].message = removed.Current(gone, q.session.client, one.message)
 	}
 }
 

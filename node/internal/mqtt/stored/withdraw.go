@@ -70,9 +70,7 @@ func (s *Session) dropWithdrawn(list []delivery) {
 	s.mu.Unlock()
 	for _, gone := range sets {
 		for i := range list {
-			if m := list[i].message; m != nil && gone.HasMessage(s.client, m) {
-				list[i].message = nil
-			}
+			list[i].message = removed.Current(gone, s.client, list[i].message)
 		}
 	}
 }
