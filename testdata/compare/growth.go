@@ -32,7 +32,8 @@ type scene struct {
 func growthScenes() []scene {
 	return []scene{
 		filtersScene(), retainedScene(), stormScene(), roundTripScene(), conversationsScene(), watchersScene(),
-		broadcastScene(false), broadcastScene(true),
+		broadcastScene(builtIn), broadcastScene(postgreSQL), roomJobsScene(builtIn), roomJobsScene(postgreSQL),
+		pushScene(builtIn), pushScene(postgreSQL), listsScene(builtIn), listsScene(postgreSQL), storedRateScene(),
 	}
 }
 

@@ -62,7 +62,7 @@ func freeAddr() (addr string) {
 }
 
 // node has the addresses of a node in development mode.
-type node struct{ name, mesh, ws, mqtt, admin string }
+type node struct{ name, mesh, tcp, ws, mqtt, admin string }
 
 // ask runs a command of imctl against the node, and decodes its output.
 func (n node) ask(command string, answer any) error {
@@ -102,7 +102,7 @@ func (r *rig) cluster(size int, roundTrip time.Duration, flags ...string) (nodes
 
 func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, error) {
 	listen := freeAddr()
-	n := node{name: name, mesh: listen, ws: freeAddr(), mqtt: freeAddr(), admin: freeAddr()}
+	n := node{name: name, mesh: listen, tcp: freeAddr(), ws: freeAddr(), mqtt: freeAddr(), admin: freeAddr()}
 	dir, err := r.folder()
 	if err == nil && roundTrip > 0 {
 		n.mesh, err = r.relay(listen, roundTrip/2)
@@ -111,7 +111,7 @@ func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, 
 		return n, err
 	}
 	cmd := exec.Command(*imctl, "node", "start", "--dev", "--no-context", "--log-level", "error", "--name", name, "--data", dir,
-		"--mesh", listen, "--advertise-mesh", n.mesh, "--client", freeAddr(), "--client-ws", n.ws, "--mqtt", n.mqtt, "--admin", n.admin,
+		"--mesh", listen, "--advertise-mesh", n.mesh, "--client", n.tcp, "--client-ws", n.ws, "--mqtt", n.mqtt, "--admin", n.admin,
 		"--idle", "10m") // our clients send no heartbeats
 	cmd.Args = append(cmd.Args, flags...)
 	if err := r.run(cmd, os.Kill); err != nil {

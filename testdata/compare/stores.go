@@ -1,0 +1,89 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// store names one in the rows.
+type store string
+
+const (
+	builtIn    store = "built-in store"
+	postgreSQL store = "PostgreSQL"
+)
+
+// cluster starts nodes with a new store.
+func (s store) cluster(r *rig, size int, flags ...string) ([]node, error) {
+	if s == postgreSQL {
+		url, err := r.postgres()
+		if err != nil {
+			return nil, err
+		}
+		flags = append(flags, "--store", url)
+	}
+	return r.cluster(size, 0, flags...)
+}
+
+func (s store) node(r *rig, flags ...string) (node, error) {
+	nodes, err := s.cluster(r, 1, flags...)
+	if err != nil {
+		return node{}, err
+	}
+	return nodes[0], nil
+}
+
+const callsAtOnce = 64
+
+var apiClient = &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: callsAtOnce}}
+
+// call makes a request to the HTTP API. body may be nil.
+func (n node) call(method, path string, body fields) error {
+	var content []byte
+	if body != nil {
+		content, _ = json.Marshal(body) // it has only texts and lists
+	}
+	request, err := http.NewRequest(method, "http://"+n.admin+"/v1/"+path, bytes.NewReader(content))
+	if err != nil {
+		return err
+	}
+	answer, err := apiClient.Do(request)
+	if err != nil {
+		return err
+	}
+	text, err := io.ReadAll(answer.Body)
+	if answer.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %.300s", method, path, text)
+	}
+	return errors.Join(err, answer.Body.Close())
+}
+
+// storedRateScene has the inverse of the rate, so that a lower figure is better as in all other rows.
+func storedRateScene() scene {
+	load := work{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1}.args()
+	timeEach := func(s store) probe {
+		return func(int) (float64, error) {
+			var r rig
+			defer r.stop()
+			nodes, err := s.cluster(&r, 3)
+			if err != nil {
+				return 0, err
+			}
+			var addrs []string
+			for _, n := range nodes {
+				addrs = append(addrs, n.tcp)
+			}
+			got, err := bench(*imctl, load+" --addr "+strings.Join(addrs, ","))
+			return 1e6 / got.Rate, err
+		}
+	}
+	return scene{rows: []growthRow{{
+		name: "a million stored messages at the highest rate, PostgreSQL", against: string(builtIn), unit: "s",
+		work: timeEach(postgreSQL), reference: timeEach(builtIn),
+	}}}
+}
