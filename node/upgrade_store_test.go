@@ -55,6 +55,25 @@ func (u *upgrading) works() {
 	u.reads()
 }
 
+// awaitsTables is hasTables for a version that the writer reaches by itself.
+func (u *upgrading) awaitsTables(want string) {
+	u.t.Helper()
+	u.until("tables of version "+want, func() error {
+		if got := u.server.Value("select version from imroute.progress"); got != want {
+			return fmt.Errorf("they have version %s", got)
+		}
+		return nil
+	})
+}
+
+func (u *upgrading) isMigrated() {
+	u.t.Helper()
+	if u.server.Value("select version from imroute.progress") == "1" {
+		u.t.Fatal("the tables are not migrated")
+	}
+	u.awaitsTables("6")
+}
+
 func (u *upgrading) hasTables(want string) {
 	u.t.Helper()
 	if got := u.server.Value("select version from imroute.progress"); got != want {
@@ -95,7 +114,7 @@ func (u *upgrading) succeeds() {
 		_, err := u.n.ops.RaiseFeatureLevel(u.ctx)
 		return err
 	})
-	u.hasTables("2")
+	u.isMigrated()
 	u.works()
 }
 
@@ -187,14 +206,19 @@ func TestUpgradeAwaitsMigration(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Fatal(err)
 	}
-	u.hasTables("2")
+	u.isMigrated()
 	u.works()
 }
 
-// The table for MQTT is made when it is first needed. Without the right to, only MQTT fails.
+// Below feature level 12, the table for MQTT is made when it is first needed. Without the right to, only MQTT fails.
 func TestLedgerTableIsRefused(t *testing.T) {
 	u := newUpgrading(t)
-	u.succeeds()
+	raise := &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: raftfsm.ChatFeatureLevel}
+	if _, err := u.n.quorum.Propose(u.ctx, raise); err != nil {
+		t.Fatal(err)
+	}
+	u.awaitsTables("2")
+	u.works()
 	u.server.Exec("revoke create on schema imroute from poor")
 	store := func(op history.Op, id uint64) <-chan *wire.Error {
 		op.Kind, op.From, op.To, op.Sender, op.ID = history.Send, "alice", history.Address{Kind: wire.ToGroup, Name: "hall"}, 7, id

@@ -48,6 +48,8 @@ type pusher struct {
 	at     history.At               // the last change that follow has handled
 	doubts map[wire.ClientID]*doubt // of users who are connected, or were a moment ago
 	events []webhook.Event          // wait for flush
+
+	backlog pushBacklog
 }
 
 // doubt has the messages that may not have reached a user: those behind since, up to last.
@@ -122,8 +124,8 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 		case !k.cfg.Webhook.Wants(webhook.Kept):
 			p.at = c.Last()
 			clock.Sleep(ctx, pushTick)
-		case p.at < c.Last():
-			err = p.follow(ctx, now)
+		case p.busy(c.Last()):
+			err = p.step(ctx, now)
 		default:
 			clock.Sleep(ctx, pushTick)
 		}
@@ -149,6 +151,7 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 		if err != nil {
 			return err
 		}
+		var absent []wire.ClientID
 		for _, name := range users {
 			user := wire.ClientID{Tenant: m.Tenant, ID: name}
 			switch d := p.doubts[user]; {
@@ -157,9 +160,14 @@ func (p *pusher) follow(ctx context.Context, now time.Duration) error {
 				d.last = m.At
 			case fresh[user] != nil, name != "" && p.connected(user):
 				fresh[user] = append(fresh[user], m)
+			case len(users) > pushStep:
+				absent = append(absent, user)
 			default:
 				away[user] = append(away[user], m)
 			}
+		}
+		if len(absent) > 0 {
+			p.backlog.add(m, absent)
 		}
 	}
 	hidden := p.hiddenOf(ctx, maps.Keys(fresh))
@@ -206,7 +214,7 @@ func (p *pusher) recipients(ctx context.Context, m *history.Change) ([]string, e
 // review ends the doubts about users who have stayed long enough, or have left or gone to the
 // background. No message up to done needs an event any more.
 func (p *pusher) review(ctx context.Context, now time.Duration) (done history.At, err error) {
-	done = p.at
+	done = p.backlog.limit(p.at)
 	hidden := p.hiddenOf(ctx, maps.Keys(p.doubts))
 	for user, d := range p.doubts {
 		if p.connected(user) && !hidden[user] {
@@ -249,7 +257,8 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error
 	return nil
 }
 
-// tell adds an event for each message that a user has not read, unless its conversation is muted.
+// tell adds an event for each message that a user has not read, unless its conversation is muted. That includes
+// the user's part of the backlog.
 func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
 	r, err := p.store.Ask(ctx, history.BadgeQuery(user.Tenant, user.ID), 0)
 	if err != nil {
@@ -259,12 +268,13 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 	for _, h := range r.Heads {
 		heads[h.To] = h
 	}
-	for _, m := range messages {
+	_, summed := heads[history.Address{}]
+	for _, m := range p.backlog.take(user, messages) {
 		if p.mayNotify != nil && !p.mayNotify(user, m.From) {
 			continue
 		}
 		with := m.Seen(user.ID)
-		if _, counted := heads[with]; !counted && len(r.Heads) == history.BadgeHeads {
+		if _, counted := heads[with]; !counted && (summed || len(r.Heads) == history.BadgeHeads) {
 			one, err := p.store.Ask(ctx, history.ListQuery{Tenant: user.Tenant, User: user.ID, With: with, Most: 1}, 0)
 			if err != nil {
 				return err
@@ -272,7 +282,9 @@ func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*histo
 			for _, h := range one.Heads {
 				heads[with] = h
 			}
-			unread += history.Badge(one.Heads)
+			if !summed {
+				unread += history.Badge(one.Heads)
+			}
 		}
 		if h := heads[with]; !m.Gone && m.Seq > h.Read && !h.Muted {
 			p.events = append(p.events, p.event(user, m, unread))

@@ -149,9 +149,21 @@ func (k *Keeper) withholds(op *history.Op) bool {
 	return k.rules().Blocks(to, op.From)
 }
 
-// DoAll carries out ops at the same time, and returns their answers. It returns after the first
-// error.
+// DoAll carries out ops, and returns their answers. It returns after the first error. Up to 250 ops are on
+// their way at the same time, and the timeout applies to each.
 func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...history.Op) ([]history.Answer, error) {
+	all := make([]history.Answer, 0, len(ops))
+	for some := range slices.Chunk(ops, history.StepOps) {
+		answers, err := k.doTogether(ctx, timeout, some)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, answers...)
+	}
+	return all, nil
+}
+
+func (k *Keeper) doTogether(ctx context.Context, timeout time.Duration, ops []history.Op) ([]history.Answer, error) {
 	answers, done := make([]history.Answer, len(ops)), make(chan *wire.Error, len(ops))
 	for i, op := range ops {
 		k.Do(op, timeout, func(a history.Answer, why *wire.Error) {

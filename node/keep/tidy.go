@@ -14,7 +14,7 @@ import (
 const tidyEvery = 10 * time.Minute
 
 // keepWriting does the writer's own work while this node is elected: it follows an upgrade of the
-// cluster, and deletes outdated messages.
+// cluster, builds indexes, and deletes outdated messages.
 func (k *Keeper) keepWriting() {
 	w := &k.writer
 	for clock.Sleep(k.ctx, history.Tick) {
@@ -22,6 +22,9 @@ func (k *Keeper) keepWriting() {
 			w.finishUpgrade(c)
 		}
 		c := k.elected()
+		if c != nil {
+			w.startIndexing(c)
+		}
 		if c == nil || int64(clock.Now()) < w.tidyAt.Load() {
 			continue
 		}
@@ -57,13 +60,12 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 		if split > 0 && ops[split-1].Kind == history.Expire {
 			split--
 		}
-		for _, some := range [][]history.Op{ops[:split], ops[split:]} {
-			if len(some) == 0 {
-				continue
-			}
-			if err := history.AppendAndWait(c, some...); err != nil {
-				return err
-			}
+		err = history.AppendInSteps(ctx, c, ops[:split])
+		if err == nil && w.tidyAt.Load() != 0 { // after a new rule, earlier pages lack some of those ops
+			err = history.AppendInSteps(ctx, c, ops[split:])
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return w.retireSenders(ctx, c, now)

@@ -29,6 +29,7 @@ type writer struct {
 	enough   chan struct{}   // gets a token when a pause may end early; capacity 1
 	lines    *line.Server
 	riders   riders
+	indexing indexing
 
 	tidying chan struct{} // full during tidy and during a restore into a database
 
@@ -266,6 +267,7 @@ func (w *writer) lead(c history.Storage) (term uint64, err error) {
 	if err := w.begin(c); err != nil {
 		return 0, err
 	}
+	w.indexIfSmall(c)
 	w.term.Store(now.Term)
 	return now.Term, nil
 }

@@ -21,6 +21,9 @@ import (
 // historyWait is how long a change waits for a node that writes stored conversations.
 const historyWait = 5 * time.Second
 
+// deletionWait replaces it for deletions, which take many steps if they are large.
+const deletionWait = 20 * time.Second
+
 // askHistory returns a reply that reflects every change which was answered before.
 func (o *Ops) askHistory(ctx context.Context, q history.Query) (history.Reply, error) {
 	return o.Keeper.Read(ctx, history.QuestionOf(q))
@@ -29,7 +32,11 @@ func (o *Ops) askHistory(ctx context.Context, q history.Query) (history.Reply, e
 // store carries out ops and waits for all of them. It returns the first error.
 func (o *Ops) store(ctx context.Context, all ...history.Op) error {
 	for some := range slices.Chunk(all, history.MaxPage) { // clients need room on the line, too
-		answers, err := o.Keeper.DoAll(ctx, historyWait, some...)
+		wait := historyWait
+		if slices.ContainsFunc(some, func(op history.Op) bool { return history.TraitsOf(op.Kind).Bulk }) {
+			wait = deletionWait
+		}
+		answers, err := o.Keeper.DoAll(ctx, wait, some...)
 		for _, a := range answers {
 			err = cmp.Or(err, refusalOf(a))
 		}

@@ -1,12 +1,12 @@
 package history
 
-// BadgeHeads bounds the conversations that count for a badge. One user with a million of them would
-// delay all pushes.
+// BadgeHeads bounds the conversations that count for a badge while their list has no index. One user with a
+// million of them would delay all pushes.
 const BadgeHeads = 5000
 
 // BadgeQuery asks for the heads that Badge needs.
 func BadgeQuery(tenant, user string) SyncQuery {
-	return SyncQuery{Tenant: tenant, User: user, Most: BadgeHeads, Muted: true}
+	return SyncQuery{Tenant: tenant, User: user, Most: BadgeHeads, Muted: true, Summed: true}
 }
 
 // Badge returns a user's total of unread messages. Muted conversations do not count, because no push

@@ -16,6 +16,8 @@ type Draft[K comparable] struct {
 	Floor      Seq    // new messages have higher numbers, see Life.Seq
 	// Remembers says that the store has rows for spans and deletions, see removal.go.
 	Remembers bool
+	// Defers says that the store has Format7, in which the ledger writes broadcasts in steps.
+	Defers bool
 
 	Tops    map[K]Top
 	Senders map[uint64]Latest

@@ -54,6 +54,10 @@ const (
 	Reappend Kind = 42 // the change of an Append after that
 	Stop     Kind = 43 // an End at whatever length the text has
 	Stall    Kind = 44 // the author has fallen silent, so a Claim wins
+
+	// Steps of large jobs, see steps.go.
+	Index Kind = 50 // the store indexes more of what it had before Format7
+	Trim  Kind = 51 // a part of a deletion, which Payload describes in the terms of the store
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
@@ -195,6 +199,8 @@ var kinds = [256]Traits{
 	Renew:   {Maker: Node, Format: Format2, maintain: renew},
 	Begin:   {Maker: Node, Format: Format3, maintain: renew},
 	Retire:  {Maker: Node, Format: Format3, maintain: retire},
+	Index:   {Maker: Node, Format: Format7, maintain: index},
+	Trim:    {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
 	Upgrade: {Maker: Node, Format: Format3},                      // its format is all that it does
 	Command: {Maker: Node, Format: Format4, Room: LedgerDecides}, // see Draft.ApplyLedger
 	Facts:   {Maker: Node, Format: Format5},                      // likewise

@@ -112,7 +112,7 @@ func (d *Draft[K]) ApplyLedger(l *ledger.Ledger, rows ledger.Rows, answers []Ans
 	if len(ops) == 0 && l.Idle() {
 		return commit(&ledger.Effects{})
 	}
-	in := ledger.Input{Time: d.Time, Ops: ops, Take: d.take}
+	in := ledger.Input{Time: d.Time, Ops: ops, Take: d.take, Defers: d.Defers}
 	var places []int
 	for i := range d.ops {
 		switch o := &d.ops[i]; o.Kind {

@@ -86,14 +86,33 @@ func (o *Orders[K]) Shortlist(user K, q *ListQuery, last At) *Shortlist[K] {
 	s := &Shortlist[K]{Since: known.at, UpTo: known.at + known.credit}
 	known.credit -= last - known.at
 	first := sort.Search(len(known.ranks), func(i int) bool { return q.Until == 0 || known.ranks[i].At < q.Until })
-	for _, rank := range known.ranks[first:] {
-		if len(s.Conversations) > q.Most+spareRanks {
+	s.fill(q, known.ranks[first:])
+	return s
+}
+
+// RanksFor returns how many ranks the shortlist for a page needs.
+func RanksFor(q *ListQuery) int { return q.Most + spareRanks + 2 }
+
+// ShortlistOf makes a shortlist from the index of a list, as it was after a change: the falling ranks of
+// direct conversations from the page on, and all groups. It returns nil if the groups are worth an order.
+func ShortlistOf[K comparable](q *ListQuery, at At, direct []Rank[K], groups []K) *Shortlist[K] {
+	if len(groups) >= LongList {
+		return nil
+	}
+	s := &Shortlist[K]{Since: at, UpTo: at + tailChanges}
+	s.fill(q, direct)
+	s.Conversations = append(s.Conversations, groups...)
+	return s
+}
+
+func (s *Shortlist[K]) fill(q *ListQuery, ranks []Rank[K]) {
+	for _, rank := range ranks {
+		if len(s.Conversations) == RanksFor(q)-1 {
 			s.next = rank.At
 			break
 		}
 		s.Conversations = append(s.Conversations, rank.Conversation)
 	}
-	return s
 }
 
 // Covers tells whether a page that was made from the shortlist is also that of the whole list.

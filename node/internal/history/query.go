@@ -70,6 +70,9 @@ type SyncQuery struct {
 	Muted  bool // the heads with unread messages say whether they are muted
 	// Backlog lets the store name the changes in Reply.Backlog instead of reading them.
 	Backlog bool
+	// Summed lets the store replace the heads of all direct conversations by a first one that has only Unread:
+	// their total without the muted ones. It is for a BadgeQuery.
+	Summed bool
 }
 
 func (q SyncQuery) askOf(a Answerer) (Reply, error) {

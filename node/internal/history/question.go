@@ -50,7 +50,8 @@ type Question struct {
 	Roster *RosterQuery `cbor:"72,keyasint,omitempty"`
 	Rooms  *RoomsQuery  `cbor:"73,keyasint,omitempty"`
 
-	Muted bool `cbor:"80,keyasint,omitempty"`
+	Muted  bool `cbor:"80,keyasint,omitempty"`
+	Summed bool `cbor:"81,keyasint,omitempty"`
 
 	Backlog bool       `cbor:"90,keyasint,omitempty"`
 	Pick    *PickQuery `cbor:"91,keyasint,omitempty"`
@@ -110,7 +111,7 @@ func (q *Question) feed() FeedQuery {
 
 func (q *Question) device() DeviceQuery {
 	sync := SyncQuery{Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups}
-	sync.Joined, sync.Muted, sync.Backlog = q.Joined, q.Muted, q.Backlog
+	sync.Joined, sync.Muted, sync.Backlog, sync.Summed = q.Joined, q.Muted, q.Backlog, q.Summed
 	return DeviceQuery{SyncQuery: sync, Begun: q.Begun}
 }
 
@@ -137,7 +138,7 @@ func QuestionOf(q Query) Question { return q.question() }
 func (q SyncQuery) question() Question {
 	return Question{
 		Tenant: q.Tenant, User: q.User, Since: q.Since, Limit: q.Limit, Whole: q.Whole, Most: q.Most, Groups: q.Groups, Joined: q.Joined,
-		Muted: q.Muted, Backlog: q.Backlog,
+		Muted: q.Muted, Backlog: q.Backlog, Summed: q.Summed,
 	}
 }
 

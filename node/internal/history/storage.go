@@ -60,6 +60,8 @@ type Writing interface {
 	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
 	// IdleSenders looks at up to MaxOutdated senders, beginning with from. It must follow Upgrade.
 	IdleSenders(ctx context.Context, now time.Time, from uint64) (IdleSenders, error)
+	// BuildIndexes brings the store to Format7, and indexes what it had before. Other ops continue meanwhile.
+	BuildIndexes(ctx context.Context) error
 }
 
 // Upgrading is the part of a Storage that brings it to Format3.

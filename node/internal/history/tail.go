@@ -72,6 +72,13 @@ func (t *Tail) Rename(at At) {
 	}
 }
 
+// Relink is SetPrevious for a change of the tail.
+func (t *Tail) Relink(at, previous At) {
+	if c := t.Find(at); c != nil {
+		c.before = previous
+	}
+}
+
 // Find returns a change, or nil if the tail does not have it.
 func (t *Tail) Find(at At) *Change {
 	if at <= t.from || at > t.upto {

@@ -14,6 +14,8 @@ type Upkeep interface {
 	Renew(Renewal) error
 	Retire(Retirement) error
 	Check() error
+	Index() error
+	Trim(*Op) error
 	// ForgetUnnumbered deletes the messages of a Forget, unless Draft.Remembers makes it a change.
 	ForgetUnnumbered(*Op) error
 }
@@ -116,3 +118,5 @@ func (r Retirement) Op() Op { return Op{Kind: Retire, Sender: r.Sender, ID: r.ID
 func retire(u Upkeep, o *Op) error { return u.Retire(Retirement{o.Sender, o.ID}) }
 
 func check(u Upkeep, _ *Op) error { return u.Check() }
+
+func index(u Upkeep, _ *Op) error { return u.Index() }

@@ -31,6 +31,10 @@ type batch struct {
 	gone    map[history.At]bool  // earlier messages that lose their payload; true: they are deleted
 	renamed []history.At         // changes whose author is Nobody now
 	deleted map[hash]history.Seq // see noteDeletion
+
+	relinked []*history.Change // see trimMarks
+	indexes  bool              // the batch has an op of kind Index
+	lists    []hash            // the users whose rowList it writes
 }
 
 // Only batches with an index refuse rows, and this one has none.
@@ -146,16 +150,21 @@ func (b *batch) forget(conv hash, seq history.Seq) (err error) {
 			b.delete(last)
 		}
 		last = bytes.Clone(k)
-		if at := history.At(number(last, 0)); at > b.first {
-			b.gone[at] = true
-			b.noteDeleted(conv, at, v)
-			b.delete(key(rowChange, nil, uint64(at)))
-		}
+		b.deleteIndexed(conv, k, v)
 	}
 	if last != nil {
 		b.set(last, indexValue(0, hashOfUser("", ""), 0))
 	}
 	return err
+}
+
+// deleteIndexed deletes the change of a row in the index.
+func (b *batch) deleteIndexed(conv hash, k, v []byte) {
+	if at := history.At(number(k, 0)); at > b.first {
+		b.gone[at] = true
+		b.noteDeleted(conv, at, v)
+		b.delete(key(rowChange, nil, uint64(at)))
+	}
 }
 
 // finish writes the new rows in the order of their keys. Pebble then finds the place of each from
@@ -197,7 +206,7 @@ func (b *batch) finish() error {
 	for _, row := range b.rows {
 		b.set(row[0], row[1])
 	}
-	if err := b.writeUsage(); err != nil {
+	if err := errors.Join(b.writeUsage(), b.writeIndexes()); err != nil {
 		return err
 	}
 	b.last, b.generation = b.Last, max(b.generation, b.renewed)

@@ -108,6 +108,13 @@ func (s *State) refs(q *history.RefsQuery, r *history.Reply) error {
 // catchUp answers what is new for a user.
 func (s *State) catchUp(q *history.SyncQuery, r *history.Reply) (err error) {
 	user := hashOfUser(q.Tenant, q.User)
+	if q.Summed {
+		if listed, err := s.isListed(user); err != nil {
+			return err
+		} else if listed {
+			return s.sumUnread(user, r)
+		}
+	}
 	var missed []history.At
 	last := r.At // missed may lower r.At
 	in := key(rowMembership, []hash{user})
@@ -239,12 +246,8 @@ func (s *State) headFor(user, conv hash, m *history.Membership, last history.At)
 	h = history.Head{To: m.To, Read: max(m.Read, m.Joined), Seen: m.Seen}
 	expired := s.now().first
 	lastShown, topHidden := h.Read, false
-	in := key(rowIndex, []hash{conv})
-	for k, v := range s.rows(in, after(in), true, &err) { // a user's own messages are not counted
+	for k, v := range s.unreadRows(conv, last, &err) { // a user's own messages are not counted
 		seq, at := history.Seq(number(k, 1)), history.At(number(k, 0))
-		if at > last {
-			continue
-		}
 		h.Seq = max(h.Seq, seq)
 		if seq <= h.Read || at <= expired || h.Unread == history.MaxUnread {
 			break
@@ -257,7 +260,7 @@ func (s *State) headFor(user, conv hash, m *history.Membership, last history.At)
 			continue
 		}
 		lastShown = max(lastShown, seq)
-		if !bytes.Equal(v[1:5], user[:4]) && !bytes.Equal(v[1:indexBytes], nobody) && !isImported(v) {
+		if !bytes.Equal(v[1:5], user[:4]) && !neverUnread(v) {
 			h.Unread++
 		}
 	}

@@ -38,6 +38,12 @@ var rowFormats = [256]uint8{
 	rowLife:       history.Format3,
 	rowLedger:     history.Format4,
 	rowNote:       history.Format6,
+	rowList:       history.Format7,
+	rowListEntry:  history.Format7,
+	rowRank:       history.Format7,
+	rowListGroup:  history.Format7,
+	rowRoom:       history.Format7,
+	rowIndexed:    history.Format7,
 }
 
 // pebbleFormat is the format of Pebble's own files. Pebble raises a database to the format that it

@@ -23,7 +23,14 @@ func (s *State) list(q *history.ListQuery, r *history.Reply) error {
 	if q.With != (history.Address{}) {
 		return s.listAmong(q, user, []hash{conversation(q.Tenant, q.User, q.With)}, r)
 	}
-	if short := s.orders.Shortlist(user, q, r.At); short != nil {
+	short, err := s.indexedShortlist(user, q, r)
+	if err != nil {
+		return err
+	}
+	if short == nil {
+		short = s.orders.Shortlist(user, q, r.At)
+	}
+	if short != nil {
 		if changed, known := s.changedFor(q, short.Since, r.At); known {
 			if err := s.listAmong(q, user, append(changed, short.Conversations...), r); err != nil || short.Covers(r) {
 				return err

@@ -35,6 +35,13 @@ func (a answerer) Roster(q history.RosterQuery) (history.Reply, error) {
 // Rooms implements history.Answerer.
 func (a answerer) Rooms(q history.RoomsQuery) (history.Reply, error) {
 	r := a.begin()
+	built, err := a.s.indexesBuilt()
+	if built {
+		r.Rooms, err = a.s.indexedRooms(q, r.At)
+	}
+	if built || err != nil {
+		return r, err
+	}
 	groups, err := a.s.groupsAfter(q.Tenant, q.After)
 	if err != nil {
 		return r, err
@@ -59,8 +66,8 @@ func (a answerer) Rooms(q history.RoomsQuery) (history.Reply, error) {
 	return r, nil
 }
 
-// groupsAfter returns a tenant's groups after a name that have members or have had messages. No row leads
-// from a tenant to its groups, so it reads those of all users. The hash tells whose group a name is.
+// groupsAfter returns a tenant's groups after a name that have members or have had messages. It is for a
+// state without indexes, so it reads those of all users. The hash tells whose group a name is.
 func (s *State) groupsAfter(tenant, name string) (groups []*history.RoomRow, err error) {
 	seen := map[hash]*history.RoomRow{} // nil: of another tenant
 	note := func(k, group []byte, members int) {

@@ -38,6 +38,12 @@ type State struct {
 	orders history.Orders[hash]
 	ages   history.Ages
 	ledger *ledger.Ledger
+
+	skips     *skips
+	trimmer   trimmer
+	longLists map[hash]bool // the users with a rowList; owned by the goroutine that applies
+	pending   *pebble.Batch // is read in place of db, see indexer.result
+
 	// senders has those that stored messages lately. It saves 3 of the 11 µs that a message takes.
 	senders recent.Map[uint64, history.Latest] // owned by the goroutine that applies, like the next two
 	usages  recent.Map[string, history.Usage]  // the rows of the tenants that did
@@ -90,6 +96,12 @@ type progress struct {
 //	t → time                          when the state took format 3
 //	x key → value                     a row of the ledger of sessions
 //	o shelf key → size at place value  a history.Note
+//	h user → unread                   the total of a long list, see lists.go
+//	k user conversation → entry       its direct conversations
+//	i user ^at → conversation         their order
+//	e user group                      its groups
+//	m tenant name                     the groups of each tenant, see rooms.go
+//	j → key                           the last row that an op of kind Index has looked at
 //	a → progress
 //	V → format                        sorts before a, so checksums of all releases leave it out
 //
@@ -110,6 +122,12 @@ const (
 	rowUpgraded   = 't'
 	rowLedger     = 'x'
 	rowNote       = 'o'
+	rowList       = 'h'
+	rowListEntry  = 'k'
+	rowRank       = 'i'
+	rowListGroup  = 'e'
+	rowRoom       = 'm'
+	rowIndexed    = 'j'
 	rowProgress   = 'a'
 	rowFormat     = 'V'
 )
@@ -135,6 +153,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	c := pebble.NewCache(2*memTableBytes + cacheBytes) // the database has a reference, too
 	s := &State{fs: guard(cfg), cache: c, senders: recent.Map[uint64, history.Latest]{Limit: 1 << 16}}
 	s.usages.Limit = 1 << 10
+	s.skips, s.trimmer.searched.Limit = newSkips(), 1<<10
 	o := &pebble.Options{
 		FS: s.fs, Cache: c, DisableWAL: true, FormatMajorVersion: pebbleFormat,
 		MemTableSize: memTableBytes, Logger: newLogger(cfg),
@@ -168,6 +187,9 @@ func OpenState(cfg StateConfig) (*State, error) {
 		return nil, errors.Join(unusable(err), s.Close())
 	}
 	if s.ledger, err = ledger.Load(ledgerRows{s}); err != nil {
+		return nil, errors.Join(unusable(err), s.Close())
+	}
+	if err := s.loadLongLists(); err != nil {
 		return nil, errors.Join(unusable(err), s.Close())
 	}
 	s.heads.begin(s.last)
@@ -286,7 +308,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []history.Op) ([]history.A
 	defer b.b.Close()
 	b.Time, b.Last, b.Generation, b.index = at, s.last, s.generation, index
 	b.format = max(b.format, history.FormatOf(ops))
-	b.Remembers = b.format >= history.Format3
+	b.Remembers, b.Defers = b.format >= history.Format3, b.format >= history.Format7
 	b.Floor = s.life.Seq
 	if err := b.load(); err != nil {
 		return nil, err
@@ -308,6 +330,9 @@ func (s *State) Apply(index uint64, at time.Time, ops []history.Op) ([]history.A
 	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
 	s.noteUsage(&b.tally)
+	for _, user := range b.lists {
+		s.longLists[user] = true
+	}
 	if len(b.gone) > 0 || b.first > s.first {
 		s.freed.Store(false)
 	}
@@ -331,6 +356,9 @@ func (s *State) Apply(index uint64, at time.Time, ops []history.Op) ([]history.A
 	}
 	for _, at := range b.renamed {
 		s.tail.Rename(at)
+	}
+	for _, c := range b.relinked {
+		s.tail.Relink(c.At, history.Previous(c))
 	}
 	s.tail.Add(b.Fresh)
 	return answers, nil
@@ -384,6 +412,13 @@ func (s *State) findHead(c hash) (history.Top, error) {
 	return history.Top{Seq: history.Seq(number(k, 1)), At: history.At(number(k, 0))}, err
 }
 
+func (s *State) reader() pebble.Reader {
+	if s.pending != nil {
+		return s.pending
+	}
+	return s.db
+}
+
 // row returns the first row that rows finds, or nil.
 func (s *State) row(from, to []byte, back bool) (k, v []byte, err error) {
 	for k, v := range s.rows(from, to, back, &err) {
@@ -396,7 +431,7 @@ func (s *State) row(from, to []byte, back bool) (k, v []byte, err error) {
 // end. A key and its value count until the next one.
 func (s *State) rows(from, to []byte, back bool, err *error) iter.Seq2[[]byte, []byte] {
 	return func(yield func(k, v []byte) bool) {
-		it, failed := s.db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
+		it, failed := s.reader().NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
 		if failed != nil {
 			*err = failed
 			return
@@ -420,7 +455,7 @@ func (s *State) rows(from, to []byte, back bool, err *error) iter.Seq2[[]byte, [
 
 // get returns a value, or nil if there is no such row.
 func (s *State) get(k []byte) ([]byte, error) {
-	v, free, err := s.db.Get(k)
+	v, free, err := s.reader().Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, nil
 	} else if err != nil {

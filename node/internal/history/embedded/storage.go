@@ -10,11 +10,10 @@ import (
 // member completes a Group to a history.Storage.
 type member struct{ *Group }
 
-// The leader of the group is its writer, and Raft refuses any other. No op takes long.
+// The leader of the group is its writer, and Raft refuses any other.
 
 func (*member) Claim(context.Context, uint64) error { return nil }
 func (*member) Fenced() bool                        { return false }
-func (*member) Screen([]history.Op) []error         { return nil }
 
 // Upgrade appends one entry to the log. So nothing can be in its way.
 func (m *member) Upgrade() error {

@@ -178,6 +178,8 @@ var makers = map[history.Kind]func(*story, history.Kind) history.Op{
 	history.Abandon:    (*story).silence,
 	history.Command:    (*story).command,
 	history.Check:      (*story).bare,
+	history.Index:      (*story).bare,
+	history.Trim:       (*story).bare,
 	history.Upgrade:    (*story).bare,
 
 	history.Facts:   func(*story, history.Kind) history.Op { return history.FactsOp(&ledger.Facts{}) },

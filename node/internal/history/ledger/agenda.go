@@ -161,7 +161,8 @@ func (l *Ledger) Chores(now time.Time) (c Chores, err error) {
 				idle = append(idle, id)
 			}
 		}
-		if len(idle)+len(l.ended) > 0 || l.fences.older(FenceMemory+expiryDelay*time.Millisecond, now.UnixMilli()) {
+		unswept := len(idle) + len(l.ended) + len(l.broadcasts)
+		if unswept > 0 || l.fences.older(FenceMemory+expiryDelay*time.Millisecond, now.UnixMilli()) {
 			c.Sweep = &Sweep{Streams: idle}
 		}
 		return nil

@@ -19,6 +19,8 @@ type Input struct {
 	Facts []byte
 	// Take counts bytes against the quota of a tenant, and returns false if they do not fit.
 	Take func(tenant string, bytes int) bool
+	// Defers says that the format of the store has rows for broadcasts.
+	Defers bool
 }
 
 // Effects is the result of an Input.
@@ -63,6 +65,9 @@ type batch struct {
 	wills     bool    // the outbox has grown
 	robbed    []Owner // whose connections have lost their sessions
 	refusals  []RefusedWill
+
+	defers        bool
+	newlyDeferred int // entries
 }
 
 // Apply carries out commands. commit must write the rows, all or none. Readers of what has changed wait
@@ -85,6 +90,7 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 		Ledger: l, rows: rows, take: in.Take, facts: facts, now: in.Time.UnixMilli(), began: l.Last, ops: in.Ops,
 		writes: map[string][]byte{}, usage: map[string]Usage{}, turned: map[*subscription]struct{}{},
 		used: map[uint64]struct{}{}, held: map[uint64]*held{}, retains: map[string]*retained{},
+		defers: in.Defers,
 	}
 	effects := &Effects{Answers: make([]Answer, len(in.Ops)), Usage: b.usage}
 	b.learnAhead()
@@ -235,7 +241,7 @@ func (b *batch) count(tenant string, messages, bytes int) {
 // touch makes finish write a session.
 func (b *batch) touch(s *session) {
 	if !s.touched {
-		s.touched, s.freed = true, s.Mark
+		s.touched, s.freed, s.fresh = true, s.Mark, s.takeDeferred()
 		b.touched = append(b.touched, s)
 	}
 }
@@ -262,7 +268,11 @@ func (b *batch) finish() error {
 		b.meanwhile.claim(retainedTopics)
 	}
 	b.reserveRows(2 * len(b.touched))
-	if err := cmp.Or(b.err, b.sweepQueues(), b.handOverAll(), b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
+	if err := cmp.Or(b.err, b.sweepQueues(), b.handOverAll()); err != nil {
+		return err
+	}
+	b.sweepBroadcasts()
+	if err := cmp.Or(b.err, b.finishQueues(), b.finishRetained(), b.finishMessages()); err != nil {
 		return err
 	}
 	if b.err != nil { // of the steps above

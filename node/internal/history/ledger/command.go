@@ -149,7 +149,8 @@ type HandOver struct {
 	Subscription string `cbor:"1,keyasint"` // $share/G/F
 }
 
-// Sweep is for chores that belong to no session. It also frees a part of the queues of ended ones.
+// Sweep is for chores that belong to no session. It also frees a part of the queues of ended ones, and
+// writes a part of the broadcasts.
 type Sweep struct {
 	Sent     []uint64 `cbor:"1,keyasint,omitempty"` // wills that have reached all nodes, by At
 	Retained [][]byte `cbor:"2,keyasint,omitempty"` // keys of retained messages that may have expired

@@ -45,9 +45,7 @@ func (b *batch) queueKept(k *Kept) {
 	e := k.entry(m)
 	if k.ToGroup && filter.IsGroup(k.To) {
 		m.Topic = k.To
-		for _, r := range b.recipients(k.Tenant, m, e.Size, &Publish{}) {
-			b.give(r, e)
-		}
+		b.giveAll(b.recipients(k.Tenant, m, e.Size, &Publish{}), e)
 	}
 	inbox, found := x.filters.Get(inboxPrefix + k.To)
 	if k.ToGroup || !found {

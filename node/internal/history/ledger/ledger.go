@@ -26,6 +26,8 @@ type Ledger struct {
 
 	totals
 	sessions   map[wire.ClientID]*session
+	numbered   map[uint64]*session        // the same, by their numbers
+	broadcasts []*broadcast               // the oldest first
 	users      map[wire.ClientID]holdings // see countUser
 	tenants    map[string]*index
 	subscribed int    // in all of these
@@ -72,6 +74,7 @@ var (
 func New() *Ledger {
 	return &Ledger{
 		copy:     rand.Uint64() | 1,
+		numbered: map[uint64]*session{},
 		sessions: map[wire.ClientID]*session{}, tenants: map[string]*index{}, owners: map[Owner]*owned{},
 		streams: map[uint64]*stream{}, outbox: map[uint64]*Outgoing{}, sending: map[wire.ClientID]int{},
 		losing: map[*session]struct{}{}, users: map[wire.ClientID]holdings{}, recents: recents{last: map[Owner]uint64{}}, moved: map[string]uint64{},
@@ -134,6 +137,8 @@ func (l *Ledger) load(row Row, parent *session) (*session, error) {
 		err := decode(row.Value, f)
 		l.fences.add(f)
 		return nil, err
+	case kind == rowBroadcast:
+		return nil, l.loadBroadcast(number, row.Value)
 	case kind == rowOutgoing:
 		out := &Outgoing{At: number}
 		err := decode(row.Value, out)
@@ -142,7 +147,7 @@ func (l *Ledger) load(row Row, parent *session) (*session, error) {
 	case kind == rowSession && len(part) == 0:
 		s := &session{number: number}
 		err := decode(row.Value, &s.record)
-		l.sessions[s.client()] = s
+		l.sessions[s.client()], l.numbered[number] = s, s
 		l.countUser(s.client(), 1, 0)
 		return s, err
 	case kind == rowSession && parent != nil && parent.number == number:

@@ -6,9 +6,9 @@ import (
 	"imroute/mesh/wire"
 )
 
-// A batch with a broadcast takes seconds, but changes only queues. Clients that store nothing need other parts of
-// the Ledger to connect and subscribe, and may read those meanwhile. Nobody has the answers of that batch yet,
-// so such a read counts as one before it.
+// A batch with a broadcast to connected sessions may take seconds, but changes only queues. Clients that store nothing
+// need other parts of the Ledger to connect and subscribe, and may read those meanwhile. Nobody has the answers of
+// that batch yet, so such a read counts as one before it.
 
 // parts is a set of parts of the Ledger.
 type parts uint8

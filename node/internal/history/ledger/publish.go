@@ -227,11 +227,7 @@ func (b *batch) hold(tenant string, at uint64, size, references int) {
 // store writes a message once, however many sessions get it. It returns how many had room.
 func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) (queued int) {
 	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
-	for _, r := range to {
-		if b.give(r, entry{At: at, Size: len(encoded), Expires: m.Expires}) {
-			queued++
-		}
-	}
+	queued = b.giveAll(to, entry{At: at, Size: len(encoded), Expires: m.Expires})
 	if m.Retain && !strings.HasPrefix(m.Topic, inboxPrefix) {
 		b.retain(tenant, at, m, len(encoded))
 	}

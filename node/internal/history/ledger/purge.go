@@ -86,7 +86,25 @@ func (l *Ledger) Search(rows Rows, q Search) (found Found, err error) {
 		q.Began, q.Again = l.Last, !retained
 		return nil
 	})
+	if err == nil && retained {
+		err = q.inBroadcasts(l, rows, &found.Purge)
+	}
 	return found, err
+}
+
+// inBroadcasts must precede the pass over the queues, into whose rows these messages move.
+func (q *Search) inBroadcasts(l *Ledger, rows Rows, to *Purge) error {
+	var wanted []uint64
+	size := 0
+	err := l.read(func() error {
+		for _, c := range l.broadcasts {
+			if c.Tenant == q.Tenant && !c.Entry.Kept {
+				wanted, size = append(wanted, c.Entry.At), size+c.Entry.Size
+			}
+		}
+		return nil
+	})
+	return cmp.Or(err, q.pick(rows, wanted, size, to))
 }
 
 // page returns the next rows of a range.

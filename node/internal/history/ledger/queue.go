@@ -59,10 +59,14 @@ func (b *batch) enqueue(s *session, e entry) bool {
 		return true
 	}
 	b.touch(s)
-	s.Losing = true
-	s.Dropped++
+	s.countDrop()
 	b.Dropped++
 	return false
+}
+
+func (s *session) countDrop() {
+	s.Losing = true
+	s.Dropped++
 }
 
 func (s *session) halfEmpty() bool { return s.Bytes <= s.Limit/2 }
@@ -72,13 +76,17 @@ func (b *batch) push(s *session, e entry) {
 	b.touch(s)
 	b.noteMove(s.Tenant, &e)
 	s.fresh = append(s.fresh, e)
+	s.countEntry(&e)
+	if !e.Kept {
+		b.hold(s.Tenant, e.At, e.Size, 1)
+	}
+}
+
+func (s *session) countEntry(e *entry) {
 	s.Tail++
 	s.Bytes += e.cost()
 	if e.Expires != 0 {
 		s.Soonest = min(cmp.Or(s.Soonest, never), e.Expires)
-	}
-	if !e.Kept {
-		b.hold(s.Tenant, e.At, e.Size, 1)
 	}
 }
 

@@ -30,6 +30,7 @@ type rig struct {
 	epoch  wire.Epoch
 
 	unindexed bool // see Facts.Indexed
+	defers    bool // see Input.Defers
 }
 
 var node1 = Owner{Node: 1, Incarnation: 1}
@@ -48,7 +49,7 @@ func must[T any](v T, err error) T {
 func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 	r.t.Helper()
 	used := r.rows.Usage("").Bytes
-	in := &Input{Time: r.now, Ops: ops, Kept: kept, Take: func(_ string, bytes int) bool {
+	in := &Input{Time: r.now, Ops: ops, Kept: kept, Defers: r.defers, Take: func(_ string, bytes int) bool {
 		if r.quota > 0 && used+int64(bytes) > r.quota {
 			return false
 		}

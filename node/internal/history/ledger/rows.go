@@ -60,6 +60,7 @@ type Kept struct {
 //	e session 'p' packet id   → pinned, if that message has pins
 //	e session 'w'             → Will
 //	f at                      → fence
+//	g number                  → broadcast
 //	m at                      → message.Message
 //	n at                      → references to that message; no row: one
 //	q session last            → a chunk of the queue: the entries up to the place last
@@ -74,6 +75,8 @@ const (
 	rowOutgoing = 'd'
 	rowSession  = 'e'
 	rowFence    = 'f'
+
+	rowBroadcast = 'g'
 
 	firstUnloaded = 'm' // Load reads all kinds before this one
 

@@ -16,7 +16,7 @@ var rowTypes = map[string]any{
 	"rowTotals": totals{}, "rowStream": stream{}, "rowEnded": endedQueue{}, "rowOutgoing": Outgoing{}, "rowSession": record{},
 	"rowMessage": nil, "rowReferences": 0, "rowChunk": []entry{}, "rowRetained": retained{}, "rowGiven": uint64(0),
 	"partSubscription": subscription{}, "partInbound": uint64(0), "partPins": pinned{}, "partWill": Will{},
-	"rowFence": fence{}, "partFormer": formerWill{},
+	"rowFence": fence{}, "partFormer": formerWill{}, "rowBroadcast": broadcast{},
 }
 
 // readAll returns the files that match a pattern, one after the other.

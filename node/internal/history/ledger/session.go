@@ -34,6 +34,8 @@ type record struct {
 	Dropped int64 `cbor:"17,keyasint,omitempty"` // messages for which the queue had no room
 	// Losing says that the queue has dropped a message, and has not been half empty since.
 	Losing bool `cbor:"18,keyasint,omitempty"`
+	// Broadcast is the number of the last one that the fields above include.
+	Broadcast uint64 `cbor:"19,keyasint,omitempty"`
 }
 
 // session is a record with its parts.
@@ -50,7 +52,8 @@ type session struct {
 	due   int64  // see agenda
 	slot  int    // in the agenda, from 1 on; 0: nothing is due
 
-	before growth
+	before   growth
+	deferred *deferral // only while the session is absent
 
 	// For the batch in progress.
 	touched bool
@@ -165,7 +168,7 @@ func (b *batch) open(op *Op, epoch wire.Epoch, c *Open) Answer {
 		return Answer{Code: wire.Full}
 	default:
 		s = &session{number: b.next(), record: record{Tenant: op.Client.Tenant, ID: op.Client.ID, Persistent: c.Expiry > 0}}
-		b.sessions[op.Client] = s
+		b.sessions[op.Client], b.numbered[s.number] = s, s
 		b.countUser(op.Client, 1, 0)
 		b.count(s.Tenant, 0, RowBytes)
 	}
@@ -301,6 +304,7 @@ func (b *batch) end(s *session) {
 	b.agenda.remove(s)
 	delete(b.losing, s)
 	delete(b.sessions, s.client())
+	delete(b.numbered, s.number)
 	b.countUser(s.client(), -1, 0)
 	b.delete(key(rowSession, s.number))
 	b.count(s.Tenant, 0, -RowBytes)

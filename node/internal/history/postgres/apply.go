@@ -29,6 +29,9 @@ type batch struct {
 	booked bool    // the ledger has written rows
 
 	dropped []history.At // earlier changes that were deleted with their notes
+
+	longLists map[string]bool // see loadLists; nil: they were not read
+	indexes   bool            // the batch has an op of kind Index
 }
 
 // The fields of the following types are columns.
@@ -112,7 +115,7 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []histo
 		return nil, err
 	}
 	b.Generation, b.Floor = b.Next, b.Life.Seq
-	b.Remembers = b.Version >= version2
+	b.Remembers, b.Defers = b.Version >= version2, b.Version >= version6
 	answers := make([]history.Answer, len(ops))
 	for i := range ops {
 		answers[i] = b.Apply(i)
@@ -215,6 +218,7 @@ func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
 	if err := (statements{b, q}).add(ops); err != nil {
 		return err
 	}
+	b.writeLists(q)
 	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4", num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
 	q.Queue("commit")
 	return b.conn.SendBatch(b.ctx, q).Close()

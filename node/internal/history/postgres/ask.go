@@ -41,6 +41,9 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last histor
 	add(b)
 	b.Queue("commit")
 	if err := s.pool.SendBatch(ctx, b).Close(); err != nil {
+		if hasCode(err, "42P01") { // no such table: the database was set back
+			s.seen.Store(&sighting{})
+		}
 		return 0, s.explain(err)
 	}
 	s.noteLife(present)
@@ -77,15 +80,16 @@ const written = `
 	)
 	select substr(name, length($2) + 1) from found where starts_with(name, $2) and name <> $2`
 
+// unreadMessages selects those of a member m, including the member's own. Only unreadIndex has them in few rows.
+const unreadMessages = `select 1 from imroute.change
+	where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and ` + mayBeUnread
+
 // heads selects the conversations of user $1, whose name is $2, that changed behind $3.
 const heads = `
 	select m.conversation, ` + lastShown + `, greatest(m.read, m.joined), m.seen, unread.n
 	from imroute.member m left join imroute.conversation c on c.name = m.conversation
 	cross join lateral (select count(*) as n from (
-		select 1 from imroute.change
-		where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and split_part(author, '/', 1) <> $2
-			and ` + mayBeUnread + `
-		limit 1000) as few) as unread
+		` + unreadMessages + ` and split_part(author, '/', 1) <> $2 limit 1000) as few) as unread
 	where m.who = $1 and greatest(coalesce(c.at, 0), m.changed) > $3`
 
 // headOf reads a row of heads.
@@ -168,6 +172,9 @@ const (
 
 // catchUp answers what is new for a user.
 func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Reply, err error) {
+	if q.Summed && s.hasLists(ctx) {
+		return s.sumUnread(ctx, q)
+	}
 	me := who(q.Tenant, q.User)
 	var rows []row
 	var missed []backlogRow

@@ -23,7 +23,7 @@ func rowsRead(t *testing.T, server *pgrig.Server, s *Store) int {
 	wait.Until(t, "the connections have ended", func() bool {
 		return server.Value("select count(*)::text "+others+" and pid = any('"+pids+"')") == "0"
 	})
-	const tables = " where relname in ('change', 'member', 'conversation')"
+	const tables = " where relname in ('change', 'member', 'conversation', 'list_entry')"
 	n, err := strconv.Atoi(server.Value(`select ((select sum(idx_tup_read) from pg_stat_user_indexes` + tables + `)
 		+ (select sum(seq_tup_read) from pg_stat_user_tables` + tables + `))::text`))
 	if err != nil {

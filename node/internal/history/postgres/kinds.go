@@ -106,6 +106,9 @@ func (s statements) Retire(r history.Retirement) error {
 	return nil
 }
 
+// Trim does nothing, because Store.Trim needs no ops for its steps.
+func (statements) Trim(*history.Op) error { return nil }
+
 // Check does nothing, because there are no copies to compare.
 func (statements) Check() error { return nil }
 

@@ -42,7 +42,14 @@ func (s *Store) list(ctx context.Context, q *history.ListQuery, known history.At
 	if q.With != (history.Address{}) {
 		return s.listAmong(ctx, q, &history.Shortlist[string]{Conversations: []string{conversation(q.Tenant, q.User, q.With)}})
 	}
-	if short := s.orders.Shortlist(who(q.Tenant, q.User), q, max(known, s.Last())); short != nil {
+	short, err := s.indexedShortlist(ctx, q)
+	if err != nil {
+		return history.Reply{}, err
+	}
+	if short == nil {
+		short = s.orders.Shortlist(who(q.Tenant, q.User), q, max(known, s.Last()))
+	}
+	if short != nil {
 		if r, err := s.listAmong(ctx, q, short); err != nil || short.Covers(&r) {
 			return r, err
 		}

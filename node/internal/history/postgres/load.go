@@ -12,7 +12,7 @@ import (
 	"imroute/node/internal/history/ledger"
 )
 
-// loadedColumns has every table but progress, with the columns that a loader fills.
+// loadedColumns has every table but progress and listTables, with the columns that a loader fills.
 var loadedColumns = map[string]string{
 	"change":       "at conversation place kind author seq sender id time gone refs payload",
 	"conversation": "name seq at",

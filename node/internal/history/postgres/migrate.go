@@ -26,7 +26,7 @@ const (
 	version4 = 4
 	// version5 begins with the first op of history.Format6, and adds the table of notes.
 	version5 = 5
-	// version6 begins with the first op of history.Format7. Only the kinds of changes and the notes differ.
+	// version6 begins with the first op of history.Format7, and adds the indexes of long lists.
 	version6 = 6
 
 	version = version6 // the newest
@@ -38,6 +38,7 @@ var migrations = map[int][]string{
 	version2: {createLives, removalTables, usageTables, countUsage, addLife, senderTimes},
 	version3: {ledgerTable},
 	version5: {noteTable},
+	version6: {listTables},
 }
 
 // migrationWait bounds a migration, which may read all changes.

@@ -118,6 +118,9 @@ func (r *restoration) replaceRows(rows *loader) error {
 			return err
 		}
 	}
+	if _, err := rows.conn.Exec(rows.ctx, dropLists); err != nil {
+		return err
+	}
 	if expired := r.dump.Progress().Expired; expired != 0 {
 		if _, err := rows.conn.Exec(rows.ctx, noteExpired, num(expired)); err != nil {
 			return err

@@ -72,6 +72,9 @@ func (s *Store) loadAll(b *batch) error {
 	if expected {
 		b.loadUsage(q)
 	}
+	if s.hasTerms {
+		b.loadLists(q)
+	}
 	if s.hasLedger {
 		b.loadTotals(q)
 	}
@@ -87,6 +90,9 @@ func (s *Store) loadAll(b *batch) error {
 	}
 	if s.hasNotes && !expectsNotes {
 		b.loadNotes(q)
+	}
+	if s.hasTerms && b.longLists == nil {
+		b.loadLists(q)
 	}
 	if q.Len() == 0 {
 		return err

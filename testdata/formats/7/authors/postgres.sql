@@ -94,6 +94,17 @@ CREATE TABLE imroute.deletion (
 
 
 --
+-- Name: indexed; Type: TABLE; Schema: imroute; Owner: -
+--
+
+CREATE TABLE imroute.indexed (
+    who text NOT NULL COLLATE pg_catalog."C",
+    conversation text NOT NULL COLLATE pg_catalog."C",
+    complete boolean NOT NULL
+);
+
+
+--
 -- Name: ledger; Type: TABLE; Schema: imroute; Owner: -
 --
 
@@ -115,6 +126,31 @@ CREATE TABLE imroute.life (
     timeline text NOT NULL,
     xid xid DEFAULT (pg_current_xact_id())::xid NOT NULL
 );
+
+
+--
+-- Name: list; Type: TABLE; Schema: imroute; Owner: -
+--
+
+CREATE TABLE imroute.list (
+    who text NOT NULL COLLATE pg_catalog."C",
+    unread bigint NOT NULL
+)
+WITH (autovacuum_vacuum_scale_factor='0.01');
+
+
+--
+-- Name: list_entry; Type: TABLE; Schema: imroute; Owner: -
+--
+
+CREATE TABLE imroute.list_entry (
+    who text NOT NULL COLLATE pg_catalog."C",
+    conversation text NOT NULL COLLATE pg_catalog."C",
+    at bigint NOT NULL,
+    unread integer NOT NULL,
+    muted boolean NOT NULL
+)
+WITH (autovacuum_vacuum_scale_factor='0.01');
 
 
 --
@@ -211,15 +247,15 @@ CREATE TABLE imroute.usage (
 -- Data for Name: change; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.change VALUES (1, 't:room', 0, 4, 'bob', 0, 0, 0, '2026-12-29 16:20:50.317+00', false, NULL, '\x', DEFAULT);
-INSERT INTO imroute.change VALUES (3, 't:room', 2, 1, 'ann///streamed', 2, 1, 2, '2026-12-29 16:20:50.317+00', false, NULL, '\x7374616c6c6564', DEFAULT);
-INSERT INTO imroute.change VALUES (5, 't:room', 3, 43, 'ann', 1, 1, 1, '2026-12-29 16:20:50.34+00', false, NULL, '\x73746f70706564', DEFAULT);
-INSERT INTO imroute.change VALUES (6, 't:room', 3, 40, 'ann', 1, 0, 0, '2026-12-29 16:20:50.34+00', false, NULL, '\x7b7d', DEFAULT);
-INSERT INTO imroute.change VALUES (2, 't:room', 1, 1, 'ann///streamed', 1, 1, 1, '2026-12-29 16:20:50.317+00', false, NULL, '\x73746f70706564', DEFAULT);
-INSERT INTO imroute.change VALUES (7, 't:room', 0, 44, 'ann', 2, 1, 2, '2026-12-29 16:20:50.358+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (9, 't:room', 3, 41, 'ann', 3, 1, 3, '2026-12-29 16:20:50.365+00', false, NULL, '\x6167', DEFAULT);
-INSERT INTO imroute.change VALUES (10, 't:room', 3, 42, 'ann', 3, 0, 2, '2026-12-29 16:20:50.365+00', false, NULL, '\x61696e', DEFAULT);
-INSERT INTO imroute.change VALUES (4, 't:room', 3, 1, 'ann///streamed', 3, 1, 3, '2026-12-29 16:20:50.317+00', false, NULL, '\x6167', DEFAULT);
+INSERT INTO imroute.change VALUES (1, 't:room', 0, 4, 'bob', 0, 0, 0, '2026-12-29 16:34:24.141+00', false, NULL, '\x', DEFAULT);
+INSERT INTO imroute.change VALUES (3, 't:room', 2, 1, 'ann///streamed', 2, 1, 2, '2026-12-29 16:34:24.141+00', false, NULL, '\x7374616c6c6564', DEFAULT);
+INSERT INTO imroute.change VALUES (5, 't:room', 3, 43, 'ann', 1, 1, 1, '2026-12-29 16:34:24.185+00', false, NULL, '\x73746f70706564', DEFAULT);
+INSERT INTO imroute.change VALUES (6, 't:room', 3, 40, 'ann', 1, 0, 0, '2026-12-29 16:34:24.185+00', false, NULL, '\x7b7d', DEFAULT);
+INSERT INTO imroute.change VALUES (2, 't:room', 1, 1, 'ann///streamed', 1, 1, 1, '2026-12-29 16:34:24.141+00', false, NULL, '\x73746f70706564', DEFAULT);
+INSERT INTO imroute.change VALUES (7, 't:room', 0, 44, 'ann', 2, 1, 2, '2026-12-29 16:34:24.199+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (9, 't:room', 3, 41, 'ann', 3, 1, 3, '2026-12-29 16:34:24.209+00', false, NULL, '\x6167', DEFAULT);
+INSERT INTO imroute.change VALUES (10, 't:room', 3, 42, 'ann', 3, 0, 2, '2026-12-29 16:34:24.209+00', false, NULL, '\x61696e', DEFAULT);
+INSERT INTO imroute.change VALUES (4, 't:room', 3, 1, 'ann///streamed', 3, 1, 3, '2026-12-29 16:34:24.141+00', false, NULL, '\x6167', DEFAULT);
 
 
 --
@@ -236,6 +272,13 @@ INSERT INTO imroute.conversation VALUES ('t:room', 3, 10);
 
 
 --
+-- Data for Name: indexed; Type: TABLE DATA; Schema: imroute; Owner: -
+--
+
+INSERT INTO imroute.indexed VALUES ('', '', false);
+
+
+--
 -- Data for Name: ledger; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
@@ -243,6 +286,18 @@ INSERT INTO imroute.conversation VALUES ('t:room', 3, 10);
 
 --
 -- Data for Name: life; Type: TABLE DATA; Schema: imroute; Owner: -
+--
+
+
+
+--
+-- Data for Name: list; Type: TABLE DATA; Schema: imroute; Owner: -
+--
+
+
+
+--
+-- Data for Name: list_entry; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
 
@@ -258,21 +313,21 @@ INSERT INTO imroute.member VALUES ('t/bob', 't:room', 0, 0, 0, 1);
 -- Data for Name: note; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000264', '\x32', 1, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d00000000000000027000000000', '\x7374616c6c6564', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000173', '\xaa0106020503508322e87d24582952e5c996da182de0ec08070a050c010df51063626f6211f512f5', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000165', NULL, 0, 5, 3);
+INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000264', '\x32', 1, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000164', '\x7b7d', 2, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000176', NULL, 0, 6, 3);
+INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000173', '\xaa0106020503508322e87d24582952e5c996da182de0ec08070a050c010df51063626f6211f512f5', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000165', NULL, 0, 5, 3);
+INSERT INTO imroute.note VALUES ('', '\x6f7400616e6e0031726f6f6d0032', '\xa301a30161740263616e6e03a201010264726f6f6d0202031b000001a2c2a7270d', 0, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000273', '\xa706f508070c020df50ef51063626f6212f5', 0, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000277', NULL, 0, 7, 0);
-INSERT INTO imroute.note VALUES ('', '\x6f7400616e6e0031726f6f6d0032', '\xa301a30161740263616e6e03a201010264726f6f6d0202031b000001a2c29abc0d', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x6f7400616e6e0031726f6f6d0033', '\xa401a30161740263616e6e03a201010264726f6f6d0203031b000001a2c29abc3d04f5', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('t:room', '\x6d00000000000000037000000000', '\x6167', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('t:room', '\x6d00000000000000037000000002', '\x61696e', 103, 10, 3);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000373', '\xa9010a06f5080509010c040df50ff51063626f6212f5', 0, 0, 0);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000362', NULL, 0, 9, 3);
 INSERT INTO imroute.note VALUES ('t:room', '\x6d000000000000000364', '\x34', 1, 0, 0);
+INSERT INTO imroute.note VALUES ('t:room', '\x6d00000000000000037000000000', '\x6167', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('t:room', '\x6d00000000000000037000000002', '\x61696e', 103, 10, 3);
+INSERT INTO imroute.note VALUES ('', '\x6f7400616e6e0031726f6f6d0033', '\xa401a30161740263616e6e03a201010264726f6f6d0203031b000001a2c2a7275104f5', 0, 0, 0);
 
 
 --
@@ -292,7 +347,7 @@ INSERT INTO imroute.progress VALUES (6, 0, 10, 0, 0, NULL);
 -- Data for Name: sender; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.sender VALUES (1, 3, '2026-12-29 16:20:50.317+00');
+INSERT INTO imroute.sender VALUES (1, 3, '2026-12-29 16:34:24.141+00');
 
 
 --
@@ -346,6 +401,22 @@ ALTER TABLE ONLY imroute.ledger
 
 ALTER TABLE ONLY imroute.life
     ADD CONSTRAINT life_pkey PRIMARY KEY (began);
+
+
+--
+-- Name: list_entry list_entry_pkey; Type: CONSTRAINT; Schema: imroute; Owner: -
+--
+
+ALTER TABLE ONLY imroute.list_entry
+    ADD CONSTRAINT list_entry_pkey PRIMARY KEY (conversation, who);
+
+
+--
+-- Name: list list_pkey; Type: CONSTRAINT; Schema: imroute; Owner: -
+--
+
+ALTER TABLE ONLY imroute.list
+    ADD CONSTRAINT list_pkey PRIMARY KEY (who);
 
 
 --
@@ -430,6 +501,13 @@ CREATE INDEX change_place ON imroute.change USING btree (conversation, place, at
 --
 
 CREATE INDEX change_sender ON imroute.change USING btree (sender, id) WHERE (kind = 1);
+
+
+--
+-- Name: list_rank; Type: INDEX; Schema: imroute; Owner: -
+--
+
+CREATE INDEX list_rank ON imroute.list_entry USING btree (who, at) WHERE (at > 0);
 
 
 --

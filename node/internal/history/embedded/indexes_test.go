@@ -1,0 +1,71 @@
+package embedded
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+	"imroute/testdata/seed"
+)
+
+func TestRowsOfColdPages(t *testing.T) {
+	rows := func(conversations int, indexFirst bool) uint64 {
+		s, d := openDesk(t, 0)
+		if d.Conversations = conversations; indexFirst {
+			d.Index(0)
+		}
+		d.Receive()
+		d.Index(3 * conversations)
+		s.scanned.Store(0)
+		d.FirstPages()
+		return s.scanned.Load()
+	}
+	if few, many, upgraded := rows(200, true), rows(2000, true), rows(2000, false); many > few || upgraded > few {
+		t.Errorf("%d rows for 200 conversations, %d for 2,000, and %d after an upgrade", few, many, upgraded)
+	}
+}
+
+func TestIndexChangesNoAnswer(t *testing.T) {
+	_, d := openDesk(t, 300)
+	d.Receive()
+	d.ChurnIndex(rand.New(rand.NewPCG(seed.Of(t), 1)))
+}
+
+func TestRowsOfAPushAfterAnImport(t *testing.T) {
+	s, d := openDesk(t, 1)
+	d.Import(5000)
+	first := d.Unread()
+	s.scanned.Store(0)
+	if second, rows := d.Unread(), s.scanned.Load(); first != 3 || second != 3 || rows > 3*skipEvery {
+		t.Errorf("%d unread messages, then %d from %d rows", first, second, rows)
+	}
+}
+
+// The expiry leaves no row that names the tenant of the first groups.
+func TestIndexOfRooms(t *testing.T) {
+	s, d := openDesk(t, 0)
+	op := func(kind history.Kind, tenant, group string) history.Op {
+		to := history.AddressOf(wire.ToGroup, group)
+		return history.Op{Kind: kind, Tenant: tenant, From: "ann", To: to, Sender: 1, ID: s.Index(), Seq: 1}
+	}
+	want := func(after, rooms string) {
+		t.Helper()
+		r, err := s.Ask(history.RoomsQuery{Tenant: "t", After: after, Limit: 3}, 0)
+		if err != nil || fmt.Sprint(r.Rooms) != rooms {
+			t.Errorf("after %q: %v, %v; want %s", after, r.Rooms, err, rooms)
+		}
+	}
+	d.Apply(op(history.Join, "t", "b"), op(history.Join, "other", "a"))
+	d.Apply(history.Expiry{UpTo: s.Last()}.Op())
+	d.Apply(op(history.Join, "t", "c"), op(history.Send, "t", "d"), op(history.Join, "", "a"))
+	want("", "[{b 1} {c 1} {d 0}]")
+	d.Index(0)
+	want("", "[{b 1} {c 1} {d 0}]")
+	d.Apply(op(history.Send, "t", "b"), op(history.Join, "t", "a"))
+	want("", "[{a 1} {b 1} {c 1}]")
+	want("c", "[{d 0}]")
+	d.Apply(op(history.Leave, "t", "b"), op(history.Leave, "t", "c"), op(history.Forget, "t", "d"))
+	want("", "[{a 1} {b 0}]")
+}

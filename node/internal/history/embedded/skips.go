@@ -1,0 +1,98 @@
+package embedded
+
+import (
+	"bytes"
+	"iter"
+	"sync"
+
+	"imroute/node/internal/history"
+	"imroute/node/recent"
+)
+
+// skips remembers long runs of messages that are unread for nobody, because they are imported or recalled. That
+// never changes, so only the first count of unread messages reads such a run.
+type skips struct {
+	mu   sync.Mutex
+	runs recent.Map[history.At, history.Seq] // from a message of a run, to its earliest known one
+}
+
+// skipEvery is the distance of the messages at which a skip can begin.
+const skipEvery = 32
+
+func newSkips() *skips { return &skips{runs: recent.Map[history.At, history.Seq]{Limit: 1 << 14}} }
+
+func (s *skips) get(from history.At) (history.Seq, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.runs.Get(from)
+}
+
+// put does nothing if from is 0.
+func (s *skips) put(from history.At, to history.Seq) {
+	if from == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.runs.Put(from, to)
+}
+
+// neverUnread reports whether a message is imported or recalled.
+func neverUnread(indexValue []byte) bool {
+	return isImported(indexValue) || bytes.Equal(indexValue[1:indexBytes], nobody)
+}
+
+// unreadRows yields the index of a conversation backwards from the change last. Of a run it may yield only the
+// latest messages.
+func (s *State) unreadRows(conv hash, last history.At, err *error) iter.Seq2[[]byte, []byte] {
+	return func(yield func(k, v []byte) bool) {
+		run := skipper{skips: s.skips}
+		defer run.end()
+		in := key(rowIndex, []hash{conv})
+		for end := after(in); end != nil; {
+			rows := s.rows(in, end, true, err)
+			end = nil
+			for k, v := range rows {
+				if history.At(number(k, 0)) > last {
+					continue
+				}
+				if !yield(k, v) {
+					return
+				}
+				if v[0] == byte(history.Send) && run.pass(k, v) {
+					end = key(rowIndex, []hash{conv}, uint64(run.earliest))
+					break
+				}
+			}
+		}
+	}
+}
+
+// skipper is the run that a reader is in.
+type skipper struct {
+	skips    *skips
+	from     history.At // 0: the reader has passed no message at which a skip can begin
+	earliest history.Seq
+}
+
+// pass takes the next earlier message, and reports whether the reader should skip to earliest.
+func (r *skipper) pass(k, v []byte) bool {
+	if withheld := len(v) > indexBytes+1; withheld || !neverUnread(v) {
+		r.end()
+		return false
+	}
+	seq, at := history.Seq(number(k, 1)), history.At(number(k, 0))
+	if r.earliest = seq; seq%skipEvery != 0 {
+		return false
+	}
+	r.from = max(r.from, at)
+	if to, known := r.skips.get(at); known {
+		r.earliest = to
+	}
+	return r.earliest < seq
+}
+
+func (r *skipper) end() {
+	r.skips.put(r.from, r.earliest)
+	r.from = 0
+}

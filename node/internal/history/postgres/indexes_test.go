@@ -1,0 +1,70 @@
+package postgres
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"testing"
+
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/historytest"
+	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/seed"
+)
+
+func TestIndexes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: starts PostgreSQL")
+	}
+	server := pgrig.Start(t)
+	opened, err := Open(t.Context(), server.URL("imroute"), slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer opened.Close()
+	s := &storage{Store: opened}
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	desk := func(user string, conversations int) *historytest.Desk {
+		return &historytest.Desk{
+			T: t, User: user, Conversations: conversations,
+			Ask: func(q history.Query) (history.Reply, error) { return s.Store.Ask(t.Context(), q, 0) },
+			Apply: func(ops ...history.Op) {
+				s.patience = writeWait
+				must(history.AppendAndWait(s, ops...))
+			},
+		}
+	}
+	costs := func(what string, most int, work func()) {
+		t.Helper()
+		before := rowsRead(t, server, opened)
+		work()
+		rows := rowsRead(t, server, opened) - before
+		if t.Logf("%s: %d rows", what, rows); rows > most {
+			t.Errorf("%s reads more than %d rows", what, most)
+		}
+	}
+	churned, upgraded, later, importer := desk("churned", 130), desk("upgraded", 1000), desk("later", 1001), desk("importer", 1)
+	churned.Apply(history.Op{Kind: history.Upgrade})
+	churned.Receive()
+	upgraded.Receive()
+	importer.Import(2000)
+	churned.ChurnIndex(rand.New(rand.NewPCG(seed.Of(t), 1)))
+	must(s.BuildIndexes(t.Context()))
+	server.Exec("update pg_index set indisvalid = false where indexrelid = 'imroute.change_unread'::regclass")
+	must(s.BuildIndexes(t.Context())) // as after an interruption
+	costs("writing a list", 30*later.Conversations, later.Receive)
+	for range 2 {
+		costs("the first pages after an upgrade", 800, upgraded.FirstPages)
+		costs("the first pages", 800, later.FirstPages)
+		costs("a push after an import", 100, func() {
+			if unread := importer.Unread(); unread != 3 {
+				t.Errorf("%d unread messages", unread)
+			}
+		})
+		server.Exec("analyze")
+	}
+}
