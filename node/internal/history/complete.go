@@ -8,6 +8,11 @@ import (
 // complete adds to a reply what the notes say about its contents. They are read after the reply, so
 // they may be newer than its At.
 func complete(a Answerer, q Query, r *Reply) error {
+	if _, hasData := q.(FeedQuery); !hasData {
+		for i := range r.Changes {
+			r.Changes[i].Data = "" // that of the Tail may be outdated, see AddDataToReply
+		}
+	}
 	switch q := q.(type) {
 	case SyncQuery:
 		if err := q.addMuted(askingOf(a), r); err != nil {
