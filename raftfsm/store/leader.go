@@ -108,13 +108,11 @@ func (s *Store) watchLeader() {
 	})
 	s.raft.RegisterObserver(o)
 	defer s.raft.DeregisterObserver(o)
-	look := time.NewTicker(max(s.cfg.Heartbeat/4, time.Millisecond))
-	defer look.Stop()
 	for {
 		s.publish(s.Leadership())
 		select {
 		case <-events:
-		case <-look.C:
+		case <-time.After(untilMultiple(time.Now(), s.cfg.Heartbeat/restingHeartbeats)):
 		case <-s.fail.failed:
 			s.publish(Leadership{Term: s.Term()})
 			return

@@ -14,17 +14,19 @@ const maxCachedEntry = 2 << 20
 // replaces them, and that empties the cache.
 type logCache struct {
 	*raft.LogCache
-	disk raft.LogStore
+	disk  raft.LogStore
+	grows func(last uint64) // called before each write
 }
 
-func newLogCache(entries int, disk raft.LogStore) (logCache, error) {
+func newLogCache(entries int, disk raft.LogStore, grows func(last uint64)) (logCache, error) {
 	cache, err := raft.NewLogCache(entries, disk)
-	return logCache{cache, disk}, err
+	return logCache{LogCache: cache, disk: disk, grows: grows}, err
 }
 
 func (c logCache) StoreLog(l *raft.Log) error { return c.StoreLogs([]*raft.Log{l}) }
 
 func (c logCache) StoreLogs(logs []*raft.Log) error {
+	c.grows(logs[len(logs)-1].Index)
 	if slices.ContainsFunc(logs, func(l *raft.Log) bool { return len(l.Data) > maxCachedEntry }) {
 		return c.disk.StoreLogs(logs)
 	}

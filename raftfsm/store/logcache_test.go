@@ -8,7 +8,7 @@ import (
 
 func TestLargeEntriesAreNotCached(t *testing.T) {
 	disk := raft.NewInmemStore()
-	cache, err := newLogCache(8, disk)
+	cache, err := newLogCache(8, disk, func(uint64) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -61,6 +61,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.trans = newTransport(s.cfg)
 	s.trans.reach, s.trans.durable, s.trans.configs = s.reach, s.disk.durable, s.disk.configs
+	s.trans.leader = &s.leader
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
 	}
@@ -226,7 +227,7 @@ func (s *Store) raftConfig() *raft.Config {
 }
 
 func (s *Store) startRaft() error {
-	logs, err := newLogCache(2*s.cfg.MaxAppendEntries, s.disk)
+	logs, err := newLogCache(2*s.cfg.MaxAppendEntries, s.disk, s.trans.logGrows)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -16,16 +17,20 @@ import (
 // transport is raft.NetworkTransport over the configured layer. Its addresses are node ids.
 type transport struct {
 	*raft.NetworkTransport
-	local raft.ServerAddress
-	conns *connTracker
+	local     raft.ServerAddress
+	conns     *connTracker
+	heartbeat time.Duration // Config.Heartbeat
 
 	// Fixed before Raft starts.
 	reach   func(peer raft.ServerAddress, term uint64)
 	durable func(index uint64) bool
 	configs *configTracker
+	leader  *atomic.Pointer[published]
 
 	mu        sync.Mutex
-	followers map[raft.ServerAddress]progress // guarded by mu
+	followers map[raft.ServerAddress]progress      // guarded by mu
+	resting   map[raft.ServerAddress]chan struct{} // guarded by mu: see beginRest
+	logEnd    uint64                               // guarded by mu: see logGrows
 }
 
 // progress is what the leader has seen of a follower in one term.
@@ -36,6 +41,7 @@ type progress struct {
 
 	lastLog  uint64 // where it says that its log ends
 	answered time.Time
+	settled  bool // it knows that all its entries are committed
 }
 
 var (
@@ -61,6 +67,8 @@ func newTransport(cfg Config) *transport {
 		local:     raft.ServerAddress(cfg.Local.String()),
 		conns:     conns,
 		followers: map[raft.ServerAddress]progress{},
+		resting:   map[raft.ServerAddress]chan struct{}{},
+		heartbeat: cfg.Heartbeat,
 	}
 }
 
@@ -78,6 +86,12 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if len(args.Entries) > 0 && args.Entries[0].Type == inSnapshot {
 		return ErrNotLeader
 	}
+	if isHeartbeat(args) {
+		t.paceHeartbeat(target)
+	} else if t.rest(target, args) {
+		*resp = raft.AppendEntriesResponse{Term: args.Term, LastLog: args.PrevLogEntry, Success: true}
+		return nil
+	}
 	t.reach(target, args.Term)
 	for {
 		part, rest := splitRequest(args)
@@ -93,7 +107,8 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	took, last := time.Since(began), args.PrevLogEntry+uint64(len(args.Entries))
-	if err != nil || last == 0 { // a heartbeat names no entry
+	if err != nil || isHeartbeat(args) {
+		t.noteContact(target, args.Term, resp, err)
 		return err
 	}
 	if len(args.Entries) > 0 && !t.durable(last) { // see overlap.go
@@ -106,6 +121,7 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 		p = progress{term: args.Term}
 	}
 	p.lastLog, p.answered = resp.LastLog, time.Now()
+	p.settled = resp.Success && args.LeaderCommitIndex == last
 	if resp.Success {
 		p.has = last
 	}
