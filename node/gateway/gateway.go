@@ -281,8 +281,11 @@ func (g *Gateway) onTick() {
 			s.expireParked(now)
 		}
 	}
-	g.ticker.Reset(tick)
+	g.ticker.Reset(tick - sinceTick(g.cfg.clock.Now()))
 }
+
+// sinceTick returns how far t is past a multiple of tick. The node's other periodic work runs at those moments.
+func sinceTick(t time.Time) time.Duration { return t.Sub(t.Truncate(tick)) }
 
 // Wake writes at once what waited for the lease. Call Wake when the lease holds again; the next
 // tick does the same.

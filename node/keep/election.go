@@ -33,7 +33,7 @@ func (k *Keeper) callWriter(ctx context.Context, writer wire.NodeID, query, repl
 // followElections reports each new writer to the line, until the node ends.
 func (k *Keeper) followElections() {
 	var followed *store.Store
-	for running := true; running; running = clock.Sleep(k.ctx, history.Tick) {
+	for running := true; running; running = clock.Tick(k.ctx, history.Tick) {
 		if group := k.home.Election(); group != nil && group != followed { // a replaced copy has a new one
 			k.followGroup(group)
 			followed = group

@@ -43,7 +43,7 @@ func (k *Keeper) resign(ctx context.Context, writer wire.NodeID) (uint64, error)
 func (k *Keeper) keepHome() {
 	k.group.Go(func() { k.home.Remedy(k.ctx) })
 	said := "" // each reason is logged once
-	for goesOn := true; goesOn; goesOn = clock.Sleep(k.ctx, history.Tick) {
+	for goesOn := true; goesOn; goesOn = clock.Tick(k.ctx, history.Tick) {
 		text := ""
 		if err := k.home.Tend(k.ctx); err != nil && k.ctx.Err() == nil {
 			text = err.Error()

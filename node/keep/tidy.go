@@ -17,7 +17,7 @@ const tidyEvery = 10 * time.Minute
 // cluster, builds indexes, and deletes outdated messages.
 func (k *Keeper) keepWriting() {
 	w := &k.writer
-	for clock.Sleep(k.ctx, history.Tick) {
+	for clock.Tick(k.ctx, history.Tick) {
 		if c := k.elected(); c != nil && w.mustBegin() {
 			w.finishUpgrade(c)
 		}

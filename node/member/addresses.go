@@ -89,7 +89,7 @@ func (m *Member) directAddrs() map[wire.NodeID]string {
 // trackAddresses remembers where the members are, and asks a connected one about those that are missing.
 func (m *Member) trackAddresses(ctx context.Context) {
 	for running := true; running; {
-		running = clock.Sleep(ctx, trackEvery) // the last look serves the next start
+		running = clock.Tick(ctx, trackEvery) // the last look serves the next start
 		missing, err := m.self.Peers.noteSeen(m.directAddrs())
 		if err != nil {
 			m.log.Warn("cannot store the addresses of the other nodes", "err", err)

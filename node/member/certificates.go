@@ -145,7 +145,7 @@ func (m *Member) askEach(ctx context.Context, q secretsRequest, voters bool) (*s
 // renews its certificate before that expires.
 func (m *Member) keepSecrets(ctx context.Context) {
 	said := ""
-	for wait := time.Second; clock.Sleep(ctx, wait); {
+	for wait := time.Second; clock.Tick(ctx, wait); {
 		if wait = time.Second; m.self.Keyless() {
 			wait /= 5 // the node may become a voter at any moment, and then needs the CA's key soon
 		}

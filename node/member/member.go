@@ -118,7 +118,7 @@ const folderEvery = time.Second
 // watchFolder ends the node when its data folder or its log was deleted, moved or replaced. The node
 // would forget whatever it agrees to from then on, and a voter must not forget.
 func (m *Member) watchFolder(ctx context.Context) {
-	for clock.Sleep(ctx, folderEvery) {
+	for clock.Tick(ctx, folderEvery) {
 		if err := cmp.Or(m.self.cfg.Dir.Check(), m.Store.CheckPresent()); err != nil {
 			m.Stop(err)
 			return

@@ -60,7 +60,7 @@ func (c *Clock) pause(ctx context.Context, skew time.Duration) {
 	} else if skew != 0 {
 		end = clock.Now() + disputeEvery
 	}
-	for clock.Sleep(ctx, tick) {
+	for clock.Tick(ctx, tick) {
 		if clock.Now() >= end || (c.skew()-skew).Abs() > tolerance {
 			return
 		}

@@ -130,7 +130,7 @@ const (
 
 // keepHealing runs until ctx ends.
 func (h *home) keepHealing(ctx context.Context) {
-	for clock.Sleep(ctx, healEvery) {
+	for clock.Tick(ctx, healEvery) {
 		if c := h.copy.Load(); c != nil {
 			if err := c.checkPresent(); err != nil {
 				h.failed(err)

@@ -186,7 +186,7 @@ func (h *home) Remedy(ctx context.Context) {
 
 // keepFreeing gives back what a full copy no longer needs, which may take minutes.
 func (h *home) keepFreeing(ctx context.Context) {
-	for clock.Sleep(ctx, history.Tick) {
+	for clock.Tick(ctx, history.Tick) {
 		c := h.copy.Load()
 		if c == nil || !h.Full() {
 			continue

@@ -345,7 +345,7 @@ func (l *Client) unsent() (uint64, *request) {
 // then. The connection itself can take much longer to end.
 const (
 	Silence    = 2 * time.Second
-	aliveEvery = Silence / 5
+	aliveEvery = 375 * time.Millisecond // with every third heartbeat of an idle Raft group
 )
 
 // watched is a connection whose reads fail after Silence.

@@ -42,13 +42,14 @@ func (w *Server) Wake() {
 func (s *served) feed() (err error) {
 	s.w.lines.Store(s, nil)
 	defer s.w.lines.Delete(s)
-	alive := time.NewTicker(aliveEvery)
+	alive := time.NewTimer(clock.UntilTick(aliveEvery))
 	defer alive.Stop()
 	for d := (delivery{more: true}); err == nil; {
 		if !d.more {
 			select {
 			case <-s.news:
 			case <-alive.C:
+				alive.Reset(clock.UntilTick(aliveEvery))
 			case <-s.ctx.Done():
 				return context.Cause(s.ctx)
 			}

@@ -137,7 +137,7 @@ const handOverWait = 5 * time.Second
 // leader of the routing table is the writer, so nothing would be stored otherwise.
 func (h *home) Remedy(ctx context.Context) {
 	fine := clock.Now()
-	for clock.Sleep(ctx, history.Tick) {
+	for clock.Tick(ctx, history.Tick) {
 		h.announce()
 		f := h.Trouble()
 		switch {

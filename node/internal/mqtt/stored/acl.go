@@ -30,7 +30,7 @@ func (st *Store) compareACLs() {
 	if st.aclDigest() == "" {
 		return
 	}
-	for running := true; running; running = clock.Sleep(st.ctx, compareEvery) {
+	for running := true; running; running = clock.Tick(st.ctx, compareEvery) {
 		if st.answerer() == st.cfg.Self {
 			st.cfg.ACL.SetPeers(st.peerDigests())
 		} else {

@@ -62,8 +62,7 @@ func (c *chores) pause() bool {
 	keeper := c.st.cfg.Keeper
 	ctx, cancel := keeper.WhileWriter(c.st.ctx, keeper.Writer())
 	defer cancel()
-	clock.Sleep(ctx, choreTick-least)
-	return clock.Sleep(c.st.ctx, least)
+	return clock.Tick(ctx, choreTick) || clock.Sleep(c.st.ctx, least)
 }
 
 // due returns some of the ops that the ledger needs.

@@ -73,7 +73,7 @@ func (st *Store) settleDoubts() {
 	var due []ledger.Doubt
 	waiting := &corrections{st: st}
 	ended := &endedNodes{st: st, waiting: waiting}
-	for clock.Sleep(st.ctx, doubtTick) {
+	for clock.Tick(st.ctx, doubtTick) {
 		n, err := len(due), waiting.add(due, doubtTick)
 		if err != nil {
 			n = 0

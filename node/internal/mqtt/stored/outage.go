@@ -95,7 +95,7 @@ func (st *Store) AwaitStore(done <-chan struct{}) {
 
 // watchOutages counts its own ticks, so that a pause of the process is no outage.
 func (st *Store) watchOutages() {
-	for without := time.Duration(0); clock.Sleep(st.ctx, choreTick); {
+	for without := time.Duration(0); clock.Tick(st.ctx, choreTick); {
 		if without += choreTick; st.cfg.Keeper.Writer() != 0 {
 			without = 0
 		}

@@ -34,7 +34,7 @@ func (st *Store) sendWills() {
 	defer o.senders.Wait()
 	for st.ctx.Err() == nil {
 		if !st.writes() || o.step() != nil {
-			clock.Sleep(st.ctx, choreTick)
+			clock.Tick(st.ctx, choreTick)
 		}
 	}
 }

@@ -107,7 +107,7 @@ type summaryLoader struct {
 
 func (l *summaryLoader) run() {
 	st := l.st
-	for clock.Sleep(st.ctx, choreTick) {
+	for clock.Tick(st.ctx, choreTick) {
 		b := st.basis()
 		switch {
 		case b.incarnation == 0 || b.writer == 0 || !st.cfg.Cluster.Announces():
