@@ -6,7 +6,7 @@ import (
 )
 
 // longestStep is the most that an awakeClock advances between two readings. A leader reads it at
-// each expiryTick.
+// least once per restTick.
 const longestStep = 5 * expiryTick
 
 // awakeClock is the time by which a leader ends leases. It leaves out the leader's own pauses, in which

@@ -40,3 +40,16 @@ func TestAwakeClockIsNeverFast(t *testing.T) {
 		before, latest = got, max(latest, now)
 	}
 }
+
+// The leader looks less often while anyEndsBy is false, which must delay no end.
+func TestEndsAreForeseen(t *testing.T) {
+	nodes := []raftfsm.Node{{ID: 1, Incarnation: 5, State: raftfsm.Up}, {ID: 2, Incarnation: 6, State: raftfsm.Down}}
+	g := NewGrants(4*time.Second, 250*time.Millisecond)
+	g.Observe(0, nodes)
+	g.Renew(time.Second, nodes[0], 5)
+	for at := time.Second; at < 6*time.Second; at += expiryTick {
+		if foreseen := g.anyEndsBy(at, nodes); foreseen != (len(g.Expired(at, nodes)) > 0) {
+			t.Errorf("at %v an end is foreseen: %t", at, foreseen)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package lead
 
 import (
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -74,6 +75,14 @@ func (g *Grants) Gone(now time.Duration, m raftfsm.Node, upto wire.Boot) {
 		grant.Expiring = true
 		g.Nodes[m.ID] = grant
 	}
+}
+
+// anyEndsBy reports whether Expired may return an incarnation at that time.
+func (g *Grants) anyEndsBy(at time.Duration, members []raftfsm.Node) bool {
+	return slices.ContainsFunc(members, func(m raftfsm.Node) bool {
+		grant := g.Nodes[m.ID]
+		return m.State != raftfsm.Down && (grant.Expiring || at-grant.Renewed > g.length+g.margin)
+	})
 }
 
 // Expired returns the live incarnations whose lease has run out, and marks them in the same step.

@@ -92,6 +92,7 @@ type load struct {
 
 const (
 	expiryTick = 50 * time.Millisecond
+	restTick   = 125 * time.Millisecond // replaces expiryTick while no lease is about to end
 	votersTick = 250 * time.Millisecond
 )
 
@@ -185,8 +186,6 @@ func (l *Leader) serve(ctx context.Context, term uint64) error {
 	l.present.Store(t)
 	defer l.present.Store(nil)
 	l.log.Info("leading", "term", term)
-	tick := time.NewTicker(expiryTick)
-	defer tick.Stop()
 	var votersAt time.Duration
 	for {
 		if !l.leads(term) {
@@ -198,15 +197,27 @@ func (l *Leader) serve(ctx context.Context, term uint64) error {
 			if err := l.keepVoters(ctx, t); err != nil && !errors.Is(err, store.ErrNotLeader) {
 				l.log.Warn("changing the membership failed; retrying", "err", err)
 			}
-			votersAt = clock.Now() + votersTick
+			votersAt = clock.Now() + votersTick - expiryTick/2 // so that no tick misses it narrowly
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(l.untilNextCheck(t)):
 		case <-l.proven:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
+}
+
+// untilNextCheck returns the time until the leases need another look.
+func (l *Leader) untilNextCheck(t *tenure) time.Duration {
+	members := l.cfg.Table.Nodes()
+	now := l.awake.read(clock.Now())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.grants.anyEndsBy(now+restTick, members) {
+		return expiryTick
+	}
+	return clock.UntilTick(restTick)
 }
 
 // endDead ends the incarnations whose lease has run out, or whose process is gone.
