@@ -47,12 +47,12 @@ func (l *Life) renew() {
 			lastSent = l.startRenewal(outcomes)
 			next.Reset(max(o.cfg.Renew, o.cfg.Lease.length/maxRenewals))
 		case r := <-outcomes:
-			wait := o.cfg.Renew
+			wait := clock.UntilTick(o.cfg.Renew) // renewals that arrive together share a proof of the leader
 			switch {
 			case r.err == nil && r.reply.Code == wire.BadIncarnation:
 				l.end(fmt.Errorf("%w: the leader no longer grants it a lease", errEnded))
 			case r.until == 0:
-				wait = min(renewRetry, wait)
+				wait = min(renewRetry, o.cfg.Renew)
 			case r.sent > lastGranted:
 				lastGranted = r.sent
 				due := r.sent + o.cfg.Renew
