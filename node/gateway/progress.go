@@ -159,6 +159,9 @@ func (s *Session) allowWriteLocked(left time.Duration) {
 	}
 	by := time.Now().Add(left) // sockets use the system clock
 	if s.writeBy.After(by) || by.Sub(s.writeBy) > min(deadlineSlack, left/2) {
+		if left == lookEvery { // the deadline's timer fires even after the write, so sessions share that wake-up
+			by = by.Add(-sinceTick(by))
+		}
 		s.writeBy = by
 		s.conn.SetWriteDeadline(by)
 	}
