@@ -49,7 +49,16 @@ type cluster struct {
 
 // start leaves what it has started to stop, also after an error.
 func (c *cluster) start(portBase int) error {
-	cmd := exec.Command(*imctl, "dev", "--no-context", "--output", "json", "--port-base", fmt.Sprint(portBase))
+	if err := c.launch(*imctl, portBase); err != nil {
+		return err
+	}
+	_, err := bench(*imctl, storedLoad+c.flags()) // the first stored message founds the store
+	return err
+}
+
+// launch is start without a store.
+func (c *cluster) launch(binary string, portBase int) error {
+	cmd := exec.Command(binary, "dev", "--no-context", "--output", "json", "--port-base", fmt.Sprint(portBase))
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -62,8 +71,7 @@ func (c *cluster) start(portBase int) error {
 	if err := c.readNodes(out); err != nil {
 		return fmt.Errorf("imctl dev: %w", err)
 	}
-	_, err = bench(*imctl, storedLoad+c.flags()) // the first stored message founds the store
-	return err
+	return nil
 }
 
 func (c *cluster) readNodes(out io.Reader) error {

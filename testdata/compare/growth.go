@@ -37,16 +37,16 @@ func growthScenes() []scene {
 	}
 }
 
-// measureGrowth prints the table, if any of its rows is wanted.
-func measureGrowth(wanted selection) error {
+// measureScenes prints the table of a set, if any of its rows is wanted.
+func measureScenes(set string, scenes []scene, wanted selection) error {
 	heading := sync.OnceFunc(func() {
 		fmt.Printf("\nEach figure and each ratio is the median of %d turns.\n\n", *turns)
 		fmt.Println("| work | cost | worst turn | against | its cost | ratio |")
 		fmt.Println("| --- | --- | --- | --- | --- | --- |")
 	})
 	var failures []error
-	for _, s := range growthScenes() {
-		s.rows = slices.DeleteFunc(s.rows, func(r growthRow) bool { return !wanted(r.name, setGrowth) })
+	for _, s := range scenes {
+		s.rows = slices.DeleteFunc(s.rows, func(r growthRow) bool { return !wanted(r.name, set) })
 		if len(s.rows) > 0 {
 			heading()
 			failures = append(failures, s.measure())
@@ -106,7 +106,7 @@ func (r growthRow) measure() error {
 		fmt.Println(" | | |")
 		return nil
 	}
-	fmt.Printf(" %s | %.2f %s | %.1f × |\n", r.against, median(references), r.unit, median(ratios))
+	fmt.Printf(" %s | %.2f %s | %.2f × |\n", r.against, median(references), r.unit, median(ratios))
 	return nil
 }
 

@@ -1,6 +1,6 @@
 // Command compare measures imroute and a peer on the same work, in turns, and prints the ratios as
-// Markdown. The peer is a cluster of three NATS servers, or another build of imctl. A second table
-// compares imroute with itself, to show how cost grows with the work. "make compare" runs it.
+// Markdown. The peer is a cluster of three NATS servers, or another build of imctl. Further tables
+// show what idle servers cost, and how imroute's cost grows with the work. "make compare" runs it.
 // It is a module of its own, so that NATS stays out of the product's dependencies.
 package main
 
@@ -39,7 +39,7 @@ const warmUp = 500 * time.Millisecond
 var (
 	imctl    = flag.String("imctl", "../../imctl", "the build to measure")
 	release  = flag.String("release", "", "compare with this imctl instead of NATS")
-	only     = flag.String("only", "", "measure the rows that match this regular expression, or a set: peers, lone or growth")
+	only     = flag.String("only", "", "measure the rows that match this regular expression, or a set: peers, lone, rest or growth")
 	sessions = flag.Int("sessions", 100_000, "absent sessions that a broadcast goes to")
 	verbose  = flag.Bool("v", false, "in the growth table, show the errors that servers log and the time of each preparation")
 	turns    = flag.Int("turns", 5, "runs of each side")
@@ -50,6 +50,7 @@ var (
 const (
 	setPeers  = "peers"  // the table of rates and latencies
 	setLone   = "lone"   // those of its rows that depend most on the cost of a single message
+	setRest   = "rest"   // the table of what idle servers cost
 	setGrowth = "growth" // the table of how cost grows with the work
 )
 
@@ -73,7 +74,7 @@ func compare() error {
 		return fmt.Errorf("-turns is %d: want at least 1", *turns)
 	}
 	wanted := func(name string, sets ...string) bool {
-		if *only == setPeers || *only == setLone || *only == setGrowth {
+		if slices.Contains([]string{setPeers, setLone, setRest, setGrowth}, *only) {
 			return slices.Contains(sets, *only)
 		}
 		return pattern.MatchString(name)
@@ -84,11 +85,11 @@ func compare() error {
 	}
 	fmt.Printf("Measured on %s: %s. Servers and clients shared %d cores of %s.\n",
 		time.Now().Format(time.DateOnly), name, runtime.NumCPU(), processor())
-	err = measurePeers(wanted)
+	err = errors.Join(measurePeers(wanted), measureScenes(setRest, restScenes(), wanted))
 	if *release != "" {
 		return err
 	}
-	return errors.Join(err, measureGrowth(wanted))
+	return errors.Join(err, measureScenes(setGrowth, growthScenes(), wanted))
 }
 
 // measurePeers prints the table, if any of its rows is wanted.
