@@ -169,6 +169,8 @@ type machine struct {
 	refusedCopy   atomic.Bool  // the last copy from a leader was damaged
 	verifiedUntil atomic.Int64 // see checkOutgoing; by clock.Now
 
+	listed atomic.Pointer[listing] // see liveFiles
+
 	// Owned by the goroutine that applies.
 	failed error
 	ops    []history.Op // of the last entry; the next one takes their memory

@@ -46,12 +46,19 @@ func (m *machine) liveFiles() (*State, []string, error) {
 	if _, err := m.FS.Stat(m.Dir); err != nil { // a checkpoint would create deleted folders again
 		return nil, nil, err
 	}
+	fingerprint, unreadable := folderFingerprint(m.FS, m.Dir) // the checkpoint decides whether that is damage
+	if last := m.listed.Load(); last != nil && last.fingerprint == fingerprint {
+		return m.state, last.names, nil
+	}
 	dir := m.newCopyDir()
 	defer func() { _ = m.FS.RemoveAll(dir) }() // tidy repeats it
 	if err := m.state.db.Checkpoint(dir); err != nil {
 		return nil, nil, err
 	}
 	names, err := m.listCopy(dir)
+	if err == nil && unreadable == nil {
+		m.listed.Store(&listing{fingerprint: fingerprint, names: names})
+	}
 	return m.state, names, err
 }
 
