@@ -260,34 +260,20 @@ func (p *pusher) missed(ctx context.Context, user wire.ClientID, d *doubt) error
 // tell adds an event for each message that a user has not read, unless its conversation is muted. That includes
 // the user's part of the backlog.
 func (p *pusher) tell(ctx context.Context, user wire.ClientID, messages []*history.Change) error {
-	r, err := p.store.Ask(ctx, history.BadgeQuery(user.Tenant, user.ID), 0)
+	b, err := readBadge(ctx, p.store, user)
 	if err != nil {
 		return err
 	}
-	heads, unread := make(map[history.Address]history.Head, len(r.Heads)), history.Badge(r.Heads)
-	for _, h := range r.Heads {
-		heads[h.To] = h
-	}
-	_, summed := heads[history.Address{}]
 	for _, m := range p.backlog.take(user, messages) {
 		if p.mayNotify != nil && !p.mayNotify(user, m.From) {
 			continue
 		}
-		with := m.Seen(user.ID)
-		if _, counted := heads[with]; !counted && (summed || len(r.Heads) == history.BadgeHeads) {
-			one, err := p.store.Ask(ctx, history.ListQuery{Tenant: user.Tenant, User: user.ID, With: with, Most: 1}, 0)
-			if err != nil {
-				return err
-			}
-			for _, h := range one.Heads {
-				heads[with] = h
-			}
-			if !summed {
-				unread += history.Badge(one.Heads)
-			}
+		h, err := b.head(ctx, m.Seen(user.ID))
+		if err != nil {
+			return err
 		}
-		if h := heads[with]; !m.Gone && m.Seq > h.Read && !h.Muted {
-			p.events = append(p.events, p.event(user, m, unread))
+		if !m.Gone && m.Seq > h.Read && !h.Muted {
+			p.events = append(p.events, p.event(user, m, b.unread))
 		}
 	}
 	if len(p.events) < pushEvents {

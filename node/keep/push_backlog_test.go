@@ -60,4 +60,9 @@ func TestBadgeOfAnIndexedList(t *testing.T) {
 	p.say("0", "shop", "muted")
 	p.say("1", "shop", "again")
 	p.after(0, p.state.Last(), fmt.Sprint("shop again ", 2*history.IndexedList))
+	for i := range 2*fewHeads + 1 {
+		p.say(fmt.Sprint(2*fewHeads-i), "shop", "more")
+	}
+	want := fmt.Sprint("shop more ", 2*history.IndexedList+2*fewHeads)
+	p.after(0, p.state.Last(), slices.Repeat([]string{want}, 2*fewHeads)...)
 }

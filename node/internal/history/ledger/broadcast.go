@@ -1,11 +1,8 @@
 package ledger
 
 import (
-	"cmp"
 	"encoding/binary"
 	"slices"
-
-	"imroute/node/internal/routing/message"
 )
 
 // A message costs two rows for each session that it reaches. If many of these are absent, a batch changes them
@@ -64,73 +61,6 @@ func encodeNumbers(sorted []uint64) []byte {
 		encoded, last = binary.AppendUvarint(encoded, number-last), number
 	}
 	return encoded
-}
-
-// cohort has absent sessions that get a message in the same way.
-type cohort struct {
-	how      message.Match
-	sessions []*session
-	numbers  []uint64
-}
-
-// giveAll queues a message for its recipients, and returns how many had room.
-func (b *batch) giveAll(to []recipient, e entry) (queued int) {
-	if b.defers && len(to) >= minBroadcast {
-		var large []*cohort
-		large, to = splitCohorts(to)
-		for _, c := range large {
-			queued += b.broadcast(c, e)
-		}
-	}
-	for _, r := range to {
-		if b.give(r, e) {
-			queued++
-		}
-	}
-	return queued
-}
-
-// splitCohorts separates large cohorts from the other recipients, among which shares stay last.
-func splitCohorts(to []recipient) (large []*cohort, others []recipient) {
-	cohorts := map[string]*cohort{}
-	var name []byte
-	var immediate []recipient
-	for _, r := range to {
-		if r.share != nil || r.session.connected() || r.session.touched {
-			immediate = append(immediate, r)
-			continue
-		}
-		name = appendMatch(name[:0], r.how)
-		c := cohorts[string(name)]
-		if c == nil {
-			c = &cohort{how: r.how}
-			cohorts[string(name)] = c
-		}
-		c.sessions, c.numbers = append(c.sessions, r.session), append(c.numbers, r.session.number)
-	}
-	for _, c := range cohorts {
-		if len(c.sessions) >= minBroadcast {
-			slices.Sort(c.numbers)
-			large = append(large, c)
-			continue
-		}
-		for _, s := range c.sessions {
-			others = append(others, recipient{session: s, how: c.how})
-		}
-	}
-	slices.SortFunc(large, func(x, y *cohort) int { return cmp.Compare(x.numbers[0], y.numbers[0]) })
-	return large, append(others, immediate...)
-}
-
-func appendMatch(b []byte, how message.Match) []byte {
-	b = append(b, how.QoS)
-	for _, id := range how.IDs {
-		b = binary.BigEndian.AppendUint32(b, id)
-	}
-	if how.Retain {
-		b = append(b, 1)
-	}
-	return b
 }
 
 // broadcast is give for a whole cohort.

@@ -80,7 +80,7 @@ func TestSearchFindsADeferredBroadcast(t *testing.T) {
 func (r *rig) fleetOps(random *rand.Rand) (ops []Op) {
 	for range 1 + random.IntN(8) {
 		id, payload := pick(random, "d0", "d1", "d2", "d550", "d599"), fmt.Sprint(random.IntN(1000))
-		switch s := sub(pick(random, "all", "own", "$share/g/all"), 1); random.IntN(8) {
+		switch s := sub(pick(random, "all", "#", "own", "$share/g/all"), 1); random.IntN(8) {
 		case 0, 1:
 			change := pick(random, Command{Subscribe: &Subscribe{Subscription: s}}, Command{Unsubscribe: &s})
 			open := Open{Expiry: Never, CleanStart: random.IntN(8) == 0, Will: &Will{Message: publishOf(text("all", "will")).Message}}

@@ -29,7 +29,7 @@ func HiddenOf(l *Ledger, speeches []Speech, hides func(client wire.ClientID, top
 		asked[topic] = true
 		var sessions []uint64
 		for _, a := range l.audiences(topic.Tenant, topic.Name) {
-			for sub := range a.plain {
+			for _, sub := range a.plain {
 				if sub.QoS > 0 && len(sessions) < capacity && hides(sub.session.client(), topic.Name) {
 					sessions = append(sessions, sub.session.number)
 				}

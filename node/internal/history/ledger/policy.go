@@ -73,7 +73,7 @@ func (b *batch) learnAhead() {
 // appendListeners appends a seat for each subscription that matches a group.
 func (l *Ledger) appendListeners(seats []Seat, tenant, group string) []Seat {
 	for _, a := range l.audiences(tenant, group) {
-		for sub := range a.plain {
+		for _, sub := range a.plain {
 			seats = append(seats, seatOf(sub.session.client(), group))
 		}
 		for _, g := range a.shares {

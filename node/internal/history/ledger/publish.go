@@ -25,7 +25,7 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		return Answer{Code: wire.Forbidden}
 	}
 	to := b.recipients(op.Client.Tenant, m, len(c.Message), c)
-	needsRoom := len(to) > 0 || m.Retain && len(m.Payload) > 0
+	needsRoom := to.count() > 0 || m.Retain && len(m.Payload) > 0
 	if needsRoom && !b.fits(op, RowBytes+len(c.Message)) {
 		return Answer{Code: wire.Full}
 	}
@@ -45,7 +45,7 @@ func (b *batch) publish(op *Op, s *session, c *Publish) Answer {
 		s.notePins(c.PacketID, pinned{s.Epoch, c.Pins})
 		b.set(s.packetKey(partPins, c.PacketID), s.pins[c.PacketID])
 	}
-	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < len(to), Vacant: b.vacant(op, c)}
+	return Answer{Code: wire.OK, At: at, Found: queued > 0, Dropped: queued < to.count(), Vacant: b.vacant(op, c)}
 }
 
 func (b *batch) vacant(op *Op, c *Publish) (bits uint64) {
@@ -109,15 +109,15 @@ func (l *Ledger) audiences(tenant, topic string) iter.Seq2[string, *audience] {
 
 // recipients returns each session once for all its own subscriptions, and then one member of each
 // share. In a private group, it passes over the sessions of users who are no members.
-func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publish) []recipient {
+func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publish) (to recipients) {
 	if m.QoS == 0 {
-		return nil
+		return to
 	}
-	var sessions []*session
+	var plain []*audience
 	var shares []*share
 	for _, a := range b.audiences(tenant, m.Topic) {
 		if len(c.Only) == 0 {
-			sessions = a.match(sessions, m)
+			plain = append(plain, a)
 		}
 		for _, group := range a.shares {
 			if c.isFor(group) {
@@ -125,15 +125,9 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 			}
 		}
 	}
-	to, private := make([]recipient, 0, len(sessions)+len(shares)), b.privateGroup(tenant, m.Topic)
-	listeners, readers := b.membersOf(private), b.readersOf(Topic{tenant, m.Topic})
-	for _, s := range sessions {
-		if s.match.QoS > 0 && readers.has(s) && listeners.has(s) {
-			slices.Sort(s.match.IDs)
-			to = append(to, recipient{session: s, how: s.match})
-		}
-		s.match, s.matched = message.Match{}, false
-	}
+	private := b.privateGroup(tenant, m.Topic)
+	listeners := b.membersOf(private)
+	to = b.subscribers(plain, m, b.readersOf(Topic{tenant, m.Topic}), listeners)
 	slices.SortFunc(shares, func(x, y *share) int { return strings.Compare(x.row, y.row) })
 	for _, group := range shares {
 		r := recipient{share: group, member: group.choose(size, listeners), group: private}
@@ -142,8 +136,26 @@ func (b *batch) recipients(tenant string, m *message.Message, size int, c *Publi
 		}
 		r.session = r.member.session
 		r.how.Add(r.member.options(), m, r.session.ID)
-		to = append(to, r)
+		to.single = append(to.single, r)
 	}
+	return to
+}
+
+// subscribers returns the sessions whose plain subscriptions in some audiences queue a message.
+func (b *batch) subscribers(in []*audience, m *message.Message, readers, listeners eligible) (to recipients) {
+	if len(in) == 0 {
+		return to
+	}
+	slices.SortFunc(in, func(x, y *audience) int { return len(y.plain) - len(x.plain) })
+	if to.expected = len(in[0].plain); b.defers && to.expected*len(in) >= minBroadcast {
+		to.byMatch = map[string]*cohort{}
+	}
+	eachMatch(in[0], in[1:], m, func(s *session, how message.Match) {
+		if how.QoS > 0 && readers.has(s) && listeners.has(s) {
+			to.add(s, how)
+		}
+	})
+	to.finishCohorts()
 	return to
 }
 
@@ -156,7 +168,7 @@ func (c *Publish) isFor(group *share) bool {
 
 // match adds the plain subscriptions to the matches of their sessions, and new sessions to a list.
 func (a *audience) match(sessions []*session, m *message.Message) []*session {
-	for sub := range a.plain {
+	for _, sub := range a.plain {
 		s := sub.session
 		if s.match.Add(sub.options(), m, s.ID) && !s.matched {
 			s.matched, sessions = true, append(sessions, s)
@@ -225,7 +237,7 @@ func (b *batch) hold(tenant string, at uint64, size, references int) {
 }
 
 // store writes a message once, however many sessions get it. It returns how many had room.
-func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to []recipient) (queued int) {
+func (b *batch) store(tenant string, at uint64, m *message.Message, encoded []byte, to recipients) (queued int) {
 	b.held[at] = &held{tenant: tenant, size: len(encoded), encoded: encoded}
 	queued = b.giveAll(to, entry{At: at, Size: len(encoded), Expires: m.Expires})
 	if m.Retain && !strings.HasPrefix(m.Topic, inboxPrefix) {

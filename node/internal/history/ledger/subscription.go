@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"slices"
 	"strings"
 
 	"imroute/mesh/wire"
@@ -21,6 +22,7 @@ type subscription struct {
 	Unqueued uint64 `cbor:"5,keyasint,omitempty"`
 
 	session    *session
+	slot       int   // in audience.plain
 	stuckUntil int64 // see mayOffer; only Chores reads it, so no row depends on it
 }
 
@@ -54,7 +56,7 @@ type index struct {
 
 // audience has the subscriptions with one filter.
 type audience struct {
-	plain  map[*subscription]struct{}
+	plain  []*subscription   // in any order
 	shares map[string]*share // by name
 	queued int               // subscriptions with a QoS above 0
 }
@@ -82,7 +84,7 @@ func (l *Ledger) addSubscription(sub *subscription) {
 		l.countQueued(a, 1)
 	}
 	if sub.Share == "" {
-		a.plain[sub] = struct{}{}
+		sub.slot, a.plain = len(a.plain), append(a.plain, sub)
 		return
 	}
 	if a.shares == nil {
@@ -109,7 +111,7 @@ func (l *Ledger) audienceOf(tenant, name string) *audience {
 	if found {
 		return a
 	}
-	a = &audience{plain: map[*subscription]struct{}{}}
+	a = &audience{}
 	x.filters.Put(name, a)
 	if shape := filter.ShapeOf(name); shape != "" {
 		x.shapes[shape]++
@@ -131,7 +133,9 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 	if sub.QoS > 0 {
 		l.countQueued(a, -1)
 	}
-	delete(a.plain, sub)
+	if sub.Share == "" {
+		a.removePlain(sub)
+	}
 	if group := a.shares[sub.Share]; group != nil {
 		delete(group.members, sub)
 		if len(group.members) == 0 {
@@ -151,6 +155,13 @@ func (l *Ledger) removeSubscription(sub *subscription) {
 	if x.filters.Len() == 0 {
 		delete(l.tenants, sub.session.Tenant)
 	}
+}
+
+func (a *audience) removePlain(sub *subscription) {
+	last := len(a.plain) - 1
+	moved := a.plain[last]
+	a.plain[sub.slot], moved.slot = moved, sub.slot
+	a.plain = slices.Delete(a.plain, last, last+1)
 }
 
 // unqueued returns the Answer.At of a Subscribe that has taken effect. s may be nil.

@@ -68,7 +68,7 @@ func (b *batch) sendWill(s *session) {
 	}
 	out := &Outgoing{At: b.next(), Tenant: s.Tenant, Client: s.ID, Message: m.Append(nil)}
 	to := b.recipients(s.Tenant, m, len(out.Message), &Publish{})
-	for _, r := range to {
+	for _, r := range to.single {
 		if r.share != nil {
 			out.Served = append(out.Served, r.share.row)
 		}
