@@ -59,7 +59,8 @@ func (s *site) start(name, command string) {
 		config += "join-wait: 3m\njoin: " + s.first + "\ntoken: " + s.until("imctl cluster token create 2>/dev/null", `^\S+`)
 	}
 	var log clitest.Buffer
-	cmd := s.command(fmt.Sprintf("mkdir %s; cd %[1]s; cp ../backup.pub .; echo '%s' > imroute.yaml; exec %s", name, config, command))
+	const script = "mkdir %s; cd %[1]s; cp ../backup.pub .; echo '%s' > imroute.yaml; exec %s"
+	cmd := s.command(fmt.Sprintf(script, name, config, command))
 	cmd.Stdout, cmd.Stderr = &log, &log
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
@@ -95,7 +96,8 @@ func (s *site) restore(script string) {
 
 func TestComeBackFromS3(t *testing.T) {
 	s := &site{t: t, dir: t.TempDir()}
-	s.env = []string{"PATH=" + os.Getenv("PATH"), "IMCTL_CONTEXT=" + filepath.Join(s.dir, "context.json"), "GORACE=atexit_sleep_ms=0"}
+	s.env = []string{"PATH=" + os.Getenv("PATH"), "IMCTL_CONTEXT=" + filepath.Join(s.dir, "context.json")}
+	s.env = append(s.env, "GORACE=atexit_sleep_ms=0")
 	for name, value := range s3test.Start(t) {
 		s.env = append(s.env, name+"="+value)
 	}
@@ -112,13 +114,15 @@ func TestComeBackFromS3(t *testing.T) {
 	backup := s.until(list, `s3://\S+\.age`)
 	s.env = append(s.env, "BACKUP="+backup)
 	s.until(send+"latecomer", "")
-	s.until(history, "latecomer")
+	s.until("imctl store verify", "the same") // a1 has it, whichever node writes
 	s.until("! imctl cluster backup stopped --data a1/data", "is running")
 	s.killAll()
 
+	s.until("rm -f a1/data/secrets/history", "") // as after a crash right after the first message
 	const fingerprint = "find a1/data/raft a1/data/history -type f | sort | xargs cksum | cksum"
 	before := s.until(fingerprint, `\d+`)
-	s.until("imctl cluster backup s3://acme-backups/stopped --data a1/data; test ! -e a1/data/backup.tmp", "s3://acme-backups/stopped: ")
+	s.until("imctl cluster backup s3://acme-backups/stopped --data a1/data", "s3://acme-backups/stopped: ")
+	s.until("test ! -e a1/data/backup.tmp", "")
 	s.until(fingerprint, before)
 	s.until("rm -r a1 a2 a3", "")
 
@@ -137,5 +141,5 @@ func TestComeBackFromS3(t *testing.T) {
 	s.until(history, "alice: latecomer")
 	s.until("! head -c 1000 piped | imctl cluster restore - --identity backup.key", "incomplete or damaged")
 	s.restore("cat piped | imctl cluster restore - --identity backup.key --replace --yes")
-	s.until(history, "alice: precious")
+	s.until(history+" > now; cat now; ! grep latecomer now", "alice: precious")
 }

@@ -72,7 +72,8 @@ func backupFolder(folder, use string) (string, error) {
 	below := func(parent string) bool { return strings.HasPrefix(folder+"/", parent+"/") }
 	switch {
 	case !path.IsAbs(folder) || folder == "/" || !plainWord.MatchString(folder):
-		return "", kit.Usage(example, "--backup-to %q: want an absolute path of letters, digits, dots, hyphens and underscores", folder)
+		return "", kit.Usage(example,
+			"--backup-to %q: want an absolute path of letters, digits, dots, hyphens and underscores", folder)
 	case use == "systemd" && slices.ContainsFunc(hiddenFolders, below):
 		return "", kit.Usage(example, "--backup-to %q: the unit's sandbox hides %s", folder, strings.Join(hiddenFolders, ", "))
 	case below(ownFolders[use]):

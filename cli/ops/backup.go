@@ -115,7 +115,8 @@ func (o *backupOptions) choosePlace() (err error) {
 	o.place, o.name = folder, filepath.Base(o.file)
 	probe, err := os.CreateTemp(folder.Dir, o.name+".*.part")
 	if err != nil {
-		return kit.Fail("file", "name a file in a folder that exists and that you may write to", "cannot write the backup: %w", err)
+		return kit.Fail("file", "name a file in a folder that exists and that you may write to",
+			"cannot write the backup: %w", err)
 	}
 	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"imroute/node/datadir"
@@ -53,7 +54,9 @@ func (s *stopped) read(ctx context.Context, log *slog.Logger) error {
 	self := s.dir.ID()
 	s.table = raftfsm.NewFSM(raftfsm.FSMConfig{Logger: log, Fatal: func(error) {}}) // the store returns its error
 	routing := store.Config{Dir: filepath.Join(s.scratch, "raft"), RequireState: true, Local: self, FSM: s.table, Logger: log}
-	if _, err := store.Recover(routing, []store.Member{{ID: self, Voter: true}}, nil); err != nil {
+	voter := store.Member{ID: self, Voter: true}
+	found, err := store.Recover(routing, []store.Member{voter}, nil)
+	if err != nil {
 		return err
 	}
 	switch {
@@ -61,8 +64,10 @@ func (s *stopped) read(ctx context.Context, log *slog.Logger) error {
 		return errors.New("this node has not received the state of its cluster: use the folder of another node")
 	case len(s.table.Settings().History) == 0:
 		return nil
-	case !s.dir.HasSecret(datadir.History):
+	case !s.hasCopy():
 		return errors.New("this node has no copy of the stored conversations: use the folder of a voter")
+	case !slices.Contains(found.Members, voter):
+		log.Warn("this node is not a voter, so its copy of the stored conversations may be old")
 	}
 	backup, size, err := homes.BackupScratch(ctx, filepath.Join(s.scratch, "history"), store.Config{Local: self, Logger: log})
 	if err != nil {
@@ -70,6 +75,12 @@ func (s *stopped) read(ctx context.Context, log *slog.Logger) error {
 	}
 	s.ReadCloser, s.size = backup, size
 	return nil
+}
+
+// hasCopy does not rely on datadir.History, which is written some time after the first message.
+func (s *stopped) hasCopy() bool {
+	_, err := os.Stat(s.dir.HistoryDir())
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // makeScratch prefers the node's own disk, where most files can be linked. That disk may be full, however.
@@ -92,7 +103,7 @@ func (s *stopped) makeScratch(ctx context.Context) (err error) {
 
 func (s *stopped) fillScratch(ctx context.Context) error {
 	err := cloneTree(ctx, s.dir.RaftDir(), filepath.Join(s.scratch, "raft"))
-	if err != nil || !s.dir.HasSecret(datadir.History) {
+	if err != nil || !s.hasCopy() {
 		return err
 	}
 	return cloneTree(ctx, s.dir.HistoryDir(), filepath.Join(s.scratch, "history"))

@@ -55,7 +55,8 @@ func parseEndpoint(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse(strings.TrimRight(text, "/"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.Path+u.RawQuery != "" {
-		return nil, errors.New("the S3 endpoint must be https://HOST[:PORT] or http://HOST[:PORT], without credentials or a path")
+		return nil, errors.New("the S3 endpoint must be https://HOST[:PORT] or http://HOST[:PORT], " +
+			"without credentials or a path")
 	}
 	return u, nil
 }

@@ -35,7 +35,8 @@ type Flags struct {
 // Define adds the flags to a set.
 func (b *Flags) Define(f *pflag.FlagSet) {
 	b.set = f
-	flagkind.Folder(f, &b.To, "backup-to", "", "back the cluster up automatically to this `place`, a folder or s3://BUCKET/PREFIX")
+	flagkind.Folder(f, &b.To, "backup-to", "",
+		"back the cluster up automatically to this `place`, a folder or s3://BUCKET/PREFIX")
 	f.DurationVar(&b.Every, "backup-every", defaultEvery, "time between two backups, at least 1m")
 	f.IntVar(&b.Keep, "backup-keep", defaultKeep, "how many backups of this cluster to keep")
 	flagkind.Names(f, &b.EncryptTo, "backup-encrypt-to", EncryptUsage)

@@ -215,7 +215,8 @@ func TestFailuresDeleteNothingAndAreReported(t *testing.T) {
 		c.after(2*period, keep)
 		c.expectKept(keep)
 		st := c.node(3).Status()
-		if text := strings.Join(st.Problems, " "); !st.Overdue || !strings.Contains(text, "overdue") || !strings.Contains(text, "no space") {
+		text := strings.Join(st.Problems, " ")
+		if !st.Overdue || !strings.Contains(text, "overdue") || !strings.Contains(text, "no space") {
 			c.t.Fatalf("%+v", st)
 		}
 		c.setFull(false, 1, 2, 3)

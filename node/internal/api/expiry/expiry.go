@@ -57,7 +57,8 @@ func withoutRenewed(all []*x509.Certificate) (current []*x509.Certificate) {
 func (s Source) Hints(node, remedy string, now time.Time) (hints []string) {
 	for i, c := range s.Ending {
 		if i == maxNamed {
-			return append(hints, fmt.Sprintf("%d more certificates of %s on node %s end earlier", len(s.Ending)-i, s.Name, node))
+			more := fmt.Sprintf("%d more certificates of %s on node %s end earlier", len(s.Ending)-i, s.Name, node)
+			return append(hints, more)
 		}
 		verb := "expires"
 		if now.After(c.NotAfter) {

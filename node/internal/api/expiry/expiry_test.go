@@ -9,7 +9,8 @@ import (
 func TestSurvey(t *testing.T) {
 	now := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 	cert := func(subject string, life, left int) *x509.Certificate {
-		return &x509.Certificate{RawSubject: []byte(subject), NotBefore: now.AddDate(0, 0, left-life), NotAfter: now.AddDate(0, 0, left)}
+		end := now.AddDate(0, 0, left)
+		return &x509.Certificate{RawSubject: []byte(subject), NotBefore: end.AddDate(0, 0, -life), NotAfter: end}
 	}
 	for ending, cases := range []map[string][]*x509.Certificate{
 		0: {

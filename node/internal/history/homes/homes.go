@@ -29,5 +29,5 @@ func Recover(dir string, wasMember bool, raft store.Config, voters []wire.NodeID
 
 // BackupScratch makes a backup from a scratch copy of a stopped node's folder. raft is as for Recover.
 func BackupScratch(ctx context.Context, dir string, raft store.Config) (io.ReadCloser, int64, error) {
-	return embedded.BackupScratch(ctx, embedded.GroupConfig{Dir: dir, WasMember: true, Raft: raft})
+	return embedded.BackupScratch(ctx, embedded.GroupConfig{Dir: dir, Raft: raft})
 }
