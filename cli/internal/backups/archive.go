@@ -38,11 +38,7 @@ func (a *Archive) List(ctx context.Context, cluster string) ([]time.Time, error)
 
 func (a *Archive) Save(ctx context.Context, cluster string, at time.Time, backup io.Reader, size int64) error {
 	return within(ctx, func() error {
-		if _, ok := a.Place.(Folder); ok {
-			a.Place.tidy(ctx, namePrefix+cluster) // the backup may need that space
-		} else {
-			defer a.Place.tidy(ctx, namePrefix+cluster) // some servers are slow to list uploads before the first
-		}
+		a.Place.tidy(ctx, namePrefix+cluster)
 		name, sent := nameOf(cluster, at, len(a.Recipients) > 0), sha256.New()
 		_, err := Seal(backup, a.Recipients, func(sealed io.Reader) error {
 			return a.Place.Put(ctx, name, io.TeeReader(sealed, sent), size)

@@ -28,6 +28,7 @@ const users = `{"identities": [{"name": "test", "actions": ["Admin", "Read", "Wr
 	"credentials": [{"accessKey": "` + AccessKey + `", "secretKey": "` + SecretKey + `"}]}]}`
 
 // Start returns the variables with which clients reach a server that runs until the test ends.
+// It delays further uploads until it has run for 15 seconds.
 func Start(t *testing.T) map[string]string {
 	t.Helper()
 	if testing.Short() {
