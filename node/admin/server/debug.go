@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"io"
 	"net/http"
-	"net/http/pprof" // registers itself at http.DefaultServeMux as well, which nothing here serves
 	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/api/profiles"
 )
 
 // maxProfile is the longest profile or trace.
@@ -38,7 +38,7 @@ func (s *Server) metrics(r *request, w http.ResponseWriter) {
 	s.cfg.Metrics.ServeHTTP(w, r.Request)
 }
 
-// pprof serves the profiles of net/http/pprof, under authentication.
+// pprof serves the runtime's profiles, under authentication.
 func (s *Server) pprof(r *request, w http.ResponseWriter) {
 	if v := r.URL.Query().Get("seconds"); v != "" {
 		if n, err := strconv.ParseFloat(v, 64); err != nil || !(n >= 0 && n <= maxProfile.Seconds()) {
@@ -51,18 +51,12 @@ func (s *Server) pprof(r *request, w http.ResponseWriter) {
 	case "/debug/pprof/cmdline":
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		_, _ = io.WriteString(w, withoutValues(os.Args)) // the caller may be gone
-	case "/debug/pprof/profile":
-		pprof.Profile(w, r.Request)
-	case "/debug/pprof/symbol":
-		pprof.Symbol(w, r.Request)
-	case "/debug/pprof/trace":
-		pprof.Trace(w, r.Request)
 	default:
-		pprof.Index(w, r.Request)
+		profiles.Serve(w, r.Request)
 	}
 }
 
-// withoutValues is the answer of pprof.Cmdline with only the names of flags. Their values include
+// withoutValues is the command line with only the names of flags. Their values include
 // secrets, and the password of the database.
 func withoutValues(args []string) string {
 	var shown []string
