@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh"
+	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/backend"
 	"imroute/node/discover"
@@ -99,6 +100,10 @@ type Config struct {
 	Voters    uint32 // number of voters that the cluster aims at; only for the founder; default 5
 	// OnePerClass allows each user one session for each device class. Only for the founder.
 	OnePerClass bool
+	// EpochsAbove makes a new cluster's epochs higher than this one, and than a count derived from the time of
+	// its founding. Set it to the highest epoch in storage that has outlived an earlier cluster. 0: epochs
+	// begin at 1. Only for the founder.
+	EpochsAbove wire.Epoch
 
 	Idle         time.Duration // a client is gone after this much silence; default 30 s
 	LoginTimeout time.Duration // for a new connection to send its login, with all handshakes; default 60 s
@@ -345,6 +350,13 @@ func (c *Config) validateFounding() error {
 	}
 	if _, err := raftfsm.ParseDuplicatePolicy(c.Duplicate); err != nil {
 		return err
+	}
+	const highestStart = 1 << 62 // later epochs must fit a signed column
+	if c.EpochsAbove > highestStart {
+		return fmt.Errorf("epochs-above is %d: want at most %d", c.EpochsAbove, uint64(highestStart))
+	}
+	if c.EpochsAbove != 0 && c.FeatureLevel < raftfsm.DeliveryFeatureLevel {
+		return fmt.Errorf("epochs-above needs feature level %d", raftfsm.DeliveryFeatureLevel)
 	}
 	switch c.Voters {
 	case 1, 3, 5, 7:

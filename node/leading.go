@@ -34,6 +34,9 @@ func (n *Node) founding() ([]*raftfsm.Command, error) {
 		Settings: raftfsm.SettingsChange{Duplicate: &policy, OnePerClass: &n.cfg.OnePerClass, Voters: &n.cfg.Voters},
 		Level:    min(n.cfg.FeatureLevel, raftfsm.MaxFeatureLevel),
 	}
+	if n.cfg.EpochsAbove != 0 {
+		first.BeginAbove(n.cfg.EpochsAbove, n.wall.Now())
+	}
 	me := &raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: n.id, Name: n.name, Addrs: n.Addrs(), Version: nostore.Version(Version)}
 	if first.Level < raftfsm.FilterFeatureLevel {
 		me.Addrs.MQTT = "" // see announceLateAddress

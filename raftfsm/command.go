@@ -17,7 +17,7 @@ import (
 type Kind uint8
 
 const (
-	KindInit         Kind = 1  // ClusterID, CACert, Settings, [Level, HashKey]. Level 0 means BaseFeatureLevel
+	KindInit         Kind = 1  // ClusterID, CACert, Settings, [Level, HashKey, Generation, Seq]. Level 0 means BaseFeatureLevel
 	KindNoop         Kind = 2  // [Mark]
 	KindNodeJoin     Kind = 3  // Node, Name, Addrs, Version, [Role, Keys, ID]: the id is that of the join token
 	KindNodeUp       Kind = 4  // Node, Boot, Addrs, Version
@@ -346,6 +346,9 @@ func (c *Command) checkFields() error {
 		}
 		if c.Settings.turnsOnClasses() && c.Level < TopicFeatureLevel {
 			return fmt.Errorf("one session per device class needs feature level %d", TopicFeatureLevel)
+		}
+		if (c.Generation != 0 || c.Seq != 0) && c.Level < DeliveryFeatureLevel {
+			return fmt.Errorf("a first epoch needs feature level %d", DeliveryFeatureLevel)
 		}
 		if c.HashKey != 0 && c.Level < TrustFeatureLevel {
 			return fmt.Errorf("a key for hashes needs feature level %d", TrustFeatureLevel)

@@ -1,6 +1,10 @@
 package raftfsm
 
-import "time"
+import (
+	"time"
+
+	"imroute/mesh/wire"
+)
 
 // RestoredGeneration is how many generations a restore skips: more than the lost cluster can have
 // begun after its backup.
@@ -15,7 +19,19 @@ const epochsPerMS = 64
 func (f *FSM) Recovery(generation uint16, now time.Time) *Command {
 	c := &Command{Kind: KindRecover, Generation: generation}
 	if generation >= RestoredGeneration && f.FeatureLevel() >= RevisionFeatureLevel {
-		c.Seq = uint64(max(now.UnixMilli(), 0)) * epochsPerMS
+		c.Seq = counterAt(now)
 	}
 	return c
+}
+
+func counterAt(now time.Time) uint64 { return uint64(max(now.UnixMilli(), 0)) * epochsPerMS }
+
+// BeginAbove makes a KindInit begin its epochs above a known one of an earlier cluster. They count from the
+// clock at least, so they also exceed the later ones of that generation.
+func (c *Command) BeginAbove(known wire.Epoch, now time.Time) {
+	const nearlyUsedUp = 3 << (wire.EpochCounterBits - 2)
+	c.Generation, c.Seq = known.Generation(), max(known.Counter(), counterAt(now))
+	if c.Seq > nearlyUsedUp {
+		c.Generation, c.Seq = c.Generation+1, 0
+	}
 }

@@ -21,7 +21,7 @@ var flagGroups = []help.Group{
 	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* friends-* no-client-*"},
 	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-*"},
 	{Title: "Logs", Names: "log-* audit-log"},
-	{Title: "Set by the founding node", Names: "target-voters duplicate-login one-per-class lease renew margin quiet heartbeat election"},
+	{Title: "Set by the founding node", Names: "target-voters duplicate-login one-per-class epochs-above lease renew margin quiet heartbeat election"},
 	{Title: "Tuning", Names: "assign-policy check-every disk-timeout lanes"},
 }
 

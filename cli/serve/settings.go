@@ -97,6 +97,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	s.loginFlags(f)
 	s.mqttFlags(f)
 	flagkind.Text(f, &s.Duplicate, "duplicate-login", "", "what a second login under the same id does: replace or reject. Only the founding node uses this")
+	f.Uint64Var((*uint64)(&s.EpochsAbove), "epochs-above", 0,
+		"begin a new cluster's epochs above this one, the highest in your own storage. Only the founding node uses this")
 	f.BoolVar(&s.OnePerClass, "one-per-class", false, "allow each user one session per class of device (ids like user/class:device or user/class). Only the founding node uses this")
 	f.Uint32Var(&s.Voters, "target-voters", 0, "number of voters to aim for. Only the founding node uses this (default 5)")
 	s.limitFlags(f)
