@@ -1,15 +1,15 @@
-// Package node is one server of a cluster. It makes the parts, joins them and takes them down.
+// Package node embeds imroute in a Go program, so that exactly one of its instances has each room, agent or
+// document.
 //
-// Start with node.go. Open makes the parts in order, with the reason for the order. Close takes
-// them down in reverse. Each part has a package of its own:
+// Call [Start] in every instance, say how to open an id, and call that id from anywhere:
 //
-//   - own decides which ids this node may deliver to.
-//   - route brings messages to these ids and to other nodes.
-//   - internal/session carries out what connected clients ask for.
-//   - internal/access is the policy: it decides who may do what.
-//   - lead has the duties of the leader.
-//   - quorum sends requests to the leader.
-//   - hold lets the program around the node hold ids. docs/build/go-programs.md is the guide.
+//	n, err := node.Start(ctx, cfg, slog.Default())
+//	err = n.Declare(ctx, node.Kind{Pattern: "room-*", Open: openRoom})
+//	reply, err := n.Request(ctx, client.ToClient("room-7"), payload)
 //
-// docs/develop/architecture.md shows how the parts work together.
+// To stop an instance, call [Node.StepDown] and [Node.Close]. Its ids finish their work and move to the
+// others. [Node.Leave] takes it out of the cluster permanently.
+//
+// Package hold describes the calls for ids, package guest runs them without a disk, and package local starts a
+// node for a test. The guide is docs/build/go-programs.md, and node/README.md maps the parts for contributors.
 package node

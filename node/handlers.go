@@ -23,6 +23,7 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallRemoved, wire.Answer(n.removals.Handle))
 	handle(wire.CallCensus, n.counts.Handle)
 	handle(wire.CallClock, wire.Answer(n.handleClock))
+	handle(wire.CallMoving, wire.Answer(n.handleMoving))
 	n.ops.Register()
 	n.mesh.Handle(wire.CallBackups, wire.Answer(n.backups.Answer))
 }

@@ -35,6 +35,7 @@ import (
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/census"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/routing/succession"
 	"imroute/node/internal/session"
 	"imroute/node/keep"
@@ -84,6 +85,7 @@ type Node struct {
 	member   *member.Member
 	journal  *own.Journal // nil: none is kept
 	program  *hold.Program
+	starter  *ondemand.Starter
 	keep     *keep.Keeper
 	stored   *stored.Store
 	removals *removed.Sweeper
@@ -103,17 +105,20 @@ type Node struct {
 	announced <-chan struct{} // see own.Config.Announced
 	boot      atomic.Uint64   // with which the last incarnation of this process began
 
-	lease    *own.Lease
-	own      *own.Owner
-	present  atomic.Pointer[session.Life]
-	diskFull atomic.Bool       // as the log says
-	failed   atomic.Bool       // fatal has logged a cause
-	wall     *walltime.Clock   // fixed by New
-	picker   *assign.Picker    // fixed by New
-	backends *backend.Backends // fixed by New
-	hooks    *hook.Hooks       // fixed by New; nil: the node has none
-	files    *reload.Files     // fixed by New
-	taps     *stored.Taps      // fixed by New
+	lease     *own.Lease
+	own       *own.Owner
+	present   atomic.Pointer[session.Life]
+	closing   atomic.Bool       // Close has begun
+	lastMove  atomic.Int64      // of announceMove, on the clock of package clock
+	notifying chan struct{}     // places for announceMove; fixed by New
+	diskFull  atomic.Bool       // as the log says
+	failed    atomic.Bool       // fatal has logged a cause
+	wall      *walltime.Clock   // fixed by New
+	picker    *assign.Picker    // fixed by New
+	backends  *backend.Backends // fixed by New
+	hooks     *hook.Hooks       // fixed by New; nil: the node has none
+	files     *reload.Files     // fixed by New
+	taps      *stored.Taps      // fixed by New
 
 	ready     chan struct{}
 	readyOnce sync.Once
@@ -141,6 +146,7 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 		cfg.Webhook.Now = wall.Now
 	}
 	n := &Node{cfg: cfg, log: log, wall: wall, picker: assign.NewPicker(policy), ready: make(chan struct{})}
+	n.notifying = make(chan struct{}, movesAtOnce)
 	// These parts exist before the node knows its name. They log nothing before Open has set it.
 	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
 	n.files = reload.New(log)
@@ -220,6 +226,7 @@ func (n *Node) makeParts() (err error) {
 	n.trace.Spans = trace.NewSpans(n.cfg.Spans, n.name, n.log)
 	n.refusals = refusal.NewBook(n.log.With("part", "gateway"), &n.trace)
 	n.removals = removed.NewSweeper()
+	n.starter = n.newStarter()
 	n.router = n.newRouter()
 	n.seen = n.newLastSeen()
 	n.presence = presence.New(n.ctx, presence.Config{
@@ -284,8 +291,8 @@ func (n *Node) makeParts() (err error) {
 	n.trackCertificates()
 	n.program = hold.New(hold.Config{
 		Name: "node:" + n.name, Log: n.log, Connect: n.gateway.Connect, CloseAll: n.gateway.ClosePrograms,
-		LeaseLeft: n.sessions.LeaseLeft,
-		Self:      n.id, Locate: n.quorum.Locate, OpenStream: n.mesh.OpenStream, Other: n.otherHolder,
+		LeaseLeft: n.sessions.LeaseLeft, Start: n.startID, Declared: n.declared,
+		Self: n.id, Locate: n.quorum.Locate, OpenStream: n.mesh.OpenStream, Other: n.otherHolder,
 	})
 	n.IDs = n.program
 	n.noteGuests = sync.OnceValue(func() error { return n.dir.SetSecret(datadir.Guests, []byte("yes\n")) })
@@ -327,6 +334,7 @@ func (n *Node) run() {
 	n.group.Go(func() { n.followIncarnations(n.ctx, changes) })
 	n.runTaps()
 	n.group.Go(n.router.Run)
+	n.group.Go(n.starter.Run)
 	n.group.Go(n.presence.Run)
 	if n.seen != nil {
 		n.group.Go(func() { n.seen.Run(n.ctx) })
@@ -409,10 +417,12 @@ func (n *Node) StepDown(ctx context.Context) { n.member.StepDown(ctx) }
 var errClosed = errors.New("the node was closed")
 
 // Close ends the node in the reverse order of Open. Clients are told, and in-flight messages are
-// answered.
+// answered. Before that, the ids of the program and its guests finish their work, in at most half of the
+// time that ctx has left: see hold.Handler.Finish.
 //
 // Close returns when every goroutine has ended, or with an error when ctx ends first.
 func (n *Node) Close(ctx context.Context) error {
+	n.finishPrograms(ctx)
 	if !endsWithin(ctx, func() { n.shutdown(errClosed) }) {
 		return fmt.Errorf("closing the node: %w", context.Cause(ctx))
 	}

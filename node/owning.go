@@ -29,7 +29,7 @@ func (n *Node) newOwner() *own.Owner {
 		n.heldUntil = clock.Now() + min(t.Lease, guest.Lease)
 	}
 	return own.New(own.Config{
-		HeldUntil: n.heldUntil, Announced: n.announced,
+		HeldUntil: n.heldUntil, Announced: n.announced, HandOver: handOver,
 		Node: n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,
 		Lease: n.lease, Renew: t.Renew, Quiet: t.Quiet, Election: t.Election,

@@ -21,6 +21,7 @@ import (
 type (
 	Handler = hold.Handler
 	Held    = hold.Held
+	Kind    = hold.Kind
 	Message = client.Message
 )
 
@@ -60,10 +61,13 @@ func (n *Node) otherHolder(q hold.Opening) (func(net.Conn), error) {
 	}
 	if l := n.own.Life(); l != nil {
 		if s, ok := l.Find(q.To, q.Epoch).(*gateway.Session); ok {
-			if owner, _ := s.Program(); owner != nil {
+			owner, program := s.Program()
+			if owner != nil {
 				return owner.(*guest.Visitor).Open(q)
 			}
-			return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients take no streams")
+			if !program { // otherwise the program is just getting or losing the id
+				return nil, wire.Errorf(wire.Forbidden, "a client holds this id, and clients take no streams")
+			}
 		}
 	}
 	return nil, wire.Errorf(wire.NotOwner, "the id is held by somebody else")
@@ -72,9 +76,9 @@ func (n *Node) otherHolder(q hold.Opening) (func(net.Conn), error) {
 // admitGuest lets a guest hold ids through this node.
 func (n *Node) admitGuest(g *mesh.Guest) mesh.GuestAnswers {
 	return guest.Admit(g, guest.Host{
-		Program: n.program, Where: n.Where,
+		Program: n.program, Where: n.Where, Start: n.startID, Declared: n.declared,
 		Login:   func(c net.Conn, owner *guest.Visitor, ended func()) { n.gateway.Take(c, owner, ended) },
-		Leaving: func() bool { return n.member.Draining() || n.member.Leaving() },
+		Leaving: func() bool { return n.member.Draining() || n.member.Leaving() || n.closing.Load() },
 		Note:    n.noteGuests,
 	})
 }

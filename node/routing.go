@@ -51,6 +51,8 @@ func (n *Node) newRouter() *route.Router {
 		Blocks:      n.tableRules().Blocks,
 
 		Subscriptions: n.subscriptions(),
+		Start:         n.starter.Start,
+		HandsOver:     handsOver,
 	})
 }
 

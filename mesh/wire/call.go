@@ -60,6 +60,7 @@ const (
 	// These only save time, so they need no feature level.
 	CallGone    CallKind = 58 // node → node: the process of this member has ended
 	CallElected CallKind = 59 // writer → node without a copy: I write now
+	CallMoving  CallKind = 65 // node → node: expect a successor for this id
 
 	// Older nodes make no backups by themselves, so this needs no feature level.
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?

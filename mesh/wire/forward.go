@@ -30,7 +30,8 @@ type Forward struct {
 	// nodes, a publish may have WholeSender plus the incarnation of the sender's node.
 	Kind Kind
 
-	// An answer names the id and instance of its request. Fault is 0 if the request succeeded.
+	// An answer names the id and instance of its request. Fault is 0 if the request succeeded. One without
+	// Epoch has overtaken other messages, and only a Go program may take it.
 	Re         uint64
 	ReInstance uint64
 	Fault      uint32

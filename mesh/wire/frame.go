@@ -209,6 +209,9 @@ type Frame struct {
 	// parts. In a pong: the next Count WebSocket messages are the parts of one frame.
 	Progress Flag `cbor:"70,keyasint,omitempty"`
 
+	// Handover is a step in the orderly move of an id that a Go program holds. Nodes ignore it from clients.
+	Handover uint32 `cbor:"110,keyasint,omitempty"`
+
 	Revised    uint64     `cbor:"71,keyasint,omitempty"` // the at of the last revision that a stored message includes
 	Edited     uint64     `cbor:"72,keyasint,omitempty"` // when it was last edited, in milliseconds since 1970
 	Key        string     `cbor:"73,keyasint,omitempty"` // of a reaction

@@ -82,6 +82,7 @@ var jsonFields = [...]struct {
 	{"from_now", func(f *Frame) any { return &f.FromNow }},
 	{"background", func(f *Frame) any { return &f.Background }},
 	{"foreground", func(f *Frame) any { return &f.Foreground }},
+	{"handover", func(f *Frame) any { return &f.Handover }},
 	{"progress", func(f *Frame) any { return &f.Progress }},
 	{"revised", func(f *Frame) any { return &f.Revised }},
 	{"edited", func(f *Frame) any { return &f.Edited }},

@@ -11,7 +11,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/recent"
-	"imroute/node/work"
 )
 
 // Client connects one client id to a cluster. Several goroutines may call all methods.
@@ -30,13 +29,15 @@ type Client struct {
 	in       *inbox
 	changes  *changes
 	synced   atomic.Bool   // a sync has succeeded
-	events   chan func()   // from sessions, for the loop to run
+	events   chan func()   // from sessions, for the loop to run; only post sends
 	wake     chan struct{} // capacity 1: the loop has to look at its timers again
 	up       chan struct{} // closed at the first welcome
 	fetching chan struct{} // held by History; capacity 1
 	sourcing chan struct{} // held while TokenSource runs; capacity 1
 	closing  chan struct{} // closed by Close
 	done     chan struct{} // closed when the loop has ended
+
+	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any
 
 	// Owned by the loop goroutine.
 	loop loop
@@ -105,10 +106,13 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		c.groups[g] = &membership{} // no other goroutine has c yet
 	}
 	c.loop = loop{book: book, plan: book.all(), times: times}
-	go c.run()
-	if cfg.OnMessage != nil {
+	if cfg.Holder != nil {
+		c.attachHolder()
+	} else if cfg.OnMessage != nil {
 		c.callbacks.Go(c.dispatch)
 	}
+	c.loop.timer = time.AfterFunc(never, c.poke)
+	c.poke()
 	select {
 	case <-c.up:
 		return c, nil
@@ -153,16 +157,14 @@ func (c *Client) Close(ctx context.Context) error {
 func (c *Client) beginClose() {
 	c.setEnded(ErrClosed)
 	c.closeOnce.Do(func() { close(c.closing) })
+	c.poke()
 }
 
 // giveUp ends the Client without waiting for the node.
 func (c *Client) giveUp() {
 	c.beginClose()
-	select {
-	case c.events <- func() { c.stop(&ending{code: wire.Bye, text: "the application did not wait"}) }:
-		<-c.done
-	case <-c.done:
-	}
+	c.post(func() { c.stop(&ending{code: wire.Bye, text: "the application did not wait"}) })
+	<-c.done
 }
 
 // Done is closed when the Client has ended, by Close or at the word of a node. Err then says why.
@@ -202,9 +204,6 @@ func (c *Client) Instance() uint64 {
 
 // now returns the monotonic time in nanoseconds.
 func (c *Client) now() int64 { return int64(time.Since(c.base)) }
-
-// poke makes the loop look at its timers again.
-func (c *Client) poke() { work.Wake(c.wake) }
 
 // setEnded refuses all further calls. The first reason stays.
 func (c *Client) setEnded(err error) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing/handover"
 )
 
 // Config configures a Client. Client is required, and one of Addrs and AssignFrom. A zero value
@@ -108,6 +109,9 @@ type Config struct {
 	// Logger gets the events of connections (Info, Debug) and errors of the peer (Warn). Default:
 	// discards.
 	Logger *slog.Logger
+
+	// Holder is set by package hold. Leave it nil.
+	Holder *handover.Link
 
 	random func() float64 // uniform in [0,1); nil: rand.Float64
 }

@@ -21,7 +21,11 @@ type inbox struct {
 	room  chan struct{} // capacity 1: there may be room again
 	bytes atomic.Int64  // of the messages that the application has not taken
 
+	// transient makes each return when the inbox is empty. claim says when to call it again.
+	transient bool
+
 	mu          sync.Mutex
+	claimed     bool   // each runs
 	first, last *block // no block is empty
 	ended       bool   // no more messages come
 	at          uint64 // the last stored message
@@ -160,7 +164,10 @@ func (q *inbox) each(done <-chan struct{}, handle func(*Message)) {
 // takeBlock waits for messages and removes the oldest block. It returns nil when the inbox has ended
 // or done is closed.
 func (q *inbox) takeBlock(done <-chan struct{}) *block {
-	if !q.lockWhenReady(done) {
+	if q.transient {
+		q.mu.Lock()
+		q.claimed = q.first != nil
+	} else if !q.lockWhenReady(done) {
 		return nil
 	}
 	defer q.mu.Unlock()
@@ -169,6 +176,15 @@ func (q *inbox) takeBlock(done <-chan struct{}) *block {
 		q.unlinkFirstLocked()
 	}
 	return b
+}
+
+// claim reports whether the caller must call each for a transient inbox.
+func (q *inbox) claim() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	was := q.claimed
+	q.claimed = true
+	return !was
 }
 
 // taken gives the room of a message back.

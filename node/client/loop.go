@@ -30,39 +30,68 @@ type loop struct {
 	here     int // logins in a row at one address
 	times    loginTimes
 	dueAt    int64
-	live     []*session // sessions that have not reported their end
-	next     *session   // logging in
-	leaving  wire.Code  // why the current node asked to go elsewhere, while that is tried
-	cur      *session   // current or arriving
+	timer    *time.Timer // pokes the loop; nil until Dial starts it
+	live     []*session  // sessions that have not reported their end
+	next     *session    // logging in
+	leaving  wire.Code   // why the current node asked to go elsewhere, while that is tried
+	cur      *session    // current or arriving
 	stopping bool
 	epoch    wire.Epoch // of the latest session; 0 before the first
 }
 
+// poke makes the loop look at its timers again.
+func (c *Client) poke() {
+	select {
+	case c.wake <- struct{}{}:
+		c.rouse()
+	default:
+	}
+}
+
+// post has the loop run f, unless the Client has ended.
+func (c *Client) post(f func()) {
+	c.rouse()
+	select {
+	case c.events <- f:
+	case <-c.done:
+	}
+}
+
+func (c *Client) rouse() {
+	if c.pending.Add(1) == 1 && c.loop.timer != nil {
+		go c.run()
+	}
+}
+
+// run is the loop goroutine. An idle Client has none.
 func (c *Client) run() {
 	l := &c.loop
-	closing := c.closing
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		c.act()
-		if l.stopping && len(l.live) == 0 {
-			break
-		}
-		if at := c.nextWake(); at == never {
-			timer.Stop()
-		} else {
-			timer.Reset(sinceNanos(c.now(), at))
-		}
+	for more := true; more; more = c.pending.Add(-1) > 0 {
 		select {
 		case f := <-c.events:
 			f()
-		case <-timer.C:
 		case <-c.wake:
-		case <-closing:
-			closing = nil
+		}
+		select {
+		case <-c.closing:
 			c.sayBye()
+		default:
+		}
+		c.act()
+		if l.stopping && len(l.live) == 0 {
+			c.endLoop()
+			return // pending stays above 0, so no loop follows
+		}
+		if at := c.nextWake(); at == never {
+			l.timer.Stop()
+		} else {
+			l.timer.Reset(sinceNanos(c.now(), at))
 		}
 	}
+}
+
+func (c *Client) endLoop() {
+	c.loop.timer.Stop()
 	c.mu.Lock()
 	err := c.ended
 	c.mu.Unlock()
@@ -215,12 +244,7 @@ func (c *Client) login() {
 	if len(l.plan) > 0 && (l.cur == nil || l.cur.silent() || l.cur.addr != a) {
 		patience /= 2
 	}
-	s.patience = time.AfterFunc(patience, func() {
-		select {
-		case c.events <- s.timeOutLogin:
-		case <-s.ctx.Done():
-		}
-	})
+	s.patience = time.AfterFunc(patience, func() { c.post(s.timeOutLogin) })
 	l.next = s
 	l.live = append(l.live, s)
 	c.log.Debug("logging in", "addr", a.String(), "attempt", s.attempt)

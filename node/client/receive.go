@@ -85,6 +85,9 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 // dispatch calls OnMessage until the inbox has ended and is empty, or Close is called.
 func (c *Client) dispatch() {
 	c.in.each(c.closing, func(m *Message) {
+		if !c.mayBegin() {
+			return
+		}
 		c.cfg.OnMessage(*m)
 		c.changes.wasHandled(m)
 		if m.c != nil && !c.cfg.ManualAck {

@@ -100,6 +100,7 @@ func (c *Client) forgetAsking(id uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.asks, id)
+	c.freedLocked() // for flush
 }
 
 // mayAnswer reports whether an answer may come from that client. Only the instances of a service

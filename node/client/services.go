@@ -99,7 +99,7 @@ func (c *Client) Serve(ctx context.Context, name string, h Handler, opts ...Serv
 	if s.limit < 0 || s.limit > wire.MaxServiceLoad || h == nil {
 		return nil, wire.Errorf(wire.BadRequest, "concurrency %d: want 1 to %d, and a handler", s.limit, wire.MaxServiceLoad)
 	}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.ctx, s.cancel = context.WithCancel(c.handlerContext())
 	answer := make(chan error, 1)
 	if err := c.beginService(s, answer); err != nil {
 		s.cancel()
@@ -236,8 +236,7 @@ func (c *Client) given(on *session, f *wire.Frame) {
 		c.reply(r.From, r.ID, nil, fault)
 		return
 	}
-	go func() {
-		defer c.callbacks.Done()
+	c.goHandlers(func() {
 		defer s.running.Done()
 		ctx, cancel := context.WithTimeout(s.ctx, timeout)
 		payload, err := s.handle(ctx, r)
@@ -249,7 +248,7 @@ func (c *Client) given(on *session, f *wire.Frame) {
 		s.open--
 		c.mu.Unlock()
 		c.reply(r.From, r.ID, payload, err)
-	}()
+	})
 }
 
 // handle calls the handler. A panic becomes a fault and does not end the program.
@@ -260,6 +259,9 @@ func (s *Service) handle(ctx context.Context, r Request) (payload []byte, err er
 			err = &Fault{FaultInternal, "the handler failed"}
 		}
 	}()
+	if !s.c.mayBegin() {
+		return nil, &Fault{FaultGone, "this instance no longer holds its id"}
+	}
 	return s.handler(ctx, r)
 }
 

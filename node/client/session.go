@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front/direct"
+	"imroute/node/internal/routing/handover"
 )
 
 // session is one connection, from dial to end. One goroutine dials, logs in and reads.
@@ -31,6 +32,7 @@ type session struct {
 	node       string
 	own        string // the address that the node advertises; older nodes name none
 	renews     bool   // the node takes renew frames
+	handsOver  bool   // the node has accepted the offer of Config.Holder
 	revision   uint32 // of the node, see wire.ChatRevision
 	idle       time.Duration
 	maxPayload int
@@ -121,17 +123,22 @@ func protocolError(format string, args ...any) *ending {
 	return &ending{code: wire.ProtocolError, text: fmt.Sprintf(format, args...)}
 }
 
-func (s *session) run() {
-	e := s.serve()
+func (s *session) run() { s.end(s.serve()) }
+
+// end reports the end of the session, unless e is nil.
+func (s *session) end(e *ending) {
+	if e == nil {
+		return
+	}
 	if cause, ok := context.Cause(s.ctx).(*ending); ok {
 		e = cause // e is only a consequence
 	}
 	s.cancel(e)
 	s.c.retire(s)
-	s.c.events <- func() { s.c.sessionEnded(s, e) }
+	s.c.post(func() { s.c.sessionEnded(s, e) })
 }
 
-// serve returns why the session ended, never nil.
+// serve returns why the session ended, or nil after parkReader.
 func (s *session) serve() *ending {
 	token, err := s.c.nextToken(s.ctx)
 	if err != nil {
@@ -158,6 +165,9 @@ func (s *session) serve() *ending {
 		Type: wire.TypeLogin, Client: s.c.cfg.Client, Tenant: s.c.cfg.Tenant, Instance: s.c.instance, Attempt: s.attempt,
 		Version: wire.ProtocolVersion, Token: token, Groups: s.groups, Node: s.avoid, Progress: 1,
 	}
+	if h := s.c.cfg.Holder; h != nil {
+		login.Handover, login.TimeoutMS = h.Login, uint32(h.Timeout.Milliseconds())
+	}
 	if s.c.cfg.IfFree {
 		login.IfFree = 1
 	}
@@ -174,7 +184,7 @@ func (s *session) serve() *ending {
 	}
 	s.paused.Store(true)
 	addrs := f.Clone().Addrs
-	s.c.events <- func() { s.c.welcome(s, addrs) }
+	s.c.post(func() { s.c.welcome(s, addrs) })
 	select {
 	case <-s.goAhead:
 	case <-s.ctx.Done():
@@ -184,8 +194,13 @@ func (s *session) serve() *ending {
 	if s.renews && s.c.cfg.TokenSource != nil {
 		s.c.callbacks.Go(s.keepToken)
 	}
-	for {
-		f, err := t.read()
+	return s.read()
+}
+
+// read is serve after the welcome.
+func (s *session) read() *ending {
+	for s.c.cfg.Holder == nil || !s.parkReader() {
+		f, err := s.t.read()
 		if err != nil {
 			return lost(err)
 		}
@@ -196,6 +211,7 @@ func (s *session) serve() *ending {
 			return e
 		}
 	}
+	return nil
 }
 
 // login reads until welcome, and returns that frame.
@@ -211,7 +227,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 		switch f.Type {
 		case wire.TypeWaiting:
 			left := time.Duration(f.TimeoutMS) * time.Millisecond
-			s.c.events <- func() { s.c.waiting(s, left) }
+			s.c.post(func() { s.c.waiting(s, left) })
 		case wire.TypeKick:
 			return nil, kicked(f)
 		case wire.TypePong:
@@ -223,6 +239,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 			s.epoch, s.node = f.Epoch, strings.Clone(f.Node)
 			s.own, s.renews = strings.Clone(f.Addr), f.TokenMS != 0
 			s.revision = f.Revision
+			s.handsOver = s.c.cfg.Holder != nil && f.Handover == handover.Offer
 			s.tokenEnds = s.c.tokenEnd(f)
 			s.c.sender.Store(f.Instance)
 			s.idle = max(time.Duration(f.IdleMS)*time.Millisecond, minIdle)
@@ -288,8 +305,12 @@ func (s *session) handle(f *wire.Frame) *ending {
 	case wire.TypeKick:
 		return kicked(f)
 	case wire.TypeGoaway:
+		if s.handsOver && f.Handover == handover.Sealed {
+			s.sealed(f)
+			break
+		}
 		f = f.Clone()
-		s.c.events <- func() { s.c.goaway(s, f.Code, f.Addrs) }
+		s.c.post(func() { s.c.goaway(s, f.Code, f.Addrs) })
 	default:
 		if f.Type == 0 || f.Type <= wire.TypeBye {
 			return protocolError("%s out of place", f.Type)
@@ -355,7 +376,12 @@ func (s *session) deliver(f *wire.Frame) *ending {
 		m.c = s.c
 	}
 	s.c.changes.arrives(&m)
-	if !s.c.in.put(&m) {
+	fits := s.c.in.put(&m)
+	if s.c.cfg.Holder != nil && s.c.in.claim() {
+		s.c.callbacks.Add(1)
+		s.c.goHandlers(s.c.dispatch)
+	}
+	if !fits {
 		s.paused.Store(true)
 		s.c.in.wait(s.ctx.Done())
 		s.resumed()

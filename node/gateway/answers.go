@@ -188,6 +188,10 @@ func (s *Session) waiting(left time.Duration) {
 // Goaway asks the client to finish and to connect elsewhere. After `after` the session is closed
 // with code, unless after is 0.
 func (s *Session) Goaway(code wire.Code, after time.Duration) {
+	if s.handover != nil && after > 0 {
+		s.seal(code, after, true)
+		return
+	}
 	s.GoawayTo(code, after, s.g.alternatives(s.Transport()))
 }
 

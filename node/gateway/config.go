@@ -53,6 +53,10 @@ type Config struct {
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
 	TimeToLogIn  time.Duration // for a new connection to send its login. Default 10 s
 
+	// Moving is called before a program gives up an id that is likely to get a successor. It may wait briefly,
+	// and may be nil.
+	Moving func(wire.ClientID)
+
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
 	MaxSessions int // clients at once. Default 100,000
 	LoginRate   int // logins per second on average. Default: no limit

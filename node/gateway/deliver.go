@@ -56,6 +56,9 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 	if m.Kind == wire.ToService {
 		o.repeats = anyOrder
 	}
+	if s.handover != nil && m.Re != 0 && m.Ack == wire.AckOwner {
+		o.answer, o.repeats = true, neverRepeated // the program drops a second answer itself
+	}
 	o.confirm, o.expires = confirmOf(m.Ack), s.expiryOf(m)
 	s.mu.Lock()
 	code := s.deliverLocked(m, &o)

@@ -24,6 +24,7 @@ type offer struct {
 	room    front.Room
 	stored  bool // the store keeps the message, so a refusal loses nothing
 
+	answer      bool // it passes a handover: see Session.HandsOver
 	fixedWindow bool // see front.Parcel
 
 	ack     wire.AckMode  // AckNone: nobody waits for the outcome
@@ -69,6 +70,11 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 			s.g.st.drop(DropClosed, 1)
 		}
 		return wire.NotOwner, false
+	}
+	if s.handover != nil {
+		if code := s.handoverRefusalLocked(o); code != wire.None {
+			return code, false
+		}
 	}
 	if o.repeats != neverRepeated {
 		if s.spoken == nil && (o.id.Instance == 0 || o.id.Counter == 0 || o.from == "") {

@@ -30,7 +30,7 @@ func (s *Session) run() {
 	if s.spoken != nil {
 		go s.readProtocol()
 	} else {
-		go func() { s.end(s.serve()) }()
+		go s.serve()
 	}
 	if why := s.register(&f); why != nil {
 		s.Close(why.Code, why.Text)
@@ -66,12 +66,20 @@ func (s *Session) hangUp() {
 	s.conn.Close()
 }
 
-// serve reads frames until the session ends, and returns why.
-func (s *Session) serve() *wire.Error {
+// serve is the read goroutine after the login.
+func (s *Session) serve() {
 	var f wire.Frame
 	err := s.conn.Next(&f)
 	s.awaitRegistration(endAfterLogin(&f, err))
-	for ; ; err = s.conn.Next(&f) {
+	if why := s.serveFrom(&f, err); why != nil {
+		s.end(why)
+	}
+}
+
+// serveFrom handles the result of a read, and reads on until the session ends. It returns why, or nil after
+// parkReader.
+func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
+	for ; ; err = s.conn.Next(f) {
 		if err != nil && !errors.Is(err, wire.ErrReadPast) {
 			return readEnd(err)
 		}
@@ -94,14 +102,17 @@ func (s *Session) serve() *wire.Error {
 		var why *wire.Error
 		switch {
 		case err != nil:
-			why = s.reject(&f, err)
+			why = s.reject(f, err)
 		case f.Type == wire.TypeSend:
-			s.send(&f)
+			s.send(f)
 		default:
-			why = s.handle(&f)
+			why = s.handle(f)
 		}
 		if why != nil {
 			return why
+		}
+		if s.conn.front == programs && s.parkReader() {
+			return nil
 		}
 	}
 }
@@ -138,6 +149,9 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 	case wire.TypeAck:
 		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
 	case wire.TypePing:
+		if f.Handover != 0 && s.handover != nil {
+			return s.handoverStep(f)
+		}
 		s.noteBackground(f)
 		*f = wire.Frame{Type: wire.TypePong, Clock: clockField()} // a new frame would be garbage of idle sessions
 		s.control(f)
@@ -270,6 +284,7 @@ func (s *Session) identify(f *wire.Frame) *wire.Error {
 		return why
 	}
 	if _, inside := s.Program(); inside {
+		s.handover = newHandover(f)
 		return nil
 	}
 	if l := s.g.limiter; l != nil && !l.AllowN(s.g.cfg.clock.Now(), 1) {
@@ -297,7 +312,7 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 	if err != nil {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	}
-	if why := s.g.refusal(); why != nil {
+	if why := s.g.refusal(); why != nil && !(why.Code == wire.Draining && s.servesHandovers(f)) {
 		return why
 	}
 	if f.Node != "" && f.Node == s.g.cfg.Backend.NodeName() {

@@ -15,6 +15,7 @@ import (
 	"imroute/node/internal/front"
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/gate"
+	"imroute/node/internal/routing/handover"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/recent"
@@ -54,6 +55,8 @@ type Session struct {
 	client wire.ClientID
 	id     wire.SessionID
 	tenant *tenant // nil: no limits are set
+
+	handover *handoverState // nil unless a program has offered one
 
 	namedByToken bool // the login asked for another id than client, or for none
 
@@ -186,6 +189,9 @@ func (s *Session) Open(epoch wire.Epoch) {
 	}
 	if s.spoken == nil {
 		f.Addr, f.Addrs = s.g.advertised(s.Transport()), s.g.alternatives(s.Transport())
+	}
+	if s.handover != nil {
+		f.Handover = handover.Offer
 	}
 	if s.namedByToken {
 		f.Client = s.client.ID

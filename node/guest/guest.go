@@ -1,9 +1,13 @@
-// Package guest lets Go programs hold ids without being nodes. A guest has no vote, no copy of the
-// table and no data folder. It holds its ids through a node, its host, and knows the cluster's
-// secret.
+// Package guest runs rooms and agents in Go programs that have no disk, no vote and no open port.
 //
-// The host registers each id for the guest. It gives an id away only after the guest has confirmed
-// the loss, or after the guest's lease has run out.
+// Start a guest with the addresses of some nodes and the cluster's secret. It has the calls of package hold:
+//
+//	g, err := guest.Start(ctx, guest.Config{Join: nodes, Cluster: "rooms", Secret: secret}, slog.Default())
+//	defer g.Close()
+//	err = g.Declare(ctx, hold.Kind{Pattern: "room-*", Open: openRoom})
+//
+// A guest holds its ids through one node, its host, and continues at another one when the host stops. The
+// host gives an id away only after the guest has confirmed the loss, or after the guest's lease has run out.
 package guest
 
 import (
@@ -12,7 +16,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -28,8 +31,6 @@ import (
 	"imroute/node/discover"
 	"imroute/node/hold"
 	"imroute/node/internal/base/backoff"
-	"imroute/node/internal/seam"
-	"imroute/node/own"
 	"imroute/node/quorum"
 )
 
@@ -42,6 +43,8 @@ const (
 	repeat = 100 * time.Millisecond // time until an unanswered signal is sent again
 	answer = 5 * time.Second        // time limit for the answer to a request
 
+	maxIDs = 1000 // each takes a stream of the connection
+
 	pauseMin, pauseMax = 50 * time.Millisecond, 2 * time.Second // before the next host is tried
 )
 
@@ -53,6 +56,10 @@ type signal struct {
 	LeftMS uint32 `cbor:"2,keyasint,omitempty"`
 	// Lost is a login whose id is lost. The guest returns it as a confirmation.
 	Lost uint64 `cbor:"3,keyasint,omitempty"`
+	// Moves is in a sign of life: the guest understands Leave.
+	Moves bool `cbor:"4,keyasint,omitempty"`
+	// Leave asks the guest to finish here and choose another host. Its lease goes on meanwhile.
+	Leave bool `cbor:"5,keyasint,omitempty"`
 }
 
 // send does its best: whoever needs an answer repeats the signal.
@@ -69,6 +76,11 @@ type request struct {
 	Where  string         `cbor:"3,keyasint,omitempty"` // the answer is an admin.Route in JSON
 	At     wire.NodeID    `cbor:"4,keyasint,omitempty"` // a stream to a holder there: see hold.Program.DialAt
 	Open   []byte         `cbor:"5,keyasint,omitempty"`
+
+	Process   string `cbor:"6,keyasint,omitempty"` // with Login: who the guest is, for people
+	Start     string `cbor:"7,keyasint,omitempty"` // see hold.Config.Start
+	Declared  string `cbor:"8,keyasint,omitempty"` // see hold.Config.Declared
+	Rebalance bool   `cbor:"9,keyasint,omitempty"` // with Declared
 }
 
 // Config says which cluster a guest belongs to.
@@ -91,24 +103,21 @@ type Guest struct {
 	log     *slog.Logger
 	key     []byte
 	program *hold.Program
-	lease   *own.Lease
+	process string
 	ctx     context.Context
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
 
+	lastAddr string // of the last host; owned by run
+
 	mu     sync.Mutex
-	host   *mesh.Guest   // nil without a host
+	host   *visit        // for new logins and requests; nil: there is none
 	found  chan struct{} // closed while there is a host
 	why    error         // why there is no host
-	logins map[uint64]login
-	last   uint64 // number of the latest login
+	visits []*visit      // that have a lease: the host, and those that the guest is leaving
 }
 
-// login is the host's session for a held id.
-type login struct {
-	conn  net.Conn // nil while it is opened
-	ended func()
-}
+var _ hold.Instance = (*Guest)(nil)
 
 // Start connects to a node and waits until the program can hold ids.
 func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Guest, error) {
@@ -121,13 +130,17 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Guest, error) {
 	}
 	machine, _ := os.Hostname()
 	g := &Guest{
-		cfg: cfg, log: cmp.Or(log, slog.New(slog.DiscardHandler)), key: key.Guests(), lease: own.NewLease(Lease, margin),
-		found: make(chan struct{}), logins: map[uint64]login{},
+		cfg: cfg, log: cmp.Or(log, slog.New(slog.DiscardHandler)), key: key.Guests(),
+		found: make(chan struct{}), process: fmt.Sprintf("host %s, process %d", machine, os.Getpid()),
+	}
+	if cfg.Name != "" {
+		g.process += fmt.Sprintf(" (%.100s)", cfg.Name)
 	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.program = hold.New(hold.Config{
 		Name: fmt.Sprintf("guest:%s-%08x", cmp.Or(cfg.Name, machine), rand.Uint32()), Log: g.log,
-		Connect: g.connect, CloseAll: g.loseAll, LeaseLeft: func() time.Duration { return g.lease.Left(clock.Now()) },
+		Connect: g.connect, CloseAll: g.endExpired, LeaseLeft: g.leaseLeft,
+		Start: g.start, Declared: g.declared, MaxIDs: maxIDs,
 		Locate: g.locate, OpenStream: g.openAt,
 		Other: func(hold.Opening) (func(net.Conn), error) {
 			return nil, wire.Errorf(wire.NotOwner, "this program does not hold the id any more")
@@ -152,9 +165,13 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Guest, error) {
 	return g, nil
 }
 
-// Close gives up all ids and ends everything that the guest started.
+// Declare starts ids of a kind on demand: see hold.Instance.
+func (g *Guest) Declare(ctx context.Context, k hold.Kind) error { return g.program.Declare(ctx, k) }
+
+// Close gives up all ids in good order, as described at hold.Handler.Finish, and ends everything that the
+// guest started.
 func (g *Guest) Close() {
-	g.program.ReleaseAll()
+	g.program.Shutdown(context.Background())
 	g.cancel()
 	g.group.Wait()
 }
@@ -164,9 +181,13 @@ func (g *Guest) Close() {
 func (g *Guest) run(refused chan<- error) {
 	pauses := backoff.Policy{First: pauseMin, Max: pauseMax, Jitter: backoff.Around}
 	for try := 0; ; try++ {
-		served, err := g.visit()
+		served, err := g.visitOne()
 		if g.ctx.Err() != nil {
 			return
+		}
+		if err == nil {
+			try = -1
+			continue
 		}
 		if errors.Is(err, identity.ErrRefused) {
 			select {
@@ -185,88 +206,8 @@ func (g *Guest) run(refused chan<- error) {
 	}
 }
 
-// visit uses one host until it stops answering. served tells whether the host gave a lease.
-func (g *Guest) visit() (served bool, err error) {
-	ctx, leave := context.WithCancelCause(g.ctx)
-	defer leave(nil)
-	host, err := g.dial(func(host *mesh.Guest) mesh.GuestAnswers {
-		return mesh.GuestAnswers{
-			Take:   g.program.Take,
-			Signal: func(b []byte) { g.signal(ctx, host, b, leave) },
-		}
-	})
-	if err != nil {
-		return false, err
-	}
-	defer host.Close() // says that this guest has given up its ids
-	defer func() {
-		leave(nil) // from here on, no signal brings a lease
-		served = g.leave()
-	}()
-	defer context.AfterFunc(host.Context(), func() { leave(errors.New("the connection to the node has ended")) })()
-	for began := clock.Now(); ctx.Err() == nil; clock.Sleep(ctx, every) {
-		now := clock.Now()
-		if g.lease.Left(now) <= 0 && now > began+Lease {
-			return false, errors.New("the node does not answer")
-		}
-		send(host, signal{Sent: int64(now)})
-	}
-	return false, context.Cause(ctx)
-}
-
-// dial connects to any node. Guests choose at random, so that they spread over the nodes.
-func (g *Guest) dial(answers func(*mesh.Guest) mesh.GuestAnswers) (host *mesh.Guest, err error) {
-	addrs, err := discover.Expand(g.ctx, net.DefaultResolver, g.cfg.Join)
-	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-	for _, addr := range addrs {
-		if host, err = mesh.DialGuest(g.ctx, addr, g.key, g.cfg.ListenPacket, answers); err == nil {
-			return host, nil
-		}
-	}
-	return nil, err
-}
-
-// signal handles a signal of the host.
-func (g *Guest) signal(ctx context.Context, host *mesh.Guest, b []byte, leave context.CancelCauseFunc) {
-	var s signal
-	if wire.Unmarshal(b, &s) != nil {
-		return
-	}
-	switch {
-	case s.Lost != 0:
-		g.lose(s.Lost)
-		send(host, s)
-		return
-	case s.LeftMS == 0:
-		leave(errors.New("the node has no quorum, or leaves the cluster"))
-		return
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if ctx.Err() != nil {
-		return
-	}
-	g.lease.Extend(g.lease.Until(time.Duration(s.Sent), time.Duration(s.LeftMS)*time.Millisecond))
-	if g.host == nil {
-		g.host = host
-		close(g.found)
-	}
-}
-
-// leave ends what the program has at its host, if it had one.
-func (g *Guest) leave() (had bool) {
-	g.mu.Lock()
-	if had = g.host != nil; had {
-		g.host, g.found = nil, make(chan struct{})
-	}
-	g.lease.Drop()
-	g.mu.Unlock()
-	g.loseAll()
-	return had
-}
-
 // await returns the host. If there is none, await waits for one.
-func (g *Guest) await(ctx context.Context) (*mesh.Guest, error) {
+func (g *Guest) await(ctx context.Context) (*visit, error) {
 	for {
 		g.mu.Lock()
 		host, found := g.host, g.found
@@ -284,80 +225,41 @@ func (g *Guest) await(ctx context.Context) (*mesh.Guest, error) {
 	}
 }
 
-// open asks the present host for a stream. bulk is for streams whose reader may be slow.
-func (g *Guest) open(ctx context.Context, q request, bulk bool) (net.Conn, error) {
-	host, err := g.await(ctx)
-	if err != nil {
-		return nil, err
-	}
-	req, err := wire.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	return host.OpenStream(ctx, req, bulk)
-}
-
-// ask sends a request whose answer is one value.
+// ask sends a request whose answer is one value. If the guest leaves its host meanwhile, it asks the next one.
 func (g *Guest) ask(ctx context.Context, q request, reply any) error {
 	ctx, cancel := context.WithTimeout(ctx, answer)
 	defer cancel()
-	conn, err := g.open(ctx, q, false)
-	if err != nil {
-		return err
+	for {
+		host, err := g.await(ctx)
+		if err != nil {
+			return err
+		}
+		if err := host.ask(ctx, q, reply); err == nil || !host.isLeaving() {
+			return err
+		}
 	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
-	b, err := io.ReadAll(conn)
-	if err != nil {
-		return err
-	}
-	return wire.Unmarshal(b, reply)
 }
 
 // connect opens a session at the host's gateway.
 func (g *Guest) connect(ctx context.Context, ended func()) (net.Conn, error) {
-	g.mu.Lock()
-	g.last++
-	n := g.last
-	g.logins[n] = login{ended: ended}
-	g.mu.Unlock()
-	conn, err := g.open(ctx, request{Login: n}, false)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if _, ok := g.logins[n]; ok && err == nil {
-		g.logins[n] = login{conn, ended}
-		return conn, nil
+	host, err := g.await(ctx)
+	if err != nil {
+		return nil, err
 	}
-	delete(g.logins, n)
-	if err == nil {
-		_ = conn.Close()
-		err = errors.New("the node closed the login at once")
-	}
-	return nil, err
+	return host.connect(ctx, ended)
 }
 
-// lose ends a login whose id this program does not hold any more.
-func (g *Guest) lose(n uint64) {
-	g.mu.Lock()
-	l, ok := g.logins[n]
-	delete(g.logins, n)
-	g.mu.Unlock()
-	if ok {
-		l.ended()
+func (g *Guest) start(ctx context.Context, id string) error {
+	err := g.ask(ctx, request{Start: id}, new(bool))
+	if err != nil && wire.ErrorOf(err, wire.None).Code == wire.BadRequest { // from an older node
+		return wire.Errorf(wire.Offline, "nobody holds this id")
 	}
+	return err
 }
 
-// loseAll ends all logins.
-func (g *Guest) loseAll() {
-	g.mu.Lock()
-	all := g.logins
-	g.logins = map[uint64]login{}
-	g.mu.Unlock()
-	for _, l := range all {
-		l.ended()
-		if l.conn != nil {
-			seam.Abort(l.conn)
-		}
+func (g *Guest) declared(ctx context.Context, prefix string, rebalance bool) {
+	if err := g.ask(ctx, request{Declared: prefix, Rebalance: rebalance}, new(bool)); err != nil {
+		g.log.Warn("the node has not confirmed a kind of id", "err", err, "hint", "nodes up to 0.4.0 start no ids")
 	}
 }
 
@@ -367,7 +269,11 @@ func (g *Guest) locate(ctx context.Context, id wire.ClientID) (at quorum.Locatio
 }
 
 func (g *Guest) openAt(ctx context.Context, at wire.NodeID, req []byte) (net.Conn, error) {
-	return g.open(ctx, request{At: at, Open: req}, true)
+	host, err := g.await(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return host.open(ctx, request{At: at, Open: req}, true)
 }
 
 // Where says who holds an id: see node.Node.Where.

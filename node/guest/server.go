@@ -17,7 +17,7 @@ import (
 	"imroute/node/internal/seam"
 )
 
-// Host is what a node does for its guests. Every field is required.
+// Host is what a node does for its guests. Every field up to Note is required.
 type Host struct {
 	Program *hold.Program // of the node, which guests use as if it were their own
 	Where   func(ctx context.Context, id string) (admin.Route, error)
@@ -26,13 +26,18 @@ type Host struct {
 
 	// Note writes down that this node has guests. Only the first call may take long.
 	Note func() error
+
+	// See hold.Config.
+	Start    func(ctx context.Context, id string) error
+	Declared func(ctx context.Context, prefix string, rebalance bool)
 }
 
 // Visitor is a guest, as its host sees it.
 type Visitor struct {
-	host  Host
-	conn  *mesh.Guest
-	heard atomic.Int64 // the last sign of life, on the clock of package clock
+	host    Host
+	conn    *mesh.Guest
+	heard   atomic.Int64           // the last sign of life, on the clock of package clock
+	process atomic.Pointer[string] // as the guest describes itself; older ones do not
 
 	mu    sync.Mutex
 	waits map[uint64]chan struct{} // closed when the guest confirms that it lost the login's id
@@ -42,6 +47,14 @@ type Visitor struct {
 func Admit(conn *mesh.Guest, host Host) mesh.GuestAnswers {
 	v := &Visitor{host: host, conn: conn, waits: map[uint64]chan struct{}{}}
 	return mesh.GuestAnswers{Take: v.take, Signal: v.signal}
+}
+
+// String names the guest's machine and process, for people.
+func (v *Visitor) String() string {
+	if process := v.process.Load(); process != nil {
+		return "a guest on " + *process
+	}
+	return "a guest"
 }
 
 func (v *Visitor) signal(b []byte) {
@@ -58,7 +71,9 @@ func (v *Visitor) signal(b []byte) {
 		}
 		return
 	}
-	if s.LeftMS = 0; !v.host.Leaving() && v.host.Note() == nil {
+	s.Leave = v.host.Leaving()
+	finishing := s.Moves && v.heard.Load() != 0
+	if s.LeftMS = 0; (!s.Leave || finishing) && v.host.Note() == nil {
 		s.LeftMS = uint32(max(0, v.host.Program.LeaseLeft()/time.Millisecond))
 	}
 	if s.LeftMS > 0 {
@@ -88,7 +103,7 @@ func (v *Visitor) lost(login uint64) {
 		if now > began+Lease {
 			v.conn.Close() // no answer: stop the renewals, so that the guest's lease runs out
 		}
-		send(v.conn, signal{Lost: login})
+		send(v.conn, signal{Lost: login, Leave: v.host.Leaving()})
 		select {
 		case <-done:
 			return
@@ -107,6 +122,9 @@ func (v *Visitor) take(req []byte) (func(net.Conn), error) {
 	program := v.host.Program
 	switch {
 	case q.Login != 0:
+		if q.Process != "" {
+			v.process.Store(&q.Process)
+		}
 		return func(c net.Conn) { v.host.Login(c, v, func() { v.lost(q.Login) }) }, nil
 	case q.Locate != nil:
 		at, err := program.Locate(ctx, *q.Locate)
@@ -118,6 +136,11 @@ func (v *Visitor) take(req []byte) (func(net.Conn), error) {
 		}
 		b, err := json.Marshal(route)
 		return reply(b, err)
+	case q.Start != "" && v.host.Start != nil:
+		return reply(true, v.host.Start(ctx, q.Start))
+	case q.Declared != "" && v.host.Declared != nil:
+		v.host.Declared(ctx, q.Declared, q.Rebalance)
+		return reply(true, nil)
 	case q.At != 0:
 		return spliced(program.DialAt(ctx, q.At, q.Open))
 	}

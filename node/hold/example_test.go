@@ -5,7 +5,11 @@ import (
 	"fmt"
 	"log"
 	"net/http"
+	"os"
+	"time"
 
+	"imroute/node"
+	"imroute/node/client"
 	"imroute/node/hold"
 )
 
@@ -22,4 +26,42 @@ func ExampleNewListener() {
 	log.Print(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintln(w, "the shop, under epoch", held.Epoch())
 	})))
+}
+
+// A room opens at its first call, and saves its state when its instance closes.
+func Example() {
+	data, err := os.MkdirTemp("", "example-")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(data)
+	ctx := context.Background()
+	n, err := node.Start(ctx, node.Config{Name: "a", Data: data, Bootstrap: true, Mesh: node.Bind{Bind: "127.0.0.1:0"}}, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer n.Close(ctx)
+
+	open := func(_ context.Context, room *hold.Held) (hold.Handler, error) {
+		visitors := 0
+		return hold.Handler{
+			Message: func(m client.Message) {
+				visitors++
+				m.Reply(fmt.Appendf(nil, "%s is visitor %d", m.Payload, visitors))
+			},
+			Finish: func(context.Context) { fmt.Println(room.ID().ID, "saves", visitors) },
+		}, nil
+	}
+	if err := n.Declare(ctx, hold.Kind{Pattern: "room-*", Open: open}); err != nil {
+		log.Fatal(err)
+	}
+	for _, name := range []string{"ann", "bob"} {
+		reply, err := n.Request(ctx, client.ToClient("room-7"), []byte(name), client.WithTimeout(time.Minute))
+		fmt.Println(string(reply.Payload), err)
+	}
+
+	// Output:
+	// ann is visitor 1 <nil>
+	// bob is visitor 2 <nil>
+	// room-7 saves 2
 }

@@ -1,19 +1,14 @@
-// Package hold lets a Go program hold ids and talk to other holders. The program is a node, or a
-// guest of one: see package guest.
-//
-// To the cluster, a held id is a client. So everything that clients can do works for programs in
-// the same words: groups, services, presence, requests. Package client has the methods.
 package hold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -23,7 +18,7 @@ import (
 	"imroute/node/quorum"
 )
 
-// Config is what a Program works with. Every field is required.
+// Config is what a Program works with. Every field up to Other is required.
 type Config struct {
 	Name string // the program's own id: the sender for IDs.Send and IDs.Request
 	Log  *slog.Logger
@@ -42,14 +37,22 @@ type Config struct {
 	// Other decides about a stream to an id that another program or a client holds through this
 	// node.
 	Other func(Opening) (serve func(net.Conn), err error)
+
+	// Start opens an id of a declared kind, in any instance. Its error holds Offline for other ids, and
+	// NotReady if the caller should look again.
+	Start func(ctx context.Context, id string) error
+	// Declared waits until the nodes know a new instance of a kind: see Kind.Rebalance.
+	Declared func(ctx context.Context, prefix string, rebalance bool)
+	// MaxIDs is the number of held ids at which the program starts no more on demand. 0: no limit.
+	MaxIDs int
 }
 
 // IDs lets a Go program hold ids, and reach whoever holds an id. Its methods are safe for
 // concurrent use. Package client has the options of Send and Request.
 type IDs interface {
 	// Hold makes this program the only holder of an id. A former holder, in a program or a client's
-	// connection, loses the id first. Hold waits for a lease and a quorum until ctx ends. A refusal
-	// holds a *wire.Error.
+	// connection, loses the id first: see Handler.Finish. Hold waits for a lease and a quorum until ctx
+	// ends. A refusal holds a *wire.Error.
 	Hold(ctx context.Context, id string, h Handler) (*Held, error)
 	// HoldIfFree is Hold for an id that nobody holds. Otherwise the *wire.Error has the code
 	// AlreadyOnline.
@@ -74,23 +77,31 @@ type IDs interface {
 // Program implements IDs. Its other methods are for the node or the guest around it.
 type Program struct {
 	cfg Config
+	log *slog.Logger
 
-	streams sync.WaitGroup  // handlers of streams
-	ctx     context.Context // ends streams and logins
-	stop    context.CancelFunc
+	tasks sync.WaitGroup  // handlers of streams, and the goroutines of kinds and moves
+	ctx   context.Context // ends streams and logins
+	stop  context.CancelFunc
+
+	accepting     context.Context // ends when the program takes no more ids
+	stopAccepting context.CancelFunc
+	moves         atomic.Uint64 // calls of Move
 
 	mu     sync.Mutex
 	held   map[wire.ClientID]*Held
-	closed bool // no further stream is served
+	kinds  map[string]*kind // by prefix
+	closed bool             // no further task begins
 
-	logins chan struct{} // guards self, while it logs in; capacity 1
-	self   *Held         // the program's own id: see Config.Name; nil before the first use
+	self ownID
 }
 
 // New returns a Program. Holders lose their ids in time only while Run runs.
 func New(cfg Config) *Program {
-	p := &Program{cfg: cfg, held: map[wire.ClientID]*Held{}, logins: make(chan struct{}, 1)}
+	p := &Program{cfg: cfg, held: map[wire.ClientID]*Held{}, kinds: map[string]*kind{}}
+	p.log = cmp.Or(cfg.Log, slog.New(slog.DiscardHandler))
+	p.self.turn = make(chan struct{}, 1)
 	p.ctx, p.stop = context.WithCancel(context.Background())
+	p.accepting, p.stopAccepting = context.WithCancel(p.ctx)
 	return p
 }
 
@@ -102,68 +113,19 @@ func (p *Program) Locate(ctx context.Context, id wire.ClientID) (quorum.Location
 // LeaseLeft is the time for which the program may still hold its ids, if it is positive.
 func (p *Program) LeaseLeft() time.Duration { return p.cfg.LeaseLeft() }
 
-// Handler is what a program does for an id that it holds.
-type Handler struct {
-	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
-	// drops them, so that a request waits until its time-out.
-	Message func(client.Message)
-	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
-	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
-	Stream func(ctx context.Context, c net.Conn)
-	// Groups are joined before the id is held.
-	Groups []string
-}
-
-// Held is an id that this program holds. Its Client sends in the name of the id, and joins groups.
-type Held struct {
-	*client.Client
-	ctx    context.Context // ends when the id is lost
-	epoch  wire.Epoch
-	stream func(context.Context, net.Conn)
-}
-
-// Lost returns a channel that is closed when the program does not hold the id any more. That
-// happens before any other process can hold it, as long as this process runs. A process that was
-// paused cannot be told in time: see Epoch.
-func (h *Held) Lost() <-chan struct{} { return h.ctx.Done() }
-
-// Context returns a context that ends with Lost.
-func (h *Held) Context() context.Context { return h.ctx }
-
-// Epoch is a number that rises with each holder of an id. Pass it on with every write to your own
-// storage. The storage must refuse an epoch that is lower than the highest it has seen:
-//
-//	UPDATE rooms SET text = $1, epoch = $2 WHERE id = $3 AND epoch <= $2
-//
-// Then a paused program that does not yet know of its loss can overwrite nothing.
-func (h *Held) Epoch() wire.Epoch { return h.epoch }
-
-// releaseWait limits the time in which Release writes what is queued.
-const releaseWait = 5 * time.Second
-
-// Release writes the queued messages and gives the id up. When it returns, another process can take
-// the id with Hold at once. HoldIfFree may still be refused for a moment.
-func (h *Held) Release() error {
-	ctx, cancel := context.WithTimeout(context.Background(), releaseWait)
-	defer cancel()
-	err := h.Close(ctx)
-	<-h.ctx.Done()
-	return err
-}
-
 // Hold implements IDs, as do the methods up to Dial.
 func (p *Program) Hold(ctx context.Context, id string, h Handler) (*Held, error) {
-	return p.hold(ctx, id, h, false)
+	return p.holdForUser(ctx, id, h, false)
 }
 
 func (p *Program) HoldIfFree(ctx context.Context, id string, h Handler) (*Held, error) {
-	return p.hold(ctx, id, h, true)
+	return p.holdForUser(ctx, id, h, true)
 }
 
 func (p *Program) HoldWhenFree(ctx context.Context, id string, h Handler) (*Held, error) {
 	pauses := backoff.Policy{First: dialRetry, Max: time.Second}
 	for try := 0; ; try++ {
-		held, err := p.hold(ctx, id, h, true)
+		held, err := p.HoldIfFree(ctx, id, h)
 		if refused, ok := errors.AsType[*wire.Error](err); !ok || refused.Code != wire.AlreadyOnline {
 			return held, err
 		}
@@ -186,6 +148,7 @@ func (p *Program) awaitFree(ctx context.Context, id string) {
 	if err != nil {
 		return
 	}
+	self.leave() // a move need not wait for a watch
 	_ = self.Watch(soon, []string{id}, func(at client.Presence) {
 		if !at.Online {
 			free()
@@ -198,71 +161,6 @@ func check(id string) error {
 		return wire.Errorf(wire.BadRequest, "%v", err)
 	}
 	return nil
-}
-
-func (p *Program) hold(ctx context.Context, id string, h Handler, ifFree bool) (*Held, error) {
-	if err := check(id); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(p.ctx, func() { cancel(wire.Errorf(wire.Unavailable, "this program's node or guest has ended")) })()
-	held := &Held{stream: h.Stream}
-	cfg := client.Config{
-		Client: id, Addrs: []string{"this-node:1"}, Groups: h.Groups, OnMessage: h.Message, DisableReconnect: true, Logger: p.cfg.Log,
-		IfFree: ifFree,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { // once for each attempt to log in
-			lost, lose := context.WithCancel(context.Background())
-			held.ctx = lost
-			conn, err := p.cfg.Connect(ctx, lose)
-			if isFull(err) {
-				cancel(err) // another attempt would meet the same limit
-			}
-			return conn, err
-		},
-	}
-	if cfg.OnMessage == nil {
-		cfg.OnMessage = func(client.Message) {}
-	}
-	var err error
-	if held.Client, err = client.Dial(ctx, cfg); err != nil {
-		if cause := context.Cause(ctx); isFull(cause) {
-			err = cause
-		}
-		return nil, fmt.Errorf("holding %q: %w", id, err)
-	}
-	held.epoch = held.State().Epoch
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if former := p.held[held.ID()]; former == nil || former.epoch < held.epoch {
-		p.held[held.ID()] = held
-	}
-	context.AfterFunc(held.ctx, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if p.held[held.ID()] == held {
-			delete(p.held, held.ID())
-		}
-	})
-	return held, nil
-}
-
-// isFull reports whether a guest has no room for another id.
-func isFull(err error) bool {
-	refused, ok := errors.AsType[*wire.Error](err)
-	return ok && refused.Code == wire.Overloaded
-}
-
-// ReleaseAll gives up all ids.
-func (p *Program) ReleaseAll() {
-	p.mu.Lock()
-	all := slices.Collect(maps.Values(p.held))
-	p.mu.Unlock()
-	var releases sync.WaitGroup
-	for _, h := range all {
-		releases.Go(func() { _ = h.Release() }) // what fails ends with the lease
-	}
-	releases.Wait()
 }
 
 // Run ends the holds of this program when the lease of its node ends. The cluster gives the ids
@@ -290,57 +188,24 @@ func (p *Program) Run(ctx context.Context) {
 // poll is the time between two looks for a lease.
 const poll = 50 * time.Millisecond
 
-func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...client.SendOption) (client.Result, error) {
-	self, err := p.itself(ctx)
-	if err != nil {
-		return client.Result{Code: wire.ErrorOf(err, wire.Unavailable).Code}, err
-	}
-	return self.Send(ctx, to, payload, opts...)
-}
-
-func (p *Program) Request(ctx context.Context, to client.Address, payload []byte, opts ...client.SendOption) (client.Reply, error) {
-	self, err := p.itself(ctx)
-	if err != nil {
-		return client.Reply{}, err
-	}
-	return self.Request(ctx, to, payload, opts...)
-}
-
 // end waits for everything that the program does here. Its sessions have ended with the gateway.
 func (p *Program) end() {
 	p.stop()
-	p.logins <- struct{}{}
-	self := p.self
-	<-p.logins
-	if self != nil {
+	if self := p.closeOwnID(context.Background()); self != nil {
 		_ = self.Release() // it has ended already
 	}
 	p.mu.Lock()
 	p.closed = true
 	p.mu.Unlock()
-	p.streams.Wait()
+	p.tasks.Wait()
 }
 
-// itself returns the program's own id. The first call logs it in.
-func (p *Program) itself(ctx context.Context) (*Held, error) {
-	select {
-	case p.logins <- struct{}{}:
-		defer func() { <-p.logins }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+// goTask runs f on a goroutine that Run waits for. It returns false if the program has ended.
+func (p *Program) goTask(f func()) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.closed {
+		p.tasks.Go(f)
 	}
-	if p.self != nil {
-		select {
-		case <-p.self.Lost():
-			_ = p.self.Release()
-		default:
-			return p.self, nil
-		}
-	}
-	self, err := p.Hold(ctx, p.cfg.Name, Handler{})
-	if err != nil {
-		return nil, fmt.Errorf("sending in the name of this program: %w", err)
-	}
-	p.self = self
-	return self, nil
+	return !p.closed
 }

@@ -32,7 +32,10 @@ func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
 			return nil, fmt.Errorf("dial %q: %w", id, err)
 		}
 		if !at.Found {
-			return nil, fmt.Errorf("dial %q: %w", id, wire.Errorf(wire.Offline, "nobody holds this id"))
+			if err := p.startForDial(ctx, id); err != nil {
+				return nil, fmt.Errorf("dial %q: %w", id, err)
+			}
+			continue
 		}
 		req, err := wire.Marshal(Opening{client, at.Route.Epoch})
 		if err != nil {
@@ -46,6 +49,19 @@ func (p *Program) Dial(ctx context.Context, id string) (net.Conn, error) {
 			return conn, err
 		}
 	}
+}
+
+// startForDial returns nil if an id that nobody held is worth another look.
+func (p *Program) startForDial(ctx context.Context, id string) error {
+	if p.cfg.Start == nil {
+		return wire.Errorf(wire.Offline, "nobody holds this id")
+	}
+	err := p.cfg.Start(ctx, id)
+	if err != nil && wire.ErrorOf(err, wire.NotReady).Code == wire.NotReady {
+		clock.Sleep(ctx, dialRetry)
+		return context.Cause(ctx)
+	}
+	return err
 }
 
 // DialAt opens a stream to an id that is held through a node. req is an encoded Opening.
@@ -71,37 +87,78 @@ func (p *Program) Take(req []byte) (serve func(net.Conn), err error) {
 	p.mu.Lock()
 	h := p.held[q.To]
 	p.mu.Unlock()
-	switch {
-	case h == nil || h.epoch != q.Epoch || h.ctx.Err() != nil:
+	if h == nil || h.epoch != q.Epoch || h.ctx.Err() != nil {
 		serve, err := p.cfg.Other(q)
 		if err != nil {
 			return nil, err
 		}
 		return func(c net.Conn) { p.serve(c, serve) }, nil
-	case h.stream == nil:
-		return nil, wire.Errorf(wire.Forbidden, "the holder of this id takes no streams")
 	}
-	return func(c net.Conn) {
-		p.serve(c, func(c net.Conn) {
-			defer context.AfterFunc(h.ctx, func() { seam.Abort(c) })()
-			h.stream(h.ctx, c)
-		})
-	}, nil
+	if err := h.refusesStreams(); err != nil {
+		return nil, err
+	}
+	return func(c net.Conn) { p.serve(c, h.serveStream) }, nil
+}
+
+func (h *Held) refusesStreams() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case h.opening && h.stopped && h.deadline.IsZero():
+		return wire.Errorf(wire.Unavailable, "the id could not be opened")
+	case h.opening || !h.deadline.IsZero():
+		return wire.Errorf(wire.NotOwner, "the id is changing hands")
+	case h.handler.Stream == nil:
+		return wire.Errorf(wire.Forbidden, "the holder of this id takes no streams")
+	}
+	h.active = time.Now() // so that it is not released as idle before the stream begins
+	return nil
+}
+
+func (h *Held) serveStream(c net.Conn) {
+	ctx := h.beginStream()
+	defer h.change(func() {
+		h.streams--
+		h.active = time.Now()
+	})
+	defer context.AfterFunc(ctx, func() { seam.Abort(c) })()
+	if h.mayBegin() {
+		h.handler.Stream(ctx, c)
+	} else {
+		seam.Abort(c)
+	}
+}
+
+func (h *Held) beginStream() context.Context {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.streams++
+	if h.streaming == nil {
+		h.streaming, h.stopStreams = context.WithCancel(h.ctx)
+	}
+	return h.streaming
+}
+
+// endStreams aborts the streams of a holder that has stopped, and waits for their handlers until ctx ends.
+func (h *Held) endStreams(ctx context.Context) {
+	h.change(func() {
+		if h.streaming != nil {
+			h.stopStreams()
+		}
+	})
+	h.await(ctx, func() bool { return h.streams == 0 })
 }
 
 // serve runs f on a goroutine that Run waits for, and closes c afterwards.
 func (p *Program) serve(c net.Conn, f func(net.Conn)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.closed {
-		_ = c.Close()
-		return
-	}
-	p.streams.Go(func() {
+	began := p.goTask(func() {
 		defer c.Close()
 		defer context.AfterFunc(p.ctx, func() { seam.Abort(c) })()
 		f(c)
 	})
+	if !began {
+		_ = c.Close()
+	}
 }
 
 var _ seam.Stream = (*local)(nil)

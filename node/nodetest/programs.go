@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
+	"imroute/node/client"
 	"imroute/node/guest"
 	"imroute/node/hold"
 )
@@ -37,10 +39,12 @@ func (c *Cluster) bySecret(t testing.TB) []string {
 }
 
 // programs hold ids in this process, through the nodes of the cluster. They take the ids from each
-// other all the time. An id must be lost for one program before another one has it.
+// other all the time. An id must be lost for one program before another one has it, and no
+// handler may begin at a former holder. Other ids are started on demand.
 type programs struct {
 	mu    sync.Mutex
 	held  map[string]*hold.Held // the latest holder of each id
+	begun map[string]wire.Epoch // the highest epoch under which a handler of each id has begun
 	holds int
 	wrong []Violation
 }
@@ -48,6 +52,7 @@ type programs struct {
 // runPrograms starts n programs that end with the workload.
 func (w *Workload) runPrograms(t testing.TB, n int) {
 	t.Helper()
+	w.programs.begun = map[string]wire.Epoch{}
 	w.programs.held = map[string]*hold.Held{}
 	var join []string
 	for _, n := range w.c.Nodes {
@@ -57,6 +62,9 @@ func (w *Workload) runPrograms(t testing.TB, n int) {
 		ctx, cancel := context.WithTimeout(w.ctx, startWait)
 		g, err := guest.Start(ctx, guest.Config{Join: join, Cluster: programsCluster, Secret: programsSecret, Name: fmt.Sprint("p", i)},
 			slog.New(slog.DiscardHandler))
+		if err == nil {
+			err = g.Declare(ctx, hold.Kind{Pattern: "started*", Open: w.programs.open, Idle: 50 * time.Millisecond})
+		}
 		cancel()
 		if err != nil {
 			t.Fatal(err)
@@ -79,16 +87,44 @@ func (w *Workload) holdOne(g *guest.Guest, random *rand.Rand) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, 3*time.Second)
 	defer cancel()
-	h, err := take(ctx, id, hold.Handler{})
+	h, err := take(ctx, id, w.programs.handler(id))
 	if err != nil {
 		return // no quorum, or no node
 	}
 	w.programs.took(id, h)
+	for _, to := range []string{id, fmt.Sprint("started", random.IntN(programIDs))} {
+		for range 5 { // a backlog, which the next move meets
+			_, _ = g.Send(ctx, to, nil, client.WithAck(wire.AckNone))
+		}
+	}
 	_, _ = h.Send(ctx, fmt.Sprint("held", random.IntN(programIDs)), []byte("hello")) // any outcome will do
 	w.rest(random, 50*time.Millisecond)
 	if random.IntN(2) == 0 {
 		_ = h.Release()
 	}
+}
+
+func (p *programs) open(_ context.Context, h *hold.Held) (hold.Handler, error) {
+	p.took(h.ID().ID, h)
+	return p.handler(h.ID().ID), nil
+}
+
+func (p *programs) handler(id string) hold.Handler {
+	return hold.Handler{FinishTimeout: time.Second, Message: func(m client.Message) {
+		p.began(id, m.Epoch)
+		time.Sleep(10 * time.Millisecond) // the work
+	}}
+}
+
+// began compares a handler with the earlier ones of its id. The faults pause nodes, but never these programs.
+func (p *programs) began(id string, epoch wire.Epoch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if epoch < p.begun[id] {
+		p.wrong = append(p.wrong, Violation{Check: "programs", Text: fmt.Sprintf(
+			"%s: a handler began under epoch %d after one under epoch %d", id, epoch, p.begun[id])})
+	}
+	p.begun[id] = max(p.begun[id], epoch)
 }
 
 // took compares a new holder with the latest one.

@@ -24,13 +24,14 @@ import (
 // simulation is a cluster of whole nodes in this process. Time and network are simulated; the
 // disks are real.
 type simulation struct {
-	t     *testing.T
-	seed  uint64
-	net   *simNet
-	c     *Cluster // the parts that a Workload needs: history, addresses, admin clients
-	nodes []*simNode
-	ctx   context.Context
-	token string
+	t        *testing.T
+	seed     uint64
+	net      *simNet
+	c        *Cluster // the parts that a Workload needs: history, addresses, admin clients
+	nodes    []*simNode
+	ctx      context.Context
+	token    string
+	discover node.Discover // a secret admits guests
 
 	mu    sync.Mutex
 	story []string // faults and operations, with times
@@ -110,6 +111,7 @@ func (n *simNode) config() node.Config {
 		Name: n.name, Data: filepath.Join(n.s.c.dir, n.label()), Dev: true, Mesh: b(7900), ClientTCP: b(7901), ClientWS: b(7902), Admin: b(7903),
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
 		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1, Journal: n.journal(n.label()), Host: n.s.net.host(n.i),
+		Discover: n.s.discover,
 		StoreLog: n.s.storeLog(), Webhook: n.webhook(), MQTT: node.Bind{Bind: n.s.c.Nodes[n.i].MQTT},
 	}
 }

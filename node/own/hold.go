@@ -2,6 +2,7 @@ package own
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"slices"
 	"time"
@@ -39,7 +40,8 @@ func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	}
 	taking := takeovers{l: l, h: h, counted: forgetful(h)}
 	// with DuplicateReject, the refusal of the state machine is the better answer
-	if !ifFree && o.cfg.Table.Settings().Duplicate != raftfsm.DuplicateReject {
+	replaces := !ifFree && o.cfg.Table.Settings().Duplicate != raftfsm.DuplicateReject
+	if replaces {
 		if err := taking.early(ctx); err != nil {
 			return 0, err
 		}
@@ -50,6 +52,11 @@ func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	before, _ := l.neighbours(h.Client(), h)
 	*met = true
 	l.letFinish(ctx, h.Client(), h)
+	if replaces && len(before) > 0 && !abandoned(h) {
+		if err := l.handOver(ctx, h.Client(), math.MaxUint64); err != nil {
+			return 0, notRegistered(ctx, err)
+		}
+	}
 	var fenced wire.Epoch
 	for {
 		if abandoned(h) {

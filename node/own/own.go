@@ -56,6 +56,9 @@ type Config struct {
 	// far as they can be reached. Until then, none of its ids is given up. It may be nil.
 	Announced <-chan struct{}
 
+	// HandOver lets a holder finish its work before a takeover closes it. It may be nil.
+	HandOver func(context.Context, Holder)
+
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
 }
 

@@ -87,6 +87,9 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 	kick := q.Code != 0
 	if !kick {
 		l.letFinish(ctx, q.Client, nil)
+		if err := l.handOver(ctx, q.Client, q.Epoch); err != nil {
+			return nil, err // the other node repeats the request
+		}
 	}
 	if h := l.revoke(q, kick); h != nil {
 		if kick {
@@ -112,6 +115,17 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 		l.journal("fence", q.Client, q.Epoch, wire.SessionID{})
 	}
 	return &wire.RevokeReply{Code: wire.OK}, nil
+}
+
+// handOver lets the holder of an id finish its work, unless its epoch is above upTo. That only delays a
+// takeover, whose steps all follow.
+func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch) error {
+	h, epoch := l.seats.open(id)
+	if h == nil || epoch > upTo || l.o.cfg.HandOver == nil {
+		return nil
+	}
+	l.o.cfg.HandOver(ctx, h)
+	return context.Cause(ctx)
 }
 
 // revoke refuses the epoch and returns the holder to close, if there is one. Unless this is a kick,

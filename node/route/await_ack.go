@@ -27,8 +27,9 @@ type inFlight struct {
 	open  atomic.Pointer[atomic.Int64] // path.open, while the message counts there
 
 	// guarded by the retry queue's mu
-	out  bool // an owner has the message
-	over bool
+	out   bool // an owner has the message
+	over  bool
+	ahead wire.Epoch // the last one for which sendAhead has tried the message
 
 	// guarded by the shard's mu
 	sent       bool // an owner has the message, or had it and did not refuse

@@ -24,6 +24,9 @@ func (r *Router) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.C
 	if r.blocked(m) { // the table of the sender's node is behind
 		return wire.NotOwner
 	}
+	if isAhead(m) {
+		return r.deliverAhead(l, m, to, cork)
+	}
 	// Messages with the same context in a lane share a memo of their session. A session that lost
 	// the epoch refuses messages itself, and never gets that epoch back.
 	var h own.Holder
@@ -136,7 +139,7 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 	case m.Kind != wire.ToClient:
 		r.stats.Refusals.Add(wire.BadRequest)
 		return wire.BadRequest, 0
-	case in.mustWait(m):
+	case in.mustWait(m) && !isAhead(m):
 		code = wire.NotOwner
 	default:
 		code = r.deliver(m, in, &in.cork)

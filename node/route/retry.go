@@ -15,6 +15,7 @@ import (
 	"imroute/node/quorum"
 	"imroute/node/trace"
 	"imroute/node/work"
+	"imroute/raftfsm"
 )
 
 // retryQueue holds the messages of one sender to one recipient after one of them was refused or
@@ -23,6 +24,9 @@ import (
 type retryQueue struct {
 	pair    pair
 	changed chan struct{} // capacity 1
+	answers chan struct{} // capacity 1: an answer has joined
+
+	hasAnswers atomic.Bool // one ever has
 
 	mu       sync.Mutex
 	messages []*inFlight // by the sender's counter
@@ -73,6 +77,10 @@ func (qs *retryQueues) add(r *Router, f *inFlight, index uint64, behind *path) {
 	q.index = max(q.index, index)
 	if f.queue.CompareAndSwap(nil, q) {
 		q.insertLocked(f)
+		if f.m.Re != 0 {
+			q.hasAnswers.Store(true)
+			work.Wake(q.answers)
+		}
 		if behind != nil {
 			q.behind = append(q.behind, behind)
 		}
@@ -94,7 +102,7 @@ func (qs *retryQueues) openLocked(r *Router, k pair) (*retryQueue, wire.Code) {
 	if q := qs.by[k]; q != nil {
 		return q, wire.None
 	}
-	q := &retryQueue{pair: k, changed: make(chan struct{}, 1)}
+	q := &retryQueue{pair: k, changed: make(chan struct{}, 1), answers: make(chan struct{}, 1)}
 	if code := r.start(&qs.tasks, func() { q.run(r) }); code != wire.None {
 		return nil, code
 	}
@@ -152,9 +160,10 @@ func (q *retryQueue) next(r *Router) (batch []*inFlight, index uint64, done bool
 // run locates the owner, sends all messages in order, waits for every answer, and starts again with
 // the refused ones. Each message leaves the queue at its deadline at the latest, so run ends.
 func (q *retryQueue) run(r *Router) {
-	var tried wire.Epoch // the refused messages were sent under this epoch
+	var tried raftfsm.Route // the refused messages took this route
 	failures := 0
 	for {
+		q.sendAhead(r, tried)
 		batch, index, done := q.next(r)
 		if done {
 			return
@@ -163,14 +172,17 @@ func (q *retryQueue) run(r *Router) {
 			q.await(r)
 			continue
 		}
-		at, err := q.locateFor(r, batch, index, tried)
+		at, err := q.locateFor(r, batch, index, tried.Epoch)
 		if err == nil && at.Devices {
 			if err = r.turnToDevices(batch, at.Index); err == nil {
 				continue
 			}
 		}
+		if err == nil && !at.Found {
+			err = q.startRecipient(r, batch, &at)
+		}
 		switch {
-		case err != nil: // no quorum: the messages wait for one, or for their time-outs
+		case err != nil: // no quorum or no instance: the messages wait for one, or for their time-outs
 			time.Sleep(retryPauses.Pause(failures))
 			failures++
 			continue
@@ -178,21 +190,31 @@ func (q *retryQueue) run(r *Router) {
 			q.absent(r, batch, at.Index)
 			continue
 		// the proven owner has no lease, or does not know of its ownership yet
-		case at.Route.Epoch == tried:
-			time.Sleep(retryPauses.Pause(failures))
+		case at.Route.Epoch == tried.Epoch:
+			q.pause(retryPauses.Pause(failures))
 			failures++
 		default:
 			failures = 0
 		}
-		tried = at.Route.Epoch
-		first := true
-		for _, f := range batch {
-			if !r.awaitSender(f.sender, f.life, f.deadline) {
-				r.endUnsent(f)
-			} else if q.send(r, f, &at, first) {
-				first = false
-			}
+		tried = at.Route
+		q.sendAll(r, batch, &at)
+	}
+}
+
+// sendAll hands a batch to the owner. After a refusal the rest waits for the next round, because the
+// recipient may become ready in between.
+func (q *retryQueue) sendAll(r *Router, batch []*inFlight, at *quorum.Location) {
+	first := true
+	for _, f := range batch {
+		if !r.awaitSender(f.sender, f.life, f.deadline) {
+			r.endUnsent(f)
+			continue
 		}
+		sent, code := q.send(r, f, at, first)
+		if again(code) {
+			return
+		}
+		first = first && !sent
 	}
 }
 
@@ -279,13 +301,13 @@ func (r *Router) notFound(f *inFlight) {
 }
 
 // send hands f to the owner. first: no owner has a message of this queue, and the queue holds all
-// refused ones.
-func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first bool) (sent bool) {
+// refused ones. code is not None if f was refused at once.
+func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first bool) (sent bool, code wire.Code) {
 	q.mu.Lock()
 	if f.over || !r.inFlight.sending(f, at.Route.Node, at.Route.Incarnation) {
 		f.over = true
 		q.mu.Unlock()
-		return false
+		return false, wire.None
 	}
 	f.out = true
 	q.out++
@@ -296,10 +318,15 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	}
 	m.Ack = max(m.Ack, wire.AckOwner) // the order depends on the answer
 	m.LeftMS = uint32(max((f.deadline-clock.Now())/time.Millisecond, 1))
-	if code, _, _ := r.hand(&m, &at.Route, nil, nil); code != wire.None {
+	if r.incarnationOver(at.Route.Node, at.Route.Incarnation) { // since the look-up, so nobody would return f
+		code = wire.NotOwner
+	} else {
+		code, _, _ = r.hand(&m, &at.Route, nil, nil)
+	}
+	if code != wire.None {
 		r.answered(at.Route.Node, wire.Status{Ref: f.ref, Code: code})
 	}
-	return true
+	return true, code
 }
 
 // retryPauses are also made while the router ends: until that has answered the messages, each

@@ -29,6 +29,7 @@ const (
 type returning struct {
 	mu     sync.RWMutex
 	byNode map[wire.NodeID]*formerClients
+	byID   map[wire.ClientID]time.Duration // see Expect
 }
 
 type formerClients struct {
@@ -63,10 +64,30 @@ func (rs *returning) expect(node wire.NodeID, has func(wire.ClientID) bool) {
 	})
 }
 
+// Expect makes messages wait for the successor of a program that is giving up an id.
+func (r *Router) Expect(id wire.ClientID) {
+	rs := &r.returning
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if rs.byID == nil {
+		rs.byID = map[wire.ClientID]time.Duration{}
+	}
+	until := clock.Now() + returnWait
+	rs.byID[id] = until
+	time.AfterFunc(returnWait, func() {
+		rs.mu.Lock()
+		defer rs.mu.Unlock()
+		if rs.byID[id] == until {
+			delete(rs.byID, id)
+		}
+	})
+}
+
 // until returns the time up to which an id is expected back, or 0.
 func (rs *returning) until(id wire.ClientID) (until time.Duration) {
 	rs.mu.RLock()
 	defer rs.mu.RUnlock()
+	until = rs.byID[id]
 	for _, c := range rs.byNode {
 		if c.until > until && c.has(id) {
 			until = c.until

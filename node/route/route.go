@@ -59,6 +59,11 @@ type Config struct {
 	Blocks func(client wire.ClientID, sender string) bool
 
 	Subscriptions *Subscriptions // nil: there are no filters and shares
+
+	// Start has a program open an id that nobody holds: see ondemand.Starter.Start. Nil: none does.
+	Start func(ctx context.Context, id wire.ClientID, stop <-chan struct{}) (raftfsm.Route, *wire.Error)
+	// HandsOver reports whether a holder takes answers while it refuses other messages. Nil: none does.
+	HandsOver func(own.Holder) bool
 }
 
 // Table is this node's copy of the state machine; *raftfsm.FSM implements it.

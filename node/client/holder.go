@@ -1,0 +1,112 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/base/pipe"
+)
+
+// This file has what a Client does for package hold: see Config.Holder.
+
+// Context returns a context that ends when the program loses the id that received the message: see package
+// hold. For other clients it never ends.
+func (m Message) Context() context.Context {
+	if m.via == nil {
+		return context.Background()
+	}
+	return m.via.handlerContext()
+}
+
+func (c *Client) handlerContext() context.Context {
+	if c.cfg.Holder == nil {
+		return context.Background()
+	}
+	return c.cfg.Holder.Context()
+}
+
+func (c *Client) attachHolder() {
+	c.in.transient = true
+	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
+}
+
+func (c *Client) mayBegin() bool { return c.cfg.Holder == nil || c.cfg.Holder.MayBegin() }
+
+// goHandlers runs handlers on a new goroutine, which the caller has added to callbacks.
+func (c *Client) goHandlers(handlers func()) {
+	run := func() {
+		defer c.callbacks.Done()
+		handlers()
+	}
+	if c.cfg.Holder == nil {
+		go run()
+	} else {
+		c.cfg.Holder.Go(run)
+	}
+}
+
+func (c *Client) tellStep(step uint32, code wire.Code, timeout time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.cur
+	if s == nil || !s.handsOver || c.ended != nil {
+		return false
+	}
+	s.out.append(&wire.Frame{Type: wire.TypePing, Handover: step, Code: code, TimeoutMS: uint32(timeout.Milliseconds())})
+	s.kickLocked()
+	return true
+}
+
+func (s *session) sealed(f *wire.Frame) {
+	s.c.mu.Lock()
+	node, _ := s.clock.Now(s.c.now() / 1e6)
+	s.c.mu.Unlock()
+	left, _ := wire.TimeLeft(f.TimeoutMS, node)
+	s.c.cfg.Holder.Sealed(time.Duration(left) * time.Millisecond)
+}
+
+func (c *Client) flush(ctx context.Context) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for last := c.counter; c.ended == nil && ctx.Err() == nil && c.awaitsLocked(last); {
+		if c.room == nil {
+			c.room = make(chan struct{})
+		}
+		freed := c.room
+		c.mu.Unlock()
+		select {
+		case <-freed:
+		case <-ctx.Done():
+		}
+		c.mu.Lock()
+	}
+}
+
+// awaitsLocked reports whether a message up to this counter lacks its result or its answer.
+func (c *Client) awaitsLocked(last uint64) bool {
+	for id := range c.inFlight.byID {
+		if id <= last {
+			return true
+		}
+	}
+	for id := range c.asks {
+		if id <= last {
+			return true
+		}
+	}
+	return false
+}
+
+// parkReader reports whether the goroutine of an idle session inside a node must return. Another one then
+// takes its place when the next frame comes.
+func (s *session) parkReader() bool {
+	t, ok := s.t.(*tcpTransport)
+	if !ok || t.frames.Buffered() > 0 {
+		return false
+	}
+	t.frame = wire.Frame{} // it shares the buffer
+	t.frames.Close()
+	conn, ok := t.raw.(*pipe.Conn)
+	return ok && conn.Park(func() { s.end(s.read()) })
+}

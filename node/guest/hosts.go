@@ -1,0 +1,113 @@
+package guest
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/node/clock"
+	"imroute/node/discover"
+)
+
+// dialStagger is how long a node that is down delays the attempt at the next one.
+const dialStagger = 250 * time.Millisecond
+
+// visitOne uses one host. It returns no error if the host has asked the guest to leave, which then goes on in
+// the background. served tells whether the host gave a lease.
+func (g *Guest) visitOne() (served bool, err error) {
+	v, err := g.dial()
+	if err != nil {
+		return false, err
+	}
+	g.lastAddr = v.addr
+	over := make(chan struct{})
+	g.group.Go(func() {
+		defer close(over)
+		v.run()
+	})
+	select {
+	case <-v.leaving:
+		return true, nil
+	case <-over:
+		return v.served, context.Cause(v.ctx)
+	}
+}
+
+// candidates returns the nodes in random order, so that guests spread over them. The last host comes last.
+func (g *Guest) candidates() ([]string, error) {
+	addrs, err := discover.Expand(g.ctx, net.DefaultResolver, g.cfg.Join)
+	if len(addrs) == 0 {
+		return nil, errors.Join(errors.New("no node has an address"), err)
+	}
+	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
+	if i := slices.Index(addrs, g.lastAddr); i >= 0 {
+		addrs = append(slices.Delete(addrs, i, i+1), g.lastAddr)
+	}
+	return addrs, nil
+}
+
+// dial connects to the first node that answers.
+func (g *Guest) dial() (first *visit, err error) {
+	addrs, err := g.candidates()
+	ctx, cancel := context.WithCancel(g.ctx)
+	defer cancel()
+	var mu sync.Mutex
+	var attempts sync.WaitGroup
+	for _, addr := range addrs {
+		turn, next := context.WithCancel(ctx)
+		attempts.Go(func() {
+			defer next()
+			v, failure := g.newVisit(ctx, addr)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case failure != nil:
+				err = failure
+			case first == nil:
+				first = v
+				cancel()
+			default:
+				v.end(nil)
+				v.conn.Close()
+			}
+		})
+		if g.cfg.ListenPacket != nil { // it need not be safe for concurrent use
+			attempts.Wait()
+		}
+		if clock.Sleep(turn, dialStagger); ctx.Err() != nil {
+			break
+		}
+	}
+	if attempts.Wait(); first == nil {
+		return nil, err
+	}
+	return first, nil
+}
+
+// leaseLeft returns the shortest lease at any host.
+func (g *Guest) leaseLeft() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if len(g.visits) == 0 {
+		return 0
+	}
+	left, now := Lease, clock.Now()
+	for _, v := range g.visits {
+		left = min(left, v.lease.Left(now))
+	}
+	return left
+}
+
+func (g *Guest) endExpired() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, v := range g.visits {
+		if !v.lease.Holds(clock.Now()) {
+			v.end(errSilent)
+		}
+	}
+}

@@ -1,0 +1,228 @@
+package guest
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"imroute/mesh"
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/seam"
+	"imroute/node/own"
+	"imroute/node/work"
+)
+
+// visit is a guest's connection to one host, with the lease and the logins that it has there.
+type visit struct {
+	g       *Guest
+	addr    string
+	conn    *mesh.Guest
+	lease   *own.Lease
+	ctx     context.Context
+	end     context.CancelCauseFunc
+	renewed chan struct{} // capacity 1
+	leaving chan struct{} // closed when the guest has begun to move away
+
+	// Guarded by Guest.mu.
+	served bool // the host has given a lease
+	logins map[uint64]login
+	last   uint64 // number of the latest login
+}
+
+// login is the host's session for a held id.
+type login struct {
+	conn  net.Conn // nil while it is opened
+	ended func()
+}
+
+var errSilent = errors.New("the node does not answer")
+
+// newVisit connects to a node. ctx counts for that only.
+func (g *Guest) newVisit(ctx context.Context, addr string) (*visit, error) {
+	v := &visit{
+		g: g, addr: addr, lease: own.NewLease(Lease, margin), logins: map[uint64]login{},
+		renewed: make(chan struct{}, 1), leaving: make(chan struct{}),
+	}
+	v.ctx, v.end = context.WithCancelCause(g.ctx)
+	_, err := mesh.DialGuest(ctx, addr, g.key, g.cfg.ListenPacket, func(conn *mesh.Guest) mesh.GuestAnswers {
+		v.conn = conn
+		return mesh.GuestAnswers{Take: g.program.Take, Signal: v.signal}
+	})
+	if err != nil {
+		v.end(err)
+		return nil, err
+	}
+	return v, nil
+}
+
+// run returns when the visit is over, and its ids are lost.
+func (v *visit) run() {
+	var renewals sync.WaitGroup
+	renewals.Go(v.renew) // sending may block, and must not delay the loss
+	for left := Lease; v.ctx.Err() == nil; {
+		select {
+		case <-v.renewed:
+		case <-time.After(left):
+		case <-v.conn.Context().Done():
+			v.end(errors.New("the connection to the node has ended"))
+		case <-v.ctx.Done():
+		}
+		if left = v.lease.Left(clock.Now()); left <= 0 {
+			v.end(errSilent)
+		}
+	}
+	v.loseAll()
+	v.conn.Close() // says that this guest has given up its ids
+	renewals.Wait()
+}
+
+func (v *visit) renew() {
+	for ; v.ctx.Err() == nil; clock.Sleep(v.ctx, every) {
+		send(v.conn, signal{Sent: int64(clock.Now()), Moves: true})
+		v.g.mu.Lock()
+		if v.isLeaving() && len(v.logins) == 0 {
+			v.end(nil)
+		}
+		v.g.mu.Unlock()
+	}
+}
+
+// signal handles a signal of the host.
+func (v *visit) signal(b []byte) {
+	var s signal
+	if wire.Unmarshal(b, &s) != nil {
+		return
+	}
+	if s.Leave {
+		v.leave()
+	}
+	switch {
+	case s.Lost != 0:
+		v.lose(s.Lost)
+		send(v.conn, s)
+	case s.LeftMS == 0:
+		v.end(errors.New("the node has no quorum, or leaves the cluster"))
+	default:
+		v.extend(v.lease.Until(time.Duration(s.Sent), time.Duration(s.LeftMS)*time.Millisecond))
+	}
+}
+
+func (v *visit) extend(until time.Duration) {
+	g := v.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if v.ctx.Err() != nil {
+		return
+	}
+	v.lease.Extend(until)
+	work.Wake(v.renewed)
+	if !v.served {
+		v.served, g.host, g.visits = true, v, append(g.visits, v)
+		close(g.found)
+	}
+}
+
+// leave sends new logins to the next host, and lets the present ones finish.
+func (v *visit) leave() {
+	v.g.mu.Lock()
+	was := v.resignLocked()
+	v.g.mu.Unlock()
+	if was {
+		v.g.program.Move()
+		close(v.leaving)
+	}
+}
+
+func (v *visit) isLeaving() bool {
+	select {
+	case <-v.leaving:
+		return true
+	default:
+		return false
+	}
+}
+
+// resignLocked leaves the guest without a host, if v was the host.
+func (v *visit) resignLocked() (was bool) {
+	if was = v.g.host == v; was {
+		v.g.host, v.g.found = nil, make(chan struct{})
+	}
+	return was
+}
+
+// open asks the host for a stream. bulk is for streams whose reader may be slow.
+func (v *visit) open(ctx context.Context, q request, bulk bool) (net.Conn, error) {
+	req, err := wire.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	return v.conn.OpenStream(ctx, req, bulk)
+}
+
+func (v *visit) ask(ctx context.Context, q request, reply any) error {
+	conn, err := v.open(ctx, q, q.Start != "") // a start may need a stream for its login
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
+	b, err := io.ReadAll(conn)
+	if err != nil {
+		return err
+	}
+	return wire.Unmarshal(b, reply)
+}
+
+func (v *visit) connect(ctx context.Context, ended func()) (net.Conn, error) {
+	g := v.g
+	g.mu.Lock()
+	v.last++
+	n := v.last
+	v.logins[n] = login{ended: ended}
+	g.mu.Unlock()
+	conn, err := v.open(ctx, request{Login: n, Process: strings.ToValidUTF8(g.process, "?")}, false)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if _, ok := v.logins[n]; ok && err == nil && v.ctx.Err() == nil {
+		v.logins[n] = login{conn, ended}
+		return conn, nil
+	}
+	delete(v.logins, n)
+	if err == nil {
+		_ = conn.Close()
+		err = errors.New("the node closed the login at once")
+	}
+	return nil, err
+}
+
+// lose ends a login whose id this program does not hold any more.
+func (v *visit) lose(n uint64) {
+	v.g.mu.Lock()
+	defer v.g.mu.Unlock()
+	if l, ok := v.logins[n]; ok {
+		delete(v.logins, n)
+		l.ended()
+	}
+}
+
+// loseAll ends all logins. It does so in one step with the lease, so that no handler runs on another host's lease.
+func (v *visit) loseAll() {
+	g := v.g
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	v.resignLocked()
+	g.visits = slices.DeleteFunc(g.visits, func(other *visit) bool { return other == v })
+	for _, l := range v.logins {
+		l.ended()
+		if l.conn != nil {
+			seam.Abort(l.conn)
+		}
+	}
+	clear(v.logins)
+}

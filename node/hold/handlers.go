@@ -1,0 +1,108 @@
+package hold
+
+import (
+	"bytes"
+	"context"
+	"runtime"
+	"slices"
+	"strconv"
+	"time"
+
+	"imroute/node/client"
+	"imroute/node/clock"
+)
+
+// change runs f under the lock, and wakes those who await a change.
+func (h *Held) change(f func()) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	f()
+	if h.changed != nil {
+		close(h.changed)
+		h.changed = nil
+	}
+}
+
+// await reports whether a condition holds before ctx ends. The condition runs under the lock.
+func (h *Held) await(ctx context.Context, holds func() bool) bool {
+	h.mu.Lock()
+	for !holds() {
+		if h.changed == nil {
+			h.changed = make(chan struct{})
+		}
+		changed := h.changed
+		h.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+		h.mu.Lock()
+	}
+	h.mu.Unlock()
+	return true
+}
+
+// enter and leave enclose work that an orderly move waits for.
+func (h *Held) enter() { h.change(func() { h.busy++ }) }
+
+func (h *Held) leave() {
+	h.change(func() {
+		h.busy--
+		h.active = time.Now()
+	})
+}
+
+// goHandlers runs the user's code for this id on a new goroutine.
+func (h *Held) goHandlers(handlers func()) {
+	h.enter()
+	go func() {
+		defer h.leave()
+		id := goroutineID()
+		h.change(func() { h.workers = append(h.workers, id) })
+		defer h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == id }) })
+		handlers()
+	}()
+}
+
+// calledByHandler reports whether the caller would wait for itself, if it waited for the handlers of h.
+func (h *Held) calledByHandler() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.workers) > 0 && slices.Contains(h.workers, goroutineID())
+}
+
+// goroutineID identifies the caller. Release has no argument that could say who calls it.
+func goroutineID() uint64 {
+	var buf [32]byte
+	head := bytes.TrimPrefix(buf[:runtime.Stack(buf[:], false)], []byte("goroutine "))
+	number, _, _ := bytes.Cut(head, []byte(" "))
+	id, _ := strconv.ParseUint(string(number), 10, 64)
+	return id
+}
+
+// mayBegin decides whether a handler is called.
+func (h *Held) mayBegin() bool {
+	stopped := false
+	opened := h.await(h.ctx, func() bool {
+		late := !h.cutoff.IsZero() && time.Now().After(h.cutoff)
+		h.overdue = h.overdue || late && !h.stopped
+		stopped = h.stopped || late
+		return stopped || !h.opening
+	})
+	return opened && !stopped && h.owns()
+}
+
+// owns reports whether the program still holds the id. After a pause of the process, the lease shows a loss
+// before Lost does. owns then waits for the loss or for a renewal.
+func (h *Held) owns() bool {
+	for h.program.LeaseLeft() <= 0 && clock.Sleep(h.ctx, poll) {
+	}
+	return h.ctx.Err() == nil
+}
+
+func (h *Held) onMessage(m client.Message) {
+	if h.handler.Message != nil {
+		h.handler.Message(m)
+	}
+}

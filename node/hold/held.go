@@ -1,0 +1,120 @@
+package hold
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+	"imroute/node/internal/routing/handover"
+)
+
+// Handler is what a program does for an id that it holds.
+type Handler struct {
+	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
+	// drops them, so that a request waits until its time-out. No call begins after Held.Lost, and
+	// Message.Context ends with the id.
+	Message func(client.Message)
+	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
+	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
+	Stream func(ctx context.Context, c net.Conn)
+	// Groups are joined before the id is held.
+	Groups []string
+
+	// Finish saves the state before an orderly move: a release, a takeover, a drain, a leave or a close. By
+	// then Message has handled all that was delivered, and the streams have been ended. The id is still held,
+	// and later messages wait for the successor. Finish is not called after a kick or a failure, or while
+	// Message is still running. ctx ends with FinishTimeout. Finish may be nil.
+	Finish func(ctx context.Context)
+	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it are dropped.
+	// Default 5 s, at most a minute. A node that drains or stops allows 10 s at most.
+	FinishTimeout time.Duration
+}
+
+const defaultFinishTimeout = 5 * time.Second
+
+// complete checks a handler and fills in its defaults.
+func (h *Handler) complete() error {
+	h.FinishTimeout = cmp.Or(h.FinishTimeout, defaultFinishTimeout)
+	if h.FinishTimeout < time.Millisecond || h.FinishTimeout > handover.MaxTimeout {
+		return wire.Errorf(wire.BadRequest, "FinishTimeout is %v: want 1ms to %v, or 0 for the default",
+			h.FinishTimeout, handover.MaxTimeout)
+	}
+	return nil
+}
+
+// Held is an id that this program holds. Its Client sends in the name of the id, and joins groups.
+type Held struct {
+	*client.Client
+	ctx   context.Context // ends when the id is lost
+	epoch wire.Epoch
+	*state
+}
+
+// state is what a Held knows of its handlers.
+type state struct {
+	program *Program
+	name    string
+	link    handover.Link
+	sender  bool // it is the program's own id
+
+	mu      sync.Mutex
+	handler Handler       // fixed once opening is false
+	changed chan struct{} // closed at the next change; nil: nobody waits
+	opening bool          // Kind.Open has not succeeded yet
+	busy    int           // goroutines that run handlers, and calls of the program's own id
+	workers []uint64      // the ids of these goroutines
+	active  time.Time     // when a handler or a stream last ended
+
+	streams     int
+	streaming   context.Context // of their handlers; nil before the first
+	stopStreams context.CancelFunc
+
+	deadline time.Time // of the orderly move; zero: none has begun
+	cutoff   time.Time // no handler but Finish begins after it
+	sealed   bool      // no more messages come
+	stopped  bool      // no more handlers begin
+	overdue  bool      // the move has left work undone
+}
+
+// Lost returns a channel that is closed when the program does not hold the id any more. That
+// happens before any other process can hold it, as long as this process runs. A process that was
+// paused cannot be told in time: see Epoch.
+func (h *Held) Lost() <-chan struct{} { return h.ctx.Done() }
+
+// Context returns a context that ends with Lost.
+func (h *Held) Context() context.Context { return h.ctx }
+
+// Epoch is a number that rises with each holder of an id. Pass it on with every write to your own
+// storage. The storage must refuse an epoch that is lower than the highest it has seen:
+//
+//	UPDATE rooms SET text = $1, epoch = $2 WHERE id = $3 AND epoch <= $2
+//
+// Then a paused program that does not yet know of its loss can overwrite nothing.
+func (h *Held) Epoch() wire.Epoch { return h.epoch }
+
+// Release finishes the work of the id, as described at Handler.Finish, and gives the id up. When it returns,
+// another process can take the id with Hold at once. HoldIfFree may still be refused for a moment. An error
+// means that a handler is still running or, with Finish, that work was left undone. The id is given up anyway.
+//
+// Called by Message, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
+// rest follows when that function has returned.
+func (h *Held) Release() error {
+	deadline := h.letGo(handover.Release, wire.Bye)
+	if h.calledByHandler() {
+		return nil
+	}
+	<-h.Lost()
+	ctx, cancel := context.WithTimeout(context.Background(), max(time.Until(deadline), closeWait))
+	defer cancel()
+	err := h.Close(ctx)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.overdue && h.handler.Finish != nil {
+		return errOverdue
+	}
+	return err
+}

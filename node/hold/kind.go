@@ -1,0 +1,157 @@
+package hold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/routing/ondemand"
+)
+
+// Kind describes ids that are started on demand. Pattern and Open are required.
+type Kind struct {
+	// Pattern is the beginning of the ids and a star, such as "room-*". The longest one that matches counts.
+	// Ids with "/" match none.
+	Pattern string
+	// Open loads the state of an id, which the program already holds, and returns its handler. Messages and
+	// streams wait for that. After an error or a panic they fail with wire.Unavailable, and the id is free
+	// again. Callers may see the error's text. ctx counts for the opening only, and ends after 30 s.
+	Open func(ctx context.Context, id *Held) (Handler, error)
+	// Idle is the time without a message, a running handler or an open stream after which an id is released.
+	// Default 5 minutes; negative: never.
+	Idle time.Duration
+	// Limit is the number of such ids that this instance holds at most. If all instances are at their limits,
+	// calls to further ids fail with wire.Overloaded. Default 10,000; a guest holds 1,000 ids of all kinds.
+	Limit int
+	// Rebalance makes the other instances release their ids beyond the average when this one declares the kind,
+	// so that their next calls start them here. Ids with open streams stay.
+	Rebalance bool
+}
+
+// Instance is one process of a program: a *node.Node or a *guest.Guest.
+type Instance interface {
+	IDs
+	// Declare offers to open ids of a kind, until the instance closes. From then on a message, a request or a
+	// stream to such an id starts it in one of the instances with the fewest, unless somebody holds it.
+	// ctx counts for the declaration only.
+	Declare(ctx context.Context, k Kind) error
+}
+
+const (
+	defaultIdle  = 5 * time.Minute
+	defaultLimit = 10_000
+	// moveWait is how long a guest's kind stays announced at a node that stops, if no other node answers.
+	moveWait = 5 * time.Second
+)
+
+// kind is a Kind that this program has declared.
+type kind struct {
+	Kind
+	program *Program
+	prefix  string
+	moved   chan struct{} // capacity 1: see Program.Move
+
+	mu       sync.Mutex
+	starting int // logins
+	held     map[*Held]*time.Timer
+}
+
+// Declare implements Instance.
+func (p *Program) Declare(ctx context.Context, declared Kind) error {
+	k, err := p.addKind(declared)
+	if err != nil {
+		return err
+	}
+	instance, err := k.announce(ctx)
+	if err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.kinds, k.prefix)
+		return fmt.Errorf("declaring %q: %w", k.Pattern, err)
+	}
+	p.goTask(func() { k.stayAnnounced(instance) })
+	if p.cfg.Declared != nil {
+		p.cfg.Declared(ctx, k.prefix, k.Rebalance)
+	}
+	return nil
+}
+
+func (p *Program) addKind(declared Kind) (*kind, error) {
+	prefix, err := ondemand.Prefix(declared.Pattern)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case err != nil:
+		return nil, err
+	case declared.Open == nil:
+		return nil, wire.Errorf(wire.BadRequest, "kind %q has no Open", declared.Pattern)
+	case declared.Limit < 0:
+		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative Limit", declared.Pattern)
+	case p.kinds[prefix] != nil:
+		return nil, wire.Errorf(wire.Refused, "this instance has already declared %q", declared.Pattern)
+	}
+	k := &kind{Kind: declared, program: p, prefix: prefix, moved: make(chan struct{}, 1), held: map[*Held]*time.Timer{}}
+	k.Idle, k.Limit = cmp.Or(k.Idle, defaultIdle), cmp.Or(k.Limit, defaultLimit)
+	p.kinds[prefix] = k
+	return k, nil
+}
+
+// announce holds an id by which the nodes find this instance.
+func (k *kind) announce(ctx context.Context) (*Held, error) {
+	how := login{step: handover.Offer}
+	if k.program.isGuest() {
+		how.step = 0 // it stays during a drain, until the guest has announced the kind at another node
+	}
+	return k.program.hold(ctx, ondemand.NewInstanceID(k.prefix), Handler{Stream: k.serve}, how)
+}
+
+// stayAnnounced replaces that id whenever it is lost or the guest moves.
+func (k *kind) stayAnnounced(instance *Held) {
+	ctx := k.program.accepting
+	for instance != nil {
+		select {
+		case <-instance.Lost():
+		case <-k.moved:
+		case <-ctx.Done():
+			return
+		}
+		former := instance
+		withdraw := time.AfterFunc(moveWait, func() { former.letGo(handover.Release, wire.Bye) })
+		instance = k.announceAgain(ctx)
+		withdraw.Reset(0)
+	}
+}
+
+// announceAgain returns nil only after ctx has ended.
+func (k *kind) announceAgain(ctx context.Context) *Held {
+	for ctx.Err() == nil {
+		instance, err := k.announce(ctx)
+		if err == nil || !clock.Sleep(ctx, time.Second) {
+			return instance
+		}
+		k.program.log.Warn("a kind of id could not be announced; trying again", "name", k.Pattern, "err", err)
+	}
+	return nil
+}
+
+// serve answers a node.
+func (k *kind) serve(_ context.Context, c net.Conn) {
+	ondemand.Serve(c, func(q ondemand.Request) (reply ondemand.Reply) {
+		switch {
+		case q.Start != "":
+			reply = k.start(q.Start)
+		case q.ShedTo > 0:
+			k.shed(q.ShedTo)
+		}
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		reply.Load = k.starting + len(k.held)
+		return reply
+	})
+}

@@ -1,0 +1,171 @@
+package hold
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/routing/ondemand"
+)
+
+// failureTime is how long an id whose start has failed answers its callers with an error. Those that wait
+// at other nodes try again sooner than that.
+const failureTime = 100 * time.Millisecond
+
+// start holds and opens an id.
+func (k *kind) start(id string) ondemand.Reply {
+	if !k.reserve() {
+		return ondemand.Reply{Code: wire.Overloaded}
+	}
+	h, err := k.program.hold(k.program.ctx, id, Handler{}, login{step: handover.Paused, ifFree: true})
+	k.settle(h)
+	if err != nil {
+		return notHeld(wire.ErrorOf(err, wire.NotReady))
+	}
+	handler, err := k.open(h)
+	if err != nil {
+		return k.failed(h, err)
+	}
+	h.change(func() { h.handler, h.opening = handler, false })
+	h.link.Tell(handover.Ready, wire.None, handler.FinishTimeout)
+	h.leave()
+	return ondemand.Reply{Code: wire.OK, Epoch: h.epoch}
+}
+
+func notHeld(why *wire.Error) ondemand.Reply {
+	switch {
+	case why.Code == wire.AlreadyOnline, why.Code == wire.Overloaded:
+		return ondemand.Reply{Code: why.Code}
+	case why.Code.Class() == wire.Final && why.Code != wire.Replaced: // such as a ban
+		return ondemand.Reply{Code: wire.Unavailable, Text: why.Error()}
+	}
+	return ondemand.Reply{Code: wire.NotReady}
+}
+
+// reserve reports whether there is capacity for another id. If so, settle must follow.
+func (k *kind) reserve() bool {
+	p := k.program
+	p.mu.Lock()
+	ofProgram := len(p.held)
+	p.mu.Unlock()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.starting+len(k.held) >= k.Limit || p.cfg.MaxIDs > 0 && k.starting+ofProgram >= p.cfg.MaxIDs {
+		return false
+	}
+	k.starting++
+	return true
+}
+
+// settle counts h until it is lost. h is nil if the login has failed.
+func (k *kind) settle(h *Held) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.starting--
+	if h == nil {
+		return
+	}
+	k.held[h] = time.AfterFunc(k.Idle, func() { k.releaseIfIdle(h) })
+	context.AfterFunc(h.ctx, func() { k.forget(h) })
+}
+
+func (k *kind) forget(h *Held) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if idle := k.held[h]; idle != nil {
+		idle.Stop()
+		delete(k.held, h)
+	}
+}
+
+// open calls Kind.Open, and does not wait beyond its context.
+func (k *kind) open(h *Held) (Handler, error) {
+	ctx, cancel := context.WithTimeout(h.ctx, ondemand.OpenTimeout)
+	defer cancel()
+	var handler Handler
+	done := make(chan error, 1)
+	h.goHandlers(func() {
+		err := errors.New("its program panicked")
+		defer func() {
+			if p := recover(); p != nil {
+				k.program.log.Error("opening an id panicked", "client", h.name, "panic", fmt.Sprintf("%v\n%s", p, debug.Stack()))
+			}
+			done <- err
+		}()
+		if h.owns() {
+			handler, err = k.Open(ctx, h)
+		}
+	})
+	select {
+	case <-ctx.Done():
+		return Handler{}, context.Cause(ctx)
+	case err := <-done:
+		err = cmp.Or(err, handler.complete())
+		for i := 0; err == nil && i < len(handler.Groups); i++ {
+			err = h.Join(ctx, handler.Groups[i])
+		}
+		return handler, err
+	}
+}
+
+// failed frees an id that could not be opened.
+func (k *kind) failed(h *Held, err error) ondemand.Reply {
+	defer k.forget(h)
+	defer h.leave()
+	if h.ctx.Err() != nil { // the next instance may succeed
+		return ondemand.Reply{Code: wire.NotReady}
+	}
+	k.program.log.Warn("an id could not be opened", "client", h.name, "err", err)
+	h.change(func() { h.stopped = true })
+	h.link.Tell(handover.Failed, wire.None, failureTime)
+	clock.Sleep(h.ctx, failureTime)
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	_ = h.Close(ctx) // it cuts the connection otherwise
+	return ondemand.Reply{Code: wire.Unavailable, Text: "the id could not be opened: " + err.Error()}
+}
+
+func (k *kind) releaseIfIdle(h *Held) {
+	left := max(k.Idle, poll)
+	h.mu.Lock()
+	if h.busy == 0 && h.streams == 0 {
+		left = k.Idle - time.Since(h.active)
+	}
+	h.mu.Unlock()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch idle := k.held[h]; {
+	case idle == nil, k.Idle < 0:
+	case left > 0:
+		idle.Reset(left)
+	default:
+		h.letGo(handover.Release, wire.Bye)
+	}
+}
+
+// shed releases ids without streams until keep are left.
+func (k *kind) shed(keep int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	var movable []*Held
+	for h := range k.held {
+		h.mu.Lock()
+		switch {
+		case !h.deadline.IsZero(): // it is leaving already
+		case h.streams > 0 || h.opening:
+			keep--
+		default:
+			movable = append(movable, h)
+		}
+		h.mu.Unlock()
+	}
+	for i := max(keep, 0); i < len(movable); i++ {
+		movable[i].letGo(handover.Move, wire.Bye)
+	}
+}

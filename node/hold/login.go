@@ -1,0 +1,133 @@
+package hold
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+	"imroute/node/internal/routing/handover"
+)
+
+// login says how an id is taken.
+type login struct {
+	step   uint32 // handover.Offer or Paused. With 0, the node never asks the holder to finish
+	ifFree bool
+	sender bool // it is the program's own id, which handlers need until the end
+}
+
+var errEnded = wire.Errorf(wire.Unavailable, "this program's node or guest has ended")
+
+// holdForUser is hold for Hold and HoldIfFree. While the program shuts down, it delays its error until the other
+// ids have finished, because a loop that holds a lost id again may exit the process over it.
+func (p *Program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
+	h, err := p.hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
+	if errors.Is(err, errEnded) {
+		select {
+		case <-p.ctx.Done():
+		case <-ctx.Done():
+		}
+	}
+	return h, err
+}
+
+// hold takes an id. After a paused login, the caller must call leave when it has opened the id.
+func (p *Program) hold(ctx context.Context, id string, handler Handler, how login) (*Held, error) {
+	if err := cmp.Or(check(id), handler.complete()); err != nil {
+		return nil, err
+	}
+	h := p.newHeld(id, handler, how)
+	a := &attempt{held: h}
+	ctx, a.cancel = context.WithCancelCause(ctx)
+	defer a.cancel(nil)
+	life := p.accepting
+	if how.sender {
+		life = p.ctx
+	}
+	if life.Err() != nil {
+		return nil, fmt.Errorf("holding %q: %w", id, errEnded)
+	}
+	defer context.AfterFunc(life, func() { a.cancel(errEnded) })()
+	var err error
+	h.Client, err = client.Dial(ctx, client.Config{
+		Client: id, Addrs: []string{"this-node:1"}, Groups: handler.Groups, IfFree: how.ifFree, DisableReconnect: true,
+		OnMessage: h.onMessage, OnState: a.onState, DialContext: a.connect, Holder: &h.link, Logger: p.cfg.Log,
+	})
+	if err != nil {
+		if cause := context.Cause(ctx); isFull(cause) {
+			err = cause
+		}
+		return nil, fmt.Errorf("holding %q: %w", id, err)
+	}
+	h.epoch = h.State().Epoch
+	p.track(h)
+	if how.step != 0 && (life.Err() != nil || a.moves != p.moves.Load()) { // Shutdown or Move may have missed it
+		h.letGo(handover.Move, wire.Draining)
+	}
+	if how.step != handover.Paused {
+		h.leave()
+	}
+	return h, nil
+}
+
+// newHeld returns a Held that is busy with its login, so that no move ends before it.
+func (p *Program) newHeld(id string, handler Handler, how login) *Held {
+	h := &Held{state: &state{
+		program: p, name: id, handler: handler, sender: how.sender, opening: how.step == handover.Paused, busy: 1,
+	}}
+	h.link = handover.Link{
+		Login: how.step, Timeout: handler.FinishTimeout,
+		Context: h.Context, Go: h.goHandlers, MayBegin: h.mayBegin, Sealed: h.onSealed,
+	}
+	return h
+}
+
+// attempt follows the logins for one id.
+type attempt struct {
+	held   *Held
+	cancel context.CancelCauseFunc
+	moves  uint64 // Program.moves before the last login
+}
+
+func (a *attempt) connect(ctx context.Context, _, _ string) (net.Conn, error) {
+	p := a.held.program
+	lost, lose := context.WithCancel(context.Background())
+	a.held.ctx, a.moves = lost, p.moves.Load()
+	conn, err := p.cfg.Connect(ctx, lose)
+	if isFull(err) {
+		a.cancel(err) // another login would meet the same limit
+	}
+	return conn, err
+}
+
+// onState gives up a start on demand at the first refusal, because another instance can do it.
+func (a *attempt) onState(s client.State) {
+	if s.Retrying && a.held.link.Login == handover.Paused {
+		a.cancel(wire.Errorf(wire.NotReady, "%v", s))
+	}
+}
+
+// track lists an id until it is lost.
+func (p *Program) track(h *Held) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if former := p.held[h.ID()]; former == nil || former.epoch < h.epoch {
+		p.held[h.ID()] = h
+	}
+	context.AfterFunc(h.ctx, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.held[h.ID()] == h {
+			delete(p.held, h.ID())
+		}
+	})
+}
+
+// isFull reports whether a guest has no room for another id.
+func isFull(err error) bool {
+	refused, ok := errors.AsType[*wire.Error](err)
+	return ok && refused.Code == wire.Overloaded
+}

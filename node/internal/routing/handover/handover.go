@@ -1,0 +1,49 @@
+// Package handover defines how a Go program and its node agree on the orderly move of an id.
+// node/hold/DESIGN.md explains the steps.
+package handover
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// The values of wire.Frame.Handover. Numbers are append-only.
+const (
+	// In a login, with the time that the holder needs to finish. A node that knows the steps answers with
+	// Offer in its welcome.
+	Offer  uint32 = 1
+	Paused uint32 = 2 // like Offer, and messages wait until Ready or Failed
+
+	// In a ping.
+	Ready    uint32 = 3 // with the time to finish
+	Failed   uint32 = 4 // the id could not be opened: waiting messages get an error
+	Release  uint32 = 5 // asks for Sealed, with the code for the session's end
+	Move     uint32 = 6 // like Release, and a successor is likely
+	Finished uint32 = 7 // the holder has done all its work
+
+	// In a goaway, with a deadline. It follows the last message.
+	Sealed uint32 = 8
+)
+
+// MaxTimeout is the longest time that a holder may take to finish.
+const MaxTimeout = time.Minute
+
+// Link connects a held id with its client.
+type Link struct {
+	// Set by package hold.
+	Login    uint32 // Offer, Paused or 0
+	Timeout  time.Duration
+	Context  func() context.Context // ends with the id
+	Go       func(handlers func())  // runs handlers on a new goroutine
+	MayBegin func() bool            // precedes each handler, and may wait
+	Sealed   func(left time.Duration)
+
+	// Set by client.Dial, before it connects.
+
+	// Tell sends a step. It returns false if the session has ended, or has not agreed on a handover.
+	Tell func(step uint32, code wire.Code, timeout time.Duration) bool
+	// Flush waits for the results of the messages sent so far, and for the answers to requests.
+	Flush func(context.Context)
+}

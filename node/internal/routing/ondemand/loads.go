@@ -1,0 +1,127 @@
+package ondemand
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/raftfsm"
+)
+
+const (
+	loadValid = time.Second            // how long a reported load is used
+	probeWait = 500 * time.Millisecond // for an instance to report it
+	maxProbes = 16                     // for one start
+)
+
+// load is what this node knows of an instance. Guarded by Starter.mu.
+type load struct {
+	ids      int  // as reported, plus the starts since
+	requests int  // without a reply
+	takes    bool // its last reply was no refusal
+	until    time.Duration
+	probe    chan struct{} // closed when the running probe has ended; nil: none runs
+}
+
+func (l *load) better(than *load) bool {
+	if l.takes != than.takes {
+		return l.takes
+	}
+	return l.ids < than.ids
+}
+
+func (s *Starter) loadLocked(instance raftfsm.Device) *load {
+	l, known := s.loads.Get(instance.Epoch)
+	if !known {
+		l = new(load)
+		s.loads.Put(instance.Epoch, l)
+	}
+	return l
+}
+
+// refresh asks instances for their loads where those are old. It shuffles all, so that nodes break ties differently.
+func (s *Starter) refresh(ctx context.Context, all []raftfsm.Device) {
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	var probes []chan struct{}
+	s.mu.Lock()
+	now := clock.Now()
+	for _, instance := range all {
+		l := s.loadLocked(instance)
+		if now < l.until || len(probes) == maxProbes {
+			continue
+		}
+		if l.probe == nil {
+			l.probe = make(chan struct{})
+			l.requests++
+			go s.probe(ctx, instance.Route, l)
+		}
+		probes = append(probes, l.probe)
+	}
+	s.mu.Unlock()
+	for _, done := range probes {
+		<-done
+	}
+}
+
+func (s *Starter) probe(ctx context.Context, at raftfsm.Route, l *load) {
+	ctx, cancel := context.WithTimeout(ctx, probeWait)
+	defer cancel()
+	s.settle(l, s.ask(ctx, at, Request{}))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	close(l.probe)
+	l.probe = nil
+}
+
+// reserve counts a start at the best instance, and returns its index. settle must follow.
+func (s *Starter) reserve(all []raftfsm.Device) (index int, best *load) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, instance := range all {
+		if l := s.loadLocked(instance); best == nil || l.better(best) {
+			index, best = i, l
+		}
+	}
+	best.ids++
+	best.requests++
+	return index, best
+}
+
+func (s *Starter) settle(l *load, reply Reply) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l.requests--
+	l.until = clock.Now() + loadValid
+	l.takes = reply.Code != wire.NotReady && reply.Code != wire.Overloaded && reply.Code != wire.Forbidden
+	if l.requests == 0 || reply.Load > l.ids { // otherwise the reply may lack starts that are on their way
+		l.ids = reply.Load
+	}
+}
+
+// Rebalance has the instances of a kind release their ids beyond the average.
+func (s *Starter) Rebalance(ctx context.Context, prefix string) {
+	all := s.cfg.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
+	ids, instances := 0, 0
+	for _, reply := range s.askAll(ctx, all, Request{}) {
+		if reply.Code == wire.None {
+			ids += reply.Load
+			instances++
+		}
+	}
+	if ids > 0 {
+		s.askAll(ctx, all, Request{ShedTo: (ids + instances - 1) / instances})
+	}
+}
+
+func (s *Starter) askAll(ctx context.Context, all []raftfsm.Device, q Request) []Reply {
+	replies := make([]Reply, len(all))
+	var asks sync.WaitGroup
+	for i, instance := range all {
+		asks.Go(func() { replies[i] = s.ask(ctx, instance.Route, q) })
+	}
+	asks.Wait()
+	return replies
+}

@@ -1,0 +1,103 @@
+// Package ondemand finds a program that opens an id of a declared kind. node/hold/DESIGN.md has the design.
+package ondemand
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/seam"
+)
+
+const (
+	// The instances of a kind are the devices of this user, followed by the kind's prefix.
+	kindUser = "kind:"
+	// maxPrefix is the longest prefix in bytes. It bounds the look-ups for an id that is offline.
+	maxPrefix = 64
+)
+
+// Prefix checks the pattern of a kind, and returns it without its star.
+func Prefix(pattern string) (string, error) {
+	prefix, ok := strings.CutSuffix(pattern, "*")
+	if !ok || len(prefix) > maxPrefix || !startable(prefix) || (wire.ClientID{ID: prefix}).Validate() != nil {
+		return "", wire.Errorf(wire.BadRequest, "pattern %q: want the first 1 to %d bytes of an id and a star, "+
+			`as in "room-*", without "/", and not beginning with "kind:", "node:" or "guest:"`, pattern, maxPrefix)
+	}
+	return prefix, nil
+}
+
+// startable excludes devices, which would get their user's messages, and the ids of programs themselves.
+func startable(id string) bool {
+	return !strings.Contains(id, "/") &&
+		!strings.HasPrefix(id, kindUser) && !strings.HasPrefix(id, "node:") && !strings.HasPrefix(id, "guest:")
+}
+
+// NewInstanceID returns an id by which a program announces a kind.
+func NewInstanceID(prefix string) string {
+	return fmt.Sprintf("%s%s/%016x", kindUser, prefix, wire.NewID())
+}
+
+// Request is what a node sends on a stream to an instance. An empty one asks for the load.
+type Request struct {
+	Start  string `cbor:"1,keyasint,omitempty"` // the id to open
+	ShedTo int    `cbor:"2,keyasint,omitempty"` // release the ids beyond this number
+}
+
+// Reply is the instance's answer.
+type Reply struct {
+	Load int `cbor:"1,keyasint,omitempty"` // its ids of this kind
+
+	// Code is the outcome of a start:
+	//
+	//	OK             the id is open under Epoch
+	//	AlreadyOnline  somebody else was faster
+	//	Overloaded     the instance is at its limit
+	//	NotReady       it cannot hold ids at the moment
+	//	Unavailable    the start has failed, as Text says
+	Code  wire.Code  `cbor:"2,keyasint,omitempty"`
+	Text  string     `cbor:"3,keyasint,omitempty"`
+	Epoch wire.Epoch `cbor:"4,keyasint,omitempty"`
+}
+
+// Serve answers the request on a stream. If that fails, the node asks another instance.
+func Serve(c net.Conn, answer func(Request) Reply) {
+	var q Request
+	if read(c, &q) != nil {
+		return
+	}
+	reply := answer(q)
+	reply.Text = strings.ToValidUTF8(reply.Text[:min(len(reply.Text), wire.MaxText)], "")
+	_ = write(c, reply)
+}
+
+// exchange is the other side of Serve. It closes c.
+func exchange(ctx context.Context, c net.Conn, q Request) (reply Reply, err error) {
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { seam.Abort(c) })()
+	if err = write(c, q); err == nil {
+		err = read(c, &reply)
+	}
+	return reply, err
+}
+
+func write(c net.Conn, v any) error {
+	b, err := wire.Marshal(v)
+	if err != nil {
+		return err
+	}
+	if _, err := c.Write(b); err != nil {
+		return err
+	}
+	return c.(seam.HalfCloser).CloseWrite()
+}
+
+func read(c net.Conn, v any) error {
+	b, err := io.ReadAll(io.LimitReader(c, wire.MaxHeader))
+	if err != nil {
+		return err
+	}
+	return wire.Unmarshal(b, v)
+}

@@ -1,0 +1,187 @@
+package ondemand
+
+import (
+	"context"
+	"iter"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/recent"
+	"imroute/node/work"
+	"imroute/raftfsm"
+)
+
+const (
+	// OpenTimeout limits the start of an id in its instance.
+	OpenTimeout = 30 * time.Second
+	// dialTimeout is how long a silent instance delays a start.
+	dialTimeout = 2 * time.Second
+	maxStarts   = 16 << 10
+)
+
+// Config is what a Starter works with. Every field is required.
+type Config struct {
+	Devices func(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device // from the local table
+	Dial    func(context.Context, raftfsm.Route) (net.Conn, error)          // opens a stream to a holder
+}
+
+// Starter starts ids for the callers at one node. Its methods are safe for concurrent use.
+type Starter struct {
+	cfg   Config
+	ctx   context.Context
+	tasks work.Group
+
+	mu     sync.Mutex
+	starts map[string]*start
+	loads  recent.Map[wire.Epoch, *load] // by the epoch of the instance's own id
+}
+
+// start is shared by all who call an id at the same time.
+type start struct {
+	done  chan struct{}
+	route raftfsm.Route
+	why   *wire.Error
+}
+
+// New returns a Starter that works until ctx ends. The caller must also call Run.
+func New(ctx context.Context, cfg Config) *Starter {
+	s := &Starter{cfg: cfg, ctx: ctx, starts: map[string]*start{}}
+	s.loads.Limit = 4 * raftfsm.MaxDevices
+	return s
+}
+
+// Run returns when the context given to New has ended, and all starts have.
+func (s *Starter) Run() {
+	<-s.ctx.Done()
+	s.tasks.Wait()
+}
+
+var (
+	errNoKind = wire.Errorf(wire.Offline, "nobody holds this id")
+	errAgain  = wire.Errorf(wire.NotReady, "the id has not been started yet")
+	errFull   = wire.Errorf(wire.Overloaded, "every instance has as many ids of this kind as it may")
+)
+
+// Start has an instance open an id, and returns its route. It stops waiting with ctx or a value from stop.
+//
+//	Offline   the id is of no declared kind
+//	NotReady  look the id up again, and start it if nobody holds it
+//
+// Other errors are for the id's callers.
+func (s *Starter) Start(ctx context.Context, id wire.ClientID, stop <-chan struct{}) (raftfsm.Route, *wire.Error) {
+	if !s.Declared(id) {
+		return raftfsm.Route{}, errNoKind
+	}
+	if st := s.join(id); st != nil {
+		select {
+		case <-st.done:
+			return st.route, st.why
+		case <-stop:
+		case <-ctx.Done():
+		}
+	}
+	return raftfsm.Route{}, errAgain
+}
+
+// Declared reports whether an id is of a kind that has an instance.
+func (s *Starter) Declared(id wire.ClientID) bool {
+	for range s.kindsOf(id) {
+		return true
+	}
+	return false
+}
+
+// kindsOf yields the instances of each kind that matches an id, the longest prefix first.
+func (s *Starter) kindsOf(id wire.ClientID) iter.Seq[[]raftfsm.Device] {
+	return func(yield func([]raftfsm.Device) bool) {
+		if id.Tenant != "" || !startable(id.ID) {
+			return
+		}
+		user := kindUser + id.ID[:min(len(id.ID), maxPrefix)]
+		for ; len(user) > len(kindUser); user = user[:len(user)-1] {
+			if all := s.cfg.Devices(wire.ClientID{ID: user}, nil); len(all) > 0 && !yield(all) {
+				return
+			}
+		}
+	}
+}
+
+// join returns the running start of an id or a new one, and nil if there can be none now.
+func (s *Starter) join(id wire.ClientID) *start {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if st := s.starts[id.ID]; st != nil || len(s.starts) >= maxStarts {
+		return st
+	}
+	st := &start{done: make(chan struct{}), why: errAgain}
+	if !s.tasks.Go(func() { s.run(id, st) }) {
+		return nil
+	}
+	s.starts[id.ID] = st
+	return st
+}
+
+func (s *Starter) run(id wire.ClientID, st *start) {
+	ctx, cancel := context.WithTimeout(s.ctx, 2*OpenTimeout)
+	defer cancel()
+	for instances := range s.kindsOf(id) {
+		if st.route, st.why = s.place(ctx, id, instances); st.why != errNoKind {
+			break
+		}
+	}
+	s.mu.Lock()
+	delete(s.starts, id.ID)
+	s.mu.Unlock()
+	close(st.done)
+}
+
+// place offers an id to the instances of a kind, the emptiest first.
+func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Device) (raftfsm.Route, *wire.Error) {
+	s.refresh(ctx, all)
+	why := errNoKind
+	for len(all) > 0 {
+		i, l := s.reserve(all)
+		at := all[i].Route
+		reply := s.ask(ctx, at, Request{Start: id.ID})
+		s.settle(l, reply)
+		switch reply.Code {
+		case wire.OK:
+			return raftfsm.Route{Client: id, Node: at.Node, Incarnation: at.Incarnation, Epoch: reply.Epoch}, nil
+		case wire.AlreadyOnline:
+			return raftfsm.Route{}, errAgain
+		case wire.Unavailable:
+			return raftfsm.Route{}, &wire.Error{Code: reply.Code, Text: reply.Text}
+		case wire.Forbidden:
+		case wire.Overloaded:
+			if why == errNoKind {
+				why = errFull
+			}
+		default:
+			why = errAgain
+		}
+		all = slices.Delete(all, i, i+1)
+	}
+	return raftfsm.Route{}, why
+}
+
+// ask returns an instance's reply. Without one the code is NotReady, or Forbidden for a client that only has
+// the name of an instance.
+func (s *Starter) ask(ctx context.Context, at raftfsm.Route, q Request) Reply {
+	soon, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	var reply Reply
+	conn, err := s.cfg.Dial(soon, at)
+	if err == nil {
+		reply, err = exchange(ctx, conn, q)
+	}
+	switch {
+	case err == nil:
+		return reply
+	case wire.ErrorOf(err, wire.NotReady).Code == wire.Forbidden:
+		return Reply{Code: wire.Forbidden}
+	}
+	return Reply{Code: wire.NotReady}
+}
