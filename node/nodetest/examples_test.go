@@ -21,6 +21,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -43,7 +44,7 @@ func instances(t *testing.T, program string, n int, args func(i int) []string) (
 	for i, mesh := range meshes {
 		data := filepath.Join(t.TempDir(), "data")
 		flags := append(args(i), "-mesh", mesh, "-join", strings.Join(meshes, ","), "-data", data, "-secret", "correct horse battery")
-		all = append(all, instance{data, start(t, &ready, "ready", path, flags...)})
+		all = append(all, instance{data, mesh, start(t, &ready, "ready", path, flags...)})
 	}
 	ready.Wait()
 	return all
@@ -51,6 +52,7 @@ func instances(t *testing.T, program string, n int, args func(i int) []string) (
 
 type instance struct {
 	data string
+	mesh string
 	kill func()
 }
 
@@ -207,6 +209,23 @@ func (e *editor) connect(ctx context.Context) (err error) {
 	return err
 }
 
+// holderOf returns the index of the instance that holds an id.
+func holderOf(t *testing.T, api *admin.Client, all []instance, id string) (index int) {
+	t.Helper()
+	if err := awaitErr(startWait, func(ctx context.Context) error {
+		route, err := api.Route(ctx, wire.ClientID{ID: id}, admin.Linearizable, false)
+		if err != nil {
+			return err
+		}
+		holder, err := api.Node(ctx, route.Node)
+		index = slices.IndexFunc(all, func(i instance) bool { return i.mesh == holder.Addrs.Mesh })
+		return err
+	}); err != nil || index < 0 {
+		t.Fatalf("no instance holds %s: %v", id, err)
+	}
+	return index
+}
+
 // A document is open in one instance. When that one is killed, the document opens elsewhere with
 // every edit that was acknowledged.
 func TestExampleDocuments(t *testing.T) {
@@ -238,15 +257,16 @@ func TestExampleDocuments(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	ann := &editor{addrs: []string{addrs[2], addrs[0]}} // the document opens at the first instance
+	ann := &editor{addrs: []string{addrs[2], addrs[0]}}
 	if err := ann.connect(ctx); err != nil {
 		t.Fatal(err)
 	}
+	holder := holderOf(t, imctl, all, "document-plan")
 	bob := &editor{addrs: []string{addrs[0], addrs[1], addrs[2]}}
 	var acknowledged []string
 	for i := 0; i < 40; {
 		if i == 20 {
-			all[0].kill()
+			all[holder].kill()
 		}
 		edit := fmt.Sprintf("edit %d", i)
 		err := errors.New("not connected")
@@ -266,7 +286,7 @@ func TestExampleDocuments(t *testing.T) {
 		}
 		_ = bob.connect(ctx) // it tries the next instance otherwise
 	}
-	eve := &editor{addrs: []string{addrs[1], addrs[2]}}
+	eve := &editor{addrs: []string{addrs[(holder+1)%3]}}
 	if err := eve.connect(ctx); err != nil {
 		t.Fatal(err)
 	}

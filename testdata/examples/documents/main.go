@@ -1,5 +1,5 @@
 // Documents lets people edit documents together, in any number of instances. Each document is open
-// in one instance. The others pass their editors on to it. An editor is a WebSocket at /NAME: it
+// in one instance, on demand, and all forward to it. An editor is a WebSocket at /NAME: it
 // gets every edit of the document, and an edit that it sends counts once it comes back.
 package main
 
@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -40,70 +41,44 @@ var (
 
 func main() {
 	flag.Parse()
-	n, err := node.Start(context.Background(), node.Config{
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	n, err := node.Start(ctx, node.Config{
 		Data: *data, Mesh: node.Bind{Bind: *mesh}, Join: strings.Split(*join, ","), Discover: node.Discover{Cluster: "documents", Secret: *secret},
 		Admin: node.Bind{Bind: *admin},
 	}, nil)
 	if err != nil {
 		log.Fatal(err)
 	}
-	s := &server{node: n, others: hold.NewListener("documents"), open: map[string]*document{}}
-	s.elsewhere = httputil.ReverseProxy{
+	if err := n.Declare(ctx, node.Kind{Pattern: "document-*", Open: open}); err != nil {
+		log.Fatal(err)
+	}
+	proxy := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host = "http", "document"+strings.ReplaceAll(r.In.URL.Path, "/", "-")
 		},
-		Transport: &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+		Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			return n.Dial(ctx, strings.TrimSuffix(addr, ":80"))
 		}},
 	}
-	go func() { log.Fatal(http.Serve(s.others, s)) }()
+	go func() { log.Fatal(http.ListenAndServe(*listen, proxy)) }()
 	fmt.Println("ready")
-	log.Fatal(http.ListenAndServe(*listen, s))
+	<-ctx.Done()
+	n.StepDown(context.Background())
+	_ = n.Close(context.Background()) // the process exits either way
 }
 
-type server struct {
-	node      *node.Node
-	others    *hold.Listener // editors that other instances pass on
-	elsewhere httputil.ReverseProxy
-
-	mu   sync.Mutex
-	open map[string]*document
-}
-
-func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	d, err := s.document("document" + strings.ReplaceAll(r.URL.Path, "/", "-"))
-	refused, _ := errors.AsType[*wire.Error](err)
-	switch {
-	case err == nil:
-		d.serve(w, r)
-	case refused != nil && refused.Code == wire.AlreadyOnline:
-		s.elsewhere.ServeHTTP(w, r)
-	default:
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	}
-}
-
-// document opens a document here, unless it is open elsewhere.
-func (s *server) document(name string) (*document, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if d := s.open[name]; d != nil && d.held.Context().Err() == nil {
-		return d, nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	h, err := s.node.HoldIfFree(ctx, name, node.Handler{Stream: s.others.Serve})
-	if err != nil {
-		return nil, err
-	}
-	d := &document{held: h, path: filepath.Join(*store, name), editors: map[*websocket.Conn]bool{}}
+// open runs in one instance, when the first editor of a document comes.
+func open(_ context.Context, h *node.Held) (_ node.Handler, err error) {
+	d := &document{held: h, path: filepath.Join(*store, h.ID().ID), editors: map[*websocket.Conn]bool{}}
 	// From this first write on, no former holder can add anything.
 	if d.edits, err = d.write(""); err != nil {
-		_ = h.Release()
-		return nil, err
+		return node.Handler{}, err
 	}
-	s.open[name] = d
-	return d, nil
+	editors := hold.NewListener(h.ID().ID)
+	context.AfterFunc(h.Context(), func() { editors.Close() })
+	go http.Serve(editors, http.HandlerFunc(d.serve))
+	return node.Handler{Stream: editors.Serve}, nil
 }
 
 type document struct {
