@@ -200,6 +200,31 @@ components:
         - owner
         - client
       type: string
+    AddressedPiece:
+      additionalProperties: false
+      description: AddressedPiece is an AppendRequest with the message that it is for.
+      properties:
+        append:
+          $ref: '#/components/schemas/AppendRequest'
+        from:
+          description: the user who appends
+          type: string
+        kind:
+          $ref: '#/components/schemas/ConversationKind'
+          description: user or group
+        seq:
+          pattern: ^[0-9]+$
+          type: string
+        to:
+          description: the other user, or the group
+          type: string
+      required:
+        - append
+        - from
+        - kind
+        - seq
+        - to
+      type: object
     AppendRequest:
       additionalProperties: false
       description: AppendRequest has a piece of a message that was sent open.
@@ -1109,6 +1134,14 @@ components:
         - not_author
         - stopped
       type: string
+    FeedCursor:
+      description: FeedCursor is a position of the feed that the cluster keeps under a name.
+      properties:
+        position:
+          description: a next or an at of the feed; absent if none is saved
+          pattern: ^[0-9]+$
+          type: string
+      type: object
     FilterPage:
       description: FilterPage is a part of a tenant's MQTT subscriptions, ordered by the position of their wildcards. Subscriptions that name a group are in the list of groups instead.
       properties:
@@ -2393,6 +2426,69 @@ components:
       required:
         - seq
         - to
+      type: object
+    PieceError:
+      description: PieceError is the error that a call for this piece alone would have returned.
+      properties:
+        code:
+          minimum: 0
+          type: integer
+        hint:
+          type: string
+        message:
+          type: string
+        reason:
+          description: A value of ErrorReason, or one that a later release adds.
+          type: string
+          x-extensible-enum:
+            - bad_request
+            - unauthorized
+            - forbidden
+            - not_found
+            - method_not_allowed
+            - conflict
+            - too_large
+            - overloaded
+            - internal
+            - unavailable
+            - timeout
+            - position_void
+            - position_expired
+            - not_author
+            - stopped
+      required:
+        - code
+        - message
+        - reason
+      type: object
+    PieceResult:
+      description: PieceResult is empty if the piece is stored.
+      properties:
+        error:
+          $ref: '#/components/schemas/PieceError'
+      type: object
+    PieceResults:
+      description: PieceResults answers a PiecesRequest.
+      properties:
+        results:
+          description: in the order of the pieces
+          items:
+            $ref: '#/components/schemas/PieceResult'
+          type: array
+      required:
+        - results
+      type: object
+    PiecesRequest:
+      additionalProperties: false
+      description: PiecesRequest appends to several open messages, in no particular order.
+      properties:
+        pieces:
+          description: at most 250
+          items:
+            $ref: '#/components/schemas/AddressedPiece'
+          type: array
+      required:
+        - pieces
       type: object
     PreferenceChange:
       additionalProperties: false
@@ -5099,6 +5195,136 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: Raise the feature level to what every node knows
       x-scope: admin
+  /v1/cursors/{name}:
+    delete:
+      operationId: deleteCursor
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Delete a saved position, if there is one
+      x-scope: history
+    get:
+      operationId: getCursor
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/FeedCursor'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: The position of the feed that is saved under a name
+      x-scope: history
+    put:
+      operationId: setCursor
+      parameters:
+        - in: path
+          name: name
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/FeedCursor'
+        required: false
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/Done'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Save a position of the feed under a name
+      x-scope: history
   /v1/filters:
     get:
       operationId: listFilters
@@ -6492,6 +6718,49 @@ paths:
           $ref: '#/components/responses/Timeout'
       summary: The cluster with the reports of all nodes, at most a second old
       x-scope: read
+  /v1/pieces:
+    post:
+      operationId: appendToMessages
+      parameters:
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/PiecesRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/PieceResults'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: Append to several open messages; may be repeated
+      x-scope: history
   /v1/presence:
     get:
       operationId: findPresence

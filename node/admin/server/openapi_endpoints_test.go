@@ -24,6 +24,7 @@ type endpoint struct {
 	upload   bool     // the body is a file
 	once     int      // another status that has the body of 200
 	gone     bool     // status 410 is possible, too
+	chat     bool     // package chat answers it, which needs a real node
 }
 
 var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 504}
@@ -118,6 +119,18 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/blocks/{with}":    {summary: "Make a user block another one, on every node", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/blocks/{with}": {summary: "End a block, if there is one", query: []string{"tenant"}, out: done{}},
 
+	"GET /v1/cursors/{name}": {
+		summary: "The position of the feed that is saved under a name", query: []string{"tenant"}, out: admin.FeedCursor{}, chat: true,
+	},
+	"PUT /v1/cursors/{name}": {
+		summary: "Save a position of the feed under a name", query: []string{"tenant"}, in: admin.FeedCursor{}, out: done{}, chat: true,
+	},
+	"DELETE /v1/cursors/{name}": {summary: "Delete a saved position, if there is one", query: []string{"tenant"}, out: done{}, chat: true},
+	"POST /v1/pieces": {
+		summary: "Append to several open messages; may be repeated", query: []string{"tenant"},
+		in: admin.PiecesRequest{}, out: admin.PieceResults{}, required: []string{"pieces"}, chat: true,
+		example: `{"pieces":[{"from":"bot","kind":"user","to":"bob","seq":"8","append":{"offset":0,"payload":"Yes"}}]}`,
+	},
 	"GET /v1/changes": {
 		summary: "The stored changes after the position since (0: the oldest that is left; now), in their order. With wait, the call waits up to 60 seconds for one",
 		query:   []string{"since", "limit:integer", "wait:number", "tenant"}, out: admin.ChangePage{}, gone: true,

@@ -87,7 +87,13 @@ var operationIDs = map[string]string{
 	"PUT /v1/users/{user}/blocks/{with}":    "blockUser",
 	"DELETE /v1/users/{user}/blocks/{with}": "unblockUser",
 
-	"GET /v1/changes":         "listChanges",
+	"GET /v1/changes": "listChanges",
+
+	"GET /v1/cursors/{name}":    "getCursor",
+	"PUT /v1/cursors/{name}":    "setCursor",
+	"DELETE /v1/cursors/{name}": "deleteCursor",
+	"POST /v1/pieces":           "appendToMessages",
+
 	"GET /v1/store":           "getStore",
 	"DELETE /v1/store/loss":   "acknowledgeStoreLoss",
 	"POST /v1/store/verify":   "verifyStore",

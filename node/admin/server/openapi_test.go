@@ -186,7 +186,7 @@ func (d *document) checkRoute(t *testing.T, s *Server, b *fake, rt *route, op ma
 			}
 			words := map[string]string{"string": "text", "boolean": "true or false", "integer": "a whole number", "array": "a list"}
 			want := words[d.at(p)["type"].(string)]
-			if name == "max_bytes" || name == "if_version" { // too large for a JSON number
+			if d.at(p)["pattern"] == "^[0-9]+$" { // too large for a JSON number
 				want = "a whole number in quotes"
 			}
 			if code, body := ask("", `{"`+name+`":{}}`); code != 400 || !strings.Contains(body, `field \"`+name) || !strings.Contains(body, "want "+want) {
@@ -214,6 +214,9 @@ func (d *document) checkRoute(t *testing.T, s *Server, b *fake, rt *route, op ma
 	}
 
 	// Answers.
+	if e.chat {
+		return
+	}
 	code, body := ask(e.with, e.example)
 	if code != 200 {
 		t.Errorf("the example gives %d %s", code, body)

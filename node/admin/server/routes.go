@@ -119,6 +119,10 @@ func table() []route {
 		{method: del, path: "/v1/users/{user}/blocks/{with}", query: "tenant", scope: kicks, action: "user.unblock", handle: setBlocked(false)},
 
 		{method: get, path: "/v1/changes", query: "since limit wait tenant", scope: history, long: true, page: true, handle: noBody(changes)},
+		{method: get, path: "/v1/cursors/{name}", query: "tenant", scope: history, handle: ofCursor(getCursor)},
+		{method: put, path: "/v1/cursors/{name}", query: "tenant", scope: history, action: "cursor.set", handle: ofCursor(setCursor)},
+		{method: del, path: "/v1/cursors/{name}", query: "tenant", scope: history, action: "cursor.delete", handle: ofCursor(deleteCursor)},
+		{method: post, path: "/v1/pieces", query: "tenant", scope: history, action: "message.append-many", handle: body(appendPieces)},
 
 		{method: get, path: "/v1/store", scope: reads, handle: ask(Backend.StoreStatus)},
 		{method: post, path: "/v1/store/verify", action: "store.verify", long: true, handle: noBody(verifyStore)},

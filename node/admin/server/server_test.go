@@ -161,7 +161,7 @@ func TestAudit(t *testing.T) {
 	}
 	if n := 1; true { // DELETE /v1/mqtt/retained is tried in both of its forms
 		for _, rt := range s.routes {
-			if rt.action != "" {
+			if rt.action != "" && !endpoints[rt.method+" "+rt.path].chat {
 				n++
 			}
 			if rt.action == "" && rt.method != http.MethodGet && rt.path != "/v1/presence" && !strings.HasPrefix(rt.path, "/debug/") {

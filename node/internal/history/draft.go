@@ -112,6 +112,7 @@ type drafting interface {
 	needReaction(*Op)
 	needPreferences(*Op)
 	needLastSeen(*Op)
+	needCursor(*Op)
 
 	send(*Op) Answer
 	recall(*Op) Answer
@@ -137,6 +138,7 @@ type drafting interface {
 	prefer(*Op) Answer
 	sight(*Op) Answer
 	unsight(*Op) Answer
+	setCursor(*Op) Answer
 }
 
 // maker is the key in Members of the user who makes an op.

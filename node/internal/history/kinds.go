@@ -44,6 +44,8 @@ const (
 	Reveal     Kind = 26 // the member From may read the earlier messages, if the room allows it
 	DeleteRoom Kind = 27
 
+	SetCursor Kind = 55 // see cursor.go
+
 	Prefer  Kind = 30 // a user's preferences for a conversation, see preferences.go
 	Sight   Kind = 31 // when a user was last seen, see seen.go
 	Unsight Kind = 32
@@ -189,6 +191,10 @@ var kinds = [256]Traits{
 	// These two write only notes. Their conversation is that of the user with themself.
 	Sight:   {Maker: Node, In: AnyConversation, Format: Format6, Room: NeedsRoom, need: drafting.needLastSeen, rule: drafting.sight},
 	Unsight: {Maker: Operator, In: AnyConversation, Format: Format6, need: drafting.needLastSeen, rule: drafting.unsight},
+	SetCursor: { // likewise
+		Maker: Operator, In: AnyConversation, Format: Format7, Room: NeedsRoom,
+		check: checkCursor, need: drafting.needCursor, rule: drafting.setCursor,
+	},
 
 	// The following ops are no changes: they get no number, and nobody hears of them.
 	Rule:    {Maker: Operator, Format: Format2, maintain: setRule},

@@ -46,7 +46,9 @@ func AskOf(a Answerer, q Query) (Reply, error) {
 // OnlyAtWriter tells whether a query is about something that has no number. Nobody can tell then
 // whether a copy is current.
 func OnlyAtWriter(q Query) bool {
-	switch q.(type) {
+	switch q := q.(type) {
+	case NotesQuery:
+		return q.asksForCursor()
 	case RulesQuery, UsageQuery:
 		return true
 	}

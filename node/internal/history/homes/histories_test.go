@@ -185,10 +185,13 @@ var makers = map[history.Kind]func(*story, history.Kind) history.Op{
 	history.Facts:   func(*story, history.Kind) history.Op { return history.FactsOp(&ledger.Facts{}) },
 	history.Sight:   func(s *story, _ history.Kind) history.Op { return history.SightOf(s.user(), int64(s.nextID())) },
 	history.Unsight: func(s *story, _ history.Kind) history.Op { return history.UnsightOf(s.user()) },
-	history.Expire:  func(s *story, _ history.Kind) history.Op { return history.Expiry{UpTo: s.recent()}.Op() },
-	history.Pushed:  func(s *story, _ history.Kind) history.Op { return history.PushMark{UpTo: s.recent()}.Op() },
-	history.Begin:   func(*story, history.Kind) history.Op { return history.Renewal{Begins: true}.Op() },
-	history.Renew:   func(s *story, _ history.Kind) history.Op { return history.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
+	history.SetCursor: func(s *story, _ history.Kind) history.Op {
+		return history.CursorOp(s.user(), new(uint64(s.recent())))
+	},
+	history.Expire: func(s *story, _ history.Kind) history.Op { return history.Expiry{UpTo: s.recent()}.Op() },
+	history.Pushed: func(s *story, _ history.Kind) history.Op { return history.PushMark{UpTo: s.recent()}.Op() },
+	history.Begin:  func(*story, history.Kind) history.Op { return history.Renewal{Begins: true}.Op() },
+	history.Renew:  func(s *story, _ history.Kind) history.Op { return history.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
 	history.Retire: func(s *story, _ history.Kind) history.Op {
 		m := s.inGroup(history.Send)
 		m.Sender, m.ID = 4, s.nextID()
