@@ -10,9 +10,9 @@ COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster
+TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython
 
-.PHONY: build baselines docs test test-long release-check race lint lint-js sdk npm fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long release-check race lint lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -29,7 +29,8 @@ SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_
 # These packages take two to five times as long with the race detector, and the tests of package
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/e2e/upgradetest ./node/internal/e2e/examplestest \
-	./node/internal/e2e/guidestest ./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest)
+	./node/internal/e2e/guidestest ./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest \
+	./node/internal/e2e/pythontest)
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 LONG_TESTS = "-race -tags pebblegozstd -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
 	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)"
@@ -61,7 +62,7 @@ fmt:
 # With the flags of "make build", the checks share its cache.
 lint: export GOFLAGS += -trimpath
 lint: export CGO_ENABLED = 0
-lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
+lint: lint-js lint-python lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
 	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
@@ -71,15 +72,21 @@ lint: lint-js lint-examples ## check formatting, and run vet, staticcheck, shell
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
 PYTHON_TOOLS = /opt/imroute-python
+PYTHON_PACKAGE = node/admin/python
 MQTT_STORIES = node/internal/e2e/conformance/testdata
-lint-examples: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
+lint-examples lint-python: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
 lint-examples: ## check the examples in Python and Java
 	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else echo "skipped: ruff is not installed"; fi
-	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null testdata/examples; else echo "skipped: mypy is not installed"; fi
+	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ testdata/examples; else echo "skipped: mypy is not installed"; fi
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config testdata/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
 	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
 	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
 		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else echo "skipped: javac is not installed"; fi
+
+lint-python: ## check the Python package, and the types of the example that uses it
+	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else echo "skipped: ruff is not installed"; fi
+	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute testdata/examples/assistant; \
+		else echo "skipped: mypy and the libraries are not installed (make tools-python)"; fi
 
 JS_TOOLS = testdata/jslint/node_modules
 REACT = testdata/react/node_modules
@@ -87,16 +94,20 @@ OPENAPI = testdata/openapi/node_modules
 $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
 	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
 
-lint-js: $(JS_TOOLS) ## run ESLint and tsc
+lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then echo "skipped: ESLint and tsc, because npm is not installed"; else set -x; \
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
-		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json; fi
+		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
+		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json; fi
 
 sdk: ## join node/web/sdk into node/web/imroute.js
 	$(GO) run ./node/web/internal/bundle
 
 npm: ## write only the npm package to dist/
 	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -npm -version "$(VERSION)"
+
+wheel: ## write only the Python package to dist/
+	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -wheel -version "$(VERSION)"
 
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 dist: ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
@@ -170,14 +181,16 @@ tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 		ln -sf /opt/imroute-s3/bin/weed /usr/local/bin/ || \
 		echo "SeaweedFS could not be installed, so the tests with S3 will be skipped"; fi
 
-tools-react: $(REACT) ## install React, React Native and Hermes's compiler for the tests of node/web
+tools-react: $(REACT) ## install React, the AI SDK, React Native and Hermes's compiler for the tests of node/web
 
 tools-openapi: $(OPENAPI) ## install the generator of the TypeScript client; the test builds the one for Go
 
-tools-python: ## install Ruff and mypy, where there is micromamba
+tools-python: ## install Ruff, mypy and the libraries of the Python tests, where there is micromamba
 	@if command -v micromamba && [ -w /opt ] && [ ! -x $(PYTHON_TOOLS)/bin/mypy ]; then \
 		micromamba create -y -q -p $(PYTHON_TOOLS) --override-channels -c conda-forge ruff=0.16.9 mypy=2.3.0 || \
 		echo "Ruff and mypy could not be installed, so the Python examples will not be checked"; fi
+	@if [ -w $(PYTHON_TOOLS) ]; then \
+		$(PYTHON_TOOLS)/bin/python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore -r $(PYTHON_PACKAGE)/tests/requirements.txt; fi
 
 mutations: ## disable each rule of the program and check that a test fails; about 6 minutes
 	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest

@@ -17,6 +17,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/nodetest"
+	"imroute/testdata/testpython"
 	"imroute/testdata/wait"
 )
 
@@ -76,7 +77,7 @@ func (m *mockModel) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		select {
 		case piece := <-m.pieces:
 			if piece == modelDone {
-				fmt.Fprint(w, "data: [DONE]\n\n")
+				fmt.Fprint(w, "data: "+testpython.Finished+"\n\ndata: [DONE]\n\n")
 			}
 			if piece == modelDone || piece == modelFails {
 				return
@@ -228,5 +229,6 @@ func TestBrowserAssistant(t *testing.T) {
 	model.say("And then", modelFails)
 	second.sees(`[data-seq="4"][aria-busy="false"]`, "And then")
 	second.do(chromedp.Reload())
-	second.holds(question, upTo(200), "Go on.", "And then [The model failed. Please ask again.]")
+	second.holds(question, upTo(200), "Go on.", "And then")
+	second.sees(`[data-seq="4"] .mark`, "incomplete")
 }

@@ -53,3 +53,8 @@ func runReactScript(t *testing.T, name string) {
 		}
 	}
 }
+
+// TestAITransport uses the transport without its hook, in the AI SDK's own Chat.
+func TestAITransport(t *testing.T) {
+	runReactScript(t, "ai.cjs")
+}

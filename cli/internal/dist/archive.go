@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 )
 
 func writeArchive(file, dir string, write func(io.Writer, fs.FS) error) error {
@@ -16,6 +17,25 @@ func writeArchive(file, dir string, write func(io.Writer, fs.FS) error) error {
 		return err
 	}
 	return errors.Join(write(f, os.DirFS(dir)), f.Close())
+}
+
+// archiveFiles writes an archive that has the files in a folder, which may be "".
+func archiveFiles(file, folder string, files map[string][]byte, write func(io.Writer, fs.FS) error) error {
+	work, err := os.MkdirTemp("", "imroute-sdk-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(work)
+	for name, content := range files {
+		path := filepath.Join(work, folder, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, content, 0o644)); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+		return err
+	}
+	return writeArchive(file, work, write)
 }
 
 func writeZip(w io.Writer, files fs.FS) error {

@@ -1,6 +1,6 @@
 // Command dist builds what a release consists of: an archive for each target, a .deb and an .rpm
-// for each Linux target, the npm package, and their checksums. "make dist" runs it in the root of
-// the module.
+// for each Linux target, the npm and Python packages, and their checksums. "make dist" runs it in
+// the root of the module.
 package main
 
 import (
@@ -29,13 +29,24 @@ type release struct {
 // target is a system that imctl is built for.
 type target struct{ os, arch string }
 
+// sdkWriter writes the package of an SDK into the folder out. root is the root of the module.
+type sdkWriter func(root, version, out string) (name string, err error)
+
 func main() {
 	log.SetFlags(0)
 	version := flag.String("version", node.Version, "version of the release, such as v1.2.0")
 	out := flag.String("out", "dist", "folder for the files")
 	npm := flag.Bool("npm", false, "write only the npm package")
+	wheel := flag.Bool("wheel", false, "write only the Python package")
 	flag.Parse()
-	if err := run(*version, *out, *npm, flag.Args()); err != nil {
+	var only []sdkWriter
+	if *npm {
+		only = append(only, writeNPM)
+	}
+	if *wheel {
+		only = append(only, writeWheel)
+	}
+	if err := run(*version, *out, only, flag.Args()); err != nil {
 		log.Fatal("dist: ", err)
 	}
 }
@@ -50,14 +61,14 @@ func numbered(version string) string {
 	return node.Version + "." + version
 }
 
-func run(version, out string, onlyNPM bool, names []string) (err error) {
+func run(version, out string, only []sdkWriter, names []string) (err error) {
 	version = numbered(version)
 	if !validVersion.MatchString(version) {
 		return fmt.Errorf("version %q: want at most 64 letters, digits, dots, hyphens and plus signs", version)
 	}
-	if onlyNPM {
-		name, err := writeNPM(".", version, out)
-		if err == nil {
+	if len(only) > 0 {
+		files, err := writeSDKs(version, out, only...)
+		for _, name := range files {
 			fmt.Println(filepath.Join(out, name))
 		}
 		return err
@@ -85,12 +96,23 @@ func run(version, out string, onlyNPM bool, names []string) (err error) {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
 		}
 	}
-	name, err := writeNPM(".", version, r.out)
+	sdks, err := writeSDKs(version, r.out, writeNPM, writeWheel)
 	if err != nil {
-		return fmt.Errorf("npm package: %w", err)
+		return err
 	}
-	r.files = append(r.files, name)
+	r.files = append(r.files, sdks...)
 	return r.writeChecksums()
+}
+
+func writeSDKs(version, out string, writers ...sdkWriter) (files []string, _ error) {
+	for _, write := range writers {
+		name, err := write(".", version, out)
+		if err != nil {
+			return files, fmt.Errorf("package of an SDK: %w", err)
+		}
+		files = append(files, name)
+	}
+	return files, nil
 }
 
 func parseTargets(names []string) (targets []target, err error) {

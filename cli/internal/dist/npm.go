@@ -13,16 +13,18 @@ var npmFiles = map[string]string{
 	"imroute.js":   "node/web/imroute.js",
 	"imroute.d.ts": "node/web/imroute.d.ts",
 	"README.md":    "node/web/sdk/README.md",
+
+	"ai/index.js":    "node/web/ai/index.js",
+	"ai/index.d.ts":  "node/web/ai/index.d.ts",
+	"ai/chunks.js":   "node/web/ai/chunks.js",
+	"ai/messages.js": "node/web/ai/messages.js",
+	"ai/react.js":    "node/web/ai/react.js",
+	"ai/react.d.ts":  "node/web/ai/react.d.ts",
 }
 
 // writeNPM writes the JavaScript SDK into the folder out, as "npm pack" would, and returns the
 // file's name. root is the root of the module.
 func writeNPM(root, version, out string) (name string, err error) {
-	work, err := os.MkdirTemp("", "imroute-npm-")
-	if err != nil {
-		return "", err
-	}
-	defer os.RemoveAll(work)
 	version = npmVersion(version)
 	files := map[string][]byte{}
 	if files["package.json"], err = npmManifest(version); err != nil {
@@ -33,19 +35,8 @@ func writeNPM(root, version, out string) (name string, err error) {
 			return "", err
 		}
 	}
-	stage := filepath.Join(work, "package")
-	for _, dir := range []string{stage, out} {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return "", err
-		}
-	}
-	for file, content := range files {
-		if err := os.WriteFile(filepath.Join(stage, file), content, 0o644); err != nil {
-			return "", err
-		}
-	}
 	name = "imroute-" + version + ".tgz"
-	return name, writeArchive(filepath.Join(out, name), work, writeTar)
+	return name, archiveFiles(filepath.Join(out, name), "package", files, writeTar)
 }
 
 func npmManifest(version string) ([]byte, error) {
@@ -54,6 +45,7 @@ func npmManifest(version string) ([]byte, error) {
 		Types   string `json:"types"`
 		Default string `json:"default"`
 	}
+	optional := map[string]bool{"optional": true}
 	return json.MarshalIndent(map[string]any{
 		"name":        "imroute",
 		"version":     version,
@@ -61,8 +53,16 @@ func npmManifest(version string) ([]byte, error) {
 		"type":        "module",
 		"main":        "./imroute.js",
 		"types":       "./imroute.d.ts",
-		"exports":     map[string]any{".": conditions{"./imroute.d.ts", "./imroute.js"}, "./package.json": "./package.json"},
-		"engines":     map[string]string{"node": ">=20"},
+		"exports": map[string]any{
+			".":              conditions{"./imroute.d.ts", "./imroute.js"},
+			"./ai":           conditions{"./ai/index.d.ts", "./ai/index.js"},
+			"./ai/react":     conditions{"./ai/react.d.ts", "./ai/react.js"},
+			"./package.json": "./package.json",
+		},
+		// Any version: a range would make npm refuse apps that have another one and never import imroute/ai.
+		"peerDependencies":     map[string]string{"ai": "*", "@ai-sdk/react": "*", "react": "*"},
+		"peerDependenciesMeta": map[string]any{"ai": optional, "@ai-sdk/react": optional, "react": optional},
+		"engines":              map[string]string{"node": ">=20"},
 	}, "", "  ")
 }
 

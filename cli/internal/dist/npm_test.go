@@ -70,6 +70,8 @@ func TestNPMPackage(t *testing.T) {
 	hasFiles(t, filepath.Join(dir, "node_modules", "imroute"), "README.md")
 	must(t, dir, nil, tools+"/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--module", "nodenext", "app.js")
 	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--minify", "--outfile=bundle.js", "own.js")
+	must(t, dir, nil, "node", "--input-type=module", "--eval", `import { ImrouteTransport } from "imroute/ai";`)
+	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--external:react", "--external:ai", "--external:@ai-sdk/react", "imroute/ai/react")
 	const dialed = "ann connection_lost 0"
 	for command, want := range map[string]string{
 		"node --experimental-websocket own.js":    dialed,

@@ -48,6 +48,7 @@ func merge(parts ...map[string]trial) map[string]trial {
 var elsewhere = map[string]string{
 	"how long the key of a deleted message is remembered":           "node/history TestIdleSendersAreRetired",
 	"pieces of a streamed message":                                  "node/internal/history TestLimitOfPieces",
+	"pieces in one call of `/v1/pieces`":                            "node/internal/e2e/pythontest TestPytest",
 	"members that a watcher of a group sees":                        "node/presence TestVeryLargeGroup",
 	"conversations in a page of the list":                           "node/web TestListLimit",
 	"removals of members in progress at a node":                     "node TestLeavesOfAnOutsiderStopNoRemoval",

@@ -1,0 +1,164 @@
+"""The blocking client. It runs an AsyncClient in a thread, which streams need for heartbeats."""
+
+import asyncio
+import functools
+import os
+import threading
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+
+from ._client import AsyncClient
+from ._errors import Error
+from ._stream import AsyncStream
+from ._types import Conversation
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+# By process id, because servers such as Gunicorn fork after the import, and no thread follows.
+_loops: dict[int, asyncio.AbstractEventLoop] = {}
+
+
+def _loop() -> asyncio.AbstractEventLoop:
+    pid = os.getpid()
+    if pid not in _loops:
+        loop = asyncio.new_event_loop()
+        if _loops.setdefault(pid, loop) is loop:
+            threading.Thread(target=loop.run_forever, name="imroute", daemon=True).start()
+        else:
+            loop.close()
+    return _loops[pid]
+
+
+def _wait(call: Coroutine[Any, Any, T]) -> T:
+    future = asyncio.run_coroutine_threadsafe(call, _loop())
+    try:
+        return future.result()
+    finally:
+        future.cancel()  # after Ctrl-C
+
+
+def _blocking(
+    method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
+) -> Callable[Concatenate[Any, P], T]:
+    @functools.wraps(method)
+    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return _wait(method(self._inner, *args, **kwargs))
+
+    return call
+
+
+def _in_loop(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
+    @functools.wraps(method)
+    async def call(inner: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return method(inner, *args, **kwargs)
+
+    return _blocking(call)
+
+
+def _iterating(
+    method: Callable[Concatenate[Any, P], AsyncIterator[T]],
+) -> Callable[Concatenate[Any, P], Iterator[T]]:
+    async def take(items: AsyncIterator[T]) -> T | None:
+        return await anext(items, None)
+
+    @functools.wraps(method)
+    def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
+        items = method(self._inner, *args, **kwargs)
+        while (item := _wait(take(items))) is not None:
+            yield item
+
+    return call
+
+
+class Stream:
+    """An AsyncStream whose methods block."""
+
+    def __init__(self, inner: AsyncStream) -> None:
+        self.seq = inner.seq
+        self.claim = inner.claim
+        self.won = inner.won
+        self._inner = inner
+
+    @property
+    def error(self) -> Error | None:
+        """Why the stream cannot go on, such as a StoppedError."""
+        return self._inner.error
+
+    write = _in_loop(AsyncStream.write)
+    set_data = _blocking(AsyncStream.set_data)
+    end = _blocking(AsyncStream.end)
+    fail = _blocking(AsyncStream.fail)
+    abandon = _in_loop(AsyncStream.abandon)
+    wait_closed = _blocking(AsyncStream.wait_closed)
+    __exit__ = _blocking(AsyncStream.__aexit__)
+
+    def __enter__(self) -> Self:
+        return self
+
+
+class Client:
+    """An AsyncClient whose methods block. Threads and forked processes may share it."""
+
+    def __init__(
+        self,
+        nodes: str | Sequence[str],
+        key: str | None = None,
+        *,
+        tenant: str = "",
+        ca: str | os.PathLike[str] | None = None,
+        timeout: float = 30,
+    ) -> None:
+        self._create = functools.partial(
+            AsyncClient, nodes, key, tenant=tenant, ca=ca, timeout=timeout
+        )
+        self._by_process = {os.getpid(): self._create()}
+
+    @property
+    def _inner(self) -> AsyncClient:
+        pid = os.getpid()
+        return self._by_process.get(pid) or self._by_process.setdefault(pid, self._create())
+
+    def stream(
+        self,
+        conversation: Conversation,
+        *,
+        key: str | None = None,
+        data: Any = None,
+        stoppable_by: str | None = None,
+    ) -> Stream:
+        """Opens a message: see AsyncClient.stream."""
+        opening = self._inner.stream(conversation, key=key, data=data, stoppable_by=stoppable_by)
+        return Stream(_wait(opening))
+
+    close = _blocking(AsyncClient.close)
+    request = _blocking(AsyncClient.request)
+    token = _blocking(AsyncClient.token)
+    send = _blocking(AsyncClient.send)
+    send_live = _blocking(AsyncClient.send_live)
+    stop = _blocking(AsyncClient.stop)
+    edit = _blocking(AsyncClient.edit)
+    set_data = _blocking(AsyncClient.set_data)
+    recall = _blocking(AsyncClient.recall)
+    react = _blocking(AsyncClient.react)
+    unreact = _blocking(AsyncClient.unreact)
+    mark_read = _blocking(AsyncClient.mark_read)
+    history = _iterating(AsyncClient.history)
+    conversations = _blocking(AsyncClient.conversations)
+    room = _blocking(AsyncClient.room)
+    set_room = _blocking(AsyncClient.set_room)
+    delete_room = _blocking(AsyncClient.delete_room)
+    add_member = _blocking(AsyncClient.add_member)
+    remove_member = _blocking(AsyncClient.remove_member)
+    members = _iterating(AsyncClient.members)
+    rooms = _iterating(AsyncClient.rooms)
+    changes = _iterating(AsyncClient.changes)
+    changes_page = _blocking(AsyncClient.changes_page)
+    cursor = _blocking(AsyncClient.cursor)
+    set_cursor = _blocking(AsyncClient.set_cursor)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()

@@ -1,0 +1,164 @@
+"""Requests to a cluster: the choice of a node, and retries."""
+
+import asyncio
+import itertools
+import json
+import os
+import random
+import secrets
+import ssl
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import httpx
+
+from ._errors import Error, UnavailableError, parse_error
+from ._types import Fields
+
+# A stream's author must get past a frozen node before it counts as silent, which takes 7 s.
+_ATTEMPT_TIMEOUT = 2.5
+_MAX_PAUSE = 0.5
+# The work of httpx's pool grows with the square of its requests, so further ones wait outside.
+_MAX_REQUESTS = 16
+
+
+@dataclass(frozen=True)
+class Call:
+    method: str
+    path: str
+    query: Fields = field(default_factory=dict)
+    body: Fields | None = None
+    headers: dict[str, str] = field(default_factory=dict)
+    wait: float = 0  # seconds that a healthy node may hold the request
+    queued: bool = True  # counts against _MAX_REQUESTS
+    repeatable: bool = True
+    check: Callable[[Fields], None] | None = None  # raises for a failure that has status 200
+
+
+def _base_url(address: str) -> str:
+    """A node speaks plain HTTP only on loopback, so that decides a missing scheme."""
+    problem = f"address {address!r}: want a node's admin port, such as https://n1.example.com:7903"
+    try:
+        url = httpx.URL(address if "://" in address else f"https://{address}")
+    except httpx.InvalidURL as error:
+        raise ValueError(problem) from error
+    if url.scheme not in ("http", "https") or not url.host or url.query:
+        raise ValueError(problem)
+    if "://" not in address and url.host in ("localhost", "127.0.0.1", "::1"):
+        url = url.copy_with(scheme="http")
+    return str(url).rstrip("/")
+
+
+def _parse(response: httpx.Response) -> Any:
+    status = response.status_code
+    try:
+        body = response.json()
+        if response.is_success:
+            return body
+        raise parse_error(body["error"], status)
+    except (ValueError, KeyError, TypeError, AttributeError):
+        what = f"{response.url.netloc.decode()} answered {status} {response.text[:200]!r}"
+    if status >= 500 or status in (408, 429):
+        raise UnavailableError("unavailable", what, status)
+    raise Error("bad_response", f"{what}: is that a node's admin port?", status)
+
+
+class Nodes:
+    """Stays with one node until it fails."""
+
+    def __init__(
+        self,
+        addresses: str | Sequence[str],
+        key: str | None,
+        ca: str | os.PathLike[str] | None,
+        timeout: float,
+    ) -> None:
+        if isinstance(addresses, str):
+            addresses = addresses.replace(",", " ").split()
+        self._urls = [_base_url(address.strip()) for address in addresses]
+        if not self._urls:
+            raise ValueError("name at least one node, such as 127.0.0.1:7903")
+        headers = {"Content-Type": "application/json"}
+        if key := (key or "").removeprefix("\ufeff").strip():
+            if not (key.isascii() and key.isprintable()):
+                raise ValueError("the API key has a line break or another character that none has")
+            headers["Authorization"] = f"Bearer {key}"
+        self._current = 0
+        self._caller = secrets.token_hex(16)
+        self._numbers = itertools.count(1)
+        self._timeout = timeout
+        self._slots = asyncio.Semaphore(_MAX_REQUESTS)
+        self._http = httpx.AsyncClient(
+            headers=headers,
+            verify=ssl.create_default_context(cafile=ca),
+            limits=httpx.Limits(max_connections=None, max_keepalive_connections=2 * _MAX_REQUESTS),
+        )
+
+    async def close(self) -> None:
+        await self._http.aclose()
+
+    async def do(self, call: Call) -> Any:
+        """Tries the nodes in turn, until one answers or the client's timeout is over."""
+        if call.method in ("PUT", "DELETE"):  # so that no attempt undoes a later change
+            order = f"{self._caller}-{os.getpid()}:{next(self._numbers)}"
+            call = replace(call, headers={"Imroute-Order": order})
+        failures: list[UnavailableError] = []
+        try:
+            async with asyncio.timeout(self._timeout + call.wait):
+                return await self._retry(call, failures)
+        except TimeoutError:
+            if failures:
+                raise failures[-1] from None
+            raise UnavailableError("timeout", f"no answer within {self._timeout:g} s") from None
+
+    async def _retry(self, call: Call, failures: list[UnavailableError]) -> Any:
+        while True:
+            rounds = len(failures) // len(self._urls)
+            try:
+                async with self._slots if call.queued else nullcontext():
+                    return await self._attempt(call, self._attempt_timeout(call, failures))
+            except UnavailableError as error:
+                if not call.repeatable and error.reason != "unreachable":
+                    raise
+                failures.append(error)
+            await asyncio.sleep(min(0.1 * rounds, _MAX_PAUSE) * random.uniform(0.5, 1))
+
+    def _attempt_timeout(self, call: Call, failures: list[UnavailableError]) -> float:
+        """If all nodes are slow, each round gives them longer."""
+        if not call.repeatable:
+            return self._timeout
+        slow_rounds = sum(error.reason == "timeout" for error in failures) // len(self._urls)
+        return call.wait + _ATTEMPT_TIMEOUT * (1 + slow_rounds)
+
+    async def _attempt(self, call: Call, seconds: float) -> Any:
+        node = self._current
+        try:
+            result = _parse(await self._send(self._urls[node], call, seconds))
+            if call.check:
+                call.check(result)
+            return result
+        except UnavailableError:
+            if self._current == node:  # otherwise another call has moved on already
+                self._current = (node + 1) % len(self._urls)
+            raise
+
+    async def _send(self, url: str, call: Call, seconds: float) -> httpx.Response:
+        content = None
+        if call.body is not None:
+            content = json.dumps(call.body, ensure_ascii=False, allow_nan=False).encode()
+        try:
+            return await self._http.request(
+                call.method,
+                httpx.URL(url + call.path).copy_merge_params(call.query),
+                headers=call.headers,
+                content=content,
+                timeout=httpx.Timeout(seconds, connect=_ATTEMPT_TIMEOUT),
+            )
+        except (httpx.ConnectError, httpx.ConnectTimeout) as error:
+            raise UnavailableError("unreachable", f"{url}: {error!r}") from error
+        except httpx.TimeoutException as error:
+            raise UnavailableError("timeout", f"{url} did not answer") from error
+        except httpx.RequestError as error:
+            raise UnavailableError("unknown", f"{url}: {error!r}") from error

@@ -1,0 +1,120 @@
+"""Sends the pieces and heartbeats of all streams of a client, many in each request."""
+
+import asyncio
+import time
+from dataclasses import dataclass, field
+
+from ._errors import Error, UnavailableError, parse_error
+from ._nodes import Call, Nodes
+from ._types import Fields, payload_fields
+
+_INTERVAL = 0.05
+_HEARTBEAT = 0.7  # also how soon a silent author learns of a stop
+_MAX_OUTAGE = 120
+_BATCH_PIECES = 250
+_BATCH_BYTES = 512 << 10
+_PIECE_BYTES = 32 << 10
+_ENDED_BY_OTHERS = {"stopped", "not_author", "not_found"}
+
+
+@dataclass(eq=False)
+class Outbox:
+    """What one stream has yet to store."""
+
+    address: Fields  # of the message
+    author: str
+    stored: int = 0  # bytes
+    unsent: bytearray = field(default_factory=bytearray)
+    ending: Fields = field(default_factory=dict)  # goes with the last piece
+    error: Error | None = None
+    closed: asyncio.Event = field(default_factory=asyncio.Event)
+    confirmed: float = field(default_factory=time.monotonic)
+    retry_at: float = 0
+
+    def is_due(self, now: float) -> bool:
+        has_news = bool(self.unsent or self.ending)
+        return now >= self.retry_at and (has_news or now - self.confirmed >= _HEARTBEAT)
+
+    def piece(self, size: int) -> Fields:
+        ending = self.ending if size == len(self.unsent) else {}
+        payload = payload_fields(bytes(self.unsent[:size]))
+        append = {"author": self.author, "offset": self.stored} | payload | ending
+        return self.address | {"append": append}
+
+    def confirm(self, size: int, ended: bool) -> None:
+        del self.unsent[:size]
+        self.stored += size
+        self.confirmed = time.monotonic()
+        if ended:
+            self.closed.set()
+
+    def refuse(self, error: Error) -> None:
+        now = time.monotonic()
+        if isinstance(error, UnavailableError):
+            self.retry_at = now + _HEARTBEAT
+            if now - self.confirmed > _MAX_OUTAGE:
+                self.close(error)
+        elif self.error or error.reason in _ENDED_BY_OTHERS:
+            self.close(error)
+        else:  # a successor would meet the same refusal, such as a quota
+            self.error = error
+            self.unsent.clear()
+            self.ending = {"end": True, "incomplete": True}
+
+    def close(self, error: Error) -> None:
+        if not self.closed.is_set():
+            self.error = self.error or error
+            self.closed.set()
+
+
+class PieceSender:
+    """Runs a task for as long as any stream is open."""
+
+    def __init__(self, nodes: Nodes, query: Fields) -> None:
+        self._nodes = nodes
+        self._query = query
+        self._open: list[Outbox] = []
+        self._task: asyncio.Task[None] | None = None
+
+    def add(self, outbox: Outbox) -> None:
+        self._open.append(outbox)
+        if not self._task or self._task.done():
+            self._task = asyncio.create_task(self._run())
+
+    async def close(self) -> None:
+        self._close_streams()
+        if self._task:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    def _close_streams(self) -> None:
+        for outbox in self._open:
+            outbox.close(Error("closed", "the client has stopped sending"))
+
+    async def _run(self) -> None:
+        try:
+            while self._open:
+                self._open = [outbox for outbox in self._open if not outbox.closed.is_set()]
+                now = time.monotonic()
+                due = [outbox for outbox in self._open if outbox.is_due(now)]
+                batches = [due[i : i + _BATCH_PIECES] for i in range(0, len(due), _BATCH_PIECES)]
+                await asyncio.gather(asyncio.sleep(_INTERVAL), *map(self._send, batches))
+        finally:
+            self._close_streams()
+
+    async def _send(self, batch: list[Outbox]) -> None:
+        share = min(_PIECE_BYTES, _BATCH_BYTES // len(batch))
+        sizes = [min(len(outbox.unsent), share) for outbox in batch]
+        pieces = [outbox.piece(size) for outbox, size in zip(batch, sizes, strict=True)]
+        call = Call("POST", "/v1/pieces", self._query, {"pieces": pieces}, queued=False)
+        try:
+            results = (await self._nodes.do(call))["results"]
+        except Error as error:
+            for outbox in batch:
+                outbox.refuse(error)
+            return
+        for outbox, size, piece, result in zip(batch, sizes, pieces, results, strict=True):
+            if "error" in result:
+                outbox.refuse(parse_error(result["error"]))
+            else:
+                outbox.confirm(size, ended="end" in piece["append"])

@@ -1,0 +1,82 @@
+"""A message that is written in pieces."""
+
+from collections.abc import Awaitable, Callable
+from typing import Any, Literal, Self
+
+from ._errors import Error
+from ._pieces import Outbox
+
+Claim = Literal["won", "held", "ended"]
+
+_MAX_BYTES = 1 << 20
+
+
+class AsyncStream:
+    """An open message. `claim` is "won", "held" by another author, or "ended".
+
+    As a context manager, it ends the message, or marks it as incomplete after an exception.
+    """
+
+    def __init__(
+        self, seq: int, claim: Claim, outbox: Outbox, set_data: Callable[[Any], Awaitable[object]]
+    ) -> None:
+        self.seq = seq
+        self.claim = claim
+        self.won = claim == "won"
+        self._outbox = outbox
+        self._set_data = set_data
+
+    @property
+    def error(self) -> Error | None:
+        """Why the stream cannot go on, such as a StoppedError."""
+        return self._outbox.error
+
+    def write(self, piece: str | bytes) -> None:
+        """Adds a piece without waiting for the cluster. Raises `error`, if there is one."""
+        outbox = self._outbox
+        if outbox.error:
+            raise outbox.error
+        if outbox.ending:
+            raise Error("closed", "the stream has ended")
+        encoded = piece.encode() if isinstance(piece, str) else piece
+        if outbox.stored + len(outbox.unsent) + len(encoded) > _MAX_BYTES:
+            raise Error("too_large", f"a streamed message has at most {_MAX_BYTES} bytes")
+        outbox.unsent += encoded
+
+    async def set_data(self, data: Any) -> None:
+        """Replaces the message's data."""
+        if self.error:
+            raise self.error
+        await self._set_data(data)
+
+    async def end(self) -> None:
+        """Returns once the whole text is stored, or raises `error`."""
+        self._outbox.ending = self._outbox.ending or {"end": True}
+        if error := await self.wait_closed():
+            raise error
+
+    async def fail(self) -> None:
+        """Ends the message as incomplete, if it is still open. No successor can take it over."""
+        self._outbox.ending = self._outbox.ending or {"end": True, "incomplete": True}
+        await self.wait_closed()
+
+    def abandon(self) -> None:
+        """Stops sending, so that a successor can take the message over."""
+        self._outbox.close(Error("closed", "the stream was abandoned"))
+
+    async def wait_closed(self) -> Error | None:
+        """Waits until the stream has ended, was stopped or is lost, and returns `error`."""
+        await self._outbox.closed.wait()
+        return self.error
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, kind: object, error: BaseException | None, trace: object) -> None:
+        if error is None:
+            if self.won:
+                await self.end()
+        elif isinstance(error, Exception):
+            await self.fail()
+        else:  # a cancellation, or the process exits
+            self.abandon()

@@ -1,0 +1,205 @@
+"""One of any number of equal processes that answer an assistant's questions."""
+
+import asyncio
+import inspect
+import logging
+import signal
+from collections.abc import Awaitable, Callable, Container
+from contextlib import suppress
+
+from ._backlog import Backlog, Pending
+from ._client import AsyncClient
+from ._errors import Error, NotAuthorError, StoppedError, UnavailableError
+from ._question import Answer, Question
+from ._stream import AsyncStream
+
+_log = logging.getLogger("imroute")
+
+_SAVE_INTERVAL = 1
+_LAST_SAVE_TIMEOUT = 5
+_RETRY_PAUSE = 2
+_RECHECK = 15  # seconds; the feed usually reports sooner what became of another worker's answer
+
+
+class Worker:
+    """Calls `handler` for each question to the user `name` whose answer this worker wins.
+
+    Questions are the stored messages to that user, and those in rooms whose data has
+    {"assistant": name}. The handler is cancelled when its answer is stopped or taken over. If it
+    raises or takes more than `timeout` seconds, the answer ends as incomplete. It must not block
+    the event loop, because a worker that is silent for 7 s counts as dead.
+    """
+
+    def __init__(
+        self,
+        client: AsyncClient,
+        handler: Callable[[Question, Answer], Awaitable[None]],
+        *,
+        name: str = "assistant",
+        concurrency: int = 100,
+        timeout: float = 600,
+    ) -> None:
+        if not isinstance(client, AsyncClient):
+            raise TypeError("a Worker needs an AsyncClient")
+        if not inspect.iscoroutinefunction(handler):
+            raise TypeError(
+                "want a handler like `async def reply(question, answer)`, with no yield"
+            )
+        inspect.signature(handler).bind("question", "answer")
+        if concurrency < 1 or timeout <= 0:
+            raise ValueError("concurrency and timeout must be positive")
+        self._client = client
+        self._handler = handler
+        self._name = name
+        self._timeout = timeout
+        self._backlog = Backlog(client, name)
+        self._slots = asyncio.Semaphore(concurrency)
+        self._stopping = asyncio.Event()
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._busy: set[asyncio.Task[None] | None] = set()  # those that may hold an answer
+        self._failure: BaseException | None = None
+
+    def run(self) -> None:
+        """Serves until SIGTERM or Ctrl-C, and finishes its answers. A second signal exits."""
+        if not _log.hasHandlers():
+            logging.basicConfig(format="%(asctime)s %(levelname)s %(message)s")
+            _log.setLevel(logging.INFO)
+        asyncio.run(self._serve_until_signal())
+
+    async def serve(self) -> None:
+        """Serves until `stop`. If it is cancelled, other workers begin its answers again.
+
+        It outlasts outages, and raises if the cluster refuses it, as for a revoked API key.
+        """
+        self._spawn(self._backlog.follow(lambda pending: self._spawn(self._attend(pending))))
+        self._spawn(self._save_regularly())
+        try:
+            await self._stopping.wait()
+            _log.info("finishing %d answers", len(self._busy))
+            await self._end_tasks(spared=self._busy)
+        finally:
+            self.stop()
+            await self._end_tasks(spared=())
+        if self._failure:
+            raise self._failure
+        with suppress(TimeoutError):
+            await asyncio.wait_for(self._backlog.save(), _LAST_SAVE_TIMEOUT)
+
+    def stop(self) -> None:
+        """Takes no more questions. `serve` returns when the running answers have ended."""
+        self._stopping.set()
+
+    async def _serve_until_signal(self) -> None:
+        loop = asyncio.get_running_loop()
+
+        def on_signal(number: int, frame: object) -> None:
+            signal.signal(number, signal.SIG_DFL)
+            loop.call_soon_threadsafe(self.stop)
+
+        former = {each: signal.signal(each, on_signal) for each in (signal.SIGTERM, signal.SIGINT)}
+        try:
+            async with self._client:
+                await self.serve()
+        finally:
+            for number, handler in former.items():
+                signal.signal(number, handler)
+
+    async def _end_tasks(self, spared: Container[object]) -> None:
+        """Cancels repeatedly, because a library's timeout can swallow a cancellation."""
+        while self._tasks:
+            for task in self._tasks:
+                if task not in spared:
+                    task.cancel()
+            await asyncio.wait(self._tasks, timeout=1)
+
+    def _spawn(self, work: Awaitable[None]) -> None:
+        task = asyncio.ensure_future(work)
+        self._tasks.add(task)
+        task.add_done_callback(self._reap)
+
+    def _reap(self, task: asyncio.Task[None]) -> None:
+        self._tasks.remove(task)
+        if not task.cancelled() and (error := task.exception()):
+            self._failure = self._failure or error
+            self.stop()
+
+    async def _save_regularly(self) -> None:
+        while not self._stopping.is_set():
+            await asyncio.sleep(_SAVE_INTERVAL)
+            await self._backlog.save()
+
+    async def _attend(self, pending: Pending) -> None:
+        """Competes for an answer until it has ended, here or at another worker."""
+        while True:
+            async with self._slots:
+                if pending.settled or self._stopping.is_set():
+                    return
+                pending.news.clear()
+                pause = await self._attempt(pending)
+            if pending.settled or self._stopping.is_set():
+                return
+            with suppress(TimeoutError):
+                async with asyncio.timeout(pause):
+                    await pending.news.wait()
+
+    async def _attempt(self, pending: Pending) -> float:
+        """Returns the seconds until the next attempt."""
+        self._busy.add(asyncio.current_task())
+        try:
+            if await self._compete(pending):
+                self._backlog.settle(pending)
+            return _RECHECK
+        except Error as error:
+            if error.status in (401, 403):
+                raise
+            _log.warning("cannot answer %d of %s: %s", pending.seq, pending.conversation, error)
+            if error.reason in ("forbidden", "bad_request"):
+                self._backlog.settle(pending)
+            return _RETRY_PAUSE
+        finally:
+            self._busy.remove(asyncio.current_task())
+
+    async def _compete(self, pending: Pending) -> bool:
+        """Returns whether the question is settled."""
+        change = await self._backlog.question(pending)
+        if not change:
+            return True
+        conversation = pending.conversation
+        stream = await self._client.stream(
+            conversation,
+            key=f"answer/{conversation.kind}/{conversation.to}/{change.seq}",
+            data={"question": str(change.seq)},
+            stoppable_by=change.user,
+        )
+        if not stream.won:
+            return stream.claim == "ended"
+        await self._write(Question(self._client, self._name, change), stream)
+        error = stream.error
+        if error and (error.status or isinstance(error, NotAuthorError | UnavailableError)):
+            raise error
+        if error and not isinstance(error, StoppedError):
+            _log.warning("answer %d of %s was cut off: %s", stream.seq, conversation, error)
+        return not error or error.reason != "closed"
+
+    async def _write(self, question: Question, stream: AsyncStream) -> None:
+        """Runs the handler for as long as the stream is this worker's."""
+        handling = asyncio.create_task(self._handle(question, stream))
+        try:
+            await stream.wait_closed()
+        finally:
+            stream.abandon()
+            handling.cancel()
+            await asyncio.wait([handling])
+
+    async def _handle(self, question: Question, stream: AsyncStream) -> None:
+        try:
+            async with asyncio.timeout(self._timeout) as deadline:
+                await self._handler(question, Answer(stream, question))
+            if deadline.expired():  # the handler has swallowed its cancellation
+                raise TimeoutError
+            await stream.end()
+        except Exception as error:
+            if not stream.error and not isinstance(error, StoppedError):
+                _log.exception("answer %d of %s failed", stream.seq, question.conversation)
+        finally:
+            await stream.fail()

@@ -1,0 +1,71 @@
+"""Each test has its own tenant in the cluster that node/internal/e2e/pythontest starts.
+
+IMROUTE_NODES has the admin addresses, and IMROUTE_KEY a key with the scope admin.
+"""
+
+import os
+import uuid
+
+import pytest
+from support import Proxy, check_exchange
+
+import imroute
+from imroute._nodes import Nodes
+
+KEY = os.environ.get("IMROUTE_KEY")
+
+
+@pytest.fixture
+def anyio_backend():
+    return "asyncio"
+
+
+@pytest.fixture
+def nodes():
+    return os.environ.get("IMROUTE_NODES") or pytest.skip("IMROUTE_NODES names no admin address")
+
+
+@pytest.fixture
+def tenant():
+    return uuid.uuid4().hex
+
+
+@pytest.fixture
+def client(nodes, tenant):
+    with imroute.Client(nodes, KEY, tenant=tenant, timeout=120) as client:
+        yield client
+
+
+@pytest.fixture
+async def aclient(nodes, tenant):
+    async with imroute.AsyncClient(nodes, KEY, tenant=tenant, timeout=120) as client:
+        yield client
+
+
+@pytest.fixture
+def proxy(nodes):
+    with Proxy(nodes.split(",")[0]) as proxy:
+        yield proxy
+
+
+@pytest.fixture
+def proxied(proxy, nodes, tenant):
+    """A client whose first node is behind the proxy."""
+    with imroute.Client(f"{proxy.address},{nodes}", KEY, tenant=tenant, timeout=120) as client:
+        yield client
+
+
+@pytest.fixture(autouse=True)
+def follows_openapi(monkeypatch):
+    """Checks every successful exchange of every test against openapi.yaml."""
+    responses, send = [], Nodes._send
+
+    async def record(*args):
+        responses.append(response := await send(*args))
+        return response
+
+    monkeypatch.setattr(Nodes, "_send", record)
+    yield
+    for response in responses:
+        if response.is_success:
+            check_exchange(response)

@@ -1,0 +1,160 @@
+import base64
+import json
+import multiprocessing
+import socket
+
+import httpx
+import pytest
+
+import imroute
+from imroute import direct, in_room
+
+SHOP, BOB = direct("shop", "bob"), direct("bob", "shop")
+
+
+def texts(client, conversation=BOB):
+    return [message.text for message in client.history(conversation, after=0)]
+
+
+def test_both_clients_have_the_same_methods():
+    def public(cls):
+        return {name for name in vars(cls) if not name.startswith("_")}
+
+    assert public(imroute.Client) == public(imroute.AsyncClient)
+    assert public(imroute.Stream) == public(imroute.AsyncStream)
+
+
+def test_token(client):
+    token = client.token("ann", send=["group:chat-*"], join=[])
+    claims = json.loads(base64.urlsafe_b64decode(token.split(".")[1] + "=="))
+    assert (claims["sub"], claims["send"], claims["join"]) == ("ann", ["group:chat-*"], [])
+
+
+def test_life_of_a_message(client):
+    assert not client.send_live(SHOP, "anybody?")
+    seq = client.send(SHOP, b"\xff\x00", key="order", data={"n": 1})
+    assert client.send(SHOP, b"\xff\x00", key="order") == seq
+    [first] = client.history(BOB)
+    assert (first.user, first.payload, first.data) == ("shop", b"\xff\x00", {"n": 1})
+
+    client.edit(SHOP, seq, "Grüße 🌍", if_version=first.version)
+    with pytest.raises(imroute.Error) as refusal:
+        client.edit(SHOP, seq, "stale", if_version=first.version)
+    assert refusal.value.reason == "version_mismatch"
+    client.set_data(SHOP, seq, None)
+    client.react(BOB, seq, "👍")
+    client.react(BOB, seq, "a/b")
+    client.unreact(BOB, seq, "a/b")
+    [edited] = client.history(BOB)
+    assert (edited.text, edited.data, edited.reactions) == ("Grüße 🌍", None, {"👍": 1})
+
+    assert [(c.conversation, c.unread) for c in client.conversations("bob")] == [(BOB, 1)]
+    client.mark_read(BOB, seq)
+    assert client.conversations("bob")[0].unread == 0
+    client.recall(SHOP, seq)
+    assert [(m.recalled, m.text) for m in client.history(BOB)] == [(True, "")]
+
+
+@pytest.mark.parametrize("name", ["..", "a/b c?d=%2F#世界"])
+def test_room(client, name):
+    client.set_room(name, access="members", history="all", data={"title": "Refund"})
+    client.set_room(name, announcements=True)
+    assert client.room(name) == imroute.Room(name, "members", "all", True, {"title": "Refund"})
+    client.send(in_room("shop", name), "welcome")
+    client.add_member(name, "ann")
+    assert texts(client, in_room("ann", name)) == ["welcome"]
+    client.remove_member(name, "ann")
+    assert list(client.members(name)) == []
+    client.delete_room(name)
+    assert client.room(name).data is None
+
+
+def test_pages(client, monkeypatch):
+    monkeypatch.setattr("imroute._client._PAGE", 2)
+    names = list("abcde")
+    seqs = [client.send(SHOP, name) for name in names]
+    for name in names:
+        client.add_member("a", name)
+        client.add_member(name, "a")
+    assert texts(client) == names
+    assert [m.text for m in client.history(BOB)] == names[::-1]
+    assert [m.text for m in client.history(BOB, before=seqs[4], limit=3)] == ["d", "c", "b"]
+    assert [member.user for member in client.members("a")] == names
+    assert list(client.rooms()) == names
+    assert [c.text for c in client.changes() if c.type == "message"] == names
+
+
+def test_feed_continues_at_a_cursor(client):
+    client.send(SHOP, "one")
+    feed = client.changes(follow=True)
+    first = next(feed)
+    assert client.cursor("index") is None
+    client.set_cursor("index", first.at)
+    client.send(SHOP, "two")
+    assert next(feed).text == "two"
+    assert [change.text for change in client.changes(client.cursor("index"))] == ["two"]
+    client.set_cursor("index", None)
+    assert client.cursor("index") is None
+
+
+def test_key_of_one_tenant(client, nodes, tenant):
+    request = {"name": tenant, "scopes": ["send", "history"], "tenant": tenant}
+    key = client.request("POST", "/v1/api-keys", request)["key"]
+    with imroute.Client(f" http://{nodes.split(',')[0]}/ ", f"\ufeff{key}\r\n") as bound:
+        with bound.stream(SHOP) as stream:
+            stream.write("hello")
+        bound.set_cursor("index", 0)
+        with pytest.raises(imroute.Error, match="forbidden"):
+            bound.token("ann")
+    assert (texts(client), client.cursor("index")) == (["hello"], 0)
+
+
+@pytest.mark.parametrize("fault", ["lost", "frozen", "gateway"])
+def test_failover_stores_once(proxied, proxy, fault):
+    if fault == "lost":
+        proxy.lose_responses()
+    elif fault == "frozen":
+        proxy.freeze()
+    else:
+        proxy.handle = lambda forward: httpx.Response(502, text="<h1>Bad Gateway</h1>")
+    proxied.send(SHOP, "once")
+    assert texts(proxied) == ["once"]
+
+
+def test_abandoned_attempt_does_not_follow_its_successor(client, proxied, proxy):
+    seq, held = client.send(SHOP, "queued"), []
+    proxy.handle = held.append
+    proxied.edit(SHOP, seq, "running")
+    proxied.edit(SHOP, seq, "done")
+    for forward in held:
+        forward()
+    assert texts(client) == ["done"]
+
+
+def test_other_requests_are_not_repeated(proxied, proxy, tenant):
+    proxy.lose_responses()
+    with pytest.raises(imroute.UnavailableError, match="unknown"):
+        proxied.request("POST", "/v1/messages", {"tenant": tenant, "to": "bob", "payload": "x"})
+
+
+def test_no_node_answers():
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{unused.getsockname()[1]}"
+        with imroute.Client(address, timeout=0.2) as lone, pytest.raises(imroute.UnavailableError):
+            lone.token("ann")
+
+
+@pytest.mark.parametrize("address", ["", " , ", "ws://127.0.0.1:7902", "127.0.0.1:port"])
+def test_bad_address(address):
+    with pytest.raises(ValueError, match="such as"):
+        imroute.Client(address)
+
+
+def test_client_survives_a_fork(client):
+    client.send(SHOP, "parent")
+    context = multiprocessing.get_context("fork")
+    child = context.Process(target=client.send, args=[SHOP, "child"], daemon=True)
+    child.start()
+    child.join(120)
+    assert texts(client) == ["parent", "child"]

@@ -1,0 +1,205 @@
+import asyncio
+from datetime import timedelta
+
+import pytest
+from support import until
+
+import imroute
+from imroute import direct, in_room
+
+pytestmark = pytest.mark.anyio
+
+ANN = direct("ann", "assistant")
+
+
+class Pool:
+    """Workers that echo each question. "slow" waits for `proceed`, and "fail" raises."""
+
+    def __init__(self, client):
+        self.client = client
+        self.calls, self.cancelled, self.prompts, self.tasks = [], [], {}, []
+        self.proceed = asyncio.Event()
+
+    def start(self, **options):
+        worker = imroute.Worker(self.client, self.reply, **options)
+        self.tasks.append(asyncio.create_task(worker.serve()))
+        return worker, self.tasks[-1]
+
+    async def reply(self, question, answer):
+        answer.write(f"re {question.text}")
+        self.prompts[question.text] = [each["content"] for each in await question.prompt()]
+        self.calls.append(question.text)
+        if question.text == "fail":
+            raise RuntimeError("the model has died")
+        if question.text == "slow":
+            try:
+                await self.proceed.wait()
+            except asyncio.CancelledError:
+                self.cancelled.append(question.text)
+                raise
+            await answer.set_data({"sources": []})
+
+    async def answers(self):
+        return [change async for change in self.client.changes() if change.type == "end"]
+
+    async def settled(self):
+        """Waits until the cursor has passed all messages, and returns the answers."""
+        last = max([c.at async for c in self.client.changes() if c.type == "message"])
+
+        async def passed():
+            return (await self.client.cursor("assistant") or 0) >= last
+
+        await until(passed)
+        return await self.answers()
+
+    async def ask(self, text, **options):
+        seq = await self.client.send(ANN, text, **options)
+        await self.settled()
+        return seq
+
+
+@pytest.fixture
+async def pool(aclient, monkeypatch):
+    monkeypatch.setattr("imroute._worker._SAVE_INTERVAL", 0.05)
+    pool = Pool(aclient)
+    yield pool
+    for task in pool.tasks:
+        task.cancel()
+    for result in await asyncio.gather(*pool.tasks, return_exceptions=True):
+        assert not isinstance(result, Exception)
+
+
+async def test_each_waiting_question_gets_one_answer(aclient, pool, monkeypatch):
+    monkeypatch.setattr("imroute._backlog._MAX_PENDING", 8)
+    monkeypatch.setattr("imroute._worker._RECHECK", 0.2)
+    for room in "abcde":
+        await aclient.set_room(room, access="members", data={"assistant": "assistant"})
+    questions = [room + n for room in "abcde" for n in "1234"]
+    await asyncio.gather(*(aclient.send(in_room("ann", q[0]), q) for q in questions))
+    for _ in range(3):
+        pool.start(concurrency=3)
+    answers = await pool.settled()
+    assert sorted((a.to, a.text) for a in answers) == [(q[0], f"re {q}") for q in questions]
+    assert sorted(pool.calls) == questions
+
+
+async def test_what_is_no_question(aclient, pool):
+    await aclient.send(direct("ann", "bob"), "to somebody else")
+    await aclient.send(in_room("ann", "lobby"), "in another room")
+    await aclient.send(ANN, "a remark", data={"answer": False})
+    await aclient.recall(ANN, await aclient.send(ANN, "recalled"))
+    await (await aclient.stream(direct("other-bot", "assistant"))).end()
+    await aclient.send(ANN, "odd", data={"replaces": "²", "question": [1]})
+    await aclient.send(ANN, "odder", data=[7])
+    pool.start()
+    await pool.settled()
+    assert sorted(pool.calls) == ["odd", "odder"]
+
+
+async def test_deploy_cuts_off_nothing(aclient, pool):
+    old, serving = pool.start()
+    seq = await aclient.send(ANN, "slow")
+    await until(lambda: pool.calls)
+    old.stop()
+    await aclient.send(ANN, "next")
+    pool.start()
+    await until(pool.answers)
+    assert not serving.done()
+    pool.proceed.set()
+    await until(serving.done)
+    answers = await pool.settled()
+    assert [(a.text, a.incomplete) for a in answers] == [("re next", False), ("re slow", False)]
+    assert answers[1].data == {"question": str(seq), "sources": []}
+    assert pool.calls == ["slow", "next"]
+
+
+async def test_cursor_stays_before_the_answer_of_a_dead_worker(aclient, pool):
+    _, doomed = pool.start()
+    await aclient.send(ANN, "slow")
+    await until(lambda: pool.calls)
+    await aclient.send(ANN, "quick")
+    await until(pool.answers)
+    doomed.cancel()
+    await until(doomed.done)
+    pool.proceed.set()
+    pool.start()
+    assert [a.text for a in await pool.settled()] == ["re quick", "re slow"]
+    assert pool.calls == ["slow", "quick", "slow"]
+
+
+async def test_stop_cancels_the_handler(aclient, pool):
+    pool.start()
+    seq = await aclient.send(ANN, "slow")
+    await until(lambda: pool.calls)
+    await aclient.stop(ANN, seq + 1)
+    await until(lambda: pool.cancelled)
+    assert [a.stopped for a in await pool.settled()] == [True]
+
+
+async def test_timeout(pool):
+    pool.start(timeout=0.1)
+    await pool.ask("slow")
+    assert [a.incomplete for a in await pool.answers()] == [True]
+
+
+async def test_prompt_has_no_failed_or_replaced_answers(pool):
+    pool.start()
+    pool.start()
+    await pool.ask("one")
+    await pool.ask("fail")
+    typo = await pool.ask("tow")
+    await pool.ask("two", data={"replaces": str(typo)})
+    assert pool.prompts["two"] == ["one", "re one", "fail", "two"]
+    assert [a.incomplete for a in await pool.answers()] == [False, True, False, False]
+    assert pool.calls == ["one", "fail", "tow", "two"]
+
+
+async def test_queued_question_is_read_again(aclient, pool, monkeypatch):
+    monkeypatch.setattr("imroute._backlog._FRESH", 0)
+    await aclient.set_room("desk", data={"assistant": "assistant"})
+    await aclient.send(ANN, "slow")
+    recalled, edited = await aclient.send(ANN, "secret"), await aclient.send(ANN, "tpyo")
+    await aclient.send(in_room("ann", "desk"), "for a person")
+    pool.start(concurrency=1)
+    await until(lambda: pool.calls)
+    await aclient.recall(ANN, recalled)
+    await aclient.edit(ANN, edited, "typo")
+    await aclient.set_room("desk", data={"assistant": None})
+    pool.proceed.set()
+    await pool.settled()
+    assert pool.calls == ["slow", "typo"]
+
+
+async def test_only_the_first_start_skips_old_questions(aclient, pool, monkeypatch):
+    monkeypatch.setattr("imroute._backlog._FIRST_START", timedelta(days=-1))
+    await aclient.send(ANN, "before the assistant existed")
+    worker, serving = pool.start()
+    await pool.settled()
+    worker.stop()
+    await until(serving.done)
+    await aclient.send(ANN, "while all were down")
+    pool.start()
+    await pool.settled()
+    assert pool.calls == ["while all were down"]
+
+
+async def test_void_cursor(aclient, pool):
+    await aclient.send(ANN, "hello")
+    await aclient.set_cursor("assistant", 2**62)
+    pool.start()
+    assert [a.text for a in await until(pool.answers)] == ["re hello"]
+
+
+async def test_key_without_a_scope_stops_the_worker(aclient, nodes, tenant, pool):
+    await aclient.send(ANN, "hello")
+    created = await aclient.request("POST", "/v1/api-keys", {"name": tenant, "scopes": ["history"]})
+    async with imroute.AsyncClient(nodes, created["key"], tenant=tenant) as weak:
+        with pytest.raises(imroute.Error, match="send"):
+            await asyncio.wait_for(imroute.Worker(weak, pool.reply).serve(), 120)
+    pool.start()
+    assert [a.text for a in await pool.settled()] == ["re hello"]
+
+
+async def test_blocking_handler_is_refused(aclient):
+    with pytest.raises(TypeError, match="async def"):
+        imroute.Worker(aclient, lambda question, answer: None)

@@ -1,0 +1,37 @@
+import type { ChatTransport, UIMessage } from "ai";
+import type { Client, Conversation, Message, Thread } from "imroute";
+
+/** What the store knows of a message. `user` tells the assistant from a person. */
+export type ChatMetadata = Pick<Message, "seq" | "user" | "stopped" | "incomplete" | "data">;
+
+/** The user's own messages have the role `user`, and all others `assistant`. */
+export type ChatMessage = UIMessage<ChatMetadata>;
+
+export interface TransportOptions {
+  /** The user who answers. Default: the other user of a direct conversation, and `assistant` in a room. */
+  assistant?: string;
+  /** Ends a request as aborted instead of with a `RestartError`, for callers that resume by themselves. */
+  abortOnRestart?: boolean;
+}
+
+/**
+ * Stores each question in a conversation, and streams the assistant's answer. The `body` of a request reaches
+ * the worker as `data.body`.
+ *
+ * The AI SDK's streams cannot take text back. So when another worker begins an answer again, the request fails
+ * with an error named `RestartError`: set the chat's messages from `load`, and call `resumeStream`.
+ * `useImrouteChat` of `imroute/ai/react` does that for you.
+ */
+export class ImrouteTransport implements ChatTransport<ChatMessage> {
+  /** A string names a user. */
+  constructor(client: Client, conversation: string | Conversation, options?: TransportOptions);
+  readonly thread: Thread;
+  /** Reads the latest messages, without recalled and replaced ones. */
+  load(): Promise<ChatMessage[]>;
+  /** The same at once, while `thread` has a subscriber. */
+  messages(): ChatMessage[];
+  /** The `seq` of the user's last question if its answer is due or growing, while `thread` has a subscriber. */
+  pendingQuestion(): string | undefined;
+  sendMessages: ChatTransport<UIMessage>["sendMessages"];
+  reconnectToStream: ChatTransport<UIMessage>["reconnectToStream"];
+}
