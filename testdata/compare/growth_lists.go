@@ -35,7 +35,8 @@ func (d *desks) prepare(r *rig, s store) (err error) {
 		customer := fmt.Sprint("customer", i)
 		err := d.at.call(http.MethodPut, fmt.Sprintf("groups/group%d/members/%s", i, customer), nil)
 		for turn := 0; turn < *turns && err == nil; turn++ {
-			err = d.at.call(http.MethodPost, "messages", fields{"from": customer, "to": agent(turn), "keep": true, "payload": "hello"})
+			message := fields{"from": customer, "to": agent(turn), "keep": true, "payload": "hello"}
+			err = d.at.call(http.MethodPost, "messages", message)
 		}
 		return err
 	})

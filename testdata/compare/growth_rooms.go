@@ -19,7 +19,8 @@ func importRoom(at node, room string, messages int) error {
 	for range messages / len(page) {
 		for i := range page {
 			page[i] = fields{
-				"key": fresh(), "from": "ann", "kind": "group", "to": room, "time": "2024-05-01T12:00:00Z", "payload": "an old message",
+				"key": fresh(), "from": "ann", "kind": "group", "to": room,
+				"time": "2024-05-01T12:00:00Z", "payload": "an old message",
 			}
 		}
 		if err := at.call(http.MethodPost, "import", fields{"messages": page}); err != nil {

@@ -36,10 +36,13 @@ func TestIndexChangesNoAnswer(t *testing.T) {
 func TestRowsOfAPushAfterAnImport(t *testing.T) {
 	s, d := openDesk(t, 1)
 	d.Import(5000)
-	first := d.Unread()
-	s.scanned.Store(0)
-	if second, rows := d.Unread(), s.scanned.Load(); first != 3 || second != 3 || rows > 3*skipEvery {
-		t.Errorf("%d unread messages, then %d from %d rows", first, second, rows)
+	for range 2 {
+		s.scanned.Store(0)
+		if unread, rows := d.Unread(), s.scanned.Load(); unread != 3 || rows > 3*skipEvery {
+			t.Errorf("%d unread messages from %d rows", unread, rows)
+		}
+		s.skips = newSkips() // after a restart, one count reads all rows
+		d.Unread()
 	}
 }
 

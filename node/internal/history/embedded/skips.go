@@ -10,7 +10,7 @@ import (
 )
 
 // skips remembers long runs of messages that are unread for nobody, because they are imported or recalled. That
-// never changes, so only the first count of unread messages reads such a run.
+// never changes, so such a run is read only once.
 type skips struct {
 	mu   sync.Mutex
 	runs recent.Map[history.At, history.Seq] // from a message of a run, to its earliest known one
@@ -63,6 +63,23 @@ func (s *State) unreadRows(conv hash, last history.At, err *error) iter.Seq2[[]b
 					end = key(rowIndex, []hash{conv}, uint64(run.earliest))
 					break
 				}
+			}
+		}
+	}
+}
+
+// learnImports reads the messages that a committed batch has imported, so that not even the first push must.
+func (s *State) learnImports(b *batch) {
+	left := map[hash]int{} // rows, up to the skip that the batch before has left
+	for i := range b.Fresh {
+		if c := &b.Fresh[i]; c.Imported && c.Seq%skipEvery == 0 {
+			left[b.Places[i].Conversation] += 3 * skipEvery
+		}
+	}
+	for conv, n := range left {
+		for range s.unreadRows(conv, b.Last, new(error)) { // a query meets an error again
+			if n--; n == 0 {
+				break
 			}
 		}
 	}

@@ -330,6 +330,7 @@ func (s *State) Apply(index uint64, at time.Time, ops []history.Op) ([]history.A
 	s.unflushed.Add(uint64(b.b.Len()))
 	s.heads.put(b.Tops, b.last)
 	s.noteUsage(&b.tally)
+	s.learnImports(b)
 	for _, user := range b.lists {
 		s.longLists[user] = true
 	}

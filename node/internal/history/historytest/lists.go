@@ -61,7 +61,9 @@ func (d *Desk) Import(messages int) {
 		}
 		ops = append(ops, o)
 	}
-	d.Apply(ops...)
+	for some := range slices.Chunk(ops, history.StepOps) {
+		d.Apply(some...)
+	}
 }
 
 // ChurnIndex makes random changes after Receive, at first while the store builds its indexes. The total and the

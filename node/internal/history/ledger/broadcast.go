@@ -121,15 +121,23 @@ func (l *Ledger) loadBroadcast(number uint64, value []byte) error {
 	return nil
 }
 
-// takeDeferred returns the entries that the rows of s lack. The batch must write them.
-func (s *session) takeDeferred() (entries []entry) {
-	for ; s.deferred != nil; s.deferred = s.deferred.earlier {
-		s.deferred.of.waiting--
-		if s.deferred.queued {
-			entries = append(entries, s.deferred.of.Entry)
+// deferredEntries returns the last entries of a queue, which its rows lack.
+func (s *session) deferredEntries() (entries []entry) {
+	for d := s.deferred; d != nil; d = d.earlier {
+		if d.queued {
+			entries = append(entries, d.of.Entry)
 		}
 	}
 	slices.Reverse(entries)
+	return entries
+}
+
+// takeDeferred is deferredEntries for a batch that writes them.
+func (s *session) takeDeferred() []entry {
+	entries := s.deferredEntries()
+	for ; s.deferred != nil; s.deferred = s.deferred.earlier {
+		s.deferred.of.waiting--
+	}
 	return entries
 }
 

@@ -83,7 +83,8 @@ func (r *rig) fleetOps(random *rand.Rand) (ops []Op) {
 		switch s := sub(pick(random, "all", "#", "own", "$share/g/all"), 1); random.IntN(8) {
 		case 0, 1:
 			change := pick(random, Command{Subscribe: &Subscribe{Subscription: s}}, Command{Unsubscribe: &s})
-			open := Open{Expiry: Never, CleanStart: random.IntN(8) == 0, Will: &Will{Message: publishOf(text("all", "will")).Message}}
+			will := &Will{Message: publishOf(text("all", "will")).Message}
+			open := Open{Expiry: Never, CleanStart: random.IntN(8) == 0, Will: will}
 			ops = append(ops, r.openOp(id, open), r.op(id, change))
 		case 2, 3:
 			ops = append(ops, r.op(id, Command{Close: &Close{Expiry: Never, SendWill: true}}))
