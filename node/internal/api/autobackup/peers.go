@@ -69,9 +69,7 @@ func (s *Scheduler) exchange(ctx context.Context) (complete bool) {
 		asking.Go(func() {
 			r, known := Report{}, !up && clock.Now()-s.readyAt > silenceTimeout
 			if up {
-				if answer, err := s.cfg.Exchange(ctx, id, own); err == nil {
-					r, known = answer, !answer.starting()
-				}
+				r, known = s.ask(ctx, id, own)
 			}
 			s.notePeer(id, r)
 			if !known {
@@ -82,6 +80,16 @@ func (s *Scheduler) exchange(ctx context.Context) (complete bool) {
 	asking.Wait()
 	s.dropFormerMembers(members)
 	return !missing.Load()
+}
+
+// ask returns a peer's report, and whether that tells all about its backups.
+func (s *Scheduler) ask(ctx context.Context, id wire.NodeID, own Report) (_ Report, known bool) {
+	answer, err := s.cfg.Exchange(ctx, id, own)
+	if err != nil {
+		// Releases up to 0.4.0 refuse the call, and make no backups.
+		return Report{}, wire.ErrorOf(err, wire.Internal).Code == wire.Refused
+	}
+	return answer, !answer.starting()
 }
 
 func (s *Scheduler) dropFormerMembers(members map[wire.NodeID]bool) {

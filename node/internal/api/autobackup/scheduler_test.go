@@ -32,6 +32,7 @@ type cluster struct {
 	t      *testing.T
 	places [4]*place
 	stops  [4]func()
+	older  wire.NodeID // runs a release without automatic backups
 
 	mu         sync.Mutex
 	running    [4]*Scheduler
@@ -42,13 +43,14 @@ type cluster struct {
 
 type place struct {
 	*cluster
-	has  []time.Time
-	full bool
+	has     []time.Time
+	full    bool
+	listErr error
 }
 
-func (p *place) List(context.Context, string) (has []time.Time, _ error) {
-	p.locked(func() { has = slices.Clone(p.has) })
-	return has, nil
+func (p *place) List(context.Context, string) (has []time.Time, err error) {
+	p.locked(func() { has, err = slices.Clone(p.has), p.listErr })
+	return has, err
 }
 
 func (p *place) Save(ctx context.Context, _ string, at time.Time, _ io.Reader, _ int64) error {
@@ -95,6 +97,9 @@ func (c *cluster) config(self wire.NodeID) Config {
 			peer := c.node(to)
 			if peer == nil {
 				return Report{}, errors.New("down")
+			}
+			if to == c.older {
+				return Report{}, wire.Errorf(wire.Refused, "unknown kind of call")
 			}
 			theirs, err := peer.Answer(ctx, self, &own)
 			return *theirs, err
@@ -203,6 +208,31 @@ func TestOneWorkingPlaceIsEnough(t *testing.T) {
 		c.after(period+period/2, 2)
 		if st := c.node(2).Status(); len(st.Problems) != 0 || len(st.Hints) != 1 {
 			c.t.Errorf("the node with the full folder reports %+v", st)
+		}
+	})
+}
+
+func TestOlderReleaseDelaysNoBackup(t *testing.T) {
+	withBothPlaces(t, func(c *cluster) {
+		c.older, c.places[1] = 1, nil
+		c.start(1, 2, 3)
+		c.after(20*period+period/2, 21)
+	})
+}
+
+func TestBriefOutageRevivesNoFormerFailure(t *testing.T) {
+	withBothPlaces(t, func(c *cluster) {
+		c.places[2] = &place{cluster: c, full: true}
+		c.start(2, 3)
+		c.after(period/2, 1)
+		c.start(1) // node 2 gets no further turn
+		c.after(period, 2)
+		c.locked(func() { c.places[2].listErr = errors.New("unreachable") })
+		c.after(period, 3)
+		c.locked(func() { c.places[2].listErr = nil })
+		c.after(period/3, 3)
+		if st := c.node(2).Status(); len(st.Problems)+len(st.Hints) > 0 {
+			c.t.Errorf("%+v", st)
 		}
 	})
 }

@@ -58,6 +58,9 @@ func (s *Scheduler) noteList(backups []time.Time, err error) {
 	s.own.Listed, s.listErr = true, err
 	switch {
 	case err != nil:
+		if s.failureSince(s.own, s.newestLocked()) == 0 {
+			s.saveErr = nil // a later backup has made up for it
+		}
 		s.failLocked()
 	case len(backups) == 0:
 		s.own.Newest = 0
