@@ -48,13 +48,17 @@ func (m *Member) Inherited() raftfsm.Inherited {
 	if m.Table.FeatureLevel() >= raftfsm.TrustFeatureLevel {
 		return m.Table.Settings().Inherited
 	}
-	secrets := m.self.Secrets()
-	public, _ := secrets.public() // Enter has checked the key file
+	in, _ := m.self.Secrets().inherited() // Enter has checked the key file
+	return in
+}
+
+func (s *Secrets) inherited() (raftfsm.Inherited, error) {
+	public, err := s.public()
 	in := raftfsm.Inherited{Admin: public.Admin, Login: public.Login}
-	if login, err := auth.ParseKeys([]byte(secrets.ClientKeys)); err == nil {
+	if login, err := auth.ParseKeys([]byte(s.ClientKeys)); err == nil {
 		in.LoginID = login[0].ID
 	}
-	return in
+	return in, err
 }
 
 // checkJoinerFormat refuses a joiner of format 1, which could not connect to any member afterwards.

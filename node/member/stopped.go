@@ -17,52 +17,65 @@ import (
 	"imroute/raftfsm/store"
 )
 
-// ReadStopped returns the table of a stopped node, and a backup of its conversations with its size, which
-// may be 0. The node cannot start until the stream is closed.
+// ReadStopped reads the data folder of a stopped node, which cannot start until the result is closed.
 //
 // It recovers a scratch copy of the folder, so every entry of the logs counts. In the folder itself, that
 // would apply entries that the cluster may still replace.
-func ReadStopped(ctx context.Context, data string, log *slog.Logger) (*raftfsm.FSM, io.ReadCloser, int64, error) {
+func ReadStopped(ctx context.Context, data string, log *slog.Logger) (*Stopped, error) {
 	dir, err := openStopped(data)
 	if err != nil {
-		return nil, nil, 0, err
+		return nil, err
 	}
-	s := &stopped{ReadCloser: io.NopCloser(strings.NewReader("")), dir: dir}
+	s := &Stopped{ReadCloser: io.NopCloser(strings.NewReader("")), dir: dir}
 	if err := s.read(ctx, log); err != nil {
-		return nil, nil, 0, errors.Join(err, s.Close())
+		return nil, errors.Join(err, s.Close())
 	}
-	return s.table, s, s.size, nil
+	return s, nil
 }
 
-// stopped is the content of a stopped node's folder. It reads as the backup of the conversations.
-type stopped struct {
+// Stopped is the content of a stopped node's folder. It reads as the backup of the conversations.
+type Stopped struct {
 	io.ReadCloser
-	size    int64
-	table   *raftfsm.FSM
+	Size  int64 // of that backup; may be 0
+	Table *raftfsm.FSM
+
 	dir     *datadir.Dir
 	scratch string
 }
 
-func (s *stopped) Close() error {
+// Inherited is like Member.Inherited.
+func (s *Stopped) Inherited() (raftfsm.Inherited, error) {
+	if s.Table.FeatureLevel() >= raftfsm.TrustFeatureLevel {
+		return s.Table.Settings().Inherited, nil
+	}
+	secrets, err := loadSecrets(s.dir)
+	if err != nil {
+		return raftfsm.Inherited{}, err
+	}
+	return secrets.inherited()
+}
+
+// Close deletes the scratch copy, and unlocks the folder.
+func (s *Stopped) Close() error {
 	return errors.Join(s.ReadCloser.Close(), os.RemoveAll(s.scratch), s.dir.Close())
 }
 
-func (s *stopped) read(ctx context.Context, log *slog.Logger) error {
+func (s *Stopped) read(ctx context.Context, log *slog.Logger) error {
 	if err := s.makeScratch(ctx); err != nil {
 		return fmt.Errorf("cannot make a scratch copy of the logs: %w", err)
 	}
 	self := s.dir.ID()
-	s.table = raftfsm.NewFSM(raftfsm.FSMConfig{Logger: log, Fatal: func(error) {}}) // the store returns its error
-	routing := store.Config{Dir: filepath.Join(s.scratch, "raft"), RequireState: true, Local: self, FSM: s.table, Logger: log}
+	s.Table = raftfsm.NewFSM(raftfsm.FSMConfig{Logger: log, Fatal: func(error) {}}) // the store returns its error
+	routing := store.Config{Dir: filepath.Join(s.scratch, "raft"), RequireState: true, Local: self, FSM: s.Table, Logger: log}
 	voter := store.Member{ID: self, Voter: true}
 	found, err := store.Recover(routing, []store.Member{voter}, nil)
 	if err != nil {
 		return err
 	}
 	switch {
-	case s.table.ClusterID() == 0:
+	case s.Table.ClusterID() == 0:
 		return errors.New("this node has not received the state of its cluster: use the folder of another node")
-	case len(s.table.Settings().History) == 0:
+	case len(s.Table.Settings().History) == 0:
 		return nil
 	case !s.hasCopy():
 		return errors.New("this node has no copy of the stored conversations: use the folder of a voter")
@@ -73,18 +86,18 @@ func (s *stopped) read(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return fmt.Errorf("stored conversations: %w", err)
 	}
-	s.ReadCloser, s.size = backup, size
+	s.ReadCloser, s.Size = backup, size
 	return nil
 }
 
 // hasCopy does not rely on datadir.History, which is written some time after the first message.
-func (s *stopped) hasCopy() bool {
+func (s *Stopped) hasCopy() bool {
 	_, err := os.Stat(s.dir.HistoryDir())
 	return !errors.Is(err, os.ErrNotExist)
 }
 
 // makeScratch prefers the node's own disk, where most files can be linked. That disk may be full, however.
-func (s *stopped) makeScratch(ctx context.Context) (err error) {
+func (s *Stopped) makeScratch(ctx context.Context) (err error) {
 	s.scratch = filepath.Join(s.dir.Path(), "backup.tmp")
 	if err := os.RemoveAll(s.scratch); err != nil { // left by a process that was killed
 		return err
@@ -101,7 +114,7 @@ func (s *stopped) makeScratch(ctx context.Context) (err error) {
 	return s.fillScratch(ctx)
 }
 
-func (s *stopped) fillScratch(ctx context.Context) error {
+func (s *Stopped) fillScratch(ctx context.Context) error {
 	err := cloneTree(ctx, s.dir.RaftDir(), filepath.Join(s.scratch, "raft"))
 	if err != nil || !s.hasCopy() {
 		return err

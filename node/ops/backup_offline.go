@@ -80,9 +80,13 @@ func checkConversations(r io.Reader, size int64) error {
 
 // BackupStopped is Ops.Backup for the data folder of a stopped node. See member.ReadStopped.
 func BackupStopped(ctx context.Context, data string, log *slog.Logger) (io.ReadCloser, int64, error) {
-	table, conversations, size, err := member.ReadStopped(ctx, data, log)
+	folder, err := member.ReadStopped(ctx, data, log)
 	if err != nil {
 		return nil, 0, err
 	}
-	return headOf(table, table.Settings().Inherited, time.Now()).stream(conversations, size)
+	inherited, err := folder.Inherited()
+	if err != nil {
+		return nil, 0, errors.Join(err, folder.Close())
+	}
+	return headOf(folder.Table, inherited, time.Now()).stream(folder, folder.Size)
 }
