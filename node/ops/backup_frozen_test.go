@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/raftfsm"
@@ -46,5 +47,18 @@ func TestFrozenBackupHead(t *testing.T) {
 			k.Tenant != "acme" || !k.OneTenant || k.Scopes != wire.ScopeSend|wire.ScopeHistory {
 			t.Errorf("%s: key %+v", file, k)
 		}
+	}
+}
+
+// The sample is an automatic backup of a cluster with PostgreSQL, so it has only a head.
+func TestFrozenBackupWithTime(t *testing.T) {
+	backup, err := os.ReadFile("../../testdata/formats/7/backup-time/head")
+	if err != nil {
+		t.Fatal(err)
+	}
+	made := time.Date(2026, 12, 29, 16, 48, 3, 0, time.UTC)
+	want := BackupInfo{Cluster: "040377741f220818", Made: made, FeatureLevel: 12, Database: true}
+	if got, err := CheckBackup(bytes.NewReader(backup)); err != nil || got != want {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
