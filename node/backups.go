@@ -46,6 +46,9 @@ func (b Backups) validate() error {
 
 // newBackups needs n.ops.
 func (n *Node) newBackups() *autobackup.Scheduler {
+	if n.cfg.Backups.To != nil && n.cfg.Store != "" {
+		n.log.Warn("automatic backups lack the stored conversations: back up their database with its own tools")
+	}
 	return autobackup.New(autobackup.Config{
 		Place: n.cfg.Backups.To,
 		Every: cmp.Or(n.cfg.Backups.Every, 24*time.Hour),
