@@ -102,12 +102,13 @@ async function editsAndReactions() {
   assert.deepEqual(await ann.client.reactors("bob", seq, "👍", { after: "ann" }), ["bob"]);
 
   await assert.rejects(bob.thread.edit(seq, "mine"), { reason: "forbidden" });
-  await assert.rejects(ann.thread.edit(seq, new Uint8Array(2 << 20)), { reason: "too_large" });
   await assert.rejects(ann.thread.react("99", "👍"), { reason: "gone" });
   for (const key of ["", "x".repeat(65), "a\nb", "\ud83d"]) await assert.rejects(ann.thread.react(seq, key), { reason: "bad_request" });
 
   await ann.thread.recall(seq);
   await until(() => assert.deepEqual([bob.last().text, bob.last().edited, bob.last().reactions], ["", null, []]));
+  // Last, because on a busy machine the encoding can outlast the idle time of the sessions.
+  await assert.rejects(ann.thread.edit(seq, new Uint8Array(2 << 20)), { reason: "too_large" });
 }
 
 async function streamsThatFail() {
