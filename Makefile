@@ -30,7 +30,7 @@ SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_
 # node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/e2e/upgradetest ./node/internal/e2e/examplestest \
 	./node/internal/e2e/guidestest ./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest \
-	./node/internal/e2e/pythontest)
+	./node/internal/e2e/pythontest ./node/internal/e2e/movetest)
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
 LONG_TESTS = "-race -tags pebblegozstd -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
 	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)"

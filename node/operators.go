@@ -52,13 +52,20 @@ func (n *Node) apiBackend() wholeBackend {
 		*chat.Calls
 	}{
 		n.ops,
-		&backends.API{Clients: n.sessions, Store: n.stored, Now: n.wall.Now, MaxPayload: n.cfg.MaxPayload},
+		n.mqttCalls(),
 		n.chatCalls(),
 	}
 }
 
+func (n *Node) mqttCalls() *backends.API {
+	return &backends.API{Clients: n.sessions, Store: n.stored, Now: n.wall.Now, MaxPayload: n.cfg.MaxPayload}
+}
+
 func (n *Node) chatCalls() *chat.Calls {
-	return &chat.Calls{Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen}
+	return &chat.Calls{
+		Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen,
+		ExportMQTT: n.mqttCalls().ExportMQTT,
+	}
 }
 
 // openAdmin starts the API.

@@ -23,8 +23,9 @@ on every node.`,
 		Use: "unblock USER OTHER", Short: "End a block",
 		Long: `Unblock lets the messages of OTHER reach USER again. Those sent during the block never arrive.`,
 	})
-	c := kit.Group("user", "Show and change whom a user blocks", block, unblock, newUserBlockedCmd(a, &tenant))
-	c.SuggestFor = []string{"block", "unblock", "blocked"}
+	c := kit.Group("user", "Show and change whom a user blocks; export a user's data",
+		block, unblock, newUserBlockedCmd(a, &tenant), newUserExportCmd(a, &tenant))
+	c.SuggestFor = []string{"block", "unblock", "blocked", "export"}
 	flagkind.Text(c.PersistentFlags(), &tenant, "tenant", "", "tenant of the users")
 	return c
 }

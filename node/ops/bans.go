@@ -7,17 +7,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
+	"imroute/node/internal/api/chat"
 	"imroute/raftfsm"
 )
-
-func banInfo(b raftfsm.Ban) admin.Ban {
-	out := admin.Ban{Client: b.Client.ID, Tenant: b.Client.Tenant, Reason: b.Reason}
-	if b.EndsUnix != 0 {
-		ends := time.Unix(b.EndsUnix, 0).UTC()
-		out.Ends = &ends
-	}
-	return out
-}
 
 // Ban has the cluster agree on a ban. Each node then closes the sessions that it holds.
 func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
@@ -37,7 +29,7 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 		defer cancel()
 		_ = o.Everywhere(wait, r.Index)
 	}
-	out := banInfo(b)
+	out := chat.BanOf(b)
 	for {
 		out.Connected = nil
 		for _, d := range o.Table.Devices(client, nil) {
@@ -73,7 +65,7 @@ func (o *Ops) Bans(ctx context.Context, tenant *string) ([]admin.Ban, error) {
 	var out []admin.Ban
 	for _, b := range o.Table.Bans() {
 		if tenant == nil || b.Client.Tenant == *tenant {
-			out = append(out, banInfo(b))
+			out = append(out, chat.BanOf(b))
 		}
 	}
 	return out, nil

@@ -3,11 +3,9 @@ package ops
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"math"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
@@ -64,14 +62,6 @@ func refusalOf(a history.Answer) error {
 	return &wire.Error{Code: a.Code}
 }
 
-// kindOf is the kind of a conversation as the API names it.
-func kindOf(k wire.Kind) wire.Kind {
-	if k == wire.ToClient {
-		return wire.ToUser
-	}
-	return k
-}
-
 func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint64) (admin.ConversationList, error) {
 	out := admin.ConversationList{User: user.ID, Tenant: user.Tenant}
 	r, err := o.askHistory(ctx, history.SyncQuery{Tenant: user.Tenant, User: user.ID, Since: history.At(since), Groups: since > 0})
@@ -85,10 +75,7 @@ func (o *Ops) Conversations(ctx context.Context, user wire.ClientID, since uint6
 	}
 	out.At, out.Reset = uint64(r.At), r.Void
 	for _, h := range r.Heads {
-		out.Conversations = append(out.Conversations, admin.Conversation{
-			Kind: kindOf(h.To.Kind), With: h.To.Name, Last: uint64(h.Seq), Read: uint64(h.Read), Seen: uint64(h.Seen), Unread: uint32(h.Unread),
-			Left: h.Left, Data: admin.JSON(h.Room.Data), Muted: h.Muted, OwnData: h.OwnData,
-		})
+		out.Conversations = append(out.Conversations, chat.ConversationOf(h))
 	}
 	if err != nil || since == 0 {
 		return out, err
@@ -109,7 +96,7 @@ func (o *Ops) Messages(ctx context.Context, of admin.ConversationRef, q admin.Me
 			WithHint("`imctl group add %s %s` makes a lasting member, who can read later messages", admin.ShellWord(of.With), admin.ShellWord(of.User))
 	}
 	for i := range r.Changes {
-		out.Messages = append(out.Messages, stored(&r.Changes[i]))
+		out.Messages = append(out.Messages, chat.MessageOf(&r.Changes[i]))
 	}
 	return out, err
 }
@@ -123,25 +110,6 @@ func queryOf(of admin.ConversationRef, q admin.MessageQuery) history.Query {
 		Tenant: of.Tenant, User: of.User, With: with,
 		Before: history.Seq(q.Before), After: history.Seq(q.After), Forward: q.Forward, Limit: q.Limit,
 	}
-}
-
-func stored(c *history.Change) admin.StoredMessage {
-	m := admin.StoredMessage{Seq: uint64(c.Seq), At: uint64(c.At), Time: history.SentAt(c).UTC(), From: c.From, Recalled: c.Gone, Imported: c.Imported}
-	m.Version = uint64(history.VersionOf(c))
-	addState(&m, c.State)
-	m.Data = admin.JSON(c.Data)
-	_, payload := c.Content()
-	switch {
-	case c.Gone:
-	case utf8.Valid(payload):
-		m.Payload = new(string(payload))
-	default:
-		m.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
-	}
-	for _, r := range c.Refs {
-		m.Refs = append(m.Refs, admin.MessageRef{Kind: kindOf(r.Kind), With: r.To, Seq: r.Seq})
-	}
-	return m
 }
 
 func (o *Ops) Recall(ctx context.Context, of admin.ConversationRef, seq uint64) error {
@@ -290,19 +258,5 @@ func (o *Ops) recallAll(ctx context.Context, op history.Op) (n uint32, err error
 		}
 		n += uint32(len(own))
 		q.Before = r.Changes[0].Seq
-	}
-}
-
-// addState adds what revisions have made of a message. s may be nil.
-func addState(m *admin.StoredMessage, s *history.State) {
-	if s == nil {
-		return
-	}
-	m.Open, m.Incomplete, m.Stopped = s.Open, s.Incomplete, s.Stopped
-	if s.Edited != 0 {
-		m.Edited = time.UnixMilli(s.Edited).UTC()
-	}
-	for _, r := range s.Reactions {
-		m.Reactions = append(m.Reactions, admin.Reaction(r))
 	}
 }

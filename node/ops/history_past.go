@@ -8,6 +8,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/chat"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
@@ -100,7 +101,7 @@ func (o *Ops) addPast(ctx context.Context, list *admin.ConversationList, since h
 	entry := func(to history.Address, left bool) *admin.Conversation {
 		if _, listed := index[to]; !listed {
 			index[to] = len(list.Conversations)
-			list.Conversations = append(list.Conversations, admin.Conversation{Kind: kindOf(to.Kind), With: to.Name, Left: left})
+			list.Conversations = append(list.Conversations, admin.Conversation{Kind: chat.KindOf(to.Kind), With: to.Name, Left: left})
 		}
 		return &list.Conversations[index[to]]
 	}
@@ -153,7 +154,7 @@ func (o *Ops) addFormer(ctx context.Context, page *admin.MessagePage, q admin.Me
 			After: after, Before: before, Forward: forward, Limit: q.Limit,
 		})
 		for i := range r.Changes {
-			page.Messages = append(page.Messages, stored(&r.Changes[i]))
+			page.Messages = append(page.Messages, chat.MessageOf(&r.Changes[i]))
 		}
 		if err != nil || len(page.Messages) > 0 {
 			return err

@@ -68,6 +68,10 @@ var endpoints = map[string]endpoint{
 	"GET /v1/routes":       {summary: "One page of the routing table", out: admin.RoutePage{}, query: []string{"node", "tenant", "prefix", "cursor", "limit:integer", "since:boolean"}},
 	"GET /v1/routes/stats": {summary: "Statistics of the routing table", out: admin.RouteStats{}},
 	"GET /v1/routes/watch": {summary: "Follow the table: one RouteEvent per line. The last one, event end, gives the reason, such as a revoked or expired API key", content: "application/x-ndjson", line: admin.RouteEvent{}, statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"tenant", "client", "prefix"}},
+	"GET /v1/users/{user}/export": {
+		summary: "All that is stored of a user: one ExportLine per line. The last line of a complete export has the type end",
+		content: "application/x-ndjson", line: admin.ExportLine{}, query: []string{"tenant"}, chat: true,
+	},
 	"GET /v1/trace": {
 		summary: "What becomes of the messages from and to a client, of its logins and their ends: one TraceStep a line, for some seconds. The last line, event end, says why the trace ends",
 		content: "application/x-ndjson", line: admin.TraceStep{}, statuses: []int{200, 400, 401, 403, 429, 503}, query: []string{"!client", "tenant", "seconds:integer"}, with: "client=bob",
@@ -94,7 +98,7 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}":      {summary: "Replace the payload of a message that the user has sent", query: []string{"tenant"}, in: admin.EditRequest{}, out: done{}, example: `{"payload":"hello again"}`},
 
 	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append":            {summary: "Add a piece to an open message of the user, end it, or stop it", query: []string{"tenant"}, in: admin.AppendRequest{}, out: done{}, example: `{"offset":5,"payload":" world","end":true}`},
-	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data":               {summary: "Replace the data of a message that the user has sent", query: []string{"tenant"}, in: admin.DataRequest{}, required: []string{"data"}, out: done{}, example: `{"data":{"sources":["faq"]}}`},
+	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data":               {summary: "Replace the data of a message that the user has sent", query: []string{"tenant"}, in: admin.DataRequest{}, required: []string{"data"}, out: done{}, example: `{"data":{"sources":["faq"]}}`, chat: true},
 	"GET /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions":          {summary: "One page of who has reacted to a message", query: []string{"key", "cursor", "limit:integer", "tenant"}, out: admin.ReactionPage{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}":    {summary: "Set a reaction of the user", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}": {summary: "Remove a reaction of the user", query: []string{"tenant"}, out: done{}},

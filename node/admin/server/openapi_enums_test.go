@@ -27,6 +27,7 @@ func enums(t *testing.T) []enum {
 	steps := slices.Concat(beside("../trace/trace.go", "Received"), beside("types_trace.go", "TraceBegan"), []string{admin.EventHeartbeat, admin.EventEnd})
 	return []enum{
 		{"History", "Which messages the members of a group can read", beside("groups.go", "HistoryJoined"), "Change.history GroupChange.history GroupSettings.history"},
+		{"ExportType", "What a line of an export is", beside("export.go", "ExportTypeUser"), "ExportLine.type"},
 		{"Access", "Who may enter a group", beside("groups.go", "AccessOpen"), "GroupChange.access GroupDefault.access GroupDefaults.access GroupSettings.access"},
 		{"Ack", "The acknowledgement that a sender waits for", beside("types_clients.go", "AckNone"), "SendRequest.ack SendManyRequest.ack TraceStep.ack"},
 		{"AssignPolicy", "How a node is chosen for a client", strings.Fields("min-clients round-robin hash"), "Assignment.policy"},
@@ -35,7 +36,7 @@ func enums(t *testing.T) []enum {
 		{"ClusterHealth", "The state of the cluster", beside("types_cluster.go", "HealthOK"), "ClusterStatus.health"},
 		{"CodeName", "The name of a result, or of the reason why a session ended", codeNames(), "SendResult.result Incident.reason"},
 		{"Consistency", "How current an answer is", beside("types_routes.go", "Linearizable"), "?consistency Route.consistency"},
-		{"ConversationKind", "Whom a conversation is with", strings.Fields("user group"), "{kind} AddressedPiece.kind Change.kind Conversation.kind ImportedMessage.kind MessagePage.kind MessageRef.kind"},
+		{"ConversationKind", "Whom a conversation is with", strings.Fields("user group"), "{kind} AddressedPiece.kind Change.kind Conversation.kind ExportLine.kind ImportedMessage.kind MessagePage.kind MessageRef.kind"},
 		{"DifferenceKind", "How sessions differ from the table", beside("types_routes.go", "RowWithoutSession"), "Difference.kind"},
 		{"DuplicateLogin", "What a second login with the same id does", beside("types_cluster.go", "DuplicateReplace"), "Settings.duplicate_login SettingsChange.duplicate_login"},
 		{"ErrorReason", "The kind of an error", statuses, "ErrorBody.error.reason PieceError.reason RouteEvent.status TraceStep.status"},

@@ -79,6 +79,7 @@ var operationIDs = map[string]string{
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}": "removeReaction",
 
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/preferences": "setPreferences",
+	"GET /v1/users/{user}/export":                                  "exportUser",
 	"GET /v1/users/{user}/unread":                                  "getUnread",
 	"POST /v1/import":                                              "importMessages",
 

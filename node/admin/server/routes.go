@@ -111,6 +111,7 @@ func table() []route {
 		{method: del, path: reactionsPath + "/{key}", query: "tenant", scope: history, action: "message.unreact", handle: setReaction(false)},
 		{method: put, path: conversationPath + "/{seq}/read", query: "tenant", scope: history, action: "message.read", handle: ofMessage(Backend.MarkRead)},
 		{method: del, path: "/v1/users/{user}/history", query: "tenant", scope: history, action: "history.delete", handle: ofUser(forgetUser)},
+		{method: get, path: "/v1/users/{user}/export", query: "tenant", scope: history, action: "user.export", stream: (*Server).exportUser},
 		{method: get, path: "/v1/users/{user}/unread", query: "tenant", scope: history, handle: ofUser(unread)},
 		{method: post, path: importPath, scope: history, action: "history.import", handle: body(importMessages)},
 

@@ -33,6 +33,7 @@ type Server struct {
 	calls   *fair.Pool // one slot for each in-flight call of an operator
 	keyed   *fair.Pool // the same for keys without scope admin, so that programs leave room for operators
 	watches *fair.Pool // one slot for each watch
+	exports *fair.Pool
 	bodies  *budget.Budget
 	pages   *budget.Budget
 
@@ -64,7 +65,7 @@ func newServer(cfg config) (*Server, error) {
 	return &Server{
 		cfg: cfg, log: cfg.Logger, audit: audit, routes: table(), more: adminseam.Of(cfg.Backend),
 		calls: fair.NewPool(cfg.MaxCalls), keyed: fair.NewPool(cfg.MaxCalls), watches: fair.NewPool(cfg.MaxWatches),
-		bodies: budget.New(bodyBytes), pages: budget.New(pageBytes),
+		bodies: budget.New(bodyBytes), pages: budget.New(pageBytes), exports: fair.NewPool(maxExports),
 		closing: make(chan struct{}), serveErr: make(chan error, 1),
 		summary: guard.NewLog(cfg.Logger), audited: guard.NewLog(audit),
 	}, nil

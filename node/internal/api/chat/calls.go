@@ -24,6 +24,8 @@ type Calls struct {
 	Quorum *quorum.Client
 	Access *access.Guard
 	Seen   *lastseen.Book // may be nil
+
+	ExportMQTT func(context.Context, wire.ClientID, Emit) error
 }
 
 // storeWait is how long a change waits for a node that writes stored conversations.

@@ -60,9 +60,7 @@ func (l *Ledger) Fetch(rows Rows, cursors []Cursor) (*Fetched, error) {
 			c.After = max(c.After, s.Mark)
 			f.Parts[i] = Part{After: c.After, Reach: s.reach(), Tail: s.Tail}
 			if c.After < s.reach() {
-				steps := s.Steps[min(c.After-s.Mark, uint64(len(s.Steps))):]
-				part := span{s.number, c.After, min(s.reach(), c.After+partItems)}
-				open = append(open, reading{part, &f.Parts[i], slices.Clone(steps[:min(len(steps), partItems)])})
+				open = append(open, s.reading(&f.Parts[i], s.reach()))
 			}
 		}
 		return nil
@@ -84,6 +82,13 @@ type reading struct {
 	span
 	part  *Part
 	steps []Step
+}
+
+// reading plans the items of a part, up to a place at most.
+func (s *session) reading(part *Part, last uint64) reading {
+	steps := s.Steps[min(part.After-s.Mark, uint64(len(s.Steps))):]
+	places := span{s.number, part.After, min(last, part.After+partItems)}
+	return reading{places, part, slices.Clone(steps[:min(len(steps), partItems)])}
 }
 
 // source is where a message of a reply comes from.

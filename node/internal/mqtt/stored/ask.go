@@ -30,7 +30,8 @@ type question struct {
 
 	ACL bool `cbor:"70,keyasint,omitempty"` // for any node
 
-	Search *ledger.Search `cbor:"20,keyasint,omitempty"`
+	Search *ledger.Search         `cbor:"20,keyasint,omitempty"`
+	Export *ledger.ExportQuestion `cbor:"21,keyasint,omitempty"`
 
 	Term   uint64   `cbor:"50,keyasint,omitempty"` // may come with any question: see line.Witness
 	Others []string `cbor:"51,keyasint,omitempty"` // further filters for Retained; an older writer ignores them
@@ -59,7 +60,8 @@ type reply struct {
 
 	ACL string `cbor:"70,keyasint,omitempty"` // see ACL.Digest
 
-	Search ledger.Found `cbor:"20,keyasint,omitzero"`
+	Search ledger.Found    `cbor:"20,keyasint,omitzero"`
+	Export ledger.Exported `cbor:"21,keyasint,omitzero"`
 
 	Others []ledger.RetainedPage `cbor:"51,keyasint,omitempty"`
 }
@@ -141,6 +143,8 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 			r.Doubted, err = l.Doubted(rows, q.Doubted)
 		case q.Search != nil:
 			r.Search, err = l.Search(rows, *q.Search)
+		case q.Export != nil:
+			r.Export, err = l.Export(rows, q.Export)
 		case q.Stamp:
 			r.Stamp, err = l.Stamp()
 		case q.Summary:
