@@ -27,7 +27,7 @@ import (
 // reaches them.
 
 // tableBytes of rows end a table.
-const tableBytes = 16 << 20
+const tableBytes = 4 << 20
 
 // rewrite is such a database. Only one goroutine may use it.
 type rewrite struct {
@@ -133,7 +133,7 @@ func (r *rewrite) write(first []byte) (rows int, next []byte, err error) {
 	if err != nil {
 		return 0, nil, err
 	}
-	r.buf = objstorage.MemObj{}
+	r.buf.Abort() // empties it, and keeps its memory
 	w, size := sstable.NewWriter(&r.buf, r.options), 0
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		if size >= tableBytes {
