@@ -27,7 +27,9 @@ func TestCallerGoesAway(t *testing.T) {
 	changes() // now the tables exist
 	db.Exec("create function stall() returns trigger language plpgsql as 'begin perform pg_sleep(600); return null; end'",
 		"create trigger stall before insert on imroute.member execute function stall()")
-	stalls := func() bool { return db.Value("select count(*) from pg_stat_activity where wait_event = 'PgSleep'") != "0" }
+	stalls := func() bool {
+		return db.Value("select count(*) from pg_stat_activity where wait_event = 'PgSleep'") != "0"
+	}
 	backup, err := os.ReadFile(repository + "testdata/formats/4/conversations/backup")
 	c.check(err)
 	restore := func(ctx context.Context) error {
