@@ -5,24 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
-// pausedFor is the usual pause of a rival. Most such pauses let the other one take over.
-const pausedFor = 12 * time.Second
+// contest is what the two rivals for one answer share.
+type contest struct {
+	key  string
+	wins atomic.Int32
+	over atomic.Bool
+}
 
 // rival is a worker of a back end that competes for an answer. It uses the HTTP API, where it can pause
 // without signs of life, and then continue as if nothing had happened.
 type rival struct {
 	w      *Workload
 	random *rand.Rand
-	key    string
-	pause  *sync.Once // one rival pauses in each answer
+	*contest
 }
 
 // compete lets two rivals write one answer after another.
@@ -31,9 +36,9 @@ func (w *Workload) compete() {
 	random := rand.New(rand.NewPCG(w.c.Seed, 8200))
 	for n := 0; w.conversations.talking.Err() == nil; n++ {
 		var both sync.WaitGroup
-		var pause sync.Once
+		c := &contest{key: fmt.Sprint("answer ", n)}
 		for range 2 {
-			r := rival{w: w, random: rand.New(rand.NewPCG(random.Uint64(), 1)), key: fmt.Sprint("answer ", n), pause: &pause}
+			r := rival{w: w, random: rand.New(rand.NewPCG(random.Uint64(), 1)), contest: c}
 			both.Go(r.run)
 		}
 		both.Wait()
@@ -42,6 +47,7 @@ func (w *Workload) compete() {
 
 // run tries until the answer has ended. It publishes its text if the cluster has acknowledged that as whole.
 func (r rival) run() {
+	defer r.over.Store(true)
 	for r.w.ctx.Err() == nil {
 		author := fmt.Sprintf("%016x", r.random.Uint64())
 		opened := r.open(author)
@@ -77,19 +83,19 @@ const rivalPieces = 6
 // of all rivals fit each other.
 func (r rival) write(seq uint64, author string) bool {
 	of := admin.ConversationRef{User: chatters[0], Kind: wire.ToGroup, With: chatGroup}
+	r.wins.Add(1)
 	pauseAt := r.random.IntN(rivalPieces)
 	for i := range rivalPieces {
-		rest := 400 * time.Millisecond
-		if i == pauseAt {
-			r.pause.Do(func() { rest = pausedFor })
+		r.w.rest(r.random, 400*time.Millisecond)
+		for i == pauseAt && r.wins.Load() == 1 && !r.over.Load() && r.w.ctx.Err() == nil {
+			r.w.rest(r.random, 200*time.Millisecond) // the first author continues only beside its successor
 		}
-		r.w.rest(r.random, rest)
 		piece := admin.Piece{Author: author, Offset: uint32(i * len(author)), Payload: []byte(author), End: i == rivalPieces-1}
 		stored := false
 		r.w.repeat(r.random, 2, func(ctx context.Context, n *Node) error {
 			err := n.Admin().Append(ctx, of, seq, piece)
 			stored = err == nil
-			if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == admin.StatusNotAuthor || e.Status == admin.StatusNotFound) {
+			if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status.HTTP() == http.StatusConflict || e.Status == admin.StatusNotFound) {
 				return nil
 			}
 			return err
