@@ -76,6 +76,22 @@ func TestSearchFindsADeferredBroadcast(t *testing.T) {
 	r.want("queue", r.queue("d1"), "(gone)")
 }
 
+func TestExportHasADeferredBroadcast(t *testing.T) {
+	r, _ := fleet(t, 600, true)
+	r.publish(text("all", "written"))
+	r.pass(0)
+	r.publish(text("all", "deferred"))
+	var payloads []string
+	for q, more := (ExportQuestion{ID: "d1"}), true; more; more = q.After != 0 {
+		page := must(r.l.Export(&r.rows, &q))
+		for _, e := range page.Messages {
+			payloads = append(payloads, string(must(e.Decode()).Payload))
+		}
+		q.After = page.Next
+	}
+	r.want("queue", payloads, "[written deferred]")
+}
+
 // fleetOps returns a batch in which a few sessions come and go between broadcasts.
 func (r *rig) fleetOps(random *rand.Rand) (ops []Op) {
 	for range 1 + random.IntN(8) {

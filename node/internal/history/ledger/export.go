@@ -66,10 +66,15 @@ func (l *Ledger) willOf(client wire.ClientID) (will []Encoded, err error) {
 func (l *Ledger) queuePage(rows Rows, client wire.ClientID, after uint64) (Exported, error) {
 	var part Part
 	var open []reading
+	var deferred []entry // of the page
 	err := l.read(func() error {
 		if s := l.sessions[client]; s != nil && max(after, s.Mark) < s.Tail {
 			part.After = max(after, s.Mark)
 			open = []reading{s.reading(&part, s.Tail)}
+			last := s.deferredEntries()
+			if left := s.Tail - part.After; left <= uint64(len(last)) {
+				deferred = last[len(last)-int(left):]
+			}
 		}
 		return nil
 	})
@@ -77,7 +82,12 @@ func (l *Ledger) queuePage(rows Rows, client wire.ClientID, after uint64) (Expor
 		return Exported{}, err
 	}
 	f := &fetch{known: map[source]int{}}
-	if err = f.read(rows, open); err == nil {
+	if deferred != nil {
+		f.add(open[0], deferred)
+	} else {
+		err = f.read(rows, open)
+	}
+	if err == nil {
 		err = f.readMessages(rows)
 	}
 	// Without items, the client has acknowledged the first ones meanwhile.
