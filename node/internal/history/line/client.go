@@ -416,7 +416,7 @@ func (l *Client) read(in *bufio.Reader) error {
 // up, or the user has left, or a deletion hides that the op is a repeat.
 func (r *request) refusedBy(code wire.Code) bool {
 	switch code {
-	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest, history.Reopens:
+	case wire.Stored, wire.OK, wire.Joined, wire.Left, wire.BadRequest, wire.Superseded, history.Reopens:
 		return false
 	}
 	// The refusals of an author stay true: the message is gone, or another user's.
