@@ -47,14 +47,20 @@ func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.stampOf(ctx)}
 	switch b, ok := o.Table.Ban(client); {
 	case !ok:
+		if cmd.Stamp.Number != 0 { // the caller may have given up on a ban that is still on its way
+			if r, err := o.propose(ctx, cmd); err != nil || r.Superseded != 0 {
+				return err
+			}
+		}
 		return admin.Errorf(admin.StatusNotFound, "%s is not banned", client).WithHint("`imctl route bans` shows who is")
 	case b.Client != client:
 		return admin.Errorf(admin.StatusConflict, "%s is banned as a device of %s", client, b.Client).
 			WithHint("lift the ban of the user: `imctl route unban %s`", admin.ShellWord(b.Client.ID))
 	}
-	_, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.stampOf(ctx)})
+	_, err := o.propose(ctx, cmd)
 	return err
 }
 

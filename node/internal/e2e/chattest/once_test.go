@@ -26,6 +26,7 @@ func TestChangeTakesEffectOnce(t *testing.T) {
 		"a part is superseded":  partlySuperseded,
 		"it names a version":    conditionalEdits,
 		"a removal is repeated": repeatedRemoval,
+		"a ban comes late":      lateBan,
 	})
 }
 
@@ -214,6 +215,21 @@ func repeatedRemoval(w *world) {
 	w.check(w.Admin.RemoveMember(removal, "room", w.id("bob")))
 	w.device("ann").say("#room", "hello")
 	w.receives(bob, "hello")
+}
+
+func lateBan(w *world) {
+	step := func(number uint64) context.Context { return admin.WithOrder(w.ctx(), "a", number) }
+	ban := func(number uint64) {
+		_, err := w.Admin.Ban(step(number), w.id("eve"), 0, "")
+		w.check(err)
+	}
+	w.same("lifting a ban that is on its way", statusOf(w.Admin.Unban(step(2), w.id("eve"))), "not_found")
+	ban(1)
+	w.same("lifting it after it has come", statusOf(w.Admin.Unban(step(3), w.id("eve"))), "not_found")
+	ban(4)
+	for range 2 {
+		w.check(w.Admin.Unban(step(5), w.id("eve")))
+	}
 }
 
 func conditionalEdits(w *world) {
