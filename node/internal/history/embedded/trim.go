@@ -23,6 +23,8 @@ const (
 	searchedPerRow = 16
 	// renameRows is what taking the author from a recall and its message counts as.
 	renameRows = 4
+	// largeAtOnce is how many large deletions of a batch are sized, in search of small ones behind them.
+	largeAtOnce = 3
 )
 
 // trimStep is the payload of a Trim. It has one of its last three fields.
@@ -69,8 +71,8 @@ func (m *member) screen(ops []history.Op) (verdicts []error, step *history.Op, e
 	return m.machine.state.screen(ops)
 }
 
-// screen admits the first deletions of a batch, and defers the others. If one is too large by itself, step is
-// a part of it.
+// screen admits the first small deletions of a batch, and defers the others. step is a part of the first one
+// that is too large by itself.
 func (s *State) screen(ops []history.Op) (verdicts []error, step *history.Op, err error) {
 	if s.now().format < history.Format7 {
 		return nil, nil, nil
@@ -78,13 +80,18 @@ func (s *State) screen(ops []history.Op) (verdicts []error, step *history.Op, er
 	s.trimmer.mu.Lock()
 	defer s.trimmer.mu.Unlock()
 	verdicts = make([]error, len(ops))
-	size := sizing{s: s}
+	size, large := sizing{s: s}, 0
 	for i := 0; i < len(ops) && size.err == nil; i++ {
 		if !history.TraitsOf(ops[i].Kind).Bulk {
 			continue
 		}
-		if size.rows >= trimRows || !size.fits(&ops[i]) {
+		switch admitted := size.rows; {
+		case admitted >= trimRows || large == largeAtOnce:
 			verdicts[i] = history.ErrLater
+		case !size.fits(&ops[i]):
+			verdicts[i] = history.ErrLater
+			size.rows = admitted // deferred ops keep their order, so a small one would wait for all steps
+			large++
 		}
 	}
 	return verdicts, size.step, size.err
@@ -117,7 +124,7 @@ func (z *sizing) fits(o *history.Op) bool {
 
 func (z *sizing) trim(step trimStep) {
 	payload, _ := wire.Marshal(step) // every field has a form in CBOR
-	z.step = &history.Op{Kind: history.Trim, Payload: payload}
+	z.step = cmp.Or(z.step, &history.Op{Kind: history.Trim, Payload: payload})
 }
 
 func (z *sizing) expiryFits(e history.Expiry) bool {
@@ -128,7 +135,7 @@ func (z *sizing) expiryFits(e history.Expiry) bool {
 	from, to := key(rowChange, nil, uint64(p.first)+1), key(rowChange, nil, uint64(e.UpTo))
 	for k := range z.s.rows(from, to, false, &z.err) {
 		if z.rows++; z.rows == limit {
-			z.step = new(history.Expiry{UpTo: history.At(number(k, 0))}.Op())
+			z.step = cmp.Or(z.step, new(history.Expiry{UpTo: history.At(number(k, 0))}.Op()))
 			return false
 		}
 	}
@@ -178,8 +185,10 @@ func (z *sizing) recallsFit(o *history.Op, user, conv hash) bool {
 	defer func() { z.rows += searched / searchedPerRow }()
 	for k, v := range z.s.rows(from, after(in), false, &z.err) {
 		if searched++; searched > trimRows*searchedPerRow {
-			z.s.trimmer.searched.Put([2]hash{user, conv}, bytes.Clone(k))
-			z.trim(step)
+			if z.step == nil {
+				z.s.trimmer.searched.Put([2]hash{user, conv}, bytes.Clone(k))
+				z.trim(step)
+			}
 			return false
 		}
 		if v[0] != byte(history.Recall) || !bytes.Equal(v[1:5], user[:4]) {

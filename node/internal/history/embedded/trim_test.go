@@ -3,6 +3,7 @@ package embedded
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 
 	"imroute/mesh/wire"
@@ -105,5 +106,25 @@ func TestDeletionsTakeSteps(t *testing.T) {
 				t.Errorf("the %d rows differ from the %d that one entry leaves", len(got), len(want))
 			}
 		})
+	}
+}
+
+func TestSmallDeletionPassesLargeOnes(t *testing.T) {
+	s, d := openDesk(t, 0)
+	story := []history.Op{{Kind: history.Index}}
+	var forgets []history.Op
+	for i, messages := range []history.Seq{trimRows + 100, trimRows + 100, 1} {
+		to := history.Address{Name: fmt.Sprint("user", i)}
+		for range messages {
+			story = append(story, history.Op{Kind: history.Send, From: "ann", To: to, Sender: 7, ID: uint64(len(story))})
+		}
+		forgets = append(forgets, history.Op{Kind: history.Forget, From: "ann", To: to, Seq: messages})
+	}
+	d.Apply(story...)
+	w, later := stepper{s: s, d: d}, history.ErrLater
+	for step, want := range [][]error{{later, later, nil}, {nil, later, nil}, {nil, nil, nil}} {
+		if got := w.Screen(forgets); !slices.Equal(got, want) {
+			t.Errorf("step %d: %v, want %v", step, got, want)
+		}
 	}
 }
