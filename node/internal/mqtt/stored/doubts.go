@@ -73,7 +73,7 @@ func (st *Store) settleDoubts() {
 	var due []ledger.Doubt
 	waiting := &corrections{st: st}
 	ended := &endedNodes{st: st, waiting: waiting}
-	for clock.Tick(st.ctx, doubtTick) {
+	for clock.Sleep(st.ctx, doubtTick) { // a clock.Tick could come just before a wait has ended
 		n, err := len(due), waiting.add(due, doubtTick)
 		if err != nil {
 			n = 0
