@@ -1134,6 +1134,104 @@ components:
         - not_author
         - stopped
       type: string
+    ExportLine:
+      description: ExportLine is one line of all that is stored of a user. Its type says which fields it has.
+      properties:
+        after:
+          description: a membership covers the messages after this one
+          pattern: ^[0-9]+$
+          type: string
+        ban:
+          $ref: '#/components/schemas/Ban'
+        client:
+          description: whose MQTT session it is
+          type: string
+        conversation:
+          $ref: '#/components/schemas/Conversation'
+        filter:
+          description: of a subscription
+          type: string
+        kind:
+          description: user or group. A value of ConversationKind, or one that a later release adds.
+          type: string
+          x-extensible-enum:
+            - user
+            - group
+        last_seen:
+          format: date-time
+          type: string
+        left:
+          description: it has ended
+          type: boolean
+        message:
+          $ref: '#/components/schemas/StoredMessage'
+        mqtt:
+          $ref: '#/components/schemas/RetainedMessage'
+          description: any MQTT message
+        muted:
+          description: the user may not write to the group
+          type: boolean
+        qos:
+          description: of a subscription
+          format: int64
+          minimum: 0
+          type: integer
+        reason:
+          description: why the export has failed
+          type: string
+        tenant:
+          type: string
+        type:
+          description: A value of ExportType, or one that a later release adds.
+          type: string
+          x-extensible-enum:
+            - user
+            - block
+            - ban
+            - group_rule
+            - conversation
+            - membership
+            - message
+            - mqtt_session
+            - mqtt_subscription
+            - mqtt_will
+            - mqtt_queued
+            - mqtt_published
+            - end
+            - error
+        until:
+          description: up to this one, if it has ended
+          pattern: ^[0-9]+$
+          type: string
+        user:
+          type: string
+        with:
+          description: the other user, or the group
+          type: string
+        writer:
+          description: the user may write its announcements
+          type: boolean
+      required:
+        - type
+      type: object
+    ExportType:
+      description: What a line of an export is.
+      enum:
+        - user
+        - block
+        - ban
+        - group_rule
+        - conversation
+        - membership
+        - message
+        - mqtt_session
+        - mqtt_subscription
+        - mqtt_will
+        - mqtt_queued
+        - mqtt_published
+        - end
+        - error
+      type: string
     FeedCursor:
       description: FeedCursor is a position of the feed that the cluster keeps under a name.
       properties:
@@ -2452,6 +2550,7 @@ components:
             - internal
             - unavailable
             - timeout
+            - version_mismatch
             - position_void
             - position_expired
             - not_author
@@ -8714,6 +8813,50 @@ paths:
         "504":
           $ref: '#/components/responses/Timeout'
       summary: Mute a conversation for the user, or set the user's own data for it
+      x-scope: history
+  /v1/users/{user}/export:
+    get:
+      operationId: exportUser
+      parameters:
+        - in: path
+          name: user
+          required: true
+          schema:
+            type: string
+        - in: query
+          name: tenant
+          schema:
+            type: string
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                type: string
+              x-itemSchema:
+                $ref: '#/components/schemas/ExportLine'
+          description: OK
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthorized'
+        "403":
+          $ref: '#/components/responses/Forbidden'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/Overloaded'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "504":
+          $ref: '#/components/responses/Timeout'
+      summary: 'All that is stored of a user: one ExportLine per line. The last line of a complete export has the type end'
       x-scope: history
   /v1/users/{user}/history:
     delete:
