@@ -1,12 +1,12 @@
-"""The blocking client. It runs an AsyncClient in a thread, which streams need for heartbeats."""
+"""The blocking client. It runs an AsyncClient in the background loop."""
 
 import asyncio
 import functools
 import os
-import threading
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
+from ._background import background_loop
 from ._client import AsyncClient
 from ._errors import Error
 from ._stream import AsyncStream
@@ -15,23 +15,9 @@ from ._types import Conversation
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# By process id, because servers such as Gunicorn fork after the import, and no thread follows.
-_loops: dict[int, asyncio.AbstractEventLoop] = {}
-
-
-def _loop() -> asyncio.AbstractEventLoop:
-    pid = os.getpid()
-    if pid not in _loops:
-        loop = asyncio.new_event_loop()
-        if _loops.setdefault(pid, loop) is loop:
-            threading.Thread(target=loop.run_forever, name="imroute", daemon=True).start()
-        else:
-            loop.close()
-    return _loops[pid]
-
 
 def _wait(call: Coroutine[Any, Any, T]) -> T:
-    future = asyncio.run_coroutine_threadsafe(call, _loop())
+    future = asyncio.run_coroutine_threadsafe(call, background_loop())
     try:
         return future.result()
     finally:
@@ -46,14 +32,6 @@ def _blocking(
         return _wait(method(self._inner, *args, **kwargs))
 
     return call
-
-
-def _in_loop(method: Callable[Concatenate[Any, P], T]) -> Callable[Concatenate[Any, P], T]:
-    @functools.wraps(method)
-    async def call(inner: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return method(inner, *args, **kwargs)
-
-    return _blocking(call)
 
 
 def _iterating(
@@ -85,11 +63,17 @@ class Stream:
         """Why the stream cannot go on, such as a StoppedError."""
         return self._inner.error
 
-    write = _in_loop(AsyncStream.write)
+    def write(self, piece: str | bytes) -> None:
+        """Adds a piece without waiting for the cluster. Raises `error`, if there is one."""
+        self._inner.write(piece)
+
+    def abandon(self) -> None:
+        """Stops sending, so that a successor can take the message over."""
+        self._inner.abandon()
+
     set_data = _blocking(AsyncStream.set_data)
     end = _blocking(AsyncStream.end)
     fail = _blocking(AsyncStream.fail)
-    abandon = _in_loop(AsyncStream.abandon)
     wait_closed = _blocking(AsyncStream.wait_closed)
     __exit__ = _blocking(AsyncStream.__aexit__)
 

@@ -49,7 +49,7 @@ def _check_room(settings: Fields) -> None:
 
 
 class AsyncClient:
-    """A back end's client for one tenant. Use it in one event loop.
+    """A back end's client for one tenant. Its requests run in a background thread.
 
     `nodes` are admin addresses, as a list or separated by commas. `key` is an API key, and `ca` a
     file with the authority of the nodes' certificates. Each call tries the nodes in turn for

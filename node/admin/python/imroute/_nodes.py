@@ -14,6 +14,7 @@ from typing import Any
 
 import httpx
 
+from ._background import in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._types import Fields
 
@@ -97,10 +98,13 @@ class Nodes:
         )
 
     async def close(self) -> None:
-        await self._http.aclose()
+        await in_background(self._http.aclose())
 
     async def do(self, call: Call) -> Any:
         """Tries the nodes in turn, until one answers or the client's timeout is over."""
+        return await in_background(self._do(call))
+
+    async def _do(self, call: Call) -> Any:
         if call.method in ("PUT", "DELETE"):  # so that no attempt undoes a later change
             order = f"{self._caller}-{os.getpid()}:{next(self._numbers)}"
             call = replace(call, headers={"Imroute-Order": order})

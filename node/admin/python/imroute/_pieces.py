@@ -1,9 +1,13 @@
 """Sends the pieces and heartbeats of all streams of a client, many in each request."""
 
 import asyncio
+import threading
 import time
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
+from ._background import background_loop, in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._nodes import Call, Nodes
 from ._types import Fields, payload_fields
@@ -11,6 +15,8 @@ from ._types import Fields, payload_fields
 _INTERVAL = 0.05
 _HEARTBEAT = 0.7  # also how soon a silent author learns of a stop
 _MAX_OUTAGE = 120
+_MAX_HANG = 60  # seconds for which an author's event loop may be blocked
+_MAX_BYTES = 1 << 20
 _BATCH_PIECES = 250
 _BATCH_BYTES = 512 << 10
 _PIECE_BYTES = 32 << 10
@@ -19,34 +25,69 @@ _ENDED_BY_OTHERS = {"stopped", "not_author", "not_found"}
 
 @dataclass(eq=False)
 class Outbox:
-    """What one stream has yet to store."""
+    """What one stream has yet to store. Its author fills it, and the background loop empties it."""
 
     address: Fields  # of the message
     author: str
+    loop: asyncio.AbstractEventLoop = field(default_factory=asyncio.get_running_loop)
+
+    # Set in the author's loop.
+    closed: asyncio.Event = field(default_factory=asyncio.Event)
+    probe_answered: bool = True
+
+    # Set in the background loop.
+    confirmed: float = field(default_factory=time.monotonic)
+    retry_at: float = 0
+    probed: float = field(default_factory=time.monotonic)
+
+    # Changed under the lock.
+    lock: threading.Lock = field(default_factory=threading.Lock)
     stored: int = 0  # bytes
     unsent: bytearray = field(default_factory=bytearray)
     ending: Fields = field(default_factory=dict)  # goes with the last piece
     error: Error | None = None
-    closed: asyncio.Event = field(default_factory=asyncio.Event)
-    confirmed: float = field(default_factory=time.monotonic)
-    retry_at: float = 0
+    is_open: bool = True
+
+    def write(self, piece: bytes) -> None:
+        with self.lock:
+            if self.error:
+                raise self.error
+            if self.ending:
+                raise Error("closed", "the stream has ended")
+            if self.stored + len(self.unsent) + len(piece) > _MAX_BYTES:
+                raise Error("too_large", f"a streamed message has at most {_MAX_BYTES} bytes")
+            self.unsent += piece
+
+    def end(self, *, incomplete: bool) -> None:
+        with self.lock:
+            self.ending = self.ending or {"end": True, "incomplete": incomplete}
+
+    def check_author(self, now: float) -> None:
+        """An author that hangs must not hold its message for ever."""
+        if self.probe_answered and now - self.probed > _HEARTBEAT:
+            self.probe_answered, self.probed = False, now
+            self._tell_author(self._answer_probe)
+        if self.loop.is_closed() or now - self.probed > _MAX_HANG:
+            self.close(Error("closed", "the stream's event loop has stopped"))
 
     def is_due(self, now: float) -> bool:
         has_news = bool(self.unsent or self.ending)
         return now >= self.retry_at and (has_news or now - self.confirmed >= _HEARTBEAT)
 
     def piece(self, size: int) -> Fields:
-        ending = self.ending if size == len(self.unsent) else {}
-        payload = payload_fields(bytes(self.unsent[:size]))
+        with self.lock:
+            ending = self.ending if size == len(self.unsent) else {}
+            payload = payload_fields(bytes(self.unsent[:size]))
         append = {"author": self.author, "offset": self.stored} | payload | ending
         return self.address | {"append": append}
 
     def confirm(self, size: int, ended: bool) -> None:
-        del self.unsent[:size]
-        self.stored += size
+        with self.lock:
+            del self.unsent[:size]
+            self.stored += size
         self.confirmed = time.monotonic()
         if ended:
-            self.closed.set()
+            self.close(None)
 
     def refuse(self, error: Error) -> None:
         now = time.monotonic()
@@ -57,18 +98,27 @@ class Outbox:
         elif self.error or error.reason in _ENDED_BY_OTHERS:
             self.close(error)
         else:  # a successor would meet the same refusal, such as a quota
-            self.error = error
-            self.unsent.clear()
-            self.ending = {"end": True, "incomplete": True}
+            with self.lock:
+                self.error = error
+                self.unsent.clear()
+                self.ending = {"end": True, "incomplete": True}
 
-    def close(self, error: Error) -> None:
-        if not self.closed.is_set():
-            self.error = self.error or error
-            self.closed.set()
+    def close(self, error: Error | None) -> None:
+        with self.lock:
+            if self.is_open:
+                self.is_open, self.error = False, self.error or error
+                self._tell_author(self.closed.set)
+
+    def _answer_probe(self) -> None:
+        self.probe_answered = True
+
+    def _tell_author(self, callback: Callable[[], None]) -> None:
+        with suppress(RuntimeError):  # its loop is closed
+            self.loop.call_soon_threadsafe(callback)
 
 
 class PieceSender:
-    """Runs a task for as long as any stream is open."""
+    """Runs a task in the background loop for as long as any stream is open."""
 
     def __init__(self, nodes: Nodes, query: Fields) -> None:
         self._nodes = nodes
@@ -77,11 +127,17 @@ class PieceSender:
         self._task: asyncio.Task[None] | None = None
 
     def add(self, outbox: Outbox) -> None:
+        background_loop().call_soon_threadsafe(self._add, outbox)
+
+    async def close(self) -> None:
+        await in_background(self._close())
+
+    def _add(self, outbox: Outbox) -> None:
         self._open.append(outbox)
         if not self._task or self._task.done():
             self._task = asyncio.create_task(self._run())
 
-    async def close(self) -> None:
+    async def _close(self) -> None:
         self._close_streams()
         if self._task:
             self._task.cancel()
@@ -94,8 +150,10 @@ class PieceSender:
     async def _run(self) -> None:
         try:
             while self._open:
-                self._open = [outbox for outbox in self._open if not outbox.closed.is_set()]
                 now = time.monotonic()
+                for outbox in self._open:
+                    outbox.check_author(now)
+                self._open = [outbox for outbox in self._open if outbox.is_open]
                 due = [outbox for outbox in self._open if outbox.is_due(now)]
                 batches = [due[i : i + _BATCH_PIECES] for i in range(0, len(due), _BATCH_PIECES)]
                 await asyncio.gather(asyncio.sleep(_INTERVAL), *map(self._send, batches))

@@ -8,8 +8,6 @@ from ._pieces import Outbox
 
 Claim = Literal["won", "held", "ended"]
 
-_MAX_BYTES = 1 << 20
-
 
 class AsyncStream:
     """An open message. `claim` is "won", "held" by another author, or "ended".
@@ -33,15 +31,7 @@ class AsyncStream:
 
     def write(self, piece: str | bytes) -> None:
         """Adds a piece without waiting for the cluster. Raises `error`, if there is one."""
-        outbox = self._outbox
-        if outbox.error:
-            raise outbox.error
-        if outbox.ending:
-            raise Error("closed", "the stream has ended")
-        encoded = piece.encode() if isinstance(piece, str) else piece
-        if outbox.stored + len(outbox.unsent) + len(encoded) > _MAX_BYTES:
-            raise Error("too_large", f"a streamed message has at most {_MAX_BYTES} bytes")
-        outbox.unsent += encoded
+        self._outbox.write(piece.encode() if isinstance(piece, str) else piece)
 
     async def set_data(self, data: Any) -> None:
         """Replaces the message's data."""
@@ -51,13 +41,13 @@ class AsyncStream:
 
     async def end(self) -> None:
         """Returns once the whole text is stored, or raises `error`."""
-        self._outbox.ending = self._outbox.ending or {"end": True}
+        self._outbox.end(incomplete=False)
         if error := await self.wait_closed():
             raise error
 
     async def fail(self) -> None:
         """Ends the message as incomplete, if it is still open. No successor can take it over."""
-        self._outbox.ending = self._outbox.ending or {"end": True, "incomplete": True}
+        self._outbox.end(incomplete=True)
         await self.wait_closed()
 
     def abandon(self) -> None:

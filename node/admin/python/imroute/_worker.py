@@ -26,8 +26,7 @@ class Worker:
 
     Questions are the stored messages to that user, and those in rooms whose data has
     {"assistant": name}. The handler is cancelled when its answer is stopped or taken over. If it
-    raises or takes more than `timeout` seconds, the answer ends as incomplete. It must not block
-    the event loop, because a worker that is silent for 7 s counts as dead.
+    raises or takes more than `timeout` seconds, the answer ends as incomplete.
     """
 
     def __init__(

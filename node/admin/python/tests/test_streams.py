@@ -1,3 +1,5 @@
+import time
+
 import pytest
 
 import imroute
@@ -62,3 +64,20 @@ def test_bad_pieces_are_refused_one_by_one(client, tenant):
     assert reasons == ["bad_request", "bad_request", "not_found", None]
     with pytest.raises(imroute.Error, match="250"):
         client.request("POST", "/v1/pieces", {"pieces": [stop] * 251})
+
+
+def block_until(condition):
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+
+
+@pytest.mark.anyio
+async def test_blocked_event_loop_keeps_its_stream_for_a_while(aclient, client, monkeypatch):
+    stream = await aclient.stream(BOT)
+    stream.write("busy")
+    block_until(lambda: next(client.history(ANN)).text == "busy")
+    monkeypatch.setattr("imroute._pieces._MAX_HANG", 1)
+    block_until(lambda: stream.error)
+    assert (await stream.wait_closed()).reason == "closed"
