@@ -71,7 +71,10 @@ func (h *Held) finish() {
 	early, cancel := context.WithDeadline(ctx, h.cutoff)
 	defer cancel()
 	h.await(early, func() bool { return h.sealed })
-	done := h.await(ctx, func() bool { return h.busy == 0 })
+	if !h.await(early, h.idleLocked) {
+		h.interrupt()
+	}
+	done := h.await(ctx, h.idleLocked)
 	h.change(func() { h.stopped = true })
 	done = done && h.save(ctx)
 	h.link.Flush(ctx)
@@ -85,10 +88,22 @@ func (h *Held) finish() {
 	h.link.Tell(handover.Finished, wire.None, 0)
 }
 
+func (h *Held) idleLocked() bool { return h.busy == 0 }
+
+// interrupt ends the context of handlers that would leave no time for Handler.Finish. They may be waiting for an
+// id that is waiting for this one.
+func (h *Held) interrupt() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.handler.Finish != nil && h.handling != nil && h.ctx.Err() == nil {
+		h.overdue = true
+		h.stopHandlers()
+	}
+}
+
 // save calls Handler.Finish when nothing else can change the state. It returns false if ctx ends first.
 func (h *Held) save(ctx context.Context) bool {
-	idle := func() bool { return h.busy == 0 }
-	if !h.await(ctx, idle) { // a stored message may have begun after the seal
+	if !h.await(ctx, h.idleLocked) { // a stored message may have begun after the seal
 		return false
 	}
 	if h.handler.Finish == nil {
@@ -102,5 +117,5 @@ func (h *Held) save(ctx context.Context) bool {
 			h.handler.Finish(ctx)
 		}
 	})
-	return h.await(ctx, idle)
+	return h.await(ctx, h.idleLocked)
 }

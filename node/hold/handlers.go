@@ -58,11 +58,38 @@ func (h *Held) goHandlers(handlers func()) {
 	h.enter()
 	go func() {
 		defer h.leave()
-		id := goroutineID()
-		h.change(func() { h.workers = append(h.workers, id) })
-		defer h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == id }) })
-		handlers()
+		h.asWorker(handlers)
 	}()
+}
+
+// asWorker runs handlers so that calledByHandler recognises them.
+func (h *Held) asWorker(handlers func()) {
+	id := goroutineID()
+	h.change(func() { h.workers = append(h.workers, id) })
+	defer h.change(func() { h.workers = slices.DeleteFunc(h.workers, func(w uint64) bool { return w == id }) })
+	handlers()
+}
+
+// handlerContext is for Message and for services. It ends with the id, or when finish needs the time to save.
+func (h *Held) handlerContext() context.Context {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.handling == nil {
+		h.handling, h.stopHandlers = context.WithCancel(h.ctx)
+	}
+	return h.handling
+}
+
+// calledByHandler reports whether the caller is a handler that Shutdown waits for.
+func (p *Program) calledByHandler() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, h := range p.held {
+		if h.calledByHandler() {
+			return true
+		}
+	}
+	return false
 }
 
 // calledByHandler reports whether the caller would wait for itself, if it waited for the handlers of h.

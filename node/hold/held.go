@@ -30,6 +30,7 @@ type Handler struct {
 	// Message is still running. ctx ends with FinishTimeout. Finish may be nil.
 	Finish func(ctx context.Context)
 	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it are dropped.
+	// With Finish, the contexts of handlers that are still running end then.
 	// Default 5 s, at most a minute. A node that drains or stops allows 10 s at most.
 	FinishTimeout time.Duration
 }
@@ -69,6 +70,9 @@ type state struct {
 	workers []uint64      // the ids of these goroutines
 	active  time.Time     // when a handler or a stream last ended
 
+	handling     context.Context // see handlerContext; nil before its first use
+	stopHandlers context.CancelFunc
+
 	streams     int
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc
@@ -101,7 +105,7 @@ func (h *Held) Epoch() wire.Epoch { return h.epoch }
 // means that a handler is still running or, with Finish, that work was left undone. The id is given up anyway.
 //
 // Called by Message, Finish, Kind.Open or a service's handler of the same id, Release returns at once, and the
-// rest follows when that function has returned.
+// rest follows when that function has returned. With Finish, it also returns at once to Stream.
 func (h *Held) Release() error {
 	deadline := h.letGo(handover.Release, wire.Bye)
 	if h.calledByHandler() {

@@ -25,7 +25,7 @@ var errEnded = wire.Errorf(wire.Unavailable, "this program's node or guest has e
 // ids have finished, because a loop that holds a lost id again may exit the process over it.
 func (p *Program) holdForUser(ctx context.Context, id string, handler Handler, ifFree bool) (*Held, error) {
 	h, err := p.hold(ctx, id, handler, login{step: handover.Offer, ifFree: ifFree})
-	if errors.Is(err, errEnded) {
+	if errors.Is(err, errEnded) && !p.calledByHandler() {
 		select {
 		case <-p.ctx.Done():
 		case <-ctx.Done():
@@ -80,7 +80,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 	}}
 	h.link = handover.Link{
 		Login: how.step, Timeout: handler.FinishTimeout,
-		Context: h.Context, Go: h.goHandlers, MayBegin: h.mayBegin, Sealed: h.onSealed,
+		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin, Sealed: h.onSealed,
 	}
 	return h
 }

@@ -122,10 +122,13 @@ func (h *Held) serveStream(c net.Conn) {
 		h.active = time.Now()
 	})
 	defer context.AfterFunc(ctx, func() { seam.Abort(c) })()
-	if h.mayBegin() {
-		h.handler.Stream(ctx, c)
-	} else {
+	switch {
+	case !h.mayBegin():
 		seam.Abort(c)
+	case h.handler.Finish == nil: // a release does not wait for this handler
+		h.handler.Stream(ctx, c)
+	default:
+		h.asWorker(func() { h.handler.Stream(ctx, c) })
 	}
 }
 

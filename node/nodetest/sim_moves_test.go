@@ -120,10 +120,12 @@ func TestNoHandlerAfterLost(t *testing.T) {
 		} {
 			id := fmt.Sprint("room", i)
 			var begun, ended atomic.Int32
-			former := r.hold(c.holder, id, hold.Handler{
+			var former *hold.Held
+			former = r.hold(c.holder, id, hold.Handler{
 				Message: func(m client.Message) {
 					begun.Add(1)
 					<-m.Context().Done()
+					<-former.Lost()
 					ended.Add(1)
 				},
 				Finish: func(context.Context) { t.Errorf("%s: Finish was called", id) },
