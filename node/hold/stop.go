@@ -2,6 +2,7 @@ package hold
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -66,16 +67,20 @@ func (p *Program) letGoOf(code wire.Code, chosen func(*Held) bool) (moving []*He
 	return moving
 }
 
-// awaitLost waits for the loss of ids, except for one whose handler is the caller.
+// awaitLost waits for the loss of ids, except for one whose handler is the caller. Handlers that end
+// only with the loss then get a moment to return, because the process may be about to exit.
 func awaitLost(ctx context.Context, all []*Held) {
+	all = slices.DeleteFunc(all, (*Held).calledByHandler)
 	for _, h := range all {
-		if h.calledByHandler() {
-			continue
-		}
 		select {
 		case <-h.Lost():
 		case <-ctx.Done():
 			return
 		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeWait)
+	defer cancel()
+	for _, h := range all {
+		h.await(ctx, h.idleLocked)
 	}
 }

@@ -59,3 +59,20 @@ func TestWaitingHandlersStillSave(t *testing.T) {
 		}
 	})
 }
+
+func TestGuestCloseAwaitsHandlers(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		g := r.guest(1)
+		var cleanedUp atomic.Bool
+		r.hold(g, "room", hold.Handler{Message: func(m client.Message) {
+			<-m.Context().Done()
+			time.Sleep(time.Second)
+			cleanedUp.Store(true)
+		}})
+		_, err := r.node(0).Send(r.ctx, "room", nil)
+		r.ok(err)
+		if g.Close(); !cleanedUp.Load() {
+			t.Error("Close returned before the handler")
+		}
+	})
+}
