@@ -12,8 +12,8 @@ import (
 // newGateway makes the gateway, which takes no clients before the first lease.
 func (n *Node) newGateway() (err error) {
 	cfg := gateway.Config{
-		Moving: n.announceMove,
-		TCP:    n.cfg.ClientTCP.Bind, WS: n.cfg.ClientWS.Bind, DevMode: n.cfg.Dev, Idle: n.cfg.Idle, MaxPayload: n.cfg.MaxPayload,
+		Moving: n.announceMove, Streaming: n.streaming,
+		TCP: n.cfg.ClientTCP.Bind, WS: n.cfg.ClientWS.Bind, DevMode: n.cfg.Dev, Idle: n.cfg.Idle, MaxPayload: n.cfg.MaxPayload,
 		Listen: n.clientListen(), AllowedOrigins: n.cfg.AllowedOrigins,
 		MaxSessions: n.cfg.MaxSessions, LoginRate: n.cfg.LoginRate, AnyOrigin: n.cfg.AnyOrigin,
 		// A login that has to wait for a lease to run out must not time out before.

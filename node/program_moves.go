@@ -64,8 +64,10 @@ const staleRoutes = 250 * time.Millisecond
 
 // programsFinishing reports whether a drain still waits for a program.
 func (n *Node) programsFinishing() bool {
-	return n.hasSession(func(s *gateway.Session) bool { return s.HandsOver() || isGuest(s) })
+	return n.hasSession(func(s *gateway.Session) bool { return s.HandsOver() && !n.streaming(s.Client()) || isGuest(s) })
 }
+
+func (n *Node) streaming(id wire.ClientID) bool { return n.program.Streaming(id) }
 
 func (n *Node) hasSession(matches func(*gateway.Session) bool) bool {
 	for s := range n.gateway.Sessions {

@@ -189,7 +189,7 @@ func (s *Session) waiting(left time.Duration) {
 // with code, unless after is 0.
 func (s *Session) Goaway(code wire.Code, after time.Duration) {
 	if s.handover != nil && after > 0 {
-		s.seal(code, after, true)
+		s.sealAfterStreams(code, s.g.now()+after)
 		return
 	}
 	s.GoawayTo(code, after, s.g.alternatives(s.Transport()))

@@ -56,6 +56,8 @@ type Config struct {
 	// Moving is called before a program gives up an id that is likely to get a successor. It may wait briefly,
 	// and may be nil.
 	Moving func(wire.ClientID)
+	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
+	Streaming func(wire.ClientID) bool
 
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
 	MaxSessions int // clients at once. Default 100,000

@@ -62,6 +62,22 @@ func (s *Session) HandOver(ctx context.Context) {
 	}
 }
 
+const (
+	streamsPoll   = 100 * time.Millisecond
+	minFinishTime = time.Second // what open streams leave of a drain's time
+)
+
+// sealAfterStreams seals the session when its streams have ended, or shortly before a deadline on the clock of
+// Gateway.now. It does not wait.
+func (s *Session) sealAfterStreams(code wire.Code, deadline time.Duration) {
+	left := deadline - s.g.now()
+	if streaming := s.g.cfg.Streaming; left > minFinishTime && streaming != nil && streaming(s.client) {
+		time.AfterFunc(streamsPoll, func() { s.sealAfterStreams(code, deadline) })
+		return
+	}
+	s.seal(code, max(left, minFinishTime), true)
+}
+
 // seal refuses further messages, and tells the program after the last accepted one. The session ends with
 // code. Only the first call counts. seal returns false if the session is not open.
 func (s *Session) seal(code wire.Code, limit time.Duration, expected bool) bool {

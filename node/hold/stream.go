@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/routing/handover"
 	"imroute/node/internal/seam"
 )
 
@@ -140,6 +141,20 @@ func (h *Held) beginStream() context.Context {
 		h.streaming, h.stopStreams = context.WithCancel(h.ctx)
 	}
 	return h.streaming
+}
+
+// Streaming reports whether a drain should leave an id here for the sake of its open streams. That is never so
+// for an id of a kind or with Handler.Finish.
+func (p *Program) Streaming(id wire.ClientID) bool {
+	p.mu.Lock()
+	h := p.held[id]
+	p.mu.Unlock()
+	if h == nil {
+		return false
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.streams > 0 && h.handler.Finish == nil && h.link.Login != handover.Paused
 }
 
 // endStreams aborts the streams of a holder that has stopped, and waits for their handlers until ctx ends.
