@@ -1,11 +1,11 @@
 package wire
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Terms are what a stored message may have from StreamRevision on. All but Data are for open messages.
@@ -30,15 +30,33 @@ const (
 // refs, so no message has both.
 const MaxMessageData = maxRefsBytes
 
+// maxDataDepth keeps a page of the feed within the 64 levels that the strictest common parsers accept.
+const maxDataDepth = 32
+
 // CheckMessageData tells why a text cannot be the data of a message. An empty one stands for none.
+// The HTTP API embeds data in its pages, so one value that an encoder or parser refuses would block the feed.
 func CheckMessageData(data string) error {
 	switch {
 	case len(data) > MaxMessageData:
 		return fmt.Errorf("data has %d bytes: at most %d", len(data), MaxMessageData)
-	case data != "" && !(utf8.ValidString(data) && json.Valid([]byte(data))):
-		return errors.New("data must be JSON in UTF-8")
+	case data == "":
+		return nil
+	case !jsontext.Value(data).IsValid():
+		return errors.New("data must be JSON in UTF-8, without duplicate names or halves of surrogate pairs")
+	case nestingDepth(data) > maxDataDepth:
+		return fmt.Errorf("data is nested too deeply: at most %d levels", maxDataDepth)
 	}
 	return nil
+}
+
+func nestingDepth(validJSON string) (depth int) {
+	dec := jsontext.NewDecoder(strings.NewReader(validJSON))
+	for {
+		if _, err := dec.ReadToken(); err != nil {
+			return depth
+		}
+		depth = max(depth, dec.StackDepth())
+	}
 }
 
 // Check tells why a stored message cannot have these terms.

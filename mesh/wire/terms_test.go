@@ -22,6 +22,20 @@ func TestLargestDataFitsTheHeader(t *testing.T) {
 	}
 }
 
+func TestDataMustSuitEveryReader(t *testing.T) {
+	deepest := strings.Repeat(`{"a":[`, 16) + `"[["` + strings.Repeat("]}", 16)
+	for _, data := range []string{"", deepest, `"\ud83c\udf0d"`, ` [{"a":1}, {"a":2}] `} {
+		if err := CheckMessageData(data); err != nil {
+			t.Errorf("%s: %v", data, err)
+		}
+	}
+	for _, data := range []string{"[" + deepest + "]", `"\ud83c"`, `{"a":1,"a":2}`, "\"\xff\"", "1 2", " "} {
+		if CheckMessageData(data) == nil {
+			t.Errorf("%q was accepted", data)
+		}
+	}
+}
+
 func TestWrongTermsAreRefused(t *testing.T) {
 	for want, f := range map[string]Frame{
 		"set keep":         {Data: "1"},

@@ -16,6 +16,9 @@ func messageData(data admin.JSON) (admin.JSON, error) {
 	if len(data) > wire.MaxMessageData {
 		return "", admin.Errorf(admin.StatusTooLarge, `field "data" has %d bytes: at most %d`, len(data), wire.MaxMessageData)
 	}
+	if err := wire.CheckMessageData(string(data)); err != nil {
+		return "", badRequest("%v", err)
+	}
 	return data, nil
 }
 
