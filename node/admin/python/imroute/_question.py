@@ -7,6 +7,8 @@ from ._errors import Error, UnavailableError
 from ._stream import AsyncStream
 from ._types import Change, Conversation, Message, direct, in_room
 
+_MAX_SKIPPED = 1000  # a prompt gives up its search after this many unusable messages
+
 
 def data_field(data: Any, name: str) -> Any:
     """Clients choose a message's data, so it can be any JSON value."""
@@ -25,20 +27,23 @@ def answer_conversation(assistant: str, question: Change) -> Conversation:
     return direct(assistant, question.user)
 
 
-def _without_replaced(messages: list[Message | Change], assistant: str) -> list[Message | Change]:
+def _usable(newest_first: list[Message | Change], assistant: str) -> list[Message | Change]:
     """A question with "replaces" supersedes its user's from that number on, and their answers."""
-    replaced = {
-        earlier.seq
-        for later in messages
-        if (first := seq_field(later.data, "replaces"))
-        for earlier in messages
-        if earlier.user == later.user and first <= earlier.seq < later.seq
-    }
-    return [
-        m
-        for m in messages
-        if (seq_field(m.data, "question") if m.user == assistant else m.seq) not in replaced
-    ]
+    replaced_from: dict[str, int] = {}  # by user
+    replaced = set()
+    for m in newest_first:
+        first = replaced_from.get(m.user, m.seq + 1)
+        if m.seq >= first:
+            replaced.add(m.seq)
+        replaced_from[m.user] = min(first, seq_field(m.data, "replaces") or first)
+    # An answer may have been read while its question has not.
+    unread = range(min(replaced_from.values()), newest_first[-1].seq)
+
+    def is_replaced(m: Message | Change) -> bool:
+        seq = seq_field(m.data, "question") if m.user == assistant else m.seq
+        return seq in replaced or seq in unread
+
+    return [m for m in newest_first if m.payload and not (m.open or m.incomplete or is_replaced(m))]
 
 
 class Question:
@@ -60,19 +65,28 @@ class Question:
 
         It has only what the asking user may read, and no failed, open or replaced answers.
         """
-        messages = _without_replaced([*await self._earlier(limit), self._change], self._assistant)
         instructions = [{"role": "system", "content": system}] if system else []
         return instructions + [
             {"role": "assistant" if m.user == self._assistant else "user", "content": m.text}
-            for m in messages
-            if m.payload and not m.open and not m.incomplete
+            for m in reversed(await self._context(limit))
         ]
 
-    async def _earlier(self, limit: int) -> list[Message]:
+    async def _context(self, limit: int) -> list[Message | Change]:
+        """Returns the question and `limit` usable messages before it, the newest first."""
+        read: list[Message | Change] = [self._change]
         while True:
-            history = self._client.history(self._change.conversation, before=self.seq, limit=limit)
+            size = max(limit, len(read))
+            page = await self._earlier(read[-1].seq, size)
+            read += page
+            usable = _usable(read, self._assistant)
+            if len(usable) > limit or len(page) < size or len(read) > limit + _MAX_SKIPPED:
+                return usable[: limit + 1]
+
+    async def _earlier(self, before: int, limit: int) -> list[Message]:
+        while True:
+            history = self._client.history(self._change.conversation, before=before, limit=limit)
             try:
-                return [message async for message in history][::-1]
+                return [message async for message in history]
             except UnavailableError:
                 continue  # the worker cancels the handler if the outage lasts
             except Error as error:

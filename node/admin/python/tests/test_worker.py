@@ -154,6 +154,18 @@ async def test_prompt_has_no_failed_or_replaced_answers(pool):
     assert pool.calls == ["one", "fail", "tow", "two"]
 
 
+async def test_replaced_messages_do_not_use_up_the_prompt(aclient):
+    seqs = {}
+    for text in "abcde":
+        seqs[text] = str(await aclient.send(ANN, text))
+        await aclient.send(direct("assistant", "ann"), text.upper(), data={"question": seqs[text]})
+    await aclient.send(ANN, "x", data={"replaces": seqs["c"]})
+    [change] = [c async for c in aclient.changes() if c.text == "x"]
+    question = imroute.Question(aclient, "assistant", change)
+    for limit, want in enumerate(["x", "Bx", "bBx", "AbBx", "aAbBx", "aAbBx"]):
+        assert "".join(m["content"] for m in await question.prompt(limit=limit)) == want
+
+
 async def test_queued_question_is_read_again(aclient, pool, monkeypatch):
     monkeypatch.setattr("imroute._backlog._FRESH", 0)
     await aclient.set_room("desk", data={"assistant": "assistant"})
