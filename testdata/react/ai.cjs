@@ -1,7 +1,7 @@
 // Uses ImrouteTransport in the AI SDK's Chat. The test itself plays the worker.
 
 const assert = require("node:assert/strict");
-const { address, eventually, run } = require("./driver.cjs");
+const { address, ask, eventually, run } = require("./driver.cjs");
 
 const timeout = 60_000;
 
@@ -97,7 +97,27 @@ async function refusesFiles({ openPage }) {
   assert.match(chat.error.message, /only have text/);
 }
 
+async function expectsNoAnswerInARoomWithoutData() {
+  const { Chat } = await import("@ai-sdk/react");
+  const { ImrouteTransport } = await import("../../node/web/ai/index.js");
+  await ask("admit");
+  const client = await connect("ann");
+  await eventually(() => assert.equal(client.inbox.getSnapshot().conversations.length, 1));
+  const chat = new Chat({ transport: new ImrouteTransport(client, { kind: "group", to: "desk" }) });
+  await chat.sendMessage({ text: "Anybody?" });
+  await shows(chat, "ready", "Anybody?");
+}
+
+async function hidesAReplacedAnswerWhoseQuestionIsNotLoaded() {
+  const { withoutReplaced } = await import("../../node/web/ai/messages.js");
+  const answer = { seq: "6", user: "bot", data: { question: "5" } };
+  const edit = { seq: "7", user: "ann", mine: true, data: { replaces: "3" } };
+  assert.deepEqual(withoutReplaced([answer, edit], "bot"), [edit]);
+}
+
 run(async () => {
+  await expectsNoAnswerInARoomWithoutData();
+  await hidesAReplacedAnswerWhoseQuestionIsNotLoaded();
   const bot = await connect("bot");
   const stories = [resumesTwiceWithoutStopping, stopsBeforeTheAnswer, editsAQuestion, reportsTextThatIsTakenBack, refusesFiles];
   for (const story of stories) await story(await conversation(bot, story.name), bot);

@@ -47,8 +47,7 @@ export class ImrouteTransport {
     if (!question || this.#stopped.has(question.seq) || this.#failure()) return undefined;
     const answer = this.#answerTo(question.seq);
     if (answer) return answer.open ? question.seq : undefined;
-    const roomUnknown = this.#inRoom() && !this.thread.getSnapshot().data;
-    return !roomUnknown && this.#expectsAnswer(question.seq) ? question.seq : undefined;
+    return !this.#roomUnknown() && this.#expectsAnswer(question.seq) ? question.seq : undefined;
   }
 
   /** @param {{messages: ChatMessage[], abortSignal?: AbortSignal, body?: object}} request */
@@ -100,9 +99,15 @@ export class ImrouteTransport {
     return error?.class === "final" ? error : null;
   }
 
+  /** A thread lacks data both while that is loading and if its room has none. */
+  #roomUnknown() {
+    if (!this.#inRoom() || this.thread.getSnapshot().data) return false;
+    const { conversations } = this.#client.inbox.getSnapshot();
+    return !conversations.some((c) => c.with.kind === "group" && c.with.to === this.thread.with.to);
+  }
+
   #handedOver() {
-    const room = this.thread.getSnapshot();
-    return this.#inRoom() && !!room.data && fieldsOf(room).assistant !== this.#assistant;
+    return this.#inRoom() && !this.#roomUnknown() && fieldsOf(this.thread.getSnapshot()).assistant !== this.#assistant;
   }
 
   /** @param {string} seq */

@@ -44,6 +44,14 @@ export function toChatMessage(m) {
 }
 
 /**
+ * Returns the number of the message that a field names, or 0.
+ * @param {unknown} field
+ */
+function seqOf(field) {
+  return BigInt(typeof field === "string" && /^\d{1,20}$/.test(field) ? field : 0);
+}
+
+/**
  * A question with `replaces` supersedes its user's messages from that number on, and their answers.
  * @param {readonly Message[]} messages
  * @param {string} assistant
@@ -51,12 +59,13 @@ export function toChatMessage(m) {
 export function withoutReplaced(messages, assistant) {
   const replaced = new Set();
   for (const [i, later] of messages.entries()) {
-    const { replaces } = fieldsOf(later);
-    if (typeof replaces !== "string" || !/^[1-9]\d{0,19}$/.test(replaces)) continue;
-    // The answer may be loaded while its question is not.
-    if (BigInt(replaces) < BigInt(messages[0].seq) && later.mine) replaced.add(replaces);
+    const first = seqOf(fieldsOf(later).replaces);
+    if (!first) continue;
     for (const m of messages.slice(0, i)) {
-      if (m.user === later.user && BigInt(m.seq) >= BigInt(replaces)) replaced.add(m.seq);
+      if (m.user === later.user && BigInt(m.seq) >= first) replaced.add(m.seq);
+      // An answer may be loaded while its question is not.
+      const question = seqOf(fieldsOf(m).question);
+      if (later.mine && question >= first && question < BigInt(messages[0].seq)) replaced.add(String(question));
     }
   }
   return messages.filter((m) => !replaced.has(m.user === assistant ? fieldsOf(m).question : m.seq));
