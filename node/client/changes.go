@@ -204,8 +204,9 @@ func (q *inbox) recall(m *Mark, user string) {
 	for b := q.first; b != nil; b = b.next {
 		for i := b.from; i < b.to; i++ {
 			if e := &b.m[i]; e.At != 0 && m.recalls(e.conversation(user), e) {
-				q.bytes.Add(-int64(len(e.Payload)))
+				before := e.cost()
 				e.withdraw()
+				q.bytes.Add(e.cost() - before)
 			}
 		}
 	}

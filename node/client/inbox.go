@@ -8,10 +8,10 @@ import (
 	"imroute/node/work"
 )
 
-// messageCost is counted for each buffered message on top of its payload.
+// messageCost is counted for each buffered message on top of its payload and data.
 const messageCost = 128
 
-func (m *Message) cost() int64 { return int64(len(m.Payload)) + messageCost }
+func (m *Message) cost() int64 { return int64(len(m.Payload)+len(m.Data)) + messageCost }
 
 // inbox holds the messages that the application has not taken yet. It passes them on in blocks, so
 // that messages are rarely copied and an empty inbox needs no memory.

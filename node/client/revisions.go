@@ -145,9 +145,9 @@ func (q *inbox) revise(r *Revision, user string) {
 	for b := q.first; b != nil; b = b.next {
 		for i := b.from; i < b.to; i++ {
 			m := &b.m[i]
-			before := len(m.Payload)
+			before := m.cost()
 			r.applyTo(m, user)
-			q.bytes.Add(int64(len(m.Payload) - before))
+			q.bytes.Add(m.cost() - before)
 		}
 	}
 	work.Wake(q.room)
