@@ -122,6 +122,9 @@ func (s *Session) Ended(counter uint64, o wire.Outcome) {
 		}
 		s.mu.Unlock()
 	}
+	if streams := s.streams.Load(); streams != nil {
+		streams.Answered(counter, &o)
+	}
 	s.result(what, counter, &o)
 }
 

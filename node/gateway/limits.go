@@ -121,10 +121,14 @@ func price(n, rate, nodes int) int64 {
 // meter holds the buckets of one client, or of one tenant on this node. A client keeps its meter
 // when it logs in again, until everything is paid for.
 type meter struct {
-	messages, bytes, logins bucket
+	traffic
+	logins bucket
+	pieces traffic // the share that is reserved for streams
 
 	sessions int // of a client; guarded by tenants.mu
 }
+
+type traffic struct{ messages, bytes bucket }
 
 func (m *meter) debt(now int64) bool {
 	return max(m.messages.paid.Load(), m.bytes.paid.Load(), m.logins.paid.Load()) > now
@@ -270,21 +274,34 @@ func (ts *tenants) second(now int64) {
 // charge takes one message of size bytes from all buckets that apply, or from none. It returns how
 // long to wait and why, or 0.
 func (ts *tenants) charge(t *tenant, own *meter, size int, now int64) (wait int64, why Drop) {
-	return ts.chargeWithin(ts.limiting.Burst, t, own, size, now)
+	return ts.budgetOf(t, own).charge(ts.limiting.Burst, size, now)
 }
 
-// chargeWithin is charge, but may use only a part of the burst.
-func (ts *tenants) chargeWithin(burst time.Duration, t *tenant, own *meter, size int, now int64) (wait int64, why Drop) {
-	nodes, limits := int(ts.nodes.Load()), t.limits.Load()
+// budget is the buckets that a client's frame is charged to.
+type budget struct {
+	client, tenant *traffic
+	limits         *Limits
+	nodes          int
+	divisor        int // of all rates
+}
+
+func (ts *tenants) budgetOf(t *tenant, own *meter) budget {
+	return budget{
+		client: &own.traffic, tenant: &t.meter.traffic, limits: t.limits.Load(), nodes: int(ts.nodes.Load()), divisor: 1,
+	}
+}
+
+func (b budget) charge(burst time.Duration, size int, now int64) (wait int64, why Drop) {
+	nodes, limits := b.nodes*b.divisor, b.limits
 	buckets := [...]struct {
 		b              *bucket
 		n, rate, nodes int
 		why            Drop
 	}{
-		{&own.messages, 1, limits.ClientRate, 1, DropClientRate},
-		{&own.bytes, size, limits.ClientBytes, 1, DropClientBytes},
-		{&t.meter.bytes, size, limits.TenantBytes, nodes, DropTenantBytes},
-		{&t.meter.messages, 1, limits.TenantRate, nodes, DropTenantRate},
+		{&b.client.messages, 1, limits.ClientRate, b.divisor, DropClientRate},
+		{&b.client.bytes, size, limits.ClientBytes, b.divisor, DropClientBytes},
+		{&b.tenant.bytes, size, limits.TenantBytes, nodes, DropTenantBytes},
+		{&b.tenant.messages, 1, limits.TenantRate, nodes, DropTenantRate},
 	}
 	for i := range buckets {
 		x := &buckets[i]
@@ -366,35 +383,33 @@ func (s *Session) withinLimits(f *wire.Frame) bool {
 func (s *Session) pace() { s.paceBytes(0) }
 
 // paceBytes waits until the session may send a message of size bytes.
-func (s *Session) paceBytes(size int) { s.paceWithin(1, size) }
-
-// pieceShare divides the burst for the pieces of streams. They would use up any rate, but lose nothing by
-// waiting: their author joins them. So the rest of the burst stays free for messages, which are refused.
-const pieceShare = 3
+func (s *Session) paceBytes(size int) {
+	if s.metered() {
+		s.paceBy(s.g.tenants.charge, size)
+	}
+}
 
 // paceChange waits until the session may make a stored change.
 func (s *Session) paceChange(f *wire.Frame) {
-	if f.Type == wire.TypeAppend {
-		s.paceWithin(pieceShare, len(f.Payload))
+	if f.Type == wire.TypeAppend && s.metered() {
+		s.pacePiece(f)
 	} else {
 		s.paceBytes(len(f.Payload) + len(f.OwnData))
 	}
 }
 
-// paceWithin is paceBytes with the burst divided by share.
-func (s *Session) paceWithin(share time.Duration, size int) {
-	if !s.metered() {
-		return
-	}
-	burst := s.g.tenants.limiting.Burst / share
+// paceBy waits until charge succeeds.
+func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64) (int64, Drop), size int) {
 	for {
-		wait, _ := s.g.tenants.chargeWithin(burst, s.tenant, s.meter, size, int64(s.g.coarseNow()))
+		wait, _ := charge(s.tenant, s.meter, size, int64(s.g.coarseNow()))
 		if wait == 0 {
 			return
 		}
-		t := time.NewTimer(min(time.Duration(wait)+tick, time.Second))
+		pause := min(time.Duration(wait)+tick, time.Second)
+		t := time.NewTimer(pause)
 		select {
 		case <-t.C:
+			s.keepStreamsAlive(pause)
 		case <-s.fenced:
 			t.Stop()
 			return

@@ -24,7 +24,36 @@ func TestPiecesLeaveRoomForMessages(t *testing.T) {
 			passed++
 		}
 	}
-	if passed != 20 {
-		t.Errorf("%d messages pass after the pieces, want 20 of the 30", passed)
+	if passed != 13 {
+		t.Errorf("%d messages pass after the pieces, want 13 of the 30", passed)
+	}
+}
+
+func TestPiecesAndMessagesShareASaturatedLimit(t *testing.T) {
+	const size, seconds, rate = 100, 100, 30
+	for _, limits := range []Limits{
+		{TenantRate: rate}, {ClientRate: rate}, {TenantBytes: rate * size}, {ClientBytes: rate * size},
+	} {
+		ts := newTenants(Limiting{Limits: limits, Burst: time.Second}, wire.NewRoom(1))
+		shared, own, _, err := ts.enter(wire.ClientID{ID: "bot"}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		messages, pieces := 0, 0
+		for now := int64(0); now < int64(seconds*time.Second); now += int64(tick) {
+			for range rate {
+				if wait, _ := ts.charge(shared, own, size, now); wait == 0 {
+					messages++
+				}
+			}
+			for range rate {
+				if wait, _ := ts.chargePiece(shared, own, size, now); wait == 0 {
+					pieces++
+				}
+			}
+		}
+		if min(messages, pieces) < rate*seconds*45/100 || messages+pieces > rate*(seconds+2) {
+			t.Errorf("%+v: %d messages and %d pieces pass in %d s", limits, messages, pieces, seconds)
+		}
 	}
 }

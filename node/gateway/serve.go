@@ -124,6 +124,9 @@ func (s *Session) send(f *wire.Frame) {
 		f.Ack = wire.AckOwner // the sender waits until the message is stored
 	}
 	if s.withinLimits(f) && s.mayWait(f) {
+		if f.Open != 0 && s.metered() {
+			s.ownStreams().Opening(f)
+		}
 		s.g.cfg.Backend.Send(s, f)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"imroute/node/internal/front"
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/gate"
+	"imroute/node/internal/front/heartbeat"
 	"imroute/node/internal/routing/handover"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
@@ -67,7 +68,8 @@ type Session struct {
 	upload   upload
 	credit   gate.Credit
 
-	grants atomic.Pointer[auth.Grants] // written by the read goroutine
+	grants  atomic.Pointer[auth.Grants]       // written by the read goroutine
+	streams atomic.Pointer[heartbeat.Streams] // likewise; nil until it streams under a limit
 
 	registering sync.WaitGroup // the read goroutine waits here until Backend.Login has returned
 	firstRead   sync.WaitGroup // done when that goroutine has what follows the login
