@@ -12,7 +12,8 @@ func (n *Node) newKeeper() *keep.Keeper {
 	t := n.cfg.Timings
 	room := access.Room{Max: n.cfg.StoreMax, MinFree: n.cfg.MinFreeDisk, Free: n.dir.Free}
 	return keep.New(n.ctx, keep.Config{
-		HasRoom: room.MayGrow, Reserve: room.Reserve(),
+		Reviewer: laterParts{n},
+		HasRoom:  room.MayGrow, Reserve: room.Reserve(),
 		Webhook: n.backends.Sender(), Unnoticed: n.cfg.Idle + 5*t.Lease,
 		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, DatabaseFile: n.cfg.StoreFile, Log: n.log.With("part", "history"),
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,

@@ -7,6 +7,7 @@ import (
 	"imroute/node/internal/history"
 	"imroute/node/internal/routing/message"
 	"imroute/node/internal/session"
+	"imroute/node/keep"
 	"imroute/node/presence"
 )
 
@@ -23,11 +24,19 @@ func (n *Node) newSessions() *session.Clients {
 	})
 }
 
-// laterParts gives sessions the parts that need the gateway, and so are made after them.
+// laterParts gives sessions and the keeper the parts that are made after them.
 type laterParts struct{ n *Node }
 
 func (p laterParts) Draining() bool { return p.n.member.Draining() }
 func (p laterParts) Leaving() bool  { return p.n.member.Leaving() }
+
+func (p laterParts) Screens(s keep.Session, kind wire.Kind) bool {
+	return p.n.sessions.Screens(s, kind)
+}
+
+func (p laterParts) ReviewStop(ctx context.Context, stop *history.Op) *wire.Error {
+	return p.n.sessions.ReviewStop(ctx, stop)
+}
 
 func (p laterParts) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
 	return p.n.ops.SetBlocked(ctx, user, other, blocked)

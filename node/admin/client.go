@@ -157,6 +157,7 @@ type call struct {
 	upload       io.ReaderAt // sent as it is, in place of in
 	size         int64       // of upload
 	once         bool        // a change that must not happen twice
+	ordered      bool        // a POST that needs OrderHeader
 	long         bool        // the call may take LongCall
 	okStatus     int         // a status besides 2xx that has an answer, not an error
 }

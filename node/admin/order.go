@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -64,19 +65,25 @@ func (n *numbering) catchUp(number uint64) (wasAhead bool) {
 }
 
 // inOrder is each, with one number for all attempts of a change. After the clock was set back, an earlier
-// process has left a higher number. The change was skipped then, and is made again.
+// process has left a higher number. The change was skipped then, and is made again. So is a deletion that
+// a concurrent call has overtaken; if that keeps happening, it goes without a number.
 func (c *Client) inOrder(ctx context.Context, k call, attempt func(context.Context, string) error) error {
-	if k.method != http.MethodPut && k.method != http.MethodDelete || ctx.Value(orderKey{}) != nil {
+	ordered := k.ordered || k.method == http.MethodPut || k.method == http.MethodDelete
+	if !ordered || ctx.Value(orderKey{}) != nil {
 		return c.each(ctx, k, attempt)
 	}
-	for {
+	const rounds = 4
+	for range rounds {
 		var successor uint64
 		order := callOrder{caller: c.order.caller, number: c.order.next(), successor: &successor}
 		err := c.each(context.WithValue(ctx, orderKey{}, order), k, attempt)
-		if !c.order.catchUp(successor) {
+		refusal, refused := errors.AsType[*Error](err)
+		overtaken := successor != 0 && k.method == http.MethodDelete && refused && refusal.Status == StatusConflict
+		if !c.order.catchUp(successor) && !overtaken {
 			return err
 		}
 	}
+	return c.each(ctx, k, attempt)
 }
 
 // exchange sends a request with the order of its context.

@@ -70,7 +70,7 @@ func (c *Client) edit(ctx context.Context, of ConversationRef, seq uint64, q Edi
 func (c *Client) Append(ctx context.Context, of ConversationRef, seq uint64, p Piece) error {
 	q := AppendRequest{Offset: &p.Offset, End: p.End, Author: p.Author, Incomplete: p.Incomplete, Data: p.Data}
 	q.Payload, q.PayloadB64 = textOrBase64(p.Payload)
-	return c.do(ctx, call{method: http.MethodPost, path: of.messagePath(seq, "/append"), in: q})
+	return c.do(ctx, call{method: http.MethodPost, path: of.messagePath(seq, "/append"), in: q, ordered: p.Data != ""})
 }
 
 // Stop ends an open message with its text so far. The user is its sender, or a reader whom

@@ -75,6 +75,8 @@ type Config struct {
 	Now func() time.Time // the cluster's time; nil: the machine's
 	// LearnTime reports whether Now can be trusted yet, and may ask other nodes for that. Nil: always.
 	LearnTime func(context.Context) bool
+
+	Reviewer Reviewer // may be nil
 }
 
 // Keeper stores and brings the messages of this node's clients. It does nothing until a message is

@@ -19,6 +19,7 @@ var queries = map[wire.Type]func(*Reader, *wire.Frame){
 // f is valid during the call only. Handle does not block.
 func (k *Keeper) Handle(s Session, groups Groups, f *wire.Frame) {
 	if op, isOp := history.OpOfFrame(f, s.Client(), senderOf(s)); isOp {
+		op.Screened = op.Kind == history.Append && k.screens(s, f.Kind)
 		k.handleChange(s, groups, f.ID, op)
 	} else if queries[f.Type] != nil {
 		k.handleQuery(s, groups, f)

@@ -133,6 +133,10 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 		k.addPiece(op, timeout, answer)
 		return
 	}
+	if op.Kind == history.Stop {
+		k.stopStream(op, timeout, answer)
+		return
+	}
 	k.line.Add(op, timeout, answer)
 }
 

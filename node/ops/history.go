@@ -181,6 +181,20 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 	if err != nil {
 		return out, err
 	}
+	if r.At == 0 { // nothing was ever stored, and an op would found the store
+		return o.forgetUser(ctx, user, r.Members)
+	}
+	deletion := chat.Deletion{Keeper: o.Keeper, Table: o.Table, Call: order.Of(ctx), Op: history.DeletionOfUser(user)}
+	err = deletion.Run(ctx, func() (err error) {
+		out, err = o.forgetUser(ctx, user, r.Members)
+		return err
+	})
+	return out, err
+}
+
+// forgetUser has the steps of ForgetUser. written are the groups that have messages of the user.
+func (o *Ops) forgetUser(ctx context.Context, user wire.ClientID, written []string) (admin.UserForgotten, error) {
+	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
 	if err := o.forgetBlocks(ctx, user); err != nil {
 		return out, unfinished(err)
 	}
@@ -189,7 +203,6 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 			return out, unfinished(err)
 		}
 	}
-	written := r.Members
 	for _, group := range written {
 		n, err := o.recallAll(ctx, history.Op{Tenant: user.Tenant, From: user.ID, To: history.Address{Kind: wire.ToGroup, Name: group}})
 		if err != nil {
@@ -197,7 +210,8 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 		}
 		out.Recalled += n
 	}
-	if r, err = o.askHistory(ctx, history.TopsQuery{Tenant: user.Tenant, User: user.ID}); err != nil {
+	r, err := o.askHistory(ctx, history.TopsQuery{Tenant: user.Tenant, User: user.ID})
+	if err != nil {
 		return out, unfinished(err)
 	}
 	var ends []history.Op

@@ -14,6 +14,9 @@ const (
 	// Overlaps answers a piece that has bytes below the stored length. The node compares those, and
 	// brings the rest.
 	Overlaps
+	// Unreviewed answers a Stop of a text that the message hook has seen only in pieces. The node asks the
+	// hook, and repeats the Stop as Screened, with the Author of the text and its length as the ID.
+	Unreviewed
 )
 
 // ClaimOf returns what the answer to a Claim means for its sender, or "" if it is a refusal.
@@ -102,7 +105,7 @@ func (d *Draft[K]) restart(o *Op, message *Change, s *State) Answer {
 	change := changeOf(Claim, message)
 	change.Payload, change.Data = o.Payload, o.Data
 	c := d.revise(change, message, s, Note{Key: messageKey(o.Seq, noteClaim)})
-	s.Restarted, s.Vacant, s.Incomplete = true, false, false
+	s.Restarted, s.Vacant, s.Incomplete, s.Screened = true, false, false, false
 	s.Ended, s.Rewritten, s.Sum = 0, 0, nil
 	d.begin(*o, o.Seq, s)
 	return Answer{wire.OK, o.Seq, c.At}

@@ -113,12 +113,15 @@ type drafting interface {
 	needPreferences(*Op)
 	needLastSeen(*Op)
 	needCursor(*Op)
+	needDeletion(*Op)
 
 	send(*Op) Answer
 	recall(*Op) Answer
 	read(*Op) Answer
 	join(*Op) Answer
 	leave(*Op) Answer
+	stay(*Op) Answer
+	deletion(*Op) Answer
 	forget(*Op) Answer
 	erase(*Op) Answer
 	setRoom(*Op) Answer

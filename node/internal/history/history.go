@@ -84,6 +84,7 @@ type Op struct {
 	Exclusive   bool   // an open message takes pieces only from its Author
 	Strict      bool   // a piece that overlaps the stored text is answered Overlaps
 	Failed      bool   // an End leaves the message incomplete
+	Screened    bool   // an Append has passed the message hook; a Stop names the text that has, see Unreviewed
 	MostOpen    uint32 // limits the open messages of the user; 0: no limit
 	Author      uint64 // names one attempt to write a streamed message
 	StoppableBy string // the reader who may stop an open message, or "*" for all

@@ -44,7 +44,9 @@ const (
 	Reveal     Kind = 26 // the member From may read the earlier messages, if the room allows it
 	DeleteRoom Kind = 27
 
-	SetCursor Kind = 55 // see cursor.go
+	SetCursor    Kind = 55 // see cursor.go
+	MarkDeletion Kind = 56 // see deletion_stamps.go
+	Stay         Kind = 57 // a Join that makes nobody a member, and only leaves its stamp
 
 	Prefer  Kind = 30 // a user's preferences for a conversation, see preferences.go
 	Sight   Kind = 31 // when a user was last seen, see seen.go
@@ -129,8 +131,8 @@ var kinds = [256]Traits{
 	},
 	End: { // a full store takes it, so that the message is not marked as incomplete
 		Maker: Author, In: AnyConversation, Blocks: RecipientsBlock, Format: Format6,
-		explain: WhyNot,
-		check:   checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
+		explain: WhyNot, targets: endTargets, omit: omitData,
+		check: checkPiece, need: drafting.needEnd, rule: drafting.end, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellEnd, InFeed: "end", describe: describeMessage,
 	},
 	Abandon: {
@@ -143,7 +145,7 @@ var kinds = [256]Traits{
 	},
 	SetData: {
 		Maker: Author, Frame: wire.TypeData, In: AnyConversation, Blocks: RecipientsBlock, Format: Format7, Room: NeedsRoom,
-		build: buildData, explain: WhyNot, targets: only("data"),
+		build: buildData, explain: WhyNot, targets: only(targetData),
 		check: checkData, need: drafting.needData, rule: drafting.setData, write: Rows.AddRevision,
 		Audience: Readers, Revises: true, tell: tellData, InFeed: "data", describe: describeData,
 	},
@@ -194,6 +196,14 @@ var kinds = [256]Traits{
 	SetCursor: { // likewise
 		Maker: Operator, In: AnyConversation, Format: Format7, Room: NeedsRoom,
 		check: checkCursor, need: drafting.needCursor, rule: drafting.setCursor,
+	},
+	// These two write only stamps.
+	MarkDeletion: {
+		Maker: Operator, In: AnyConversation, Format: Format7, need: drafting.needDeletion, rule: drafting.deletion,
+	},
+	Stay: {
+		Maker: Member, In: OnlyGroups, Format: Format7, targets: only("membership"),
+		need: drafting.needMembers, rule: drafting.stay,
 	},
 
 	// The following ops are no changes: they get no number, and nobody hears of them.

@@ -27,7 +27,7 @@ func TestTableIsComplete(t *testing.T) {
 		if Kind(kind) == Retract || Kind(kind) == Reveal { // its change is of another kind
 			continue
 		}
-		if Kind(kind) == Sight || Kind(kind) == Unsight || Kind(kind) == SetCursor { // they make no change
+		if slices.Contains([]Kind{Sight, Unsight, SetCursor, MarkDeletion, Stay}, Kind(kind)) { // they make no change
 			continue
 		}
 		if Kind(kind) == Reappend || Kind(kind) == Stall { // the one is no op, and no client hears of the other

@@ -11,40 +11,50 @@ import (
 // The notes have a wire.StampLog each:
 //
 //	m seq x user      on the conversation's shelf, for revisions; they go with the message
-//	x owner bucket    on the store's shelf, because they must outlast a membership or a room
+//	x owner bucket    on the store's shelf, because they must outlast a membership
 //
 // user and owner are hashes, and the owner is a user or a room. The notes count against no quota, so the
-// short hash of the user and the buckets bound their number.
+// short hash of the user and the buckets bound their number. deletion_stamps.go has further notes.
 const (
 	noteStamps      = 'x'
 	bucketsPerOwner = 64
 )
 
 // Overwrites tells whether ops of a kind set something that a later op may set again.
-func Overwrites(kind Kind) bool { return kinds[kind].targets != nil }
+func Overwrites(kind Kind) bool { return kinds[kind].targets != nil || kind == MarkDeletion }
 
 func isStamped(o *Op) bool {
-	return o.Stamp.Number != 0 && Overwrites(o.Kind) && len(kinds[o.Kind].targets(o)) > 0
+	return o.Stamp.Number != 0 && kinds[o.Kind].targets != nil && len(kinds[o.Kind].targets(o)) > 0
 }
 
 func hashOfNames(names ...string) uint64 { return wire.Stamp{}.Key(names...) }
 
+func roomHash(o *Op) uint64 { return hashOfNames("room", o.Tenant, o.To.Name) }
+
+// ownerOf returns the hash of the user or room that keeps the stamp of an op.
+func ownerOf(o *Op) uint64 {
+	if o.Kind == SetRoom || o.Kind == MarkDeletion && o.To.Kind == wire.ToGroup {
+		return roomHash(o)
+	}
+	return hashOfNames("user", o.Tenant, UserOf(o.From))
+}
+
+func stampsOfOwner(o *Op) []byte {
+	return binary.BigEndian.AppendUint64([]byte{noteStamps}, ownerOf(o))
+}
+
 // stampNote returns where the log for an op is.
 func (d *Draft[K]) stampNote(o *Op) (shelf K, key []byte) {
-	owner := hashOfNames("user", o.Tenant, UserOf(o.From))
-	switch {
-	case kinds[o.Kind].Revises:
-		return d.conv, binary.BigEndian.AppendUint16(messageKey(o.Seq, noteStamps), uint16(owner))
-	case o.Kind == SetRoom:
-		owner = hashOfNames("room", o.Tenant, o.To.Name)
+	if kinds[o.Kind].Revises {
+		return d.conv, binary.BigEndian.AppendUint16(messageKey(o.Seq, noteStamps), uint16(ownerOf(o)))
 	}
-	bucket := byte(hashOfNames(o.To.Name) % bucketsPerOwner)
-	return shelf, append(binary.BigEndian.AppendUint64([]byte{noteStamps}, owner), bucket)
+	return shelf, append(stampsOfOwner(o), byte(hashOfNames(o.To.Name)%bucketsPerOwner))
 }
 
 func (d *Draft[K]) needStamps(o *Op) {
 	if isStamped(o) {
 		d.needNote(d.stampNote(o))
+		d.needSharedLogs(o)
 	}
 }
 
@@ -60,7 +70,7 @@ func (d *Draft[K]) applyOnce(o Op) Answer {
 	due, superseded := false, uint64(0)
 	for _, target := range traits.targets(&o) {
 		key := o.Stamp.Key(UserOf(o.From), o.To.Kind.String(), o.To.Name, target)
-		applied := log.Applied(key)
+		applied := max(log.Applied(key), d.appliedByDeletion(&o, key))
 		if applied < o.Stamp.Number {
 			due, log = true, log.With(key, o.Stamp.Number)
 			continue
@@ -70,6 +80,9 @@ func (d *Draft[K]) applyOnce(o Op) Answer {
 			traits.omit(&o, target)
 		}
 	}
+	if o.Kind == End { // only its data can be superseded
+		due, superseded = true, 0
+	}
 	if !due {
 		return d.skip(&o, superseded)
 	}
@@ -78,6 +91,7 @@ func (d *Draft[K]) applyOnce(o Op) Answer {
 		return answer
 	}
 	d.putNote(shelf, Note{Key: noteKey, Value: log})
+	d.noteCreation(&o)
 	if superseded != 0 {
 		answer.Code, answer.Seq = wire.Superseded, Seq(superseded)
 	}
@@ -95,6 +109,8 @@ func (d *Draft[K]) skip(o *Op, superseded uint64) Answer {
 	}
 	return Answer{Code: wire.Superseded, Seq: Seq(superseded)}
 }
+
+func (d *Draft[K]) stay(*Op) Answer { return Answer{Code: wire.Joined} }
 
 // Settle turns wire.Superseded into what the caller is told, and returns the number that was applied
 // before. The op counts as done just before its successor, unless it has a condition that nobody checked.

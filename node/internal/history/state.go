@@ -74,6 +74,7 @@ type State struct {
 	Restarted   bool   `cbor:"15,keyasint,omitempty"` // one has done so
 	StoppableBy string `cbor:"16,keyasint,omitempty"`
 	Stopped     bool   `cbor:"17,keyasint,omitempty"`
+	Screened    bool   `cbor:"19,keyasint,omitempty"` // a stop needs the message hook's consent
 
 	HasData bool `cbor:"18,keyasint,omitempty"`
 }

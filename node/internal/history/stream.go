@@ -119,6 +119,7 @@ func (d *Draft[K]) append(o *Op) Answer {
 	}
 	c := d.revise(change, message, &s, Note{Key: pieceKey(o.Seq, s.Length), Value: piece, Size: MessageBytes + len(piece)})
 	s.Length, s.Pieces = s.Length+len(piece), s.Pieces+1
+	s.Screened = s.Screened || o.Screened
 	d.putState(o.Seq, &s)
 	return Answer{wire.OK, o.Seq, c.At}
 }
@@ -170,6 +171,8 @@ func (d *Draft[K]) stop(o *Op) Answer {
 		return Answer{Code: wire.Forbidden}
 	case !message.Streamed:
 		return Answer{Code: wire.Refused}
+	case s.Open && o.Screened && o.Author != s.Author, s.Open && s.Screened && !o.Screened:
+		return Answer{Code: Unreviewed}
 	case s.Open:
 		return d.close(*o, message, &s, nil)
 	}
@@ -180,6 +183,9 @@ func (d *Draft[K]) stop(o *Op) Answer {
 // close gives a message its whole text, and deletes the pieces.
 func (d *Draft[K]) close(o Op, message *Change, s *State, last []byte) Answer {
 	text := append(joined(d.notes(d.conv, piecesOf(o.Seq)), s.Length+len(last)), last...)
+	if o.Kind == Stop && o.Screened { // without what has come during the review
+		text = text[:min(uint64(len(text)), o.ID)]
+	}
 	d.dropPieces(o.Seq, s)
 	d.rewrite(message.At, text)
 	s.Vacant = o.Kind == Abandon && s.Author != 0 // an earlier format has neither

@@ -5,6 +5,7 @@ import "bytes"
 // A target is one thing that an op overwrites in its conversation or message: see Traits. The names go
 // into stored hashes, so they must never change.
 const (
+	targetData     = "data"
 	targetMuted    = "muted"
 	targetOwnData  = "own_data"
 	targetRoomData = "room_data"
@@ -15,6 +16,15 @@ func only(target string) func(*Op) []string {
 	targets := []string{target}
 	return func(*Op) []string { return targets }
 }
+
+func endTargets(o *Op) []string {
+	if o.Data == "" {
+		return nil
+	}
+	return []string{targetData}
+}
+
+func omitData(o *Op, _ string) { o.Data = "" }
 
 func reactionTargets(o *Op) []string { return []string{"reaction " + string(o.Payload)} }
 

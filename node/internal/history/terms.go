@@ -16,6 +16,7 @@ type terms struct {
 	MostOpen    uint32 `cbor:"5,keyasint,omitempty"`
 	Strict      bool   `cbor:"6,keyasint,omitempty"`
 	Failed      bool   `cbor:"7,keyasint,omitempty"`
+	Screened    bool   `cbor:"8,keyasint,omitempty"`
 
 	Stamp     wire.Stamp `cbor:"10,keyasint,omitzero"`
 	IfVersion At         `cbor:"11,keyasint,omitempty"`
@@ -25,14 +26,14 @@ func termsOf(o *Op) terms {
 	return terms{
 		Stamp: o.Stamp, IfVersion: o.IfVersion,
 		Data: o.Data, Author: o.Author, Exclusive: o.Exclusive, StoppableBy: o.StoppableBy,
-		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed,
+		MostOpen: o.MostOpen, Strict: o.Strict, Failed: o.Failed, Screened: o.Screened,
 	}
 }
 
 func setTerms(o *Op, t terms) {
 	o.Stamp, o.IfVersion = t.Stamp, t.IfVersion
 	o.Data, o.Author, o.Exclusive, o.StoppableBy = t.Data, t.Author, t.Exclusive, t.StoppableBy
-	o.MostOpen, o.Strict, o.Failed = t.MostOpen, t.Strict, t.Failed
+	o.MostOpen, o.Strict, o.Failed, o.Screened = t.MostOpen, t.Strict, t.Failed, t.Screened
 }
 
 func hasTerms(o *Op) bool { return termsOf(o) != terms{} }

@@ -7,7 +7,9 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
+	"imroute/node/internal/history"
 	"imroute/node/route"
+	"imroute/raftfsm"
 )
 
 func (c *Clients) Stored(s *gateway.Session, f *wire.Frame) {
@@ -89,14 +91,36 @@ func (c *Clients) changeMembership(s *gateway.Session, a *state, f *wire.Frame) 
 		s.Ended(id, o)
 	}
 	why := c.Policy.Join(c.ctx, s, f.To, func(private bool) {
-		if private { // the user is a member. An op could undo a removal that comes before it
-			a.member.Join(group, answer)
+		if private { // the user is a member. A Join could undo a removal that comes before it
+			a.member.Join(group, c.stampingJoin(s, f, answer))
 			return
 		}
 		c.Keeper.Handle(s, groups, f)
 	})
 	if why != nil {
 		answer(why)
+	}
+}
+
+// stampingJoin returns an answer that first stores the stamp of a member's join, so that no leave that the
+// client has abandoned can follow it.
+func (c *Clients) stampingJoin(s *gateway.Session, f *wire.Frame, answer func(*wire.Error)) func(*wire.Error) {
+	if f.Order == 0 || c.Table.FeatureLevel() < raftfsm.DeliveryFeatureLevel {
+		return answer
+	}
+	op, _ := history.OpOfFrame(f, s.Client(), wire.Sender(s.Client(), s.ID().Instance))
+	op.Kind = history.Stay
+	return func(why *wire.Error) {
+		if why != nil {
+			answer(why)
+			return
+		}
+		c.Keeper.Do(op, DefaultTimeout, func(a history.Answer, why *wire.Error) {
+			if why == nil && a.Code == wire.Forbidden { // the fence of that removal takes the session out
+				why = wire.Errorf(wire.Forbidden, "the group is private, and the user is no longer a member")
+			}
+			answer(why)
+		})
 	}
 }
 

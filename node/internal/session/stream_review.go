@@ -178,7 +178,7 @@ func (c *Clients) reviewPiece(ctx context.Context, s *gateway.Session, f *wire.F
 	offset := int(f.Offset)
 	m, err := c.awaitPieces(ctx, r, offset)
 	if err != nil {
-		return nil, wire.Errorf(wire.Unavailable, "the back end must allow the whole text, which cannot be read now: try again")
+		return nil, errUnreadable
 	}
 	if m == nil || !m.State.Open || len(m.Payload) < offset || len(m.Payload) > offset+len(f.Payload) {
 		return nil, nil // the store knows the answer to such an end

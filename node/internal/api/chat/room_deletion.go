@@ -9,6 +9,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/access"
+	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/routing/everywhere"
@@ -21,9 +22,13 @@ func (a *Calls) DeleteGroup(ctx context.Context, group wire.Topic) error {
 	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return err
 	}
-	_, err := access.Remove(ctx, a.Access, func(ctx context.Context) error { return a.deleteGroup(ctx, group) })
-	if err == nil {
-		return nil
+	op := history.RoomOp(history.MarkDeletion, group.Tenant, group.Name)
+	deletion := Deletion{Keeper: a.Keeper, Table: a.Table, Call: order.Of(ctx), Op: op}
+	_, err := access.Remove(ctx, a.Access, func(ctx context.Context) error {
+		return deletion.Run(ctx, func() error { return a.deleteGroup(ctx, group) })
+	})
+	if err == nil || err == ErrOvertaken {
+		return err
 	}
 	return &admin.Error{
 		Code: wire.Timeout, Status: admin.StatusTimeout, Err: err,

@@ -27,6 +27,10 @@ func TestChangeTakesEffectOnce(t *testing.T) {
 		"it names a version":    conditionalEdits,
 		"a removal is repeated": repeatedRemoval,
 		"a ban comes late":      lateBan,
+		"a room is deleted":     orderedRoomDeletion,
+		"a user is deleted":     orderedUserDeletion,
+		"a leave comes late":    lateLeaveOfPrivateRoom,
+		"an end has data":       orderedDataOfEnd,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"imroute/node"
 	"imroute/node/client"
 	"imroute/testdata/testcluster"
+	"imroute/testdata/wait"
 )
 
 // withWordFilter gives a node a hook that knows nothing of streams.
@@ -52,6 +53,25 @@ func TestHookReviewsWholeStream(t *testing.T) {
 			bob := w.device("bob")
 			w.check(w.split(bob, "da", "rn it").Close())
 			bob.shows("* it(edited)")
+		},
+		"stopped": func(w *world) {
+			bob := w.device("bob")
+			s := w.split(bob, "hel", "lo")
+			bob.shows("hello(open)")
+			w.check(w.Admin.Stop(w.ctx(), w.ref("ann", "bob"), s.Seq()))
+			bob.shows("hello(stopped)")
+			seq := w.open("bot", "cat", "ht")
+			w.check(w.append("bot", "cat", seq, 2, "tp", false))
+			w.check(w.Admin.Stop(w.ctx(), w.ref("bot", "cat"), seq)) // a back end's text passes no hook
+		},
+		"stopped and refused": func(w *world) {
+			bob := w.device("bob")
+			s := w.split(bob, "ht", "tp")
+			wait.Until(w.t, "the second piece", func() bool { return bob.history("ann") != "ht(open)" })
+			if w.device("ann/2").Stop(w.ctx(), address("bob"), s.Seq()) == nil {
+				w.t.Error("the stop was accepted")
+			}
+			bob.shows("(recalled)")
 		},
 		"never ended": func(w *world) {
 			w.check(w.append("bot", "cat", w.open("bot", "cat", "ht"), 2, "tp", false))

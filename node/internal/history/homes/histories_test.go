@@ -185,6 +185,12 @@ var makers = map[history.Kind]func(*story, history.Kind) history.Op{
 	history.Facts:   func(*story, history.Kind) history.Op { return history.FactsOp(&ledger.Facts{}) },
 	history.Sight:   func(s *story, _ history.Kind) history.Op { return history.SightOf(s.user(), int64(s.nextID())) },
 	history.Unsight: func(s *story, _ history.Kind) history.Op { return history.UnsightOf(s.user()) },
+	history.Stay:    (*story).inGroup,
+	history.MarkDeletion: func(s *story, _ history.Kind) history.Op {
+		o := history.DeletionOfUser(s.user())
+		o.ID = history.DeletionFinished
+		return o
+	},
 	history.SetCursor: func(s *story, _ history.Kind) history.Op {
 		return history.CursorOp(s.user(), new(uint64(s.recent())))
 	},

@@ -98,6 +98,9 @@ func withoutStamps(ops []history.Op) []history.Op {
 	ops = slices.Clone(ops)
 	for i := range ops {
 		ops[i].Stamp = wire.Stamp{}
+		if ops[i].Kind == history.MarkDeletion || ops[i].Kind == history.Stay {
+			ops[i] = history.PushMark{}.Op() // it changes nothing
+		}
 	}
 	return ops
 }
