@@ -65,7 +65,7 @@ func TestReleasedFormats(t *testing.T) {
 func TestUnknownKindsAreRefused(t *testing.T) {
 	name := func(_, user string) string { return user }
 	for kind := range kinds {
-		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("1")}
+		op := Op{Kind: Kind(kind), From: "alice", To: Address{wire.ToGroup, "g"}, Sender: 1, ID: 1, Payload: []byte("12345678")}
 		d := NewDraft([]Op{op}, func(_, _ string, with Address) string { return with.Name }, name)
 		checked, answer := op.Check(), d.Apply(0)
 		if known := Known(op.Kind); known != (checked == nil) || known == (answer.Code == wire.BadRequest) {
