@@ -105,7 +105,8 @@ class Nodes:
         return await in_background(self._do(call))
 
     async def _do(self, call: Call) -> Any:
-        if call.method in ("PUT", "DELETE"):  # so that no attempt undoes a later change
+        # So that no attempt undoes a later change. A last piece may set data.
+        if call.method in ("PUT", "DELETE") or call.path == "/v1/pieces":
             order = f"{self._caller}-{os.getpid()}:{next(self._numbers)}"
             call = replace(call, headers={"Imroute-Order": order})
         failures: list[UnavailableError] = []
