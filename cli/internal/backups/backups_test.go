@@ -245,6 +245,15 @@ func TestKeysAsPeopleSaveThem(t *testing.T) {
 	}
 }
 
+func TestMistypedBucketIsNoFolder(t *testing.T) {
+	for _, place := range []string{"s3//acme", "s3:/acme", "S3:acme", "s3;//acme", "gs://acme"} {
+		_, err := Open(place, Options{})
+		expect(t, err, "want a folder or s3://")
+	}
+	_, err := Open("s3/acme", Options{})
+	expect(t, err, "")
+}
+
 func TestFlagsAreChecked(t *testing.T) {
 	for want, flags := range map[string]Flags{
 		"at least 1m":            {To: "b", Every: 59 * time.Second, Keep: 1},

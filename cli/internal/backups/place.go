@@ -9,7 +9,6 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -36,12 +35,15 @@ type Options struct {
 	Data     string              // a data folder whose disk must not be filled; may be empty
 }
 
+// urlLike matches URLs, and typos of s3:// that would otherwise name a local folder.
+var urlLike = regexp.MustCompile(`://|^[sS]3(:|;|//)`)
+
 // Open checks the name of a place, without touching the place.
 func Open(place string, o Options) (Place, error) {
 	switch {
 	case IsS3(place):
 		return openBucket(place, o)
-	case strings.Contains(place, "://"), strings.HasPrefix(place, "s3:"), place == "-", place == "":
+	case urlLike.MatchString(place), place == "-", place == "":
 		return nil, errors.New("want a folder or s3://BUCKET/PREFIX") // a URL may have a password
 	}
 	return Folder{Dir: place, Data: o.Data}, nil
