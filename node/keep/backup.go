@@ -75,5 +75,7 @@ func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
 	case <-time.After(defaultTimeout):
 		return wire.Errorf(wire.Overloaded, "outdated messages are being deleted, and nothing was changed: try again")
 	}
+	w.marking.Lock()
+	defer w.marking.Unlock()
 	return c.RestoreBackup(ctx, backup)
 }

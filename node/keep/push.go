@@ -81,6 +81,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	if err != nil {
 		return err
 	}
+	life := c.Life()
 	noted, err := c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
 	leads := func() bool {
 		l := k.home.Election().Leadership()
@@ -89,7 +90,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 	var changes *feeder
 	if err == nil && k.cfg.Webhook.Wants(webhook.Change) {
 		var stop func()
-		if changes, stop, err = k.startFeeder(ctx, c, noted, leads); err == nil {
+		if changes, stop, err = k.startFeeder(ctx, c, life, noted, leads); err == nil {
 			defer stop()
 		}
 	}
@@ -107,6 +108,11 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 		switch {
 		case !leads():
 			return history.ErrNotWriter
+		case c.Life() != life: // a restored backup may have due messages below the pusher's position
+			life, settled = c.Life(), nil
+			noted, err = c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))
+			p.at, p.backlog = noted, pushBacklog{}
+			clear(p.doubts)
 		case clock.Now()-reviewed >= reviewTick:
 			if _, led := k.cfg.Routing.Leader(); led {
 				now += reviewTick
@@ -118,7 +124,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 			}
 			if err == nil && settled != nil && settled() && ctx.Err() == nil { // see stillDue
 				noted, settled = sent, nil
-				err = history.AppendAndWait(c, history.PushMark{UpTo: noted}.Op())
+				err = k.writer.markPushed(c, life, noted)
 			}
 			reviewed = clock.Now()
 		case !k.cfg.Webhook.Wants(webhook.Kept):
@@ -131,6 +137,17 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 		}
 	}
 	return err
+}
+
+// markPushed stores a position, unless its life has ended. A mark that waited in the database for a restore
+// would skip the messages of the backup.
+func (w *writer) markPushed(c history.Storage, life history.Life, upTo history.At) error {
+	w.marking.Lock()
+	defer w.marking.Unlock()
+	if c.Life() != life {
+		return nil
+	}
+	return history.AppendAndWait(c, history.PushMark{UpTo: upTo}.Op())
 }
 
 // follow handles the next changes.

@@ -30,12 +30,14 @@ type feeder struct {
 const feedTick = 25 * time.Millisecond
 
 // startFeeder begins to post the changes after a position. stop returns when that has ended.
-func (k *Keeper) startFeeder(ctx context.Context, c history.Storage, from history.At, leads func() bool) (f *feeder, stop func(), err error) {
-	if life := c.Life(); life.After == 0 {
+func (k *Keeper) startFeeder(
+	ctx context.Context, c history.Storage, life history.Life, from history.At, leads func() bool,
+) (f *feeder, stop func(), err error) {
+	if life.After == 0 {
 		from = max(from, life.From)
 	}
 	// Without a noted position, the next writer would begin with the changes of its last hour.
-	if err := history.AppendAndWait(c, history.PushMark{UpTo: from}.Op()); err != nil {
+	if err := k.writer.markPushed(c, life, from); err != nil {
 		return nil, nil, err
 	}
 	f = &feeder{k: k, c: c, leads: leads}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,6 +33,7 @@ type writer struct {
 	indexing indexing
 
 	tidying chan struct{} // full during tidy and during a restore into a database
+	marking sync.Mutex    // held during markPushed and during such a restore
 
 	begun atomic.Bool // this node has sent the store a history.Begin
 
