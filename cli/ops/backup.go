@@ -111,6 +111,9 @@ func (o *backupOptions) choosePlace() (err error) {
 		return kit.Fail("file", "name a file, which the backup then replaces, or - for the standard output",
 			"cannot write the backup: %s is a folder, link, pipe or device", o.file)
 	}
+	if backups.IsKeyFile(o.file) {
+		return kit.Fail("file", "name another file", "cannot write the backup: %s holds a private key", o.file)
+	}
 	folder := backups.Folder{Dir: filepath.Dir(o.file)}
 	o.place, o.name = folder, filepath.Base(o.file)
 	probe, err := os.CreateTemp(folder.Dir, o.name+".*.part")

@@ -58,6 +58,18 @@ func Identities(path string) ([]age.Identity, error) {
 	return identities, nil
 }
 
+// maxKeyFile spares IsKeyFile from reading a large backup.
+const maxKeyFile = 64 << 10
+
+// IsKeyFile reports whether a file consists of private keys.
+func IsKeyFile(path string) bool {
+	if info, err := os.Stat(path); err != nil || info.Size() > maxKeyFile {
+		return false
+	}
+	_, err := Identities(path)
+	return err == nil
+}
+
 func readKeys(path string) (string, error) {
 	path, err := kit.ExpandHome(path)
 	if err != nil {
