@@ -245,6 +245,8 @@ components:
           format: int64
           minimum: 0
           type: integer
+          x-go-type-skip-optional-pointer: true
+          x-omitempty: false
         payload:
           description: text; without any, the call only keeps the message open, or ends it
           type: string

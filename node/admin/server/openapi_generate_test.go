@@ -132,6 +132,10 @@ func (g *generator) object(t reflect.Type, required []string) map[string]any {
 			if c := g.comments[t.Name()+"."+f.Name]; c != "" {
 				s["description"] = c
 			}
+			if t == reflect.TypeFor[admin.AppendRequest]() && name == "offset" {
+				// Release 0.4.0 required it, so programs with a generated Go client expect no pointer.
+				s["x-go-type-skip-optional-pointer"], s["x-omitempty"] = true, false
+			}
 			props[name] = s
 			if f.Type == reflect.TypeFor[wire.Kind]() || f.Type == reflect.TypeFor[admin.Status]() {
 				s[needsEnum] = true
