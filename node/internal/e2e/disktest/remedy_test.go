@@ -84,7 +84,7 @@ func TestBackupNamesDamagedNode(t *testing.T) {
 	m := found(t, 1)[0]
 	backup, err := m.backup()
 	must(t, err)
-	m.flip(stateFiles, "precious")
+	m.flip(stateFiles, "eciou") // compression may hide the ends of the word
 	_, err = m.backup()
 	if mentions(err, "node n1") != nil { // a read has met the damage first
 		must(t, mentions(m.ends(), "imctl cluster restore"))

@@ -49,7 +49,7 @@ func TestNewerStateIsRefused(t *testing.T) {
 		"format": func(db *pebble.DB, _ vfs.FS) error {
 			return db.Set([]byte{rowFormat}, []byte{history.NewestFormat + 1}, pebble.NoSync)
 		},
-		"row between known ones": func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte("m\xff"), nil, pebble.NoSync) },
+		"row between known ones": func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte("b\xff"), nil, pebble.NoSync) },
 		"first row":              func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte{0}, nil, pebble.NoSync) },
 		"last row":               func(db *pebble.DB, _ vfs.FS) error { return db.Set([]byte{0xff, 1}, nil, pebble.NoSync) },
 		"Pebble": func(_ *pebble.DB, fs vfs.FS) error {
