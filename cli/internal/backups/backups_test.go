@@ -48,7 +48,6 @@ func flipped(b []byte, at int) []byte {
 // expect wants an error with this text, or none for "".
 func expect(t *testing.T, err error, text string) {
 	t.Helper()
-	t.Log(time.Now(), err) // DEBUG
 	if (err == nil) != (text == "") || !strings.Contains(fmt.Sprint(err), text) {
 		t.Fatalf("got the error %v, want %q", err, text)
 	}
