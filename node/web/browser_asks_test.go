@@ -14,7 +14,7 @@ import (
 func TestBrowserAsks(t *testing.T) { asksStory(t, inChromium(t)) }
 
 func asksStory(t *testing.T, open opener) {
-	c := nodetest.Start(t, nodetest.Options{})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	p := open(t, "http://"+c.Nodes[0].ClientWS+"/")
 	p.eval(fmt.Sprintf(`(async () => {
 		const m = await import("/v1/imroute.js");

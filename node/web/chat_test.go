@@ -10,7 +10,7 @@ import (
 // TestRevisions runs testdata/revisions.mjs against three nodes, and kills the node of a streaming bot.
 func TestRevisions(t *testing.T) {
 	needsNode(t)
-	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.CalmTimings()})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	s := startScript(t, "revisions.mjs", fmt.Sprint(c.Seed), c.Nodes[0].ClientWS, c.Nodes[1].ClientWS, c.Nodes[2].ClientWS)
 	if got := s.ask(nil); got != "kill" {
 		t.Fatal(got)
