@@ -347,9 +347,6 @@ func (c *Command) checkFields() error {
 		if c.Settings.turnsOnClasses() && c.Level < TopicFeatureLevel {
 			return fmt.Errorf("one session per device class needs feature level %d", TopicFeatureLevel)
 		}
-		if (c.Generation != 0 || c.Seq != 0) && c.Level < DeliveryFeatureLevel {
-			return fmt.Errorf("a first epoch needs feature level %d", DeliveryFeatureLevel)
-		}
 		if c.HashKey != 0 && c.Level < TrustFeatureLevel {
 			return fmt.Errorf("a key for hashes needs feature level %d", TrustFeatureLevel)
 		}

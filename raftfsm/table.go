@@ -199,7 +199,9 @@ func (t *Table) init(c *Command) Result {
 		return Result{Code: wire.OK}
 	}
 	t.ClusterID = c.ClusterID
-	t.Generation, t.Epochs = c.Generation, c.Seq
+	if c.Level >= DeliveryFeatureLevel { // earlier releases ignore these fields
+		t.Generation, t.Epochs = c.Generation, c.Seq
+	}
 	t.CACert = c.CACert
 	t.Settings.change(c.Settings)
 	t.FeatureLevel = max(t.FeatureLevel, c.Level)
