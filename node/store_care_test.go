@@ -70,7 +70,7 @@ func TestBackups(t *testing.T) {
 		flipped := bytes.Clone(old)
 		flipped[len(old)/2] ^= 1
 		for name, bad := range map[string][]byte{"empty": nil, "half": old[:len(old)/2], "flipped": flipped, "large": bytes.Repeat([]byte("what"), 1<<20)} {
-			if err := n.ops.Restore(c.ctx, bytes.NewReader(bad), true); isError(err, "damaged") != nil && isError(err, "no backup") != nil {
+			if err := c.tryRestore(n, bad, true); isError(err, "damaged") != nil && isError(err, "no backup") != nil {
 				t.Errorf("%s restored a backup that is %s: %v", n.Name(), name, err)
 			}
 		}
@@ -85,7 +85,7 @@ func TestBackups(t *testing.T) {
 
 	// No number comes again, even if the same backup is restored twice. Clients stay connected.
 	for i, n := range []*Node{n2, n3} {
-		if err := n.ops.Restore(c.ctx, bytes.NewReader(old), true); err != nil {
+		if err := c.tryRestore(n, old, true); err != nil {
 			t.Fatal(err)
 		}
 		if got := c.said(n1); got != "one two" {
@@ -142,7 +142,7 @@ func TestSlowRestore(t *testing.T) {
 	c.closeAll()
 
 	n1, n2, _ := c.three()
-	if err := n2.ops.Restore(c.ctx, bytes.NewReader(backup), false); err != nil {
+	if err := c.tryRestore(n2, backup, false); err != nil {
 		t.Fatal(err)
 	}
 	if got, generation := c.said(n1), n2.fsm.Generation(); got != "one" || generation == 0 {
@@ -409,4 +409,16 @@ func TestOnlyCopyLeaves(t *testing.T) {
 	if got := c.said(n2); got != "one two" {
 		t.Errorf("the new node has %q", got)
 	}
+}
+
+// tryRestore repeats a restore that a change of writer has refused, as a stall of the machine may cause.
+func (c *cluster) tryRestore(n *Node, backup []byte, replace bool) (err error) {
+	c.until("a steady writer", func() error {
+		err = n.ops.Restore(c.ctx, bytes.NewReader(backup), replace)
+		if isError(err, "refused: not the leader") == nil || isError(err, "has just begun to write") == nil {
+			return err
+		}
+		return nil
+	})
+	return err
 }

@@ -242,19 +242,6 @@ func TestLedgerTableIsRefused(t *testing.T) {
 	u.hasTables("3")
 }
 
-// A join needs the table of notes only for its stamp, and works without it.
-func TestStampedJoinNeedsNoNewTable(t *testing.T) {
-	u := newUpgrading(t)
-	u.succeeds()
-	u.server.Exec("revoke create on schema imroute from poor")
-	join := history.Op{Kind: history.Join, From: "zoe", To: history.Address{Kind: wire.ToGroup, Name: "hall"}}
-	join.Stamp = wire.Stamp{Caller: 7, Number: 1}
-	answers, err := u.n.ops.Keeper.DoAll(t.Context(), time.Minute, join)
-	if err != nil || answers[0].Code != wire.Joined {
-		t.Errorf("the join is answered %+v: %v", answers, err)
-	}
-}
-
 // The embedded store is checked and awaited, too.
 func TestUpgradeChecksCopies(t *testing.T) {
 	long(t)

@@ -51,6 +51,18 @@ func Start(t testing.TB, size int, changes ...func(*node.Config)) *Cluster {
 	return c
 }
 
+// AwaitRedundancy returns once any one node may stop. Start does not wait for the promotion of voters.
+func (c *Cluster) AwaitRedundancy(t testing.TB) {
+	t.Helper()
+	wait.For(t, "a node that may fail", func() error {
+		st, err := c.Admin.ClusterStatus(t.Context())
+		if err == nil && st.MayFail == 0 {
+			return fmt.Errorf("%d voters: %q", st.Voters, st.Problems)
+		}
+		return err
+	})
+}
+
 // Config describes a node n1 that founds a cluster in development mode, in a new folder and on free
 // ports. Its lease outlasts the stalls of a busy machine.
 func Config(t testing.TB) node.Config {

@@ -394,6 +394,7 @@ func TestRoomDeletionWithAStoppedNode(t *testing.T) {
 	w.addMembers("ticket", "mara")
 	mara := w.device("mara")
 	mara.say("#ticket", "secret")
+	w.AwaitRedundancy(t)
 	testcluster.Stop(t, w.Nodes[2])
 	for range 2 {
 		wait.For(t, "the deletion", func() error { return w.Admin.DeleteGroup(w.ctx(), w.tenant, "ticket") })

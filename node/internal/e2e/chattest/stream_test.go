@@ -135,6 +135,7 @@ func TestStreamOutlivesANode(t *testing.T) {
 	w.write(s, "one ")
 	bob.shows("one (open)")
 	want := "one "
+	w.AwaitRedundancy(t)
 	var stopping sync.WaitGroup
 	stopping.Go(func() { testcluster.Stop(t, w.Nodes[0]) })
 	for i := range 500 {
