@@ -12,6 +12,7 @@ import (
 )
 
 func TestBackupFlags(t *testing.T) {
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	key, _ := age.GenerateX25519Identity()
 	public := key.Recipient().String()
 	const folder, s3 = " --backup-to /mnt/b/", " --backup-to s3://acme/chat --backup-s3-endpoint http://127.0.0.1:9000"

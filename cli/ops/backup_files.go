@@ -126,6 +126,7 @@ func writeKey(path string) (public string, err error) {
 	if path == stdio {
 		return "", errors.New("the standard output gets only the public key")
 	}
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err

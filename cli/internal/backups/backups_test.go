@@ -72,6 +72,7 @@ func (r rotting) Put(ctx context.Context, name string, content io.Reader, size i
 }
 
 func failuresCostNoBackup(t *testing.T, p Place) {
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	key, whole := must(age.GenerateX25519Identity()), sample()
 	a := &Archive{Place: p, Recipients: []age.Recipient{key.Recipient()}}
 	first, other := nameOf(ours, monday, true), nameOf(theirs, monday, true)
@@ -195,6 +196,7 @@ func TestCheckReadsBackupsOfAllReleases(t *testing.T) {
 }
 
 func TestCheckNamesTheFault(t *testing.T) {
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	key, plain := must(age.GenerateX25519Identity()), sample()
 	var encrypted bytes.Buffer
 	must(encrypt(&encrypted, bytes.NewReader(plain), []age.Recipient{key.Recipient()}))
@@ -211,6 +213,7 @@ func TestCheckNamesTheFault(t *testing.T) {
 	}
 	expect(t, check(nil), "this is no backup")
 	expect(t, check(encrypted.Bytes()), "--identity")
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	expect(t, check(encrypted.Bytes(), must(age.GenerateX25519Identity())), "wrong key")
 }
 
@@ -223,6 +226,7 @@ func TestBackupOfANewerReleasePasses(t *testing.T) {
 }
 
 func TestKeysAsPeopleSaveThem(t *testing.T) {
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
 	key := must(age.GenerateX25519Identity())
 	file := func(key any) string {
 		path := filepath.Join(t.TempDir(), "key")

@@ -30,6 +30,7 @@ func Recipients(values []string) (all []age.Recipient, err error) {
 		if isPrivateKey(text) {
 			return nil, errors.New("this is a private key: give its public key, which begins with age1")
 		}
+		//lint:ignore SA1019 every version of the age tool reads X25519 keys
 		some, err := age.ParseRecipients(strings.NewReader(text))
 		if err != nil {
 			return nil, fmt.Errorf("this is no public key of age: %w", err)
