@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/access"
+	"imroute/node/gateway"
 	"imroute/node/internal/history"
 	"imroute/node/keep"
 )
@@ -14,7 +14,7 @@ var errUnreadable = wire.Errorf(wire.Unavailable,
 
 // Screens implements keep.Reviewer.
 func (c *Clients) Screens(s keep.Session, kind wire.Kind) bool {
-	client, isClient := s.(access.Client)
+	client, isClient := s.(*gateway.Session)
 	return isClient && c.Policy.ScreensMessages(client, kind)
 }
 
