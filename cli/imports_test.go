@@ -29,8 +29,18 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,
-		"imroute/node/ops":      parts("internal/api/chat", "internal/seam/adminseam", "internal/history/removed", "member", "route", "own", "lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history", "internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access", "internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger", "internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid"),
-		"imroute/node/member":   parts("route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history", "internal/history", "guard", "internal/history/homes", "internal/history/nostore", "internal/access/audience"),
+		"imroute/node/ops": parts(
+			"internal/api/chat", "internal/seam/adminseam", "internal/history/removed", "member", "route", "own",
+			"lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history",
+			"internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access",
+			"internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger",
+			"internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid",
+		),
+		"imroute/node/member": parts(
+			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history",
+			"internal/history", "guard", "internal/history/homes", "internal/history/nostore",
+			"internal/access/audience",
+		),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace"),
 		"imroute/node/lead":     parts("quorum", "clock", "internal/history/nostore", "internal/routing/spread"),
@@ -40,16 +50,35 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/hold":     parts("client", "quorum", "clock", "internal/routing/handover", "internal/routing/ondemand"),
 		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
-		"imroute/node/history":  {"imroute/node/internal/history", "imroute/node/internal/history/embedded", "imroute/node/internal/history/postgres", "imroute/raftfsm/store", "imroute/node/internal/history/ledger"},
-		"imroute/node/keep":     parts("internal/history/homes", "internal/history/removed", "history", "internal/history", "internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin", "internal/history/ledger", "internal/history/line", "internal/history/nostore"),
-		"imroute/node/observe":  all,
-		"imroute/node/backend":  parts("auth", "clock", "presence", "webhook", "internal/routing/message"),
-		"imroute/node/clock":    {},
-		"imroute/node/trace":    {"imroute/node/clock", "imroute/node/reload"},
-		"imroute/node/gateway":  {"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/work", "imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload"},
-		"imroute/node/client":   {"imroute/node/internal/routing/handover", "imroute/node/internal/base/pipe", "imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work"},
-		"imroute/node/webhook":  {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
-		"imroute/node/admin":    {"imroute/node/internal/api/profiles", "imroute/node/admin", "imroute/node/internal/seam/adminseam", "imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload", "imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid", "imroute/node/internal/base/budget"},
+		"imroute/node/history": {
+			"imroute/node/internal/history", "imroute/node/internal/history/embedded",
+			"imroute/node/internal/history/postgres", "imroute/raftfsm/store", "imroute/node/internal/history/ledger",
+		},
+		"imroute/node/keep": parts(
+			"internal/history/homes", "internal/history/removed", "history", "internal/history",
+			"internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin",
+			"internal/history/ledger", "internal/history/line", "internal/history/nostore",
+		),
+		"imroute/node/observe": all,
+		"imroute/node/backend": parts("auth", "clock", "presence", "webhook", "internal/routing/message"),
+		"imroute/node/clock":   {},
+		"imroute/node/trace":   {"imroute/node/clock", "imroute/node/reload"},
+		"imroute/node/gateway": {
+			"imroute/node/own", "imroute/node/trace", "imroute/node/clock", "imroute/node/auth", "imroute/node/work",
+			"imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload",
+		},
+		"imroute/node/client": {
+			"imroute/node/internal/routing/handover", "imroute/node/internal/base/pipe",
+			"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn",
+			"imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work",
+		},
+		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
+		"imroute/node/admin": {
+			"imroute/node/internal/api/profiles", "imroute/node/admin", "imroute/node/internal/seam/adminseam",
+			"imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload",
+			"imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid",
+			"imroute/node/internal/base/budget",
+		},
 		"imroute/node/auth":     {"imroute/node/reload"},
 		"imroute/node/passwd":   {"imroute/node/reload"},
 		"imroute/node/datadir":  {},
@@ -74,7 +103,12 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/internal/routing/handover": {},
 		"imroute/node/internal/base/pipe":        {},
 
-		"imroute/node/internal/front":           {"imroute/node/internal/front/direct", "imroute/node/internal/front/gate", "imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard", "imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn", "imroute/node/internal/front/jsonframe"},
+		"imroute/node/internal/front": {
+			"imroute/node/internal/front/direct", "imroute/node/internal/front/gate",
+			"imroute/node/internal/front/overlapped", "imroute/node/auth", "imroute/node/guard",
+			"imroute/node/internal/front/proxy", "imroute/node/internal/front/wsconn",
+			"imroute/node/internal/front/jsonframe",
+		},
 		"imroute/node/internal/api/refusal":     {"imroute/node/trace", "imroute/node/recent"},
 		"imroute/node/internal/base/backoff":    {},
 		"imroute/node/internal/front/direct":    {},
@@ -90,18 +124,30 @@ func TestImportRules(t *testing.T) {
 
 		// The store imports these two, so they must not import a client protocol.
 		"imroute/node/internal/routing/message": {},
-		"imroute/node/internal/history/ledger":  {"imroute/node/internal/routing/filter", "imroute/node/internal/history/ledger", "imroute/node/internal/routing/message"},
+		"imroute/node/internal/history/ledger": {
+			"imroute/node/internal/routing/filter", "imroute/node/internal/history/ledger",
+			"imroute/node/internal/routing/message",
+		},
 
-		"imroute/node/internal/mqtt/stored":  parts("internal/routing/everywhere", "internal/history/removed", "history", "internal/history", "internal/routing/message", "clock", "guard", "trace", "internal/routing/filter", "internal/history/ledger", "internal/history/line", "internal/routing/message"),
+		"imroute/node/internal/mqtt/stored": parts(
+			"internal/routing/everywhere", "internal/history/removed", "history", "internal/history",
+			"internal/routing/message", "clock", "guard", "trace", "internal/routing/filter",
+			"internal/history/ledger", "internal/history/line",
+		),
 		"imroute/node/internal/history/line": parts("history", "internal/history", "clock"),
 
 		"imroute/node/internal/history": parts("admin", "clock", "guard", "internal/history", "internal/history/ledger", "internal/history/nostore"),
 		"imroute/node/admin/metrics":    {"imroute/raftfsm/store"},
 
 		"imroute/node/internal/access/audience": {"imroute/raftfsm", "imroute/node/datadir"},
-		"imroute/node/internal/access":          {"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work", "imroute/node/internal/routing/filter", "imroute/node/internal/routing/message", "imroute/node/internal/routing/everywhere", "imroute/node/internal/access/accounts", "imroute/node/internal/access/acl"},
-		"imroute/node/internal/seam":            {"imroute/node/auth"},
-		"imroute/node/internal/seam/adminseam":  {"imroute/node/admin"},
+		"imroute/node/internal/access": {
+			"imroute/raftfsm", "imroute/node/auth", "imroute/node/clock", "imroute/node/work",
+			"imroute/node/internal/routing/filter", "imroute/node/internal/routing/message",
+			"imroute/node/internal/routing/everywhere", "imroute/node/internal/access/accounts",
+			"imroute/node/internal/access/acl",
+		},
+		"imroute/node/internal/seam":           {"imroute/node/auth"},
+		"imroute/node/internal/seam/adminseam": {"imroute/node/admin"},
 	}
 	allowed["imroute/node/admin/server"] = append([]string{"imroute/node/internal/api/chat"}, allowed["imroute/node/admin"]...)
 	const store = "imroute/node/internal/history"

@@ -50,7 +50,8 @@ func TestLogKeys(t *testing.T) {
 		}
 	}
 	if got := strings.Join(slices.Sorted(maps.Keys(found)), " "); got != strings.Join(strings.Fields(logKeys), " ") {
-		t.Errorf("the keys of the log are now\n%s\nIs there a key for that already? If not, change the list, and tell operators in docs/operate/monitoring.md", got)
+		t.Errorf("the keys of the log are now\n%s\nIs there a key for that already? "+
+			"If not, change the list, and tell operators in docs/operate/monitoring.md", got)
 	}
 	readme, err := os.ReadFile("../docs/operate/monitoring.md")
 	if err != nil {

@@ -30,7 +30,10 @@ type output struct {
 }
 
 var outputs = []output{
-	{"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml", withBackups("name", "namespace", "nodes", "image", "host", "mqtt", "existing-secret")},
+	{
+		"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml",
+		withBackups("name", "namespace", "nodes", "image", "host", "mqtt", "existing-secret"),
+	},
 	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", withBackups("hosts", "name", "config", "binary", "mqtt")},
 	{"compose", "Print a file for Docker Compose", "compose.yaml", withBackups("name", "nodes", "image", "mqtt")},
 	{"docker", "Print a Dockerfile for an image of one static binary", "Dockerfile", []string{"image"}},

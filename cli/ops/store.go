@@ -103,7 +103,9 @@ func disagreement[T any](a *kit.App, what string, nodes []T, sum func(T) string)
 		sums[sum(n)] = true
 	}
 	if delete(sums, ""); len(sums) > 1 {
-		return kit.Fail(what+"_differ", "if most nodes agree, stop the one that differs, move its data folder aside and let it join again. Delete nothing", "the %s differ", what)
+		return kit.Fail(what+"_differ",
+			"if most nodes agree, stop the one that differs, move its data folder aside and let it join again. Delete nothing",
+			"the %s differ", what)
 	}
 	return kit.Degraded("\""+a.Program()+" node list\" shows which nodes are down, and \""+a.Program()+" cluster health\" which have damaged data",
 		"not every node answered; the %s of the others are the same", what)

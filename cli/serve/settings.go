@@ -75,7 +75,8 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	flagkind.Text(f, &s.ClientWS.Bind, "client-ws", "", "address for WebSocket clients (default \""+defaultBinds.ClientWS+"\")")
 	flagkind.Text(f, &s.Admin.Bind, "admin", "", "address of the admin API (default \""+defaultBinds.Admin+"\")")
 	_ = f.MarkHidden("client-tcp") // the flag exists
-	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node. Without --mesh, the node listens there for other nodes (default: where it listens)")
+	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node. "+
+		"Without --mesh, the node listens there for other nodes (default: where it listens)")
 	flagkind.Text(f, &s.Mesh.Advertise, "advertise-mesh", "", "the same for other nodes only: host or host:port")
 	flagkind.Text(f, &s.ClientTCP.Advertise, "advertise-client-tcp", "", "the same for clients only: host or host:port")
 	flagkind.Text(f, &s.ClientWS.Advertise, "advertise-client-ws", "",

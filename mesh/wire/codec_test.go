@@ -129,7 +129,10 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		frame.Type = TypeSend
 		checkFrame(t, &frame)
-		checkForward(t, &Forward{tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re, re >> 1, ms >> 3, ack & 1, payload, nil, "", "", false, false, nil, nil})
+		checkForward(t, &Forward{
+			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
+			re >> 1, ms >> 3, ack & 1, payload, nil, "", "", false, false, nil, nil,
+		})
 	})
 }
 

@@ -157,7 +157,10 @@ func TestFrameVectors(t *testing.T) {
 		{"preferences: mute a conversation", Frame{Type: TypePrefer, To: "alice", ID: 19, SetMuted: 1, Muted: 1}},
 		{"preferences: all devices get the state", Frame{Type: TypePrefer, To: "alice", At: 90250, Muted: 1, OwnData: "pinned"}},
 		{"preferences: ask for the unread total", Frame{Type: TypeUnread, ID: 20}},
-		{"authors: open an exclusive message", Frame{Type: TypeSend, To: "alice", ID: 21, Instance: 901, Keep: 1, Open: 1, Exclusive: 1, Author: 7, StoppableBy: "alice"}},
+		{"authors: open an exclusive message", Frame{
+			Type: TypeSend, To: "alice", ID: 21, Instance: 901, Keep: 1, Open: 1, Exclusive: 1, Author: 7,
+			StoppableBy: "alice",
+		}},
 		{"authors: it is won", Frame{Type: TypeResult, ID: 21, Code: Stored, Seq: 415, At: 90260, Claim: ClaimWon}},
 		{"authors: replace its data", Frame{Type: TypeData, To: "alice", ID: 22, Seq: 415, Author: 7, Payload: []byte("[1]")}},
 		{"authors: a successor begins again", Frame{Type: TypeRestart, To: "bob", From: "bob", Seq: 415, At: 90270, Time: 1700000000000}},

@@ -28,7 +28,9 @@ const inDoubt = "the first attempt got no answer and may have taken effect; its 
 // concerns only the repeat, and a caller who sent a message anew could double it.
 func (k *call) afterRepeat(err error) error {
 	if r, ok := k.out.(*SendResult); ok && err == nil {
-		if m, _ := k.in.(SendRequest); (m.Keep || m.Key != "" || m.Open || m.Data != "") && r.Code != wire.Stored && r.Code != wire.Timeout && r.Code != wire.Unknown {
+		m, _ := k.in.(SendRequest)
+		stores := m.Keep || m.Key != "" || m.Open || m.Data != ""
+		if stores && r.Code != wire.Stored && r.Code != wire.Timeout && r.Code != wire.Unknown {
 			r.Text = inDoubt + (&wire.Error{Code: r.Code, Text: r.Text}).Error()
 			r.Code, r.Result = wire.Unknown, wire.Unknown.String()
 		}

@@ -59,7 +59,9 @@ type Hooks struct {
 
 // twoClusters says that the clusters of two members have the same name and secret.
 func twoClusters(a, b Announcement) error {
-	return fmt.Errorf("two clusters announce themselves under one name and secret: %016x (node %s, %s) and %016x (node %s, %s); give one up: stop its nodes, move their data folders aside and start them again, they then join the other",
+	return fmt.Errorf("two clusters announce themselves under one name and secret: "+
+		"%016x (node %s, %s) and %016x (node %s, %s); "+
+		"give one up: stop its nodes, move their data folders aside and start them again, they then join the other",
 		a.Cluster, a.Name, a.Mesh, b.Cluster, b.Name, b.Mesh)
 }
 

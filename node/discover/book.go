@@ -278,7 +278,8 @@ func (b *book) decide(now time.Duration) decision {
 	case b.seenAt != "":
 		return decision{why: fmt.Sprintf("this node has seen a member at %s, so it waits for that cluster and founds no other", b.seenAt)}
 	case b.probed != "":
-		return decision{why: fmt.Sprintf("a node has answered at %s, so this one founds no cluster. If that node belongs to another cluster, stop it and restart this one", b.probed)}
+		return decision{why: fmt.Sprintf("a node has answered at %s, so this one founds no cluster. "+
+			"If that node belongs to another cluster, stop it and restart this one", b.probed)}
 	case witness != 0:
 		return decision{why: fmt.Sprintf("node %s has seen the cluster, so no node founds another: see its log", b.describe(witness))}
 	case b.self.JoinOnly:

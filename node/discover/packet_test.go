@@ -196,7 +196,10 @@ func TestExpand(t *testing.T) {
 			t.Errorf("%s: %v, %v; want %s", c.in, got, err, c.want)
 		}
 	}
-	for _, bad := range []string{"", "7900", "10.0.0", "a/b", "[::1", "host:", "dns:", "dns::7900", "dns:name:port", "dns:name:0", "dns:name:70000", "host:0", "host:70000"} {
+	for _, bad := range []string{
+		"", "7900", "10.0.0", "a/b", "[::1", "host:", "dns:", "dns::7900", "dns:name:port", "dns:name:0",
+		"dns:name:70000", "host:0", "host:70000",
+	} {
 		if CheckJoin(bad) == nil {
 			t.Errorf("%q is taken", bad)
 		}

@@ -51,7 +51,10 @@ type world struct {
 }
 
 // budget is the remaining number of each fault.
-type budget struct{ crashes, elections, lates, lateRevokes, disconnects, expiries, kicks, reasks, renewals, losses, ends, stops, leaves, removes, recovers, notices uint8 }
+type budget struct {
+	crashes, elections, lates, lateRevokes, disconnects, expiries, kicks      uint8
+	reasks, renewals, losses, ends, stops, leaves, removes, recovers, notices uint8
+}
 
 type nodeState struct {
 	// Raft

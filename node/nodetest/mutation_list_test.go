@@ -90,12 +90,14 @@ func mutations() []mutation {
 		},
 		{name: "mqtt-id-forgotten", rule: "a session remembers the packet id of a QoS 2 message", trouble: killWriterUnderMQTT},
 		{
-			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session", standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
-			why: "the store would have to get two logins in reverse order",
+			name: "mqtt-open-any-epoch", rule: "a lower epoch cannot open a stored session",
+			standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
+			why:     "the store would have to get two logins in reverse order",
 		},
 		{
-			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it", standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
-			why: "a command would have to reach the store after the next login",
+			name: "mqtt-command-any-epoch", rule: "only a session's present connection changes it",
+			standIn: [2]string{"./node/internal/history/ledger", "TestLowerEpochIsRefused"},
+			why:     "a command would have to reach the store after the next login",
 		},
 		{
 			name: "mqtt-will-kept", rule: "a will leaves its session when it is sent", standIn: [2]string{"./node/internal/history/ledger", "TestWills"},

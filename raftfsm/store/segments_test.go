@@ -81,7 +81,9 @@ func interruptedRotation(t *testing.T, torn bool) {
 		t.Fatal(err)
 	}
 	logs := filepath.Join(dir, segmentsDir)
-	w, err := wal.Open(logs, wal.WithMetaStore(&crashed{segmentList: &segmentList{db: b, dir: dir, fs: fs.New(), files: segment.NewFiler(logs, fs.New())}, commits: 1}), wal.WithSegmentSize(smallSegment), wal.WithLogger(newRaftLog(quiet)))
+	list := &segmentList{db: b, dir: dir, fs: fs.New(), files: segment.NewFiler(logs, fs.New())}
+	w, err := wal.Open(logs, wal.WithMetaStore(&crashed{segmentList: list, commits: 1}),
+		wal.WithSegmentSize(smallSegment), wal.WithLogger(newRaftLog(quiet)))
 	if err != nil {
 		t.Fatal(err)
 	}

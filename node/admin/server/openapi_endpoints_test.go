@@ -30,8 +30,11 @@ type endpoint struct {
 var backendStatuses = []int{200, 400, 401, 403, 404, 409, 413, 429, 500, 503, 504}
 
 var endpoints = map[string]endpoint{
-	"GET /healthz":    {summary: "Whether this node's process is running", out: admin.Health{}, statuses: []int{200}},
-	"GET /readyz":     {summary: "Whether this node should be sent clients. With ?rollout, a node that has started also waits until the next one may stop", out: admin.Readiness{}, statuses: []int{200, 503}},
+	"GET /healthz": {summary: "Whether this node's process is running", out: admin.Health{}, statuses: []int{200}},
+	"GET /readyz": {
+		summary: "Whether this node should be sent clients. With ?rollout, a node that has started also waits until the next one may stop",
+		out:     admin.Readiness{}, statuses: []int{200, 503},
+	},
 	"GET /metrics":    {summary: "Metrics of this node for Prometheus", content: "text/plain", statuses: []int{200, 401, 403}},
 	"GET /v1/version": {summary: "Build and name of this node", out: admin.VersionInfo{}, statuses: []int{200, 400, 401, 403, 413, 429}},
 	"GET /v1/caller":  {summary: "What the caller's token or API key may do", out: admin.Caller{}, statuses: []int{200, 400, 401, 403, 413, 429}},
@@ -97,8 +100,15 @@ var endpoints = map[string]endpoint{
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/read": {summary: "Mark everything up to a message as read", query: []string{"tenant"}, out: done{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}":      {summary: "Replace the payload of a message that the user has sent", query: []string{"tenant"}, in: admin.EditRequest{}, out: done{}, example: `{"payload":"hello again"}`},
 
-	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append":            {summary: "Add a piece to an open message of the user, end it, or stop it", query: []string{"tenant"}, in: admin.AppendRequest{}, out: done{}, example: `{"offset":5,"payload":" world","end":true}`},
-	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data":               {summary: "Replace the data of a message that the user has sent", query: []string{"tenant"}, in: admin.DataRequest{}, required: []string{"data"}, out: done{}, example: `{"data":{"sources":["faq"]}}`, chat: true},
+	"POST /v1/users/{user}/conversations/{kind}/{with}/{seq}/append": {
+		summary: "Add a piece to an open message of the user, end it, or stop it", query: []string{"tenant"},
+		in: admin.AppendRequest{}, out: done{}, example: `{"offset":5,"payload":" world","end":true}`,
+	},
+	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/data": {
+		summary: "Replace the data of a message that the user has sent", query: []string{"tenant"},
+		in: admin.DataRequest{}, required: []string{"data"}, out: done{}, example: `{"data":{"sources":["faq"]}}`,
+		chat: true,
+	},
 	"GET /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions":          {summary: "One page of who has reacted to a message", query: []string{"key", "cursor", "limit:integer", "tenant"}, out: admin.ReactionPage{}},
 	"PUT /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}":    {summary: "Set a reaction of the user", query: []string{"tenant"}, out: done{}},
 	"DELETE /v1/users/{user}/conversations/{kind}/{with}/{seq}/reactions/{key}": {summary: "Remove a reaction of the user", query: []string{"tenant"}, out: done{}},

@@ -36,7 +36,11 @@ func enums(t *testing.T) []enum {
 		{"ClusterHealth", "The state of the cluster", beside("types_cluster.go", "HealthOK"), "ClusterStatus.health"},
 		{"CodeName", "The name of a result, or of the reason why a session ended", codeNames(), "SendResult.result Incident.reason"},
 		{"Consistency", "How current an answer is", beside("types_routes.go", "Linearizable"), "?consistency Route.consistency"},
-		{"ConversationKind", "Whom a conversation is with", strings.Fields("user group"), "{kind} AddressedPiece.kind Change.kind Conversation.kind ExportLine.kind ImportedMessage.kind MessagePage.kind MessageRef.kind"},
+		{
+			"ConversationKind", "Whom a conversation is with", strings.Fields("user group"),
+			"{kind} AddressedPiece.kind Change.kind Conversation.kind ExportLine.kind " +
+				"ImportedMessage.kind MessagePage.kind MessageRef.kind",
+		},
 		{"DifferenceKind", "How sessions differ from the table", beside("types_routes.go", "RowWithoutSession"), "Difference.kind"},
 		{"DuplicateLogin", "What a second login with the same id does", beside("types_cluster.go", "DuplicateReplace"), "Settings.duplicate_login SettingsChange.duplicate_login"},
 		{"ErrorReason", "The kind of an error", statuses, "ErrorBody.error.reason PieceError.reason RouteEvent.status TraceStep.status"},
