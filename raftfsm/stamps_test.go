@@ -60,3 +60,15 @@ func TestStampsOutlastASnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestFrozenStampedCommand(t *testing.T) {
+	entry, err := os.ReadFile("../testdata/formats/7/log/table-entry")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := stampedCommands(2, true)[0]
+	got, err := decode(entry, MaxFeatureLevel)
+	if err != nil || got.Kind != want.Kind || got.Ban.Client != want.Ban.Client || got.Stamp != want.Stamp {
+		t.Errorf("got %+v: %v", got, err)
+	}
+}

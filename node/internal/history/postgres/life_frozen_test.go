@@ -1,0 +1,21 @@
+package postgres
+
+import (
+	"encoding/json"
+	"os"
+	"testing"
+)
+
+// TestFrozenLife: the sample is a value of the column imroute.progress.life.
+func TestFrozenLife(t *testing.T) {
+	sample, err := os.ReadFile("../../../../testdata/formats/7/life/life.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got life
+	want := life{Recoveries: 1, Lost: true, Placeholders: true}
+	want.From, want.After = 9, 4
+	if err := json.Unmarshal(sample, &got); err != nil || got != want {
+		t.Errorf("got %+v, want %+v: %v", got, want, err)
+	}
+}
