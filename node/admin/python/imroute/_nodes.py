@@ -8,7 +8,7 @@ import random
 import secrets
 import ssl
 from collections.abc import Callable, Sequence
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -23,6 +23,11 @@ _ATTEMPT_TIMEOUT = 2.5
 _MAX_PAUSE = 0.5
 # The work of httpx's pool grows with the square of its requests, so further ones wait outside.
 _MAX_REQUESTS = 16
+_ORDERED_ROUNDS = 4
+
+
+class _OvertakenError(Exception):
+    """A deletion was refused, because a concurrent call with a higher number came first."""
 
 
 @dataclass(frozen=True)
@@ -54,6 +59,9 @@ def _base_url(address: str) -> str:
 
 def _parse(response: httpx.Response) -> Any:
     status = response.status_code
+    superseded = "Imroute-Superseded-By" in response.headers
+    if status == 409 and superseded and response.request.method == "DELETE":
+        raise _OvertakenError
     try:
         body = response.json()
         if response.is_success:
@@ -105,18 +113,26 @@ class Nodes:
         return await in_background(self._do(call))
 
     async def _do(self, call: Call) -> Any:
-        # So that no attempt undoes a later change. A last piece may set data.
-        if call.method in ("PUT", "DELETE") or call.path == "/v1/pieces":
-            order = f"{self._caller}-{os.getpid()}:{next(self._numbers)}"
-            call = replace(call, headers={"Imroute-Order": order})
         failures: list[UnavailableError] = []
         try:
             async with asyncio.timeout(self._timeout + call.wait):
-                return await self._retry(call, failures)
+                return await self._in_order(call, failures)
         except TimeoutError:
             if failures:
                 raise failures[-1] from None
             raise UnavailableError("timeout", f"no answer within {self._timeout:g} s") from None
+
+    async def _in_order(self, call: Call, failures: list[UnavailableError]) -> Any:
+        """Numbers a change, so that no attempt undoes a later one. A last piece may set data.
+
+        An overtaken deletion gets a new number. If that keeps happening, it goes without one.
+        """
+        if call.method in ("PUT", "DELETE") or call.path == "/v1/pieces":
+            for _ in range(_ORDERED_ROUNDS):
+                order = {"Imroute-Order": f"{self._caller}-{os.getpid()}:{next(self._numbers)}"}
+                with suppress(_OvertakenError):
+                    return await self._retry(replace(call, headers=order), failures)
+        return await self._retry(call, failures)
 
     async def _retry(self, call: Call, failures: list[UnavailableError]) -> Any:
         while True:

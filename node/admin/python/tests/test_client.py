@@ -8,6 +8,7 @@ import pytest
 
 import imroute
 from imroute import direct, in_room
+from imroute._nodes import Nodes
 
 SHOP, BOB = direct("shop", "bob"), direct("bob", "shop")
 
@@ -129,6 +130,21 @@ def test_abandoned_attempt_does_not_follow_its_successor(client, proxied, proxy)
     for forward in held:
         forward()
     assert texts(client) == ["done"]
+
+
+@pytest.mark.parametrize("times", [1, 100])
+@pytest.mark.anyio
+async def test_overtaken_deletion_is_repeated(aclient, monkeypatch, times):
+    send, users = Nodes._send, [f"user{i}" for i in range(times)]
+
+    async def overtake(self, url, call, seconds):
+        if call.method == "DELETE" and users:
+            await aclient.add_member("news", users.pop())
+        return await send(self, url, call, seconds)
+
+    monkeypatch.setattr(Nodes, "_send", overtake)
+    await aclient.delete_room("news")
+    assert [member async for member in aclient.members("news")] == []
 
 
 def test_other_requests_are_not_repeated(proxied, proxy, tenant):
