@@ -64,6 +64,7 @@ async function stopsBeforeTheAnswer({ openPage, answer, stored }) {
   await eventually(() => stored(0));
   await chat.stop();
   await eventually(() => assert.equal(stored(0).data.answer, false));
+  assert.equal(stored(0).data.withdrawn, true);
   await answer(0, "A worker was quicker");
   await eventually(() => assert.ok(stored(1).stopped));
 }

@@ -183,7 +183,7 @@ export class ImrouteTransport {
    */
   async #withdraw(seq) {
     const question = this.thread.getSnapshot().messages.find((m) => m.seq === seq);
-    const data = { ...fieldsOf(question ?? {}), answer: false };
+    const data = { ...fieldsOf(question ?? {}), answer: false, withdrawn: true };
     this.#client.setData(this.thread.with, seq, data).catch(() => {}); // then an answer comes, and is stopped
     await this.#until(() => this.#answerTo(seq) || this.#failure());
   }

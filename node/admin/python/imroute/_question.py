@@ -28,9 +28,12 @@ def answer_conversation(assistant: str, question: Change) -> Conversation:
 
 
 def _usable(newest_first: list[Message | Change], assistant: str) -> list[Message | Change]:
-    """A question with "replaces" supersedes its user's from that number on, and their answers."""
+    """A question with "replaces" supersedes its user's from that number on, and their answers.
+
+    An earlier question that was withdrawn counts as replaced too.
+    """
     replaced_from: dict[str, int] = {}  # by user
-    replaced = set()
+    replaced = {m.seq for m in newest_first[1:] if data_field(m.data, "withdrawn") is True}
     for m in newest_first:
         first = replaced_from.get(m.user, m.seq + 1)
         if m.seq >= first:

@@ -166,6 +166,18 @@ async def test_replaced_messages_do_not_use_up_the_prompt(aclient):
         assert "".join(m["content"] for m in await question.prompt(limit=limit)) == want
 
 
+async def test_prompt_has_no_withdrawn_or_recalled_questions(aclient):
+    await aclient.send(ANN, "for a person", data={"answer": False})
+    await aclient.recall(ANN, await aclient.send(ANN, "secret"))
+    seq = await aclient.send(ANN, "never mind")
+    await aclient.set_data(ANN, seq, {"answer": False, "withdrawn": True})
+    await aclient.send(direct("assistant", "ann"), "too late", data={"question": str(seq)})
+    await aclient.send(ANN, "x")
+    [change] = [c async for c in aclient.changes() if c.text == "x"]
+    prompt = await imroute.Question(aclient, "assistant", change).prompt()
+    assert [m["content"] for m in prompt] == ["for a person", "x"]
+
+
 async def test_queued_question_is_read_again(aclient, pool, monkeypatch):
     monkeypatch.setattr("imroute._backlog._FRESH", 0)
     await aclient.set_room("desk", data={"assistant": "assistant"})
