@@ -415,7 +415,7 @@ func TestOnlyCopyLeaves(t *testing.T) {
 func (c *cluster) tryRestore(n *Node, backup []byte, replace bool) (err error) {
 	c.until("a steady writer", func() error {
 		err = n.ops.Restore(c.ctx, bytes.NewReader(backup), replace)
-		if isError(err, "refused: not the leader") == nil || isError(err, "has just begun to write") == nil {
+		if isError(err, "has just begun to write") == nil {
 			return err
 		}
 		return nil

@@ -44,6 +44,10 @@ func newBackupListCmd(a *kit.App) *cobra.Command {
 				return kit.Fail("file", "", "cannot list the backups: %w", err)
 			}
 			return a.Answer(entries, func() {
+				if len(entries) == 0 {
+					a.Note("no automatic backups were found in %s: name the same place as --backup-to", args[0])
+					return
+				}
 				t := kit.NewTable("MADE", "CLUSTER", "SIZE", "FILE")
 				for _, e := range entries {
 					t.Row(e.Made.Format(time.RFC3339), e.Cluster, bytesText(uint64(e.Bytes)), e.File)

@@ -2,11 +2,15 @@ package ops
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"imroute/cli/kit"
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -78,7 +82,7 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 		}
 	}
 	refuses := refusesAudiences(ctx, c)
-	err := c.Restore(ctx, upload, upload.total, replace)
+	err := acrossElection(ctx, func() error { return c.Restore(ctx, upload, upload.total, replace) })
 	upload.end()
 	if err != nil {
 		return err
@@ -94,6 +98,29 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 			a.Note("warning: %s", noAudience)
 		}
 	})
+}
+
+// restoreRetryTime is how long after its first refusal a restore is still tried again.
+const restoreRetryTime = 15 * time.Second
+
+// acrossElection repeats a restore while the cluster has no leader or writer. A node cannot do that, because
+// it keeps no copy of the upload.
+func acrossElection(ctx context.Context, try func() error) error {
+	err := try()
+	for end := time.Now().Add(restoreRetryTime); mayRestoreAgain(err) && time.Now().Before(end); err = try() {
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return err
+		}
+	}
+	return err
+}
+
+// mayRestoreAgain is false for a restore that is partly done, whose hint asks the operator for --replace.
+func mayRestoreAgain(err error) bool {
+	e, ok := errors.AsType[*admin.Error](err)
+	return ok && e.Status == admin.StatusUnavailable && e.Code == wire.Unavailable && !strings.Contains(e.Hint, "--replace")
 }
 
 // confirmReplace says what will be lost, and asks for a confirmation.

@@ -2,11 +2,13 @@ package keep
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/raftfsm/store"
 )
 
 // Backups are made and restored at the writer. Any other node passes the bytes on.
@@ -67,7 +69,11 @@ func (w *writer) Restore(ctx context.Context, backup io.Reader) error {
 		return errNewWriter
 	}
 	if w.k.home.OnNodes() { // unlike a transaction, a snapshot cannot be taken back when the caller has gone
-		return c.RestoreBackup(w.k.ctx, backup)
+		err := c.RestoreBackup(w.k.ctx, backup)
+		if errors.Is(err, store.ErrNotLeader) {
+			return errNewWriter
+		}
+		return err
 	}
 	select { // what retention has found in the former content must not be deleted from the backup's
 	case w.tidying <- struct{}{}:
