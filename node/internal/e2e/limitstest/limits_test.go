@@ -59,6 +59,7 @@ var elsewhere = map[string]string{
 	"calls of a hook at once":                                       "node/internal/access/hook TestFunctionMisbehaves",
 	"bytes of the answer to a message or join hook":                 "node/internal/access/hook TestAnswers",
 	"calls in flight at a node":                                     "node/admin/server TestCallsInFlight",
+	"exports of users at a node":                                    "node/admin/server TestExportsAreLimited",
 	"seconds that a request waits for a change":                     "node/admin/server TestChangeCalls",
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
