@@ -30,7 +30,7 @@ func TestBrowserConversations(t *testing.T) {
 		t.Skip("starts a cluster and a browser")
 	}
 	browser := startBrowser(t)
-	c := nodetest.Start(t, nodetest.Options{})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	open := func(i int, name string) *tab {
 		p := openTab(t, browser, name, fmt.Sprintf("http://%s/#name=%s&room=tea&node=n%d", c.Nodes[i].ClientWS, name, i+1))
 		p.enter()
@@ -116,7 +116,7 @@ func TestBrowserConversations(t *testing.T) {
 func TestBrowserStored(t *testing.T) { storedStory(t, inChromium(t)) }
 
 func storedStory(t *testing.T, open opener) {
-	c := nodetest.Start(t, nodetest.Options{})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	p := open(t, "http://"+c.Nodes[0].ClientWS+"/")
 	p.eval(fmt.Sprintf(`(async () => {
 		const m = await import("/v1/imroute.js");

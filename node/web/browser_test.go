@@ -265,7 +265,7 @@ func TestBrowserChat(t *testing.T) {
 		t.Skip("starts a cluster and a browser")
 	}
 	browser := startBrowser(t)
-	c := nodetest.Start(t, nodetest.Options{})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	at := func(i int, name string) string {
 		return fmt.Sprintf("http://%s/#name=%s&room=lobby&node=n%d", c.Nodes[i].ClientWS, name, i+1)
 	}

@@ -14,7 +14,7 @@ import (
 // TestInbox runs testdata/inbox.mjs against three nodes, and kills the node of the first tab.
 func TestInbox(t *testing.T) {
 	needsNode(t)
-	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.CalmTimings()})
+	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	s := startScript(t, "inbox.mjs", fmt.Sprint(c.Seed), c.Nodes[1].AdminAddr, c.Nodes[0].ClientWS, c.Nodes[1].ClientWS, c.Nodes[2].ClientWS)
 	if got := s.ask(nil); got != "kill" {
 		t.Fatal(got)
