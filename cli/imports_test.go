@@ -25,7 +25,7 @@ func TestImportRules(t *testing.T) {
 	// internal/base/walltime, internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
-		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/wait"},
+		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/ports", "imroute/testdata/wait"},
 		"imroute/node/nodetest": all,
 		"imroute/node/internal": all,
 		"imroute/node":          all,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -15,13 +14,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
 
@@ -289,55 +288,23 @@ func scriptHTTP(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// portsInARow keeps the ports of one call together. A node that discovers others also takes the fourth
-// port above that of its mesh.
-var portsInARow sync.Mutex
-
 func scriptPort(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 1, "port VAR…")
-	portsInARow.Lock()
-	defer portsInARow.Unlock()
 	for _, name := range args {
 		ts.Setenv(name, freeAddr(ts))
 	}
 }
 
-// lastPort is the last port that a story received. The ports are below the range of automatic
-// ports and differ between runs, so no other program takes a port before the story uses it.
-var lastPort atomic.Int32
-
-func init() { lastPort.Store(int32(10000 + os.Getpid()%200*50)) }
-
 func freeAddr(ts *testscript.TestScript) string {
-	for range 1000 {
-		addr := fmt.Sprintf("127.0.0.1:%d", lastPort.Add(1))
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		ts.Check(l.Close())
-		u, err := net.ListenPacket("udp", addr)
-		if err != nil {
-			continue
-		}
-		ts.Check(u.Close())
-		return addr
-	}
-	ts.Fatalf("no free port")
-	return ""
+	addr, release, err := ports.Reserve()
+	ts.Check(err)
+	ts.Defer(release)
+	return addr
 }
 
 func scriptUDPPort(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 1, "udpport VAR")
-	// This port is below the range of automatic ports, so no other program takes it before its
-	// use.
-	port := ""
-	for port == "" {
-		p := strconv.Itoa(20000 + rand.IntN(10000))
-		if c, err := net.ListenPacket("udp4", "0.0.0.0:"+p); err == nil {
-			ts.Check(c.Close())
-			port = p
-		}
-	}
+	_, port, err := net.SplitHostPort(freeAddr(ts))
+	ts.Check(err)
 	ts.Setenv(args[0], port)
 }

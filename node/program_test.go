@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -20,6 +19,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/clock"
 	"imroute/node/hold"
+	"imroute/testdata/ports"
 )
 
 // TestHold: programs and clients hold ids and reach each other. An id has one holder.
@@ -275,26 +275,6 @@ func TestUnreadStreams(t *testing.T) {
 	stuck.Wait()
 }
 
-// freeMesh returns a mesh address whose port for announcements is free, too.
-func freeMesh(t testing.TB) string {
-	for range 100 {
-		port := 10_000 + rand.IntN(20_000)
-		mesh, announce := fmt.Sprintf("127.0.0.1:%d", port), fmt.Sprintf("127.0.0.1:%d", port+4)
-		a, err := net.ListenPacket("udp", mesh)
-		if err != nil {
-			continue
-		}
-		b, err := net.ListenPacket("udp", announce)
-		_ = a.Close()
-		if err == nil {
-			_ = b.Close()
-			return mesh
-		}
-	}
-	t.Fatal("no free ports")
-	return ""
-}
-
 const sharedSecret = "correct horse battery"
 
 // sharing starts three programs that find each other by a secret, and returns their addresses.
@@ -304,7 +284,7 @@ func (c *cluster) sharing() (nodes []*Node, join []string) {
 	for i := range 3 {
 		cfg := c.config(fmt.Sprintf("n%d", i+1))
 		keepLease(&cfg) // programs lose their ids with the lease of their node
-		cfg.Mesh.Bind = freeMesh(c.t)
+		cfg.Mesh.Bind = ports.Free(c.t)
 		cfg.ClientTCP, cfg.ClientWS, cfg.Admin = Bind{}, Bind{}, Bind{}
 		cfg.Discover = Discover{Cluster: "programs", Secret: sharedSecret, Wait: 500 * time.Millisecond}
 		join, cfgs = append(join, cfg.Mesh.Bind), append(cfgs, cfg)

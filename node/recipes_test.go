@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -20,6 +19,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/proxytest"
+	"imroute/testdata/ports"
 )
 
 // proxied is three nodes behind a real proxy.
@@ -30,23 +30,13 @@ type proxied struct {
 	cfgs  []Config // for a restart at the same addresses
 }
 
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func recipeOf(t *testing.T, proxy string) string { return proxytest.Recipe(t, "../docs", proxy) }
 
 // behind starts three nodes and a proxy. Only addresses and the folder of files differ from recipe.
 // advertise returns what the nodes advertise to WebSocket clients, given the proxy's address.
 func behind(t *testing.T, proxy, recipe string, advertise func(front string) string) *proxied {
 	proxytest.Need(t, proxy)
-	p := &proxied{cluster: newCluster(t), proxy: proxytest.Proxy{Name: proxy, Recipe: recipe, Front: freeAddr(t)}}
+	p := &proxied{cluster: newCluster(t), proxy: proxytest.Proxy{Name: proxy, Recipe: recipe, Front: ports.Free(t)}}
 	setUp := func(cfg *Config) {
 		cfg.Dev, cfg.ClientTLS.ByProxy, cfg.AdminTLS.NodeCert = false, true, true
 		cfg.ClientWS.Advertise = advertise(p.proxy.Front)
@@ -130,7 +120,7 @@ func TestProxyRecipes(t *testing.T) {
 			p.checkAdminClient(t)
 
 			cfg := client.Config{Client: "bob", AssignFrom: []string{"https://" + p.proxy.Front + "/chat"}, TLS: proxytest.Insecure, Token: p.loginToken("bob")}
-			cfg.Addrs = []string{"wss://" + freeAddr(t)} // chooses the transport; nothing listens there
+			cfg.Addrs = []string{"wss://" + ports.Free(t)} // chooses the transport; nothing listens there
 			bob := new(user)
 			if err := p.dialErr(cfg, bob); err != nil {
 				t.Fatal(err)

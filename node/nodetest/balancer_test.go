@@ -12,6 +12,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/proxytest"
+	"imroute/testdata/ports"
 )
 
 // TestKillBehindBalancer shows G8 for clients of both SDKs that know only the balancer, and cannot
@@ -64,7 +65,7 @@ func (c *Cluster) behind(t *testing.T, name string) proxytest.Proxy {
 		t.Fatal(err)
 	}
 	recipe := strings.Replace(proxytest.Recipe(t, "../../docs", name), " check-ssl", "", 1)
-	proxy := proxytest.Proxy{Name: name, Recipe: recipe, Front: freeAddr(t, "tcp"), CACert: ca}
+	proxy := proxytest.Proxy{Name: name, Recipe: recipe, Front: ports.Free(t), CACert: ca}
 	for _, n := range c.Nodes {
 		proxy.Nodes = append(proxy.Nodes, wire.Addrs{ClientWS: n.ClientWS, Admin: n.AdminAddr})
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"os"
@@ -13,12 +12,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"imroute/node/admin"
+	"imroute/testdata/ports"
 	"imroute/testdata/seed"
 	"imroute/testdata/wait"
 )
@@ -134,10 +133,10 @@ func Start(t testing.TB, o Options) *Cluster {
 	for i := range o.Nodes + o.Spare {
 		n := &Node{
 			Name: "n" + strconv.Itoa(i+1), Index: i, c: c, binary: binary, data: filepath.Join(dir, "n"+strconv.Itoa(i+1)),
-			mesh: freeAddr(t, "udp"), ClientTCP: freeAddr(t, "tcp"), ClientWS: freeAddr(t, "tcp"), AdminAddr: freeAddr(t, "tcp"),
+			mesh: ports.Free(t), ClientTCP: ports.Free(t), ClientWS: ports.Free(t), AdminAddr: ports.Free(t),
 		}
 		if o.MQTT {
-			n.MQTT = freeAddr(t, "tcp")
+			n.MQTT = ports.Free(t)
 		}
 		n.dialAdmin(t, "")
 		c.Nodes = append(c.Nodes, n)
@@ -239,41 +238,6 @@ func (c *Cluster) running(t testing.TB) *Node {
 	}
 	t.Fatal("no node runs")
 	return nil
-}
-
-// given holds the ports that freeAddr has returned. A returned port may have no listener yet, so
-// freeAddr never returns the same port twice.
-var given sync.Map
-
-// freeAddr returns a free address outside two port ranges. The kernel takes ports for outgoing
-// connections from the first range, so a client could take the port of a stopped node. The shell
-// stories use the second range (20000 and up).
-func freeAddr(t testing.TB, network string) string {
-	t.Helper()
-	for range 200 {
-		port := 10_000 + rand.IntN(10_000)
-		if _, loaded := given.LoadOrStore(port, true); loaded {
-			continue
-		}
-		addr := net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-		if network == "udp" {
-			// Nodes that find each other also listen four ports above the mesh.
-			if _, loaded := given.LoadOrStore(port+4, true); loaded {
-				continue
-			}
-			if l, err := net.ListenPacket("udp", addr); err == nil {
-				_ = l.Close()
-				return addr
-			}
-			continue
-		}
-		if l, err := net.Listen("tcp", addr); err == nil {
-			_ = l.Close()
-			return addr
-		}
-	}
-	t.Fatal("no free port found")
-	return ""
 }
 
 // Await calls f until f returns nil, and fails the test after timeout. The context of f limits

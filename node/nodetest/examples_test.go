@@ -23,6 +23,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/testdata/ports"
 )
 
 // instances builds a program of testdata/examples and starts n instances that find each other. args
@@ -38,7 +39,7 @@ func instances(t *testing.T, program string, n int, args func(i int) []string) (
 	}
 	var meshes []string
 	for range n {
-		meshes = append(meshes, freeAddr(t, "udp"))
+		meshes = append(meshes, ports.Free(t))
 	}
 	var ready sync.WaitGroup
 	for i, mesh := range meshes {
@@ -125,7 +126,7 @@ func (p *person) hears(want string) {
 
 // Everybody hears who enters, speaks and leaves, at every instance.
 func TestExampleChat(t *testing.T) {
-	addrs := []string{freeAddr(t, "tcp"), freeAddr(t, "tcp"), freeAddr(t, "tcp")}
+	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
 	instances(t, "chat", 3, func(i int) []string { return []string{"-listen", addrs[i]} })
 	ann := enter(t, addrs[0], "ann")
 	bob := enter(t, addrs[1], "bob")
@@ -146,7 +147,7 @@ func TestExampleChat(t *testing.T) {
 func TestExampleTunnel(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "shop has %s", r.URL.Path) }))
 	defer web.Close()
-	agents, public := []string{freeAddr(t, "tcp"), freeAddr(t, "tcp")}, []string{freeAddr(t, "tcp"), freeAddr(t, "tcp")}
+	agents, public := []string{ports.Free(t), ports.Free(t)}, []string{ports.Free(t), ports.Free(t)}
 	instances(t, "tunnel", 2, func(i int) []string { return []string{"-agents", agents[i], "-public", public[i]} })
 	path := filepath.Join(t.TempDir(), "tunnel")
 	if out, err := exec.Command("go", "build", "-o", path, "imroute/testdata/examples/tunnel").CombinedOutput(); err != nil {
@@ -232,8 +233,8 @@ func TestExampleDocuments(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("the example locks files as Unix does")
 	}
-	addrs, store := []string{freeAddr(t, "tcp"), freeAddr(t, "tcp"), freeAddr(t, "tcp")}, t.TempDir()
-	operators := freeAddr(t, "tcp")
+	addrs, store := []string{ports.Free(t), ports.Free(t), ports.Free(t)}, t.TempDir()
+	operators := ports.Free(t)
 	all := instances(t, "documents", 3, func(i int) []string {
 		return append([]string{"-listen", addrs[i], "-store", store}, []string{"-admin", operators}[:2*(i/2)]...) // the last one
 	})

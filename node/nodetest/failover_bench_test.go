@@ -13,6 +13,7 @@ import (
 	"imroute/node/client"
 	"imroute/node/hold"
 	mqtt "imroute/node/internal/mqtt/packet"
+	"imroute/testdata/ports"
 )
 
 // BenchmarkFailover reports the longest time from a call to its success, repeats included, while one of three
@@ -100,8 +101,8 @@ func startDirect(b *testing.B, messages int) *Cluster {
 func holdRoutes(b *testing.B, c *Cluster, name string, routes int) {
 	holder, err := node.New(node.Config{
 		Name: name, Data: b.TempDir(), Dev: true, NonVoter: true, Join: []string{c.Nodes[0].mesh}, Token: c.Token(b, c.Nodes[0]),
-		Mesh: node.Bind{Bind: freeAddr(b, "udp")}, Admin: node.Bind{Bind: freeAddr(b, "tcp")}, Idle: time.Hour,
-		ClientTCP: node.Bind{Bind: freeAddr(b, "tcp")}, ClientWS: node.Bind{Bind: freeAddr(b, "tcp")},
+		Mesh: node.Bind{Bind: ports.Free(b)}, Admin: node.Bind{Bind: ports.Free(b)}, Idle: time.Hour,
+		ClientTCP: node.Bind{Bind: ports.Free(b)}, ClientWS: node.Bind{Bind: ports.Free(b)},
 	}, nil)
 	if err == nil {
 		err = holder.Open(b.Context())

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"imroute/testdata/ports"
 )
 
 // copyFaults start nodes with copies of data folders. No such node may take part in the cluster.
@@ -30,7 +32,7 @@ func copied(clone bool) func(*Node, testing.TB) {
 	return func(n *Node, t testing.TB) {
 		twin := &Node{
 			Name: n.Name + "-copy", Index: n.Index, c: n.c, binary: n.binary, data: filepath.Join(t.TempDir(), "copy"),
-			mesh: freeAddr(t, "udp"), ClientTCP: freeAddr(t, "tcp"), ClientWS: freeAddr(t, "tcp"), AdminAddr: freeAddr(t, "tcp"),
+			mesh: ports.Free(t), ClientTCP: ports.Free(t), ClientWS: ports.Free(t), AdminAddr: ports.Free(t),
 		}
 		n.Pause(t) // for a moment, so that the copy is whole
 		err := os.CopyFS(twin.data, os.DirFS(n.data))

@@ -6,17 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 
 	"imroute/node/admin"
+	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
 
@@ -178,23 +176,9 @@ func (m *member) start(c imctl) *process {
 	return m.process
 }
 
-// freePorts returns addresses below the kernel's ports for outgoing connections, one of which could
-// take the port of a stopped node.
 func freePorts(t *testing.T, count int) (addrs []string) {
-	for tries := 0; len(addrs) < count; tries++ {
-		addr := "127.0.0.1:" + strconv.Itoa(5000+rand.IntN(2800))
-		tcp, err := net.Listen("tcp", addr)
-		if err != nil && tries > 1000 {
-			t.Fatal(err)
-		}
-		if err != nil {
-			continue
-		}
-		defer tcp.Close()
-		if udp, err := net.ListenPacket("udp", addr); err == nil { // the mesh of a running node may have it
-			_ = udp.Close()
-			addrs = append(addrs, addr)
-		}
+	for range count {
+		addrs = append(addrs, ports.Free(t))
 	}
 	return addrs
 }
