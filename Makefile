@@ -1,6 +1,7 @@
 # Commands for developers. .ci/run says which of them CI runs.
 GO ?= go
-STATICCHECK := $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
+# It allocates much, so its garbage collector runs less often while there is memory.
+STATICCHECK := GOGC=300 GOMEMLIMIT=4GiB $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
 # The version is the commit's tag. Without one, it is a pre-release of the next release, and sorts by
 # the commit's time.
@@ -10,9 +11,9 @@ COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython
+TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython
 
-.PHONY: build baselines docs test test-long release-check race lint lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long release-check race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -26,14 +27,23 @@ test test-long race: export RAPID_SEED ?= 1
 # first.
 SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_HELPERS)"
 
-# These packages take two to five times as long with the race detector, and the tests of package
-# node run the same code under it. Virtual time may also crash it (golang/go issue 78156).
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/history ./node/internal/history/embedded ./node/model ./node/internal/e2e/upgradetest ./node/internal/e2e/examplestest \
-	./node/internal/e2e/guidestest ./node/internal/e2e/behaviourtest ./node/internal/e2e/limitstest ./node/internal/e2e/doortest ./node/internal/e2e/openapitest \
-	./node/internal/e2e/pythontest ./node/internal/e2e/movetest)
-# The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code.
-LONG_TESTS = "-race -tags pebblegozstd -timeout 60m ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
-	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)"
+# These packages take two to five times as long with the race detector, and other tests run the same
+# code under it. Virtual time may also crash it (golang/go issue 78156). The longest come first, so
+# that none runs alone at the end.
+E2E = ./node/internal/e2e
+STORE = ./node/internal/history
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web $(E2E)/behaviourtest ./node/history \
+	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest) \
+	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
+# These tests push a large volume through one node. The rest of their packages has the race detector.
+BULK = ^Test(SmallDisk|MoreRetainedTopicsThanAQueueTakes|LimitOfSubscriptions)$$
+BULK_PACKAGES = ./node $(E2E)/fronttest $(E2E)/clustertest
+# The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code. By default,
+# it waits a second at the end of each process.
+RACE = GORACE=atexit_sleep_ms=0 -race -tags pebblegozstd
+LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
+	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
 test: ## every package and the main stories; needs only Go. With LONG=1 it is test-long
 	@$(GO) run ./testdata/testall $(if $(LONG),$(LONG_TESTS),$(SHORT_TESTS))
@@ -59,16 +69,21 @@ FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nos
 fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
+lint: ## run the linters of all languages, two at a time
+	@$(MAKE) --no-print-directory -j2 lint-go lint-js lint-python lint-examples lint-shell
+
 # With the flags of "make build", the checks share its cache.
-lint: export GOFLAGS += -trimpath
-lint: export CGO_ENABLED = 0
-lint: lint-js lint-python lint-examples ## check formatting, and run vet, staticcheck, shellcheck and the linters of the other languages
+lint-go: export GOFLAGS += -trimpath
+lint-go: export CGO_ENABLED = 0
+lint-go: ## check formatting, and run vet and staticcheck
 	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
 	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
 	$(GO) vet -tags imroute_nostore ./node/internal/history/homes ./node/internal/history/nostore ./testdata/nostore
 	$(STATICCHECK) -tags imroute_nostore ./node/internal/history/homes ./testdata/nostore
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
+
+lint-shell: ## run shellcheck
 	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
 
 PYTHON_TOOLS = /opt/imroute-python

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"imroute/node/internal/testkit/release"
@@ -37,15 +38,20 @@ func storiesOf(t *testing.T, commit string, corrected map[string]string) {
 	stories := func(name, pkg, run string) {
 		t.Run(name, func(t *testing.T) { releasedTests(t, dir, "-run", run, "-skip", skip, pkg) })
 	}
+	// These run one story at a time and mostly wait, so they run beside the others.
+	var beside sync.WaitGroup
+	beside.Go(func() {
+		stories("MQTT's logins and limits", "./node/internal/mqtt/fronttest", ".")
+		stories("MQTT beside the SDKs", "./node/internal/mqtt/clustertest", ".")
+	})
 	stories("imctl and HTTP", "./cli", shellStories)
 	stories("MQTT's standards", "./node/internal/mqtt/conformance", ".")
-	stories("MQTT's logins and limits", "./node/internal/mqtt/fronttest", ".")
-	stories("MQTT beside the SDKs", "./node/internal/mqtt/clustertest", ".")
 	stories("clients in Python and Java", "./node/internal/examplestest", "^Test(Python|Java)Client$")
 
 	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.
 	const sdkStories = "^Test(BothSDKs|Inbox|InboxRaces|ListLimit)$"
 	stories("the old JavaScript SDK", "./node/web", sdkStories)
+	beside.Wait() // no build may see the file change
 	copyFile(t, filepath.Join(today, "node/web/imroute.js"), filepath.Join(dir, "node/web/imroute.js"))
 	stories("today's JavaScript SDK", "./node/web", sdkStories)
 }
