@@ -2,6 +2,7 @@ package disktest
 
 import (
 	"runtime"
+	"strings"
 	"testing"
 )
 
@@ -17,6 +18,20 @@ func TestDeletedStoreIsFetchedAgain(t *testing.T) {
 	all[2].stop() // the new copy is needed now
 	all[0].store("later")
 	all[0].has("precious later")
+}
+
+func TestLostPayloadsAreFetchedAgain(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	text := strings.Repeat("x", 200) // long enough for a blob file
+	all[0].store(text)
+	_, err := all[0].backup() // flushes the state
+	must(t, err)
+	all[0].stop()
+	all[0].remove("history/state/*.blob")
+	all[0].start()
+	all[1].awaitHealth("node n1 has replaced a damaged copy")
+	all[0].has("precious " + text)
 }
 
 func TestDamagedLogWaitsForSoundCopy(t *testing.T) {

@@ -34,6 +34,8 @@ type guardedFS struct {
 	alive  context.Context
 	end    context.CancelCauseFunc
 	failed atomic.Pointer[error]
+
+	beforeCreate atomic.Pointer[func()] // see rewriteBegins; may be nil
 }
 
 func guard(cfg StateConfig) *guardedFS {
@@ -79,6 +81,9 @@ func (fs *guardedFS) stop(err error) {
 
 // Create implements vfs.FS.
 func (fs *guardedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if check := fs.beforeCreate.Load(); check != nil && fs.err() == nil {
+		(*check)()
+	}
 	if err := fs.err(); err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ type rewritten struct {
 // openRewrite makes a stream of the rows in dir, which is a result of copyTo. It reads all of them
 // before it returns. Closing the stream deletes the folder.
 func openRewrite(ctx context.Context, cfg StateConfig, dir string, index uint64) (io.ReadCloser, int64, error) {
-	o := quietOptions(cfg, cfg.FS)
+	o := quietOptions(cfg, guard(cfg))
 	o.ReadOnly = true
 	from, err := pebble.Open(dir, o)
 	if err != nil {

@@ -163,6 +163,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	}
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // all levels inherit it
 	o.Experimental.ValueSeparationPolicy = s.blobPolicy
+	o.EventListener.BlobFileRewriteBegin = func(i pebble.BlobFileRewriteInfo) { s.fs.rewriteBegins(blobPath(cfg, i.Input.DiskFileNum)) }
 	unusable := func(err error) error {
 		if errors.Is(err, wire.ErrNewer) {
 			return fmt.Errorf("the stored conversations in %s cannot be used: %w", cfg.Dir, err)
@@ -175,6 +176,9 @@ func OpenState(cfg StateConfig) (*State, error) {
 	err := checkPebbleFormat(cfg.FS, cfg.Dir)
 	if err == nil {
 		err = checkRoom(cfg.FS, cfg.Dir)
+	}
+	if err == nil {
+		err = checkBlobsPresent(cfg)
 	}
 	if err == nil {
 		s.db, err = pebble.Open(cfg.Dir, o)
@@ -282,7 +286,12 @@ func (s *State) flushWithin(d time.Duration) {
 }
 
 // Close closes the state. What was not flushed is applied again after the next start.
-func (s *State) Close() error {
+func (s *State) Close() (err error) {
+	defer func() {
+		if p := recover(); p != nil { // a read that panicked over damage has left its iterator open
+			err = fmt.Errorf("close the stored conversations: %v", p)
+		}
+	}()
 	s.fs.end(errClosing)
 	s.mu.Lock()
 	defer s.mu.Unlock()

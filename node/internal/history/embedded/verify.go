@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/node/clock"
 	"imroute/raftfsm/store"
@@ -37,13 +38,9 @@ func (m *machine) verifyFile(dir, name string) (size int64, err error) {
 			err = fmt.Errorf("%s: %w", name, err)
 		}
 	}()
-	f, err := m.FS.Open(m.FS.PathJoin(dir, name))
+	r, err := openReadable(m.FS, m.FS.PathJoin(dir, name))
 	if err != nil {
 		return 0, err
-	}
-	r, err := sstable.NewSimpleReadable(f)
-	if err != nil {
-		return 0, errors.Join(err, f.Close())
 	}
 	if filepath.Ext(name) == ".blob" {
 		return r.Size(), verifyBlob(r)
@@ -53,6 +50,18 @@ func (m *machine) verifyFile(dir, name string) (size int64, err error) {
 		return 0, errors.Join(err, r.Close())
 	}
 	return r.Size(), errors.Join(table.ValidateBlockChecksums(), table.Close())
+}
+
+func openReadable(fs vfs.FS, path string) (objstorage.Readable, error) {
+	f, err := fs.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	r, err := sstable.NewSimpleReadable(f)
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return r, nil
 }
 
 // The index of a blob file, in pebbleFormat: after a header, one column has the offsets of all
