@@ -97,6 +97,7 @@ type Keeper struct {
 	prover   prover
 	compares chan struct{} // capacity comparesAtOnce
 	formers  formers
+	devices  localDevices
 	stamper  stamper
 	expelled exclusions
 	feeder   atomic.Pointer[feeder] // nil: this node posts no changes

@@ -37,7 +37,10 @@ func (k *Keeper) callHistory(ctx context.Context, to wire.NodeID, query, reply a
 
 // Opened makes the writer send this node the messages for a session. Call it before the session
 // is registered, and Closed after its end.
-func (k *Keeper) Opened(s Session) { k.line.Want(line.InboxOf(s.Client())) }
+func (k *Keeper) Opened(s Session) {
+	k.devices.count(s.Client(), 1)
+	k.line.Want(line.InboxOf(s.Client()))
+}
 
 // Occupied notes that a topic has got its first member on this node, or has lost its last one. It
 // does not block.

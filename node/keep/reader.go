@@ -125,6 +125,7 @@ func (k *Keeper) Expect(s Session, groups Groups) {
 func (k *Keeper) Closed(s Session) {
 	user := wire.ClientID{Tenant: s.Client().Tenant, ID: s.Client().User()}
 	k.line.Unwant(line.InboxOf(user))
+	k.devices.count(s.Client(), -1)
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range k.readers[user] {

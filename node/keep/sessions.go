@@ -243,12 +243,10 @@ func (k *Keeper) dispatch(c *live) {
 		if l == nil || !k.isPlainMessage(&c.Change) || user != c.To.Name {
 			continue
 		}
-		// Clients that do not use sync. The table here may not have a login of a moment ago.
+		// Clients that do not use sync.
 		k.give(l.Current(id), c)
-		for _, d := range k.cfg.Table.Devices(id, nil) {
-			if h := l.Current(d.Client); d.Client != id {
-				k.give(h, c)
-			}
+		for _, device := range k.devices.of(id) {
+			k.give(l.Current(wire.ClientID{Tenant: c.Tenant, ID: device}), c)
 		}
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
 	"imroute/testdata/testcluster"
-	"imroute/testdata/wait"
 )
 
 // Each scene has a tenant of its own, with these names. Sam sends, rita receives, and no rule is ever
@@ -153,14 +152,6 @@ func (s *scene) sdk(id string, sync *client.Sync) *client.Client {
 	}
 	s.check(err)
 	s.t.Cleanup(func() { _ = c.Close(context.Background()) })
-	// Without sync, a device gets stored messages once its node has applied the login, which may be
-	// after the welcome. The look-up of any user waits for that.
-	if sync == nil && s.id(id).User() != id {
-		wait.For(s.t, "the login in its node's table", func() error {
-			_, err := at.Where(s.ctx(), "anybody")
-			return err
-		})
-	}
 	return c
 }
 
