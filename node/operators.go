@@ -128,7 +128,11 @@ func (n *Node) closedToClients() bool {
 	free, err := n.dir.Free()
 	full := err != nil || free < n.cfg.MinFreeDisk
 	if was := n.diskFull.Swap(full); full && !was {
-		n.log.Error("the disk of the data folder is nearly full, so this node takes no more clients", "free_bytes", free, "hint", "free disk space")
+		if err != nil {
+			n.log.Error("the free space of the data folder is unknown, so this node takes no more clients", "err", err, "hint", "check the folder and its disk")
+		} else {
+			n.log.Error("the disk of the data folder is nearly full, so this node takes no more clients", "free_bytes", free, "hint", "free disk space")
+		}
 	}
 	return full
 }

@@ -81,9 +81,10 @@ func (o *raftRecoverOptions) run(ctx context.Context) error {
 		return err
 	}
 	user := owner.Of(o.data)
-	// The logs of Raft and the state machine do not help here. Errors are returned.
+	// Warnings say which part of a damaged log is lost. Errors are returned.
+	warnings := slog.New(slog.NewTextHandler(o.IO.Err, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	plan, err := member.Recover(member.RecoverConfig{
-		Data: o.data, Peers: peers, Generation: o.generation, Logger: slog.New(slog.DiscardHandler),
+		Data: o.data, Peers: peers, Generation: o.generation, Logger: warnings,
 		Confirm: func(p member.RecoverPlan) error {
 			_ = user.RestoreData() // the terminal may be closed at the question; repeated below
 			return o.ask(ctx, p)

@@ -186,7 +186,7 @@ func (s *Self) load() error {
 		return incomplete(err)
 	}
 	if _, err := secrets.public(); err != nil {
-		return fmt.Errorf("%s: %w", dir.SecretPath(datadir.ClientKey), err)
+		return fmt.Errorf("%s: %w; %s", dir.SecretPath(datadir.ClientKey), err, restoreFile)
 	}
 	s.secrets.Store(secrets)
 	return s.cfg.flags().fit(s.Shared)

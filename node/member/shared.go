@@ -123,8 +123,11 @@ func loadShared(d *datadir.Dir) (*Shared, error) {
 		return nil, err
 	}
 	s := &Shared{Dev: d.HasSecret(datadir.DevMode), needsAudience: d.HasSecret(audience.Mark)}
-	if err := json.Unmarshal(b, &s.Timings); err != nil {
-		return nil, fmt.Errorf("%s: %w", d.SecretPath(datadir.Timings), err)
+	if err = json.Unmarshal(b, &s.Timings); err == nil {
+		err = s.Timings.Validate()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s, which is the same on all nodes, is damaged: %w; %s", d.SecretPath(datadir.Timings), err, restoreFile)
 	}
 	return s, nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 
@@ -33,7 +34,7 @@ func openSegments(dir string, cfg Config) (db, error) {
 	if err != nil {
 		return nil, err
 	}
-	meta := &segmentList{db: b, dir: dir, fs: cfg.SegmentFS, salvage: cfg.salvage}
+	meta := &segmentList{db: b, dir: dir, fs: cfg.SegmentFS, salvage: cfg.salvage, log: cfg.Logger}
 	dir = filepath.Join(dir, segmentsDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, errors.Join(fmt.Errorf("create the folder for the Raft log: %w", err), b.Close())
@@ -100,6 +101,7 @@ type segmentList struct {
 	fs      types.VFS
 	files   types.SegmentFiler
 	salvage bool // see Config
+	log     *slog.Logger
 }
 
 const keySegments = "Segments"

@@ -108,6 +108,7 @@ func (l *segmentList) checkTail(tail types.SegmentInfo, last uint64) error {
 		err = fmt.Errorf("%s is cut off after entry %d", name, last)
 	}
 	if err != nil && l.salvage {
+		l.log.Warn("the log is damaged, and this node loses its later entries", "err", err)
 		err = l.keepDamaged(name, b)
 	}
 	if err != nil {

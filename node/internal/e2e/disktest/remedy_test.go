@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"imroute/testdata/testcluster"
@@ -37,6 +38,31 @@ func TestOnlyLogIsSalvaged(t *testing.T) {
 	m.add("n2")
 	m.add("n3")
 	m.awaitSound()
+}
+
+func TestOnlyStateIsRebuiltFromWholeLog(t *testing.T) {
+	long(t)
+	m := found(t, 1)[0]
+	m.stop()
+	m.remove("history/state")
+	m.start()
+	m.has("precious")
+}
+
+func TestDamagedTimingsAreRestored(t *testing.T) {
+	long(t)
+	m := found(t, 1)[0]
+	m.stop()
+	const file = "secrets/timings"
+	sound, err := os.ReadFile(filepath.Join(m.cfg.Data, file))
+	must(t, err)
+	for _, damaged := range []string{string(sound[:20]), strings.Replace(string(sound), "lease", "leasd", 1)} {
+		m.write(file, damaged)
+		must(t, mentions(m.open(), "timings", "restore the file from a copy"))
+	}
+	m.write(file, string(sound))
+	m.start()
+	m.has("precious")
 }
 
 func TestStoreMovesToNewCluster(t *testing.T) {
