@@ -1,5 +1,23 @@
 package history
 
+func (q FeedQuery) wants(c *Change) bool {
+	return kinds[c.Kind].InFeed != "" && !c.Withheld && (q.AllTenants || c.Tenant == q.Tenant)
+}
+
+// UpToLimit drops the changes that Fill would not reach, so that nobody looks up their data.
+func (q FeedQuery) UpToLimit(some []Change) []Change {
+	wanted := 0
+	for i := range some {
+		if !q.wants(&some[i]) {
+			continue
+		}
+		if wanted++; wanted >= q.Limit {
+			return some[:i+1]
+		}
+	}
+	return some
+}
+
 // Fill makes r the reply to q. some are the changes that follow both q.Since and expired,
 // as Reading.Feed returns them. last is the last change of the store, and every change up to expired
 // has been deleted for its age.
@@ -13,7 +31,7 @@ func (q FeedQuery) Fill(r *Reply, some []Change, expired, last At) {
 	for i := range some {
 		c := &some[i]
 		r.At = c.At
-		if kinds[c.Kind].InFeed == "" || c.Withheld || !q.AllTenants && c.Tenant != q.Tenant {
+		if !q.wants(c) {
 			continue
 		}
 		r.Changes = append(r.Changes, *c)

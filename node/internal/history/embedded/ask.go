@@ -271,16 +271,24 @@ func (s *State) headFor(user, conv hash, m *history.Membership, last history.At)
 }
 
 // Feed returns changes in their order, see history.Reading.
-func (s *State) Feed(after history.At) (some []history.Change, err error) {
+func (s *State) Feed(after history.At) ([]history.Change, error) {
+	some, fromDisk, err := s.changesAfter(after)
+	if err == nil && fromDisk {
+		err = s.addData(some)
+	}
+	return some, err
+}
+
+// changesAfter reads the tail, or else the disk. Changes from the disk lack their messages' data.
+func (s *State) changesAfter(after history.At) (some []history.Change, fromDisk bool, err error) {
 	s.mu.RLock()
 	last, some := s.last, s.tail.After(after)
 	s.mu.RUnlock()
-	if len(some) == 0 && after < last {
-		if some, err = s.between(after, last); err == nil {
-			err = s.addData(some)
-		}
+	if len(some) > 0 || after >= last {
+		return some, false, nil
 	}
-	return some, err
+	some, err = s.between(after, last)
+	return some, true, err
 }
 
 // between reads changes behind after, up to last, from the disk.

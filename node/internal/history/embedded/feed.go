@@ -7,7 +7,8 @@ func (s *State) feed(q *history.FeedQuery, r *history.Reply) (err error) {
 	if r.Void, err = s.skipped(q.Since); err != nil {
 		return err
 	}
-	some, err := s.Feed(max(q.Since, s.now().first))
+	some, _, err := s.changesAfter(max(q.Since, s.now().first))
+	some = q.UpToLimit(some)
 	if err == nil { // the tail has the data that a message was sent with
 		err = s.addData(some)
 	}

@@ -43,7 +43,7 @@ func (s *Store) feed(ctx context.Context, q *history.FeedQuery, known history.At
 	if last < known {
 		return r, history.ErrBehind
 	}
-	list := changes(rows)
+	list := q.UpToLimit(changes(rows))
 	if err := s.addData(ctx, list, last); err != nil {
 		return r, err
 	}
