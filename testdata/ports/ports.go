@@ -11,10 +11,11 @@ import (
 	"testing"
 )
 
-// The range is below the kernel's ports for outgoing connections, and above those of the releases' tests.
+// The range is below the kernel's ports for outgoing connections. It is above those of the releases'
+// tests, and above the fixed ports of the stories in testdata/script.
 const (
-	lowest = 21_000
-	blocks = 2000
+	lowest = 28_000
+	blocks = 950
 
 	guardOffset    = 1
 	announceOffset = 4 // a node that discovers others also listens this far above its mesh

@@ -3,6 +3,10 @@ package ports
 import (
 	"net"
 	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
 	"testing"
 )
 
@@ -17,4 +21,24 @@ func TestReservedPortIsNotGivenAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = l.Close()
+}
+
+func TestStoriesKeepOutOfTheRange(t *testing.T) {
+	stories, err := filepath.Glob("../script/*.txtar")
+	if len(stories) == 0 {
+		t.Fatalf("no stories: %v", err)
+	}
+	const perCluster = 100 // ports above --port-base
+	fixedPort := regexp.MustCompile(`(?:127\.0\.0\.1:|--port-base )(\d+)`)
+	for _, story := range stories {
+		text, err := os.ReadFile(story)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range fixedPort.FindAllStringSubmatch(string(text), -1) {
+			if port, _ := strconv.Atoi(match[1]); port+perCluster > lowest && port < lowest+blocks*blockSize {
+				t.Errorf("%s uses port %d, which another test may reserve", story, port)
+			}
+		}
+	}
 }
