@@ -145,10 +145,8 @@ func (m *Member) askEach(ctx context.Context, q secretsRequest, voters bool) (*s
 // renews its certificate before that expires.
 func (m *Member) keepSecrets(ctx context.Context) {
 	said := ""
-	for wait := time.Second; clock.Tick(ctx, wait); {
-		if wait = time.Second; m.self.Keyless() {
-			wait /= 5 // the node may become a voter at any moment, and then needs the CA's key soon
-		}
+	for wait := m.secretsPeriod(); clock.Tick(ctx, wait); {
+		wait = m.secretsPeriod()
 		for _, work := range []func(context.Context) error{m.commitFormat, m.followCA, m.holdCAs, m.agreeKeys} {
 			if err := work(ctx); err != nil && ctx.Err() == nil && err.Error() != said {
 				said = err.Error()
@@ -164,6 +162,13 @@ func (m *Member) keepSecrets(ctx context.Context) {
 			}
 		}
 	}
+}
+
+func (m *Member) secretsPeriod() time.Duration {
+	if m.self.Keyless() { // the node may become a voter at any moment, and then needs the CA's key soon
+		return time.Second / 5
+	}
+	return time.Second
 }
 
 // agreeKeys keeps the table in step with the public sides of this node's secrets. It makes a new

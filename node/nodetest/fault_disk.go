@@ -120,6 +120,7 @@ func damage(name string, who func(*Cluster, testing.TB) *Node, bound func(Timing
 			_, err := n.admin.TakeSnapshot(ctx)
 			return err
 		})
+		n.awaitOtherCAKey(t)
 		since := Now()
 		n.Kill(t)
 		spoil(t, n)
@@ -127,6 +128,20 @@ func damage(name string, who func(*Cluster, testing.TB) *Node, bound func(Timing
 		n.AwaitStop(t, stopWait, "damaged", wipeAdvice, n.data)
 		return since
 	}, (*Node).Rejoin)
+}
+
+// awaitOtherCAKey waits until the cluster could admit a node without n. A voter fetches the key a
+// moment after its promotion.
+func (n *Node) awaitOtherCAKey(t testing.TB) {
+	t.Helper()
+	n.c.Await(t, "the CA key at another node", startWait, func(context.Context) (err error) {
+		for _, other := range n.c.Others(n) {
+			if _, err = os.Stat(filepath.Join(other.data, "identity", "ca.key")); err == nil {
+				break
+			}
+		}
+		return err
+	})
 }
 
 func (n *Node) raftFile(t testing.TB, pattern string) string {

@@ -65,6 +65,21 @@ func TestDamagedTimingsAreRestored(t *testing.T) {
 	m.has("precious")
 }
 
+func TestCAKeyIsCopiedToVoter(t *testing.T) {
+	long(t)
+	m := found(t, 1)[0]
+	m.stop()
+	const file = "identity/ca.key"
+	key, err := os.ReadFile(filepath.Join(m.cfg.Data, file))
+	must(t, err)
+	m.remove(file)
+	m.start() // a voter of a cluster in which nobody has the key
+	m.stop()
+	m.write(file, string(key))
+	m.start()
+	m.add("n2").has("precious")
+}
+
 func TestStoreMovesToNewCluster(t *testing.T) {
 	long(t)
 	old := found(t, 1)[0]
