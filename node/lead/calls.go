@@ -25,20 +25,19 @@ func (l *Leader) HandleRenew(ctx context.Context, from wire.NodeID, q *wire.Rene
 	if !ok {
 		return &wire.RenewReply{Code: l.notLeader(), Leader: l.leader()}, nil
 	}
+	// A proof that is late or fails is no sign that the asking node is dead. Noting the request first can
+	// only delay the end of its incarnation.
+	l.renew(term, receivedAwake, from, q.Incarnation)
 	if code := l.prove(ctx, term); code != wire.OK {
 		return &wire.RenewReply{Code: code, Leader: l.leader()}, nil
 	}
-	t := l.present.Load()
-	if t == nil || t.term != term {
-		return &wire.RenewReply{Code: wire.NotLeader, Leader: l.leader()}, nil
+	code := l.renew(term, receivedAwake, from, q.Incarnation)
+	switch code {
+	case wire.NotLeader:
+		return &wire.RenewReply{Code: code, Leader: l.leader()}, nil
+	case wire.NotMember:
+		return &wire.RenewReply{Code: code}, nil
 	}
-	node, member := l.cfg.Table.Node(from)
-	if !member {
-		return &wire.RenewReply{Code: wire.NotMember}, nil
-	}
-	t.mu.Lock()
-	code := t.grants.Renew(receivedAwake, node, q.Incarnation)
-	t.mu.Unlock()
 	if code != wire.OK {
 		l.stats.RefusedGrants.Add(1)
 	}
@@ -49,6 +48,21 @@ func (l *Leader) HandleRenew(ctx context.Context, from wire.NodeID, q *wire.Rene
 			Features: q.Features, Closed: q.Closed || code != wire.OK, Stuck: q.Stuck, Keyless: q.Keyless,
 		}, received}),
 	}, nil
+}
+
+// renew enters a renewal in the grants of a term.
+func (l *Leader) renew(term uint64, received time.Duration, from wire.NodeID, incarnation wire.Incarnation) wire.Code {
+	t := l.present.Load()
+	if t == nil || t.term != term {
+		return wire.NotLeader
+	}
+	node, member := l.cfg.Table.Node(from)
+	if !member {
+		return wire.NotMember
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.grants.Renew(received, node, incarnation)
 }
 
 // exchange keeps one node's report and returns the reports of all nodes.

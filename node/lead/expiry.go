@@ -22,7 +22,7 @@ type Grants struct {
 // Grant is the leader's knowledge of one node's lease.
 type Grant struct {
 	Incarnation wire.Incarnation
-	Renewed     time.Duration // receipt of the last renewal that was granted
+	Renewed     time.Duration // receipt of the last renewal that was not refused
 	Expiring    bool          // the end was decided: this incarnation gets no further lease
 }
 
@@ -50,8 +50,8 @@ func (g *Grants) current(now time.Duration, m raftfsm.Node) (Grant, bool) {
 	return grant, grant.Incarnation == m.Incarnation
 }
 
-// Renew answers a renewal that arrived at the moment received. The leader must have proved its term
-// in a round that began later. m is the node in the table now.
+// Renew answers a renewal that arrived at the moment received. The leader may send that answer only if it
+// had proved its term in a round that began later. m is the node in the table now.
 func (g *Grants) Renew(received time.Duration, m raftfsm.Node, incarnation wire.Incarnation) wire.Code {
 	if m.State == raftfsm.Down || m.Incarnation != incarnation {
 		return wire.BadIncarnation

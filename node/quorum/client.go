@@ -61,6 +61,8 @@ type Client struct {
 	reads *rounds[wire.ClientID, Location]
 	hint  atomic.Uint64 // the leader that the last "not leader" answer named; 0: none
 
+	grantor atomic.Uint64 // the leader that has answered the last renewal; 0: none
+
 	// strangers limits the linearizable reads that unknown keys cause. Anybody can send these.
 	strangers *rate.Limiter
 }
@@ -107,6 +109,11 @@ func (c *Client) TryLeader(ctx context.Context, kind wire.CallKind, req any, rep
 	if hint != 0 && (!ok || to == c.cfg.Self && hint != c.cfg.Self) {
 		to, ok = hint, true
 	}
+	if !ok && kind == wire.CallRenew {
+		// On a busy node, Raft forgets a healthy leader whenever a heartbeat is late.
+		to = wire.NodeID(c.grantor.Load())
+		ok = to != 0
+	}
 	if !ok {
 		return wire.Errorf(wire.Unavailable,
 			"no leader is known: fewer than a majority of the voters can talk to each other")
@@ -131,7 +138,11 @@ func (c *Client) TryLeader(ctx context.Context, kind wire.CallKind, req any, rep
 		if leader != 0 && leader != to {
 			c.hint.Store(uint64(leader))
 		}
+		c.grantor.CompareAndSwap(uint64(to), 0)
 		return ErrNotLeader
+	}
+	if kind == wire.CallRenew {
+		c.grantor.Store(uint64(to))
 	}
 	return nil
 }

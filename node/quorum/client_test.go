@@ -197,3 +197,24 @@ func TestStrangers(t *testing.T) {
 		}
 	})
 }
+
+func TestRenewalGoesToAForgottenLeader(t *testing.T) {
+	known, code, calls := true, wire.OK, 0
+	raft := fakeRaft{leader: func() (wire.NodeID, bool) { return 2, known }}
+	c := newClient(t, raft, func(context.Context, wire.NodeID, wire.CallKind, []byte) ([]byte, error) {
+		calls++
+		return wire.Marshal(wire.RenewReply{Code: code})
+	})
+	renew := func() error {
+		return c.TryLeader(t.Context(), wire.CallRenew, wire.RenewRequest{}, new(wire.RenewReply))
+	}
+	for _, known = range []bool{true, false} {
+		if err := renew(); err != nil {
+			t.Fatalf("leader known %v: %v", known, err)
+		}
+	}
+	code = wire.NotLeader
+	if refused, next := renew(), renew(); !errors.Is(refused, ErrNotLeader) || codeOf(next) != wire.Unavailable || calls != 3 {
+		t.Errorf("after it has stepped down: %v, then %v, with %d calls in all", refused, next, calls)
+	}
+}

@@ -27,7 +27,7 @@ type ConfirmConfig struct {
 	Leading func() (term uint64, ok bool) // ok: this node leads term and has passed its barrier
 	Voters  func() ([]wire.NodeID, error) // of the latest Raft configuration
 	Ask     func(context.Context, wire.NodeID, wire.ConfirmRequest) (wire.ConfirmReply, error)
-	Timeout time.Duration       // of one round
+	Timeout time.Duration       // of one round; a few times as long while the node goes on leading
 	Took    func(time.Duration) // observes the duration of each successful round
 }
 
@@ -57,6 +57,10 @@ func (c *Confirmer) Confirm(ctx context.Context, term uint64) error {
 	return nil
 }
 
+// patientTimes Timeout is the longest round. If Raft still hears from a majority, the voters are only slow, and
+// a new round would be no faster.
+const patientTimes = 4
+
 func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 	term, ok := c.cfg.Leading()
 	if !ok {
@@ -67,7 +71,9 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("reading the voters: %w", err)
 	}
 	started := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, patientTimes*c.cfg.Timeout)
+	late := time.NewTicker(c.cfg.Timeout)
+	defer late.Stop()
 	var asked sync.WaitGroup
 	defer asked.Wait() // runs after cancel, so the calls end at once
 	defer cancel()
@@ -85,10 +91,17 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 	}
 	yes := 0
 	for no := 0; !IsMajority(yes, len(voters)) && IsMajority(len(voters)-no, len(voters)); {
-		if <-votes {
-			yes++
-		} else {
-			no++
+		select {
+		case confirmed := <-votes:
+			if confirmed {
+				yes++
+			} else {
+				no++
+			}
+		case <-late.C:
+			if now, ok := c.cfg.Leading(); !ok || now != term {
+				cancel()
+			}
 		}
 	}
 	if !IsMajority(yes, len(voters)) {

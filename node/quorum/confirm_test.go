@@ -130,3 +130,26 @@ func TestConfirmer(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowVotersCountWhileTheNodeLeads(t *testing.T) {
+	for leadsFor, want := range map[time.Duration]wire.Code{time.Hour: wire.OK, time.Second / 2: wire.Unavailable} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithCancel(t.Context())
+			began := time.Now()
+			c := NewConfirmer(ctx, ConfirmConfig{
+				Self: 1, Timeout: time.Second, Took: func(time.Duration) {},
+				Leading: func() (uint64, bool) { return 7, time.Since(began) < leadsFor },
+				Voters:  func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
+				Ask: func(ctx context.Context, _ wire.NodeID, q wire.ConfirmRequest) (wire.ConfirmReply, error) {
+					clock.Sleep(ctx, 1500*time.Millisecond)
+					return wire.ConfirmReply(q), ctx.Err()
+				},
+			})
+			defer c.Wait()
+			defer cancel()
+			if err := c.Confirm(ctx, 7); codeOf(err) != want {
+				t.Errorf("leading for %s: %v, want %s", leadsFor, err, want)
+			}
+		})
+	}
+}
