@@ -3,6 +3,7 @@ package metrics
 import (
 	"errors"
 	"log/slog"
+	"net"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -48,7 +49,19 @@ func (m *Metrics) Register() error {
 // cannot be read is logged and left out.
 func (m *Metrics) Handler(log *slog.Logger) http.Handler {
 	return promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn), ErrorHandling: promhttp.ContinueOnError,
+		ErrorLog: errorLog{slog.NewLogLogger(log.Handler(), slog.LevelWarn)}, ErrorHandling: promhttp.ContinueOnError,
 		MaxRequestsInFlight: 4,
 	})
+}
+
+// errorLog leaves out failed writes. A reader that has given up would cause a line for each metric.
+type errorLog struct{ promhttp.Logger }
+
+func (l errorLog) Println(parts ...any) {
+	for _, part := range parts {
+		if err, ok := part.(error); ok && errors.As(err, new(*net.OpError)) {
+			return
+		}
+	}
+	l.Logger.Println(parts...)
 }
