@@ -98,7 +98,7 @@ func (c *crowd) changed(i, logouts int, s client.State) {
 		m.up = false
 		switch {
 		case c.ofVictimLocked(m):
-		case s.Code == wire.Superseded: // by the client's own spare login
+		case s.Code == wire.Superseded, s.Code == wire.IdleTimeout && s.Retrying && s.After == 0: // by the client's own spare login
 			c.verdict.Switched++
 		default:
 			c.verdict.Faults["sessions of running nodes ended ("+s.Code.String()+")"]++
@@ -180,7 +180,7 @@ func (c *crowd) loginAgain(ctx context.Context, i int) {
 	var cfg client.Config
 	c.configure(i, &cfg)
 	began := time.Now()
-	next, err := login(ctx, &Target{}, cfg, time.Minute+2*c.share.Backoff)
+	next, err := login(ctx, &Target{}, cfg, max(c.share.Most, time.Minute+2*c.share.Backoff))
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -214,12 +214,11 @@ func (c *crowd) awayLocked() (n int64) {
 func (c *crowd) awaitReturns(ctx context.Context, most time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
-	for kit.Pause(ctx, 100*time.Millisecond) == nil {
+	for back := 0; back < len(c.members) && kit.Pause(ctx, 100*time.Millisecond) == nil; {
 		c.mu.Lock()
-		away := c.awayLocked()
-		c.mu.Unlock()
-		if away == 0 {
-			return
+		for back < len(c.members) && !c.ofVictimLocked(&c.members[back]) {
+			back++
 		}
+		c.mu.Unlock()
 	}
 }

@@ -35,7 +35,7 @@ type crowdShare struct {
 	Addrs          []string
 	First, Clients int // numbers in the whole crowd
 	Activity       float64
-	Backoff        time.Duration
+	Backoff, Most  time.Duration
 }
 
 type crowdOrder struct {
@@ -102,7 +102,7 @@ func (o *crowdOptions) startGenerators(ctx context.Context, t Target) (*generato
 	all.ctx, all.cancel = context.WithCancel(ctx)
 	for i := range o.generators {
 		first, end := o.clients*i/o.generators, o.clients*(i+1)/o.generators
-		share := crowdShare{Addrs: t.Addrs, First: first, Clients: end - first, Activity: o.activity, Backoff: o.backoff}
+		share := crowdShare{Addrs: t.Addrs, First: first, Clients: end - first, Activity: o.activity, Backoff: o.backoff, Most: o.most}
 		if err := all.start(o.IO.Executable, share); err != nil {
 			return all, all.failure(i, err)
 		}
@@ -219,6 +219,12 @@ func postponeCollections() {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	debug.SetMemoryLimit(min(2*int64(m.Sys), debug.SetMemoryLimit(-1)))
-	debug.SetGCPercent(-1) // also stops the collection every two minutes
+	limit := debug.SetMemoryLimit(-1)
+	debug.SetMemoryLimit(min(2*int64(m.Sys), limit))
+	percent := debug.SetGCPercent(-1) // also stops the collection every two minutes
+	// The next collection lifts the limit. A process that outgrew it would collect all the time.
+	runtime.AddCleanup(new(*byte), func(percent int) {
+		debug.SetGCPercent(percent)
+		debug.SetMemoryLimit(limit)
+	}, percent)
 }
