@@ -24,6 +24,7 @@ func (n *Node) newGateway() (err error) {
 		Refusals: n.refusals, Now: n.wall.Now,
 	}
 	cfg.Overdue = func() bool { return n.own.Overdue() } // the owner is made later
+	cfg.CutOff = n.cutOff
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
 	cfg.Limits.Nodes = n.takingClients
 	if n.verifier, err = n.clientAuth(); err != nil {

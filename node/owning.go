@@ -11,6 +11,7 @@ import (
 	"imroute/node/internal/history/nostore"
 	"imroute/node/internal/session"
 	"imroute/node/own"
+	"imroute/node/quorum"
 	"imroute/node/route"
 	"imroute/node/topic"
 )
@@ -92,3 +93,15 @@ func (h ownerHost) Admit(admit bool) {
 func (h ownerHost) Wake()                   { h.n.gateway.Wake() }
 func (h ownerHost) CloseAll(code wire.Code) { h.n.gateway.CloseAll(code) }
 func (h ownerHost) Fatal(err error)         { h.n.fatal(err) }
+
+// cutOff reports whether this node lacks connections to a majority of the voters.
+func (n *Node) cutOff() bool {
+	voters, _ := n.store.Voters() // none after an error
+	reached := 0
+	for _, id := range voters {
+		if id == n.id || n.mesh.Connected(id) {
+			reached++
+		}
+	}
+	return !quorum.IsMajority(reached, len(voters))
+}

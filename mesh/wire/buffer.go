@@ -71,7 +71,18 @@ func GetBuffer(size int) *Buffer {
 	if b, ok := bufferPools[class-minBufferBits].Get().(*Buffer); ok {
 		return b
 	}
-	return &Buffer{B: make([]byte, 1<<class), class: class - minBufferBits}
+	for range refillBytes >> class {
+		newBuffer(class).Release()
+	}
+	return newBuffer(class)
+}
+
+// refillBytes of small buffers are made when a pool is empty. During a garbage collection, each goroutine that
+// allocates must do a fixed amount of marking, so a crowd of readers gets by with a fraction of that work.
+const refillBytes = 128 << 10
+
+func newBuffer(bits int) *Buffer {
+	return &Buffer{B: make([]byte, 1<<bits), class: bits - minBufferBits}
 }
 
 // Release returns the buffer to the pool. Afterwards nobody may use the buffer, nor anything

@@ -16,6 +16,9 @@ func TestHeartbeatsHaveTheBytesOfTheLibrary(t *testing.T) {
 		{Frame{Type: TypePong, Clock: 1<<32 - 1}, true},
 		{Frame{Type: TypePong, Clock: 1<<16 - 1}, false},
 		{Frame{Type: TypePong, Clock: 1 << 20, Count: 3}, false},
+		{Frame{Type: TypePong, Clock: 1 << 20, RetryMS: 9000}, true},
+		{Frame{Type: TypePong, Clock: 1 << 20, RetryMS: 255}, false},
+		{Frame{Type: TypePong, RetryMS: 9000}, false},
 	} {
 		body, want := AppendFrame(nil, &c.Frame)[LengthBytes:], appendFields([]byte{byte(c.Type)}, c.Frame)
 		if _, usual := appendHeartbeat(nil, &c.Frame); usual != c.usual || !bytes.Equal(body, want) {

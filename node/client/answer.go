@@ -18,7 +18,7 @@ func (c *Client) answerTimesLocked(s *session, heard int64) (ask, suspect int64)
 	if c.inFlight.asked == 0 || s.dead {
 		return never, never
 	}
-	since := max(c.askingSince, s.since, heard)
+	since := max(c.askingSince, s.since, heard, s.busyUntil.Load())
 	if s.pinged <= since {
 		return since + int64(askAfter), never
 	}

@@ -96,8 +96,8 @@ type Config struct {
 	// LoginTimeout bounds one login. While untried addresses are left, half of it counts. A node
 	// that waits for a fence gets the time that it names on top. Default 10 s.
 	//
-	// The two defaults grow for a slow line: they double whenever all addresses have been too slow, up to
-	// 24 s and a minute. A value that is set stays as it is.
+	// The two defaults grow for a slow line: they double whenever all addresses have been too slow, or several
+	// logins have connected and got no answer, up to 24 s and a minute. A value that is set stays as it is.
 	LoginTimeout time.Duration
 	// BackoffMin and BackoffMax bound the random, doubling pause between logins. Default 50 ms and
 	// 5 s.

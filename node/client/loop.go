@@ -164,7 +164,7 @@ func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s.pinged > heard {
-		suspect, dead = s.overdue, max(heard+int64(s.idle*3/2), s.pongDue)
+		suspect, dead = max(s.overdue, s.busyUntil.Load()), max(heard+int64(s.idle*3/2), s.pongDue)
 		if s.out.bytes > 0 {
 			suspect, dead = max(suspect, wrote+int64(answerWithin)), max(dead, wrote+third)
 		}
@@ -178,6 +178,10 @@ func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
 
 func (c *Client) heartbeat(s *session, now int64) {
 	ping, suspect, dead := c.heartbeatTimes(s)
+	if min(suspect, dead) <= now && s.unread() { // this process is late, not the node
+		s.heard.Store(now)
+		return
+	}
 	noSpare := c.cfg.DisableReconnect || c.loop.stopping
 	if dead <= now || noSpare && (suspect <= now || s.silent()) {
 		s.cancel(&ending{code: wire.IdleTimeout, text: unheardText})
@@ -199,7 +203,7 @@ func (c *Client) heartbeat(s *session, now int64) {
 			s.asked.CompareAndSwap(0, now)
 		}
 		s.out.append(&wire.Frame{Type: wire.TypePing})
-		s.kickLocked()
+		s.sendLocked() // the time for the pong runs from now
 	}
 	c.mu.Unlock()
 	if first {

@@ -112,7 +112,7 @@ func (c *Client) replan(s *session, e *ending, class wire.Class, told []address)
 	if e.told {
 		l.times.answered()
 	} else if late {
-		l.times.tooSlow(len(l.book.all()))
+		l.times.tooSlow(len(l.book.all()), s.t != nil)
 	}
 	if l.book.balanced() {
 		// A silent address gets no second try in a row, unless the session there still lives.
@@ -128,11 +128,12 @@ func (c *Client) replan(s *session, e *ending, class wire.Class, told []address)
 }
 
 // pause returns how long to wait before the login after e. The node may name a time. NoQuorum
-// concerns that node only, so its time does not count while other addresses are left.
+// concerns that node only, so its time does not count while other addresses are left. It does from the
+// second spare login on: three nodes in trouble suggest that all are.
 func (c *Client) pause(e *ending) time.Duration {
 	after := c.backoff(c.loop.failures)
 	c.loop.failures++
-	if e.retry > 0 && (e.code != wire.NoQuorum || len(c.loop.plan) == 0) {
+	if e.retry > 0 && (e.code != wire.NoQuorum || len(c.loop.plan) == 0 || c.loop.sparing() && len(c.loop.tried) > 1) {
 		retry := min(e.retry, maxAfter)
 		spread := time.Duration(c.cfg.random() * float64(retry) / 4) // many clients get the same time
 		after = max(after, retry+spread)

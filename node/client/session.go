@@ -69,6 +69,7 @@ type session struct {
 	suspected atomic.Int64 // when the node was last found silent; 0: never
 	asked     atomic.Int64 // when the first ping without a pong entered an empty outbox; 0: none did
 	lag       atomic.Int64 // nanoseconds that the last pong took
+	busyUntil atomic.Int64 // see noteBusy
 
 	// Guarded by Client.mu.
 	token     string // in force
@@ -302,6 +303,7 @@ func (s *session) handle(f *wire.Frame) *ending {
 	case wire.TypePong:
 		s.hearClock(f)
 		s.notePong()
+		s.noteBusy(f)
 	case wire.TypeKick:
 		return kicked(f)
 	case wire.TypeGoaway:

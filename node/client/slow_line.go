@@ -6,7 +6,8 @@ import (
 )
 
 // The default time-outs of a login are short, so that a client soon leaves a node that hangs. If all
-// addresses are too slow, the line is the likely cause, and the time-outs double.
+// addresses are too slow, the line is the likely cause, and the time-outs double. They also do from the
+// second login on that has connected in vain: dialling again only lengthens the nodes' queues.
 
 const (
 	defaultDialTimeout  = 3 * time.Second
@@ -21,8 +22,9 @@ type loginTimes struct {
 	dial, login           time.Duration
 	dialGrows, loginGrows bool // the program has not set it
 
-	late      int // logins in a row that were too slow, since the last doubling
-	doublings int
+	late       int // logins in a row that were too slow, since the last doubling
+	unanswered int // logins in a row that had connected
+	doublings  int
 }
 
 // newLoginTimes takes a Config before it has its defaults.
@@ -45,11 +47,14 @@ func (t *loginTimes) next() (dial, login time.Duration) {
 }
 
 // tooSlow notes a login that has run out of time, at one of so many addresses.
-func (t *loginTimes) tooSlow(addresses int) {
-	if t.late++; t.late >= addresses {
+func (t *loginTimes) tooSlow(addresses int, connected bool) {
+	if connected {
+		t.unanswered++
+	}
+	if t.late++; t.late >= addresses || connected && t.unanswered >= 2 {
 		t.late, t.doublings = 0, min(t.doublings+1, maxDoublings)
 	}
 }
 
 // answered notes that a node has answered a login in time.
-func (t *loginTimes) answered() { t.late, t.doublings = 0, 0 }
+func (t *loginTimes) answered() { t.late, t.unanswered, t.doublings = 0, 0, 0 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/direct"
 )
 
 // A silent node may be dead, busy, or behind a line that stalls. The Client cannot tell these apart, so
@@ -28,8 +29,26 @@ func (c *Client) pongTimeout(s *session) time.Duration {
 	return answerWithin + 2*lag + time.Duration(c.cfg.random()*float64(idleSpread))
 }
 
+// noteBusy takes the time for which a pong asks the Client to be patient. A pong without one ends it.
+func (s *session) noteBusy(pong *wire.Frame) {
+	var until int64
+	if pong.RetryMS != 0 {
+		s.pongs = pongs{} // it is no sign of a slow upload
+		until = s.heard.Load() + int64(min(time.Duration(pong.RetryMS)*time.Millisecond, s.idle/3))
+	}
+	if !s.c.cfg.DisableReconnect && s.busyUntil.Swap(until) > until {
+		s.c.poke()
+	}
+}
+
 // silent reports whether s is suspected, and has not been heard since. s may be nil.
 func (s *session) silent() bool { return s != nil && s.suspected.Load() > s.heard.Load() }
+
+// unread reports whether the node's bytes wait for a reader that has not got to run yet.
+func (s *session) unread() bool {
+	conn := s.t.gated()
+	return conn != nil && direct.Unread(conn.fd)
+}
 
 // suspect plans a spare login beside the current session.
 func (c *Client) suspect(s *session, now int64) {

@@ -152,3 +152,47 @@ func TestTimeoutsKeepTheBackoff(t *testing.T) {
 		shut(t, c)
 	})
 }
+
+func TestClientIsPatientWithABusyNode(t *testing.T) {
+	for _, test := range []struct {
+		pongs []uint32 // their retry_ms, two seconds apart
+		want  time.Duration
+	}{
+		{[]uint32{0}, 3 * time.Second},
+		{[]uint32{9000}, 12 * time.Second},
+		{[]uint32{9000, 9000}, 14 * time.Second},
+		{[]uint32{9000, 0}, 5 * time.Second},
+		{[]uint32{1 << 31}, 13 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, "a:1", "b:1")
+			cfg := n.config("a:1", "b:1")
+			cfg.Timeout, cfg.random = time.Minute, func() float64 { return 0.999 }
+			var fc *fakeConn
+			c := open(t, cfg, func() { fc = n.nodes["a:1"].welcome(1) })
+			start := time.Now()
+			asyncResults(t, c, wire.AckOwner, 1)
+			for _, ms := range test.pongs {
+				synctest.Wait()
+				fc.send(wire.Frame{Type: wire.TypePong, RetryMS: ms})
+				time.Sleep(2 * time.Second)
+			}
+			n.nodes["b:1"].welcome(2)
+			if took := time.Since(start); (took - test.want).Abs() > time.Second {
+				t.Errorf("after the pongs %v: another login after %s, want %s", test.pongs, took, test.want)
+			}
+			shut(t, c)
+		})
+	}
+}
+
+func TestLoginTimesGrowAfterTwoSlowAddresses(t *testing.T) {
+	times := newLoginTimes(new(Config))
+	for i, want := range []time.Duration{10, 10, 20, 40, 60, 60} {
+		if _, login := times.next(); login != want*time.Second {
+			t.Errorf("login %d may take %s", i, login)
+		}
+		times.tooSlow(15, false) // a dead machine says nothing about the others
+		times.tooSlow(15, true)
+	}
+}

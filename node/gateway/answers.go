@@ -36,11 +36,15 @@ func (s *Session) control(f *wire.Frame) bool {
 		return false
 	}
 	s.controlLocked(f)
-	if f.Type == wire.TypeResult { // writing a pong would double the stack of an idle session's reader
+	switch f.Type {
+	case wire.TypeResult:
 		s.unlockAndWrite(answers)
 		return true
+	case wire.TypePong:
+		s.pongLocked()
+	default:
+		s.wakeLocked()
 	}
-	s.wakeLocked()
 	s.mu.Unlock()
 	return true
 }

@@ -66,6 +66,8 @@ type Config struct {
 	// Overdue reports whether the node's lease is in danger, so that only a trickle of clients may log in.
 	// Nil: it never is.
 	Overdue func() bool
+	// CutOff reports whether the node reaches no majority of the voters. It must not block. Nil: it reaches one.
+	CutOff func() bool
 	// MaxLag is how long goroutines may wait for a processor before clients are throttled. Default 1 s.
 	MaxLag time.Duration
 

@@ -190,16 +190,15 @@ func (s *Session) expireParked(now time.Duration) {
 	var notes []note
 	s.mu.Lock()
 	if !s.closing {
-		kept := s.dlv.chunks[:0]
-		for _, c := range s.dlv.chunks {
+		all := s.dlv.chunks
+		s.dlv.chunks = nil
+		for _, c := range all {
 			if notes = s.expireChunkLocked(c, now, notes); len(c.items) > 0 {
-				kept = append(kept, c)
+				s.dlv.push(c)
 			} else {
 				c.release()
 			}
 		}
-		clear(s.dlv.chunks[len(kept):])
-		s.dlv.chunks = kept
 	}
 	s.mu.Unlock()
 	tell(notes)

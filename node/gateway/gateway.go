@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/gate"
 	"imroute/node/internal/front/origin"
@@ -40,20 +42,23 @@ type Gateway struct {
 	refusals refusal.Recorder
 	origins  origin.List
 	stop     chan struct{} // closed when Close begins
+	pongs    chan *Session // see writePongs
 
 	st            Stats
+	leaseless     backoff.Crowd // unfinished writes
 	directWrites  direct.Budget
 	coarse        atomic.Int64  // now() at the last tick
 	resumed       atomic.Int64  // see resumedAt
 	slowLogins    atomic.Int64  // see watchLogin
 	parked        atomic.Bool   // deliver frames of some session wait for the lease
+	cutOff        atomic.Bool   // see noteCutOff
 	refusing      atomic.Uint32 // why logins are refused; 0: they are not
 	refusingSince atomic.Int64  // on the clock of now()
 
 	refusingChanged atomic.Pointer[chan struct{}] // closed and replaced by SetAccepting
 
 	wg      sync.WaitGroup // sessions and HTTP requests: see begin
-	loops   sync.WaitGroup // listeners
+	loops   sync.WaitGroup // listeners, and writePongs
 	reserve *wire.Room     // memory that sessions share, for full queues and for large frames under way
 
 	mu        sync.Mutex
@@ -91,7 +96,7 @@ func New(cfg Config) (*Gateway, error) {
 	g := &Gateway{
 		cfg: cfg, log: cfg.Logger, start: cfg.clock.Now(), node: seam.BackendOf[*Session](cfg.Backend),
 		conns: guard.NewConns(places, places/4), summary: guard.NewLog(cfg.Logger),
-		origins: origins, stop: make(chan struct{}),
+		origins: origins, stop: make(chan struct{}), pongs: make(chan *Session, maxPongs),
 		all: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),
 	}
 	g.cfg.handshakeTimeout = cmp.Or(cfg.TimeToLogIn, cfg.handshakeTimeout)
@@ -122,6 +127,7 @@ func (g *Gateway) Open(ctx context.Context) error {
 		return err
 	}
 	g.opened = true
+	g.loops.Go(g.writePongs)
 	g.refusingSince.Store(int64(g.now())) // no client has been refused before
 	g.tickMu.Lock()
 	g.ticker = g.cfg.clock.AfterFunc(tick, g.onTick)
@@ -222,12 +228,19 @@ func (g *Gateway) Sessions(yield func(*Session) bool) {
 	}
 }
 
+// closeTogether is the number of sessions that are closed before other goroutines may run. Each one wakes
+// its reader and a writer, and Raft must not queue behind thousands of them.
+const closeTogether = 8
+
 // CloseAll closes every session, logged in or not, and returns when all are fenced. Sessions that
 // are accepted meanwhile stay: call SetAccepting(false, …) first.
 func (g *Gateway) CloseAll(code wire.Code) {
 	all := g.snapshot()
-	for _, s := range all {
+	for i, s := range all {
 		s.Close(code, "")
+		if i%closeTogether == closeTogether-1 {
+			runtime.Gosched()
+		}
 	}
 	for _, s := range all {
 		<-s.fenced
@@ -269,6 +282,7 @@ func (g *Gateway) onTick() {
 	now := g.now()
 	g.resumedAt(now)
 	g.coarse.Store(int64(now))
+	g.noteCutOff()
 	if g.ticks++; g.tenants != nil && g.ticks%int(time.Second/tick) == 0 {
 		g.tenants.second(int64(now))
 	}

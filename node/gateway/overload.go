@@ -77,7 +77,11 @@ func (s *Session) awaitLoginTurn() *wire.Error {
 // throttle precedes each request after the login. Pings and acknowledgements must not wait, or clients
 // would give up their connections.
 func (s *Session) throttle() {
-	if s.conn.front != programs {
-		s.g.gate.Throttle(&s.credit)
+	if s.conn.front == programs {
+		return
 	}
+	if s.g.gate.Throttling() { // otherwise the request does not wait
+		s.AskForPatience()
+	}
+	s.g.gate.Throttle(&s.credit)
 }

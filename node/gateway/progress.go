@@ -1,10 +1,13 @@
 package gateway
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
+	nodeclock "imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 )
 
 // A client that makes progress keeps its connection, however slow its line is. Two things are
@@ -92,6 +95,7 @@ func (s *Session) received(n int) {
 	}
 	u.nextTick.Store(now + pongAfterTicks)
 	if u.shown {
+		s.patientUntil = 0
 		s.control(&wire.Frame{Type: wire.TypePong, Clock: clockField()})
 	}
 }
@@ -171,7 +175,7 @@ func (s *Session) allowWriteLocked(left time.Duration) {
 // message, and the time counts as stalled. mayGoOn also serves what the transport writes by itself,
 // such as a pong.
 func (s *Session) mayGoOn(stalled time.Duration) bool {
-	for ; stalled < s.g.cfg.writeTimeout; stalled += leasePoll {
+	for try := 0; stalled < s.g.cfg.writeTimeout; try++ {
 		left := s.g.cfg.Backend.LeaseLeft()
 		s.mu.Lock()
 		closing, allowed := s.closing, left > 0 || s.sending != messages
@@ -186,7 +190,9 @@ func (s *Session) mayGoOn(stalled time.Duration) bool {
 		if closing || allowed {
 			return !closing || inTime
 		}
-		time.Sleep(leasePoll)
+		began := time.Now()
+		s.g.leaseless.SleepUntil(context.Background(), backoff.Every(leasePoll), try, nodeclock.Now()+tick) // a fence may be waiting
+		stalled += min(time.Since(began), lookEvery)                                                        // more would be a pause of the process
 	}
 	return false
 }

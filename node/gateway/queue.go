@@ -70,6 +70,7 @@ type chunk struct {
 	expires time.Duration // of the item that expires first; 0: none does
 	lazy    int           // size of shared frames, which are not in buf yet; 0: none
 	answers int           // number of items at the front that come from the queue of answers
+	alone   [1]*chunk     // the array of a queue that has only this chunk; a second one moves the queue out
 }
 
 func (c *chunk) cost() int { return len(c.buf) + len(c.tail) + c.lazy + itemCost*len(c.items) }
@@ -172,8 +173,16 @@ func (q *queue) room(n int) *chunk {
 	c := spare.Get().(*chunk)
 	c.loan = wire.GetBuffer(max(n, size))
 	c.buf = c.loan.B[:0]
-	q.chunks = append(q.chunks, c)
+	q.push(c)
 	return c
+}
+
+// push appends a chunk. That needs no allocation if the queue is empty.
+func (q *queue) push(c *chunk) {
+	if q.empty() {
+		q.chunks = c.alone[:0]
+	}
+	q.chunks = append(q.chunks, c)
 }
 
 // add encodes f at the end of the queue.
@@ -198,7 +207,7 @@ func (q *queue) added(c *chunk, buf []byte, it item) {
 func (q *queue) addShared(sh *wire.Shared, size int, it item) {
 	k := len(q.chunks)
 	if k == 0 || q.chunks[k-1].lazy == 0 || q.chunks[k-1].lazy+size > largeChunk {
-		q.chunks = append(q.chunks, spare.Get().(*chunk))
+		q.push(spare.Get().(*chunk))
 		k++
 	}
 	c := q.chunks[k-1]

@@ -156,7 +156,7 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 			return s.handoverStep(f)
 		}
 		s.noteBackground(f)
-		*f = wire.Frame{Type: wire.TypePong, Clock: clockField()} // a new frame would be garbage of idle sessions
+		s.makePong(f) // a new frame would be garbage of idle sessions
 		s.control(f)
 	case wire.TypeJoin:
 		s.pace()

@@ -68,6 +68,8 @@ type Session struct {
 	upload   upload
 	credit   gate.Credit
 
+	patientUntil time.Duration // owned by the read goroutine: see AskForPatience
+
 	grants  atomic.Pointer[auth.Grants]       // written by the read goroutine
 	streams atomic.Pointer[heartbeat.Streams] // likewise; nil until it streams under a limit
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"imroute/node/client"
-	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 )
 
 // change runs f under the lock, and wakes those who await a change.
@@ -123,7 +123,7 @@ func (h *Held) mayBegin() bool {
 // owns reports whether the program still holds the id. After a pause of the process, the lease shows a loss
 // before Lost does. owns then waits for the loss or for a renewal.
 func (h *Held) owns() bool {
-	for h.program.LeaseLeft() <= 0 && clock.Sleep(h.ctx, poll) {
+	for try := 0; h.program.LeaseLeft() <= 0 && h.program.leaseless.Sleep(h.ctx, backoff.Every(poll), try); try++ {
 	}
 	return h.ctx.Err() == nil
 }

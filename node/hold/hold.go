@@ -93,6 +93,8 @@ type Program struct {
 	closed bool             // no further task begins
 
 	self ownID
+
+	leaseless backoff.Crowd // see Held.owns
 }
 
 // New returns a Program. Holders lose their ids in time only while Run runs.

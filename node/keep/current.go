@@ -70,7 +70,7 @@ func (k *Keeper) read(ctx context.Context, q history.Query) (history.Reply, erro
 // readProven is Read. It also returns the writer's last change at some moment during the call,
 // which the reply's state has. That is 0 before raftfsm.RevisionFeatureLevel.
 func (k *Keeper) readProven(ctx context.Context, q history.Query) (r history.Reply, last history.At, err error) {
-	err = line.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
+	err = k.reads.Repeat(ctx, defaultTimeout, func() (final bool, err error) { // longer than an election
 		r, last, err = k.readOnce(ctx, q)
 		return err != nil && k.home.Mismatch() != nil, err
 	})

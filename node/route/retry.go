@@ -42,6 +42,11 @@ type retryQueues struct {
 	by    map[pair]*retryQueue
 }
 
+// pause returns how long one of the queues waits after its attempt number try.
+func (qs *retryQueues) pause(p backoff.Policy, try int) time.Duration {
+	return p.Among(qs.n.Load()).Pause(try)
+}
+
 // has tells whether m must join a retry queue.
 func (qs *retryQueues) has(m *wire.Forward) bool {
 	if qs.n.Load() == 0 {
@@ -161,7 +166,7 @@ func (q *retryQueue) next(r *Router) (batch []*inFlight, index uint64, done bool
 // the refused ones. Each message leaves the queue at its deadline at the latest, so run ends.
 func (q *retryQueue) run(r *Router) {
 	var tried raftfsm.Route // the refused messages took this route
-	failures := 0
+	failures, looks := 0, 0
 	for {
 		q.sendAhead(r, tried)
 		batch, index, done := q.next(r)
@@ -169,9 +174,11 @@ func (q *retryQueue) run(r *Router) {
 			return
 		}
 		if batch == nil {
-			q.await(r)
+			q.await(r, looks)
+			looks++
 			continue
 		}
+		looks = 0
 		at, err := q.locateFor(r, batch, index, tried.Epoch)
 		if err == nil && at.Devices {
 			if err = r.turnToDevices(batch, at.Index); err == nil {
@@ -183,7 +190,7 @@ func (q *retryQueue) run(r *Router) {
 		}
 		switch {
 		case err != nil: // no quorum or no instance: the messages wait for one, or for their time-outs
-			time.Sleep(retryPauses.Pause(failures))
+			time.Sleep(r.retries.pause(retryPauses, failures))
 			failures++
 			continue
 		case !at.Found:
@@ -191,7 +198,7 @@ func (q *retryQueue) run(r *Router) {
 			continue
 		// the proven owner has no lease, or does not know of its ownership yet
 		case at.Route.Epoch == tried.Epoch:
-			q.pause(retryPauses.Pause(failures))
+			q.pause(r.retries.pause(retryPauses, failures))
 			failures++
 		default:
 			failures = 0
@@ -218,17 +225,17 @@ func (q *retryQueue) sendAll(r *Router, batch []*inFlight, at *quorum.Location) 
 	}
 }
 
-// behindTick is how often a queue checks the paths that it waits for. No signal marks their end.
-const behindTick = 500 * time.Microsecond
+// behindPauses are between a queue's looks at the paths that it waits for. No signal marks their end.
+var behindPauses = backoff.Every(500 * time.Microsecond)
 
 // await returns when something in the queue has changed, or may have.
-func (q *retryQueue) await(r *Router) {
+func (q *retryQueue) await(r *Router, looks int) {
 	q.mu.Lock()
 	held := q.out == 0 && len(q.behind) > 0
 	q.mu.Unlock()
 	var tick <-chan time.Time
 	if held {
-		t := time.NewTimer(behindTick)
+		t := time.NewTimer(r.retries.pause(behindPauses, looks))
 		defer t.Stop()
 		tick = t.C
 	}

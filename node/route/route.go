@@ -17,6 +17,7 @@ import (
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/own"
 	"imroute/node/quorum"
 	"imroute/node/trace"
@@ -124,6 +125,8 @@ type Router struct {
 	stamps    atomic.Bool // and on incarnations in publishes
 
 	stats Stats
+
+	waiting backoff.Crowd // messages that pause for the lease, or for a member of a share
 }
 
 // New returns a router that works until ctx ends. The caller must also call Run.

@@ -5,14 +5,15 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/seam"
 )
 
 // A message may wait in a queue while its node loses the lease, for example in a pause. Its sender
 // may then have a successor on another node, whose messages it must not follow.
 
-// leasePoll is how often a waiting message looks for the lease.
-const leasePoll = 10 * time.Millisecond
+// leasePauses are between a waiting message's looks for the lease.
+var leasePauses = backoff.Every(10 * time.Millisecond)
 
 // lifeOf returns the incarnation in which s holds its id, or nil if s holds none.
 func (r *Router) lifeOf(s Sender) *Life {
@@ -42,7 +43,7 @@ func replaced(s Sender) bool {
 // awaitSender reports whether a message that has waited may still leave: before its deadline, and
 // while its sender owns its id under the lease. It waits while that lease may come back.
 func (r *Router) awaitSender(s Sender, life *Life, deadline time.Duration) bool {
-	for clock.Now() < deadline {
+	for try := 0; clock.Now() < deadline; try++ {
 		leased := r.HasLease() // first: the next incarnation has a lease too
 		switch {
 		case life == nil:
@@ -51,7 +52,7 @@ func (r *Router) awaitSender(s Sender, life *Life, deadline time.Duration) bool 
 			return false
 		case leased:
 			return true
-		case !clock.Sleep(r.ctx, leasePoll):
+		case !r.waiting.SleepUntil(r.ctx, leasePauses, try, deadline):
 			return false
 		}
 	}

@@ -231,12 +231,12 @@ func (o *offer) settle(code wire.Code) (ended bool) {
 }
 
 func (o *offer) wait() {
-	pause := backoff.Policy{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}.Pause(o.rounds)
-	o.rounds++
-	if !clock.Sleep(o.r.ctx, pause) {
+	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}
+	if !o.r.waiting.Sleep(o.r.ctx, pauses, o.rounds) {
 		o.end(wire.Unknown)
 		return
 	}
+	o.rounds++
 	o.round()
 }
 

@@ -2405,7 +2405,8 @@ function keepUnchanged(former, fresh) {
 
 // ---- login_times.js ----
 // The default time-outs of a login are short, so that a client soon leaves a node that hangs. If all
-// addresses are too slow, the line is the likely cause, and the time-outs double.
+// addresses are too slow, the line is the likely cause, and the time-outs double. They also do from the
+// second login on that has connected in vain: dialling again only lengthens the nodes' queues.
 
 const MAX_DOUBLINGS = 3;
 const LONGEST_LOGIN = 60_000; // as long as a node waits by default
@@ -2415,6 +2416,7 @@ class LoginTimes {
   #login;
   #grows;
   #late = 0; // logins in a row that were too slow, since the last doubling
+  #unanswered = 0; // logins in a row that had connected
   #doublings = 0;
 
   /**
@@ -2438,9 +2440,11 @@ class LoginTimes {
   /**
    * Notes a login that has run out of time.
    * @param {number} addresses how many the client has
+   * @param {boolean} connected whether its WebSocket had opened
    */
-  tooSlow(addresses) {
-    if (++this.#late >= addresses) {
+  tooSlow(addresses, connected) {
+    if (connected) this.#unanswered++;
+    if (++this.#late >= addresses || (connected && this.#unanswered >= 2)) {
       this.#late = 0;
       this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
     }
@@ -2448,7 +2452,7 @@ class LoginTimes {
 
   /** Notes that a node has answered a login in time. */
   answered() {
-    this.#late = this.#doublings = 0;
+    this.#late = this.#unanswered = this.#doublings = 0;
   }
 }
 
@@ -2495,6 +2499,7 @@ class Session {
   pinged = -1;
   asked = NEVER; // when the first ping was written that nothing has followed
   lag = 0; // how long the last such ping waited
+  busyUntil = 0; // the last pong has asked for patience until then
   pongWithin = 0; // how long an idle client waits for the present one
   suspected = -Infinity; // when it last became suspect
   answerBy = NEVER; // when the node must have answered the ping of an application that has returned
@@ -4273,11 +4278,11 @@ class Client {
     let look = NEVER;
     const mayLook = s.open && !s.suspect && s.partsDue === 0 && !this.#pending.has(s.large);
     if (mayLook && this.#inFlight > 0) {
-      const ask = Math.max(this.#askingSince, s.since, s.heard) + ASK_AFTER;
+      const ask = Math.max(this.#askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
       if (s.asked === NEVER) ping = Math.min(ping, ask);
       look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
     }
-    if (mayLook) look = Math.min(look, s.asked + s.pongWithin + way);
+    if (mayLook) look = Math.min(look, Math.max(s.asked + s.pongWithin + way, s.busyUntil));
     const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
     if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
     if (!this.#cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
@@ -4622,6 +4627,7 @@ class Client {
         return;
       case "pong":
         this.#hearClock(s, f);
+        if (this.#cfg.reconnect) s.busyUntil = s.heard + Math.min(number(f.retry_ms), s.idle / 3);
         s.coming = Math.min(number(f.count), 4 * s.maxPayload + MAX_HEADER);
         return;
       case "kick":
@@ -4726,7 +4732,7 @@ class Client {
 
   #replan(s, e, cls, told) {
     if (e.told) this.#times.answered();
-    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length);
+    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length, s.opened);
     if (s.up) {
       this.#tried = [];
       this.#here = cls === "retry-here" ? 1 : 0;
@@ -4748,11 +4754,11 @@ class Client {
 
   /**
    * How long to wait before the next login. The time of no_quorum concerns that node only, the time
-   * of busy the cluster.
+   * of busy the cluster. So does a second no_quorum beside a silent session: three nodes in trouble suggest that all are.
    */
   #pause(e) {
     let after = this.#backoff(this.#failures++);
-    if (e.retry > 0 && (e.code !== codes.no_quorum || this.#plan.length === 0)) {
+    if (e.retry > 0 && (e.code !== codes.no_quorum || this.#plan.length === 0 || (this.#cur?.suspect && this.#tried.length > 1))) {
       const retry = Math.min(e.retry, MAX_AFTER);
       after = Math.max(after, retry + (this.#env.random() * retry) / 4); // spreads clients that got the same time
     }

@@ -13,6 +13,7 @@ import (
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/hook"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/front/transports"
 	"imroute/node/internal/history/lastseen"
 	"imroute/node/internal/mqtt/stored"
@@ -69,6 +70,8 @@ type Clients struct {
 	ctx      context.Context
 	listings listings
 	reviews  *reviews
+
+	leaseless backoff.Crowd // senders in awaitLease
 }
 
 var (

@@ -6,6 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/internal/base/backoff"
 )
 
 // A node without a lease cannot know whether its sessions still own their ids. After a pause, its
@@ -15,8 +16,8 @@ import (
 // ErrNoLease is the outcome of a message that this rule stops.
 var ErrNoLease = wire.Errorf(wire.Unavailable, "this node has no lease at the moment and sends nothing: it cannot reach a majority")
 
-// leasePoll is how often a sender looks for the lease.
-const leasePoll = 10 * time.Millisecond
+// leasePauses are between a sender's looks for the lease.
+var leasePauses = backoff.Every(10 * time.Millisecond)
 
 // owns reports whether the lease holds, and is the one under which the session logged in.
 func (c *Clients) owns(a *state, now time.Duration) bool {
@@ -29,15 +30,17 @@ func (c *Clients) owns(a *state, now time.Duration) bool {
 // The session is not read meanwhile, so its pings get no answer. The wait therefore ends after a
 // third of the idle time without a lease, well before either side takes the other for dead.
 func (c *Clients) awaitLease(s *gateway.Session, a *state, timeout time.Duration) time.Duration {
-	deadline := clock.Now() + timeout
-	for {
-		now := clock.Now()
-		switch {
-		case c.owns(a, now):
-			return deadline - now
-		case now >= deadline, -c.Lease.Left(now) > c.Idle/3, s.CloseCode() != wire.None:
+	now := clock.Now()
+	deadline := now + timeout
+	for try := 0; !c.owns(a, now); try++ {
+		if now >= deadline || -c.Lease.Left(now) > c.Idle/3 || s.CloseCode() != wire.None {
 			return 0
 		}
-		time.Sleep(leasePoll)
+		s.AskForPatience()
+		if !c.leaseless.SleepUntil(c.ctx, leasePauses, try, deadline) {
+			return 0
+		}
+		now = clock.Now()
 	}
+	return deadline - now
 }

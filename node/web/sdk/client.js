@@ -686,11 +686,11 @@ export class Client {
     let look = NEVER;
     const mayLook = s.open && !s.suspect && s.partsDue === 0 && !this.#pending.has(s.large);
     if (mayLook && this.#inFlight > 0) {
-      const ask = Math.max(this.#askingSince, s.since, s.heard) + ASK_AFTER;
+      const ask = Math.max(this.#askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
       if (s.asked === NEVER) ping = Math.min(ping, ask);
       look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
     }
-    if (mayLook) look = Math.min(look, s.asked + s.pongWithin + way);
+    if (mayLook) look = Math.min(look, Math.max(s.asked + s.pongWithin + way, s.busyUntil));
     const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
     if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
     if (!this.#cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
@@ -1035,6 +1035,7 @@ export class Client {
         return;
       case "pong":
         this.#hearClock(s, f);
+        if (this.#cfg.reconnect) s.busyUntil = s.heard + Math.min(number(f.retry_ms), s.idle / 3);
         s.coming = Math.min(number(f.count), 4 * s.maxPayload + MAX_HEADER);
         return;
       case "kick":
@@ -1139,7 +1140,7 @@ export class Client {
 
   #replan(s, e, cls, told) {
     if (e.told) this.#times.answered();
-    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length);
+    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length, s.opened);
     if (s.up) {
       this.#tried = [];
       this.#here = cls === "retry-here" ? 1 : 0;
@@ -1161,11 +1162,11 @@ export class Client {
 
   /**
    * How long to wait before the next login. The time of no_quorum concerns that node only, the time
-   * of busy the cluster.
+   * of busy the cluster. So does a second no_quorum beside a silent session: three nodes in trouble suggest that all are.
    */
   #pause(e) {
     let after = this.#backoff(this.#failures++);
-    if (e.retry > 0 && (e.code !== codes.no_quorum || this.#plan.length === 0)) {
+    if (e.retry > 0 && (e.code !== codes.no_quorum || this.#plan.length === 0 || (this.#cur?.suspect && this.#tried.length > 1))) {
       const retry = Math.min(e.retry, MAX_AFTER);
       after = Math.max(after, retry + (this.#env.random() * retry) / 4); // spreads clients that got the same time
     }

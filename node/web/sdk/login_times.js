@@ -1,6 +1,7 @@
 // @ts-check
 // The default time-outs of a login are short, so that a client soon leaves a node that hangs. If all
-// addresses are too slow, the line is the likely cause, and the time-outs double.
+// addresses are too slow, the line is the likely cause, and the time-outs double. They also do from the
+// second login on that has connected in vain: dialling again only lengthens the nodes' queues.
 
 const MAX_DOUBLINGS = 3;
 const LONGEST_LOGIN = 60_000; // as long as a node waits by default
@@ -10,6 +11,7 @@ export class LoginTimes {
   #login;
   #grows;
   #late = 0; // logins in a row that were too slow, since the last doubling
+  #unanswered = 0; // logins in a row that had connected
   #doublings = 0;
 
   /**
@@ -33,9 +35,11 @@ export class LoginTimes {
   /**
    * Notes a login that has run out of time.
    * @param {number} addresses how many the client has
+   * @param {boolean} connected whether its WebSocket had opened
    */
-  tooSlow(addresses) {
-    if (++this.#late >= addresses) {
+  tooSlow(addresses, connected) {
+    if (connected) this.#unanswered++;
+    if (++this.#late >= addresses || (connected && this.#unanswered >= 2)) {
       this.#late = 0;
       this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
     }
@@ -43,6 +47,6 @@ export class LoginTimes {
 
   /** Notes that a node has answered a login in time. */
   answered() {
-    this.#late = this.#doublings = 0;
+    this.#late = this.#unanswered = this.#doublings = 0;
   }
 }

@@ -43,6 +43,7 @@ export class Session {
   pinged = -1;
   asked = NEVER; // when the first ping was written that nothing has followed
   lag = 0; // how long the last such ping waited
+  busyUntil = 0; // the last pong has asked for patience until then
   pongWithin = 0; // how long an idle client waits for the present one
   suspected = -Infinity; // when it last became suspect
   answerBy = NEVER; // when the node must have answered the ping of an application that has returned

@@ -785,6 +785,17 @@ const tests = {
     equal([c.got, closed(c).reason, w.sockets[0].readyState], [["m1"], "idle_timeout", 3]);
   },
 
+  async "a client is patient with a node that says it is busy"(m, w) {
+    const c = await w.up(m);
+    outcome(c.send("bob", "hi", { ack: "owner", timeout: 60_000 }));
+    w.last.say({ type: "pong", retry_ms: 9_000 });
+    await w.clock.advance(8_000);
+    equal([w.sockets.length, Boolean(w.last.take("ping"))], [1, false]);
+    w.last.say({ type: "pong", retry_ms: 9_000 }).say({ type: "pong" });
+    await w.clock.advance(3_500);
+    equal(w.sockets.length, 2);
+  },
+
   async "an idle client learns its round trip"(m, w) {
     const c = await w.up(m);
     for (let i = 0; i < 10; i++) {

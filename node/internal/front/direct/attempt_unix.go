@@ -66,3 +66,13 @@ func WriteNow(socket syscall.RawConn, b []byte) int {
 	n, _ := attemptWrite(socket, b, false)
 	return n
 }
+
+// Unread reports whether bytes wait in a socket. It does not disturb a goroutine that reads.
+func Unread(socket syscall.RawConn) (unread bool) {
+	_ = socket.Control(func(fd uintptr) { // a closed socket has none
+		var b [1]byte
+		n, _, _ := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK)
+		unread = n > 0
+	})
+	return unread
+}

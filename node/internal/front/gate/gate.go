@@ -34,8 +34,11 @@ type Gate struct {
 	logins  turnstile
 	traffic turnstile
 
+	quietLobby, bulkLobby chan struct{} // see passTraffic
+
 	// Moments on the clock of now.
 	congestedUntil atomic.Int64 // new clients have a standing queue
+	backlogUntil   atomic.Int64 // connected clients have one
 	sheddingUntil  atomic.Int64
 	throttledSince atomic.Int64
 	throttledUntil atomic.Int64 // 0: connected clients pass unchecked
@@ -73,7 +76,8 @@ func New(cfg Config) *Gate {
 	g := &Gate{cfg: cfg, start: time.Now()}
 	g.logins.places, g.logins.pause = g.loginPlaces, g.pauseLogins
 	g.logins.queues[Beginning].policy = &policy{gate: g, timeout: cfg.Timeout}
-	g.traffic.places, g.traffic.pause = func() int { return 1 }, pauseTraffic
+	g.traffic.places, g.traffic.pause = func() int { return trafficPlaces }, g.pauseTraffic
+	g.quietLobby, g.bulkLobby = make(chan struct{}, lobbySize), make(chan struct{}, lobbySize)
 	return g
 }
 
@@ -165,7 +169,7 @@ func (g *Gate) pauseLogins() (allowance time.Duration) {
 	allowance = max(slice, held/8)
 	if held > 0 || g.before(&g.congestedUntil) {
 		g.cfg.Delayed()
-		if g.cfg.Overdue() || g.cfg.OverRate() || g.traffic.longestWait() > congestedAfter {
+		if g.cfg.Overdue() || g.cfg.OverRate() || g.before(&g.backlogUntil) {
 			time.Sleep(tricklePause)
 			allowance = slice
 		}

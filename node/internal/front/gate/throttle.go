@@ -16,6 +16,11 @@ const (
 	creditTime = 250 * time.Microsecond
 	// A client that is back within bulkWithin of its turn sends in bulk.
 	bulkWithin = 100 * time.Millisecond
+
+	// trafficPlaces requests get their turns together. One by one, each would wait for the scheduler.
+	trafficPlaces = 8
+	// lobbySize requests of each kind may be at the turnstile.
+	lobbySize = 4 * trafficPlaces
 )
 
 // Credit is the throttle's memory of one connection. The zero value is ready.
@@ -31,6 +36,9 @@ func (g *Gate) Throttle(credit *Credit) {
 		g.probe()
 	}
 }
+
+// Throttling reports whether connected clients take turns.
+func (g *Gate) Throttling() bool { return g.throttledUntil.Load() != 0 && g.before(&g.throttledUntil) }
 
 // probe measures the scheduler's lag by queueing behind all goroutines that are ready. The requests do
 // that themselves, since a goroutine that watched them would be starved like any other.
@@ -63,10 +71,11 @@ func (g *Gate) awaitTurn(credit *Credit) {
 		g.throttledUntil.CompareAndSwap(until, 0)
 		return
 	}
-	if g.traffic.acquire(Beginning, entry{bulk: credit == nil || now-credit.until < bulkWithin}) {
-		g.traffic.release(creditTime)
-	}
+	g.passTraffic(credit == nil || now-credit.until < bulkWithin)
 	served := g.now()
+	if served-now > congestedAfter {
+		g.backlogUntil.Store(int64(served + min(served-now, time.Second)))
+	}
 	if credit != nil {
 		credit.until = served + creditTime
 	}
@@ -75,6 +84,20 @@ func (g *Gate) awaitTurn(credit *Credit) {
 	}
 	if served-now > g.cfg.MaxLag && served-time.Duration(g.throttledSince.Load()) > sheddingAfter {
 		g.prolong(&g.sheddingUntil)
+	}
+}
+
+// passTraffic lets only a few requests queue at the turnstile. The others wait on a channel, which needs no
+// allocation: during a garbage collection, each goroutine that allocates must first help with the marking.
+func (g *Gate) passTraffic(bulk bool) {
+	lobby := g.quietLobby
+	if bulk {
+		lobby = g.bulkLobby
+	}
+	lobby <- struct{}{}
+	defer func() { <-lobby }()
+	if g.traffic.acquire(Beginning, entry{bulk: bulk}) {
+		g.traffic.release(creditTime)
 	}
 }
 
@@ -89,6 +112,12 @@ func (g *Gate) ThrottleAccept() {
 }
 
 // pauseTraffic leaves clients a share of the processors, also if the flood comes from other nodes.
-func pauseTraffic() (allowance time.Duration) {
-	return max(slice, yield()/8) * time.Duration(runtime.GOMAXPROCS(0))
+// It is smallest while Raft is in danger.
+func (g *Gate) pauseTraffic() (allowance time.Duration) {
+	began := g.now()
+	allowance = max(slice, yield()/8)
+	if g.now()-began > g.cfg.MaxLag {
+		allowance = slice
+	}
+	return allowance * time.Duration(runtime.GOMAXPROCS(0))
 }

@@ -8,7 +8,7 @@ import (
 const (
 	// slice is the least work that passes a turnstile between two pauses.
 	slice = 2 * time.Millisecond
-	// idleAfter without any turn counts as a pause.
+	// idleAfter without any turn counts as a pause, unless the process is busy.
 	idleAfter = 10 * time.Millisecond
 )
 
@@ -38,7 +38,7 @@ func (t *turnstile) acquire(stage Stage, e entry) bool {
 		t.mu.Unlock()
 		return false
 	case t.hasPlaceLocked():
-		if t.taken++; time.Since(t.lastUsed) > idleAfter {
+		if t.taken++; time.Since(t.lastUsed) > idleAfter && !busy() {
 			t.spent = 0
 		}
 	default:
@@ -85,15 +85,6 @@ func (t *turnstile) grantLocked() {
 			}
 		}
 	}
-}
-
-func (t *turnstile) longestWait() (longest time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for i := range t.queues {
-		longest = max(longest, t.queues[i].longestWait())
-	}
-	return longest
 }
 
 func (t *turnstile) close() {

@@ -43,6 +43,7 @@ func Append(dst []byte, f *wire.Frame) ([]byte, error) {
 	}
 	b = appendDecimal(b, `,"epoch":"`, uint64(f.Epoch))
 	b = appendText(b, `,"node":`, f.Node)
+	b = appendNumber(b, `,"retry_ms":`, f.RetryMS)
 	b = appendNumber(b, `,"count":`, f.Count)
 	b = appendDecimal(b, `,"re":"`, f.Re)
 	b = appendDecimal(b, `,"re_instance":"`, f.ReInstance)
@@ -92,7 +93,7 @@ func hasRareFields(f *wire.Frame) bool {
 	rest.To, rest.From, rest.Node, rest.Trace = "", "", "", ""
 	rest.ID, rest.Instance, rest.Epoch, rest.Re, rest.ReInstance = 0, 0, 0, 0, 0
 	rest.TimeoutMS, rest.Count, rest.Clock, rest.Seq, rest.At, rest.Time = 0, 0, 0, 0, 0, 0
-	rest.Payload = nil
+	rest.Payload, rest.RetryMS = nil, 0
 	return *(*frameBytes)(unsafe.Pointer(&rest)) != zeroFrame
 }
 

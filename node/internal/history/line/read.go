@@ -16,6 +16,8 @@ type Reader struct {
 	writer func() wire.NodeID
 	call   Call
 	turns  chan struct{} // queries in progress
+
+	repeating backoff.Crowd
 }
 
 // Call sends a query to a node, which may be this one, and fills reply.
@@ -61,12 +63,12 @@ func (r *Reader) AskNow(ctx context.Context, query, reply any) error {
 
 // Repeat makes attempts until one succeeds, and so outlasts a change of writer. It returns the last
 // error once that is final, patience is used up, or ctx has ended.
-func Repeat(ctx context.Context, patience time.Duration, attempt func() (final bool, err error)) error {
+func (r *Reader) Repeat(ctx context.Context, patience time.Duration, attempt func() (final bool, err error)) error {
 	deadline := clock.Now() + patience
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	for try := 0; ; try++ {
 		final, err := attempt()
-		if err == nil || final || clock.Now() > deadline || !clock.Sleep(ctx, pauses.Pause(try)) {
+		if err == nil || final || clock.Now() >= deadline || !r.repeating.SleepUntil(ctx, pauses, try, deadline) {
 			return err
 		}
 	}

@@ -37,7 +37,7 @@ func TestReadOutlastsWriter(t *testing.T) {
 				return nil
 			})
 			var got wire.NodeID
-			err := Repeat(t.Context(), 5*time.Second, func() (bool, error) { return c.final, r.Ask(t.Context(), nil, &got, nil) })
+			err := r.Repeat(t.Context(), 5*time.Second, func() (bool, error) { return c.final, r.Ask(t.Context(), nil, &got, nil) })
 			if got != c.want || errors.Is(err, ErrNoWriter) != (c.want == 0) || time.Since(began) > 6*time.Second {
 				t.Errorf("%s: node %d answered after %v: %v", name, got, time.Since(began), err)
 			}

@@ -225,7 +225,7 @@ func (st *Store) ask(ctx context.Context, q *question) (*reply, error) {
 func (st *Store) askThrough(ctx context.Context, reader *line.Reader, q *question) (r *reply, err error) {
 	ctx, cancel := context.WithTimeout(ctx, opTimeout)
 	defer cancel()
-	err = line.Repeat(ctx, opTimeout, func() (final bool, err error) {
+	err = reader.Repeat(ctx, opTimeout, func() (final bool, err error) {
 		r = &reply{}
 		err = reader.Ask(ctx, q, r, nil)
 		return st.ctx.Err() != nil, err

@@ -136,7 +136,7 @@ func (st *Store) awaitHead(
 		if err != nil || settled(&h) {
 			return h, err
 		}
-		if !clock.Sleep(ctx, pauses.Pause(try)) {
+		if !st.pausing.Sleep(ctx, pauses, try) {
 			return h, wire.Errorf(wire.Unavailable, "the will or the end of the former connection is still on its way")
 		}
 	}

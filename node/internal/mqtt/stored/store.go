@@ -21,6 +21,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/guard"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
@@ -147,6 +148,8 @@ type Store struct {
 	restored  uint64 // see noteRestore
 	watchers  map[Withdrawer]struct{}
 	purges    recent.Map[wire.ClientID, interrupted]
+
+	pausing backoff.Crowd // sessions that wait for a will, or for a busy writer
 }
 
 const (

@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/history/line"
 	"imroute/node/internal/routing/message"
@@ -53,21 +54,21 @@ func (s *Session) Subscribe(ctx context.Context, sub message.Subscription, retai
 func (s *Session) SubscribeAll(ctx context.Context, left []*Subscribing) {
 	var failure *wire.Error
 	size, deadline := maxWindow, clock.Now()+opTimeout
-	for len(left) > 0 && failure == nil {
+	for try := 0; len(left) > 0 && failure == nil; try++ {
 		var busy []*Subscribing
 		var sent int
 		sent, busy, failure = s.subscribeWindow(ctx, left[:min(len(left), size)])
 		left = left[sent:]
 		settled := sent - len(busy)
 		if settled > 0 {
-			deadline = clock.Now() + opTimeout
+			try, deadline = 0, clock.Now()+opTimeout
 		}
 		if len(busy) == 0 {
 			size = min(2*size, maxWindow)
 			continue
 		}
 		size, left = max(settled, 1), append(busy, left...)
-		if clock.Now() > deadline || !clock.Sleep(ctx, busyPause) {
+		if clock.Now() > deadline || !s.st.pausing.Sleep(ctx, backoff.Every(busyPause), try) {
 			failure = &wire.Error{Code: wire.Busy, Text: reasons[wire.Overloaded]}
 		}
 	}

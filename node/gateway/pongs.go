@@ -1,0 +1,77 @@
+package gateway
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// Pongs are most of the work for idle sessions. Writing one would double the stack of the session's reader,
+// and starting a writer costs more than the write. So one goroutine writes the pongs of all sessions, within
+// the budget of direct writes.
+//
+// The reader allocates nothing for a ping. During a garbage collection, each goroutine that allocates must
+// first help with the marking, and Raft would queue behind thousands of them.
+
+// maxPongs is how many sessions may wait for that goroutine. Further ones start their own writer.
+const maxPongs = 4096
+
+// pongLocked has the pong that was just queued written soon.
+func (s *Session) pongLocked() {
+	select {
+	case s.g.pongs <- s:
+	default:
+		s.wakeLocked()
+	}
+}
+
+// writePongs runs until the gateway closes. It never waits for a client.
+func (g *Gateway) writePongs() {
+	for {
+		select {
+		case s := <-g.pongs:
+			s.mu.Lock()
+			s.unlockAndWrite(answers)
+		case <-g.stop:
+			return
+		}
+	}
+}
+
+// patience is how long a busy node asks its clients not to take its silence for death. Their pings, and their
+// logins at other nodes, would only add to the cluster's trouble.
+func (g *Gateway) patience() time.Duration { return min(9*time.Second, g.cfg.Idle/3) }
+
+// noteCutOff runs at each tick.
+func (g *Gateway) noteCutOff() {
+	g.cutOff.Store(g.cfg.CutOff != nil && g.cfg.Backend.LeaseLeft() <= 0 && g.cfg.CutOff())
+}
+
+// needsPatience reports whether the node is in trouble that the client would hardly escape at another node.
+func (s *Session) needsPatience() bool {
+	g := s.g
+	return s.upload.shown && !g.cutOff.Load() && (g.gate.Throttling() || g.Shedding() || g.cfg.Backend.LeaseLeft() <= 0)
+}
+
+// makePong overwrites f with a pong.
+func (s *Session) makePong(f *wire.Frame) {
+	*f = wire.Frame{Type: wire.TypePong, Clock: clockField()}
+	s.patientUntil = 0
+	if s.needsPatience() {
+		patience := s.g.patience()
+		f.RetryMS, s.patientUntil = uint32(patience.Milliseconds()), s.g.coarseNow()+patience
+	}
+}
+
+// AskForPatience is for a read goroutine that is about to wait, and so cannot answer pings. It sends a pong
+// in advance, unless the client's last one still says what is true.
+func (s *Session) AskForPatience() {
+	left, needed := s.patientUntil-s.g.coarseNow(), s.needsPatience()
+	if needed && left > s.g.patience()/3 || !needed && left <= 0 {
+		return
+	}
+	f := frames.Get().(*wire.Frame)
+	defer frames.Put(f)
+	s.makePong(f)
+	s.control(f)
+}
