@@ -36,11 +36,11 @@ func (s *Session) control(f *wire.Frame) bool {
 		return false
 	}
 	s.controlLocked(f)
-	switch f.Type {
-	case wire.TypeResult:
+	switch {
+	case f.Type == wire.TypeResult, f.Type == wire.TypePong && s.g.tlsOf(s.conn.front) != nil:
 		s.unlockAndWrite(answers)
 		return true
-	case wire.TypePong:
+	case f.Type == wire.TypePong:
 		s.pongLocked()
 	default:
 		s.wakeLocked()

@@ -8,7 +8,7 @@ import (
 
 // Pongs are most of the work for idle sessions. Writing one would double the stack of the session's reader,
 // and starting a writer costs more than the write. So one goroutine writes the pongs of all sessions, within
-// the budget of direct writes.
+// the budget of direct writes. With TLS the stack is large enough, and the reader writes the pong itself.
 //
 // The reader allocates nothing for a ping. During a garbage collection, each goroutine that allocates must
 // first help with the marking, and Raft would queue behind thousands of them.

@@ -23,6 +23,7 @@ type socket struct {
 	session Session         // nil while the HTTP server has the connection
 	gate    direct.Gate     // only used with fd
 	sent    atomic.Uint32   // bytes that Conn has accepted; wraps around
+	bare    bool            // owned by the reader: it may use fd
 
 	// These belong to Stream, which is a size class smaller with them here.
 	torn bool // owned by the writer: a write ended inside a frame
@@ -53,7 +54,7 @@ func (k *socket) SyscallConn() (syscall.RawConn, error) {
 }
 
 func (k *socket) Read(b []byte) (int, error) {
-	n, err := k.Conn.Read(b)
+	n, err := k.read(b)
 	if n > 0 && k.session != nil {
 		k.session.Heard(n)
 	}

@@ -34,3 +34,5 @@ func (k *socket) SetDeadline(t time.Time) error {
 
 // reader returns k itself, because only Unix can wait for bytes without a buffer.
 func (k *socket) reader() io.Reader { return k }
+
+func (k *socket) read(b []byte) (int, error) { return k.Conn.Read(b) }
