@@ -43,6 +43,6 @@ func TestNodeAsksForPatienceUnlessCutOff(t *testing.T) {
 			t.Errorf("cut off %v: retry_ms %d and %d, want %d", cutOff.Load(), early, answer, want)
 		}
 		cutOff.Store(true)
-		r.g.onTick()
+		r.onTick()
 	}
 }

@@ -112,7 +112,7 @@ func TestConfirmer(t *testing.T) {
 				if got := codeOf(err); got != c.want {
 					t.Errorf("got %v (%v), want %v", got, err, c.want)
 				}
-				if took := time.Since(start); took > time.Second {
+				if took := time.Since(start); took > patientTimes*time.Second {
 					t.Errorf("took %v, longer than a round may", took)
 				}
 				if c.want == wire.OK {

@@ -39,7 +39,7 @@ func delivered(t *testing.T, s *fakeSession, want ...uint64) {
 // checked its condition several times.
 func held(t *testing.T, g *routerRig, s *fakeSession) {
 	t.Helper()
-	deadline := clock.Now() + 20*behindTick
+	deadline := clock.Now() + 20*behindPauses.First
 	wait.For(t, "the retry queue to check", func() error {
 		if clock.Now() < deadline {
 			return fmt.Errorf("not yet")

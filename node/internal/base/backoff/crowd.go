@@ -36,14 +36,17 @@ type Crowd struct{ pausing atomic.Int64 }
 
 // Sleep makes the pause after attempt number try, as one among the others. It returns false if ctx ends first.
 func (c *Crowd) Sleep(ctx context.Context, p Policy, try int) bool {
-	return c.SleepUntil(ctx, p, try, math.MaxInt64)
+	return c.sleep(ctx, p, try, math.MaxInt64)
 }
 
 // SleepUntil is Sleep, but returns no later than at a moment of package clock. It leaves time for an
 // attempt before that.
 func (c *Crowd) SleepUntil(ctx context.Context, p Policy, try int, latest time.Duration) bool {
-	defer c.pausing.Add(-1)
-	pause := p.Among(c.pausing.Add(1)).Pause(try)
 	left := latest - clock.Now()
-	return clock.Sleep(ctx, min(pause, left, max(left*3/4, p.First)))
+	return c.sleep(ctx, p, try, min(left, max(left/4*3, p.First)))
+}
+
+func (c *Crowd) sleep(ctx context.Context, p Policy, try int, longest time.Duration) bool {
+	defer c.pausing.Add(-1)
+	return clock.Sleep(ctx, min(p.Among(c.pausing.Add(1)).Pause(try), longest))
 }
