@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	nodeclock "imroute/node/clock"
 	"imroute/node/internal/base/backoff"
 )
 
@@ -191,8 +190,8 @@ func (s *Session) mayGoOn(stalled time.Duration) bool {
 			return !closing || inTime
 		}
 		began := time.Now()
-		s.g.leaseless.SleepUntil(context.Background(), backoff.Every(leasePoll), try, nodeclock.Now()+tick) // a fence may be waiting
-		stalled += min(time.Since(began), lookEvery)                                                        // more would be a pause of the process
+		s.g.leaseless.SleepWithin(context.Background(), backoff.Every(leasePoll), try, tick) // a fence may be waiting
+		stalled += min(time.Since(began), lookEvery)                                         // more would be a pause of the process
 	}
 	return false
 }

@@ -52,7 +52,7 @@ func (r *Router) awaitSender(s Sender, life *Life, deadline time.Duration) bool 
 			return false
 		case leased:
 			return true
-		case !r.waiting.SleepUntil(r.ctx, leasePauses, try, deadline):
+		case !r.waiting.SleepWithin(r.ctx, leasePauses, try, deadline-clock.Now()):
 			return false
 		}
 	}

@@ -37,7 +37,7 @@ func (c *Clients) awaitLease(s *gateway.Session, a *state, timeout time.Duration
 			return 0
 		}
 		s.AskForPatience()
-		if !c.leaseless.SleepUntil(c.ctx, leasePauses, try, deadline) {
+		if !c.leaseless.SleepWithin(c.ctx, leasePauses, try, deadline-now) {
 			return 0
 		}
 		now = clock.Now()

@@ -5,8 +5,6 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
-
-	"imroute/node/clock"
 )
 
 // A fault makes thousands of clients or messages wait for the same thing, such as a lease. If each of them
@@ -36,17 +34,17 @@ type Crowd struct{ pausing atomic.Int64 }
 
 // Sleep makes the pause after attempt number try, as one among the others. It returns false if ctx ends first.
 func (c *Crowd) Sleep(ctx context.Context, p Policy, try int) bool {
-	return c.sleep(ctx, p, try, math.MaxInt64)
+	return c.SleepWithin(ctx, p, try, math.MaxInt64)
 }
 
-// SleepUntil is Sleep, but returns no later than at a moment of package clock. It leaves time for an
-// attempt before that.
-func (c *Crowd) SleepUntil(ctx context.Context, p Policy, try int, latest time.Duration) bool {
-	left := latest - clock.Now()
-	return c.sleep(ctx, p, try, min(left, max(left/4*3, p.First)))
-}
-
-func (c *Crowd) sleep(ctx context.Context, p Policy, try int, longest time.Duration) bool {
+// SleepWithin is Sleep for a caller that has only so much time left. It leaves some for the next attempt.
+func (c *Crowd) SleepWithin(ctx context.Context, p Policy, try int, left time.Duration) bool {
 	defer c.pausing.Add(-1)
-	return clock.Sleep(ctx, min(p.Among(c.pausing.Add(1)).Pause(try), longest))
+	pause := p.Among(c.pausing.Add(1)).Pause(try)
+	select {
+	case <-time.After(min(pause, left, max(left/4*3, p.First))):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

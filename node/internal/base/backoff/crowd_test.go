@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"imroute/node/clock"
 )
 
 func TestCrowdSharesItsAttempts(t *testing.T) {
@@ -42,7 +40,7 @@ func TestCrowdKeepsFirstPausesAndDeadlines(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		new(Crowd).SleepUntil(t.Context(), Every(time.Hour), 0, clock.Now()+time.Second)
+		new(Crowd).SleepWithin(t.Context(), Every(time.Hour), 0, time.Second)
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("slept for %s", took)
 		}

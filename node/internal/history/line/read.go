@@ -68,7 +68,7 @@ func (r *Reader) Repeat(ctx context.Context, patience time.Duration, attempt fun
 	pauses := backoff.Policy{First: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	for try := 0; ; try++ {
 		final, err := attempt()
-		if err == nil || final || clock.Now() >= deadline || !r.repeating.SleepUntil(ctx, pauses, try, deadline) {
+		if err == nil || final || clock.Now() >= deadline || !r.repeating.SleepWithin(ctx, pauses, try, deadline-clock.Now()) {
 			return err
 		}
 	}
