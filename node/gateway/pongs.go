@@ -56,17 +56,19 @@ func (s *Session) needsPatience() bool {
 // makePong overwrites f with a pong.
 func (s *Session) makePong(f *wire.Frame) {
 	*f = wire.Frame{Type: wire.TypePong, Clock: clockField()}
-	s.patientUntil = 0
+	var patience time.Duration
 	if s.needsPatience() {
-		patience := s.g.patience()
-		f.RetryMS, s.patientUntil = uint32(patience.Milliseconds()), s.g.coarseNow()+patience
+		patience = s.g.patience()
 	}
+	f.RetryMS = uint32(patience.Milliseconds())
+	s.patientUntil.Store(int64(s.g.coarseNow() + patience))
 }
 
-// AskForPatience is for a read goroutine that is about to wait, and so cannot answer pings. It sends a pong
+// AskForPatience precedes a wait in which the client's pings may go unread. It sends a pong
 // in advance, unless the client's last one still says what is true.
 func (s *Session) AskForPatience() {
-	left, needed := s.patientUntil-s.g.coarseNow(), s.needsPatience()
+	left := time.Duration(s.patientUntil.Load()) - s.g.coarseNow()
+	needed := s.needsPatience()
 	if needed && left > s.g.patience()/3 || !needed && left <= 0 {
 		return
 	}

@@ -94,7 +94,7 @@ func (s *Session) received(n int) {
 	}
 	u.nextTick.Store(now + pongAfterTicks)
 	if u.shown {
-		s.patientUntil = 0
+		s.patientUntil.Store(0)
 		s.control(&wire.Frame{Type: wire.TypePong, Clock: clockField()})
 	}
 }

@@ -68,7 +68,7 @@ type Session struct {
 	upload   upload
 	credit   gate.Credit
 
-	patientUntil time.Duration // owned by the read goroutine: see AskForPatience
+	patientUntil atomic.Int64 // on the coarse clock: see AskForPatience
 
 	grants  atomic.Pointer[auth.Grants]       // written by the read goroutine
 	streams atomic.Pointer[heartbeat.Streams] // likewise; nil until it streams under a limit

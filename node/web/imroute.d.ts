@@ -132,7 +132,8 @@ export interface Config {
   timeout?: number;
   /**
    * Bounds the opening of one connection. Default 3000. For a slow line, this default and that of
-   * loginTimeout double whenever all addresses have been too slow, up to 24 s and a minute.
+   * loginTimeout double whenever all addresses have been too slow, or several logins have connected and
+   * got no answer, up to 24 s and a minute.
    */
   dialTimeout?: number;
   /**
