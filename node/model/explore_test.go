@@ -216,6 +216,8 @@ func (a action) String() string {
 		return n + " sends a renewal"
 	case actRound:
 		return n + " begins a round of ConfirmTerm"
+	case actNote:
+		return fmt.Sprintf("the leader notes %s's renewal", n)
 	case actDecide:
 		return fmt.Sprintf("the leader decides on %s's renewal", n)
 	case actReply:

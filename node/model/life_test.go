@@ -98,6 +98,7 @@ func (m *model) lifeSteps(w *world) (progress bool) {
 func (m *model) renewalSteps(w *world, k uint8) {
 	n, slot := k%nodeCount, k/nodeCount
 	m.try(w, action{actSend, n, 0, slot}, func(w *world) bool { return m.sendRenewal(w, k) })
+	m.try(w, action{actNote, n, 0, slot}, func(w *world) bool { return m.note(w, k) })
 	m.try(w, action{actDecide, n, 0, slot}, func(w *world) bool { return m.decide(w, k) })
 	m.try(w, action{actReply, n, 0, slot}, func(w *world) bool { return m.takeReply(w, k) })
 	m.try(w, action{actLose, n, 0, slot}, func(w *world) bool { return m.giveUpRenewal(w, k) })
@@ -412,6 +413,22 @@ func (m *model) confirm(w *world, x, y uint8) bool {
 	return true
 }
 
+// note lets the leader enter renewal k before the term is proved. The node gets no answer yet.
+func (m *model) note(w *world, k uint8) bool {
+	return w.renewal(k).stage == renewReceived && m.enterRenewal(w, k) == wire.OK
+}
+
+// enterRenewal enters renewal k in the grants of the leader that received it.
+func (m *model) enterRenewal(w *world, k uint8) wire.Code {
+	n, r := k%nodeCount, w.renewal(k)
+	l := &w.nodes[r.leader]
+	g := m.grants(l)
+	t := m.applied(w, r.leader).nodes[n]
+	code := g.Renew(ago(r.received), tableNode(n, t.inc, t.live), wire.Incarnation(r.inc))
+	m.keepGrants(l, g)
+	return code
+}
+
 // decide lets the leader grant or refuse renewal k, after the term was proved.
 func (m *model) decide(w *world, k uint8) bool {
 	n, r := k%nodeCount, w.renewal(k)
@@ -423,10 +440,7 @@ func (m *model) decide(w *world, k uint8) bool {
 		*r = renewState{}
 		return true
 	}
-	g := m.grants(l)
-	t := m.applied(w, r.leader).nodes[n]
-	code := g.Renew(ago(r.received), tableNode(n, t.inc, t.live), wire.Incarnation(r.inc))
-	m.keepGrants(l, g)
+	code := m.enterRenewal(w, k)
 	if m.without == ruleLatestReceipt && code == wire.OK {
 		l.grants[n].age = r.received
 	}

@@ -98,6 +98,7 @@ const (
 	actTick
 	actSend
 	actRound
+	actNote
 	actDecide
 	actReply
 	actLose
