@@ -212,17 +212,8 @@ func (c *Client) enqueue(f *wire.Frame, timeout time.Duration, done func(Result)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ended != nil {
-		return id, c.ended
-	}
-	if len(f.Payload) > c.maxPayload {
-		return id, wire.Errorf(wire.TooLarge, "payload of %d bytes: the cluster takes %d at most", len(f.Payload), c.maxPayload)
-	}
-	if err := ignoredAt(c.cur, f); err != nil {
+	if err := c.checkSendLocked(f); err != nil {
 		return id, err
-	}
-	if held := c.heldLocked(); held > 0 && held+cost(f) > c.cfg.QueueBytes || f.Ack != wire.AckNone && c.inFlight.asked >= c.cfg.MaxInFlight {
-		return id, ErrOverloaded
 	}
 	c.counter++
 	f.Type, f.ID = wire.TypeSend, c.counter
@@ -251,6 +242,23 @@ func (c *Client) enqueue(f *wire.Frame, timeout time.Duration, done func(Result)
 		}
 	}
 	return id, nil
+}
+
+// checkSendLocked returns why the client cannot take f now, or nil.
+func (c *Client) checkSendLocked(f *wire.Frame) error {
+	if c.ended != nil {
+		return c.ended
+	}
+	if len(f.Payload) > c.maxPayload {
+		return wire.Errorf(wire.TooLarge, "payload of %d bytes: the cluster takes %d at most", len(f.Payload), c.maxPayload)
+	}
+	if err := ignoredAt(c.cur, f); err != nil {
+		return err
+	}
+	if held := c.heldLocked(); held > 0 && held+cost(f) > c.cfg.QueueBytes || f.Ack != wire.AckNone && c.inFlight.asked >= c.cfg.MaxInFlight {
+		return ErrOverloaded
+	}
+	return nil
 }
 
 // appendSendLocked writes a message to s. left is the time until its deadline.
