@@ -20,7 +20,7 @@ func (s *Session) burstRoomLocked(o *offer) int {
 	switch {
 	case s.dlv.cost+o.size < cfg.queueBytes, !s.holdsBack():
 		return 0
-	case o.fixedWindow && s.spoken.held, s.g.reserve.Free() < cfg.queueReserve/2:
+	case s.awaitsFixedWindowLocked(), s.g.reserve.Free() < cfg.queueReserve/2:
 		return 0
 	}
 	return cfg.queueBurst

@@ -24,8 +24,7 @@ type offer struct {
 	room    front.Room
 	stored  bool // the store keeps the message, so a refusal loses nothing
 
-	answer      bool // it passes a handover: see Session.HandsOver
-	fixedWindow bool // see front.Parcel
+	answer bool // it passes a handover: see Session.HandsOver
 
 	ack     wire.AckMode  // AckNone: nobody waits for the outcome
 	confirm front.Confirm // when the waiter gets Delivered

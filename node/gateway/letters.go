@@ -62,7 +62,6 @@ func (h host) Post(p front.Parcel, from string) wire.Code {
 // post queues a parcel, with the codes and receipts of Deliver.
 func (s *Session) post(parcel front.Parcel, o *offer, cork *own.Cork) wire.Code {
 	o.size, o.room, o.confirm = parcel.Size, parcel.Room, parcel.Confirm
-	o.fixedWindow = parcel.FixedWindow
 	if o.id.Instance != 0 {
 		o.repeats = inOrder
 	}

@@ -28,6 +28,15 @@ type spoken struct {
 	unwritten []front.Letter // fixed once the session is fenced
 }
 
+// awaitsFixedWindowLocked reports whether the letters wait for a window that cannot grow.
+func (s *Session) awaitsFixedWindowLocked() bool {
+	if s.spoken == nil || !s.spoken.held {
+		return false
+	}
+	windowed, ok := s.spoken.Protocol.(front.Windowed)
+	return ok && windowed.FixedWindow()
+}
+
 // speak gives a new session the protocol of its front.
 func (s *Session) speak(stream front.ByteStream) {
 	s.spoken = &spoken{Protocol: s.conn.front.Speak(stream, host{s})}

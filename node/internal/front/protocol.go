@@ -97,15 +97,19 @@ type Addressed interface {
 	Target() string
 }
 
-// Parcel is a letter with the rules for its way through the session's queue.
+// Windowed is a Protocol that limits the messages in flight.
+type Windowed interface {
+	// FixedWindow reports whether the client or the operator has set that limit. It runs like Letter.Append.
+	FixedWindow() bool
+}
+
+// Parcel is a letter with the rules for its way through the session's queue. With more than four fields,
+// Go would no longer keep it in registers, which slows down every broadcast.
 type Parcel struct {
 	Letter  Letter
 	Size    int // estimates the bytes that the letter holds, and those that it appends
 	Room    Room
 	Confirm Confirm
-
-	// FixedWindow says that the client or the operator has limited the messages in flight.
-	FixedWindow bool
 }
 
 // Room says how full the queue may be for a parcel to enter.

@@ -116,7 +116,7 @@ func (c *conn) comesFromStoreLocked(m *message.Message, how message.Match) bool 
 
 // parcel returns d for a sender that wants this acknowledgement.
 func (d *delivery) parcel(ack wire.AckMode) front.Parcel {
-	p := front.Parcel{Letter: d, Size: d.size(), FixedWindow: d.c.hasFixedWindow()}
+	p := front.Parcel{Letter: d, Size: d.size()}
 	if ack == wire.AckClient && d.how.QoS > 0 {
 		p.Confirm, d.awaited = front.WhenAcked, true
 	}

@@ -28,7 +28,7 @@ func (c *conn) acceptForShare(d *delivery, f *wire.Forward) (front.Parcel, wire.
 	if d.how.QoS > 0 {
 		d.share = sub
 	}
-	parcel := front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued, FixedWindow: c.hasFixedWindow()}
+	parcel := front.Parcel{Letter: d, Size: d.size(), Confirm: front.WhenQueued}
 	switch {
 	case f.Again == 0: // another member may have room
 	case d.how.QoS == 0 && len(f.Props) > 0: // a slow reader loses it

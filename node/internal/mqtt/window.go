@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"imroute/node/internal/front"
 	"imroute/node/internal/mqtt/packet"
 )
 
@@ -158,7 +159,10 @@ func (w *window) widenIfSilent(underWay bool) {
 	}
 }
 
-func (c *conn) hasFixedWindow() bool { return c.version == packet.V5 || c.server.Window > 0 }
+var _ front.Windowed = (*conn)(nil)
+
+// FixedWindow implements front.Windowed.
+func (c *conn) FixedWindow() bool { return c.version == packet.V5 || c.server.Window > 0 }
 
 // watchWindowLocked is for a message that has to wait.
 func (c *conn) watchWindowLocked() {
