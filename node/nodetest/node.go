@@ -217,15 +217,21 @@ func (n *Node) Kill(t testing.TB) {
 // Stop shuts the process down (SIGTERM) and waits for its end.
 func (n *Node) Stop(t testing.TB) {
 	t.Helper()
+	if err := n.terminate(t); err != nil {
+		t.Errorf("%s did not shut down cleanly: %v: %s", n.Name, err, n.logTail(1)[0])
+	}
+}
+
+// terminate is Stop, but returns how the process ended.
+func (n *Node) terminate(t testing.TB) error {
+	t.Helper()
 	n.wanted = true
 	n.c.history.process(n.identity(), ProcessStop)
 	if err := askProcess(n.run.cmd.Process); err != nil {
 		t.Fatalf("stopping %s: %v", n.Name, err)
 	}
 	n.awaitExit(t, 30*time.Second)
-	if n.run.err != nil {
-		t.Errorf("%s did not shut down cleanly: %v", n.Name, n.run.err)
-	}
+	return n.run.err
 }
 
 func (n *Node) awaitExit(t testing.TB, timeout time.Duration) {

@@ -3,6 +3,7 @@ package nodetest
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,6 +32,16 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 }
 
+// stopRelease stops a node of an earlier release. Before 0.4.0, a node exits with status 1 if it has to cut off
+// a call to its admin API.
+func stopRelease(t *testing.T, n *Node) {
+	t.Helper()
+	err := n.terminate(t)
+	if last := n.logTail(1)[0]; err != nil && !strings.Contains(last, "did not stop in order: context deadline exceeded") {
+		t.Errorf("%s did not shut down cleanly: %v: %s", n.Name, err, last)
+	}
+}
+
 func rollingUpgrade(t *testing.T, old string, mqtt bool, args ...string) {
 	current := Binary(t)
 	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: mqtt, Args: args})
@@ -45,7 +56,11 @@ func rollingUpgrade(t *testing.T, old string, mqtt bool, args ...string) {
 	}
 	restart := func(n *Node, binary, version string) {
 		step(n.Name+" restarts with "+version, func() {
-			n.Stop(t)
+			if n.binary == old {
+				stopRelease(t, n)
+			} else {
+				n.Stop(t)
+			}
 			n.binary = binary
 			n.comeBack(t)
 		})
