@@ -22,6 +22,7 @@ type leave struct {
 	asked atomic.Bool
 	now   chan struct{} // capacity 1
 	final atomic.Bool   // the last sessions are being closed, and nothing takes the removal back
+	force atomic.Bool   // see ForceLeave
 }
 
 // Leaving tells whether this node takes no more clients because it is about to leave for good.
@@ -39,6 +40,13 @@ func (m *Member) Leave(by wire.NodeID) error {
 	}
 	m.leave.now <- struct{}{} // never blocks: only one caller at a time gets past asked
 	return nil
+}
+
+// ForceLeave is Leave, but the node does not wait until the others have its stored conversations. After a
+// restart it waits again.
+func (m *Member) ForceLeave(by wire.NodeID) error {
+	m.leave.force.Store(true)
+	return m.Leave(by)
 }
 
 // ResumeLeaving continues a leave that a restart interrupted, unless the drain was cancelled
@@ -83,6 +91,7 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 			return // the next start continues
 		}
 		m.leave.final.Store(false)
+		m.leave.force.Store(false)
 		if errors.Is(err, errStays) {
 			m.log.Info(err.Error(), "hint", promoteHint)
 		} else {
@@ -132,7 +141,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	if m.Needed() {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
-	for m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil {
+	for m.isVoter(m.self.ID) || !m.leave.force.Load() && m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil {
 		if !m.drains() {
 			return stay()
 		}

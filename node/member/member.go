@@ -8,7 +8,6 @@
 package member
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -18,7 +17,6 @@ import (
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
-	"imroute/node/clock"
 	"imroute/node/guard"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
@@ -72,6 +70,7 @@ type Member struct {
 	outdated atomic.Bool  // most other members have certificates of an unknown CA
 
 	damage atomic.Pointer[string] // what scrubFolder has found; nil: nothing
+	disk   diskProbe
 }
 
 // New returns a Member that does nothing yet but answer: see Run.
@@ -110,21 +109,4 @@ func (m *Member) Run(ctx context.Context) {
 func (m *Member) fail(err error) error {
 	m.Stop(err)
 	return err
-}
-
-// folderEvery is the time between two looks at the data folder.
-const folderEvery = time.Second
-
-// watchFolder ends the node when its data folder or its log was deleted, moved or replaced. The node
-// would forget whatever it agrees to from then on, and a voter must not forget.
-func (m *Member) watchFolder(ctx context.Context) {
-	for clock.Tick(ctx, folderEvery) {
-		if err := cmp.Or(m.self.cfg.Dir.Check(), m.Store.CheckPresent()); err != nil {
-			m.Stop(err)
-			return
-		}
-		if err := m.self.cfg.Dir.Tick(); err != nil {
-			m.log.Debug("copies of the data folder look newer than they are", "err", err)
-		}
-	}
 }
