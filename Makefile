@@ -225,7 +225,7 @@ module: ## rename the Go module before publishing: make module MODULE=example.or
 compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
 
-RELEASE ?= fabf2ef8
+RELEASE ?= 77d2bdaa
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

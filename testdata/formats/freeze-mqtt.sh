@@ -33,6 +33,17 @@ revisions() {
 	ctl group set board --history all --data '{"title":"Board"}'
 }
 
+authors_and_order() {
+	local messages=users/bot/conversations/user/dave
+	api POST messages -d '{"from":"bot","to":"dave","keep":true,"payload":"running","data":{"job":17}}'
+	api PUT $messages/1 -H 'Imroute-Order: job:2' -d '{"payload":"done"}'
+	api POST messages -d '{"from":"bot","to":"dave","open":true,"key":"answer","author":"first","stoppable_by":"dave","payload":"So"}'
+	api POST $messages/2/append -d '{"author":"first","offset":2,"payload":" far"}'
+	api PUT $messages/2/data -d '{"author":"first","data":{"sources":["faq"]}}'
+	api POST $messages/2/append -d '{"end":true}'
+	api PUT cursors/search -d '{"position":"1798284200365015"}'
+}
+
 story() {
 	# Persistent sessions, whose clients leave at once.
 	sub -V 311 -i meter -c -E -q 1 -t 'plant/#'
@@ -54,6 +65,7 @@ story() {
 	ctl group mute board alice
 	ctl user block bob mallory
 	[ "$format" -lt 4 ] || revisions
+	[ "$format" -lt 5 ] || authors_and_order
 
 	# This client is connected when its node dies, so its will is due at the next start.
 	mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" -V 5 -i pump -t home/küche -C 2 \

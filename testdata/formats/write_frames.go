@@ -36,6 +36,9 @@ json {"type":"entry","to":"alice","from":"bob","id":"2","re":"3","seq":"413","at
 json {"type":"head","kind":"group","to":"lobby","room_at":"90250","own_at":"90251"}
 json {"type":"prefer","to":"alice","id":"19","own_data":"pinned","set_own_data":true}
 json {"type":"presence","client":"alice","last_seen":"1700000000000"}
+json {"type":"edit","to":"alice","id":"23","seq":"415","order":"9","if_version":"90260","payload":"hello"}
+json {"type":"entry","to":"alice","from":"bob","id":"2","re":"3","seq":"415","at":"90260","stopped":true}
+json {"type":"ping","id":"1","handover":1}
 `
 
 func main() {

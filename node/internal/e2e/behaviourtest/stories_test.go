@@ -21,6 +21,21 @@ var corrected = map[string]string{
 	"^TestEmbeddedStore$/^MQTT_3.1_is_refused": "a client of MQTT 3.1",
 }
 
+// released says where a release has its stories.
+type released struct {
+	number, commit string
+	mqtt           string // the folder above the suites for MQTT
+	examples       string
+	chat           string // edits, streams and rooms; "": not run
+	corrected      map[string]string
+}
+
+var releases = []released{
+	{"0.3.0", release.Format3, "./node/internal/mqtt", "./node/internal/examplestest", "", corrected},
+	{"0.4.0", release.Format4, "./node/internal/mqtt", "./node/internal/examplestest", "", nil},
+	{"0.5.0", release.Format5, "./node/internal/e2e", "./node/internal/e2e/examplestest", "./node/internal/e2e/chattest", nil},
+}
+
 // shellStories are those in testdata/script that are about clients and back ends.
 const shellStories = "TestScripts/^(3_talk|9_groups|a2_stored|a4_tenants|a8_control|d1_http|e[345]_.*|s6_chat|s8_services|store_quota)$"
 
@@ -28,25 +43,29 @@ func TestStoriesOfReleases(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: runs the tests of releases")
 	}
-	t.Run("0.3.0", func(t *testing.T) { storiesOf(t, release.Format3, corrected) })
-	t.Run("0.4.0", func(t *testing.T) { storiesOf(t, release.Format4, nil) })
+	for _, r := range releases {
+		t.Run(r.number, func(t *testing.T) { storiesOf(t, r) })
+	}
 }
 
-func storiesOf(t *testing.T, commit string, corrected map[string]string) {
-	dir := workspace(t, commit)
-	skip := strings.Join(append(slices.Sorted(maps.Keys(corrected)), "^$"), "|")
+func storiesOf(t *testing.T, r released) {
+	dir := workspace(t, r.commit)
+	skip := strings.Join(append(slices.Sorted(maps.Keys(r.corrected)), "^$"), "|")
 	stories := func(name, pkg, run string) {
 		t.Run(name, func(t *testing.T) { releasedTests(t, dir, "-run", run, "-skip", skip, pkg) })
 	}
 	// These run one story at a time and mostly wait, so they run beside the others.
 	var beside sync.WaitGroup
 	beside.Go(func() {
-		stories("MQTT's logins and limits", "./node/internal/mqtt/fronttest", ".")
-		stories("MQTT beside the SDKs", "./node/internal/mqtt/clustertest", ".")
+		stories("MQTT's logins and limits", r.mqtt+"/fronttest", ".")
+		stories("MQTT beside the SDKs", r.mqtt+"/clustertest", ".")
 	})
 	stories("imctl and HTTP", "./cli", shellStories)
-	stories("MQTT's standards", "./node/internal/mqtt/conformance", ".")
-	stories("clients in Python and Java", "./node/internal/examplestest", "^Test(Python|Java)Client$")
+	stories("MQTT's standards", r.mqtt+"/conformance", ".")
+	stories("clients in Python and Java", r.examples, "^Test(Python|Java)Client$")
+	if r.chat != "" {
+		stories("chats of Go programs and back ends", r.chat, ".")
+	}
 
 	// A page may have bundled the old SDK, or load today's from a node. Go programs have today's.
 	const sdkStories = "^Test(BothSDKs|Inbox|InboxRaces|ListLimit)$"

@@ -217,6 +217,10 @@ func TestClusterOfFormat4(t *testing.T) {
 	upgradeWithMQTT(t, release.Format4, raftfsm.ChatFeatureLevel)
 }
 
+func TestClusterOfFormat5(t *testing.T) {
+	upgradeWithMQTT(t, release.Format5, raftfsm.DeliveryFeatureLevel)
+}
+
 // upgradeWithMQTT upgrades a cluster node by node, with a persistent MQTT session and a retained
 // message that the old release stored.
 func upgradeWithMQTT(t *testing.T, commit string, level uint32) {
@@ -239,5 +243,7 @@ func upgradeWithMQTT(t *testing.T, commit string, level uint32) {
 	c.works(raftfsm.MaxFeatureLevel)
 	c.resumeMQTTSession(joiner)
 	c.old.background(c.as("bob", joiner, "client", "connect", "--missed")...).prints("ann: stored by the old release")
-	c.hasNoWayBack()
+	if level < raftfsm.MaxFeatureLevel {
+		c.hasNoWayBack()
+	}
 }

@@ -2,8 +2,10 @@ package upgradetest
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"testing"
 
@@ -20,13 +22,16 @@ import (
 // eachMQTTSample runs a test that opens the files in a folder of samples, and then checks the story
 // of testdata/formats/freeze-mqtt.sh.
 func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *running) {
-	for _, format := range []int{3, 4} {
+	for _, format := range []int{3, 4, 5} {
 		t.Run(fmt.Sprint("format", format), func(t *testing.T) {
 			t.Parallel()
 			r := open(t, fmt.Sprintf("../../../../testdata/formats/%d/mqtt/", format))
 			r.hasMQTTStory()
 			if format >= 4 {
 				r.hasRevisions()
+			}
+			if format >= 5 {
+				r.hasAuthorsAndOrder()
 			}
 		})
 	}
@@ -168,4 +173,38 @@ func (r *running) hasRevisions() {
 	check(t, err)
 	same(t, "history", board.History, "all")
 	same(t, "data", string(board.Data), `{"title":"Board"}`)
+}
+
+// hasAuthorsAndOrder checks what level 12 added: a message's data, a stopped stream with its key, the
+// number of an ordered edit, and a cursor.
+func (r *running) hasAuthorsAndOrder() {
+	t, api := r.t, r.as("")
+	t.Helper()
+	conversation := admin.ConversationRef{User: "bot", Kind: wire.ToUser, With: "dave"}
+	check(t, api.Edit(admin.WithOrder(t.Context(), "job", 1), conversation, 1, []byte("a late attempt")))
+	again, err := api.Send(t.Context(), admin.SendRequest{
+		From: "bot", To: "dave", Payload: new("Once more"), Key: "answer", Open: true, Author: "second",
+	})
+	check(t, err)
+	same(t, "the claim of a second author", again.Stream, wire.ClaimEnded)
+
+	page, err := api.Messages(t.Context(), conversation, admin.MessageQuery{})
+	check(t, err)
+	var got []string
+	for _, m := range page.Messages {
+		got = append(got, fmt.Sprintf("%s: stopped %t, data %s", *m.Payload, m.Stopped, m.Data))
+	}
+	sameSet(t, "the bot's conversation", got, []string{
+		`done: stopped false, data {"job":17}`,
+		`So far: stopped true, data {"sources":["faq"]}`,
+	})
+
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+r.Addrs().Admin+"/v1/cursors/search", nil)
+	check(t, err)
+	response, err := http.DefaultClient.Do(request)
+	check(t, err)
+	defer response.Body.Close()
+	var cursor struct{ Position string }
+	check(t, json.NewDecoder(response.Body).Decode(&cursor))
+	same(t, "the cursor's position", cursor.Position, "1798284200365015")
 }

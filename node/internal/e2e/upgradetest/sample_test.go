@@ -30,7 +30,7 @@ type sample struct {
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 11
+const lastFrozenLevel = 12
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {
@@ -53,6 +53,9 @@ func thaw(t *testing.T, level uint32) *sample {
 	}
 	if level >= raftfsm.SizeFeatureLevel {
 		format = 4
+	}
+	if level >= raftfsm.DeliveryFeatureLevel {
+		format = 5
 	}
 	base := fmt.Sprintf("../../../../testdata/formats/%d/folder-level%d", format, level)
 	s := unzip(t, base+".zip")

@@ -15,8 +15,9 @@ const (
 	Format2 = "c7b7aa7"  // 0.2.0
 	Format3 = "9e2e7384" // 0.3.0
 	Format4 = "fabf2ef8" // 0.4.0
+	Format5 = "77d2bdaa" // 0.5.0
 
-	Last = Format4
+	Last = Format5
 )
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
