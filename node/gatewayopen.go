@@ -12,7 +12,6 @@ import (
 // newGateway makes the gateway, which takes no clients before the first lease.
 func (n *Node) newGateway() (err error) {
 	cfg := gateway.Config{
-		Moving: n.announceMove, Streaming: n.streaming,
 		TCP: n.cfg.ClientTCP.Bind, WS: n.cfg.ClientWS.Bind, DevMode: n.cfg.Dev, Idle: n.cfg.Idle, MaxPayload: n.cfg.MaxPayload,
 		Listen: n.clientListen(), AllowedOrigins: n.cfg.AllowedOrigins,
 		MaxSessions: n.cfg.MaxSessions, LoginRate: n.cfg.LoginRate, AnyOrigin: n.cfg.AnyOrigin,
@@ -23,7 +22,10 @@ func (n *Node) newGateway() (err error) {
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
 		Refusals: n.refusals, Now: n.wall.Now,
 	}
-	cfg.Overdue = func() bool { return n.own.Overdue() } // the owner is made later
+	// These parts are made later.
+	cfg.Overdue = func() bool { return n.own.Overdue() }
+	cfg.Moving = func(id wire.ClientID) { n.moves.Announce(id) }
+	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
 	cfg.CutOff = n.cutOff
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
 	cfg.Limits.Nodes = n.takingClients

@@ -22,8 +22,8 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallAges, wire.Answer(n.own.HandleAges))
 	handle(wire.CallRemoved, wire.Answer(n.removals.Handle))
 	handle(wire.CallCensus, n.counts.Handle)
-	handle(wire.CallClock, wire.Answer(n.handleClock))
-	handle(wire.CallMoving, wire.Answer(n.handleMoving))
+	handle(wire.CallClock, wire.Answer(n.wall.Answer))
+	handle(wire.CallMoving, wire.Answer(n.moves.Handle))
 	n.ops.Register()
 	n.mesh.Handle(wire.CallBackups, wire.Answer(n.backups.Answer))
 }

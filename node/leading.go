@@ -39,7 +39,7 @@ func (n *Node) founding() ([]*raftfsm.Command, error) {
 	}
 	me := &raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: n.id, Name: n.name, Addrs: n.Addrs(), Version: nostore.Version(Version)}
 	if first.Level < raftfsm.FilterFeatureLevel {
-		me.Addrs.MQTT = "" // see announceLateAddress
+		me.Addrs.MQTT = "" // see member.Member.AnnounceLateAddress
 	}
 	if first.Level >= raftfsm.TrustFeatureLevel {
 		first.HashKey, me.Keys = wire.HashKey(wire.NewID()), n.self.Keys()

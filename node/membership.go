@@ -41,7 +41,7 @@ func (n *Node) newMember() *member.Member {
 		Elsewhere: func() bool {
 			takers := func() int { return len(n.ops.Takers(gateway.TransportTCP)) + len(n.ops.Takers(gateway.TransportWS)) }
 			return takers() > 0 || n.ops.Unreported() || takers() > 0 || // a report may arrive in between
-				n.programsFinishing() // they need no listener elsewhere
+				n.moves.Pending() // they need no listener elsewhere
 		},
 		Stop: func(why error) {
 			if errors.Is(why, own.ErrRemoved) || errors.Is(why, member.ErrLeft) || errors.Is(why, member.ErrRestart) {

@@ -35,6 +35,7 @@ import (
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/census"
+	"imroute/node/internal/routing/moves"
 	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/routing/succession"
 	"imroute/node/internal/session"
@@ -85,6 +86,7 @@ type Node struct {
 	member   *member.Member
 	journal  *own.Journal // nil: none is kept
 	program  *hold.Program
+	moves    *moves.Moves
 	starter  *ondemand.Starter
 	keep     *keep.Keeper
 	stored   *stored.Store
@@ -105,20 +107,17 @@ type Node struct {
 	announced <-chan struct{} // see own.Config.Announced
 	boot      atomic.Uint64   // with which the last incarnation of this process began
 
-	lease     *own.Lease
-	own       *own.Owner
-	present   atomic.Pointer[session.Life]
-	closing   atomic.Bool       // Close has begun
-	lastMove  atomic.Int64      // of announceMove, on the clock of package clock
-	notifying chan struct{}     // places for announceMove; fixed by New
-	diskFull  atomic.Bool       // as the log says
-	failed    atomic.Bool       // fatal has logged a cause
-	wall      *walltime.Clock   // fixed by New
-	picker    *assign.Picker    // fixed by New
-	backends  *backend.Backends // fixed by New
-	hooks     *hook.Hooks       // fixed by New; nil: the node has none
-	files     *reload.Files     // fixed by New
-	taps      *stored.Taps      // fixed by New
+	lease    *own.Lease
+	own      *own.Owner
+	present  atomic.Pointer[session.Life]
+	diskFull atomic.Bool       // as the log says
+	failed   atomic.Bool       // fatal has logged a cause
+	wall     *walltime.Clock   // fixed by New
+	picker   *assign.Picker    // fixed by New
+	backends *backend.Backends // fixed by New
+	hooks    *hook.Hooks       // fixed by New; nil: the node has none
+	files    *reload.Files     // fixed by New
+	taps     *stored.Taps      // fixed by New
 
 	ready     chan struct{}
 	readyOnce sync.Once
@@ -146,7 +145,6 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 		cfg.Webhook.Now = wall.Now
 	}
 	n := &Node{cfg: cfg, log: log, wall: wall, picker: assign.NewPicker(policy), ready: make(chan struct{})}
-	n.notifying = make(chan struct{}, movesAtOnce)
 	// These parts exist before the node knows its name. They log nothing before Open has set it.
 	log = guard.Named(log, 0, func(wire.NodeID) string { return n.name })
 	n.files = reload.New(log)
@@ -175,7 +173,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 			n.shutdown(err)
 		}
 	}()
-	lastRun := lastWritten(n.cfg.Data) // before this run writes
+	lastRun := walltime.LastWritten(n.cfg.Data) // before this run writes
 	// The lock of the data folder comes first: it proves that no other process is this node.
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
 		return err
@@ -295,6 +293,7 @@ func (n *Node) makeParts() (err error) {
 		Self: n.id, Locate: n.quorum.Locate, OpenStream: n.mesh.OpenStream, Other: n.otherHolder,
 	})
 	n.IDs = n.program
+	n.moves = n.newMoves()
 	n.noteGuests = sync.OnceValue(func() error { return n.dir.SetSecret(datadir.Guests, []byte("yes\n")) })
 	n.registerHandlers()
 	return n.openMetrics()
@@ -422,7 +421,9 @@ var errClosed = errors.New("the node was closed")
 //
 // Close returns when every goroutine has ended, or with an error when ctx ends first.
 func (n *Node) Close(ctx context.Context) error {
-	n.finishPrograms(ctx)
+	if n.moves != nil && n.ctx.Err() == nil {
+		n.moves.Finish(ctx, member.DrainGrace)
+	}
 	if !endsWithin(ctx, func() { n.shutdown(errClosed) }) {
 		return fmt.Errorf("closing the node: %w", context.Cause(ctx))
 	}

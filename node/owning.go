@@ -9,6 +9,7 @@ import (
 	"imroute/node/datadir"
 	"imroute/node/guest"
 	"imroute/node/internal/history/nostore"
+	"imroute/node/internal/routing/moves"
 	"imroute/node/internal/session"
 	"imroute/node/own"
 	"imroute/node/quorum"
@@ -30,7 +31,8 @@ func (n *Node) newOwner() *own.Owner {
 		n.heldUntil = clock.Now() + min(t.Lease, guest.Lease)
 	}
 	return own.New(own.Config{
-		HeldUntil: n.heldUntil, Announced: n.announced, HandOver: handOver,
+		HeldUntil: n.heldUntil, Announced: n.announced,
+		HandOver: moves.HandOver, TakerWaits: moves.TakerWaits, Wanted: moves.Wanted,
 		Node: n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,
 		Lease: n.lease, Renew: t.Renew, Quiet: t.Quiet, Election: t.Election,
@@ -70,7 +72,7 @@ func (h ownerHost) Begin(l *own.Life) error {
 	topics := topic.New[*route.Member](joins.Propose)
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
-	l.Go(h.n.announceLateAddress)
+	l.Go(h.n.member.AnnounceLateAddress)
 	h.n.present.Store(&session.Life{Life: l, Routed: &route.Life{Owned: l, Topics: topics, Census: h.n.newCensus(l)}, Joins: joins})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))

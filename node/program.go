@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 
@@ -15,6 +17,8 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/guest"
 	"imroute/node/hold"
+	"imroute/node/internal/routing/moves"
+	"imroute/node/member"
 )
 
 // Types for programs that hold ids.
@@ -54,6 +58,36 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Node, error) {
 	return nil, err
 }
 
+// Leave takes this node out of its cluster permanently, as `imctl node leave` does. The program's ids finish
+// their work first. Call Close afterwards, and delete the data folder.
+//
+// The last node, and one without a quorum, cannot leave and keeps working. If ctx ends after the request was
+// accepted, the node goes on leaving.
+func (n *Node) Leave(ctx context.Context) error {
+	if n.ctx.Err() == nil {
+		if _, err := n.ops.LeaveNode(ctx, n.name); err != nil {
+			return fmt.Errorf("leaving the cluster: %w", err)
+		}
+		n.program.Shutdown(ctx)
+	}
+	select {
+	case <-n.ctx.Done():
+	case <-ctx.Done():
+		return fmt.Errorf("the node is still leaving the cluster: %w", context.Cause(ctx))
+	}
+	if why := context.Cause(n.ctx); !errors.Is(why, member.ErrLeft) {
+		return fmt.Errorf("leaving the cluster: %w", why)
+	}
+	return nil
+}
+
+func (n *Node) newMoves() *moves.Moves {
+	return moves.New(n.ctx, moves.Config{
+		Self: n.id, Table: n.fsm, Quorum: n.quorum, Program: n.program, Sessions: n.gateway.Sessions,
+		Declared: n.starter.Declared, Expect: n.router.Expect,
+	})
+}
+
 // otherHolder finds who holds an id here, if the program does not.
 func (n *Node) otherHolder(q hold.Opening) (func(net.Conn), error) {
 	if q.To.ID == "" {
@@ -78,7 +112,7 @@ func (n *Node) admitGuest(g *mesh.Guest) mesh.GuestAnswers {
 	return guest.Admit(g, guest.Host{
 		Program: n.program, Where: n.Where, Start: n.startID, Declared: n.declared,
 		Login:   func(c net.Conn, owner *guest.Visitor, ended func()) { n.gateway.Take(c, owner, ended) },
-		Leaving: func() bool { return n.member.Draining() || n.member.Leaving() || n.closing.Load() },
+		Leaving: func() bool { return n.member.Draining() || n.member.Leaving() || n.moves.Closing() },
 		Note:    n.noteGuests,
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
 	"imroute/node/internal/routing/census"
+	"imroute/node/internal/routing/moves"
 	"imroute/node/internal/routing/spread"
 	"imroute/node/own"
 	"imroute/node/quorum"
@@ -52,7 +53,7 @@ func (n *Node) newRouter() *route.Router {
 
 		Subscriptions: n.subscriptions(),
 		Start:         n.starter.Start,
-		HandsOver:     handsOver,
+		HandsOver:     moves.HandsOver,
 	})
 }
 
