@@ -3,6 +3,7 @@ package hook
 import (
 	"context"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"imroute/node/backend"
@@ -27,11 +28,16 @@ type doubtful struct{ backend.Refusal }
 
 func (d doubtful) Unwrap() error { return d.Refusal }
 
+// Hooks answer 401 both to refuse a client and to refuse the node's own signature. Only the reason tells which.
+var aboutSignature = regexp.MustCompile(`(?i)signatur|hmac|(bad|wrong|invalid|webhook) secret`)
+
 // isDoubtful reports whether an answer is about the way to the hook, and not about the message or the join.
 func isDoubtful(d *webhook.Denied) bool {
 	switch d.Status {
-	case http.StatusUnauthorized, http.StatusProxyAuthRequired: // about the node's own signature
-		return true
+	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
+		if aboutSignature.MatchString(d.Text) {
+			return true
+		}
 	case http.StatusBadRequest, http.StatusPaymentRequired, http.StatusForbidden, http.StatusNotAcceptable,
 		http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity,
 		http.StatusUnavailableForLegalReasons:
