@@ -17,6 +17,9 @@ func (s *settings) hookFlags(f *pflag.FlagSet) {
 			"Either of client and user selects both (default: every kind)")
 	f.BoolVar(&s.Hooks.StoredOnly, "message-webhook-stored", false,
 		"ask only about messages with keep and their changes; all others pass unchecked, such as typing signals")
+	flagkind.Text(f, &s.Hooks.Streams, "message-webhook-streams", "",
+		"what --message-webhook gets of a streamed message: whole for its pieces and also its whole text, "+
+			"or pieces for a hook that would mistake that text for a new message (default whole)")
 	flagkind.Text(f, &s.Webhook.JoinURL, "join-webhook", "",
 		`ask this URL before a client joins a group: POST {"join":{"tenant","client","user","node","group","keep"}}, `+
 			`signed with --webhook-secret. The answer is 204 to allow, or 403 with {"error":"…"} to refuse`)

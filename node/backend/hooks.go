@@ -28,6 +28,9 @@ type Hooks struct {
 	// StoredOnly limits the hook to messages with Keep and their changes. All others pass unchecked, such
 	// as typing signals and what MQTT clients publish to topics.
 	StoredOnly bool
+	// Streams is what the hook gets of a streamed message: "whole" (default) for its pieces and also its whole
+	// text, which looks like a new message, or "pieces".
+	Streams string
 
 	Timeout   time.Duration // of one decision; default 2 s
 	OnFailure string        // "refuse" (default) or "allow"

@@ -32,10 +32,11 @@ func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 	refuse := func(why *wire.Error) { s.Ended(f.ID, wire.Outcome{Code: why.Code, Text: why.Text}) }
 	signOfLife := f.Type == wire.TypeAppend && len(f.Payload) == 0 && f.End == 0
 	screened := h.Policy.ScreensMessages(s, f.Kind) && !signOfLife
+	reviewed := screened && f.Type == wire.TypeAppend && h.Hooks.WantsWholeStreams()
 	var why *wire.Error
 	var edit *history.Op // gives a streamed message the text that the hook wants
 	step := &hook.Step{Bytes: wire.FrameSize(f), Drop: dropped(s, f.ID), Run: func() {
-		if why == nil && screened && f.Type == wire.TypeAppend { // the review may have ended during the wait
+		if why == nil && reviewed { // the review may have ended during the wait
 			_, why = h.reviewOf(s, f)
 		}
 		if why != nil {
@@ -50,7 +51,7 @@ func (h hooked) speak(s *gateway.Session, f *wire.Frame) {
 	if screened {
 		step.Ask = func(ctx context.Context) {
 			why = h.screen(ctx, s, f)
-			if why == nil && f.Type == wire.TypeAppend {
+			if why == nil && reviewed {
 				edit, why = h.reviewPiece(ctx, s, f)
 			}
 		}

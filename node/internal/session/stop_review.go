@@ -15,7 +15,7 @@ var errUnreadable = wire.Errorf(wire.Unavailable,
 // Screens implements keep.Reviewer.
 func (c *Clients) Screens(s keep.Session, kind wire.Kind) bool {
 	client, isClient := s.(*gateway.Session)
-	return isClient && c.Policy.ScreensMessages(client, kind)
+	return isClient && c.Policy.ScreensMessages(client, kind) && c.Hooks.WantsWholeStreams()
 }
 
 // ReviewStop implements keep.Reviewer. A replacement is left to the regular review at the author's node,
@@ -47,7 +47,7 @@ func (c *Clients) judgeStopped(ctx context.Context, tenant string, m *history.Ch
 	if m.To.Kind == wire.ToGroup {
 		r.kind = wire.ToGroup
 	}
-	if c.Hooks == nil || !c.Hooks.WantsMessage(r.kind) { // the author's node has other settings
+	if c.Hooks == nil || !c.Hooks.WantsMessage(r.kind) || !c.Hooks.WantsWholeStreams() { // the author's node has other settings
 		return nil
 	}
 	_, why := c.judge(ctx, r, m, m.Payload, false)

@@ -238,6 +238,7 @@ func (c *Clients) judge(ctx context.Context, r *review, m *history.Change, text 
 	case why == nil && !open: // a hook may be more lenient with a beginning
 		c.reviews.allow(r, text)
 	case why != nil && (why.Code == wire.Forbidden || why.Code == wire.TooLarge):
+		c.Hooks.NoteRecall(r.from, why)
 		_, _ = c.Keeper.DoAll(ctx, DefaultTimeout, r.op(history.Recall, nil)) // the next review repeats it
 	}
 	return nil, why

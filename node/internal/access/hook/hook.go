@@ -97,6 +97,10 @@ func (c *Config) validate() error {
 		return errors.New("message-webhook-kinds without --message-webhook URL")
 	case c.StoredOnly && !c.hasMessage():
 		return errors.New("message-webhook-stored without --message-webhook URL")
+	case c.Streams != "" && !c.hasMessage():
+		return errors.New("message-webhook-streams without --message-webhook URL")
+	case c.Streams != "" && c.Streams != "whole" && c.Streams != "pieces":
+		return fmt.Errorf("message-webhook-streams is %q: want whole or pieces", c.Streams)
 	case (c.Timeout != 0 || c.OnFailure != "") && !c.hasMessage() && !c.hasJoin():
 		return errors.New("hook-timeout or hook-failure without --message-webhook or --join-webhook URL")
 	case c.Timeout != 0 && (c.Timeout < time.Millisecond || c.Timeout > maxTimeout):
@@ -145,6 +149,16 @@ func (h *Hooks) WantsMessage(kind wire.Kind) bool {
 
 // Spares tells whether a message passes without a decision because it is not stored.
 func (h *Hooks) Spares(keep bool) bool { return h.cfg.StoredOnly && !keep }
+
+// WantsWholeStreams tells whether the hook also decides on the whole text of a streamed message.
+func (h *Hooks) WantsWholeStreams() bool { return h.cfg.Streams != "pieces" }
+
+// NoteRecall logs that the hook has refused the whole text of a streamed message.
+func (h *Hooks) NoteRecall(author wire.ClientID, why *wire.Error) {
+	h.log.Write(slog.LevelWarn, "stream recalled", "a streamed message is recalled, because the message hook refuses its whole text",
+		"client", author.String(), "reason", why.Text,
+		"hint", "if the hook mistakes that text for a new message, start all nodes with --message-webhook-streams pieces")
+}
 
 // WantsJoins tells whether joins need a decision.
 func (h *Hooks) WantsJoins() bool { return h.cfg.BeforeJoin != nil }

@@ -189,12 +189,13 @@ func TestFunctionMisbehaves(t *testing.T) {
 func TestConfigErrors(t *testing.T) {
 	allow := func(context.Context, *backend.PendingMessage) error { return nil }
 	for want, hooks := range map[string]backend.Hooks{
-		"message-webhook-kinds without":  {Kinds: []string{"group"}},
-		"message-webhook-stored without": {StoredOnly: true},
-		"hook-failure without":           {OnFailure: "allow"},
-		"groups":                         {BeforeMessage: allow, Kinds: []string{"groups"}},
-		"want refuse or allow":           {BeforeMessage: allow, OnFailure: "open"},
-		"hook-timeout is":                {BeforeMessage: allow, Timeout: time.Minute},
+		"message-webhook-kinds without":   {Kinds: []string{"group"}},
+		"message-webhook-stored without":  {StoredOnly: true},
+		"message-webhook-streams without": {Streams: "pieces"},
+		"hook-failure without":            {OnFailure: "allow"},
+		"groups":                          {BeforeMessage: allow, Kinds: []string{"groups"}},
+		"want refuse or allow":            {BeforeMessage: allow, OnFailure: "open"},
+		"hook-timeout is":                 {BeforeMessage: allow, Timeout: time.Minute},
 	} {
 		if _, err := New(config(hooks)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
