@@ -163,6 +163,10 @@ type Config struct {
 	// AuditLog gets who changed what: a file, "stdout" or "syslog". Empty: the ordinary log.
 	AuditLog string
 
+	// OwnProcess says that the process does nothing but run this node, as imctl does. The node then takes any wait
+	// for a processor for its own overload. Otherwise it tells the program's work apart.
+	OwnProcess bool
+
 	// Host lets tests simulate a whole cluster in one process. Nil: the real machine.
 	Host *Host
 

@@ -28,6 +28,7 @@ func (n *Node) newGateway() (err error) {
 	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
 	cfg.CutOff = n.cutOff
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
+	cfg.OwnProcess = n.cfg.OwnProcess
 	cfg.Limits.Nodes = n.takingClients
 	if n.verifier, err = n.clientAuth(); err != nil {
 		return err

@@ -36,6 +36,7 @@ func (s settings) nodeConfig() node.Config {
 		s.MQTT.Advertise = cmp.Or(s.MQTT.Advertise, s.advertise)
 	}
 	s.Spans = trace.ExportFrom(os.Getenv)
+	s.OwnProcess = true
 	return s.Config
 }
 

@@ -70,6 +70,8 @@ type Config struct {
 	CutOff func() bool
 	// MaxLag is how long goroutines may wait for a processor before clients are throttled. Default 1 s.
 	MaxLag time.Duration
+	// OwnProcess says that the process has no work beside that of nodes, so all of that wait counts as overload.
+	OwnProcess bool
 
 	Limits Limiting // of clients and tenants. Default: no limits
 

@@ -13,7 +13,7 @@ import (
 
 func (g *Gateway) newGate() *gate.Gate {
 	return gate.New(gate.Config{
-		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag,
+		Timeout: g.cfg.handshakeTimeout, MaxLag: g.cfg.MaxLag, Shared: !g.cfg.OwnProcess,
 		Overdue:  g.overdue,
 		OverRate: g.isOverRate,
 		Delayed:  func() { g.st.Paced.Add(1) },
@@ -53,11 +53,9 @@ func (g *Gateway) behindGate(l net.Listener, e front.Encryption) net.Listener {
 func (g *Gateway) Shedding() bool { return g.gate.Shedding() }
 
 // Throttle makes a request that arrives elsewhere take turns with those of clients, while the node is
-// overloaded. With accept it is for a new connection, which goes first.
+// overloaded. With accept it is for a new connection, which never waits, because it may bring a health check.
 func (g *Gateway) Throttle(accept bool) {
-	if accept {
-		g.gate.ThrottleAccept()
-	} else {
+	if !accept {
 		g.gate.Throttle(nil)
 	}
 }

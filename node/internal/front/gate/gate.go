@@ -19,6 +19,7 @@ import (
 type Config struct {
 	Timeout time.Duration // the longest wait for a login's first turn
 	MaxLag  time.Duration // a longer wait for the scheduler throttles connected clients
+	Shared  bool          // the process may have other work than the node's: see foreignLag
 
 	Overdue  func() bool // whether the cluster is late with this node's lease, or with many registrations
 	OverRate func() bool // whether the next login would be refused anyway
@@ -29,10 +30,11 @@ type Config struct {
 
 // Gate is shared by all listeners of a node. Its methods are safe for concurrent use.
 type Gate struct {
-	cfg     Config
-	start   time.Time
-	logins  turnstile
-	traffic turnstile
+	cfg          Config
+	start        time.Time
+	schedulerLag func() time.Duration
+	logins       turnstile
+	traffic      turnstile
 
 	quietLobby, bulkLobby chan struct{} // see passTraffic
 
@@ -44,6 +46,8 @@ type Gate struct {
 	throttledUntil atomic.Int64 // 0: connected clients pass unchecked
 	probedAt       atomic.Int64 // when the last probe of the scheduler began
 	probing        atomic.Bool
+
+	foreign foreignLag
 }
 
 // Stage is how far a login has come. A later stage goes first, so that work already done is not lost.
@@ -73,7 +77,7 @@ const (
 
 // New returns an open gate. It has no goroutine.
 func New(cfg Config) *Gate {
-	g := &Gate{cfg: cfg, start: time.Now()}
+	g := &Gate{cfg: cfg, start: time.Now(), schedulerLag: schedulerLag}
 	g.logins.places, g.logins.pause = g.loginPlaces, g.pauseLogins
 	g.logins.queues[Beginning].policy = &policy{gate: g, timeout: cfg.Timeout}
 	g.traffic.places, g.traffic.pause = func() int { return trafficPlaces }, g.pauseTraffic
@@ -165,8 +169,8 @@ func (g *Gate) loginPlaces() int {
 // pauseLogins leaves logins a share of each place, however busy the node stays. It sleeps only if processor
 // time is short, so an idle node refuses clients at once.
 func (g *Gate) pauseLogins() (allowance time.Duration) {
-	held := yield()
-	allowance = max(slice, held/8)
+	held, foreign := g.yield()
+	allowance = max(slice, held/8, foreign/2)
 	if held > 0 || g.before(&g.congestedUntil) {
 		g.cfg.Delayed()
 		if g.cfg.Overdue() || g.cfg.OverRate() || g.before(&g.backlogUntil) {

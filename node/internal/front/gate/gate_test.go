@@ -162,7 +162,6 @@ func TestThrottleSparesQuietClientsAndEnds(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		began := time.Now()
-		g.ThrottleAccept()
 		g.Throttle(new(Credit))
 		if took := time.Since(began); took > 100*time.Millisecond || !g.Shedding() {
 			t.Errorf("a quiet client waited %v; shedding %v", took, g.Shedding())

@@ -25,17 +25,25 @@ func busy() bool {
 	return ready[0].Value.Uint64() > uint64(readyPerProc*runtime.GOMAXPROCS(0))
 }
 
-// yield lets other goroutines run while the process is busy, and returns for how long they have held it
-// up, at most maxYieldTime. It never leaves a processor idle.
-func yield() (held time.Duration) {
-	for held < maxYieldTime && busy() {
-		began := time.Now()
-		runtime.Gosched()
-		lag := time.Since(began)
+// schedulerLag returns how long the caller waits behind all goroutines that are ready, or 0 if there are few.
+func schedulerLag() time.Duration {
+	if !busy() {
+		return 0
+	}
+	began := time.Now()
+	runtime.Gosched()
+	return time.Since(began)
+}
+
+// yield lets other goroutines run while the process is busy. It returns for how long the node's own work has held
+// it up, at most maxYieldTime, and the lag that other work causes. It never leaves a processor idle.
+func (g *Gate) yield() (held, foreign time.Duration) {
+	for held < maxYieldTime {
+		lag := g.measureLag() - g.tolerated()
 		if lag < harmlessLag {
 			break
 		}
 		held += lag
 	}
-	return min(held, maxYieldTime)
+	return min(held, maxYieldTime), g.tolerated() / 2
 }

@@ -33,6 +33,7 @@ func (g *Gate) Throttle(credit *Credit) {
 	if g.throttledUntil.Load() != 0 {
 		g.awaitTurn(credit)
 	} else if rand.Uint32()%probeOneIn == 0 {
+		g.foreign.requests.Add(probeOneIn)
 		g.probe()
 	}
 }
@@ -46,17 +47,16 @@ func (g *Gate) probe() {
 	last, now := g.probedAt.Load(), g.now()
 	lag := now - time.Duration(last)
 	if !g.probing.Load() {
-		if lag < probeEvery || !g.probedAt.CompareAndSwap(last, int64(now)) || !busy() {
+		if lag < probeEvery || !g.probedAt.CompareAndSwap(last, int64(now)) {
 			return
 		}
 		g.probing.Store(true)
-		runtime.Gosched()
+		lag = g.measureLag()
 		g.probing.Store(false)
-		lag = g.now() - now
 	} else if g.probedAt.Load() != last {
 		return // that probe has only just begun
 	}
-	if lag > g.cfg.MaxLag {
+	if lag > g.cfg.MaxLag+g.tolerated() {
 		g.throttledSince.Store(int64(g.now()))
 		g.prolong(&g.throttledUntil)
 	}
@@ -73,16 +73,17 @@ func (g *Gate) awaitTurn(credit *Credit) {
 	}
 	g.passTraffic(credit == nil || now-credit.until < bulkWithin)
 	served := g.now()
-	if served-now > congestedAfter {
-		g.backlogUntil.Store(int64(served + min(served-now, time.Second)))
+	waited := served - now - g.tolerated()
+	if waited > congestedAfter {
+		g.backlogUntil.Store(int64(served + min(waited, time.Second)))
 	}
 	if credit != nil {
 		credit.until = served + creditTime
 	}
-	if served-now > g.cfg.MaxLag/4 { // without the throttle, this queue would be the scheduler's
+	if waited > g.cfg.MaxLag/4 { // without the throttle, this queue would be the scheduler's
 		g.prolong(&g.throttledUntil)
 	}
-	if served-now > g.cfg.MaxLag && served-time.Duration(g.throttledSince.Load()) > sheddingAfter {
+	if waited > g.cfg.MaxLag && served-time.Duration(g.throttledSince.Load()) > sheddingAfter {
 		g.prolong(&g.sheddingUntil)
 	}
 }
@@ -101,22 +102,13 @@ func (g *Gate) passTraffic(bulk bool) {
 	}
 }
 
-// ThrottleAccept is Throttle for an accept loop. It goes before all requests, because a health check may
-// be waiting behind the connection.
-func (g *Gate) ThrottleAccept() {
-	if !g.before(&g.throttledUntil) {
-		g.probe()
-	} else if g.traffic.acquire(Continuing, entry{}) {
-		g.traffic.release(slice) // about what a handshake costs
-	}
-}
-
 // pauseTraffic leaves clients a share of the processors, also if the flood comes from other nodes.
 // It is smallest while Raft is in danger.
 func (g *Gate) pauseTraffic() (allowance time.Duration) {
 	began := g.now()
-	allowance = max(slice, yield()/8)
-	if g.now()-began > g.cfg.MaxLag {
+	held, foreign := g.yield()
+	allowance = max(slice, held/8, foreign/2)
+	if g.now()-began > g.cfg.MaxLag+2*foreign {
 		allowance = slice
 	}
 	return allowance * time.Duration(runtime.GOMAXPROCS(0))
