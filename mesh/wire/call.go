@@ -140,10 +140,13 @@ type RevokeRequest struct {
 	By          SessionID   `cbor:"4,keyasint"`           // the session that takes over
 	Code        Code        `cbor:"5,keyasint,omitempty"` // reason for the closed session, instead of Replaced or Superseded
 	Text        string      `cbor:"6,keyasint,omitempty"` // explanation for the closed session
+	// WaitMS is how long the session that takes over still waits. A node that sends it repeats the request at once
+	// after NotReady, and cancels the call if that session gives up.
+	WaitMS uint32 `cbor:"7,keyasint,omitempty"`
 }
 
-// RevokeReply is OK after the last delivery to the old session. Without a reply, the outcome is
-// unknown.
+// RevokeReply is OK after the last delivery to the old session, and NotReady while a program finishes its
+// work. Without a reply, the outcome is unknown.
 type RevokeReply struct {
 	Code Code `cbor:"1,keyasint"`
 }

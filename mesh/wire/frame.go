@@ -109,6 +109,8 @@ const (
 	Revision       = 1 // the first addition
 	ChatRevision   = 2 // the types from TypeEdit to TypeUnread
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
+	// HeartbeatRevision adds no type. It says that the heartbeats of streams do not count against a rate.
+	HeartbeatRevision = 4
 )
 
 // ProtocolVersion is the version that a login must name.
@@ -211,6 +213,8 @@ type Frame struct {
 
 	// Handover is a step in the orderly move of an id that a Go program holds. Nodes ignore it from clients.
 	Handover uint32 `cbor:"110,keyasint,omitempty"`
+	// WaitMS in a login is how long the client waits for its welcome. 0: it names no limit.
+	WaitMS uint32 `cbor:"111,keyasint,omitempty"`
 
 	Revised    uint64     `cbor:"71,keyasint,omitempty"` // the at of the last revision that a stored message includes
 	Edited     uint64     `cbor:"72,keyasint,omitempty"` // when it was last edited, in milliseconds since 1970

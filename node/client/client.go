@@ -26,6 +26,7 @@ type Client struct {
 	instance uint64
 	sender   atomic.Uint64 // what recipients see instead of instance, as welcome names it; 0 before
 	base     time.Time
+	dialEnd  time.Time // the deadline of Dial's context; zero: it has none
 	in       *inbox
 	changes  *changes
 	synced   atomic.Bool   // a sync has succeeded
@@ -98,6 +99,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		fetching: make(chan struct{}, 1), closing: make(chan struct{}), done: make(chan struct{}),
 		sourcing: make(chan struct{}, 1), token: cfg.Token,
 	}
+	c.dialEnd, _ = ctx.Deadline()
 	if cfg.Sync != nil {
 		c.in.at = cfg.Sync.Since
 		c.changes = newChanges(c)

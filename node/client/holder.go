@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/base/pipe"
+	"imroute/node/internal/routing/handover"
 )
 
 // This file has what a Client does for package hold: see Config.Holder.
@@ -58,12 +59,34 @@ func (c *Client) tellStep(step uint32, code wire.Code, timeout time.Duration) bo
 	return true
 }
 
-func (s *session) sealed(f *wire.Frame) {
+// dialWaitMS returns how long Dial still waits for its first welcome, or 0 for no limit. A program that holds the
+// id moves it within that time.
+func (c *Client) dialWaitMS() uint32 {
+	select {
+	case <-c.up:
+		return 0
+	default:
+	}
+	if c.dialEnd.IsZero() {
+		return 0
+	}
+	return uint32(min(max(time.Until(c.dialEnd), time.Millisecond), handover.NoLimit).Milliseconds())
+}
+
+// heardStep forwards a step of the node to the holder.
+func (s *session) heardStep(f *wire.Frame) {
 	s.c.mu.Lock()
 	node, _ := s.clock.Now(s.c.now() / 1e6)
 	s.c.mu.Unlock()
 	left, _ := wire.TimeLeft(f.TimeoutMS, node)
-	s.c.cfg.Holder.Sealed(time.Duration(left) * time.Millisecond)
+	switch holder := s.c.cfg.Holder; f.Handover {
+	case handover.Sealed:
+		holder.Sealed(time.Duration(left) * time.Millisecond)
+	case handover.Wanted:
+		holder.Wanted(time.Duration(left) * time.Millisecond)
+	case handover.Withdrawn:
+		holder.Withdrawn()
+	}
 }
 
 func (c *Client) flush(ctx context.Context) {

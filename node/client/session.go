@@ -165,6 +165,7 @@ func (s *session) serve() *ending {
 	login := wire.Frame{
 		Type: wire.TypeLogin, Client: s.c.cfg.Client, Tenant: s.c.cfg.Tenant, Instance: s.c.instance, Attempt: s.attempt,
 		Version: wire.ProtocolVersion, Token: token, Groups: s.groups, Node: s.avoid, Progress: 1,
+		WaitMS: s.c.dialWaitMS(),
 	}
 	if h := s.c.cfg.Holder; h != nil {
 		login.Handover, login.TimeoutMS = h.Login, uint32(h.Timeout.Milliseconds())
@@ -301,6 +302,10 @@ func (s *session) handle(f *wire.Frame) *ending {
 			s.c.left(s, strings.Clone(f.To), errorOf(f))
 		}
 	case wire.TypePong:
+		if s.handsOver && f.Handover != 0 {
+			s.heardStep(f)
+			break
+		}
 		s.hearClock(f)
 		s.notePong()
 		s.noteBusy(f)
@@ -308,7 +313,7 @@ func (s *session) handle(f *wire.Frame) *ending {
 		return kicked(f)
 	case wire.TypeGoaway:
 		if s.handsOver && f.Handover == handover.Sealed {
-			s.sealed(f)
+			s.heardStep(f)
 			break
 		}
 		f = f.Clone()

@@ -13,13 +13,22 @@ import (
 // handoverState is the node's side of an orderly move: see node/hold/DESIGN.md. Guarded by Session.mu.
 type handoverState struct {
 	timeout time.Duration // that the holder needs to finish
-	refusal wire.Code     // for new messages; None: they are accepted
+	refusal wire.Code     // for new messages while the id opens; None: they are accepted
 
 	// Set by seal.
-	finished chan struct{} // closed when done is set
+	finished chan struct{} // closed when done is set, or when the session resumes; nil: it is not sealed
 	deadline time.Duration // on the clock of Gateway.now
 	expected bool          // a successor is likely
 	done     bool
+	// required is the first seal that is not for a takeover. The id then moves even if the taker gives up.
+	required *sealing
+}
+
+// sealing has the arguments of seal.
+type sealing struct {
+	code     wire.Code
+	limit    time.Duration
+	expected bool
 }
 
 // closeGrace is how long a sealed session outlasts its work. In that time a takeover replaces its route, so
@@ -48,18 +57,62 @@ func (s *Session) HandsOver() bool { return s.handover != nil }
 // HandOver lets such a program finish before a takeover. It returns when the program has, when its time is
 // up, or when ctx ends. The caller must still close the session and wait for its fence.
 func (s *Session) HandOver(ctx context.Context) {
-	if s.handover == nil || !s.seal(wire.Replaced, handover.MaxTimeout, false) {
+	for s.handover != nil && s.seal(wire.Replaced, handover.MaxTimeout, false) {
+		s.mu.Lock()
+		finished, left := s.handover.finished, s.handover.deadline-s.g.now()
+		done := s.handover.done
+		s.mu.Unlock()
+		if done {
+			return
+		}
+		if finished == nil { // it has resumed, because another taker has given up
+			continue
+		}
+		select {
+		case <-finished:
+			continue
+		case <-s.fenced:
+		case <-time.After(left):
+		case <-ctx.Done():
+		}
+		return
+	}
+}
+
+// LoginWait returns how long the client still waits for its welcome. That is at least a millisecond, and an hour
+// if the client has named no limit.
+func (s *Session) LoginWait() time.Duration {
+	if s.loginEnd == 0 {
+		return handover.NoLimit
+	}
+	return min(max(s.loginEnd-s.g.now(), time.Millisecond), handover.NoLimit)
+}
+
+// Wanted tells a program how long a taker waits for its id. With 0, the taker has given up, and the program may
+// call off its move.
+func (s *Session) Wanted(wait time.Duration) {
+	if s.handover == nil || wait > handover.MaxTimeout {
 		return
 	}
 	s.mu.Lock()
-	finished, left := s.handover.finished, s.handover.deadline-s.g.now()
-	s.mu.Unlock()
-	select {
-	case <-finished:
-	case <-s.fenced:
-	case <-time.After(left):
-	case <-ctx.Done():
+	defer s.mu.Unlock()
+	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: deadlineField(wait)}
+	if wait == 0 {
+		f = wire.Frame{Type: wire.TypePong, Handover: handover.Withdrawn}
 	}
+	if !s.closing && s.phase == open && (wait != 0 || s.handover.required == nil) {
+		s.sendStepLocked(&f)
+	}
+}
+
+func deadlineField(left time.Duration) uint32 {
+	return wire.Deadline(uint32(left.Milliseconds()), nodeclock.Now().Milliseconds())
+}
+
+// sendStepLocked queues a step after the last accepted message, so that the program reads the steps in order.
+func (s *Session) sendStepLocked(f *wire.Frame) {
+	_ = s.dlv.add(s.conn.Codec, f) // the binary form encodes every frame
+	s.wakeLocked()
 }
 
 const (
@@ -83,30 +136,53 @@ func (s *Session) sealAfterStreams(code wire.Code, deadline time.Duration) {
 func (s *Session) seal(code wire.Code, limit time.Duration, expected bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.sealLocked(sealing{code, limit, expected})
+}
+
+func (s *Session) sealLocked(how sealing) bool {
 	h := s.handover
 	if s.closing || s.phase != open {
 		return false
 	}
+	if how.code != wire.Replaced && h.required == nil {
+		h.required = &how
+	}
 	if h.finished != nil {
 		return true
 	}
-	limit = min(limit, h.timeout)
-	h.refusal, h.expected = wire.NotOwner, expected
-	h.finished, h.deadline = make(chan struct{}), s.g.now()+limit
-	s.goawayAt, s.goawayCode = h.deadline+closeGrace, code
+	limit := min(how.limit, h.timeout)
+	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
+	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
 	s.rearmLocked()
-	_ = s.dlv.add(s.conn.Codec, &wire.Frame{ // the binary form encodes every frame
-		Type: wire.TypeGoaway, Code: code, Handover: handover.Sealed,
-		TimeoutMS: wire.Deadline(uint32(limit.Milliseconds()), nodeclock.Now().Milliseconds()),
-	})
-	s.wakeLocked()
+	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: deadlineField(limit)})
 	return true
+}
+
+// resume opens a sealed session again, whose program has called off its move. If a drain or a release has come
+// in the meantime, their move begins instead.
+func (s *Session) resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.handover
+	if h.finished == nil || h.done {
+		return
+	}
+	close(h.finished)
+	h.finished, s.goawayAt = nil, 0
+	s.rearmLocked()
+	if h.required != nil {
+		s.sealLocked(*h.required)
+	}
 }
 
 // handoverRefusalLocked returns why a session that is paused or sealed does not take a message, or None.
 func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	h := s.handover
-	if h.refusal == wire.None || o.answer || o.stored {
+	refusal := h.refusal
+	if h.finished != nil {
+		refusal = wire.NotOwner
+	}
+	if refusal == wire.None || o.answer || o.stored {
 		return wire.None
 	}
 	state, _, _ := s.dedupe.look(o.id.Instance, o.id.Counter)
@@ -117,7 +193,7 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 		return wire.Unavailable // the holder would wait for itself
 	}
 	h.expected = h.expected || o.epoch != 0 // somebody is calling this very id
-	return h.refusal
+	return refusal
 }
 
 // handoverStep takes a step from the program. An error ends the session.
@@ -129,6 +205,8 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 		s.unpause(wire.Unavailable, finishTimeout(f))
 	case handover.Release, handover.Move:
 		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
+	case handover.Resumed:
+		s.resume()
 	case handover.Finished:
 		return s.handedOver()
 	}
@@ -138,9 +216,7 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 func (s *Session) unpause(refusal wire.Code, timeout time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if h := s.handover; h.finished == nil {
-		h.refusal, h.timeout = refusal, timeout
-	}
+	s.handover.refusal, s.handover.timeout = refusal, timeout
 }
 
 // handedOver ends a session whose program has finished, unless a takeover or the program is about to.

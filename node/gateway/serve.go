@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"syscall"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
@@ -277,6 +278,9 @@ func loginError(ctx context.Context, err error) *wire.Error {
 // identify finds out who logs in, and whether this node accepts logins. Only those whom it knows
 // count towards the limit of logins.
 func (s *Session) identify(f *wire.Frame) *wire.Error {
+	if f.WaitMS != 0 {
+		s.loginEnd = s.g.now() + time.Duration(f.WaitMS)*time.Millisecond
+	}
 	if why := s.awaitLoginTurn(); why != nil {
 		return why
 	}

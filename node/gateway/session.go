@@ -58,6 +58,7 @@ type Session struct {
 	tenant *tenant // nil: no limits are set
 
 	handover *handoverState // nil unless a program has offered one
+	loginEnd time.Duration  // when the client gives up its login, on the clock of Gateway.now; 0: it has not said so
 
 	namedByToken bool // the login asked for another id than client, or for none
 
@@ -189,7 +190,7 @@ func (s *Session) Open(epoch wire.Epoch) {
 	f := wire.Frame{
 		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance),
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
-		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.StreamRevision,
+		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.HeartbeatRevision,
 	}
 	if s.spoken == nil {
 		f.Addr, f.Addrs = s.g.advertised(s.Transport()), s.g.alternatives(s.Transport())

@@ -14,6 +14,18 @@ const closeWait = 2 * time.Second
 
 var errOverdue = fmt.Errorf("the id's work was not done within Handler.FinishTimeout: %w", context.DeadlineExceeded)
 
+// move is one orderly move of an id. Its fields are guarded by the lock of the Held.
+type move struct {
+	ctx    context.Context // fixed; ends with the deadline or the id, or when the move is called off
+	cancel context.CancelFunc
+	began  time.Time
+
+	deadline time.Time
+	cutoff   time.Time // no handler but Finish begins after it
+	sealed   bool      // no more messages come
+	final    bool      // it can no longer be called off
+}
+
 // letGo begins an orderly move at the program's wish, unless one has begun, and returns its deadline. step is
 // handover.Release or Move, and the session ends with code.
 func (h *Held) letGo(step uint32, code wire.Code) time.Time {
@@ -23,36 +35,40 @@ func (h *Held) letGo(step uint32, code wire.Code) time.Time {
 	if code != wire.Bye && !h.sender {
 		limit = min(limit, stopTimeout)
 	}
-	if h.beginMoveLocked(limit) {
-		go h.giveUp(step, code)
+	if h.move == nil {
+		go h.giveUp(h.beginMoveLocked(limit, 0), step, code)
 	}
-	return h.deadline
+	h.move.final = true
+	return h.move.deadline
 }
 
 // onSealed follows the last message. It begins an orderly move at the node's wish, unless one has begun.
 func (h *Held) onSealed(left time.Duration) {
 	h.change(func() {
-		h.sealed = true
-		if h.beginMoveLocked(left) {
-			go h.finish()
+		if h.move == nil {
+			go h.finish(h.beginMoveLocked(left, h.waitedLocked()))
 		}
+		h.move.sealed = true
 	})
 }
 
-func (h *Held) beginMoveLocked(limit time.Duration) (first bool) {
-	if first = h.deadline.IsZero(); first {
-		h.deadline = time.Now().Add(limit)
-		h.cutoff = h.deadline.Add(-limit / 5)
-	}
-	return first
+// beginMoveLocked gives the handlers four fifths of limit, less the time that they have had already.
+func (h *Held) beginMoveLocked(limit, had time.Duration) *move {
+	m := &move{began: time.Now()}
+	m.cutoff = m.began.Add(max(limit-limit/5-had, 0))
+	m.deadline = m.cutoff.Add(limit / 5)
+	m.ctx, m.cancel = context.WithDeadline(h.ctx, m.deadline)
+	h.move = m
+	h.shortenLocked()
+	return m
 }
 
-func (h *Held) giveUp(step uint32, code wire.Code) {
+func (h *Held) giveUp(m *move, step uint32, code wire.Code) {
 	agreed := h.link.Tell(step, code, 0)
 	if !agreed { // an older node goes on delivering
-		h.change(func() { h.sealed = true })
+		h.change(func() { m.sealed = true })
 	}
-	h.finish()
+	h.finish(m)
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	if agreed && code != wire.Bye { // the node ends the session
@@ -65,38 +81,53 @@ func (h *Held) giveUp(step uint32, code wire.Code) {
 }
 
 // finish does the holder's part of an orderly move. A loss of the id ends it at once.
-func (h *Held) finish() {
-	ctx, cancel := context.WithDeadline(h.ctx, h.deadline)
-	defer cancel()
-	early, cancel := context.WithDeadline(ctx, h.cutoff)
-	defer cancel()
-	h.await(early, func() bool { return h.sealed })
-	if !h.await(early, h.idleLocked) {
-		h.interrupt()
-	}
-	done := h.await(ctx, h.idleLocked)
-	h.change(func() { h.stopped = true })
-	done = done && h.save(ctx)
-	h.link.Flush(ctx)
+func (h *Held) finish(m *move) {
+	defer m.cancel()
 	h.mu.Lock()
-	h.overdue = h.overdue || !done && !time.Now().Before(h.deadline)
-	overdue := h.overdue
+	early, cancel := context.WithDeadline(m.ctx, m.cutoff)
 	h.mu.Unlock()
+	defer cancel()
+	h.await(early, func() bool { return m.sealed })
+	if !h.await(early, h.idleLocked) && !h.advance(m, h.interruptLocked) {
+		return
+	}
+	done := h.await(m.ctx, h.idleLocked)
+	if !h.advance(m, func() { h.stopped, m.final = true, m.final || h.handler.Finish != nil }) {
+		return
+	}
+	done = done && h.save(m.ctx)
+	h.link.Flush(m.ctx)
+	overdue := false
+	if !h.advance(m, func() {
+		h.overdue = h.overdue || !done && !time.Now().Before(m.deadline)
+		overdue, m.final = h.overdue, true
+	}) {
+		return
+	}
 	if overdue {
-		h.program.log.Warn("an id moves before its work is done", "client", h.name, "hint", "raise Handler.FinishTimeout")
+		h.program.log.Warn("an id moves before its work is done", "client", h.name,
+			"hint", "raise Handler.FinishTimeout, and give a Hold that takes the id over as much time")
 	}
 	h.link.Tell(handover.Finished, wire.None, 0)
 }
 
+// advance takes a step of a move under the lock. It returns false instead if the move has been called off.
+func (h *Held) advance(m *move, step func()) (goesOn bool) {
+	h.change(func() {
+		if goesOn = h.move == m; goesOn {
+			step()
+		}
+	})
+	return goesOn
+}
+
 func (h *Held) idleLocked() bool { return h.busy == 0 }
 
-// interrupt ends the context of handlers that would leave no time for Handler.Finish. They may be waiting for an
-// id that is waiting for this one.
-func (h *Held) interrupt() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+// interruptLocked ends the context of handlers that would leave no time for Handler.Finish. They may be waiting
+// for an id that is waiting for this one.
+func (h *Held) interruptLocked() {
 	if h.handler.Finish != nil && h.handling != nil && h.ctx.Err() == nil {
-		h.overdue = true
+		h.overdue, h.move.final = true, true
 		h.stopHandlers()
 	}
 }
@@ -109,7 +140,8 @@ func (h *Held) save(ctx context.Context) bool {
 	if h.handler.Finish == nil {
 		return true
 	}
-	soon, cancel := context.WithTimeout(ctx, time.Until(h.deadline)/2)
+	deadline, _ := ctx.Deadline()
+	soon, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
 	defer cancel()
 	h.endStreams(soon)
 	h.goHandlers(func() {

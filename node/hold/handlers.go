@@ -48,7 +48,9 @@ func (h *Held) enter() { h.change(func() { h.busy++ }) }
 
 func (h *Held) leave() {
 	h.change(func() {
-		h.busy--
+		if h.busy--; h.busy == 0 {
+			h.waited = 0
+		}
 		h.active = time.Now()
 	})
 }
@@ -112,9 +114,12 @@ func goroutineID() uint64 {
 func (h *Held) mayBegin() bool {
 	stopped := false
 	opened := h.await(h.ctx, func() bool {
-		late := !h.cutoff.IsZero() && time.Now().After(h.cutoff)
+		late := h.move != nil && time.Now().After(h.move.cutoff)
 		h.overdue = h.overdue || late && !h.stopped
 		stopped = h.stopped || late
+		if stopped && h.move != nil {
+			h.move.final = true // it drops a message
+		}
 		return stopped || !h.opening
 	})
 	return opened && !stopped && h.owns()

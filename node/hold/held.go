@@ -31,7 +31,8 @@ type Handler struct {
 	Finish func(ctx context.Context)
 	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it are dropped.
 	// With Finish, the contexts of handlers that are still running end then.
-	// Default 5 s, at most a minute. A node that drains or stops allows 10 s at most.
+	// Default 5 s, at most a minute. A node that drains or stops allows 10 s at most. Without Finish, the move
+	// also ends in time for the context of a Hold that takes the id over.
 	FinishTimeout time.Duration
 }
 
@@ -77,11 +78,13 @@ type state struct {
 	streaming   context.Context // of their handlers; nil before the first
 	stopStreams context.CancelFunc
 
-	deadline time.Time // of the orderly move; zero: none has begun
-	cutoff   time.Time // no handler but Finish begins after it
-	sealed   bool      // no more messages come
-	stopped  bool      // no more handlers begin
-	overdue  bool      // the move has left work undone
+	move    *move // the orderly move; nil: none is under way
+	stopped bool  // no more handlers begin
+	overdue bool  // the move has left work undone
+
+	wanted    time.Time     // when a move must end for its taker; zero: no taker has said so
+	waited    time.Duration // for the present handlers, by takers that have given up
+	waitedEnd time.Time     // when waited is forgotten
 }
 
 // Lost returns a channel that is closed when the program does not hold the id any more. That

@@ -157,7 +157,7 @@ func (k *kind) shed(keep int) {
 	for h := range k.held {
 		h.mu.Lock()
 		switch {
-		case !h.deadline.IsZero(): // it is leaving already
+		case h.move != nil: // it is leaving already
 		case h.streams > 0 || h.opening:
 			keep--
 		default:

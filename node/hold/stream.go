@@ -105,9 +105,9 @@ func (h *Held) refusesStreams() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case h.opening && h.stopped && h.deadline.IsZero():
+	case h.opening && h.stopped && h.move == nil:
 		return wire.Errorf(wire.Unavailable, "the id could not be opened")
-	case h.opening || !h.deadline.IsZero():
+	case h.opening || h.move != nil:
 		return wire.Errorf(wire.NotOwner, "the id is changing hands")
 	case h.handler.Stream == nil:
 		return wire.Errorf(wire.Forbidden, "the holder of this id takes no streams")

@@ -2,7 +2,6 @@ package own
 
 import (
 	"context"
-	"math"
 	"runtime"
 	"slices"
 	"time"
@@ -53,7 +52,7 @@ func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	*met = true
 	l.letFinish(ctx, h.Client(), h)
 	if replaces && len(before) > 0 && !abandoned(h) {
-		if err := l.handOver(ctx, h.Client(), math.MaxUint64); err != nil {
+		if err := l.handOverHere(ctx, h); err != nil {
 			return 0, notRegistered(ctx, err)
 		}
 	}

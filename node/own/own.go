@@ -58,6 +58,10 @@ type Config struct {
 
 	// HandOver lets a holder finish its work before a takeover closes it. It may be nil.
 	HandOver func(context.Context, Holder)
+	// TakerWaits returns how long the client of a login still waits, and at least a millisecond. Wanted tells that
+	// time to the holder of the id, or 0 if the client has given up. Both are set, or neither.
+	TakerWaits func(taker Holder) time.Duration
+	Wanted     func(h Holder, wait time.Duration)
 
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
 }

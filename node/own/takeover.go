@@ -24,7 +24,7 @@ func (o *Owner) fence(ctx context.Context, h Holder, former raftfsm.OpResult, wa
 	if former.HolderClient != (wire.ClientID{}) {
 		q.Client, q.Text = former.HolderClient, "another device of its class logged in: "+h.Client().ID
 	}
-	err := o.revoke(ctx, q, former.Node, waiting)
+	err := o.revoke(ctx, q, former.Node, h, waiting)
 	if err != nil && ctx.Err() != nil {
 		return wire.Errorf(wire.LoginTimeout,
 			"the node that holds this client could not be reached, and its lease did not run out in time")
@@ -33,8 +33,8 @@ func (o *Owner) fence(ctx context.Context, h Holder, former raftfsm.OpResult, wa
 }
 
 // revoke asks a node to give an epoch up. It repeats the request until the node answers or its
-// incarnation has ended.
-func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID, waiting func(time.Duration)) error {
+// incarnation has ended. taker is nil for a kick.
+func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID, taker Holder, waiting func(time.Duration)) error {
 	over, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	turns, done := o.endings.watch(at, q.Incarnation, func() { cancel(errEnded) })
@@ -51,12 +51,15 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		var reply wire.RevokeReply
 		err := turns.take(over, tell)
 		if err == nil {
+			q.WaitMS = uint32(o.takerWaits(taker).Milliseconds())
 			try, stop := context.WithTimeout(over, revokeTry)
 			err = o.cfg.Quorum.Ask(try, at, wire.CallRevoke, q, &reply)
 			stop()
 			if (err != nil || reply.Code != wire.OK) && over.Err() == nil {
 				tell()
-				clock.Sleep(over, pauses.Pause(attempt)) // within the turn, or a whole crowd would keep asking a dead node
+				if reply.Code != wire.NotReady {
+					clock.Sleep(over, pauses.Pause(attempt)) // within the turn, or a whole crowd would keep asking a dead node
+				}
 			}
 			turns.pass()
 		}
@@ -87,8 +90,12 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 	kick := q.Code != 0
 	if !kick {
 		l.letFinish(ctx, q.Client, nil)
-		if err := l.handOver(ctx, q.Client, q.Epoch); err != nil {
+		finished, err := l.handOver(ctx, q.Client, q.Epoch, time.Duration(q.WaitMS)*time.Millisecond)
+		if err != nil {
 			return nil, err // the other node repeats the request
+		}
+		if !finished {
+			return &wire.RevokeReply{Code: wire.NotReady}, nil
 		}
 	}
 	if h := l.revoke(q, kick); h != nil {
@@ -115,17 +122,6 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 		l.journal("fence", q.Client, q.Epoch, wire.SessionID{})
 	}
 	return &wire.RevokeReply{Code: wire.OK}, nil
-}
-
-// handOver lets the holder of an id finish its work, unless its epoch is above upTo. That only delays a
-// takeover, whose steps all follow.
-func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch) error {
-	h, epoch := l.seats.open(id)
-	if h == nil || epoch > upTo || l.o.cfg.HandOver == nil {
-		return nil
-	}
-	l.o.cfg.HandOver(ctx, h)
-	return context.Cause(ctx)
 }
 
 // revoke refuses the epoch and returns the holder to close, if there is one. Unless this is a kick,
@@ -166,7 +162,7 @@ func (o *Owner) Kick(ctx context.Context, route raftfsm.Route, reason string) er
 	q := wire.RevokeRequest{
 		Client: route.Client, Incarnation: route.Incarnation, Epoch: route.Epoch, Code: wire.Kicked, Text: reason,
 	}
-	err := o.revoke(ctx, q, route.Node, nil)
+	err := o.revoke(ctx, q, route.Node, nil, nil)
 	if errors.Is(err, mesh.ErrUnreachable) || ctx.Err() != nil {
 		return wire.Errorf(wire.Unavailable,
 			"the owner could not be reached and its lease has not run out yet: try again")

@@ -25,7 +25,17 @@ const (
 
 	// In a goaway, with a deadline. It follows the last message.
 	Sealed uint32 = 8
+
+	// In a pong, where a program of an earlier release ignores them.
+	Wanted    uint32 = 9  // with the deadline of a taker
+	Withdrawn uint32 = 10 // the taker has given up
+
+	// In a ping, as the answer to Withdrawn.
+	Resumed uint32 = 11 // the holder has called off its move, and takes messages again
 )
+
+// NoLimit stands for the time of a taker that has named none. It exceeds the time of any move.
+const NoLimit = time.Hour
 
 // MaxTimeout is the longest time that a holder may take to finish.
 const MaxTimeout = time.Minute
@@ -33,12 +43,14 @@ const MaxTimeout = time.Minute
 // Link connects a held id with its client.
 type Link struct {
 	// Set by package hold.
-	Login    uint32 // Offer, Paused or 0
-	Timeout  time.Duration
-	Context  func() context.Context // ends with the id
-	Go       func(handlers func())  // runs handlers on a new goroutine
-	MayBegin func() bool            // precedes each handler, and may wait
-	Sealed   func(left time.Duration)
+	Login     uint32 // Offer, Paused or 0
+	Timeout   time.Duration
+	Context   func() context.Context // ends with the id
+	Go        func(handlers func())  // runs handlers on a new goroutine
+	MayBegin  func() bool            // precedes each handler, and may wait
+	Sealed    func(left time.Duration)
+	Wanted    func(left time.Duration)
+	Withdrawn func()
 
 	// Set by client.Dial, before it connects.
 

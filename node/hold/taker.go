@@ -1,0 +1,66 @@
+package hold
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/routing/handover"
+)
+
+// This file fits an orderly move to the program that takes the id over. DESIGN.md has the rules.
+
+// registerTime is the most that a move leaves its taker for the fence and the registration.
+const registerTime = 500 * time.Millisecond
+
+// onWanted notes how long a taker waits. The node repeats that while the move lasts.
+func (h *Held) onWanted(left time.Duration) {
+	h.change(func() {
+		end := time.Now().Add(left - min(left/5, registerTime))
+		if h.wanted.IsZero() || end.Before(h.wanted) {
+			h.wanted = end
+			h.shortenLocked()
+		}
+	})
+}
+
+// shortenLocked ends the move in time for its taker. A holder with Finish keeps its whole time, because it would
+// lose its state otherwise. So does an id that is opening, which may get a Finish.
+func (h *Held) shortenLocked() {
+	m := h.move
+	if m == nil || h.handler.Finish != nil || h.opening || h.wanted.IsZero() || !h.wanted.Before(m.deadline) {
+		return
+	}
+	m.deadline = h.wanted
+	if m.deadline.Before(m.cutoff) {
+		m.cutoff = m.deadline
+	}
+	time.AfterFunc(time.Until(m.deadline), m.cancel)
+}
+
+// onWithdrawn calls off the move for a taker that has given up, unless the program may have noticed the move.
+func (h *Held) onWithdrawn() {
+	calledOff := false
+	h.change(func() {
+		h.wanted = time.Time{}
+		m := h.move
+		if calledOff = m != nil && !m.final && !h.opening; calledOff {
+			if h.busy > 0 {
+				h.waited, h.waitedEnd = h.waitedLocked()+time.Since(m.began), time.Now().Add(handover.MaxTimeout)
+			}
+			h.move, h.stopped = nil, false
+			m.cancel()
+		}
+	})
+	if calledOff {
+		h.link.Tell(handover.Resumed, wire.None, 0)
+	}
+}
+
+// waitedLocked returns how long earlier takers have waited for the present handlers. That time counts towards
+// the next move, so a taker that tries again and again gets the id after FinishTimeout.
+func (h *Held) waitedLocked() time.Duration {
+	if time.Now().After(h.waitedEnd) {
+		return 0
+	}
+	return h.waited
+}

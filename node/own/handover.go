@@ -1,0 +1,57 @@
+package own
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// handOverStep limits one wait for a holder that is finishing. It is shorter than revokeTry, so a request that
+// ends before its answer shows that the taker has given up or is out of reach.
+const handOverStep = revokeTry / 2
+
+// takerWaits returns how long the client of a login still waits, or 0 if nobody can say.
+func (o *Owner) takerWaits(taker Holder) time.Duration {
+	if taker == nil || o.cfg.TakerWaits == nil {
+		return 0
+	}
+	return o.cfg.TakerWaits(taker)
+}
+
+// handOver lets the holder of an id finish its work, unless its epoch is above upTo. That only delays a
+// takeover, whose steps all follow.
+//
+// wait is the taker's time. handOver then returns after one step, and the taker calls it again until the holder
+// has finished. If ctx ends, the taker has given up. A wait of 0 comes from a node of 0.5.0 or earlier. Such a
+// node ends each of its requests after revokeTry, so the end of ctx says nothing about its taker.
+func (l *Life) handOver(ctx context.Context, id wire.ClientID, upTo wire.Epoch, wait time.Duration) (finished bool, err error) {
+	cfg := &l.o.cfg
+	h, epoch := l.seats.open(id)
+	if h == nil || epoch > upTo || cfg.HandOver == nil {
+		return true, nil
+	}
+	if wait == 0 || cfg.Wanted == nil {
+		cfg.HandOver(ctx, h)
+		return true, context.Cause(ctx)
+	}
+	cfg.Wanted(h, wait)
+	step, cancel := context.WithTimeout(ctx, handOverStep)
+	defer cancel()
+	cfg.HandOver(step, h)
+	if ctx.Err() != nil {
+		cfg.Wanted(h, 0)
+	}
+	return step.Err() == nil, context.Cause(ctx)
+}
+
+// handOverHere is handOver for a taker at the holder's own node.
+func (l *Life) handOverHere(ctx context.Context, taker Holder) error {
+	for {
+		finished, err := l.handOver(ctx, taker.Client(), math.MaxUint64, l.o.takerWaits(taker))
+		if finished || err != nil {
+			return err
+		}
+	}
+}
