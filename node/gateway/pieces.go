@@ -30,9 +30,12 @@ func (ts *tenants) chargePiece(t *tenant, own *meter, size int, now int64) (wait
 	return common.charge(math.MaxInt64, size, now) // as a debt, so that the limit holds for the sum
 }
 
-// pacePiece waits until a metered session may send a piece.
+// pacePiece waits until a metered session may send a piece. The heartbeat of an open stream is free.
 func (s *Session) pacePiece(f *wire.Frame) {
 	stream := s.ownStreams().Piece(f)
+	if len(f.Payload) == 0 && f.Data == "" && f.End == 0 && s.ownStreams().Free(stream, f.ID, s.g.coarseNow()) {
+		return
+	}
 	s.paceBy(s.g.tenants.chargePiece, len(f.Payload))
 	if f.End != 0 {
 		s.ownStreams().Forget(stream)

@@ -16,7 +16,7 @@ func TestPiecesLeaveRoomForMessages(t *testing.T) {
 		t.Fatal(why)
 	}
 	for range 100 {
-		bot.paceChange(&wire.Frame{Type: wire.TypeAppend})
+		bot.paceChange(&wire.Frame{Type: wire.TypeAppend, Payload: []byte("x")})
 	}
 	passed := 0
 	for range 100 {

@@ -378,6 +378,7 @@ const CHAT_REVISION = 2;
 
 /** The one that brought the data of messages, and the authors and the stop of streams. */
 const STREAM_REVISION = 3;
+const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
@@ -3128,6 +3129,7 @@ function checkMessage(conversation, seq) {
 // goes out as the next one.
 
 const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
+const STREAM_ALIVE_RARE = 10_000; // enough to keep the message open
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
@@ -3151,6 +3153,7 @@ function openingOf({ exclusive, stoppableBy }) {
  * @property {string} seq
  * @property {Stream["claim"]} [claim] an older cluster names none
  * @property {string} [author] if the stream is exclusive
+ * @property {boolean} [stoppable] by others than its user
  * @property {Stream["setData"]} setData
  */
 
@@ -3168,6 +3171,7 @@ class StreamWriter {
   #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
+  #watched; // the program expects a stop or a successor: see #heartbeatDue
   #idle = false; // #run waits for something to send
   #wake = () => {}; // ends the present wait of #run
 
@@ -3177,10 +3181,15 @@ class StreamWriter {
    * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, { of, seq, author, claim = author ? "held" : "won", setData }, signal) {
+  constructor(link, env, { of, seq, author, stoppable, claim = author ? "held" : "won", setData }, signal) {
     this.#link = link;
     this.#env = env;
     this.#message = { ...of, seq, author };
+    this.#watched = Boolean(author || stoppable);
+    const watch = () => {
+      this.#watched = true;
+      return this.#failure.signal;
+    };
     const won = claim === "won";
     if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
@@ -3194,7 +3203,9 @@ class StreamWriter {
       seq,
       claim,
       won,
-      signal: this.#failure.signal,
+      get signal() {
+        return watch();
+      },
       write: this.#write.bind(this),
       end: () => this.#end({ end: true }),
       fail: () => this.#end({ end: true, incomplete: true }),
@@ -3253,7 +3264,7 @@ class StreamWriter {
 
   async #run() {
     while (!this.#error) {
-      if (this.#pending.length === 0 && !this.#ending) {
+      for (let silence = 0; this.#hasNoNews() && !this.#heartbeatDue(silence); silence += STREAM_ALIVE) {
         this.#idle = true;
         await this.#sleep(STREAM_ALIVE);
         this.#idle = false;
@@ -3264,6 +3275,21 @@ class StreamWriter {
       this.#stored += piece.length;
       if (end) return;
     }
+  }
+
+  #hasNoNews() {
+    return this.#pending.length === 0 && !this.#ending && !this.#error;
+  }
+
+  /**
+   * Older nodes count each heartbeat against the client's rate, so there the short interval is only for a
+   * program that needs it.
+   * @param {number} silence in milliseconds
+   */
+  #heartbeatDue(silence) {
+    const revision = this.#link.session()?.revision ?? HEARTBEAT_REVISION;
+    const often = revision >= (this.#watched ? STREAM_REVISION : HEARTBEAT_REVISION);
+    return silence >= (often ? STREAM_ALIVE : STREAM_ALIVE_RARE);
   }
 
   #takePending() {
@@ -4008,7 +4034,8 @@ class Client {
     this.#checkAlive();
     const author = fields.exclusive ? fields.author : undefined;
     const setData = (value, call) => this.#stored.setData(of, seq, value, call, author);
-    const writer = new StreamWriter(this.#link, this.#env, { of, seq, claim, author, setData }, signal);
+    const opened = { of, seq, claim, author, stoppable: Boolean(fields.stoppable_by), setData };
+    const writer = new StreamWriter(this.#link, this.#env, opened, signal);
     this.#streams.add(writer);
     writer.done.then(() => this.#streams.delete(writer));
     return writer.api;

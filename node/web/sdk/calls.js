@@ -10,6 +10,7 @@ export const CHAT_REVISION = 2;
 
 /** The one that brought the data of messages, and the authors and the stop of streams. */
 export const STREAM_REVISION = 3;
+export const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {

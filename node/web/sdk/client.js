@@ -416,7 +416,8 @@ export class Client {
     this.#checkAlive();
     const author = fields.exclusive ? fields.author : undefined;
     const setData = (value, call) => this.#stored.setData(of, seq, value, call, author);
-    const writer = new StreamWriter(this.#link, this.#env, { of, seq, claim, author, setData }, signal);
+    const opened = { of, seq, claim, author, stoppable: Boolean(fields.stoppable_by), setData };
+    const writer = new StreamWriter(this.#link, this.#env, opened, signal);
     this.#streams.add(writer);
     writer.done.then(() => this.#streams.delete(writer));
     return writer.api;

@@ -4,13 +4,14 @@
 
 /** @import { Conversation, Environment, Payload, Stream, StreamOptions } from "../imroute.js" */
 /** @import { Frame, Link } from "./types.js" */
-import { tooOldFor } from "./calls.js";
+import { HEARTBEAT_REVISION, STREAM_REVISION, tooOldFor } from "./calls.js";
 import { codes } from "./codes.js";
 import { ImrouteError } from "./errors.js";
 import { encodePayload, number, payloadBytes, text } from "./frames.js";
 import { randomID } from "./ids.js";
 
 const STREAM_ALIVE = 1_000; // between two signs of life, whose results tell of a stop
+const STREAM_ALIVE_RARE = 10_000; // enough to keep the message open
 const PIECE_RETRY_MIN = 50;
 const PIECE_RETRY_MAX = 1_000;
 
@@ -34,6 +35,7 @@ export function openingOf({ exclusive, stoppableBy }) {
  * @property {string} seq
  * @property {Stream["claim"]} [claim] an older cluster names none
  * @property {string} [author] if the stream is exclusive
+ * @property {boolean} [stoppable] by others than its user
  * @property {Stream["setData"]} setData
  */
 
@@ -51,6 +53,7 @@ export class StreamWriter {
   #failure = new AbortController();
   /** @type {Error | null} */
   #error = null;
+  #watched; // the program expects a stop or a successor: see #heartbeatDue
   #idle = false; // #run waits for something to send
   #wake = () => {}; // ends the present wait of #run
 
@@ -60,10 +63,15 @@ export class StreamWriter {
    * @param {Opened} opened
    * @param {AbortSignal} [signal]
    */
-  constructor(link, env, { of, seq, author, claim = author ? "held" : "won", setData }, signal) {
+  constructor(link, env, { of, seq, author, stoppable, claim = author ? "held" : "won", setData }, signal) {
     this.#link = link;
     this.#env = env;
     this.#message = { ...of, seq, author };
+    this.#watched = Boolean(author || stoppable);
+    const watch = () => {
+      this.#watched = true;
+      return this.#failure.signal;
+    };
     const won = claim === "won";
     if (author && !won) this.fail(new ImrouteError(codes.not_author, `the stream was not won: it is ${claim}`));
     const abort = () => this.fail(new ImrouteError(codes.timeout, "aborted", { cause: signal?.reason }));
@@ -77,7 +85,9 @@ export class StreamWriter {
       seq,
       claim,
       won,
-      signal: this.#failure.signal,
+      get signal() {
+        return watch();
+      },
       write: this.#write.bind(this),
       end: () => this.#end({ end: true }),
       fail: () => this.#end({ end: true, incomplete: true }),
@@ -136,7 +146,7 @@ export class StreamWriter {
 
   async #run() {
     while (!this.#error) {
-      if (this.#pending.length === 0 && !this.#ending) {
+      for (let silence = 0; this.#hasNoNews() && !this.#heartbeatDue(silence); silence += STREAM_ALIVE) {
         this.#idle = true;
         await this.#sleep(STREAM_ALIVE);
         this.#idle = false;
@@ -147,6 +157,21 @@ export class StreamWriter {
       this.#stored += piece.length;
       if (end) return;
     }
+  }
+
+  #hasNoNews() {
+    return this.#pending.length === 0 && !this.#ending && !this.#error;
+  }
+
+  /**
+   * Older nodes count each heartbeat against the client's rate, so there the short interval is only for a
+   * program that needs it.
+   * @param {number} silence in milliseconds
+   */
+  #heartbeatDue(silence) {
+    const revision = this.#link.session()?.revision ?? HEARTBEAT_REVISION;
+    const often = revision >= (this.#watched ? STREAM_REVISION : HEARTBEAT_REVISION);
+    return silence >= (often ? STREAM_ALIVE : STREAM_ALIVE_RARE);
   }
 
   #takePending() {

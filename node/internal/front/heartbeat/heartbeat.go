@@ -1,5 +1,5 @@
-// Package heartbeat tracks the streamed messages that a connection writes. While a rate limit keeps a
-// node from reading that connection, the node sends their heartbeats itself.
+// Package heartbeat tracks the streamed messages that a connection writes under a rate limit. Their heartbeats
+// are free. While the limit keeps a node from reading that connection, the node sends them itself.
 package heartbeat
 
 import (
@@ -18,6 +18,9 @@ const (
 	// The streams of a connection take turns. One that misses so many rounds and pieces has been given up.
 	missedRounds = 4
 	missedPieces = 64
+
+	freeEvery = 500 * time.Millisecond // for each stream; half the interval of the SDKs
+	maxTrials = 64                     // see Free
 )
 
 // Stream names an open message as its pieces do.
@@ -39,17 +42,33 @@ type progress struct {
 	paused time.Duration
 }
 
+// entry is what is known of a stream.
+type entry struct {
+	progress // at the last sign of life
+
+	confirmed bool          // the store has accepted it from this connection
+	nextFree  time.Duration // when its next heartbeat is free
+}
+
+// freeHeartbeat is one that waits for its outcome.
+type freeHeartbeat struct {
+	Stream
+	trial bool
+}
+
 // Streams are those of one connection. Its methods are safe for concurrent use.
 type Streams struct {
 	mu      sync.Mutex
 	now     progress
-	opening map[uint64]Stream   // by the id of the frame
-	open    map[Stream]progress // at the last sign of life
+	opening map[uint64]Stream // by the id of the frame
+	open    map[Stream]entry
+	free    map[uint64]freeHeartbeat // by the id of the frame
+	trials  int                      // that the store has not accepted
 }
 
 // NewStreams returns an empty set.
 func NewStreams() *Streams {
-	return &Streams{opening: map[uint64]Stream{}, open: map[Stream]progress{}}
+	return &Streams{opening: map[uint64]Stream{}, open: map[Stream]entry{}, free: map[uint64]freeHeartbeat{}}
 }
 
 // Opening notes an open message. Answered must follow.
@@ -71,7 +90,47 @@ func (all *Streams) Answered(id uint64, o *wire.Outcome) {
 	delete(all.opening, id)
 	if found && o.Code == wire.Stored && o.Claim != wire.ClaimHeld && o.Claim != wire.ClaimEnded {
 		s.Seq = o.Seq
-		all.addLocked(s)
+		all.addLocked(s, true)
+	}
+	if heartbeat, found := all.free[id]; found {
+		delete(all.free, id)
+		all.settleLocked(heartbeat, o.Code)
+	}
+}
+
+// Free follows Piece for the heartbeat in frame id, and reports whether it costs nothing.
+//
+// A client must not reach the store beyond its rate with heartbeats for messages that are not open. But after a
+// reconnect, nothing is known of its streams. So a connection has a few trials, and gets each one back unless the
+// store refuses the heartbeat.
+func (all *Streams) Free(s Stream, id uint64, now time.Duration) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	e, known := all.open[s]
+	if !known || now < e.nextFree || len(all.free) >= maxStreams || !e.confirmed && all.trials == maxTrials {
+		return false
+	}
+	if !e.confirmed {
+		all.trials++
+	}
+	e.nextFree = now + freeEvery
+	all.open[s], all.free[id] = e, freeHeartbeat{s, !e.confirmed}
+	return true
+}
+
+func (all *Streams) settleLocked(h freeHeartbeat, code wire.Code) {
+	switch code {
+	case wire.OK:
+		if _, known := all.open[h.Stream]; known {
+			all.addLocked(h.Stream, true)
+		}
+	case wire.Timeout, wire.Unavailable, wire.Unknown, wire.Overloaded: // the store has not judged it
+	default:
+		delete(all.open, h.Stream)
+		return
+	}
+	if h.trial {
+		all.trials--
 	}
 }
 
@@ -82,15 +141,16 @@ func (all *Streams) Piece(f *wire.Frame) Stream {
 	defer all.mu.Unlock()
 	if all.now.pieces++; all.now.pieces%missedPieces == 0 {
 		oldest := all.now.pieces - missedRounds*len(all.open) - missedPieces
-		maps.DeleteFunc(all.open, func(_ Stream, last progress) bool { return last.pieces < oldest })
+		maps.DeleteFunc(all.open, func(_ Stream, last entry) bool { return last.pieces < oldest })
 	}
-	all.addLocked(s)
+	all.addLocked(s, false)
 	return s
 }
 
-func (all *Streams) addLocked(s Stream) {
-	if _, known := all.open[s]; known || len(all.open) < maxStreams {
-		all.open[s] = all.now
+func (all *Streams) addLocked(s Stream, confirmed bool) {
+	if e, known := all.open[s]; known || len(all.open) < maxStreams {
+		e.progress, e.confirmed = all.now, e.confirmed || confirmed
+		all.open[s] = e
 	}
 }
 

@@ -2,6 +2,7 @@ package heartbeat
 
 import (
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 )
@@ -23,5 +24,40 @@ func TestOnlyLiveStreamsGetHeartbeats(t *testing.T) {
 	}
 	if due := all.Due(interval); len(due) != 1 || due[0].Seq != 3 {
 		t.Errorf("after stream 1 was given up, %v are due", due)
+	}
+}
+
+// beat offers the heartbeat of stream seq in frame id.
+func beat(all *Streams, seq, id uint64, now time.Duration) (free bool) {
+	return all.Free(all.Piece(&wire.Frame{Seq: seq}), id, now)
+}
+
+func TestHeartbeatsOfOpenStreamsAreFree(t *testing.T) {
+	all, id := NewStreams(), uint64(0)
+	for second := range 5 { // as after a reconnect, nothing is known of the streams
+		for seq := range uint64(10 * maxTrials) {
+			now := time.Duration(second) * time.Second
+			if id += 2; !beat(all, seq, id, now) || beat(all, seq, id+1, now) {
+				t.Fatalf("second %d: stream %d does not get exactly one free heartbeat", second, seq)
+			}
+			all.Answered(id, &wire.Outcome{Code: wire.OK})
+		}
+	}
+}
+
+func TestHeartbeatsForOtherMessagesCount(t *testing.T) {
+	all := NewStreams()
+	all.Opening(&wire.Frame{ID: 1})
+	all.Answered(1, &wire.Outcome{Code: wire.Stored, Seq: 1})
+	free := 0
+	for id := range uint64(maxTrials + 2) {
+		if beat(all, 2, 10+id, time.Duration(id)*time.Second) {
+			free++
+			all.Answered(10+id, &wire.Outcome{Code: wire.Gone})
+		}
+		all.Piece(&wire.Frame{Seq: 1})
+	}
+	if free != maxTrials || !beat(all, 1, 2, 0) {
+		t.Errorf("%d refused heartbeats were free, want %d; or that of the open stream is not", free, maxTrials)
 	}
 }
