@@ -111,15 +111,17 @@ func (s *snapStore) check(pace func(int) error) error {
 	if m == nil {
 		return nil
 	}
-	_, f, want, err := s.open(m.ID + snapSuffix)
+	var size int64
+	file, f, want, err := s.open(m.ID + snapSuffix)
 	if err == nil {
 		defer f.Close()
+		size = file.Size
 	} else if !errors.Is(err, ErrDamaged) && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	const piece = 1 << 20
 	sum := crc32.New(castagnoli)
-	for left := m.Size; left > 0 && err == nil && s.last() == m; left -= piece {
+	for left := size; left > 0 && err == nil && s.last() == m; left -= piece {
 		if err := pace(int(min(left, piece))); err != nil {
 			return err
 		}

@@ -21,6 +21,22 @@ type OnDisk interface {
 	Copy() (io.ReadCloser, int64, error)
 }
 
+// Copier moves the files of an OnDisk state between members, so that they are written only once. Its
+// methods may be called from any goroutine.
+type Copier interface {
+	// Send transfers the state to Receive at another member. It returns a receipt for Stage there,
+	// which is longer than a mark.
+	Send(to io.ReadWriter) (receipt []byte, err error)
+	// Receive stores a copy beside the state. After a failure it keeps what a later call can use.
+	Receive(from io.ReadWriter) error
+	// Stage reads a receipt, or what OnDisk.Copy returned, up to io.EOF. It returns the last entry
+	// and the size of that copy once the copy is checked and durable. Restore then gets a mark of
+	// that entry, perhaps after a restart, and must replace the state by the copy.
+	Stage(r io.Reader) (index uint64, size int64, err error)
+	// Size returns the approximate bytes of a copy.
+	Size() uint64
+}
+
 // MarkSize is the size of a mark. A copy of a state is larger.
 const MarkSize = 8
 
@@ -59,7 +75,7 @@ func (s *Store) checkMark(last uint64) error {
 		return nil
 	}
 	// A leader's snapshot replaces the log. The state that comes with it may be newer than the
-	// snapshot: see openCopy.
+	// snapshot: see sendcopy.go.
 	marked, err := s.snaps.mark()
 	if err == nil && at > marked {
 		err = fmt.Errorf("the state has entry %d, and the Raft log ends at %d", at, max(last, marked))
@@ -84,19 +100,4 @@ func (s *snapStore) mark() (uint64, error) {
 	var b [MarkSize]byte
 	_, err = io.ReadFull(f, b[:])
 	return max(m.Index, binary.BigEndian.Uint64(b[:])), err
-}
-
-// openCopy opens the newest snapshot for a member that is behind. In place of a mark, that member
-// gets the state. The state may be newer than the mark: Raft sends the entries behind the mark
-// next, and the member skips those that it has.
-func (s *snapStore) openCopy(m *raft.SnapshotMeta, mark io.ReadCloser) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if err := mark.Close(); err != nil {
-		return nil, nil, err
-	}
-	r, size, err := s.state.Copy()
-	if err != nil {
-		return nil, nil, fmt.Errorf("copy the state for a member that is behind: %w", err)
-	}
-	m.Size = size
-	return m, r, nil
 }

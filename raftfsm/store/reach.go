@@ -23,6 +23,14 @@ func (s *Store) reach(peer raft.ServerAddress, term uint64) {
 	if s.cfg.Await(past, id) == nil {
 		return // by far the most frequent case
 	}
+	ctx, stop := s.whileLeading(term)
+	defer stop()
+	_ = s.cfg.Await(ctx, id) // if that failed, the request will fail too
+}
+
+// whileLeading returns a context that ends when this member no longer leads in term, or closes. The
+// caller must call stop.
+func (s *Store) whileLeading(term uint64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	watched := make(chan struct{})
 	go func() {
@@ -30,9 +38,10 @@ func (s *Store) reach(peer raft.ServerAddress, term uint64) {
 		s.awaitDeposed(ctx, term)
 		cancel()
 	}()
-	_ = s.cfg.Await(ctx, id) // if that failed, the request will fail too
-	cancel()
-	<-watched
+	return ctx, func() {
+		cancel()
+		<-watched
+	}
 }
 
 // awaitDeposed returns when this member no longer leads in term, or ctx ends. The published state

@@ -112,6 +112,7 @@ type snapSink struct {
 	start int64 // of the state in the file
 
 	size     int64
+	copied   int64 // the size of the copy that this mark stands for, which Stats reports; see copySink
 	unsynced int64
 	sum      uint32
 	err      error // of the first failed Write: the snapshot would have a hole
@@ -177,7 +178,7 @@ func (k *snapSink) Close() error {
 	if k.err = k.checkCopy(); k.err != nil {
 		return errors.Join(k.err, os.Remove(k.tmp))
 	}
-	k.meta.Size = k.size
+	k.meta.Size = max(k.size, k.copied)
 	if err := k.s.install(k.tmp, &k.meta); err != nil {
 		k.s.failed("finish", k.tmp, err)
 		return err

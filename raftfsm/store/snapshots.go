@@ -15,6 +15,7 @@ import (
 // Snapshot takes a snapshot and drops the log entries that it replaces. It does nothing if nothing
 // is new. It continues in the background if ctx ends.
 func (s *Store) Snapshot(ctx context.Context) error {
+	s.askLeader()
 	// Twice the distance to the snapshot before: a follower that is receiving that one then still
 	// finds the entries after it. Not more, because later entries may be much larger.
 	return s.snapshot(ctx, max(s.cfg.TrailingLogs, 2*s.sinceSnapshot()))
@@ -63,7 +64,12 @@ func (s *Store) takeSnapshots() {
 	retry := time.NewTimer(0)
 	defer retry.Stop()
 	for {
+		var release <-chan time.Time
+		if s.retention.holds.Load() {
+			release = time.After(releaseEvery)
+		}
 		select {
+		case <-release:
 		case <-s.disk.writes:
 		case <-retry.C:
 		case <-s.fail.failed:
@@ -71,7 +77,7 @@ func (s *Store) takeSnapshots() {
 		case <-s.ctx.Done():
 			return
 		}
-		if !s.snapshotDue() {
+		if !s.snapshotDue() && !s.mayRelease() {
 			continue
 		}
 		if err := s.Snapshot(s.ctx); err != nil && s.ctx.Err() == nil {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -34,8 +33,7 @@ type snapStore struct {
 	installed func(*raft.SnapshotMeta) // called once a snapshot is safe on the disk
 	state     OnDisk                   // nil: snapshots hold the whole state
 	checkCopy func(io.Reader) error    // see Config.CheckCopy
-	// Raft has started: marks are opened only for members that are behind.
-	running atomic.Bool
+	copier    Copier                   // may be nil
 
 	mu     sync.Mutex
 	names  []string           // guarded by mu: the complete files, newest first
@@ -132,6 +130,9 @@ func (s *snapStore) Create(version raft.SnapshotVersion, index, term uint64, c r
 	if _, err := k.w.Write(head); err != nil {
 		return nil, errors.Join(err, k.Cancel())
 	}
+	if s.copier != nil {
+		return &copySink{snapSink: k, copier: s.copier}, nil
+	}
 	return k, nil
 }
 
@@ -195,9 +196,6 @@ func (s *snapStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		err = fmt.Errorf("snapshot %s: %w", id, advise(err))
 		s.fail.fail(err)
 		return nil, nil, err
-	}
-	if s.state != nil && m.Size == MarkSize && s.running.Load() {
-		return s.openCopy(m, f)
 	}
 	return m, &snapReader{s: s, f: f, r: bufio.NewReaderSize(f, 256<<10), left: m.Size, want: sum}, nil
 }

@@ -42,6 +42,7 @@ type Store struct {
 	handsOver atomic.Bool  // see TransferLeadership
 	proposals atomic.Int32 // in flight; counted before handsOver is read
 	trailing  sync.Mutex   // guards changes of Raft's reloadable settings
+	retention retention
 
 	closing  sync.Once
 	closeErr error // set within closing
@@ -61,7 +62,8 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.trans = newTransport(s.cfg)
 	s.trans.reach, s.trans.durable, s.trans.configs = s.reach, s.disk.durable, s.disk.configs
-	s.trans.leader = &s.leader
+	s.trans.leader, s.trans.sendSnapshot = &s.leader, s.sendSnapshot
+	s.trans.conns.serveSide.Store(new(s.serveSide))
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
 	}
@@ -130,7 +132,7 @@ func (s *Store) openDisk() error {
 		s.disk.configs.installed(m)
 	}
 	s.snaps.installed = s.snapshotInstalled
-	s.snaps.checkCopy = s.cfg.CheckCopy
+	s.snaps.checkCopy, s.snaps.copier = s.cfg.CheckCopy, s.cfg.Copier
 	s.snaps.state, _ = s.cfg.FSM.(OnDisk)
 	return nil
 }
@@ -232,7 +234,7 @@ func (s *Store) startRaft() error {
 		return err
 	}
 	s.raft, err = apart(s, func() (*raft.Raft, error) {
-		return raft.NewRaft(s.raftConfig(), s.fsm, logs, s.stable, s.snaps, s.trans)
+		return raft.NewRaft(s.raftConfig(), s.fsm, retainingLog{logs, s}, s.stable, s.snaps, s.trans)
 	})
 	switch {
 	case s.fail.hasFailed() != nil:
@@ -244,7 +246,6 @@ func (s *Store) startRaft() error {
 	}
 	s.disk.raft.Store(s.raft)
 	s.nextSnapshotAt()
-	s.snaps.running.Store(true)
 	s.fail.running.Store(true)
 	return s.fail.hasFailed() // a failure since the switch, not yet reported
 }

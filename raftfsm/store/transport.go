@@ -27,6 +27,8 @@ type transport struct {
 	configs *configTracker
 	leader  *atomic.Pointer[published]
 
+	sendSnapshot func(installCall, io.Reader) error // fixed before Raft starts
+
 	mu        sync.Mutex
 	followers map[raft.ServerAddress]progress      // guarded by mu
 	resting   map[raft.ServerAddress]chan struct{} // guarded by mu: see beginRest
@@ -42,6 +44,9 @@ type progress struct {
 	lastLog  uint64 // where it says that its log ends
 	answered time.Time
 	settled  bool // it knows that all its entries are committed
+
+	copying uint64   // the index of the snapshot whose copy is on its way, or 0
+	offered position // where its last copy continues, if it has installed that
 }
 
 var (
@@ -144,7 +149,7 @@ func (t *transport) InstallSnapshot(
 		resp.Term, resp.Success = args.Term, true
 		return nil
 	}
-	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+	return t.sendSnapshot(installCall{id, target, args, resp}, data)
 }
 
 func (t *transport) progress(id wire.NodeID, term uint64) progress {
@@ -175,6 +180,8 @@ type connTracker struct {
 	open context.Context // ends with closeAll
 	end  context.CancelFunc
 
+	serveSide atomic.Pointer[func(request byte, conn net.Conn)] // set before Raft starts
+
 	mu       sync.Mutex     // held while open ends
 	handlers sync.WaitGroup // of incoming streams; Add is called under mu while open lasts
 }
@@ -184,7 +191,11 @@ func (c *connTracker) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.track(conn, true)
+	return c.track(&acceptedConn{Conn: conn, serve: func(request byte, conn net.Conn) {
+		if serve := c.serveSide.Load(); serve != nil {
+			(*serve)(request, conn)
+		}
+	}}, true)
 }
 
 func (c *connTracker) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {

@@ -30,6 +30,15 @@ type Status struct {
 	Damaged bool `cbor:"20,keyasint,omitempty"`
 	// The node has replaced a damaged copy, and still has its files.
 	Replaced bool `cbor:"21,keyasint,omitempty"`
+	// The whole copy that the node is receiving.
+	Transfer Transfer `cbor:"30,keyasint,omitzero"`
+}
+
+// Transfer is the progress of a whole copy on its way to a node, in bytes. It is zero without one.
+type Transfer struct {
+	Received uint64 `cbor:"1,keyasint,omitempty"`
+	Size     uint64 `cbor:"2,keyasint,omitempty"` // 0 if the sender's release does not announce it
+	ShortBy  uint64 `cbor:"3,keyasint,omitempty"` // the disk space for which the transfer waits
 }
 
 // Copy is what a node says of its part in stored conversations.

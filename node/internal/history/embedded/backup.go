@@ -81,9 +81,7 @@ func unpackBackup(fs vfs.FS, dir string, r io.Reader) error {
 	}
 	err := unpack(fs, dir, r)
 	if err == nil {
-		if _, end := io.ReadFull(r, make([]byte, 1)); !errors.Is(end, io.EOF) {
-			err = errors.New("something follows its end")
-		}
+		err = expectEnd(r)
 	}
 	if noRoom(err) {
 		return fmt.Errorf("the writer has no disk space to unpack the backup: %w", err)

@@ -8,6 +8,7 @@ import (
 	"hash/crc64"
 	"io"
 	"math"
+	"path/filepath"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -130,43 +131,61 @@ func unpack(fs vfs.FS, dir string, r io.Reader) error {
 	}
 	sum := crc64.New(table)
 	r = io.TeeReader(r, sum)
-	read := func(most uint64) (n uint64, err error) {
-		var b [8]byte
-		_, err = io.ReadFull(r, b[:])
-		if n = binary.BigEndian.Uint64(b[:]); err == nil && n > most {
-			err = history.ErrDamaged
-		}
-		return n, err
-	}
-	files, err := read(maxFiles)
+	files, err := readNumber(r, maxFiles)
 	if err != nil {
 		return err
 	}
 	for range files {
-		length, err := read(maxName)
+		name, size, err := readFileHead(r)
 		if err != nil {
 			return err
 		}
-		name := make([]byte, length)
-		if _, err := io.ReadFull(r, name); err != nil {
-			return err
-		}
-		size, err := read(1 << 62)
-		if err != nil {
-			return err
-		}
-		if base := fs.PathBase(string(name)); base != string(name) {
-			return fmt.Errorf("%w: a file is called %q", history.ErrDamaged, name)
-		}
-		if err := unpackFile(fs, fs.PathJoin(dir, string(name)), io.LimitReader(r, int64(size)), int64(size)); err != nil {
+		if err := unpackFile(fs, fs.PathJoin(dir, name), io.LimitReader(r, int64(size)), int64(size)); err != nil {
 			return err
 		}
 	}
 	want := sum.Sum64()
-	if got, err := read(math.MaxUint64); err != nil || got != want {
+	if got, err := readNumber(r, math.MaxUint64); err != nil || got != want {
 		return errors.Join(err, fmt.Errorf("%w: its checksum is %x, not %x", history.ErrDamaged, want, got))
 	}
 	return syncFolder(fs, dir)
+}
+
+func readNumber(r io.Reader, most uint64) (n uint64, err error) {
+	var b [8]byte
+	_, err = io.ReadFull(r, b[:])
+	if n = binary.BigEndian.Uint64(b[:]); err == nil && n > most {
+		err = history.ErrDamaged
+	}
+	return n, err
+}
+
+// readFileHead reads the name and the size of a file.
+func readFileHead(r io.Reader) (name string, size uint64, err error) {
+	length, err := readNumber(r, maxName)
+	if err != nil {
+		return "", 0, err
+	}
+	b := make([]byte, length)
+	if _, err := io.ReadFull(r, b); err != nil {
+		return "", 0, err
+	}
+	if name = string(b); filepath.Base(name) != name {
+		return "", 0, fmt.Errorf("%w: a file is called %q", history.ErrDamaged, name)
+	}
+	size, err = readNumber(r, 1<<62)
+	return name, size, err
+}
+
+// expectEnd fails unless r is at its end.
+func expectEnd(r io.Reader) error {
+	switch _, err := io.ReadFull(r, make([]byte, 1)); {
+	case errors.Is(err, io.EOF):
+		return nil
+	case err != nil:
+		return err
+	}
+	return errors.New("something follows its end")
 }
 
 func unpackFile(fs vfs.FS, path string, r io.Reader, size int64) error {

@@ -1,14 +1,11 @@
 package embedded
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -44,20 +41,21 @@ type GroupConfig struct {
 	// FS has the state. Default (nil): the operating system. Tests cut the power of others.
 	FS vfs.FS
 
-	Raft store.Config // all fields but Dir, FSM and RequireState
+	Raft store.Config // all fields but Dir, FSM, Copier and RequireState
 }
 
 // openMachine opens the state, and completes the configuration of its Raft group.
 func openMachine(cfg *GroupConfig) (*machine, error) {
 	m := &machine{StateConfig: StateConfig{
 		Dir: filepath.Join(cfg.Dir, stateDir), FS: cmp.Or(cfg.FS, vfs.Default), Log: cfg.Raft.Logger, Fatal: cfg.Raft.Fatal,
-	}, replaced: make(chan struct{})}
+	}, self: cfg.Raft.Local, replaced: make(chan struct{})}
+	m.incoming.lock = make(chan struct{}, 1)
 	err := m.tidy()
 	if err == nil {
 		m.state, err = OpenState(m.StateConfig)
 	}
 	cfg.Raft.Dir, cfg.Raft.FSM, cfg.Raft.RequireState = filepath.Join(cfg.Dir, logDir), m, cfg.WasMember
-	cfg.Raft.CheckCopy = m.checkReceived
+	cfg.Raft.Copier = m
 	// An entry has up to half a megabyte, so a few of them fill a request.
 	cfg.Raft.MaxAppendEntries, cfg.Raft.Overlap = 16, true
 	cfg.Raft.TrailingLogs, cfg.Raft.SegmentBytes = cmp.Or(cfg.Raft.TrailingLogs, 128), cmp.Or(cfg.Raft.SegmentBytes, segmentBytes)
@@ -78,7 +76,6 @@ func openGroup(cfg GroupConfig, report func(error) error) (*Group, error) {
 	if g.Store, err = store.Open(cfg.Raft); err != nil {
 		return nil, errors.Join(err, m.closeState())
 	}
-	m.started.Store(true)
 	if len(cfg.Founders) > 0 {
 		if err := g.Bootstrap(cfg.Founders...); err != nil && !errors.Is(err, store.ErrHasState) {
 			return nil, errors.Join(err, g.Close())
@@ -157,15 +154,16 @@ func (g *Group) Last() history.At {
 // machine is the State as a state machine of Raft.
 type machine struct {
 	StateConfig
+	self   wire.NodeID
 	report func(error) error // gets damage, and returns the error for users; may be nil
 
 	mu       sync.RWMutex // held to replace state; readers hold it while they read
 	state    *State
 	replaced chan struct{} // closed before state is replaced, and replaced with it
 	copies   atomic.Uint32 // made so far
-	started  atomic.Bool   // Open has returned, so each later Restore comes from a leader
 	closed   atomic.Bool   // state is; changes while mu is held
 
+	incoming      incoming
 	refusedCopy   atomic.Bool  // the last copy from a leader was damaged
 	verifiedUntil atomic.Int64 // see checkOutgoing; by clock.Now
 
@@ -176,7 +174,10 @@ type machine struct {
 	ops    []history.Op // of the last entry; the next one takes their memory
 }
 
-var _ store.OnDisk = (*machine)(nil)
+var (
+	_ store.OnDisk = (*machine)(nil)
+	_ store.Copier = (*machine)(nil)
+)
 
 // segmentBytes is the size of a file of the log. The disk reserves it at once, and gets it back only
 // as a whole, so it must be small beside a small disk.
@@ -188,7 +189,8 @@ const (
 	stateDir = "state"
 )
 
-// tidy makes the folders, and deletes copies that a former process was sending or unpacking.
+// tidy makes the folders, and deletes copies that a former process was sending. One that it was
+// receiving stays.
 func (m *machine) tidy() error {
 	parent := m.FS.PathDir(m.Dir)
 	err := errors.Join(m.FS.MkdirAll(m.Dir, 0o700), m.FS.MkdirAll(m.FS.PathJoin(parent, logDir), 0o700))
@@ -200,7 +202,10 @@ func (m *machine) tidy() error {
 	}
 	names, err := m.FS.List(parent)
 	for _, name := range names {
-		if strings.HasPrefix(name, m.FS.PathBase(m.Dir)+".") {
+		switch suffix, beside := strings.CutPrefix(name, m.FS.PathBase(m.Dir)); {
+		case beside && (suffix == partialSuffix || suffix == readySuffix):
+			m.incoming.exists.Store(true)
+		case beside && strings.HasPrefix(suffix, "."):
 			err = errors.Join(err, m.FS.RemoveAll(m.FS.PathJoin(parent, name)))
 		}
 	}
@@ -212,6 +217,7 @@ func (m *machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 
 // ApplyBatch implements raft.BatchingFSM.
 func (m *machine) ApplyBatch(logs []*raft.Log) []any {
+	m.dropUnneededCopy()
 	out := make([]any, len(logs))
 	for i, l := range logs {
 		if l.Type == raft.LogCommand && m.failed == nil {
@@ -257,7 +263,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	}}, nil
 }
 
-// Copy implements store.OnDisk.
+// Copy implements store.OnDisk. Only members of release 0.5.0 and earlier ones get this form.
 func (m *machine) Copy() (r io.ReadCloser, size int64, err error) {
 	dir := m.newCopyDir()
 	index, err := m.copyTo(dir)
@@ -285,62 +291,17 @@ func (m *machine) copyTo(dir string) (uint64, error) {
 	return index, m.found(asDamage(err))
 }
 
-// Restore implements raft.FSM. A mark only says what the state must have. At the start, a copy
-// replaces only a state that is behind. Later a copy always replaces the state: after a recovery,
-// the state may have entries that no other member has.
-func (m *machine) Restore(r io.ReadCloser) error {
-	var b [store.MarkSize]byte
-	if _, err := io.ReadFull(r, b[:]); err != nil {
-		return err
-	}
-	index := binary.BigEndian.Uint64(b[:])
-	if m.Index() >= index && !m.started.Load() {
-		return nil
-	}
-	var first [1]byte
-	if _, err := io.ReadFull(r, first[:]); errors.Is(err, io.EOF) {
-		return fmt.Errorf("the stored conversations end at entry %d, and entry %d was on the disk: %w", m.Index(), index, store.ErrDamaged)
-	} else if err != nil {
-		return err
-	}
-	fresh := m.Dir + ".new"
-	if err := unpack(m.FS, fresh, io.MultiReader(bytes.NewReader(first[:]), r)); err != nil {
-		return err
-	}
-	close(m.replaced) // those who read for long give way
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.replaced = make(chan struct{})
-	// The process may end at any moment. A state without some of its files would count as damaged.
-	// One that is missing is made from the snapshot again.
-	old := m.Dir + ".old"
-	if err := errors.Join(m.closeState(), m.FS.Rename(m.Dir, old)); err != nil {
-		return err
-	}
-	if err := errors.Join(m.FS.Rename(fresh, m.Dir), syncFolder(m.FS, m.FS.PathDir(m.Dir))); err != nil {
-		return err
-	}
-	next, err := OpenState(m.StateConfig)
-	if err != nil {
-		return err
-	}
-	m.state = next
-	m.closed.Store(false)
-	if err := m.FS.RemoveAll(old); err != nil {
-		return err
-	}
-	m.Log.Info("got the stored conversations from another member", slog.Uint64("index", m.state.Index()))
-	return nil
-}
-
 // Size returns the bytes that the state takes on the disk. The log beside it is bounded, and has
 // what was deleted for a while.
-func (g *Group) Size() uint64 {
-	if g.machine.enter() != nil {
+func (g *Group) Size() uint64 { return g.machine.Size() }
+
+// Size implements store.Copier.
+func (m *machine) Size() uint64 {
+	if m.enter() != nil {
 		return 0
 	}
-	defer g.machine.mu.RUnlock()
-	return g.machine.state.Size()
+	defer m.mu.RUnlock()
+	return m.state.Size()
 }
 
 // Free gives back the room of what was deleted.

@@ -12,6 +12,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/scrub"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
@@ -125,6 +126,7 @@ func (h *home) open(founders []wire.NodeID) error {
 	raft := h.Raft
 	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
 	raft.Fatal, raft.VoteFloor = h.failed, h.repair.now().floor
+	raft.Spare = h.spareSpace
 	c, err := openGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, Raft: raft}, h.found)
 	if err != nil {
 		if was || isDamage(err) || errors.Is(err, wire.ErrNewer) {
@@ -139,6 +141,12 @@ func (h *home) open(founders []wire.NodeID) error {
 	h.copy.Store(&member{c})
 	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)
 	return nil
+}
+
+// spareSpace implements store.Config.Spare. A disk that cannot be measured has none.
+func (h *home) spareSpace() uint64 {
+	free, _ := datadir.Free(h.Dir)
+	return free - min(free, h.Reserve)
 }
 
 func (h *home) noteRoom(c *member, voters []wire.NodeID) {
@@ -214,7 +222,7 @@ func (h *home) Status() history.Status {
 		Copy: true, Writes: c.IsLeader(), Votes: err == nil && slices.Contains(voters, h.Self),
 		Changes: life.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
 		Bytes: c.Size(), Full: h.Full(), Fsync: c.Stats().Fsync.Quantile(.99),
-		Damaged: damaged, Replaced: h.replaced.Load(),
+		Damaged: damaged, Replaced: h.replaced.Load(), Transfer: c.machine.incoming.progress(),
 	}
 	if st.Lag > 0 {
 		st.Behind = clock.Now() - time.Duration(h.keptUp.Load())

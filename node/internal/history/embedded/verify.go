@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 
@@ -17,7 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/node/clock"
-	"imroute/raftfsm/store"
 )
 
 // Pebble checks a block only when it reads it, and a checkpoint reads none. This file checks whole
@@ -123,7 +121,7 @@ func (m *machine) verifyCopy(dir string) error {
 }
 
 // checkOutgoing checks a copy for another member, unless one was sound lately. Raft takes a new copy
-// for each attempt, even while that member is unreachable.
+// for each attempt.
 func (m *machine) checkOutgoing(dir string) error {
 	if int64(clock.Now()) < m.verifiedUntil.Load() {
 		return nil
@@ -133,23 +131,4 @@ func (m *machine) checkOutgoing(dir string) error {
 		m.verifiedUntil.Store(int64(clock.Now() + inspectionLasts))
 	}
 	return m.found(asDamage(err))
-}
-
-// checkReceived is store.Config.CheckCopy. The sender may run a release that checks nothing.
-func (m *machine) checkReceived(r io.Reader) error {
-	dir := m.newCopyDir()
-	defer func() { _ = m.FS.RemoveAll(dir) }() // tidy repeats it
-	_, err := io.CopyN(io.Discard, r, store.MarkSize)
-	if err == nil {
-		err = unpack(m.FS, dir, r)
-	}
-	if err == nil {
-		err = m.verifyCopy(dir)
-	}
-	err = asDamage(err)
-	m.refusedCopy.Store(isDamage(err))
-	if err != nil {
-		return fmt.Errorf("the writer's copy is not installed: %w", err)
-	}
-	return nil
 }

@@ -101,6 +101,9 @@ func TestDamageStaysOnItsDisk(t *testing.T) {
 		succeed(t, err)
 		for at := int64(0); at < info.Size(); at += info.Size()/5 + 1 {
 			flipBit(t, file, at)
+			if _, _, err := transfer(m, receiver.machine, unlimited); !errors.Is(err, errReported) {
+				t.Fatalf("%s, byte %d: the transfer returns %v", pattern, at, err)
+			}
 			_, _, copying := m.Copy()
 			if checking := sender.checkFiles(t.Context(), unpaced); !errors.Is(checking, errReported) || !errors.Is(copying, errReported) {
 				t.Fatalf("%s, byte %d: the check returns %v, and the copy %v", pattern, at, checking, copying)
