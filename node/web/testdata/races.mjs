@@ -43,8 +43,8 @@ class Socket {
 }
 
 /** @param {number} revision */
-async function start(revision = 1) {
-  const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket } });
+async function start(revision = 1, environment = {}) {
+  const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket, ...environment } });
   const { inbox } = client;
   client.connect();
   await settle();
@@ -238,6 +238,38 @@ async function aStreamJoinsWritesAndRepeatsPieces() {
   await ended;
 }
 
+/**
+ * Returns after how many seconds a silent stream sends a heartbeat.
+ * @param {number} revision of the node
+ * @param {boolean} watched
+ */
+async function secondsToHeartbeat(revision, watched) {
+  /** @type {Map<() => void, number>} */
+  const timers = new Map();
+  const { client, node } = await start(revision, {
+    now: () => 0,
+    setTimeout: (/** @type {() => void} */ f, /** @type {number} */ ms) => (timers.set(f, ms), f),
+    clearTimeout: (/** @type {() => void} */ f) => timers.delete(f),
+  });
+  const opening = client.stream("bob");
+  await node.say({ type: "result", id: node.sent.find((f) => f.open).id, code: codes.stored, seq: "1" });
+  const stream = await opening;
+  if (watched) assert.equal(stream.signal.aborted, false);
+  let seconds = 0;
+  for (; seconds < 20 && !node.sent.some((f) => f.type === "append"); seconds++) {
+    for (const [f, ms] of [...timers]) if (ms === 1000 && timers.delete(f)) f();
+    await settle();
+  }
+  return seconds;
+}
+
+async function heartbeatsSpareTheRateOfOlderNodes() {
+  assert.equal(await secondsToHeartbeat(2, true), 10);
+  assert.equal(await secondsToHeartbeat(3, false), 10);
+  assert.equal(await secondsToHeartbeat(3, true), 1);
+  assert.equal(await secondsToHeartbeat(4, false), 1);
+}
+
 async function anOlderNodeGetsNoNewFrames() {
   const { client, node } = await loaded();
   const calls = [
@@ -287,6 +319,7 @@ const tests = [
   revisionsOvertakeAPage,
   versionsOfAMessageStayApart,
   aStreamJoinsWritesAndRepeatsPieces,
+  heartbeatsSpareTheRateOfOlderNodes,
   anOlderNodeGetsNoNewFrames,
   theLaterStateWins,
   anOlderNodeLeavesTheSumOfTheList,

@@ -83,6 +83,29 @@ func TestHookReviewsWholeStream(t *testing.T) {
 	})
 }
 
+func TestHookGetsOnlyPieces(t *testing.T) {
+	t.Parallel()
+	w := &world{t: t, Cluster: testcluster.Start(t, 1, func(cfg *node.Config) {
+		withWordFilter(cfg)
+		cfg.Hooks.Streams = "pieces"
+	})}
+	bob := w.device("bob")
+	w.check(w.split(bob, "ht", "tp").Close())
+	s, err := w.device("ann/2").Stream(w.ctx(), address("bob"))
+	w.check(err)
+	w.write(s, "ht")
+	bob.shows("http | ht(open)")
+	w.write(s, "tp")
+	bob.shows("http | http(open)")
+	w.check(w.device("ann/3").Stop(w.ctx(), address("bob"), s.Seq()))
+	bob.shows("http | http(stopped)")
+
+	s, err = w.device("ann/4").Stream(w.ctx(), address("bob"))
+	w.check(err)
+	w.write(s, "http")
+	w.refused("a piece", s.Close(), wire.Forbidden)
+}
+
 func TestEditsAndStreamsCanBeTurnedOff(t *testing.T) {
 	w := &world{t: t, Cluster: testcluster.Start(t, 1, func(cfg *node.Config) { cfg.NoClientEdits, cfg.NoClientStreams = true, true })}
 	ann, bob := w.device("ann"), w.device("bob")
