@@ -91,6 +91,8 @@ func (c *Command) checkGroupRules() error {
 type GroupRules struct {
 	tree  *iradix.Tree // from groupKey to GroupFlags
 	bytes int          // see MaxGroupRuleBytes
+
+	recent *recentRules
 }
 
 // groupKey appends the key of a rule. No name has a zero byte, so keys sort by tenant, group and
@@ -208,7 +210,7 @@ func (g *GroupRules) with(changes []GroupRule, grown *tally) *GroupRules {
 	if bytes == 0 {
 		return nil
 	}
-	return &GroupRules{tree: txn.Commit(), bytes: bytes}
+	return &GroupRules{tree: txn.Commit(), bytes: bytes, recent: g.recent.with(changes)}
 }
 
 // SplitGroupRules yields parts of rules, each of which fits one command or one chunk of a snapshot.

@@ -79,7 +79,12 @@ s3://BUCKET/KEY, or - for the standard input. The exit code is 1 unless the back
 			if err != nil {
 				return kit.Fail("backup", "", "%w", err)
 			}
-			return a.Answer(d, func() { a.Print("the backup is whole\n" + describeBackup(d)) })
+			return a.Answer(d, func() {
+				a.Print("the backup is whole\n" + describeBackup(d))
+				if d.LacksMessages {
+					a.Note("warning: %s", d.Lack())
+				}
+			})
 		},
 	}
 	source.flags(c.Flags())
@@ -95,6 +100,8 @@ func describeBackup(d backups.Description) string {
 		conversations = bytesText(uint64(d.StoreBytes))
 	} else if d.Database {
 		conversations = "not included: they are in PostgreSQL"
+	} else if d.LacksMessages {
+		conversations = "missing, although the cluster had a store"
 	}
 	var t kit.Table
 	t.Field("cluster", d.Cluster)

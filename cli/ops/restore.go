@@ -3,15 +3,18 @@ package ops
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"imroute/cli/internal/backups"
 	"imroute/cli/kit"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	nodeops "imroute/node/ops"
 )
 
 const newAuthority = "a backup has no certificates. If another cluster made it, back ends and Prometheus that trust " +
@@ -45,14 +48,18 @@ in one transaction.
 The new cluster keeps its own certificate authority. Back ends that verify the admin API with the
 former identity/ca.crt need the new one.
 
-What was undone since the backup comes back: revoked API keys, lifted bans and forgotten users.
+What was undone since the backup comes back: revoked API keys, lifted bans and forgotten users. Newer
+bans, blocks and API keys are missing. No group becomes more open: it is private afterwards if it is
+private in FILE, in this cluster, or in the record that a database keeps of the former cluster.
+
+Clients are let in before and during the restore. "node start --restore-from" keeps them out.
 
 A damaged file changes nothing. Each node needs free disk space of three times the size of FILE.
 
 With --replace, the cluster need not be empty. Its stored conversations are lost, and those of FILE
 take their place. Its other API keys, bans and blocks stay. In the cluster that made the backup, --replace
-brings back only the conversations, with the rules of "store keep". Clients stay connected. They do
-not hear of messages that are gone.
+brings back only the conversations, with the rules of "store keep", and closes the groups that were
+private. Clients stay connected. They do not hear of messages that are gone.
 
 The numbers of new messages jump, so that none comes twice.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -87,7 +94,13 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 	if err != nil {
 		return err
 	}
-	result := map[string]any{"restored": fullName(file), "bytes": upload.total, "warning": newAuthority}
+	// This fails for a backup of a later release, which the cluster has taken all the same.
+	info, _ := nodeops.DescribeBackup(io.NewSectionReader(upload.ReaderAt, 0, upload.total))
+	missing := backups.Missing(info)
+	result := map[string]any{
+		"restored": fullName(file), "bytes": upload.total, "warning": newAuthority,
+		"rules_warning": missing, "lacks_messages": info.LacksMessages,
+	}
 	if refuses {
 		result["login_warning"] = noAudience
 	}
@@ -96,6 +109,10 @@ func restore(ctx context.Context, a *kit.App, c *admin.Client, file string, uplo
 		a.Note("warning: %s", newAuthority)
 		if refuses {
 			a.Note("warning: %s", noAudience)
+		}
+		a.Note("warning: %s", missing)
+		if info.LacksMessages {
+			a.Note("warning: %s", info.Lack())
 		}
 	})
 }

@@ -16,6 +16,9 @@ import (
 // Backup returns everything that is stored as one stream, and its size. The stream ends with ctx.
 // It is nil if the nodes store nothing.
 func (k *Keeper) Backup(ctx context.Context) (io.ReadCloser, int64, error) {
+	if wrong := k.home.Mismatch(); wrong != nil { // the backup would lack the messages
+		return nil, 0, wrong
+	}
 	if !k.home.OnNodes() {
 		return nil, 0, nil
 	}

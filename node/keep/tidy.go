@@ -24,6 +24,7 @@ func (k *Keeper) keepWriting() {
 		c := k.elected()
 		if c != nil {
 			w.startIndexing(c)
+			w.keepRecording(c)
 		}
 		if c == nil || int64(clock.Now()) < w.tidyAt.Load() {
 			continue

@@ -1,6 +1,7 @@
 package keep
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -31,6 +32,8 @@ type writer struct {
 	lines    *line.Server
 	riders   riders
 	indexing indexing
+
+	recording recording
 
 	tidying chan struct{} // full during tidy and during a restore into a database
 	marking sync.Mutex    // held during markPushed and during such a restore
@@ -132,6 +135,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
 	c, stored := w.k.home.Storage(), make(chan struct{})
+	unrecorded := w.recordRules(c) // first, because refuse needs the rules that it takes over
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
@@ -148,8 +152,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		w.lines.Wake()
 	}
-	err := history.ErrNotWriter
-	if c != nil && len(ops) > 0 {
+	err := cmp.Or(unrecorded, history.ErrNotWriter)
+	if c != nil && len(ops) > 0 && unrecorded == nil {
 		ops, err = w.withFacts(c, ops)
 	}
 	if err != nil {

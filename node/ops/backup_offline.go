@@ -26,6 +26,41 @@ type BackupInfo struct {
 	GroupRules   int       `json:"group_rules"`
 	StoreBytes   int64     `json:"store_bytes"`
 	Database     bool      `json:"database"` // the conversations are in a database, and not in the backup
+	// LacksMessages says that the cluster had a store of conversations, which is not in the backup.
+	LacksMessages bool `json:"lacks_messages"`
+}
+
+// Lack says why a backup lacks its messages and what to do, or returns "".
+func (b BackupInfo) Lack() string {
+	switch {
+	case !b.LacksMessages:
+		return ""
+	case b.Database:
+		return "the stored conversations are not in this file: back up their database with its own tools, for example pg_dump. " +
+			"After a restore, the nodes need --store to find them"
+	}
+	return "the stored conversations are not in this file, because a node with a mistaken --store made it: use another backup"
+}
+
+func (h *backupHead) info() BackupInfo {
+	info := BackupInfo{
+		Cluster: fmt.Sprintf("%016x", h.Cluster), FeatureLevel: h.FeatureLevel,
+		APIKeys: len(h.APIKeys), Bans: len(h.Bans), BlockLists: len(h.Blocks), GroupRules: len(h.GroupRules),
+		StoreBytes: h.Conversations, Database: h.Settings.Database, LacksMessages: h.lacksMessages(),
+	}
+	if h.MadeUnix != 0 {
+		info.Made = time.Unix(h.MadeUnix, 0).UTC()
+	}
+	return info
+}
+
+// DescribeBackup is CheckBackup for the beginning of a backup. It does not read the conversations.
+func DescribeBackup(r io.Reader) (BackupInfo, error) {
+	h, err := readHead(r)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	return h.info(), nil
 }
 
 // CheckBackup reads a backup to its end, and verifies its checksums. The error for a backup of a later
@@ -35,14 +70,7 @@ func CheckBackup(r io.Reader) (BackupInfo, error) {
 	if err != nil {
 		return BackupInfo{}, err
 	}
-	info := BackupInfo{
-		Cluster: fmt.Sprintf("%016x", h.Cluster), FeatureLevel: h.FeatureLevel,
-		APIKeys: len(h.APIKeys), Bans: len(h.Bans), BlockLists: len(h.Blocks), GroupRules: len(h.GroupRules),
-		StoreBytes: h.Conversations, Database: h.Settings.Database,
-	}
-	if h.MadeUnix != 0 {
-		info.Made = time.Unix(h.MadeUnix, 0).UTC()
-	}
+	info := h.info()
 	if h.Conversations > 0 {
 		err = checkConversations(r, h.Conversations)
 	}

@@ -119,6 +119,7 @@ func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
 	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
 	}
+	defer o.Keeper.AwaitRecord(ctx) // after the fence, which must not wait for the database
 	if rule.Clear&raftfsm.GroupAccess == 0 {
 		return o.fence(ctx, nil)
 	}

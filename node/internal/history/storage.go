@@ -62,6 +62,8 @@ type Writing interface {
 	IdleSenders(ctx context.Context, now time.Time, from uint64) (IdleSenders, error)
 	// BuildIndexes brings the store to Format7, and indexes what it had before. Other ops continue meanwhile.
 	BuildIndexes(ctx context.Context) error
+	// Record writes the notes of RecordNotes, all or none. Only a store that outlives its cluster has to.
+	Record([]Note) error
 }
 
 // Upgrading is the part of a Storage that brings it to Format3.

@@ -1,0 +1,2 @@
+// Package restoretest has the tests of clusters that come back from a backup.
+package restoretest

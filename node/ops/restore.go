@@ -1,0 +1,269 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/clock"
+	"imroute/node/internal/access"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/ledger"
+	"imroute/raftfsm"
+)
+
+// Restore brings a backup into this cluster. Its private groups are closed before its conversations take effect.
+// Their writer checks them completely, and takes all or none. The rest of the table follows.
+func (o *Ops) Restore(ctx context.Context, backup io.Reader, replace bool) error {
+	return o.RestoreAfter(ctx, backup, replace, func() error { return nil })
+}
+
+// RestoreAfter is Restore. It calls begin after the checks of the cluster, and before the first change.
+func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, begin func() error) error {
+	h, err := readHead(backup)
+	if err != nil {
+		return err
+	}
+	saved := access.NewSavedRules(h.GroupRules)
+	if err := o.mayRestore(ctx, h, saved, replace); err != nil {
+		return err
+	}
+	if err := begin(); err != nil {
+		return err
+	}
+	if h.lacksMessages() {
+		o.Log.Warn("the backup that is being restored lacks the stored conversations", "hint", h.info().Lack())
+	}
+	if h.Conversations > 0 {
+		var unclosed error // the writer would only report an incomplete backup
+		held := holdEnd(backup, h.Conversations, func() error { unclosed = o.closeGroups(ctx, saved); return unclosed })
+		if err := o.restoreConversations(ctx, held, h.Conversations); err != nil {
+			return cmp.Or(unclosed, err)
+		}
+	}
+	if replace && h.Cluster == o.Table.ClusterID() { // this cluster still has its keys and bans
+		if err := o.closeGroups(ctx, saved); err != nil {
+			return err
+		}
+		return o.fenceRestore(ctx)
+	}
+	// The caller may go now. Half a restored table would help nobody.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreWait)
+	defer cancel()
+	if err := o.restoreTable(ctx, h, saved); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
+			WithHint("run the command again, with --replace")
+	}
+	return o.fenceRestore(ctx)
+}
+
+// closeGroups returns once the groups that are private in a backup are private on all nodes.
+func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules) error {
+	if err := o.fresh(ctx, "which groups are private"); err != nil {
+		return err
+	}
+	changes := saved.AccessChanges(o.Table.GroupRules())
+	if err := o.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
+		return err
+	}
+	return o.fence(ctx, nil)
+}
+
+// restoreConversations checks the outcome after an error. Followers answer no heartbeat while they
+// install a large backup, so the writer loses its leadership although the backup takes effect.
+func (o *Ops) restoreConversations(ctx context.Context, backup io.Reader, size int64) error {
+	before, err := o.storeLife(ctx, historyWait)
+	if err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "no node writes to the stored conversations, and nothing was changed: %v", err)
+	}
+	if o.Stored != nil {
+		defer o.Stored.AnnounceRestore() // also if the outcome is unknown
+	}
+	if err = o.Keeper.Restore(ctx, backup, size); err == nil {
+		return nil
+	}
+	if why, told := errors.AsType[*wire.Error](err); told && why.Code != wire.Unknown {
+		return err // nothing was changed
+	}
+	if now, err := o.storeLife(ctx, restoreWait); err == nil && now > before {
+		return nil
+	}
+	return &admin.Error{
+		Code: wire.Unknown, Hint: "run the command again, with --replace",
+		Text: "the conversations may be restored, but keys and bans are not: " + err.Error(),
+	}
+}
+
+// storeLife waits until a majority follows a writer, and returns a number that each restore raises.
+func (o *Ops) storeLife(ctx context.Context, wait time.Duration) (history.At, error) {
+	if _, err := o.Keeper.DoAll(ctx, wait, history.Renewal{}.Op()); err != nil { // it changes nothing
+		return 0, err
+	}
+	r, err := o.askHistory(ctx, history.RulesQuery{})
+	if r.Life != 0 {
+		return r.Life, err
+	}
+	// A store without lives has generations. Its next message would reach that of the table.
+	return history.At(max(wire.Epoch(r.At).Generation(), o.Table.Generation())), err
+}
+
+// restoreWait limits how long settings, keys and bans take.
+const restoreWait = 2 * time.Minute
+
+func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedRules, replace bool) error {
+	if err := o.fresh(ctx, "whether this cluster is empty"); err != nil {
+		return err
+	}
+	needs := max(raftfsm.BackupFeatureLevel, h.FeatureLevel)
+	if h.Settings.Inherited != (raftfsm.Inherited{}) {
+		needs = max(needs, raftfsm.RevisionFeatureLevel)
+	}
+	if h.Conversations > 0 && o.Keeper.InDatabase() {
+		needs = max(needs, raftfsm.DeliveryFeatureLevel)
+	}
+	if level := o.Table.FeatureLevel(); level < needs {
+		return admin.Errorf(admin.StatusConflict, "this cluster cannot restore backups of feature level %d yet: it has agreed on %d", needs, level).
+			WithHint("once all nodes run this version, run `imctl cluster upgrade`")
+	}
+	if replace {
+		return nil
+	}
+	var has []string
+	if len(o.Table.APIKeys()) > 0 {
+		has = append(has, "API keys")
+	}
+	if len(o.Table.Bans()) > 0 {
+		has = append(has, "bans")
+	}
+	if o.Table.HasBlocks() {
+		has = append(has, "blocks")
+	}
+	if own, err := o.hasOwnRules(ctx, h, saved); err != nil {
+		return err
+	} else if own {
+		has = append(has, "rules for groups")
+	}
+	if h.Conversations > 0 {
+		changes, sessions, err := o.storeHas(ctx)
+		if err != nil {
+			return err
+		}
+		if changes {
+			has = append(has, "stored conversations")
+		}
+		if sessions {
+			has = append(has, "stored sessions or retained messages")
+		}
+	}
+	if len(has) == 0 {
+		return nil
+	}
+	return admin.Errorf(admin.StatusConflict, "this cluster is not empty: it has %s", strings.Join(has, " and ")).
+		WithHint("restore into a new cluster, whose nodes start with empty data folders. To replace what this one has, or to repeat an interrupted restore, add --replace")
+}
+
+// hasOwnRules reports whether somebody has set rules for groups in this cluster. It leaves out those that came
+// with the database, and those of an attempt to restore this backup that failed after closeGroups.
+func (o *Ops) hasOwnRules(ctx context.Context, h *backupHead, saved access.SavedRules) (bool, error) {
+	resumes := h.Conversations > 0 && h.Cluster != o.Table.ClusterID()
+	for r := range o.Table.GroupRules().All() {
+		if name := (raftfsm.GroupRule{Tenant: r.Tenant, Group: r.Group}); !resumes || r.Flags != saved[name]&raftfsm.GroupAccess {
+			inherited, err := o.Keeper.InheritsRules(ctx)
+			return !inherited, err
+		}
+	}
+	return false, nil
+}
+
+// storeHas tells what a restore would replace. A database may be full although the cluster is new, so it must
+// answer.
+func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) {
+	if o.Keeper.InDatabase() {
+		r, err := o.askHistory(ctx, history.FeedQuery{AllTenants: true, Limit: 1})
+		var st ledger.Stats
+		if err == nil && o.Stored != nil {
+			st, err = o.Stored.Stats(ctx)
+		}
+		if err != nil {
+			return false, false, err
+		}
+		changes, sessions = len(r.Changes) > 0 || r.More, st.Sessions > 0 || st.Retained > 0
+	}
+	for _, c := range o.Keeper.Nodes(ctx) {
+		changes, sessions = changes || c.Changes > 0, sessions || c.Sessions
+	}
+	return changes, sessions, nil
+}
+
+// restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be
+// repeated.
+func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules) error {
+	// First, so that private groups are open for as short a time as possible.
+	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules())...); err != nil {
+		return err
+	}
+	up := o.upNodes()
+	if h.Cluster != o.Table.ClusterID() {
+		if err := o.newGeneration(ctx, h); err != nil {
+			return err
+		}
+	}
+	s := h.Settings
+	commands := []*raftfsm.Command{{Kind: raftfsm.KindSetSettings, Inherited: s.Inherited, Settings: raftfsm.SettingsChange{
+		Duplicate: &s.Duplicate, Voters: &s.Voters, OnePerClass: &s.OnePerClass, LoginKeys: h.LoginKeys[:min(len(h.LoginKeys), raftfsm.MaxNodes)],
+	}}}
+	for _, k := range h.APIKeys {
+		commands = append(commands, newKeyCommand(k))
+	}
+	for _, b := range h.Bans {
+		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b})
+	}
+	for part := range raftfsm.SplitBlockLists(h.Blocks) {
+		commands = append(commands, &raftfsm.Command{Kind: raftfsm.KindBlock, Blocks: part})
+	}
+	g, gctx := errgroup.WithContext(ctx)
+	g.SetLimit(64)
+	for _, c := range commands {
+		g.Go(func() error { _, err := o.propose(gctx, c); return err })
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	for _, n := range up { // each begins its next incarnation
+		for now, member := n, true; member && now.State == raftfsm.Down && clock.Sleep(ctx, poll); {
+			now, member = o.Table.Node(n.ID)
+		}
+	}
+	return nil
+}
+
+// newGeneration makes epochs and message numbers higher than all that the lost cluster gave out,
+// also after the backup. Programs and devices remember them.
+func (o *Ops) newGeneration(ctx context.Context, h *backupHead) error {
+	written, err := o.Keeper.DatabaseGeneration(ctx)
+	if err != nil {
+		return err
+	}
+	want := int(h.Generation) + raftfsm.RestoredGeneration
+	if written > o.Table.Generation() { // by a cluster that was restored before
+		want = max(want, int(written)+1)
+	}
+	if next := uint16(min(want, math.MaxUint16)); next > o.Table.Generation() {
+		if _, err := o.propose(ctx, o.Table.Recovery(next, o.now())); err != nil {
+			return err
+		}
+	}
+	if h.Conversations == 0 && !o.Keeper.InDatabase() {
+		return nil
+	}
+	_, err = o.Keeper.DoAll(ctx, restoreWait, history.Renewal{Recoveries: o.Table.Generation()}.Op())
+	return err
+}
