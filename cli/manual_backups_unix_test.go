@@ -4,15 +4,21 @@ package cli
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"imroute/cli/clitest"
 	"imroute/cli/internal/s3test"
+	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
 
@@ -23,6 +29,7 @@ type site struct {
 	env   []string
 	nodes []*exec.Cmd
 	first string // mesh address of the founder
+	mqtt  string // where the next founder takes anonymous MQTT clients; may be empty
 }
 
 func (s *site) command(script string) *exec.Cmd {
@@ -55,11 +62,14 @@ func (s *site) start(name, command string) {
 	}
 	if len(s.nodes) == 0 {
 		config += "bootstrap: true\nlease: 10s\n"
+		if s.mqtt != "" {
+			config += "mqtt-anonymous: true\nmqtt: " + s.mqtt + "\n"
+		}
 	} else {
 		config += "join-wait: 3m\njoin: " + s.first + "\ntoken: " + s.until("imctl cluster token create 2>/dev/null", `^\S+`)
 	}
 	var log clitest.Buffer
-	const script = "mkdir %s; cd %[1]s; cp ../backup.pub .; echo '%s' > imroute.yaml; exec %s"
+	const script = "mkdir %s; cd %[1]s; cp ../backup.pub ../backup.key .; echo '%s' > imroute.yaml; exec %s"
 	cmd := s.command(fmt.Sprintf(script, name, config, command))
 	cmd.Stdout, cmd.Stderr = &log, &log
 	if err := cmd.Start(); err != nil {
@@ -94,6 +104,30 @@ func (s *site) restore(script string) {
 	}
 }
 
+// reconnect logs in with MQTT again and again, until the test ends. It counts the logins that succeed.
+func reconnect(t *testing.T, addr, id string) *atomic.Int64 {
+	hello := append([]byte{0x10, byte(12 + len(id)), 0, 4, 'M', 'Q', 'T', 'T', 4, 2, 0, 0, 0, byte(len(id))}, id...)
+	var logins atomic.Int64
+	var device sync.WaitGroup
+	t.Cleanup(device.Wait)
+	device.Go(func() {
+		for pause := time.Tick(50 * time.Millisecond); t.Context().Err() == nil; <-pause {
+			conn, err := net.Dial("tcp", addr)
+			if err != nil {
+				continue
+			}
+			_ = conn.SetDeadline(time.Now().Add(wait.Patience))
+			answer := make([]byte, 4)
+			_, _ = conn.Write(hello) // the read fails too
+			if _, err := io.ReadFull(conn, answer); err == nil && answer[3] == 0 {
+				logins.Add(1)
+			}
+			_ = conn.Close()
+		}
+	})
+	return &logins
+}
+
 func TestComeBackFromS3(t *testing.T) {
 	s := &site{t: t, dir: t.TempDir()}
 	s.env = []string{"PATH=" + os.Getenv("PATH"), "IMCTL_CONTEXT=" + filepath.Join(s.dir, "context.json")}
@@ -103,12 +137,14 @@ func TestComeBackFromS3(t *testing.T) {
 	}
 	defer s.killAll()
 	guide := blocks(t, "operate/backups.md", "sh")
-	keygen, start, list, restore := guide[0], strings.TrimSpace(guide[1]), guide[2], guide[3]
+	keygen, start, list := guide[0], strings.TrimSpace(guide[1]), guide[2]
+	comeBack, restore := strings.TrimSpace(guide[3]), guide[4]
 	const send, history = "imctl client send --as alice --to bob --keep ", "imctl history bob --with alice"
 
 	s.until(keygen+"\nimctl backup keygen wrong.key", "^age1")
 	s.start("a1", "imctl node start --config imroute.yaml") // so that the first backup has the message
 	s.until(send+"precious", "")
+	s.until("imctl route ban mqtt~~eve", "")
 	s.start("a2", start)
 	s.start("a3", start)
 	backup := s.until(list, `s3://\S+\.age`)
@@ -126,10 +162,20 @@ func TestComeBackFromS3(t *testing.T) {
 	s.until(fingerprint, before)
 	s.until("rm -r a1 a2 a3", "")
 
+	s.mqtt = ports.Free(t)
+	banned, meter := reconnect(t, s.mqtt, "eve"), reconnect(t, s.mqtt, "meter")
 	for _, name := range []string{"b1", "b2", "b3"} {
-		s.start(name, start+" --backup-keep 1")
+		s.start(name, comeBack)
 	}
 	s.until("imctl cluster health", "may fail: 1")
+	s.until(history, "alice: precious")
+	if wait.Until(t, "a device logs in", func() bool { return meter.Load() > 0 }); banned.Load() > 0 {
+		t.Error("a banned device has logged in")
+	}
+	s.killAll()
+
+	s.mqtt = ""
+	s.start("c1", start+" --backup-keep 1")
 	s.until(list, s.until("imctl cluster status", `cluster: +(\w+)`)) // the empty cluster has made a backup
 	s.until(`! imctl cluster restore "$BACKUP" --identity wrong.key`, "wrong key")
 	s.until(`! imctl cluster restore "$BACKUP"`, "is encrypted")

@@ -19,7 +19,17 @@ type Backups struct {
 	To    BackupPlace   // default: this node makes no backups
 	Every time.Duration // default 24 h; at least a minute
 	Keep  int           // how many of this cluster's backups the place keeps; default 7
+
+	KeepAll bool // no backup is deleted, whatever Keep says
+	// Recipients names the public keys to which the place encrypts backups. The node only compares it with that of
+	// other nodes, and advises encryption if it is empty.
+	Recipients string
 }
+
+const (
+	defaultBackupEvery = 24 * time.Hour
+	defaultBackupKeep  = 7
+)
 
 // BackupPlace stores backups. The id of its cluster and a time in whole seconds identify each one. A node
 // makes one call at a time.
@@ -34,7 +44,7 @@ type BackupPlace interface {
 
 func (b Backups) validate() error {
 	switch {
-	case b.To == nil && (b.Every != 0 || b.Keep != 0):
+	case b.To == nil && (b.Every != 0 || b.Keep != 0 || b.KeepAll):
 		return errors.New("backups need a place: set Backups.To")
 	case b.Every != 0 && b.Every < time.Minute:
 		return fmt.Errorf("backup-every is %v: want at least 1m", b.Every)
@@ -46,21 +56,21 @@ func (b Backups) validate() error {
 
 // newBackups needs n.ops.
 func (n *Node) newBackups() *autobackup.Scheduler {
-	if n.cfg.Backups.To != nil && n.cfg.Store != "" {
-		n.log.Warn("automatic backups lack the stored conversations: back up their database with its own tools")
-	}
 	return autobackup.New(autobackup.Config{
 		Place: n.cfg.Backups.To,
-		Every: cmp.Or(n.cfg.Backups.Every, 24*time.Hour),
-		Keep:  cmp.Or(n.cfg.Backups.Keep, 7),
+		Every: cmp.Or(n.cfg.Backups.Every, defaultBackupEvery),
+		Keep:  cmp.Or(n.cfg.Backups.Keep, defaultBackupKeep),
+
+		KeepAll: n.cfg.Backups.KeepAll, InDatabase: n.cfg.Store != "", Folder: n.dir, Recovery: n.lineage.Generation(),
 
 		Self: n.id, Name: n.name, Cluster: n.ClusterID(), Log: n.log.With("part", "backup"),
 
 		Now:        n.wall.Now,
-		Ready:      func() bool { return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 },
+		Ready:      func() bool { return n.wall.Settled() && n.lease.Left(clock.Now()) > 0 && !n.restore.Pending() },
 		Generation: n.fsm.Generation,
 		Peers:      n.backupPeers,
 		Backup:     n.ops.Backup,
+		Hints:      n.cfg.BackupHints,
 		Exchange: func(ctx context.Context, to wire.NodeID, own autobackup.Report) (r autobackup.Report, err error) {
 			err = n.quorum.Ask(ctx, to, wire.CallBackups, &own, &r)
 			return r, err

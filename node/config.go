@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net"
 	"reflect"
 	"strings"
@@ -155,6 +158,12 @@ type Config struct {
 	StoreMax uint64
 
 	Backups Backups // default: none
+	// BackupHints returns why the backups may not be what the operator meant, for the cluster's health. It must
+	// not block, and may be nil.
+	BackupHints func() []string
+	// RestoreFrom opens the backup that a new cluster restores before it admits clients or other nodes. Only the
+	// founder calls it, once for each attempt, and no longer after a success. An error ends the node. Nil: none.
+	RestoreFrom func(context.Context, *slog.Logger) (io.ReadCloser, error)
 
 	// For tests: the feature level that this node claims, and how long certificates are valid.
 	FeatureLevel uint32        // default raftfsm.MaxFeatureLevel

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/settings"
 )
 
 // refresh calls Refresh of the quorum client. Parts that are made before that client can use it.
@@ -26,4 +27,5 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallMoving, wire.Answer(n.moves.Handle))
 	n.ops.Register()
 	n.mesh.Handle(wire.CallBackups, wire.Answer(n.backups.Answer))
+	handle(wire.CallSettings, wire.Answer(settings.New(n.cfg.comparedFlags()).Answer))
 }

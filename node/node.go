@@ -28,6 +28,7 @@ import (
 	"imroute/node/internal/access/hook"
 	"imroute/node/internal/access/revocation"
 	"imroute/node/internal/api/autobackup"
+	"imroute/node/internal/api/firstrestore"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history/lastseen"
@@ -75,6 +76,7 @@ type Node struct {
 	gateway  *gateway.Gateway
 	ops      *ops.Ops
 	backups  *autobackup.Scheduler
+	restore  *firstrestore.Gate
 	admin    *server.Server
 	lead     *lead.Leader
 	quorum   *quorum.Client
@@ -194,7 +196,13 @@ func (n *Node) Open(ctx context.Context) (err error) {
 		Ending: func(e *raftfsm.Ending) { n.router.Ending(e) },
 	})
 	n.log = guard.Named(n.log, n.id, n.nameOf)
+	if err := firstrestore.Prepare(n.dir, n.cfg.RestoreFrom); err != nil {
+		return err
+	}
 	if err := n.becomeMember(ctx); err != nil {
+		return err
+	}
+	if n.restore, err = n.newRestoreGate(); err != nil {
 		return err
 	}
 	n.attachClock(lastRun)
@@ -240,10 +248,8 @@ func (n *Node) makeParts() (err error) {
 		},
 		Judge:   func(theirs mesh.Standing) error { return n.own.CheckBoot(theirs.Seen) },
 		Members: n.self.Peers.Addr, Alternatives: n.self.Peers.Alternatives, Elsewhere: n.self.Peers.Found,
-		Refused: func(id wire.NodeID) { n.member.Refused(id) },
-		Join: func(ctx context.Context, q *mesh.JoinRequest, remote net.Addr) (*mesh.JoinReply, error) {
-			return n.member.AdmitJoiner(ctx, q, remote)
-		},
+		Refused:   func(id wire.NodeID) { n.member.Refused(id) },
+		Join:      n.admitJoiner,
 		Succeeded: func(ctx context.Context, id wire.NodeID, notice []byte) { n.notices.Succeeded(ctx, id, notice) },
 		Stream:    func(_ wire.NodeID, req []byte) (func(net.Conn), error) { return n.program.Take(req) },
 		GuestKey:  n.self.GuestKey, Guest: n.admitGuest,
@@ -344,7 +350,7 @@ func (n *Node) run() {
 		}
 	})
 	for _, run := range []func(context.Context){
-		n.removals.Run, n.wall.Run, n.backups.Run,
+		n.removals.Run, n.wall.Run, n.backups.Run, n.runRestore,
 		n.trace.Spans.Run, n.lead.Run, n.member.Run, n.ops.Run, n.runGuard, n.files.Run, n.program.Run,
 	} {
 		n.group.Go(func() { run(n.ctx) })

@@ -81,16 +81,11 @@ func (h ownerHost) Begin(l *own.Life) error {
 }
 
 func (h ownerHost) End() {
-	h.n.member.Leased(false)
+	h.n.restore.Leased(false)
 	h.n.present.Store(nil)
 }
 
-func (h ownerHost) Admit(admit bool) {
-	h.n.member.Leased(admit)
-	if admit {
-		h.n.becameReady()
-	}
-}
+func (h ownerHost) Admit(admit bool) { h.n.restore.Leased(admit) }
 
 func (h ownerHost) Wake()                   { h.n.gateway.Wake() }
 func (h ownerHost) CloseAll(code wire.Code) { h.n.gateway.CloseAll(code) }

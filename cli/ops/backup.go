@@ -61,6 +61,7 @@ database: back them up with its own tools, for example pg_dump.`,
 	flagkind.Folder(c.Flags(), &o.data, "data", "", "back up the data folder of a stopped node instead of a running cluster")
 	flagkind.Names(c.Flags(), &o.encryptTo, "encrypt-to", backups.EncryptUsage)
 	s3Flags(a, c.Flags(), &o.s3)
+	flagkind.Text(c.Flags(), &o.s3.Encryption, "s3-encryption", "", backups.EncryptionUsage)
 	return c
 }
 
@@ -153,19 +154,21 @@ func (o *backupOptions) write(ctx context.Context, backup io.Reader, size int64)
 		return o.place.Put(ctx, o.name, io.TeeReader(sealed, &written), size)
 	})
 	meter.end()
-	inDatabase := o.database || info.Database
+	if o.database && info.StoreBytes == 0 && !info.LacksMessages { // an older node may not have noted it
+		info.Database, info.LacksMessages = true, true
+	}
 	switch {
 	case err != nil && o.place == nil:
 		return kit.Fail("backup", "discard the output, and run the command again", "the backup is incomplete: %v", err)
 	case err != nil:
 		return kit.Fail("backup", "run the command again", "the backup is incomplete, and was not kept: %v", err)
-	case inDatabase:
-		o.Note("the stored conversations are not in this file: back up their database with its own tools, for example pg_dump")
+	case info.LacksMessages:
+		o.Note("%s", info.Lack())
 	}
 	if o.place == nil {
 		return nil
 	}
-	return o.Answer(map[string]any{"file": fullName(o.file), "bytes": written, "conversations": !inDatabase}, func() {
+	return o.Answer(map[string]any{"file": fullName(o.file), "bytes": written, "conversations": !info.LacksMessages}, func() {
 		o.Printf("%s: %s\n", o.file, bytesText(uint64(written)))
 	})
 }

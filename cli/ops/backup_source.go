@@ -28,6 +28,7 @@ func fullName(file string) string {
 func s3Flags(a *kit.App, f *pflag.FlagSet, o *backups.Options) {
 	o.Env = a.Env
 	flagkind.Text(f, &o.Endpoint, "s3-endpoint", "", backups.EndpointUsage)
+	flagkind.Text(f, &o.Addressing, "s3-addressing", "", backups.AddressingUsage)
 }
 
 // backupSource reads a backup from a file, the standard input or S3.

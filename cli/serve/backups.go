@@ -1,17 +1,45 @@
 package serve
 
-import "imroute/node"
+import (
+	"fmt"
+	"slices"
+
+	"imroute/node"
+)
 
 // planBackups checks the flags for backups. A place that is out of reach must not keep the node from
 // starting, so the cluster's health reports that.
 func (o *startOptions) planBackups() error {
-	if err := o.backup.Check(); err != nil || o.backup.To == "" {
+	b := &o.backup
+	if err := b.Check(); err != nil {
 		return err
 	}
-	archive, err := o.backup.Archive(o.Env, o.Data)
+	if b.RestoreFrom != "" {
+		source, err := b.Source(o.Env)
+		if err != nil {
+			return err
+		}
+		o.RestoreFrom = source.Open
+	}
+	var hints []string
+	switch {
+	case b.To == "" && o.sources.mentions("backup-to"):
+		hints = []string{"--backup-to is empty in the file or the environment, so the node makes no backups: set its variable, or remove the setting"}
+	case b.To != "" && len(b.EncryptTo) == 0 && o.sources.mentions("backup-encrypt-to"):
+		hints = []string{"--backup-encrypt-to is empty in the file or the environment, so backups are not encrypted: set its variable, or remove the setting"}
+	}
+	o.BackupHints = func() []string { return hints }
+	if b.To == "" {
+		return nil
+	}
+	archive, err := b.Archive(o.Env, o.Data)
 	if err != nil {
 		return err
 	}
-	o.Backups = node.Backups{To: archive, Every: o.backup.Every, Keep: o.backup.Keep}
+	o.Backups = node.Backups{To: archive, Every: b.Every, Keep: b.Keep, KeepAll: b.KeepAll}
+	for _, key := range archive.Recipients {
+		o.Backups.Recipients += fmt.Sprintln(key)
+	}
+	o.BackupHints = func() []string { return slices.Concat(hints, archive.Hints()) }
 	return nil
 }

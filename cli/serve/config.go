@@ -87,6 +87,7 @@ func (s *sources) applyKey(key string, n *yaml.Node) error {
 		}
 		return fmt.Errorf("unknown key %q", key)
 	}
+	s.keys[key] = true
 	if err := s.applyValue(flag, n); err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}

@@ -17,7 +17,7 @@ var flagGroups = []help.Group{
 	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user"},
 	{Title: "MQTT", Names: "mqtt mqtt-*"},
 	{Title: "Stored messages", Names: "store* last-seen"},
-	{Title: "Backups", Names: "backup-*"},
+	{Title: "Backups", Names: "backup-* restore-*"},
 	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* friends-* no-client-*"},
 	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-*"},
 	{Title: "Logs", Names: "log-* audit-log"},

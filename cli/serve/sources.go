@@ -23,10 +23,11 @@ type sources struct {
 	taken map[string]bool   // settings that a stronger source has given
 	lines []string          // of the configuration file
 	files map[string]string // by flag: the file from which a variable with _FILE has given its value
+	keys  map[string]bool   // of the configuration file
 }
 
 func newSources(flags *pflag.FlagSet, env func(string) (string, bool)) *sources {
-	s := &sources{flags: flags, env: env, taken: map[string]bool{}, files: map[string]string{}}
+	s := &sources{flags: flags, env: env, taken: map[string]bool{}, files: map[string]string{}, keys: map[string]bool{}}
 	flags.VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			s.taken[flagkind.Setting(f)] = true
@@ -37,6 +38,12 @@ func newSources(flags *pflag.FlagSet, env func(string) (string, bool)) *sources 
 
 // overridden reports whether a stronger source has given the setting of a flag.
 func (s *sources) overridden(f *pflag.Flag) bool { return s.taken[flagkind.Setting(f)] }
+
+// mentions reports whether the file or the environment names a flag, even with an empty value.
+func (s *sources) mentions(flag string) bool {
+	_, set := s.env(variableOf(flag))
+	return set || s.keys[flag]
+}
 
 // set gives a flag the value that text has on the command line. It does not call FlagSet.Set,
 // because the flag must not count as given there.

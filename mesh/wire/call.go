@@ -64,6 +64,9 @@ const (
 
 	// Older nodes make no backups by themselves, so this needs no feature level.
 	CallBackups CallKind = 63 // node → node: this is the state of my backups; what is yours?
+
+	// Older nodes refuse this, and are left out of the comparison.
+	CallSettings CallKind = 80 // node → node: which rules do your flags give you?
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

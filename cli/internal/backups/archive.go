@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"filippo.io/age"
@@ -19,6 +20,16 @@ import (
 type Archive struct {
 	Place      Place
 	Recipients []age.Recipient // none: backups are not encrypted
+
+	hint atomic.Pointer[string] // of the last List, because health must not wait for a disk
+}
+
+// Hints says why the place is probably not what the operator meant.
+func (a *Archive) Hints() []string {
+	if hint := a.hint.Load(); hint != nil && *hint != "" {
+		return []string{*hint}
+	}
+	return nil
 }
 
 func (a *Archive) List(ctx context.Context, cluster string) ([]time.Time, error) {
@@ -27,6 +38,7 @@ func (a *Archive) List(ctx context.Context, cluster string) ([]time.Time, error)
 			if err := os.MkdirAll(folder.Dir, 0o700); err != nil {
 				return nil, err
 			}
+			a.hint.Store(new(folder.hint()))
 		}
 		entries, err := List(ctx, a.Place, cluster)
 		for _, e := range entries {
@@ -46,29 +58,27 @@ func (a *Archive) Save(ctx context.Context, cluster string, at time.Time, backup
 		if err != nil {
 			return err
 		}
-		if err := a.compare(ctx, name, sent.Sum(nil)); err != nil {
+		switch stored, err := a.readBack(ctx, name); {
+		case err != nil: // the file may be whole, so it stays
+			return fmt.Errorf("the backup was written, but cannot be read back: %w", err)
+		case !bytes.Equal(stored, sent.Sum(nil)):
 			_ = a.Place.Remove(ctx, name) // it must not count among those to keep
-			return fmt.Errorf("the backup failed its check: %w", err)
+			return fmt.Errorf("the backup failed its check: %s differs from what was written", a.Place.Path(name))
 		}
 		return nil
 	})
 }
 
-// compare reads a backup back. That needs no private key, and Seal has checked the content.
-func (a *Archive) compare(ctx context.Context, name string, sent []byte) error {
+// readBack returns the hash of a stored backup. That needs no private key, and Seal has checked the content.
+func (a *Archive) readBack(ctx context.Context, name string) ([]byte, error) {
 	content, _, err := a.Place.Get(ctx, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer content.Close()
 	stored := sha256.New()
-	if _, err := io.Copy(stored, content); err != nil {
-		return fmt.Errorf("%s: %w", a.Place.Path(name), err)
-	}
-	if !bytes.Equal(stored.Sum(nil), sent) {
-		return fmt.Errorf("%s differs from what was written", a.Place.Path(name))
-	}
-	return nil
+	_, err = io.Copy(stored, content)
+	return stored.Sum(nil), err
 }
 
 func (a *Archive) Remove(ctx context.Context, cluster string, at time.Time) error {

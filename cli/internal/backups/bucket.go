@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+	sse "github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -25,6 +25,9 @@ type bucket struct {
 	transport *http.Transport
 	name      string
 	prefix    string // empty, or ends in a slash
+
+	credentials *credentialChain
+	encryption  sse.ServerSide // nil: as the bucket says
 }
 
 func openBucket(place string, o Options) (Place, error) {
@@ -33,8 +36,7 @@ func openBucket(place string, o Options) (Place, error) {
 		return nil, err
 	}
 	b := &bucket{name: name, prefix: prefix}
-	b.client, b.transport, err = newClient(o)
-	return b, err
+	return b, b.connect(o)
 }
 
 func parseS3(place string) (name, prefix string, err error) {
@@ -64,36 +66,6 @@ func OpenObject(path string, o Options) (_ Place, name string, _ error) {
 func (b *bucket) Path(name string) string { return s3Scheme + b.name + "/" + b.prefix + name }
 
 func (b *bucket) Close() { b.transport.CloseIdleConnections() }
-
-// An upload has one part in memory. S3 allows 10,000 parts, of which some remain for a wrong estimate.
-const (
-	minPart      = 8 << 20
-	plannedParts = 9000
-)
-
-func (b *bucket) Put(ctx context.Context, name string, content io.Reader, size int64) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, strictReader{content}, -1, minio.PutObjectOptions{
-		PartSize:       uint64(max(minPart, size/plannedParts)),
-		SendContentMd5: true,
-	})
-	return b.explain(name, err)
-}
-
-// strictReader wraps io.ErrUnexpectedEOF, which the client would take for the end of a complete upload.
-type strictReader struct{ io.Reader }
-
-func (r strictReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = fmt.Errorf("the backup was cut off: %w", err)
-	}
-	return n, err
-}
-
-func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, int64, error) {
-	content, info, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	return content, info.Size, b.explain(name, err)
-}
 
 func (b *bucket) Remove(ctx context.Context, name string) error {
 	return b.explain(name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
@@ -126,12 +98,21 @@ var remedies = map[string]string{
 	"AccessDenied":          "check that AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY are set, and their permissions",
 	"NoSuchBucket":          "create the bucket, or check the endpoint",
 	"RequestTimeTooSkewed":  "check this machine's clock",
+
+	"PathStyleDomainForbidden":   addressByHost,
+	"SecondLevelDomainForbidden": addressByHost,
+	"InvalidPathAccess":          addressByHost,
 }
+
+const addressByHost = "give --s3-addressing host, or --backup-s3-addressing host for a node"
 
 // explain returns nil for nil.
 func (b *bucket) explain(name string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if why := b.credentials.lacking.Load(); why != nil && minio.ToErrorResponse(err).StatusCode == http.StatusForbidden {
+		return fmt.Errorf("%s: %w (the request had no credentials: %s)", b.Path(name), err, *why)
 	}
 	if remedy := remedies[minio.ToErrorResponse(err).Code]; remedy != "" {
 		return fmt.Errorf("%s: %w (%s)", b.Path(name), err, remedy)

@@ -14,7 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
-	"github.com/minio/minio-go/v7/pkg/s3utils"
+	sse "github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"imroute/cli/kit"
 )
@@ -27,26 +27,68 @@ func (o Options) env(names ...string) (value string) {
 	return value
 }
 
-func newClient(o Options) (*minio.Client, *http.Transport, error) {
-	endpoint, err := parseEndpoint(cmp.Or(o.Endpoint, o.env("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
+var addressings = map[string]minio.BucketLookupType{
+	"": minio.BucketLookupAuto, "auto": minio.BucketLookupAuto, "path": minio.BucketLookupPath, "host": minio.BucketLookupDNS,
+}
+
+// connect makes the client. It sends no request.
+func (b *bucket) connect(o Options) error {
+	given := cmp.Or(o.Endpoint, o.env("AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"))
+	endpoint, err := parseEndpoint(cmp.Or(given, "s3.amazonaws.com"))
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
-	providers, err := o.credentialProviders(endpoint)
-	if err != nil {
-		return nil, nil, err
+	lookup, known := addressings[o.Addressing]
+	switch {
+	case !known:
+		return fmt.Errorf("the S3 addressing is %q: want auto, path or host", o.Addressing)
+	case lookup == minio.BucketLookupDNS && net.ParseIP(endpoint.Hostname()) != nil:
+		return errors.New("the S3 addressing host needs an endpoint with a name, not an IP address")
 	}
-	transport, err := newTransport(o.env("AWS_CA_BUNDLE"))
-	if err != nil {
-		return nil, nil, err
+	if b.encryption, err = parseEncryption(o.Encryption); err != nil {
+		return err
 	}
-	client, err := minio.New(endpoint.Host, &minio.Options{
-		Creds:     credentials.NewChainCredentials(providers),
-		Secure:    endpoint.Scheme == "https",
-		Region:    o.env("AWS_REGION", "AWS_DEFAULT_REGION"),
-		Transport: transport,
+	if b.credentials, err = o.credentials(endpoint); err != nil {
+		return err
+	}
+	if b.transport, err = newTransport(o.env("AWS_CA_BUNDLE")); err != nil {
+		return err
+	}
+	b.client, err = minio.New(endpoint.Host, &minio.Options{
+		Creds:        credentials.New(b.credentials),
+		Secure:       endpoint.Scheme == "https",
+		Region:       o.env("AWS_REGION", "AWS_DEFAULT_REGION"),
+		Transport:    b.transport,
+		BucketLookup: lookup,
 	})
-	return client, transport, err
+	if err == nil && given != "" {
+		b.keepEndpoint(endpoint)
+	}
+	return err
+}
+
+// keepEndpoint stops the client from replacing one of Amazon's hosts by its dual-stack twin, which a private
+// network may not reach, and from dropping its port.
+func (b *bucket) keepEndpoint(endpoint *url.URL) {
+	b.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack"))
+	if port := endpoint.Port(); port != "" && port != "443" && !strings.Contains(b.name, ".") {
+		b.client.SetS3TransferAccelerate(endpoint.Host) // the only way to give it a host; other providers ignore it
+	}
+}
+
+// parseEncryption reads the value of the header x-amz-server-side-encryption, with an optional key.
+func parseEncryption(text string) (sse.ServerSide, error) {
+	switch key, hasKey := strings.CutPrefix(text, "aws:kms:"); {
+	case text == "":
+		return nil, nil
+	case strings.EqualFold(text, "AES256"):
+		return sse.NewSSE(), nil
+	case text == "aws:kms":
+		return sse.NewSSEKMS("", nil)
+	case hasKey && key != "":
+		return sse.NewSSEKMS(key, nil)
+	}
+	return nil, errors.New("the S3 encryption must be AES256, aws:kms or aws:kms:KEY")
 }
 
 func parseEndpoint(text string) (*url.URL, error) {
@@ -59,29 +101,6 @@ func parseEndpoint(text string) (*url.URL, error) {
 			"without credentials or a path")
 	}
 	return u, nil
-}
-
-// credentialProviders follows the order of Amazon's tools. The machine's role is for Amazon's servers only.
-func (o Options) credentialProviders(endpoint *url.URL) ([]credentials.Provider, error) {
-	given := credentials.Value{
-		AccessKeyID:     o.env("AWS_ACCESS_KEY_ID"),
-		SecretAccessKey: o.env("AWS_SECRET_ACCESS_KEY"),
-		SessionToken:    o.env("AWS_SESSION_TOKEN"),
-		SignerType:      credentials.SignatureV4,
-	}
-	if (given.AccessKeyID == "") != (given.SecretAccessKey == "") {
-		return nil, errors.New("set both AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or neither")
-	}
-	if given.AccessKeyID != "" {
-		return []credentials.Provider{&credentials.Static{Value: given}}, nil
-	}
-	providers := []credentials.Provider{&credentials.FileAWSCredentials{}}
-	role := o.env("AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "AWS_CONTAINER_CREDENTIALS_FULL_URI")
-	mayAsk := role != "" || !strings.EqualFold(o.env("AWS_EC2_METADATA_DISABLED"), "true")
-	if mayAsk && s3utils.IsAmazonEndpoint(*endpoint) {
-		providers = append(providers, &credentials.IAM{Client: &http.Client{Timeout: 10 * time.Second}})
-	}
-	return providers, nil
 }
 
 func newTransport(caFile string) (*http.Transport, error) {

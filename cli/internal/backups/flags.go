@@ -14,6 +14,9 @@ import (
 const (
 	EndpointUsage = "URL of an S3 server other than Amazon's (default: AWS_ENDPOINT_URL)"
 	EncryptUsage  = "encrypt to these public `keys` of age (age1…), or to those in these files"
+
+	AddressingUsage = "where requests to S3 name the bucket: path, host, or auto for what the endpoint's provider prefers (default auto)"
+	EncryptionUsage = "ask S3 to encrypt what it stores: AES256, aws:kms or aws:kms:KEY (default: as the bucket says)"
 )
 
 const (
@@ -29,6 +32,13 @@ type Flags struct {
 	EncryptTo []string
 	Endpoint  string
 
+	KeepAll    bool
+	Addressing string
+	Encryption string
+
+	RestoreFrom     string
+	RestoreIdentity string
+
 	set *pflag.FlagSet // of Define
 }
 
@@ -41,24 +51,51 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 	f.IntVar(&b.Keep, "backup-keep", defaultKeep, "how many backups of this cluster to keep")
 	flagkind.Names(f, &b.EncryptTo, "backup-encrypt-to", EncryptUsage)
 	flagkind.Text(f, &b.Endpoint, "backup-s3-endpoint", "", EndpointUsage)
+	f.BoolVar(&b.KeepAll, "backup-keep-all", false, "delete no backups, as for a place that forbids it or has its own rules")
+	flagkind.Text(f, &b.Addressing, "backup-s3-addressing", "", AddressingUsage)
+	flagkind.Text(f, &b.Encryption, "backup-s3-encryption", "", EncryptionUsage)
+	flagkind.Folder(f, &b.RestoreFrom, "restore-from", "",
+		"when this node founds the cluster, restore the newest whole backup in this `place`, or this backup, before any client is admitted. "+
+			"Later starts ignore it")
+	flagkind.File(f, &b.RestoreIdentity, "restore-identity", "file with the private key for --restore-from; read only for that restore")
 }
 
 // Check finds what is wrong on any machine. It trims the place.
 func (b *Flags) Check() error {
-	b.To = strings.TrimSpace(b.To)
+	b.To, b.RestoreFrom = strings.TrimSpace(b.To), strings.TrimSpace(b.RestoreFrom)
+	usesS3 := IsS3(b.To) || IsS3(b.RestoreFrom)
 	switch {
 	case b.Every < time.Minute:
 		return kit.Usage("", "--backup-every is %v: want at least 1m", b.Every)
 	case b.Keep < 1:
-		return kit.Usage("", "--backup-keep is %d: want at least 1", b.Keep)
-	case b.To == "" && (b.Every != defaultEvery || b.Keep != defaultKeep || len(b.EncryptTo) > 0):
+		return kit.Usage("--backup-keep-all deletes none", "--backup-keep is %d: want at least 1", b.Keep)
+	case b.KeepAll && b.Keep != defaultKeep:
+		return kit.Usage("", "use --backup-keep or --backup-keep-all, not both")
+	case b.To == "" && (b.Every != defaultEvery || b.Keep != defaultKeep || len(b.EncryptTo) > 0 || b.KeepAll):
 		return kit.Usage("name a folder or s3://BUCKET/PREFIX", "--backup-to is missing: where should the backups go?")
 	case b.To != "" && b.set != nil && b.set.Changed("backup-encrypt-to") && len(b.EncryptTo) == 0:
 		return kit.Usage("leave it out for backups that are not encrypted", "--backup-encrypt-to is empty")
-	case b.Endpoint != "" && !IsS3(b.To):
+	case b.Endpoint != "" && !usesS3:
 		return kit.Usage("", "--backup-s3-endpoint needs --backup-to s3://BUCKET/PREFIX")
+	case b.Addressing+b.Encryption != "" && !usesS3:
+		return kit.Usage("", "--backup-s3-addressing and --backup-s3-encryption need --backup-to s3://BUCKET/PREFIX")
 	}
 	return nil
+}
+
+func (b *Flags) options(env func(string) string, data string) Options {
+	return Options{Endpoint: b.Endpoint, Addressing: b.Addressing, Encryption: b.Encryption, Env: env, Data: data}
+}
+
+// Source returns what --restore-from names. It checks only the form of the name.
+func (b *Flags) Source(env func(string) string) (Source, error) {
+	s := Source{From: b.RestoreFrom, Identity: b.RestoreIdentity, Options: b.options(env, "")}
+	place, err := Open(s.From, s.Options)
+	if err != nil {
+		return s, kit.Usage("", "--restore-from: %w", err)
+	}
+	place.Close()
+	return s, nil
 }
 
 // Archive returns where the backups go. See Options for env and data.
@@ -67,7 +104,7 @@ func (b *Flags) Archive(env func(string) string, data string) (*Archive, error) 
 	if err != nil {
 		return nil, kit.Usage(`"imctl backup keygen FILE" makes a key`, "--backup-encrypt-to: %w", err)
 	}
-	place, err := Open(b.To, Options{Endpoint: b.Endpoint, Env: env, Data: data})
+	place, err := Open(b.To, b.options(env, data))
 	if err != nil {
 		return nil, kit.Usage("", "--backup-to: %w", err)
 	}

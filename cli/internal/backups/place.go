@@ -33,6 +33,9 @@ type Options struct {
 	Endpoint string              // of S3; empty: as the environment says, or Amazon's
 	Env      func(string) string // required
 	Data     string              // a data folder whose disk must not be filled; may be empty
+
+	Addressing string // where requests to S3 name the bucket: auto (default), path or host
+	Encryption string // that S3 is asked to apply, see parseEncryption; empty: as the bucket says
 }
 
 // urlLike matches URLs, and typos of s3:// that would otherwise name a local folder.

@@ -60,28 +60,70 @@ type Description struct {
 	Encrypted bool `json:"encrypted"`
 }
 
+// unreadable is an error that says nothing about the content of a backup.
+type unreadable struct{ error }
+
+func (u unreadable) Unwrap() error { return u.error }
+
+// watched remembers why a file could not be read. Its readers would report that as damage.
+type watched struct {
+	io.Reader
+	err error
+}
+
+func (w *watched) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		w.err = err
+	}
+	return n, err
+}
+
 // Check reads a whole backup, which may be encrypted.
-func Check(file io.Reader, identities []age.Identity) (d Description, err error) {
-	plain := bufio.NewReader(file)
-	start, err := plain.Peek(len(ageMagic))
-	if d.Encrypted = string(start) == ageMagic; d.Encrypted {
-		plain, err = decrypt(plain, identities)
+func Check(file io.Reader, identities []age.Identity) (Description, error) {
+	return check(file, func() ([]age.Identity, error) {
+		if len(identities) == 0 {
+			return nil, errors.New("the backup is encrypted: give the file with its private key with --identity")
+		}
+		return identities, nil
+	})
+}
+
+// check asks for the identities only if the backup is encrypted.
+func check(file io.Reader, identities func() ([]age.Identity, error)) (d Description, err error) {
+	source := &watched{Reader: file}
+	var plain io.Reader
+	if plain, d.Encrypted, err = readPlain(source, identities); err == nil {
+		d.BackupInfo, err = ops.CheckBackup(plain)
 	}
-	if err != nil && err != io.EOF { // a file that ends so early is no backup
-		return d, err
+	if source.err != nil {
+		return d, unreadable{fmt.Errorf("cannot read the backup, which may well be whole: %w", source.err)}
 	}
-	d.BackupInfo, err = ops.CheckBackup(plain)
 	return d, err
 }
 
+// readPlain decrypts a file if it is encrypted.
+func readPlain(file io.Reader, identities func() ([]age.Identity, error)) (_ io.Reader, encrypted bool, _ error) {
+	plain := bufio.NewReader(file)
+	start, err := plain.Peek(len(ageMagic))
+	if encrypted = string(start) == ageMagic; encrypted {
+		plain, err = decrypt(plain, identities)
+	}
+	if err == io.EOF { // a file that ends so early is no backup
+		err = nil
+	}
+	return plain, encrypted, err
+}
+
 // decrypt reads ahead, because a file whose beginning is unreadable would be taken for no backup at all.
-func decrypt(file io.Reader, identities []age.Identity) (*bufio.Reader, error) {
-	if len(identities) == 0 {
-		return nil, errors.New("the backup is encrypted: give the file with its private key with --identity")
+func decrypt(file io.Reader, getIdentities func() ([]age.Identity, error)) (*bufio.Reader, error) {
+	identities, err := getIdentities()
+	if err != nil {
+		return nil, unreadable{err}
 	}
 	plain, err := age.Decrypt(file, identities...)
 	if _, wrong := errors.AsType[*age.NoIdentityMatchError](err); wrong {
-		return nil, errors.New("wrong key: the backup was encrypted to another key than that of --identity")
+		return nil, unreadable{errors.New("wrong key: the backup was encrypted to another key than the given identity")}
 	}
 	if err != nil {
 		return nil, asDamage(err)

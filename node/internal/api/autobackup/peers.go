@@ -19,12 +19,17 @@ type Report struct {
 	Newest   int64 `cbor:"3,keyasint,omitempty"` // backup in its place
 	Busy     bool  `cbor:"4,keyasint,omitempty"` // it is making a backup
 	Failed   int64 `cbor:"5,keyasint,omitempty"` // its last failure
+
+	Records bool    `cbor:"6,keyasint,omitempty"` // it has a record, unlike releases up to 0.5.0
+	Made    []int64 `cbor:"7,keyasint,omitempty"` // the latest times in that
 }
 
 func (r Report) starting() bool { return r.HasPlace && !r.Listed }
 
 const (
-	askTimeout = 5 * time.Second
+	// maxReported is how many items a list in a call may have.
+	maxReported = 1000
+	askTimeout  = 5 * time.Second
 	// silenceTimeout is how long a backup waits for a peer that may have a recent one, or be making it.
 	silenceTimeout = 30 * time.Second
 )
@@ -38,19 +43,34 @@ func (s *Scheduler) Answer(_ context.Context, from wire.NodeID, theirs *Report) 
 func (s *Scheduler) report() Report {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.own
+	r := s.own
+	r.Made = s.record.recent(min(recentTimes+s.cfg.Keep, maxReported))
+	return r
 }
 
-func (s *Scheduler) setBusy(busy bool) {
+// claim says that this node is making the backup of a time, until release.
+func (s *Scheduler) claim(at time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.own.Busy = busy
+	s.own.Busy = true
+	s.record.add(at.Unix())
+}
+
+func (s *Scheduler) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.own.Busy = false
 }
 
 // notePeer remembers the newest backup of a peer that cannot tell at present.
 func (s *Scheduler) notePeer(id wire.NodeID, r Report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.record.add(r.Made...); !r.Records {
+		s.record.add(r.Newest)
+	}
+	s.reviewLocked()
+	s.stopped, r.Made = s.stopped && !r.HasPlace, nil
 	if !r.Listed {
 		r.Newest = s.peers[id].Newest
 	}

@@ -1,8 +1,8 @@
 // Package autobackup makes one backup of the cluster in each period, and deletes the oldest ones.
 //
-// The backups themselves are the only record of when the last one was made. Each node lists its own
-// place, which it may or may not share with others, and the nodes exchange what they found. Some
-// nodes may have no place at all, so the leader has no special role.
+// The backups themselves say when the last one was made. Each node lists its own place, which it may
+// or may not share with others, and the nodes exchange what they found. Some nodes may have no place
+// at all, so the leader has no special role. record.go says which backups count as the cluster's own.
 package autobackup
 
 import (
@@ -26,11 +26,16 @@ type Place interface {
 	Remove(ctx context.Context, cluster string, at time.Time) error
 }
 
-// Config is what a Scheduler works with. Every field but Place is required.
+// Config is what a Scheduler works with. Every field but Place and Hints is required.
 type Config struct {
 	Place Place // nil: this node makes no backups
 	Every time.Duration
 	Keep  int
+
+	KeepAll    bool
+	InDatabase bool // the conversations are, so the backups lack them
+	Folder     Folder
+	Recovery   uint16 // the generation of the folder's last "raft recover"; 0: it had none
 
 	Self    wire.NodeID
 	Name    string // of this node
@@ -44,6 +49,7 @@ type Config struct {
 	// Exchange calls Scheduler.Answer of a peer.
 	Exchange func(context.Context, wire.NodeID, Report) (Report, error)
 	Backup   func(context.Context) (io.ReadCloser, int64, error)
+	Hints    func() []string // see node.Config.BackupHints
 }
 
 const (
@@ -66,6 +72,7 @@ type Scheduler struct {
 	readyAt    time.Duration // by clock.Now, like the next two
 	listedAt   time.Duration
 	silentAt   time.Duration // since when a due backup waits for a silent peer; 0: it does not
+	saved      string        // the record as it was last written
 
 	mu       sync.Mutex
 	own      Report
@@ -74,21 +81,33 @@ type Scheduler struct {
 	listErr  error
 	saveErr  error
 	failures uint64
+	record   record
+	listed   []int64 // what the place has, the oldest first
+	vanished int64   // the newest of the backups that the place no longer has; 0: none
+	stopped  bool    // no node has a place
 }
 
 // New returns a Scheduler, which makes backups while Run runs.
 func New(cfg Config) *Scheduler {
-	return &Scheduler{cfg: cfg, own: Report{HasPlace: cfg.Place != nil}, peers: map[wire.NodeID]Report{}}
+	return &Scheduler{
+		cfg: cfg, own: Report{HasPlace: cfg.Place != nil, Records: true}, peers: map[wire.NodeID]Report{},
+		record: loadRecord(cfg.Folder, cfg.Recovery),
+	}
 }
 
-// Run returns when ctx ends, or at once on a node without a place.
+// Run returns when ctx ends.
 func (s *Scheduler) Run(ctx context.Context) {
 	retry := backoff.Policy{First: 10 * time.Second, Max: min(s.cfg.Every/4, 15*time.Minute)}
-	for failed := 0; s.cfg.Place != nil && clock.Sleep(ctx, tick); {
+	for failed := 0; clock.Sleep(ctx, tick); {
 		if !s.cfg.Ready() {
 			continue
 		}
 		s.followGeneration()
+		s.saveRecord()
+		if s.cfg.Place == nil {
+			s.watchPeers(ctx)
+			continue
+		}
 		if failed == 0 && !s.due() && clock.Now()-s.listedAt < listEvery {
 			continue
 		}
@@ -112,6 +131,7 @@ func (s *Scheduler) followGeneration() {
 	if s.readyAt == 0 {
 		s.readyAt = clock.Now()
 		s.listedAt = s.readyAt - listEvery
+		s.noteReady()
 	} else if generation != s.generation && s.cfg.Every > afterRestore {
 		s.extra = s.cfg.Now().Add(afterRestore)
 	}
@@ -119,48 +139,57 @@ func (s *Scheduler) followGeneration() {
 }
 
 func (s *Scheduler) due() bool {
-	now, newest := s.cfg.Now(), s.Status().Newest
+	s.mu.Lock()
+	now, newest := s.cfg.Now(), time.Unix(s.newestLocked(), 0)
+	s.mu.Unlock()
 	return now.Sub(newest) >= s.cfg.Every || now.After(s.extra) && newest.Add(clockSlack).Before(s.extra)
 }
 
 // round looks at the place and the peers, and makes a backup if that is this node's task.
 func (s *Scheduler) round(ctx context.Context) error {
-	earlier, err := s.list(ctx)
+	err := s.list(ctx)
 	complete := s.exchange(ctx)
 	if err != nil || !s.mayBegin(complete) {
 		return err
 	}
 	// Each node claims the backup before it asks again, so at least one of two sees the other's claim.
-	s.setBusy(true)
+	// The claim has the backup's time, so the peers know it even if this node dies right after the upload.
+	at := s.cfg.Now().UTC().Truncate(time.Second)
+	s.claim(at)
 	if s.mayBegin(s.exchange(ctx)) {
-		err = s.backUp(ctx, earlier)
+		s.saveRecord()
+		err = s.backUp(ctx, at)
 		s.noteOutcome(err)
 	}
-	s.setBusy(false)
+	s.release()
+	s.saveRecord()
 	s.exchange(ctx)
 	return err
 }
 
-// list returns this cluster's backups, the oldest first. It leaves out those dated in the future: they must
+// list notes the backups in the place. It leaves out those dated in the future: they must
 // not put off the next backup, nor be deleted while this clock may be the wrong one.
-func (s *Scheduler) list(ctx context.Context) ([]time.Time, error) {
+func (s *Scheduler) list(ctx context.Context) error {
 	s.listedAt = clock.Now()
 	s.noteTry()
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	all, err := s.cfg.Place.List(ctx, s.cfg.Cluster)
-	all = slices.DeleteFunc(all, s.inFuture)
-	slices.SortFunc(all, time.Time.Compare)
-	s.noteList(all, err)
-	return all, err
+	var times []int64
+	for _, t := range slices.DeleteFunc(all, s.inFuture) {
+		times = append(times, t.Unix())
+	}
+	slices.Sort(times)
+	s.noteList(times, err)
+	return err
 }
 
 func (s *Scheduler) inFuture(t time.Time) bool { return t.After(s.cfg.Now().Add(clockSlack)) }
 
-func (s *Scheduler) backUp(ctx context.Context, earlier []time.Time) error {
+func (s *Scheduler) backUp(ctx context.Context, at time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(s.cfg.Every, time.Hour))
 	defer cancel()
-	began, at := time.Now(), s.cfg.Now().UTC().Truncate(time.Second)
+	began := time.Now()
 	backup, size, err := s.cfg.Backup(ctx)
 	if err != nil {
 		return err
@@ -169,14 +198,14 @@ func (s *Scheduler) backUp(ctx context.Context, earlier []time.Time) error {
 	if err := s.cfg.Place.Save(ctx, s.cfg.Cluster, at, backup, size); err != nil {
 		return err
 	}
-	s.noteList([]time.Time{at}, nil)
+	surplus := s.noteSaved(at.Unix())
 	s.cfg.Log.Info("backup made", "took_ms", time.Since(began).Milliseconds())
-	for _, old := range earlier[:max(len(earlier)+1-s.cfg.Keep, 0)] {
-		if !old.Before(at) { // the clock was set back meanwhile
-			break
-		}
-		if err := s.cfg.Place.Remove(ctx, s.cfg.Cluster, old); err != nil {
-			return fmt.Errorf("the backup was made, but an old one cannot be deleted: %w", err)
+	if s.cfg.InDatabase {
+		s.cfg.Log.Warn("the backup lacks the stored conversations: back up their database with its own tools")
+	}
+	for _, old := range surplus {
+		if err := s.cfg.Place.Remove(ctx, s.cfg.Cluster, time.Unix(old, 0).UTC()); err != nil {
+			return fmt.Errorf("the backup was made, but an old one cannot be deleted: %w. If the place forbids that, give --backup-keep-all", err)
 		}
 	}
 	return nil

@@ -32,7 +32,9 @@ type cluster struct {
 	t      *testing.T
 	places [4]*place
 	stops  [4]func()
-	older  wire.NodeID // runs a release without automatic backups
+	dirs   [4]folder
+	change func(*Config) // may be nil
+	older  wire.NodeID   // runs a release without automatic backups
 
 	mu         sync.Mutex
 	running    [4]*Scheduler
@@ -83,7 +85,7 @@ func (c *cluster) node(id wire.NodeID) (s *Scheduler) {
 
 func (c *cluster) config(self wire.NodeID) Config {
 	return Config{
-		Every: period, Keep: keep, Self: self, Log: slog.New(slog.DiscardHandler),
+		Every: period, Keep: keep, Self: self, Folder: &c.dirs[self], Log: slog.New(slog.DiscardHandler),
 		Now:        func() (now time.Time) { c.locked(func() { now = time.Now().Add(c.skew) }); return now },
 		Generation: func() (g uint16) { c.locked(func() { g = c.generation }); return g },
 		Ready:      func() bool { return true },
@@ -112,6 +114,9 @@ func (c *cluster) start(ids ...wire.NodeID) {
 		cfg := c.config(id)
 		if c.places[id] != nil {
 			cfg.Place = c.places[id]
+		}
+		if c.change != nil {
+			c.change(&cfg)
 		}
 		s := New(cfg)
 		c.locked(func() { c.running[id] = s })

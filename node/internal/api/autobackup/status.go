@@ -3,6 +3,7 @@ package autobackup
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"imroute/node/clock"
@@ -21,7 +22,12 @@ type Status struct {
 func (s *Scheduler) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	st := Status{Failures: s.failures}
+	st := Status{Failures: s.failures, Hints: s.hintsLocked()}
+	if s.cfg.Hints != nil {
+		for _, hint := range s.cfg.Hints() {
+			st.Hints = append(st.Hints, "node "+s.cfg.Name+": "+hint)
+		}
+	}
 	if s.firstTry == 0 {
 		return st
 	}
@@ -39,10 +45,16 @@ func (s *Scheduler) Status() Status {
 		if s.failureSince(s.own, newest) != 0 {
 			st.Problems = append(st.Problems, text)
 		} else if s.own.Failed > newest-int64(s.cfg.Every.Seconds()) { // another node stood in
-			st.Hints = []string{text}
+			st.Hints = append(st.Hints, text)
 		}
 	}
 	return st
+}
+
+func (s *Scheduler) noteReady() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.record.Since = cmp.Or(s.record.Since, s.cfg.Now().Unix()-1) // a backup of this second is no earlier one
 }
 
 func (s *Scheduler) noteTry() {
@@ -52,21 +64,42 @@ func (s *Scheduler) noteTry() {
 }
 
 // noteList records what this node's place has, the oldest first.
-func (s *Scheduler) noteList(backups []time.Time, err error) {
+func (s *Scheduler) noteList(listed []int64, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.own.Listed, s.listErr = true, err
-	switch {
-	case err != nil:
+	if err != nil {
 		if s.failureSince(s.own, s.newestLocked()) == 0 {
 			s.saveErr = nil // a later backup has made up for it
 		}
 		s.failLocked()
-	case len(backups) == 0:
-		s.own.Newest = 0
-	default:
-		s.own.Newest = backups[len(backups)-1].Unix()
+		return
 	}
+	s.listed = listed
+	s.record.noteListed(listed)
+	s.noteVanishedLocked(s.reviewLocked())
+}
+
+// reviewLocked follows a change of the list or of the record. It returns the cluster's own backups in the place.
+func (s *Scheduler) reviewLocked() []int64 {
+	own, earlier, _ := s.record.classify(s.listed)
+	s.own.Newest = slices.Max(slices.Concat(own, earlier, []int64{0}))
+	return own
+}
+
+// noteSaved returns the backups that the new one replaces.
+func (s *Scheduler) noteSaved(at int64) (surplus []int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if own := s.reviewLocked(); !s.cfg.KeepAll {
+		surplus = own[:max(len(own)+1-s.cfg.Keep, 0)]
+	}
+	surplus = slices.DeleteFunc(surplus, func(t int64) bool { return t >= at }) // the clock was set back meanwhile
+	s.listed = append(s.listed, at)
+	slices.Sort(s.listed)
+	s.record.Stored = at
+	s.reviewLocked()
+	return surplus
 }
 
 func (s *Scheduler) noteOutcome(err error) {
