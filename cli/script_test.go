@@ -20,6 +20,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"imroute/cli/kit"
 	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
@@ -49,6 +50,7 @@ func TestScripts(t *testing.T) {
 			}
 			env.Setenv("IMCTL_CONTEXT", filepath.Join(env.WorkDir, "context.json"))
 			env.Setenv("TMPDIR", filepath.Join(env.WorkDir, ".tmp"))
+			env.Setenv("CHART", kit.Absolute("deploy/chart"))
 			env.Values[jobsKey{}] = &jobs{byName: map[string]*job{}}
 			return nil
 		},

@@ -1,5 +1,5 @@
 // Package deploy is not for users. It prints the files that run a cluster in production. Each output
-// is a template in the folder templates and a row of outputs.
+// is a template in the folder templates and a row of outputs. The folder chart has the Helm chart.
 package deploy
 
 import (
@@ -32,7 +32,7 @@ type output struct {
 var outputs = []output{
 	{
 		"kubernetes", "Print the objects of a cluster on Kubernetes", "kubernetes.yaml",
-		withBackups("name", "namespace", "nodes", "image", "host", "mqtt", "existing-secret"),
+		withBackups("name", "namespace", "nodes", "image", "host", "mqtt", "existing-secret", "restore-from"),
 	},
 	{"systemd", "Print a unit for systemd, the same for every machine", "imroute.service", withBackups("hosts", "name", "config", "binary", "mqtt")},
 	{"compose", "Print a file for Docker Compose", "compose.yaml", withBackups("name", "nodes", "image", "mqtt")},

@@ -42,7 +42,7 @@ x-node: &node
     - --admin-node-cert
     - --behind-tls-proxy
 [[- range .Backup.Flags]]
-    - --[[.Name]]=[[.Value]]
+    - --[[.Name]][[with .Value]]=[[.]][[end]]
 [[- end]]
 [[- if .Backup.S3]]
   env_file: [{path: backup.env, required: false}]

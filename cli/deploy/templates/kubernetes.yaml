@@ -10,6 +10,9 @@
 [[- if .Backup.S3]]
 #   kubectl -n [[.Namespace]] create secret generic [[.Name]]-backup --from-env-file=backup.env  # AWS_ACCESS_KEY_ID=... and AWS_SECRET_ACCESS_KEY=...
 [[- end]]
+[[- if .Backup.Restores]]
+#   kubectl -n [[.Namespace]] create secret generic [[.Name]]-restore --from-file=identity=backup.key  # if the backup is encrypted
+[[- end]]
 #   imctl deploy kubernetes ... | kubectl apply -f -
 #   kubectl -n [[.Namespace]] exec [[.Name]]-0 -- imctl cluster health
 #
@@ -155,7 +158,7 @@ spec:
 [[- end]]
             - --log-format=json
 [[- range .Backup.Flags]]
-            - --[[.Name]]=[[.Value]]
+            - --[[.Name]][[with .Value]]=[[.]][[end]]
 [[- end]]
           ports:
             - {name: mesh, containerPort: 7900, protocol: UDP}
@@ -195,6 +198,9 @@ spec:
 [[- with .Backup.Folder]]
             - {name: backup, mountPath: [[.]]}
 [[- end]]
+[[- if .Backup.Restores]]
+            - {name: restore, mountPath: /etc/imroute-restore, readOnly: true}
+[[- end]]
       volumes:
 [[- if .Backup.Folder]]
         - name: backup
@@ -205,6 +211,10 @@ spec:
 [[- if .Host]]
         - name: tls
           secret: {secretName: [[.Name]]-tls, defaultMode: 0440}
+[[- end]]
+[[- if .Backup.Restores]]
+        - name: restore # may be deleted after the restore
+          secret: {secretName: [[.Name]]-restore, defaultMode: 0440, optional: true}
 [[- end]]
   volumeClaimTemplates:
     - metadata: {name: data}

@@ -1,6 +1,6 @@
 // Command dist builds what a release consists of: an archive for each target, a .deb and an .rpm
-// for each Linux target, the npm and Python packages, and their checksums. "make dist" runs it in
-// the root of the module.
+// for each Linux target, the npm and Python packages, the Helm chart, and their checksums.
+// "make dist" runs it in the root of the module.
 package main
 
 import (
@@ -29,7 +29,7 @@ type release struct {
 // target is a system that imctl is built for.
 type target struct{ os, arch string }
 
-// sdkWriter writes the package of an SDK into the folder out. root is the root of the module.
+// sdkWriter writes the package of an SDK, or the chart, into the folder out. root is the root of the module.
 type sdkWriter func(root, version, out string) (name string, err error)
 
 func main() {
@@ -96,7 +96,7 @@ func run(version, out string, only []sdkWriter, names []string) (err error) {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
 		}
 	}
-	sdks, err := writeSDKs(version, r.out, writeNPM, writeWheel)
+	sdks, err := writeSDKs(version, r.out, writeNPM, writeWheel, writeChart)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func writeSDKs(version, out string, writers ...sdkWriter) (files []string, _ err
 	for _, write := range writers {
 		name, err := write(".", version, out)
 		if err != nil {
-			return files, fmt.Errorf("package of an SDK: %w", err)
+			return files, fmt.Errorf("package of an SDK, or the chart: %w", err)
 		}
 		files = append(files, name)
 	}

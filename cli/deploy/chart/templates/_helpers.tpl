@@ -1,0 +1,147 @@
+{{/* The chart makes the same objects as "imctl deploy kubernetes". TestChartEqualsDeploy compares the two. */}}
+
+{{- define "imroute.name" -}}
+{{- $name := .Values.fullnameOverride | default .Release.Name -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) -}}
+{{- fail (printf "the name %q needs at most 52 lower-case letters, digits and hyphens, with a letter first: set fullnameOverride" $name) -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
+{{- define "imroute.labels" -}}
+app.kubernetes.io/name: imroute
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service | quote }}
+{{- end -}}
+
+{{/* The metadata of an object. It takes the root and a suffix for the name. */}}
+{{- define "imroute.metadata" -}}
+{{- $root := index . 0 -}}
+name: {{ print (include "imroute.name" $root) (index . 1) | quote }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- include "imroute.labels" $root | nindent 2 }}
+{{- end -}}
+
+{{- define "imroute.mqttPort" -}}
+{{- if .Values.tls.host }}8883{{ else }}1883{{ end -}}
+{{- end -}}
+
+{{- define "imroute.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (ternary (include "imroute.name" .) "" .Values.serviceAccount.create) -}}
+{{- end -}}
+
+{{/* Go does not see the container's limit. It gets 900 MiB of each GiB. */}}
+{{- define "imroute.goMemLimit" -}}
+{{- with (.Values.resources.limits | default dict).memory -}}
+{{- $limit := include "imroute.word" . -}}
+{{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $number := regexFind "^[0-9.]+" $limit -}}
+{{- $unit := get $units (trimPrefix $number $limit) | required "resources.limits.memory: want a size such as 2Gi" -}}
+{{- divf (mulf $number $unit 900) 1073741824 | floor | int64 }}MiB
+{{- end -}}
+{{- end -}}
+
+{{/* A value as a flag takes it. Helm reads numbers as floats, and would write a million as 1e+06. */}}
+{{- define "imroute.word" -}}
+{{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
+{{- end -}}
+
+{{/* The folder that needs the claim for backups, if any. */}}
+{{- define "imroute.backupFolder" -}}
+{{- $to := .Values.backups.to -}}
+{{- if and $to (not (hasPrefix "s3://" $to)) -}}
+{{- if not (isAbs $to) }}{{ fail "backups.to: want s3://BUCKET/PREFIX or an absolute path" }}{{ end -}}
+{{- if not (hasPrefix "/home/nonroot/" (print (clean $to) "/")) }}{{ clean $to }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The arguments of "imctl node start", one on each line. They are the same for every node and every start. */}}
+{{- define "imroute.args" -}}
+{{- $name := include "imroute.name" . -}}
+{{- $namespace := .Release.Namespace -}}
+{{- $nodes := int .Values.replicaCount -}}
+{{- $join := list -}}
+{{- range until $nodes -}}
+{{- $join = append $join (printf "%s-%d.%s-nodes.%s.svc:7900" $name . $name $namespace) -}}
+{{- end -}}
+{{- $names := list -}}
+{{- range list $name (print $name "-nodes") -}}
+{{- $in := print . "." $namespace -}}
+{{- $names = concat $names (list . $in (print $in ".svc") (print $in ".svc.cluster.local")) -}}
+{{- end -}}
+node
+start
+--name=$(POD_NAME)
+--data=/home/nonroot/data
+--cluster={{ $name }}
+--secret-file=/etc/imroute/secret
+--join={{ join "," $join }}
+{{- if eq $nodes 1 }}
+--bootstrap-expect=1
+{{- end }}
+--advertise=$(POD_NAME).{{ $name }}-nodes.{{ $namespace }}.svc
+--mesh=:7900
+--client=:7901
+--client-ws=:7902
+{{- if .Values.mqtt.enabled }}
+--mqtt=:{{ include "imroute.mqttPort" . }}
+{{- end }}
+--admin=:7903
+--admin-node-cert
+--admin-names={{ join "," $names }}
+{{- with .Values.tls.host }}
+--advertise-client-tcp={{ . }}:7901
+--advertise-client-ws={{ . }}:7902
+{{- if $.Values.mqtt.enabled }}
+--advertise-mqtt={{ . }}:8883
+{{- end }}
+--client-cert=/etc/imroute-tls/tls.crt
+--client-key=/etc/imroute-tls/tls.key
+{{- else }}
+--behind-tls-proxy
+{{- end }}
+--log-format=json
+{{- with .Values.backups }}
+{{- if .to }}
+--backup-to={{ .to }}
+--backup-every={{ .every }}
+{{- if .keepAll }}
+--backup-keep-all
+{{- else }}
+--backup-keep={{ int .keep }}
+{{- end }}
+{{- range .encryptTo }}
+--backup-encrypt-to={{ required "backups.encryptTo has an empty key" . }}
+{{- end }}
+{{- end }}
+{{- with .s3.endpoint }}
+--backup-s3-endpoint={{ . }}
+{{- end }}
+{{- with .s3.addressing }}
+--backup-s3-addressing={{ . }}
+{{- end }}
+{{- with .s3.encryption }}
+--backup-s3-encryption={{ . }}
+{{- end }}
+{{- end }}
+{{- with .Values.restore.from }}
+--restore-from={{ . }}
+--restore-identity=/etc/imroute-restore/identity
+{{- end }}
+{{- end -}}
+
+{{/* Refuses values that would give a cluster that does not work. */}}
+{{- define "imroute.check" -}}
+{{- if or (lt (int .Values.replicaCount) 1) (gt (int .Values.replicaCount) 9) -}}
+{{- fail "replicaCount: want 1 to 9" -}}
+{{- end -}}
+{{- if and .Values.tls.existingSecret (not .Values.tls.host) -}}
+{{- fail "tls.existingSecret needs tls.host" -}}
+{{- end -}}
+{{- $from := .Values.restore.from -}}
+{{- $folder := include "imroute.backupFolder" . -}}
+{{- if and $from (not (hasPrefix "s3://" $from)) (not .Values.volumeMounts) (not (and $folder (hasPrefix (print $folder "/") (print $from "/")))) -}}
+{{- fail "restore.from: want s3://BUCKET/PREFIX, or a path in the folder of backups.to or in one of volumeMounts" -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,91 @@
+# The name of the cluster and its objects. Default: the name of the release.
+fullnameOverride: ""
+
+# Change it as "Grow and shrink a cluster" in the manual says: pods that go away keep their votes.
+replicaCount: 3
+
+# "imctl deploy docker" prints the Dockerfile.
+image:
+  repository: imroute
+  tag: "" # default: the chart's appVersion
+  pullPolicy: ""
+imagePullSecrets: []
+
+storage:
+  size: 10Gi
+  className: "" # default: that of the Kubernetes cluster
+
+# Enough for about 10,000 clients. GOMEMLIMIT follows the memory limit.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+serviceAccount:
+  create: false
+  name: "" # default: the cluster's name if create is true, and otherwise the namespace's account
+  annotations: {} # such as eks.amazonaws.com/role-arn
+
+# A Secret whose key "secret" the nodes share. Default: the chart makes one, and keeps it across upgrades.
+# Name your own with "helm template" or Argo CD, where the chart cannot look up the former one.
+existingSecret: ""
+
+# Without a host, only other pods reach the cluster, without TLS. With one, the Service is a LoadBalancer.
+tls:
+  host: "" # under which clients reach the cluster
+  existingSecret: "" # of the type kubernetes.io/tls; default: NAME-tls
+
+service:
+  type: "" # default: see tls
+  annotations: {}
+
+mqtt:
+  enabled: false # on port 8883 with TLS, and otherwise on 1883
+
+# Without a Secret, the nodes store the messages.
+postgresql:
+  existingSecret: ""
+  key: url # whose value is postgres://USER:PASSWORD@HOST:PORT/DATABASE
+
+backups:
+  to: "" # s3://BUCKET/PREFIX, or the folder at which existingClaim is mounted
+  every: 24h
+  keep: 7
+  keepAll: false
+  encryptTo: [] # public keys of age
+  s3:
+    endpoint: ""
+    addressing: "" # auto, path or host
+    encryption: "" # AES256, aws:kms or aws:kms:KEY
+  existingSecret: "" # with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; default: NAME-backup, if it exists
+  existingClaim: "" # with the access mode ReadWriteMany; default: NAME-backup
+
+# Restores the newest whole backup when the cluster is founded. Leave it empty for the first installation.
+restore:
+  from: "" # a place as in backups.to, or one backup there
+  existingSecret: "" # whose key "identity" is the private key; default: NAME-restore, if it exists
+
+# For the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+  # Its key "key" has an API key with the scope metrics, and "ca.crt" has identity/ca.crt of a data folder.
+  existingSecret: "" # default: NAME-metrics
+
+# Any further flags of "imctl node start", by name. A list repeats the flag.
+#   flags:
+#     client-rate: 20
+#     last-seen: true
+#     allowed-origins: [https://app.example.com]
+flags: {}
+
+# For secrets and files that flags need. IMROUTE_WEBHOOK_SECRET sets --webhook-secret, and so on.
+env: []
+envFrom: []
+volumes: []
+volumeMounts: []
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}

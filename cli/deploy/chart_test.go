@@ -1,0 +1,125 @@
+package deploy
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+	"github.com/google/go-cmp/cmp"
+	"go.yaml.in/yaml/v3"
+)
+
+// rendered returns the output of "helm template", which needs no cluster.
+func rendered(t *testing.T, release, namespace, values string) (string, error) {
+	t.Helper()
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("helm is missing: `make tools` installs it where there is micromamba")
+	}
+	helm := exec.Command("helm", "template", release, "./chart", "--namespace", namespace, "--values", "-")
+	helm.Stdin, helm.Env = strings.NewReader(values), []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}
+	out, err := helm.CombinedOutput()
+	return string(out), err
+}
+
+// objects returns the objects of a manifest by kind and name, without the labels that Helm's objects have.
+func objects(t *testing.T, manifest string) map[string]any {
+	t.Helper()
+	all := map[string]any{}
+	for d := yaml.NewDecoder(strings.NewReader(manifest)); ; {
+		var o map[string]any
+		if err := d.Decode(&o); errors.Is(err, io.EOF) {
+			return all
+		} else if err != nil {
+			t.Fatalf("%v\n%s", err, manifest)
+		}
+		if metadata, ok := o["metadata"].(map[string]any); ok {
+			delete(metadata, "labels")
+			all[fmt.Sprint(o["kind"], " ", metadata["name"])] = o
+		}
+	}
+}
+
+// TestChartEqualsDeploy fails if the chart or "imctl deploy kubernetes" changes alone, or the latter gains a flag.
+func TestChartEqualsDeploy(t *testing.T) {
+	//lint:ignore SA1019 every version of the age tool reads X25519 keys
+	key, _ := age.GenerateX25519Identity() // crypto/rand never fails
+	public := key.Recipient().String()
+	const common = "--name chat --namespace prod --image example/imroute:1.2 --existing-secret mine "
+	compared := common
+	for flags, values := range map[string]string{
+		"":                               "",
+		"--nodes 1 --mqtt":               "replicaCount: 1, mqtt: {enabled: true}",
+		"--nodes 5 --host a.example":     "replicaCount: 5, tls: {host: a.example}",
+		"--host a.example --mqtt":        "tls: {host: a.example}, mqtt: {enabled: true}",
+		"--backup-to /home/nonroot/b":    "backups: {to: /home/nonroot/b}",
+		"--restore-from s3://acme/other": "restore: {from: s3://acme/other}",
+
+		"--backup-to /mnt/b/ --backup-every 6h --backup-keep 3 --restore-from /mnt/b": "backups: {to: /mnt/b/, every: 6h, keep: 3}, restore: {from: /mnt/b}",
+
+		"--backup-to s3://acme/chat --backup-keep-all --backup-encrypt-to " + public: "backups: {to: s3://acme/chat, keepAll: true, encryptTo: [" + public + "]}",
+
+		"--backup-to s3://acme --backup-s3-endpoint s3.example --backup-s3-addressing host --backup-s3-encryption aws:kms": "backups: " +
+			"{to: s3://acme, s3: {endpoint: s3.example, addressing: host, encryption: aws:kms}}",
+	} {
+		compared += flags + " "
+		chart, err := rendered(t, "chat", "prod", `{image: {repository: example/imroute, tag: "1.2"}, existingSecret: mine, `+values+"}")
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", values, err, chart)
+		}
+		printed := objects(t, deployed(t, strings.Fields("kubernetes "+common+flags)...))
+		if diff := cmp.Diff(printed, objects(t, chart)); diff != "" || len(printed) != 4 {
+			t.Errorf("%s: %d objects (-deploy +chart):\n%s", flags, len(printed), diff)
+		}
+	}
+	for _, flag := range outputs[slices.IndexFunc(outputs, func(o output) bool { return o.use == "kubernetes" })].flags {
+		if !strings.Contains(compared, "--"+flag+" ") {
+			t.Errorf("no value of the chart is compared with --%s", flag)
+		}
+	}
+}
+
+func TestValuesOfTheChart(t *testing.T) {
+	for values, wants := range map[string][]string{
+		"flags: {max-sessions: 1000000, last-seen: true, idle: 1m, allowed-origins: [a, b], lanes: null}": {
+			`- "--allowed-origins=a"`, `- "--allowed-origins=b"`, `- "--idle=1m"`, `- "--last-seen=true"`, `- "--max-sessions=1000000"`,
+		},
+		"resources: {limits: {memory: 1.5Gi}}":           {"value: 1350MiB", `"limits":{"memory":"1.5Gi"}`},
+		"resources: {limits: {memory: 2G}}":              {"value: 1676MiB"},
+		"storage: {size: 1Ti, className: fast}":          {`storageClassName: "fast"`, `storage: "1Ti"`},
+		"serviceAccount: {create: true}":                 {"kind: ServiceAccount", `serviceAccountName: "chat"`},
+		"serviceAccount: {name: theirs}":                 {`serviceAccountName: "theirs"`},
+		"postgresql: {existingSecret: db, key: uri}":     {"IMROUTE_STORE_FILE", `secretName: "db"`, `key: "uri", path: url`},
+		"tls: {host: a.example, existingSecret: cert}":   {`secretName: "cert"`},
+		"backups: {to: s3://acme, existingSecret: keys}": {`secretRef: {name: "keys"}`},
+		"serviceMonitor: {enabled: true}":                {"kind: ServiceMonitor", `name: "chat-metrics", key: ca.crt`},
+	} {
+		out, err := rendered(t, "chat", "prod", values)
+		if err != nil {
+			t.Fatalf("%s: %v\n%s", values, err, out)
+		}
+		objects(t, out)
+		for _, want := range wants {
+			if !strings.Contains(out, want) {
+				t.Errorf("%s: %s is missing in\n%s", values, want, out)
+			}
+		}
+	}
+	for values, want := range map[string]string{
+		"replicaCount: 0":                             "want 1 to 9",
+		"fullnameOverride: 1st":                       "a letter first",
+		"backups: {to: nas:/export}":                  "an absolute path",
+		"backups: {to: s3://acme, encryptTo: ['']}":   "an empty key",
+		"restore: {from: /mnt/nowhere}":               "in the folder of backups.to",
+		"tls: {existingSecret: cert-without-a-host }": "needs tls.host",
+	} {
+		if out, err := rendered(t, "chat", "prod", values); err == nil || !strings.Contains(out, want) {
+			t.Errorf("%s: %v\n%s", values, err, out)
+		}
+	}
+}
