@@ -1,6 +1,9 @@
 package node
 
 import (
+	"context"
+
+	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/access"
 	"imroute/node/internal/history/removed"
@@ -25,6 +28,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Generation:     func() uint16 { return max(n.fsm.Generation(), n.lineage.Generation()) },
 		WasMember:      func() bool { return n.dir.HasSecret(datadir.History) },
 		NoteMember:     func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
+		CopyNeeded:     func(ctx context.Context, id wire.NodeID) bool { return n.ops.NeededAsCopy(ctx, id) },
 		MaxOpenStreams: n.cfg.MaxOpenStreams,
 		Hides:          n.accounts.Hides,
 		Life:           n.routed,

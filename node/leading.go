@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"time"
 
 	"imroute/mesh/wire"
@@ -16,6 +17,7 @@ func (n *Node) newLeader() *lead.Leader {
 		Lease: t.Lease, Margin: t.Margin, Election: t.Election,
 		Now: n.wall.Now, KnowsTime: n.wall.Settled,
 		Founding: n.founding, Leaving: n.member.Leaving, Generation: n.lineage.Generation,
+		Needed: func(ctx context.Context, id wire.NodeID) bool { return n.ops.NeededAsVoter(ctx, id) },
 		Ending: func(node wire.NodeID, ends wire.Incarnation) func(bool) {
 			return n.backends.Ending(n.fsm, node, ends)
 		},

@@ -24,7 +24,7 @@ func (n *Node) newOps() *ops.Ops {
 		Table: n.fsm, Store: n.store, Quorum: n.quorum, Mesh: n.mesh, Gateway: n.gateway, Router: n.router, Picker: n.picker,
 		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.policy.Guard, Stored: n.stored, Steps: &n.trace,
 		TakesClients: func() bool { return !n.closedToClients() },
-		FreeDisk:     n.dir.Free, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
+		FreeDisk:     n.dir.Free, CheckFiles: n.files.Err, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
 		Now: n.wall.Now, Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ProxyTLS:    n.cfg.encryptedTransports(),
 		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
@@ -79,6 +79,7 @@ func (n *Node) openAdmin() (err error) {
 		Chat:            chat.RefTo(n.chatCalls()),
 		Throttle:        n.gateway.Throttle,
 		ReadyForRollout: n.ops.ReadyForRollout,
+		Forced:          n.ops.Forced(),
 		AcknowledgeLoss: n.keep.AcknowledgeLoss,
 		Listen: func(network, addr string) (net.Listener, error) {
 			return n.behindProxies(n.cfg.Host.listen())(n.ctx, network, addr)

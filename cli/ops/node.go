@@ -18,7 +18,20 @@ func newNodeCmd(a *kit.App) *cobra.Command {
 	return kit.Group("node", "Run a node, and show and change the nodes of the cluster",
 		newNodeListCmd(a), newNodeShowCmd(a), newNodeReadyCmd(a), newNodeDrainCmd(a), newNodeLeaveCmd(a), newNodeRemoveCmd(a),
 		newRoleCmd(a, "promote NODE", "Give a node a vote, once it has caught up", "", "%s is a voter\n", (*admin.Client).Promote),
-		newRoleCmd(a, "demote NODE", "Take away a node's vote", "let %s give up its vote?", "%s is a non-voter\n", (*admin.Client).Demote))
+		newNodeDemoteCmd(a))
+}
+
+func newNodeDemoteCmd(a *kit.App) *cobra.Command {
+	var force bool
+	demote := func(c *admin.Client, ctx context.Context, ref string) (admin.Node, error) {
+		if force {
+			return c.ForceDemote(ctx, ref)
+		}
+		return c.Demote(ctx, ref)
+	}
+	c := newRoleCmd(a, "demote NODE", "Take away a node's vote", "let %s give up its vote?", "%s is a non-voter\n", demote)
+	c.Flags().BoolVar(&force, "force", false, "take the vote even if the node cannot be spared")
+	return c
 }
 
 func newNodeListCmd(a *kit.App) *cobra.Command {

@@ -96,7 +96,7 @@ func waitEmpty(ctx context.Context, a *kit.App, c *admin.Client, n admin.Node) (
 }
 
 func newNodeLeaveCmd(a *kit.App) *cobra.Command {
-	var noWait bool
+	var noWait, force bool
 	c := &cobra.Command{
 		Use: "leave [NODE]", SuggestFor: []string{"stop"}, Short: "Make a node leave the cluster and stop",
 		Long: `The node moves its clients to other nodes, hands over leadership if it leads, leaves the cluster
@@ -104,6 +104,9 @@ and stops. Any node can leave, also the one that founded the cluster.
 
 Give NODE even on the node's own machine. You can omit it only if --addr or IMCTL_ADDR has exactly
 one address: then the node at that address leaves.
+
+If the cluster cannot do without the node, for example because another copy of the store is damaged,
+the command waits for up to 20 seconds, and then fails with the cause.
 
 A node that is restarted meanwhile continues to leave. "imctl node drain NODE --cancel" stops that.`,
 		Args: kit.Args(0, "NODE"), ValidArgsFunction: a.CompleteNodes(1),
@@ -117,15 +120,16 @@ A node that is restarted meanwhile continues to leave. "imctl node drain NODE --
 					"NODE is missing: which node leaves?")
 			}
 			return a.WithAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error {
-				return leave(ctx, a, c, ref, cmd.Flag("token-file").Value.String(), noWait)
+				return leave(ctx, a, c, ref, cmd.Flag("token-file").Value.String(), noWait, force)
 			})
 		},
 	}
 	c.Flags().BoolVar(&noWait, "no-wait", false, "return as soon as the node has begun to leave")
+	c.Flags().BoolVar(&force, "force", false, "leave even if the node cannot be spared, which may stop the store")
 	return c
 }
 
-func leave(ctx context.Context, a *kit.App, c *admin.Client, ref, tokenFile string, noWait bool) error {
+func leave(ctx context.Context, a *kit.App, c *admin.Client, ref, tokenFile string, noWait, force bool) error {
 	if ref == "" {
 		v, err := c.Version(ctx)
 		if err != nil {
@@ -145,7 +149,11 @@ func leave(ctx context.Context, a *kit.App, c *admin.Client, ref, tokenFile stri
 		return err
 	}
 	defer watch.close()
-	left, err := c.Leave(ctx, n.ID.String())
+	begin := c.Leave
+	if force {
+		begin = c.ForceLeave
+	}
+	left, err := begin(ctx, n.ID.String())
 	if err != nil {
 		return err
 	}

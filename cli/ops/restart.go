@@ -20,7 +20,8 @@ const backTimeout = 2 * time.Minute
 const healthRetries = 5
 
 func newClusterRestartCmd(a *kit.App) *cobra.Command {
-	return &cobra.Command{
+	r := &restart{App: a}
+	c := &cobra.Command{
 		Use: "restart [NODE...]", Short: "Restart all nodes, one after the other, while the cluster serves its clients",
 		Long: `Each node moves its clients to other nodes, hands leadership over and ends with exit code 5. Its
 supervisor then has to start it again, as the files of "imctl deploy" tell it to. The next node
@@ -28,6 +29,7 @@ follows when the cluster is as healthy as before, and the leader comes last. To 
 install it before this command, and run "cluster upgrade" after it.
 
 With NODE, only these nodes restart. --timeout limits the wait for each node (2m by default).
+No node restarts if the cluster needs one of them, or if one may not start again.
 
 On Kubernetes, "kubectl rollout restart" does the same.`,
 		Args: cobra.ArbitraryArgs, ValidArgsFunction: a.CompleteNodes(100),
@@ -36,22 +38,30 @@ On Kubernetes, "kubectl rollout restart" does the same.`,
 				a.Timeout = backTimeout
 			}
 			return a.FollowAdmin(cmd.Context(), func(ctx context.Context, c *admin.Client) error {
-				return (&restart{App: a, c: c}).all(ctx, args)
+				r.c = c
+				return r.all(ctx, args)
 			})
 		},
 	}
+	c.Flags().BoolVar(&r.force, "force", false, "also restart nodes that cannot be spared, or may not start again")
+	return c
 }
 
 // restart is a running "cluster restart".
 type restart struct {
 	*kit.App
-	c        *admin.Client
-	problems int // that the cluster had before
+	c      *admin.Client
+	force  bool
+	before admin.ClusterStatus
 }
 
 func (r *restart) all(ctx context.Context, refs []string) error {
 	o, err := r.c.Overview(ctx)
-	for try := 0; try < healthRetries && err == nil && o.Cluster.MayFail == 0 && o.Cluster.Voters > 2; try++ {
+	if err != nil {
+		return err
+	}
+	nodes, err := r.choose(slices.Clone(o.Nodes), refs)
+	for try := 0; try < healthRetries && err == nil && len(r.obstacles(o, nodes)) > 0 && o.Cluster.Voters > 2; try++ {
 		if err = kit.Pause(ctx, 3*pollNodes); err == nil {
 			o, err = r.c.Overview(ctx)
 		}
@@ -59,20 +69,15 @@ func (r *restart) all(ctx context.Context, refs []string) error {
 	if err != nil {
 		return err
 	}
-	nodes, err := r.choose(o.Nodes, refs)
-	if err != nil {
-		return err
+	if s, causes := o.Cluster, r.obstacles(o, nodes); len(causes) > 0 {
+		return kit.Degraded("fix what \""+r.Program()+" cluster health\" lists, or add --force. A cluster needs three voters to go on without one",
+			"no node was restarted, because the cluster would not survive that: %s", strings.Join(append(s.Problems, causes[0], s.Health), "; "))
 	}
-	s := o.Cluster
-	if s.MayFail == 0 {
-		return kit.Degraded("mend what \""+r.Program()+" cluster health\" names. A cluster needs three voters to go on without one",
-			"no node was restarted, because the cluster would not survive that: %s", strings.Join(append(s.Problems, s.Health), "; "))
-	}
-	r.problems = len(s.Problems)
+	r.before = o.Cluster
 	done := []string{}
 	for i, n := range nodes {
 		began := time.Now()
-		if err := r.one(ctx, n); err != nil {
+		if err := r.one(ctx, n, nodes[i+1:]); err != nil {
 			f := kit.AsFailure(err, r.Timeout.String())
 			for j, left := range nodes[i+1:] {
 				if j == 0 {
@@ -86,6 +91,20 @@ func (r *restart) all(ctx context.Context, refs []string) error {
 		done = append(done, n.Name)
 	}
 	return r.Answer(map[string]any{"restarted": done}, func() { r.Printf("restarted: %s\n", strings.Join(done, ", ")) })
+}
+
+// obstacles returns why some of the nodes may not stop now.
+func (r *restart) obstacles(o admin.Overview, nodes []admin.NodeDetail) (causes []string) {
+	for _, n := range o.Nodes {
+		switch chosen := slices.ContainsFunc(nodes, func(c admin.NodeDetail) bool { return c.ID == n.ID }); {
+		case !chosen || n.Spare || r.force:
+		case n.Needed != "":
+			causes = append(causes, n.Name+" cannot be spared: "+n.Needed)
+		case o.Cluster.MayFail == 0: // there is no quorum, or an earlier release has answered
+			causes = append(causes, "no node may fail")
+		}
+	}
+	return causes
 }
 
 // choose returns the nodes to restart. The leader is the last one, so that leadership moves once.
@@ -106,17 +125,21 @@ func (r *restart) choose(nodes []admin.NodeDetail, refs []string) ([]admin.NodeD
 }
 
 // one restarts a node and waits until the cluster is as healthy as before.
-func (r *restart) one(ctx context.Context, n admin.NodeDetail) error {
+func (r *restart) one(ctx context.Context, n admin.NodeDetail, rest []admin.NodeDetail) error {
 	ctx, cancel := r.Bounded(ctx)
 	defer cancel()
 	r.Note("%s: its clients move to other nodes", n.Name)
-	if _, err := r.c.Restart(ctx, n.ID.String()); err != nil {
+	begin := r.c.Restart
+	if r.force {
+		begin = r.c.ForceRestart
+	}
+	if _, err := begin(ctx, n.ID.String()); err != nil {
 		return err
 	}
 	waits := "its process has not ended"
 	for {
 		try, cancel := context.WithTimeout(ctx, 5*time.Second)
-		back, err := r.back(try, n, &waits)
+		back, err := r.back(try, n, rest, &waits)
 		cancel()
 		if back || err != nil && !passing(err) && ctx.Err() == nil {
 			return err
@@ -130,7 +153,7 @@ func (r *restart) one(ctx context.Context, n admin.NodeDetail) error {
 
 // back tells whether a node runs again, and everything else as before. Otherwise waits says what is
 // missing.
-func (r *restart) back(ctx context.Context, was admin.NodeDetail, waits *string) (bool, error) {
+func (r *restart) back(ctx context.Context, was admin.NodeDetail, rest []admin.NodeDetail, waits *string) (bool, error) {
 	o, err := r.c.Overview(ctx)
 	i := slices.IndexFunc(o.Nodes, func(n admin.NodeDetail) bool { return n.ID == was.ID })
 	if err != nil || i < 0 {
@@ -143,8 +166,9 @@ func (r *restart) back(ctx context.Context, was admin.NodeDetail, waits *string)
 	case n.Incarnation <= was.Incarnation || n.Detail.LeaseLeftMS <= 0:
 		return false, nil
 	}
-	if s := o.Cluster; s.MayFail == 0 || len(s.Problems) > r.problems {
-		*waits = "the node runs, but the cluster is not healthy: " + strings.Join(s.Problems, "; ")
+	s, causes := o.Cluster, r.obstacles(o, rest[:min(len(rest), 1)])
+	if len(causes) > 0 || s.MayFail == 0 && r.before.MayFail > 0 || len(s.Problems) > len(r.before.Problems) {
+		*waits = "the node runs, but the cluster is not healthy: " + strings.Join(append(causes, s.Problems...), "; ")
 		return false, nil
 	}
 	return true, nil

@@ -53,7 +53,8 @@ func (c *Client) Drain(ctx context.Context, ref string, cancel bool) (Node, erro
 }
 
 // Leave makes a node leave the cluster and end. It returns once that has begun. The node is gone
-// when Nodes lacks it.
+// when Nodes lacks it. If the cluster needs the node, Leave waits for up to 20 seconds, and then
+// fails with StatusConflict. So does Demote.
 func (c *Client) Leave(ctx context.Context, ref string) (Node, error) {
 	return post[Node](ctx, c, nodePath(ref, "/leave"), nil)
 }
@@ -72,6 +73,22 @@ func (c *Client) Promote(ctx context.Context, ref string) (Node, error) {
 // Demote makes a voter a non-voter.
 func (c *Client) Demote(ctx context.Context, ref string) (Node, error) {
 	return post[Node](ctx, c, nodePath(ref, "/demote"), nil)
+}
+
+// ForceLeave is Leave for a node that the cluster needs. It may stop the store.
+func (c *Client) ForceLeave(ctx context.Context, ref string) (Node, error) {
+	return post[Node](ctx, c, nodePath(ref, "/leave?force=true"), nil)
+}
+
+// ForceRestart is Restart for a node that may not start again.
+func (c *Client) ForceRestart(ctx context.Context, ref string) (Node, error) {
+	return post[Node](ctx, c, nodePath(ref, "/restart?force=true"), nil)
+}
+
+// ForceDemote is Demote for a node that the cluster needs. The node keeps its copy of the store while that
+// is needed.
+func (c *Client) ForceDemote(ctx context.Context, ref string) (Node, error) {
+	return post[Node](ctx, c, nodePath(ref, "/demote?force=true"), nil)
 }
 
 // Remove takes a dead node out for good. With force it takes out a live one.

@@ -2239,6 +2239,9 @@ components:
           type: string
         name:
           type: string
+        needed:
+          description: 'only in the overview: why it cannot'
+          type: string
         reachable:
           description: 'false: the node did not answer in time'
           type: boolean
@@ -2249,6 +2252,9 @@ components:
             - leader
             - voter
             - non-voter
+        spare:
+          description: 'only in the overview: the node can be restarted now without an outage'
+          type: boolean
         state:
           description: up, draining, removing, down or unreachable. A value of NodeState, or one that a later release adds.
           type: string
@@ -6582,6 +6588,10 @@ paths:
           required: true
           schema:
             type: string
+        - in: query
+          name: force
+          schema:
+            type: boolean
       responses:
         "200":
           content:
@@ -6664,6 +6674,10 @@ paths:
           required: true
           schema:
             type: string
+        - in: query
+          name: force
+          schema:
+            type: boolean
       responses:
         "200":
           content:
@@ -6740,6 +6754,10 @@ paths:
           required: true
           schema:
             type: string
+        - in: query
+          name: force
+          schema:
+            type: boolean
       responses:
         "200":
           content:

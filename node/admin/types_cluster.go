@@ -58,8 +58,10 @@ type Node struct {
 // NodeDetail is a node with its own report.
 type NodeDetail struct {
 	Node
-	Reachable bool    `json:"reachable"`       // false: the node did not answer in time
-	Detail    *Detail `json:"detail,omitzero"` // only if the node is reachable
+	Reachable bool    `json:"reachable"`        // false: the node did not answer in time
+	Detail    *Detail `json:"detail,omitzero"`  // only if the node is reachable
+	Spare     bool    `json:"spare,omitempty"`  // only in the overview: the node can be restarted now without an outage
+	Needed    string  `json:"needed,omitempty"` // only in the overview: why it cannot
 }
 
 // Detail is the internal state of one node.

@@ -17,7 +17,7 @@ func (k *Keeper) host() history.Host {
 		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
-		InspectAll: k.inspectAll, Resign: k.resign,
+		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded,
 		Started:     func() bool { return cfg.Life() != nil },
 		FullChanged: func() { k.line.Wake() },
 		Position:    func() history.At { return history.At(k.position.Load()) },
@@ -97,6 +97,8 @@ func (k *Keeper) Needed() bool { return k.home.Needed() }
 
 // GoesOnWithout tells whether the store can do without a node that is down. If no other node
 // writes, that node may have the only complete copy.
+//
+// Deprecated: Package ops decides whether a node can be spared.
 func (k *Keeper) GoesOnWithout(ctx context.Context, id wire.NodeID) bool {
 	return !k.home.OnNodes() || k.awaitWriter(ctx, id) == nil
 }

@@ -57,6 +57,8 @@ type Config struct {
 	HasRoom func(size uint64) bool
 	Reserve uint64          // the free disk space in bytes that HasRoom requires
 	Webhook *webhook.Sender // hears of messages to users who are away; nil: no back end does
+	// CopyNeeded tells whether a node must keep its vote in the store. It may ask other nodes.
+	CopyNeeded func(context.Context, wire.NodeID) bool
 	// Unnoticed is how long a route can outlive the connection of its client.
 	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.

@@ -42,6 +42,8 @@ type Config struct {
 	Founding func() ([]*raftfsm.Command, error)
 	// Leaving tells whether this node is leaving the cluster.
 	Leaving func() bool
+	// Needed tells whether a node must keep its vote. It may ask other nodes. Nil: none must.
+	Needed func(context.Context, wire.NodeID) bool
 	// Generation returns the lowest generation that the table must have. A recovered cluster begins
 	// a new one.
 	Generation func() uint16
@@ -186,24 +188,31 @@ func (l *Leader) serve(ctx context.Context, term uint64) error {
 	l.present.Store(t)
 	defer l.present.Store(nil)
 	l.log.Info("leading", "term", term)
-	var votersAt time.Duration
+	ctx, cancel := context.WithCancel(ctx)
+	var planner sync.WaitGroup
+	defer planner.Wait()
+	defer cancel()
+	planner.Go(func() { l.keepPlanning(ctx, t) })
 	for {
 		if !l.leads(term) {
 			return quorum.ErrNotLeader
 		}
 		l.endDead(ctx, t)
-		if clock.Now() >= votersAt {
-			l.endBans(ctx)
-			if err := l.keepVoters(ctx, t); err != nil && !errors.Is(err, store.ErrNotLeader) {
-				l.log.Warn("changing the membership failed; retrying", "err", err)
-			}
-			votersAt = clock.Now() + votersTick - expiryTick/2 // so that no tick misses it narrowly
-		}
 		select {
 		case <-time.After(l.untilNextCheck(t)):
 		case <-l.proven:
 		case <-ctx.Done():
 			return context.Cause(ctx)
+		}
+	}
+}
+
+// keepPlanning runs beside serve, because a plan may wait for other nodes, and the end of a lease must not.
+func (l *Leader) keepPlanning(ctx context.Context, t *tenure) {
+	for running := true; running && l.leads(t.term); running = clock.Tick(ctx, votersTick) {
+		l.endBans(ctx)
+		if err := l.keepVoters(ctx, t); err != nil && !errors.Is(err, store.ErrNotLeader) && ctx.Err() == nil {
+			l.log.Warn("changing the membership failed; retrying", "err", err)
 		}
 	}
 }

@@ -36,8 +36,8 @@ const (
 )
 
 // planMembership compares the Raft configuration with the table and returns the next change. ready
-// tells whether a node is up and has caught up, and lost whether it has been down for long. All
-// rules of membership stand here:
+// tells whether a node is up and has caught up, and lost whether it has been down for long. needed
+// tells whether the other voters could decide nothing without it. All rules of membership stand here:
 //
 //   - Every member of the table is in the configuration, first as a non-voter. No other node is.
 //   - A non-voter that is ready is promoted while there are fewer voters than the target. Two
@@ -47,11 +47,11 @@ const (
 //     voter keeps its vote until the cluster survives more failures without that vote.
 //   - Once the cluster has a store, a node without one is not promoted. If it votes already, a
 //     non-voter with a store takes its place.
-//   - A role that an operator asked for goes before the target. But a voter keeps its vote while the
-//     voters without it could decide nothing.
+//   - A role that an operator asked for goes before the target. But a voter keeps its vote while it
+//     is needed.
 //   - A node that is to be removed first loses its vote. Then the others do not need it to agree on
 //     its removal. It leaves the table once its incarnation has ended.
-func planMembership(config []store.Member, nodes []raftfsm.Node, s raftfsm.Settings, ready, lost func(wire.NodeID) bool) plan {
+func planMembership(config []store.Member, nodes []raftfsm.Node, s raftfsm.Settings, ready, lost, needed func(wire.NodeID) bool) plan {
 	target := int(s.Voters)
 	inConfig := map[wire.NodeID]store.Member{}
 	voters := 0
@@ -77,16 +77,12 @@ func planMembership(config []store.Member, nodes []raftfsm.Node, s raftfsm.Setti
 	catchingUp := false // a non-voter that will soon be a candidate
 	for _, n := range nodes {
 		m, ok := inConfig[n.ID]
-		others := up
-		if n.State != raftfsm.Down {
-			others--
-		}
 		switch {
 		case n.Role == raftfsm.RoleRemoved && !m.Voter && n.State == raftfsm.Down:
 			return plan{planForget, n.ID}
 		case !ok:
 			return plan{planAdd, n.ID}
-		case (n.Role == raftfsm.RoleNonVoter || n.Role == raftfsm.RoleRemoved) && m.Voter && voters > 1 && others >= majority(voters-1):
+		case (n.Role == raftfsm.RoleNonVoter || n.Role == raftfsm.RoleRemoved) && m.Voter && voters > 1 && !needed(n.ID):
 			return plan{planDemote, n.ID}
 		case n.Role == raftfsm.RoleVoter && !m.Voter && ready(n.ID):
 			return plan{planPromote, n.ID}
@@ -116,7 +112,9 @@ func planMembership(config []store.Member, nodes []raftfsm.Node, s raftfsm.Setti
 	case len(unfit) == 0 || up < voters: // an exchange must not put the majority at risk
 	case voters < target && catchingUp: // a new leader has yet to hear that it is ready
 	case voters > target || voters%2 == 0 && len(unfit) < voters:
-		return plan{planDemote, slices.Min(unfit)}
+		if id := slices.Min(unfit); !needed(id) {
+			return plan{planDemote, id}
+		}
 	case len(candidates) > 0:
 		return plan{planPromote, slices.Min(candidates)}
 	}
@@ -151,7 +149,8 @@ func (l *Leader) keepVoters(ctx context.Context, t *tenure) error {
 		return err
 	}
 	lost := t.lost(clock.Now(), table.Nodes(), lostAfter*l.cfg.Lease)
-	p := planMembership(config, table.Nodes(), table.Settings(), l.ready, lost)
+	needed := func(id wire.NodeID) bool { return l.cfg.Needed != nil && l.cfg.Needed(ctx, id) }
+	p := planMembership(config, table.Nodes(), table.Settings(), l.ready, lost, needed)
 	if p == (plan{}) {
 		if to := successor(l.cfg.Self, config, table.Nodes(), table.Settings(), l.ready); to != 0 {
 			return l.cfg.Store.TransferLeadership(ctx, to)

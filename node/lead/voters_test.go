@@ -46,6 +46,7 @@ func TestPlanMembership(t *testing.T) {
 		{"a target of one", members{m(1, v), m(2, n), m(3, n)}, nodes(auto, auto, auto), 1, []wire.NodeID{2, 3}, plan{}, nil},
 		{"an operator demotes a voter", members{m(1, v), m(2, v), m(3, v)}, nodes(auto, non, auto), 3, nil, plan{planDemote, 2}, nil},
 		{"but the last one stays", members{m(1, v)}, nodes(non), 3, nil, plan{}, nil},
+		{"and so does one that is needed, as node 3 is here", members{m(1, v), m(2, v), m(3, v)}, nodes(auto, auto, non), 3, nil, plan{}, nil},
 		{"an operator promotes a voter beyond the target", members{m(1, v), m(2, n)}, nodes(auto, voter), 1, []wire.NodeID{2}, plan{planPromote, 2}, nil},
 		{"once it is ready", members{m(1, v), m(2, n)}, nodes(auto, voter), 1, nil, plan{}, nil},
 		{"a non-voter is never promoted", members{m(1, v), m(2, n), m(3, n)}, nodes(auto, non, non), 3, []wire.NodeID{2, 3}, plan{}, nil},
@@ -73,7 +74,8 @@ func TestPlanMembership(t *testing.T) {
 			among := func(list []wire.NodeID) func(wire.NodeID) bool {
 				return func(id wire.NodeID) bool { return slices.Contains(list, id) }
 			}
-			got := planMembership(c.config, c.nodes, raftfsm.Settings{Voters: c.target}, among(c.ready), among(c.lost))
+			needed := func(id wire.NodeID) bool { return id == 3 || slices.Contains(c.config, m(9, v)) }
+			got := planMembership(c.config, c.nodes, raftfsm.Settings{Voters: c.target}, among(c.ready), among(c.lost), needed)
 			if got != c.want {
 				t.Errorf("got %v %v, want %v %v", got.what, got.node, c.want.what, c.want.node)
 			}
@@ -116,7 +118,7 @@ func TestVotersWithoutStore(t *testing.T) {
 		}
 		got := []rune(c.from)
 		for steps := 0; ; steps++ {
-			p := planMembership(config, nodes, s, yes, no)
+			p := planMembership(config, nodes, s, yes, no, no)
 			if p == (plan{}) {
 				break
 			}
@@ -155,10 +157,10 @@ func TestVoterWithoutStoreWaitsForTheThird(t *testing.T) {
 	nodes := []raftfsm.Node{{ID: 1, State: raftfsm.Up, Version: "v1+nostore"}, {ID: 2, State: raftfsm.Up}, {ID: 3, State: raftfsm.Up}}
 	yes, no := func(wire.NodeID) bool { return true }, func(wire.NodeID) bool { return false }
 	s := raftfsm.Settings{Voters: 3, Database: true}
-	if got := planMembership(config, nodes, s, no, no); got != (plan{}) {
+	if got := planMembership(config, nodes, s, no, no, no); got != (plan{}) {
 		t.Errorf("before the third is ready: %v", got)
 	}
-	if got := planMembership(config, nodes, s, yes, no); got != (plan{planPromote, 3}) {
+	if got := planMembership(config, nodes, s, yes, no, no); got != (plan{planPromote, 3}) {
 		t.Errorf("when it is ready: %v", got)
 	}
 }

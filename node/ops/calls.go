@@ -16,6 +16,10 @@ import (
 // nothing is a request or an answer without content.
 type nothing struct{}
 
+type stopCall struct {
+	Force bool `cbor:"1,keyasint,omitempty"`
+}
+
 type transferCall struct {
 	To wire.NodeID `cbor:"1,keyasint,omitempty"` // 0: any voter
 }
@@ -76,13 +80,8 @@ type closeReply struct {
 func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallDetail, wire.Answer(o.detail))
 	o.Mesh.Handle(wire.CallReplication, wire.Answer(o.replication))
-	o.Mesh.Handle(wire.CallLeave, wire.Answer(func(_ context.Context, from wire.NodeID, _ *nothing) (*nothing, error) {
-		return &nothing{}, o.Member.Leave(from)
-	}))
-	o.Mesh.Handle(wire.CallRestart, wire.Answer(func(_ context.Context, from wire.NodeID, _ *nothing) (*nothing, error) {
-		o.Member.Restart(from)
-		return &nothing{}, nil
-	}))
+	o.Mesh.Handle(wire.CallLeave, wire.Answer(o.leaveHere))
+	o.Mesh.Handle(wire.CallRestart, wire.Answer(o.restartHere))
 	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probe))
 	o.Mesh.Handle(wire.CallTransfer, wire.Answer(o.transfer))
 	o.Mesh.Handle(wire.CallHash, wire.Answer(o.hash))

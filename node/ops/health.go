@@ -33,6 +33,7 @@ func (o *Ops) election() time.Duration { return 3 * (o.Timings.Heartbeat + o.Tim
 type findings struct {
 	health   string
 	problems []string
+	survey   *survey // nil without a quorum
 }
 
 // add notes a problem. The first one decides the health, unless there is no quorum.
@@ -74,6 +75,7 @@ func (o *Ops) judge(ctx context.Context) (admin.ClusterStatus, *findings) {
 	}
 	noteDamage(&st, copies)
 	if quorum {
+		f.survey = survey
 		checkRedundancy(f, &st, survey)
 	}
 	return st, f
@@ -189,16 +191,14 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 	if !quorum {
 		return
 	}
-	st.MayFail = uint32(max(live-int(st.Quorum), 0))
-	if int(st.MayFail) >= signers { // otherwise nobody could join any more
-		st.MayFail = uint32(max(signers-1, 0))
+	if surplus := max(live-int(st.Quorum), 0); surplus >= signers { // those that may fail could take the key along
 		if signers > 0 {
 			f.add(admin.HealthDegraded, "new voters still fetch the key of the cluster's CA; that takes a second")
 		} else {
 			f.add(admin.HealthDegraded, "no voter that is up has the key of the cluster's CA, so no node can join: start the voters that are down. "+
 				"If they are lost for good, restore a backup into a new cluster")
 		}
-	} else if st.MayFail == 0 && st.Voters > 2 {
+	} else if surplus == 0 && st.Voters > 2 {
 		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed. "+
 			"Start the missing voters before you stop another node", live, st.Voters, st.Quorum)
 	}

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime"
@@ -11,6 +12,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/admin/server"
 	"imroute/node/clock"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -131,7 +133,28 @@ func (o *Ops) DrainNode(ctx context.Context, ref string, cancel bool) (admin.Nod
 	return o.again(node), err
 }
 
+// Forced returns the commands that also act on a node which cannot be spared.
+func (o *Ops) Forced() server.NodeCommands { return forced{o} }
+
+type forced struct{ o *Ops }
+
+func (f forced) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.leave(ctx, ref, true)
+}
+
+func (f forced) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.restart(ctx, ref, true)
+}
+
+func (f forced) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
+	return f.o.setRole(ctx, ref, raftfsm.RoleNonVoter, true)
+}
+
 func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.leave(ctx, ref, false)
+}
+
+func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := o.find(ref)
 	if err != nil {
 		return admin.Node{}, err
@@ -145,7 +168,16 @@ func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
 	if _, err := o.Quorum.Prove(ctx); err != nil {
 		return admin.Node{}, err
 	}
-	if err := o.ask(ctx, node.ID, wire.CallLeave, nothing{}, &nothing{}); err != nil {
+	var q stopCall
+	switch {
+	case force: // a node that can be spared hands its copy over as usual
+		q.Force = o.awaitSpare(ctx, node, o.election()) != nil
+	case node.State != raftfsm.Down && node.Role != raftfsm.RoleNonVoter: // a repeated call may find it without a vote
+		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+			return admin.Node{}, refusal
+		}
+	}
+	if err := o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{}); err != nil {
 		if node.State == raftfsm.Down {
 			return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot leave by itself", node.Name).
 				WithHint("`imctl node remove %s` removes a dead node", node.Name)
@@ -155,25 +187,50 @@ func (o *Ops) LeaveNode(ctx context.Context, ref string) (admin.Node, error) {
 	return o.again(node), nil
 }
 
+func (o *Ops) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+	if q.Force {
+		return &nothing{}, o.Member.ForceLeave(from)
+	}
+	return &nothing{}, o.Member.Leave(from)
+}
+
 func (o *Ops) RestartNode(ctx context.Context, ref string) (admin.Node, error) {
+	return o.restart(ctx, ref, false)
+}
+
+func (o *Ops) restart(ctx context.Context, ref string, force bool) (admin.Node, error) {
 	node, err := o.find(ref)
 	if err != nil {
 		return admin.Node{}, err
 	}
-	err = o.ask(ctx, node.ID, wire.CallRestart, nothing{}, &nothing{})
+	err = o.ask(ctx, node.ID, wire.CallRestart, stopCall{Force: force}, &nothing{})
 	return o.again(node), err
 }
 
+// restartHere first reads what the next start needs, because the last check may be hours old.
+func (o *Ops) restartHere(ctx context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
+	if !q.Force {
+		if damage := o.Member.CheckFolder(ctx); damage != "" {
+			return nil, wire.Errorf(wire.Refused, "%s", damage)
+		}
+		if err := cmp.Or(ctx.Err(), o.CheckFiles()); err != nil {
+			return nil, wire.Errorf(wire.Refused, "it may not start again: %v", err)
+		}
+	}
+	o.Member.Restart(from)
+	return &nothing{}, nil
+}
+
 func (o *Ops) PromoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.setRole(ctx, ref, raftfsm.RoleVoter)
+	return o.setRole(ctx, ref, raftfsm.RoleVoter, false)
 }
 
 func (o *Ops) DemoteNode(ctx context.Context, ref string) (admin.Node, error) {
-	return o.setRole(ctx, ref, raftfsm.RoleNonVoter)
+	return o.setRole(ctx, ref, raftfsm.RoleNonVoter, false)
 }
 
 // setRole records the wanted role. The leader then changes the Raft configuration.
-func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role) (admin.Node, error) {
+func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role, force bool) (admin.Node, error) {
 	node, err := o.find(ref)
 	if err != nil {
 		return admin.Node{}, err
@@ -183,6 +240,14 @@ func (o *Ops) setRole(ctx context.Context, ref string, role raftfsm.Role) (admin
 	}
 	if role == raftfsm.RoleNonVoter && o.isLastVoter(node.ID) {
 		return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is the last voter", node.Name).WithHint(promoteFirst)
+	}
+	if role == raftfsm.RoleNonVoter && !force && slices.Contains(o.voters(), node.ID) {
+		if _, err := o.Quorum.Prove(ctx); err != nil {
+			return admin.Node{}, err
+		}
+		if refusal := o.awaitSpare(ctx, node, spareWait); refusal != nil {
+			return admin.Node{}, refusal
+		}
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: role}
 	if _, err := o.propose(ctx, cmd); err != nil {
@@ -221,9 +286,11 @@ func (o *Ops) RemoveNode(ctx context.Context, ref string, force bool) error {
 	if o.isLastVoter(node.ID) {
 		return admin.Errorf(admin.StatusConflict, "%s is the last voter: without it the cluster has no quorum", node.Name).WithHint(promoteFirst)
 	}
-	if !force && !o.Keeper.GoesOnWithout(ctx, node.ID) {
-		return admin.Errorf(admin.StatusConflict, "no other node writes to the stored conversations, so %s may have the only complete copy", node.Name).
-			WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; `imctl raft recover --help` says how to go on", node.Name)
+	if !force {
+		if refusal := o.awaitSpare(ctx, node, o.election()); refusal != nil {
+			return refusal.WithHint("start the nodes that are down. If the disk of %s is lost for good, use --force; "+
+				"`imctl raft recover --help` says how to go on", node.Name)
+		}
 	}
 	cmd := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: node.ID, Role: raftfsm.RoleRemoved}
 	if _, err := o.propose(ctx, cmd); err != nil {

@@ -65,10 +65,12 @@ type Config struct {
 	TakesClients func() bool
 	// FreeDisk returns the free bytes on the disk of the data folder.
 	FreeDisk func() (uint64, error)
-	Problems func() []string                       // of this node, each with a remedy
-	Hints    func() []string                       // advice that does not degrade the health; may be nil
-	Webhooks func() []admin.Webhook                // of this node; may be nil
-	Topics   func() *topic.Registry[*route.Member] // with members here; nil: the node is not up
+	// CheckFiles returns an error if a file that the configuration names would fail the next start.
+	CheckFiles func() error
+	Problems   func() []string                       // of this node, each with a remedy
+	Hints      func() []string                       // advice that does not degrade the health; may be nil
+	Webhooks   func() []admin.Webhook                // of this node; may be nil
+	Topics     func() *topic.Registry[*route.Member] // with members here; nil: the node is not up
 	// Joined returns the transport and the topics of a session here. It may be nil, and so may h.
 	Joined func(h own.Holder) (transport string, topics []wire.Topic)
 

@@ -61,6 +61,10 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 	voters := o.voters()
 	for _, node := range o.Table.Nodes() {
 		d := admin.NodeDetail{Node: o.describe(node, slices.Contains(voters, node.ID), leader), Detail: answered[node.ID]}
+		if found.survey != nil {
+			d.Needed, _ = found.survey.needed(node.ID, stops)
+			d.Spare = d.Needed == ""
+		}
 		if d.Detail != nil {
 			d.Reachable, d.Clients = true, d.Detail.Clients
 			for _, p := range d.Detail.Problems {

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,11 +11,12 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/history/nostore"
 	"imroute/node/keep"
 	"imroute/raftfsm"
 )
 
-// This file finds out which voters could really take over, in the Raft groups of the table and of the store.
+// This file collects the facts from which spare.go decides.
 
 // catchUpWait is how long a voter may take to receive what was committed, and still count.
 const catchUpWait = time.Second
@@ -28,6 +30,8 @@ type replication struct {
 	Store    backlog       `cbor:"2,keyasint,omitempty"` // only from the writer
 	Indirect []wire.NodeID `cbor:"3,keyasint,omitempty"` // peers without a working direct connection to the node
 	Starting bool          `cbor:"4,keyasint,omitempty"` // see rollout
+	Disk     string        `cbor:"5,keyasint,omitempty"` // see member.Member.DiskFault
+	Damage   string        `cbor:"6,keyasint,omitempty"` // see member.Member.Damage
 }
 
 func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*replication, error) {
@@ -41,13 +45,17 @@ func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*repl
 	r.Indirect = slices.DeleteFunc(o.voters(), func(id wire.NodeID) bool { return id == o.Self || o.Mesh.DirectAddr(id) != "" })
 	r.Indirect = append(r.Indirect, o.Mesh.Stuck(o.Timings.Lease)...)
 	r.Starting = o.rollout.obstacle() != ""
+	r.Disk, r.Damage = o.Member.DiskFault(), o.Member.Damage()
 	return r, nil
 }
 
-// survey is what the voters report at about one moment.
+// survey is what the nodes report at about one moment.
 type survey struct {
 	voters  []wire.NodeID
-	up      []raftfsm.Node              // the voters that are not down
+	up      []raftfsm.Node // the nodes that are not down
+	name    func(wire.NodeID) string
+	loads   map[wire.NodeID]wire.NodeLoad
+	able    []wire.NodeID               // the voters that were built with the store
 	answers map[wire.NodeID]replication // empty for a node of an earlier release
 	table   backlog                     // nil: unknown
 	store   backlog                     // likewise
@@ -56,8 +64,8 @@ type survey struct {
 }
 
 func (o *Ops) survey(ctx context.Context) *survey {
-	s := &survey{voters: o.voters(), answers: map[wire.NodeID]replication{}}
-	s.up = slices.DeleteFunc(o.upNodes(), func(n raftfsm.Node) bool { return !slices.Contains(s.voters, n.ID) })
+	s := &survey{voters: o.voters(), up: o.upNodes(), name: o.Table.NameOf, answers: map[wire.NodeID]replication{}}
+	s.able, s.loads = nostore.Able(o.Table, s.voters), o.heard.Load().loads
 	asked := slices.DeleteFunc(slices.Clone(s.up), func(n raftfsm.Node) bool { return n.ID != o.Self && !o.Mesh.Connected(n.ID) })
 	var wg sync.WaitGroup
 	wg.Go(func() { s.copies = o.Keeper.Nodes(ctx) })
@@ -89,72 +97,117 @@ func (s *survey) lacksWriter() bool {
 	return s.onNodes && !slices.ContainsFunc(s.copies, func(c keep.Copy) bool { return c.Writes })
 }
 
-// lag describes what a voter lacks, or is empty.
-func (s *survey) lag(id wire.NodeID) string {
-	switch {
-	case s.table[id] > 0:
+func (s *survey) isUp(id wire.NodeID) bool {
+	return slices.ContainsFunc(s.up, func(n raftfsm.Node) bool { return n.ID == id })
+}
+
+// holders returns the nodes that vote in the store, or will once their copies are filled.
+func (s *survey) holders() []wire.NodeID {
+	all := slices.AppendSeq(slices.Clone(s.able), maps.Keys(s.store))
+	for _, c := range s.copies {
+		if c.Votes && s.store == nil {
+			all = append(all, c.Node.ID)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// nodeFault returns why a node cannot work together with others, or "". A detour does not count as a
+// connection, because its relay may be the next to fail.
+func (s *survey) nodeFault(id wire.NodeID, others []wire.NodeID) string {
+	answer, answered := s.answers[id]
+	if !answered {
+		return "it does not answer"
+	}
+	for _, other := range others {
+		if slices.Contains(answer.Indirect, other) || slices.Contains(s.answers[other].Indirect, id) {
+			return "it has no working direct connection to node " + s.name(other)
+		}
+	}
+	return answer.Disk
+}
+
+func (s *survey) tableLag(id wire.NodeID) string {
+	if s.table[id] > 0 {
 		return fmt.Sprintf("its routing table lags behind (log entries: %d)", s.table[id])
-	case s.store[id] > 0:
-		return fmt.Sprintf("its copy of the store lags behind (log entries: %d)", s.store[id])
 	}
 	return ""
 }
 
-// standbys returns the voters that answer, have caught up and reach each other directly. It explains why each
-// other voter that is up is not among them. A detour does not count, because its relay may be the next to fail.
-func (s *survey) standbys() (fit []raftfsm.Node, problems []string) {
-	for _, node := range s.up {
-		answer, answered := s.answers[node.ID]
-		apart := slices.IndexFunc(fit, func(other raftfsm.Node) bool {
-			return slices.Contains(answer.Indirect, other.ID) || slices.Contains(s.answers[other.ID].Indirect, node.ID)
-		})
-		why := s.lag(node.ID)
-		switch {
-		case !answered:
-			why = "it does not answer"
-		case apart >= 0:
-			why = "it has no working direct connection to node " + fit[apart].Name
-		case why == "":
-			fit = append(fit, node)
-			continue
-		}
-		problems = append(problems, fmt.Sprintf("node %s could not take over: %s", node.Name, why))
+func (s *survey) storeLag(id wire.NodeID) string {
+	switch c := s.copyOf(id); {
+	case s.store[id] > 0:
+		return fmt.Sprintf("its copy of the store lags behind (log entries: %d)", s.store[id])
+	case c.Behind > lagging, s.store == nil && c.Behind > catchUpWait && !s.lacksWriter(): // a writer of 0.4.0 reports no backlog
+		return fmt.Sprintf("its copy of the store lags behind (changes: %d)", c.Lag)
 	}
-	return fit, problems
+	return ""
 }
 
-// mayFail returns how many of the standbys both groups can lose.
-func (s *survey) mayFail(standbys []raftfsm.Node) uint32 {
-	spare := func(fit, voters int) uint32 { return uint32(max(fit-(voters/2+1), 0)) }
-	inTable := spare(len(standbys), len(s.voters))
-	switch {
-	case !s.onNodes:
-		return inTable
-	case s.lacksWriter():
-		return 0
+func (s *survey) startFault(id wire.NodeID) string { return s.answers[id].Damage }
+
+func (s *survey) keyFault(id wire.NodeID) string {
+	if s.loads[id].Keyless {
+		return "it lacks the key of the CA"
 	}
-	voters := s.voters // the store's voters follow those of the table
-	if s.store != nil {
-		voters = slices.Collect(maps.Keys(s.store))
-	}
-	sound := 0
-	for _, node := range standbys {
-		c := s.copyOf(node.ID)
-		if slices.Contains(voters, node.ID) && c.Votes && !c.Damaged && c.Problem == "" && c.Behind <= lagging {
-			sound++
-		}
-	}
-	return min(inTable, spare(sound, len(voters)))
+	return ""
 }
 
-// checkRedundancy lowers st.MayFail to what the survey supports.
+// storeFault returns why a node cannot use the database or its copy, or "".
+func (s *survey) storeFault(id wire.NodeID) string {
+	switch c := s.copyOf(id); {
+	case c.Err != nil:
+		return "it does not answer"
+	case c.Damaged:
+		return "its copy of the store is damaged"
+	case c.Problem != "":
+		return c.Problem
+	case !c.Copy:
+		return "it has not opened the store"
+	}
+	return ""
+}
+
+// copyFault returns why a node's copy does not count, or "". One that is being filled counts for a node that
+// leaves, because that node keeps its own copy until then. Where most copies are full, nothing is stored
+// anyway, and restarts with a higher limit must be possible.
+func (s *survey) copyFault(id wire.NodeID, l loss) string {
+	c, holders := s.copyOf(id), s.holders()
+	roomy := slices.DeleteFunc(slices.Clone(holders), func(id wire.NodeID) bool { return s.copyOf(id).Full })
+	_, listed := s.store[id]
+	switch why := s.storeFault(id); {
+	case why != "":
+		return why
+	case c.Full && len(roomy) > len(holders)/2:
+		return "it has no free space for the store"
+	case c.Votes && (listed || s.store == nil):
+		return s.storeLag(id)
+	case l == leaves:
+		return ""
+	}
+	return "its copy of the store is being filled"
+}
+
+// checkRedundancy sets st.MayFail, and names the voters that could not take over. checkStore has the
+// other faults of copies.
 func checkRedundancy(f *findings, st *admin.ClusterStatus, s *survey) {
-	standbys, problems := s.standbys()
-	st.MayFail = min(st.MayFail, s.mayFail(standbys))
+	st.MayFail = s.mayFail()
+	lag := func(id wire.NodeID) string {
+		if s.store[id] == 0 {
+			return s.tableLag(id)
+		}
+		return cmp.Or(s.tableLag(id), s.storeLag(id))
+	}
+	_, problems := s.margin(need{members: s.voters, fault: lag}, 0, stops)
+	silent := slices.ContainsFunc(s.voters, func(id wire.NodeID) bool {
+		_, answered := s.answers[id]
+		return s.isUp(id) && !answered
+	})
 	for _, problem := range problems {
 		problem += ". If this continues, check its network and its disk"
 		// A silent node is usually down once its lease ends. Scripts wait for "degraded" to learn of that.
-		if len(s.answers) < len(s.up) {
+		if silent {
 			st.Hints = append(st.Hints, problem)
 		} else {
 			f.add(admin.HealthDegraded, "%s", problem)

@@ -1,8 +1,8 @@
 package ops
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -10,7 +10,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
-	"imroute/raftfsm"
 )
 
 // How long after its first lease an obstacle may keep a serving node out of its load balancer.
@@ -100,33 +99,25 @@ func (o *Ops) watchRollout(ctx context.Context) {
 	}
 }
 
-// catchingUp describes what a voter is still receiving, or is empty. The writer's backlog is not enough: it
-// omits copies without a vote, and a writer of 0.4.0 reports none.
+// catchingUp describes what a voter is still receiving, or is empty.
 func (s *survey) catchingUp(id wire.NodeID) string {
-	c := s.copyOf(id)
-	switch lag := s.lag(id); {
-	case c.Damaged && s.table[id] == 0: // a closed copy receives nothing
-		return ""
-	case lag != "":
-		return lag
-	case !s.onNodes || s.lacksWriter():
-		return ""
-	case c.Copy && !c.Votes:
-		return "its copy of the store is being filled"
-	case s.store == nil && c.Lag > 0 && c.Behind > catchUpWait:
-		return fmt.Sprintf("its copy of the store lags behind (changes: %d)", c.Lag)
+	if s.onNodes && !s.lacksWriter() && !s.copyOf(id).Full && s.storeFault(id) == "" {
+		return cmp.Or(s.tableLag(id), s.copyFault(id, stops))
 	}
-	return ""
+	return s.tableLag(id)
 }
 
 // othersStart reports whether other voters answer, and all of them are starting.
 func (s *survey) othersStart(self wire.NodeID) bool {
-	for id, answer := range s.answers {
-		if id != self && !answer.Starting {
-			return false
+	starting := false
+	for _, id := range s.voters {
+		if answer, answered := s.answers[id]; answered && id != self {
+			if starting = answer.Starting; !starting {
+				break
+			}
 		}
 	}
-	return len(s.answers) > 1
+	return starting
 }
 
 // rolloutObstacle returns why a voter that has just started is not ready, or "". It always waits for its own
@@ -138,28 +129,13 @@ func (s *survey) rolloutObstacle(self wire.NodeID, electing bool) string {
 	if s.othersStart(self) {
 		return ""
 	}
-	candidates, problems := s.standbys()
-	var standbys []raftfsm.Node
-	for _, node := range candidates {
-		why := s.catchingUp(node.ID)
-		if s.copyOf(node.ID).Damaged {
-			why = "its copy of the store is damaged"
-		}
-		if why == "" {
-			standbys = append(standbys, node)
-		} else {
-			problems = append(problems, fmt.Sprintf("node %s could not take over: %s", node.Name, why))
-		}
-	}
-	switch {
-	case s.mayFail(standbys) > 0:
-		return ""
-	case len(problems) > 0:
-		return problems[0]
-	case s.lacksWriter() && electing:
+	if s.lacksWriter() && electing {
 		return "the store is electing its writer"
-	case s.copyOf(self).Opening && electing:
-		return "its copy of the store is not open yet"
+	}
+	for _, id := range s.voters {
+		if _, faults := s.needed(id, stops); id != self && len(faults) > 0 {
+			return faults[0]
+		}
 	}
 	return ""
 }

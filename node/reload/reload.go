@@ -231,6 +231,18 @@ func (f *Files) Problems() (out []string) {
 	return out
 }
 
+// Err returns why a start would fail to read the files, as of their last reading, or nil.
+func (f *Files) Err() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, s := range f.all {
+		if s.err != nil {
+			return fmt.Errorf("%s is wrong: %w", s.flags, s.err)
+		}
+	}
+	return nil
+}
+
 func stat(paths []string) []os.FileInfo {
 	out := make([]os.FileInfo, len(paths))
 	for i, path := range paths {

@@ -55,6 +55,15 @@ type Config struct {
 	MaxPayload int
 	// AcknowledgeLoss ends the report that the store has lost messages. Nil: there are no such reports.
 	AcknowledgeLoss func(context.Context) error
+	// Forced answers the calls of NodeCommands that have the parameter force. Nil: Backend does.
+	Forced NodeCommands
+}
+
+// NodeCommands are the calls of Backend that may refuse a node because the cluster needs it.
+type NodeCommands interface {
+	LeaveNode(ctx context.Context, ref string) (admin.Node, error)
+	RestartNode(ctx context.Context, ref string) (admin.Node, error)
+	DemoteNode(ctx context.Context, ref string) (admin.Node, error)
 }
 
 // Key is what an API key may do.

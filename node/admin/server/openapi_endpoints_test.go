@@ -42,10 +42,10 @@ var endpoints = map[string]endpoint{
 	"GET /v1/nodes":                 {summary: "List the nodes", out: []admin.Node{}},
 	"GET /v1/nodes/{node}":          {summary: "The status that one node reports", out: admin.NodeDetail{}},
 	"POST /v1/nodes/{node}/drain":   {summary: "Empty a node, or cancel that", in: admin.DrainRequest{}, out: admin.Node{}},
-	"POST /v1/nodes/{node}/leave":   {summary: "Have a node leave the cluster", out: admin.Node{}},
-	"POST /v1/nodes/{node}/restart": {summary: "Have a node move its clients and exit, so that its supervisor starts it again", out: admin.Node{}},
+	"POST /v1/nodes/{node}/leave":   {summary: "Have a node leave the cluster", query: []string{"force:boolean"}, out: admin.Node{}},
+	"POST /v1/nodes/{node}/restart": {summary: "Have a node move its clients and exit, so that its supervisor starts it again", query: []string{"force:boolean"}, out: admin.Node{}},
 	"POST /v1/nodes/{node}/promote": {summary: "Make a node a voter", out: admin.Node{}},
-	"POST /v1/nodes/{node}/demote":  {summary: "Make a node a non-voter", out: admin.Node{}},
+	"POST /v1/nodes/{node}/demote":  {summary: "Make a node a non-voter", query: []string{"force:boolean"}, out: admin.Node{}},
 	"DELETE /v1/nodes/{node}":       {summary: "Take a dead node out of the cluster", query: []string{"force:boolean"}, out: done{}},
 
 	"GET /v1/recent":             {summary: "Clients, messages, delivery time and failures of the last hour", out: admin.Recent{}},

@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"net/http"
 	"reflect"
 	"slices"
@@ -52,6 +53,21 @@ type done struct {
 func drainNode(r *request, q *admin.DrainRequest) (any, error) {
 	r.note("cancel", q.Cancel)
 	return r.s.cfg.Backend.DrainNode(r.ctx, r.params["node"], q.Cancel)
+}
+
+// forcible returns the handler of a command that takes the parameter force.
+func forcible(command func(NodeCommands, context.Context, string) (admin.Node, error)) handler {
+	return noBody(func(r *request) (any, error) {
+		force, err := r.flag("force")
+		if err != nil {
+			return nil, err
+		}
+		if force && r.s.cfg.Forced != nil {
+			r.note("force", true)
+			return command(r.s.cfg.Forced, r.ctx, r.params["node"])
+		}
+		return command(r.s.cfg.Backend, r.ctx, r.params["node"])
+	})
 }
 
 func removeNode(r *request) (any, error) {

@@ -31,10 +31,10 @@ func table() []route {
 		{method: get, path: "/v1/nodes", scope: reads, handle: ask(Backend.Nodes)},
 		{method: get, path: "/v1/nodes/{node}", scope: reads, handle: askNode(Backend.Node)},
 		{method: post, path: "/v1/nodes/{node}/drain", action: "node.drain", handle: body(drainNode)},
-		{method: post, path: "/v1/nodes/{node}/leave", action: "node.leave", handle: askNode(Backend.LeaveNode)},
-		{method: post, path: "/v1/nodes/{node}/restart", action: "node.restart", handle: askNode(Backend.RestartNode)},
+		{method: post, path: "/v1/nodes/{node}/leave", query: "force", action: "node.leave", handle: forcible(NodeCommands.LeaveNode)},
+		{method: post, path: "/v1/nodes/{node}/restart", query: "force", action: "node.restart", handle: forcible(NodeCommands.RestartNode)},
 		{method: post, path: "/v1/nodes/{node}/promote", action: "node.promote", handle: askNode(Backend.PromoteNode)},
-		{method: post, path: "/v1/nodes/{node}/demote", action: "node.demote", handle: askNode(Backend.DemoteNode)},
+		{method: post, path: "/v1/nodes/{node}/demote", query: "force", action: "node.demote", handle: forcible(NodeCommands.DemoteNode)},
 		{method: del, path: "/v1/nodes/{node}", query: "force", action: "node.remove", handle: noBody(removeNode)},
 
 		{method: get, path: "/v1/overview", scope: reads, handle: ask(Backend.Overview)},

@@ -108,6 +108,8 @@ type Host struct {
 	Survey func(context.Context) []Copy
 	// InspectAll is Survey after Home.Inspect at each node.
 	InspectAll func(context.Context) []Copy
+	// CopyNeeded tells whether a node must keep its vote in the store. It asks the other nodes.
+	CopyNeeded func(context.Context, wire.NodeID) bool
 	// Resign calls Home.Dismiss for this node at the writer. It returns 0 if that runs an older release.
 	Resign func(ctx context.Context, writer wire.NodeID) (uint64, error)
 	// Reached asks another node whether its copy has a change.

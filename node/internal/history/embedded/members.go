@@ -18,7 +18,7 @@ import (
 
 // follow makes one change that brings the members of the store's group closer to the voters of the
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
-// is up loses its vote: there would be fewer copies.
+// is up loses its vote: there would be fewer copies. Nor does one whose copy is needed.
 func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
 	h.changing.Lock()
 	defer h.changing.Unlock()
@@ -54,6 +54,7 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 		_, in := h.Table.Node(m.ID)
 		switch {
 		case slices.Contains(voters, m.ID):
+		case m.Voter && h.CopyNeeded(ctx, m.ID):
 		case m.Voter && m.ID == h.Self:
 			if err := c.TransferLeadership(ctx, 0); !errors.Is(err, store.ErrNoTarget) {
 				return named("hand over to another node than", m.ID, err)

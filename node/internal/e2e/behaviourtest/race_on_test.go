@@ -1,5 +1,0 @@
-//go:build race
-
-package behaviourtest
-
-const raceEnabled = true

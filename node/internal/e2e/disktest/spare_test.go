@@ -1,0 +1,69 @@
+package disktest
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"imroute/node/admin"
+	"imroute/node/member"
+	"imroute/testdata/testcluster"
+	"imroute/testdata/wait"
+)
+
+// awaitRefusal repeats a command with a short time-out until it is refused for a cause. It must never succeed.
+func (m *machine) awaitRefusal(command func(context.Context, string) (admin.Node, error), node string, words ...string) {
+	m.t.Helper()
+	wait.For(m.t, "the refusal", func() error {
+		ctx, cancel := context.WithTimeout(m.t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := command(ctx, node)
+		if err == nil {
+			m.t.Fatalf("the command for %s was accepted", node)
+		}
+		return mentions(err, words...)
+	})
+}
+
+func TestNeededCopyIsKept(t *testing.T) {
+	long(t)
+	n1 := &machine{t: t, cfg: testcluster.Config(t)}
+	n1.start()
+	n2, n3 := n1.add("n2"), n1.add("n3")
+	n3.write("history", "") // so n3 cannot open a copy
+	n1.awaitHealth("MayFail:1")
+	n1.store("first")
+	n2.awaitVote()
+
+	const cause = "node n3 could not take over: it has not opened the store"
+	n2.awaitRefusal(n2.api.Leave, "n1", "n1 cannot be spared", cause)
+	n2.awaitRefusal(n2.api.Demote, "n1", "n1 cannot be spared", cause)
+	_, err := n2.api.ForceDemote(t.Context(), "n1")
+	must(t, err)
+	_, err = n2.api.Leave(t.Context(), "n1") // it has no vote, and waits until its copy is not needed
+	must(t, err)
+	wait.For(t, "the drain", func() error {
+		o, err := n2.api.Overview(t.Context())
+		if err != nil {
+			return err
+		}
+		return mentions(o.Nodes[0], "draining", "no majority of sound copies")
+	})
+	n2.store("second")
+
+	must(t, os.Remove(filepath.Join(n3.cfg.Data, "history")))
+	must(t, n1.ends())
+	n2.store("third")
+	n3.has("first second third")
+}
+
+func TestNodeThatMayNotStartAgainIsNotRestarted(t *testing.T) {
+	long(t)
+	m := found(t, 1)[0]
+	m.write("node.json", "{")
+	m.awaitRefusal(m.api.Restart, "n1", "may not start again", "node.json")
+	_, _ = m.api.ForceRestart(t.Context(), "n1") // the node may stop before it answers
+	must(t, mentions(m.ends(), member.ErrRestart.Error()))
+}

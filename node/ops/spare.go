@@ -1,0 +1,156 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/admin"
+	"imroute/node/clock"
+	"imroute/raftfsm"
+)
+
+// This file decides whether the cluster can do without a node. Health, readiness, the operator's commands and
+// both planners of membership ask here.
+//
+// A cluster has several needs, such as a majority of sound copies. The margin of a need is how many more sound
+// members it has than it requires. A node can be spared if no margin is negative without it, and the smallest
+// margin is the number of nodes that may fail. For example, three copies of which one is damaged have a margin
+// of 0. Without a sound one it is -1, also if that node leaves, because two copies require both.
+
+// loss is what the cluster would lose of a node.
+type loss int
+
+const (
+	stops     loss = iota // everything, until the node starts again
+	leaves                // everything, permanently
+	losesVote             // its vote in the routing table
+	losesCopy             // its vote in the store
+)
+
+// need is something that a majority of its members must provide, or with anyOne a single member.
+type need struct {
+	what    string
+	members []wire.NodeID
+	anyOne  bool
+	fault   func(wire.NodeID) string // why a member that runs does not provide it, or ""
+}
+
+// needs returns those that a loss affects.
+func (s *survey) needs(l loss) (all []need) {
+	if l != losesCopy {
+		all = append(all, need{what: "majority of the voters", members: s.voters, fault: s.tableLag})
+	}
+	if l != losesVote && s.onNodes {
+		fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
+		all = append(all, need{what: "majority of sound copies of the store", members: s.holders(), fault: fault})
+	}
+	if l == losesVote || l == losesCopy {
+		return all
+	}
+	if !s.onNodes && len(s.copies) > 0 {
+		all = append(all, need{what: "voter that can use the database", members: s.voters, anyOne: true, fault: s.storeFault})
+	}
+	return append(all,
+		need{what: "majority of voters that can start again", members: s.voters, fault: s.startFault},
+		need{what: "voter with the key of the CA", members: s.voters, anyOne: true, fault: s.keyFault})
+}
+
+// margin returns that of a need without the node lost, which may be 0 for none. faults explains each other
+// member that is up and does not count.
+func (s *survey) margin(n need, lost wire.NodeID, l loss) (margin int, faults []string) {
+	var sound []wire.NodeID
+	for _, id := range n.members {
+		if id == lost || !s.isUp(id) {
+			continue
+		}
+		if why := cmp.Or(s.nodeFault(id, sound), n.fault(id)); why != "" {
+			faults = append(faults, fmt.Sprintf("node %s could not take over: %s", s.name(id), why))
+		} else {
+			sound = append(sound, id)
+		}
+	}
+	switch {
+	case n.anyOne:
+		return len(sound) - 1, faults
+	case l == stops:
+		return len(sound) - (len(n.members)/2 + 1), faults
+	}
+	return len(sound) - ((len(n.members)-1)/2 + 1), faults
+}
+
+// mayFail returns how many nodes may fail at once, whichever they are.
+func (s *survey) mayFail() uint32 {
+	if s.lacksWriter() {
+		return 0
+	}
+	least := len(s.voters)
+	for _, n := range s.needs(stops) {
+		margin, _ := s.margin(n, 0, stops)
+		least = min(least, margin)
+	}
+	return uint32(max(least, 0))
+}
+
+// needed returns why the cluster cannot do without a node, or "". faults is as in margin.
+func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
+	if l != losesVote && s.lacksWriter() && (slices.Contains(s.holders(), id) || !s.isUp(id)) {
+		return "no node writes to the stored conversations, so it may have the only complete copy", nil
+	}
+	if !s.isUp(id) {
+		return "", nil
+	}
+	if own := cmp.Or(s.answers[id].Disk, s.answers[id].Damage); l == stops && own != "" {
+		return own, nil
+	}
+	for _, n := range s.needs(l) {
+		switch {
+		case !slices.Contains(n.members, id), n.anyOne && n.fault(id) != "": // it contributes nothing
+			continue
+		case len(n.members) == 1 && l != stops: // the last member goes only after it has a successor
+			continue
+		}
+		if margin, faults := s.margin(n, id, l); margin < 0 {
+			return strings.Join(append([]string{"without it, there is no " + n.what}, faults...), "; "), faults
+		}
+	}
+	return "", nil
+}
+
+// NeededAsVoter tells whether a node must keep its vote in the routing table. It asks the nodes, which may take
+// two seconds.
+func (o *Ops) NeededAsVoter(ctx context.Context, id wire.NodeID) bool {
+	why, _ := o.survey(ctx).needed(id, losesVote)
+	return why != ""
+}
+
+// NeededAsCopy is NeededAsVoter for the node's vote in the store.
+func (o *Ops) NeededAsCopy(ctx context.Context, id wire.NodeID) bool {
+	why, _ := o.survey(ctx).needed(id, losesCopy)
+	return why != ""
+}
+
+// spareWait is how long a command waits until a node can be spared.
+const spareWait = 20 * time.Second
+
+// awaitSpare returns a refusal unless the cluster can permanently do without a node within a time. It leaves a
+// third of the caller's time for the answer.
+func (o *Ops) awaitSpare(ctx context.Context, node raftfsm.Node, wait time.Duration) *admin.Error {
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*2/3)
+	}
+	for end := clock.Now() + wait; ; {
+		why, _ := o.survey(ctx).needed(node.ID, leaves)
+		if why == "" {
+			return nil
+		}
+		if clock.Now() >= end || !clock.Sleep(ctx, 4*poll) {
+			return admin.Errorf(admin.StatusConflict, "%s cannot be spared: %s", node.Name, why).
+				WithHint("fix what `imctl cluster health` lists, or promote another node. --force skips this check")
+		}
+	}
+}

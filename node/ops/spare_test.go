@@ -1,0 +1,66 @@
+package ops
+
+import (
+	"slices"
+	"testing"
+
+	"imroute/mesh/wire"
+)
+
+func TestNeeded(t *testing.T) {
+	type ids = []wire.NodeID
+	full := func(count int) func(*survey) {
+		return func(s *survey) {
+			for i := range count {
+				s.copies[i].Full = true
+			}
+		}
+	}
+	for name, c := range map[string]struct {
+		voters wire.NodeID
+		change func(*survey)
+		// the nodes that are needed, for each loss
+		stop, leave, vote, copy ids
+	}{
+		"sound":                    {3, func(*survey) {}, nil, nil, nil, nil},
+		"two voters":               {2, func(*survey) {}, ids{1, 2}, nil, nil, nil},
+		"one voter":                {1, func(*survey) {}, ids{1}, nil, nil, nil},
+		"a damaged copy":           {3, func(s *survey) { s.copies[2].Damaged = true }, ids{1, 2}, ids{1, 2}, nil, ids{1, 2}},
+		"two damaged copies":       {3, func(s *survey) { s.copies[1].Damaged, s.copies[2].Damaged = true, true }, ids{1, 2, 3}, ids{1, 2, 3}, nil, ids{1, 2, 3}},
+		"one of five is damaged":   {5, func(s *survey) { s.copies[2].Damaged = true }, nil, nil, nil, nil},
+		"a lagging copy":           {3, func(s *survey) { s.store[3] = 1 }, ids{1, 2}, ids{1, 2}, nil, ids{1, 2}},
+		"a copy is being filled":   {3, func(s *survey) { delete(s.store, 3) }, ids{1, 2}, nil, nil, ids{1, 2}},
+		"a full disk":              {3, full(1), ids{2, 3}, ids{2, 3}, nil, ids{2, 3}},
+		"all disks are full":       {3, full(3), nil, nil, nil, nil},
+		"a hung disk":              {3, func(s *survey) { s.answers[3] = replication{Disk: "hangs"} }, ids{1, 2, 3}, ids{1, 2}, ids{1, 2}, ids{1, 2}},
+		"may not start again":      {3, func(s *survey) { s.answers[3] = replication{Damage: "a file"} }, ids{1, 2, 3}, ids{1, 2}, nil, nil},
+		"a node is down":           {3, func(s *survey) { s.up = s.up[:2] }, ids{1, 2}, ids{1, 2}, ids{1, 2}, ids{1, 2}},
+		"a detour":                 {3, func(s *survey) { s.answers[2] = replication{Indirect: ids{3}} }, ids{1}, ids{1}, ids{1}, ids{1}},
+		"no writer":                {3, func(s *survey) { s.up, s.copies[0].Writes = s.up[:2], false }, ids{1, 2, 3}, ids{1, 2, 3}, ids{1, 2}, ids{1, 2, 3}},
+		"one reaches the database": {3, withDatabase(2, 3), ids{1}, ids{1}, nil, nil},
+		"none reaches it":          {3, withDatabase(1, 2, 3), nil, nil, nil, nil},
+		"one has the key": {3, func(s *survey) {
+			s.loads[1], s.loads[3] = wire.NodeLoad{Keyless: true}, wire.NodeLoad{Keyless: true}
+		}, ids{2}, ids{2}, nil, nil},
+		"a former voter has a needed copy": {3, func(s *survey) {
+			s.voters, s.able, s.copies[2].Damaged = s.voters[1:], s.able[1:], true
+		}, ids{1, 2, 3}, ids{1, 2}, nil, ids{1, 2}},
+	} {
+		s := soundSurvey(c.voters)
+		c.change(s)
+		for l, want := range map[loss]ids{stops: c.stop, leaves: c.leave, losesVote: c.vote, losesCopy: c.copy} {
+			var got ids
+			for id := wire.NodeID(1); id <= c.voters; id++ {
+				if why, _ := s.needed(id, l); why != "" {
+					got = append(got, id)
+				}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: loss %d is refused for %v, want %v", name, l, got, want)
+			}
+		}
+		if len(c.stop) > 0 && s.mayFail() > 0 {
+			t.Errorf("%s: a node may fail, although %v are needed", name, c.stop)
+		}
+	}
+}
