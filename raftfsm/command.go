@@ -171,7 +171,10 @@ const (
 	// publish names the incarnation of its node.
 	DeliveryFeatureLevel uint32 = 12
 
-	MaxFeatureLevel uint32 = 12 // the highest this program can read
+	// ClockFeatureLevel lets the expiry of MQTT sessions count from a correction of the cluster's time.
+	ClockFeatureLevel uint32 = 13
+
+	MaxFeatureLevel uint32 = 13 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster
