@@ -34,7 +34,7 @@ func TestImportRules(t *testing.T) {
 			"lead", "presence", "topic", "quorum", "clock", "admin", "auth", "assign", "gateway", "history",
 			"internal/history", "keep", "trace", "internal/api/hour", "internal/routing/everywhere", "internal/access",
 			"internal/routing/filter", "internal/front/transports", "internal/mqtt/stored", "internal/history/ledger",
-			"internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid",
+			"internal/mqtt/packet", "internal/history/nostore", "internal/api/apiid", "internal/api/settings",
 		),
 		"imroute/node/member": parts(
 			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history",

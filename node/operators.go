@@ -30,6 +30,8 @@ func (n *Node) newOps() *ops.Ops {
 		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
 
 		RefusesAudiences: func() bool { return n.lacksAudience() && n.audienceRule().Refuses() },
+		UnsetFlags:       n.cfg.unsetFlags(),
+		Restoring:        n.restore.Pending,
 	})
 }
 

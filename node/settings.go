@@ -71,3 +71,23 @@ func databaseName(store string) string {
 	}
 	return store
 }
+
+// unsetFlags lists the protective flags that would apply to this node, and that it lacks.
+func (c *Config) unsetFlags() (unset []string) {
+	for _, f := range []struct {
+		name  string
+		lacks bool
+	}{
+		{"backup-to", c.Backups.To == nil},
+		{"backup-encrypt-to", c.Backups.To != nil && c.Backups.Recipients == ""},
+		{"client-rate", c.Limits.ClientRate == 0},
+		{"max-open-streams", c.MaxOpenStreams == 0 && !c.NoClientStreams},
+		{"mqtt-max-session-expiry", c.servesMQTT() && c.MQTTOptions.MaxSessionExpiry == 0},
+		{"trusted-proxies", c.ClientTLS.ByProxy && len(c.TrustedProxies) == 0},
+	} {
+		if f.lacks && !c.Dev {
+			unset = append(unset, f.name)
+		}
+	}
+	return unset
+}

@@ -22,6 +22,7 @@ import (
 // How a check ended.
 const (
 	fine    = "ok"
+	advice  = "advice"  // works, and production usually needs more
 	warning = "warn"    // works, and will cause trouble
 	problem = "problem" // does not work
 )
@@ -29,7 +30,7 @@ const (
 // finding is the result of one check.
 type finding struct {
 	Check string `json:"check"`
-	State string `json:"state"` // ok, warn or problem
+	State string `json:"state"` // ok, advice, warn or problem
 	Found string `json:"found"` // with what to do, unless the state is ok
 }
 
@@ -62,7 +63,8 @@ each machine to check both directions. If a node on this machine waits for its c
 reports whom it does not hear. A node with --no-context is found by --data.
 
 With a running cluster, it also checks the health, versions, clocks, disks and connections of all
-nodes, what their ports show to this machine, and when certificates end.
+nodes, what their ports show to this machine, and when certificates end. It names nodes whose flags
+differ from the others'. Outside development mode, it advises on protective settings that are off.
 
 The exit code is 0 if nothing is worse than a warning, and 2 if there is a problem.`,
 		Args: cobra.ArbitraryArgs,

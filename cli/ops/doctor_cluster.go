@@ -47,23 +47,26 @@ func (d *doctor) cluster(ctx context.Context) error {
 		d.nodes(up)
 		d.ports(ctx, up)
 		d.mqtt(up)
-		d.access(ctx, t)
+		if dev := d.access(ctx, t); !dev {
+			d.advise(ctx, c, up)
+		}
 		return nil
 	})
 }
 
-// access tells whether operators need a token.
-func (d *doctor) access(ctx context.Context, t kit.Target) {
+// access tells whether operators need a token, and returns true for a cluster in development mode.
+func (d *doctor) access(ctx context.Context, t kit.Target) (dev bool) {
 	stranger, err := (kit.Target{Admin: t.Admin, CA: t.CA}).Dial(d.App)
 	if err != nil {
-		return
+		return false
 	}
 	defer stranger.Close()
-	if _, err := stranger.Nodes(ctx); err == nil {
+	if _, err = stranger.Nodes(ctx); err == nil {
 		d.say("tokens", fine, "none are needed, because this cluster is for development: any program on this machine may do everything")
 	} else if admin.IsUnauthorized(err) {
 		d.say("tokens", fine, "clients and operators need one")
 	}
+	return err == nil
 }
 
 func (d *doctor) health(s admin.ClusterStatus) {

@@ -975,6 +975,11 @@ components:
         term:
           pattern: ^[0-9]+$
           type: string
+        unset_flags:
+          description: UnsetFlags names the protective flags that are off by default and that the node lacks, such as backup-to.
+          items:
+            type: string
+          type: array
         uptime_seconds:
           format: int64
           minimum: 0

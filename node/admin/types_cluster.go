@@ -95,6 +95,8 @@ type Detail struct {
 
 	// RefusesAudiences is true if the node lacks --client-audience, and refuses login tokens that name an audience.
 	RefusesAudiences bool `json:"refuses_audiences,omitempty"`
+	// UnsetFlags names the protective flags that are off by default and that the node lacks, such as backup-to.
+	UnsetFlags []string `json:"unset_flags,omitempty"`
 }
 
 // Link is the connection of a node to another one, as the first one sees it.

@@ -42,6 +42,9 @@ func (o *Ops) canServe() admin.Readiness {
 	case o.leaseLeft() <= 0:
 		why = append(why, "no lease: this node may not deliver at the moment")
 	}
+	if o.Restoring != nil && o.Restoring() {
+		why = append(why, "restoring: clients wait until the backup of --restore-from is restored")
+	}
 	if o.Member.Draining() {
 		why = append(why, "draining")
 	}
@@ -355,6 +358,7 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		Routes: uint32(o.Table.Stats().Routes), Clients: uint32(o.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
 		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
 	}
+	d.UnsetFlags = o.UnsetFlags
 	d.RefusesAudiences = o.RefusesAudiences != nil && o.RefusesAudiences()
 	if o.Hints != nil {
 		d.Hints = o.Hints()

@@ -81,6 +81,8 @@ type Config struct {
 	LoginTokens LoginTokens
 
 	RefusesAudiences func() bool // for the node's details; may be nil
+	UnsetFlags       []string    // likewise
+	Restoring        func() bool // whether the node's first restore is still due; may be nil
 
 	Now func() time.Time // the cluster's time; nil: the machine's
 }

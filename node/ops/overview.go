@@ -49,8 +49,11 @@ func (o *Ops) lookOver(ctx context.Context) (out admin.Overview, err error) {
 	wg.Go(func() { out.Cluster, found = o.judge(ctx) })
 
 	nodes := o.upNodes()
+	var odd []string
+	wg.Go(func() { odd = o.settingsHints(ctx, nodes) })
 	inside, errs := askAll[admin.Detail](ctx, o, nodes, wire.CallDetail, nothing{})
 	wg.Wait()
+	out.Cluster.Hints = append(out.Cluster.Hints, odd...)
 	answered := map[wire.NodeID]*admin.Detail{}
 	for i, node := range nodes {
 		if errs[i] == nil {

@@ -1,0 +1,68 @@
+package ops
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"imroute/node/admin"
+)
+
+// flagAdvice says what a cluster risks without a protective flag.
+var flagAdvice = []struct{ flag, check, text string }{
+	{"backup-encrypt-to", "backups", "backups have all messages, and are not encrypted"},
+	{"client-rate", "client rates", "one client may send as fast as it can, and fill the store"},
+	{"max-open-streams", "open streams", "one user may keep any number of streamed messages open"},
+	{"mqtt-max-session-expiry", "MQTT sessions", "a persistent session and its queue stay for ever if the device never returns"},
+	{"trusted-proxies", "proxies", "behind a proxy, all clients share its address in limits and logs"},
+}
+
+// advise names the settings that production needs and that are off by default. Nodes for development and
+// those of releases up to 0.5.0 report no flags.
+func (d *doctor) advise(ctx context.Context, c *admin.Client, nodes []admin.NodeDetail) {
+	lacking, answered := map[string][]string{}, 0
+	for _, n := range nodes {
+		if n.Detail == nil {
+			continue
+		}
+		answered++
+		for _, flag := range n.Detail.UnsetFlags {
+			lacking[flag] = append(lacking[flag], n.Name)
+		}
+	}
+	if answered > 0 && len(lacking["backup-to"]) == answered { // one node with a place is enough
+		d.say("backups", advice, "the cluster makes none, so the loss of its disks is final: give the nodes --backup-to, unless you run \"%s cluster backup\" regularly", d.Program())
+	}
+	for _, a := range flagAdvice {
+		if names := lacking[a.flag]; len(names) > 0 {
+			d.say(a.check, advice, "%s: give --%s to %s", a.text, a.flag, strings.Join(names, ", "))
+		}
+	}
+	d.adviseOnStore(ctx, c)
+}
+
+// adviseOnStore says nothing about what it cannot read, as with a key that lacks the scope.
+func (d *doctor) adviseOnStore(ctx context.Context, c *admin.Client) {
+	ctx, cancel := context.WithTimeout(ctx, portWait)
+	defer cancel()
+	if defaults, err := c.GroupDefaults(ctx); err == nil {
+		d.adviseOnGroups(defaults)
+	}
+	if rules, err := c.StoreRules(ctx); err == nil && len(rules) == 0 {
+		d.say("retention", advice, "stored messages are kept for ever, until the disks are full: set a rule with \"%s store keep\"", d.Program())
+	}
+	if status, err := c.StoreStatus(ctx); err == nil && status.Database {
+		d.say("backups", advice, "the cluster's backups lack the messages: back up the database with its own tools")
+	}
+}
+
+func (d *doctor) adviseOnGroups(defaults admin.GroupDefaults) {
+	const open = "every token without permissions may join a group that has no setting"
+	isOpen := func(t admin.GroupDefault) bool { return t.Access == admin.AccessOpen }
+	switch {
+	case defaults.Access == admin.AccessOpen:
+		d.say("rooms", advice, open+": run \"%s group default members\", or give each token permissions", d.Program())
+	case slices.ContainsFunc(defaults.Tenants, isOpen):
+		d.say("rooms", advice, "in some tenants, "+open+": \"%s group default\" lists them", d.Program())
+	}
+}

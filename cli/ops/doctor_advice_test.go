@@ -1,0 +1,46 @@
+package ops
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"testing"
+
+	"imroute/cli/clitest"
+	"imroute/cli/kit"
+	"imroute/node/admin"
+)
+
+func TestAdviceChangesNoExitCode(t *testing.T) {
+	api := clitest.NewAPI(t, nil)
+	advised := func(unset1, unset2 []string) (checks []string) {
+		t.Helper()
+		node := func(name string, unset []string) admin.NodeDetail {
+			return admin.NodeDetail{Node: admin.Node{Name: name, State: admin.StateUp}, Reachable: true, Detail: &admin.Detail{UnsetFlags: unset}}
+		}
+		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{
+			Cluster: admin.ClusterStatus{Health: admin.HealthOK, Voters: 3}, Nodes: []admin.NodeDetail{node("n1", unset1), node("n2", unset2)},
+		})
+		code, out, errs := newWorld(t).Run("doctor", "--clients", "1", "--data", t.TempDir(), "--addr", api.Addr())
+		if code != kit.ExitOK {
+			t.Fatalf("exit code %d\n%s%s", code, out, errs)
+		}
+		for _, m := range regexp.MustCompile(`(?m)^(.+?) +advice `).FindAllStringSubmatch(out, -1) {
+			checks = append(checks, m[1])
+		}
+		return checks
+	}
+	api.Set("GET /v1/nodes", http.StatusUnauthorized, admin.Errorf(admin.StatusUnauthorized, "no token").Body())
+	api.Set("GET /v1/store/rules", http.StatusOK, []admin.StoreRule{})
+	api.Set("GET /v1/group-defaults", http.StatusOK, admin.GroupDefaults{Access: admin.AccessOpen})
+	all := []string{"backup-to", "client-rate", "max-open-streams", "mqtt-max-session-expiry", "trusted-proxies"}
+	want := []string{"backups", "client rates", "open streams", "MQTT sessions", "proxies", "rooms", "retention"}
+	if got := advised(all, all[:1]); !slices.Equal(got, want) {
+		t.Errorf("advice on %q, want %q", got, want)
+	}
+	api.Set("GET /v1/store/rules", http.StatusOK, []admin.StoreRule{{}})
+	api.Set("GET /v1/group-defaults", http.StatusOK, admin.GroupDefaults{Access: admin.AccessMembers})
+	if got := advised(all[:1], nil); len(got) > 0 {
+		t.Errorf("a cluster that lacks nothing gets advice on %q", got)
+	}
+}
