@@ -175,7 +175,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 			n.shutdown(err)
 		}
 	}()
-	lastRun := walltime.LastWritten(n.cfg.Data) // before this run writes
+	lastRun := walltime.LastRun(n.cfg.Data) // before this run writes
 	// The lock of the data folder comes first: it proves that no other process is this node.
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
 		return err

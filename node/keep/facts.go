@@ -56,6 +56,9 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
 	facts.WholeStreams = whole
 	facts.Hidden = hidden
+	if w.k.cfg.Corrected != nil && w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
+		facts.Corrected = max(w.k.cfg.Corrected().UnixMilli(), 0)
+	}
 	return append(ops, history.FactsOp(facts)), nil
 }
 

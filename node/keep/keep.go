@@ -77,6 +77,7 @@ type Config struct {
 	Now func() time.Time // the cluster's time; nil: the machine's
 	// LearnTime reports whether Now can be trusted yet, and may ask other nodes for that. Nil: always.
 	LearnTime func(context.Context) bool
+	Corrected func() time.Time // when Now last jumped forward; may be nil
 
 	Reviewer Reviewer // may be nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/walltime"
 )
 
 const (
@@ -31,6 +32,7 @@ func (m *Member) watchFolder(ctx context.Context) {
 			return
 		}
 		err := dir.Tick()
+		walltime.NoteRun(dir.Path(), walltime.Read(m.Now))
 		if count%syncEvery == 0 || synced != nil {
 			synced = datadir.SyncDir(dir.Path())
 		}

@@ -19,7 +19,7 @@ const (
 
 // Reading is a node's answer to wire.CallClock, in milliseconds since 1970.
 type Reading struct {
-	System    int64 `cbor:"1,keyasint,omitempty"` // the machine's clock
+	System    int64 `cbor:"1,keyasint,omitempty"` // the machine's clock; 0: it has no vote
 	Confirmed int64 `cbor:"2,keyasint,omitempty"` // the cluster's time; 0: no majority has confirmed it
 }
 
@@ -27,7 +27,10 @@ type Reading struct {
 func (c *Clock) Reading() Reading {
 	confirmed := c.estimate.Load().confirmed
 	system, cluster := c.read()
-	r := Reading{System: system.UnixMilli()}
+	var r Reading
+	if c.credible(system) || system.Equal(cluster) {
+		r.System = system.UnixMilli()
+	}
 	if confirmed {
 		r.Confirmed = cluster.UnixMilli()
 	}
@@ -39,11 +42,10 @@ func (c *Clock) Run(ctx context.Context) {
 	for logged := false; ctx.Err() == nil; {
 		c.compare(ctx, false)
 		skew := c.skew()
-		switch {
-		case !logged && skew.Abs() >= reportedSkew:
+		switch problems := c.Problems(); {
+		case !logged && problems != nil:
 			logged = true
-			c.cluster.Log.Warn("this machine's clock is wrong, so the node uses the cluster's time",
-				"reason", "it is "+describe(skew)+" that time", "hint", remedy)
+			c.cluster.Log.Warn("the node does not use this machine's clock", "reason", problems[0])
 		case logged && skew == 0:
 			logged = false
 			c.cluster.Log.Info("this machine's clock agrees with the cluster's time again")
@@ -108,7 +110,12 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	c.deciding.Lock()
 	defer c.deciding.Unlock()
 	p.add(r, began+took/2)
-	c.estimate.Store(new(p.decide(*c.estimate.Load())))
+	was := *c.estimate.Load()
+	next := p.decide(was)
+	if was.settled && next.origin.Sub(was.origin) > reportedSkew {
+		next.corrected = next.origin.Add(clock.Now())
+	}
+	c.estimate.Store(&next)
 }
 
 // poll has the answers of one comparison. Its times are origins, see originOf.
@@ -144,7 +151,7 @@ func (p *poll) decide(e estimate) estimate {
 	case e.confirmed: // time continues from the last agreement
 	case len(p.confirmed) > 0:
 		e.origin, e.confirmed = slices.MinFunc(p.confirmed, time.Time.Compare), true
-	case len(p.clocks) > 0: // the earliest clock expires least
+	case len(p.clocks) > 0: // a clock that is ahead deletes at once; for one that is behind, see Clock.Corrected
 		e.origin = p.clocks[0]
 	}
 	return e

@@ -3,6 +3,9 @@
 // That is the machine's own clock, unless most voters contradict it. The node compares clocks every few
 // seconds, and counts on in between with package clock, which nobody can set. So a clock that jumps has no
 // effect before a majority has confirmed the jump.
+//
+// A clock that is not set, or that starts before the node's last run, has no vote. It would be the earliest
+// one, and whatever it stamped would expire as soon as the time is corrected.
 package walltime
 
 import (
@@ -20,7 +23,7 @@ import (
 const (
 	// tolerance is how far apart two clocks may be and still agree. It exceeds the error of a reading.
 	tolerance = 5 * time.Second
-	// reportedSkew is how wrong a clock must be to degrade the cluster's health.
+	// reportedSkew is how wrong a clock must be to degrade the cluster's health, or to count as disproved.
 	reportedSkew = 30 * time.Second
 )
 
@@ -49,6 +52,9 @@ type Cluster struct {
 type Clock struct {
 	system  func() time.Time // nil: time.Now
 	cluster Cluster
+	// disproved is the origin of the machine's clock if that started before the last run. Setting the clock
+	// changes its origin, and so ends the doubt.
+	disproved time.Time
 
 	deciding sync.Mutex // held while estimate is replaced
 	estimate atomic.Pointer[estimate]
@@ -59,6 +65,7 @@ type estimate struct {
 	origin    time.Time // see originOf
 	settled   bool      // most voters have answered since the start
 	confirmed bool      // it goes back to a majority that agreed
+	corrected time.Time // see Clock.Corrected
 }
 
 // originOf returns what a clock that shows now would have shown when clock.Now was zero. That stays the
@@ -74,12 +81,12 @@ func New(system func() time.Time) *Clock {
 	return c
 }
 
-// Attach must precede Run and Settle. If the machine's clock is not set, time continues from the last run.
+// Attach must precede Run and Settle. If the machine's clock has no vote, time continues from the last run.
 func (c *Clock) Attach(cluster Cluster) {
 	c.cluster = cluster
 	start := Read(c.system)
-	if !IsSet(start) && IsSet(cluster.LastRun) {
-		start = cluster.LastRun
+	if IsSet(cluster.LastRun) && cluster.LastRun.Sub(start) > reportedSkew {
+		c.disproved, start = originOf(start), cluster.LastRun
 	}
 	c.estimate.Store(&estimate{origin: originOf(start)})
 }
@@ -94,11 +101,20 @@ func (c *Clock) read() (system, cluster time.Time) {
 	system = Read(c.system).Round(0)
 	e := c.estimate.Load()
 	cluster = e.origin.Add(clock.Now())
-	if agree(system, cluster) || !e.settled && IsSet(system) {
+	if agree(system, cluster) || !e.settled && c.credible(system) {
 		return system, system
 	}
 	return system, cluster
 }
+
+// credible reports whether this node knows nothing against a reading of the machine's clock.
+func (c *Clock) credible(system time.Time) bool {
+	return IsSet(system) && !agree(originOf(system), c.disproved)
+}
+
+// Corrected returns the time to which the cluster's time last jumped forward while this node used it, or the
+// zero time. An earlier stamp may be much younger than it looks.
+func (c *Clock) Corrected() time.Time { return c.estimate.Load().corrected }
 
 // skew returns how far the machine's clock is ahead of the cluster's time, or 0 if they agree.
 func (c *Clock) skew() time.Duration {
@@ -111,13 +127,21 @@ func (c *Clock) Settled() bool { return c.estimate.Load().settled }
 
 const remedy = "let NTP set the machine's clock, for example with `timedatectl set-ntp true`"
 
-// Problems says if the machine's clock is wrong.
+// Problems says if the machine's clock is wrong, or may be.
 func (c *Clock) Problems() []string {
 	system, cluster := c.read()
-	if system.Sub(cluster).Abs() < reportedSkew {
+	skew := system.Sub(cluster)
+	text := "its clock is " + describe(skew)
+	switch {
+	case skew.Abs() < reportedSkew:
 		return nil
+	case c.estimate.Load().confirmed || !IsSet(system):
+		return []string{text + " the cluster's time, which the node uses instead: " + remedy}
+	case c.credible(system):
+		return []string{"no majority of the voters' clocks agrees, and the node uses the earliest, which differs from its own. " +
+			"Find out which is wrong, or start the voters that are down"}
 	}
-	return []string{fmt.Sprintf("its clock is %s the cluster's time, which the node uses instead: %s", describe(system.Sub(cluster)), remedy)}
+	return []string{text + " the cluster's time, and earlier than the node's last run: " + remedy + ". If the clock is right, restart the node"}
 }
 
 func describe(skew time.Duration) string {

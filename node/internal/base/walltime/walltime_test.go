@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -74,7 +76,12 @@ func TestClusterTime(t *testing.T) {
 		{name: "one jumps while it is cut off", first: offsets{0, 0, 0}, later: offsets{day, down, down}},
 		{name: "one restarts while another is down", first: offsets{0, 0, 0}, later: offsets{-time.Minute, 0, down}, restart: true},
 		{name: "two start, one ahead", first: offsets{day, 0, down}},
-		{name: "two start, one behind", first: offsets{-day, 0, down}, want: -day},
+		{name: "two start, one behind", first: offsets{-day, 0, down}},
+		{name: "two start, one behind but after its last run", first: offsets{-time.Minute, 0, down}, want: -time.Minute},
+		{name: "most start before their last run", first: offsets{-day, -day, 0}},
+		{name: "all start before their last run", first: offsets{-day, -day, -day}, want: -time.Hour},
+		{name: "alone before its last run", first: offsets{-day}, want: -time.Hour},
+		{name: "and set later", first: offsets{-400 * day}, later: offsets{-day}, want: -day},
 		{name: "two of five are ahead", first: offsets{day, day, 0, down, down}},
 		{name: "most are not set", first: offsets{unset, unset, 0}},
 		{name: "most are corrected", first: offsets{day, day, day}, later: offsets{day, 0, 0}},
@@ -102,6 +109,33 @@ func TestClusterTime(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestUndecidedDisputeBlamesNoClock(t *testing.T) {
+	clock.UseRuntime()
+	synctest.Test(t, func(t *testing.T) {
+		v := startVoters(t.Context(), 0, -time.Minute, down)
+		c := v.clocks[0]
+		if got := c.Problems(); len(got) != 1 || strings.Contains(got[0], "its clock") || !c.Corrected().IsZero() {
+			t.Errorf("the problems are %q, and the time was corrected at %v", got, c.Corrected())
+		}
+		v.offsets[2] = 0
+		c.compare(t.Context(), false)
+		if c.Problems() != nil || !c.Corrected().Equal(trueTime()) {
+			t.Errorf("with a majority, the problems are %q, and the time was corrected at %v", c.Problems(), c.Corrected())
+		}
+	})
+}
+
+func TestLastRunSurvivesAWrongClock(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, runFile), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now().Add(400 * day).Truncate(time.Minute)
+	if NoteRun(dir, now); !LastRun(dir).Equal(now) {
+		t.Errorf("the last run is %v, want %v", LastRun(dir), now)
 	}
 }
 

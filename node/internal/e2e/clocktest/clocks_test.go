@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin"
 	"imroute/node/auth"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
@@ -76,15 +77,40 @@ func TestSingleNodeBootsInThePast(t *testing.T) {
 		}
 
 		m.stop()
-		m.shift(-400 * day) // plausible, so the node believes it
-		m.start().store("", 20)
+		m.shift(-400 * day) // plausible, but before the last run
+		m.start().awaitHealth("earlier than the node's last run")
+		m.store("", 20)
+		m.wantPresent("a message", m.stamps("")...)
+		m.visit()
 		m.shift(0)
 		m.awaitOwnTime()
 		m.wantKept(24)
+		if !m.visit() {
+			t.Error("the session has ended")
+		}
 
 		m.shift(100 * day)
 		m.awaitOwnTime()
 		m.wantKept(0)
+	})
+}
+
+// No last run disproves the clock of a new node, so its stamps are wrong.
+func TestSessionOutlivesACorrection(t *testing.T) {
+	inBothStores(t, func(t *testing.T, store string) {
+		m := newMachine(t, store)
+		m.shift(-400 * day)
+		m.start().store("", 1)
+		m.visit()
+		wait.Until(t, "an absent session", func() bool {
+			page, err := m.api.MQTTSessions(t.Context(), admin.GroupQuery{})
+			return err == nil && len(page.Sessions) == 1 && page.Sessions[0].Left != nil
+		})
+		m.shift(0)
+		m.awaitOwnTime()
+		if !m.visit() {
+			t.Error("the session has ended")
+		}
 	})
 }
 

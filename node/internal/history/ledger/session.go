@@ -242,7 +242,13 @@ func (s *session) endTime() int64 {
 }
 
 // keepDeadlines sends the will of an absent session, and ends the session, if their times have come.
+// Nobody knows how long ago a client left if the time has jumped forward since, so those times then count
+// from the jump.
 func (b *batch) keepDeadlines(s *session) {
+	if b.facts != nil && s.Left < b.facts.corrected {
+		b.touch(s)
+		s.Left = max(s.Left, min(b.facts.corrected, b.now))
+	}
 	switch {
 	case b.now >= s.endTime():
 		b.end(s)
