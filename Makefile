@@ -11,17 +11,21 @@ COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython
+TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython ./testdata/testall
 
-.PHONY: build baselines docs test test-long release-check race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+# With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
+missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
+TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
+
+.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
 
 # Tests and the programs that they start are built like "make build", and share its cache. Their
 # seeds are fixed: see testdata/seed.
-test test-long release-check race sim faults mutations: export GOFLAGS += -trimpath -ldflags=-w
-test test-long race: export RAPID_SEED ?= 1
+test test-long release-check release-race race sim faults mutations: export GOFLAGS += -trimpath -ldflags=-w
+test test-long release-race race: export RAPID_SEED ?= 1
 
 # Most tests wait for clusters, so more packages run at once than there are cores. The longest begin
 # first.
@@ -46,20 +50,27 @@ LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) ./node $$($(GO) list ./... | gr
 	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
 test: ## every package and the main stories; needs only Go. With LONG=1 it is test-long
-	@$(GO) run ./testdata/testall $(if $(LONG),$(LONG_TESTS),$(SHORT_TESTS))
+	@$(TESTALL) $(if $(LONG),$(LONG_TESTS),$(SHORT_TESTS))
 
 test-long: ## all tests, with the race detector and against the programs of "make tools"
-	@$(GO) run ./testdata/testall $(LONG_TESTS)
+	@$(TESTALL) $(LONG_TESTS)
 
 # These tests run earlier releases. Elsewhere they skip all but the last one.
 RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
-release-check: ## what only a release needs beside CI: the builds for all systems, and all earlier releases
+release-check release-race: STRICT = 1
+release-check: ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
 	GOFLAGS= $(MAKE) dist
-	@IMROUTE_RELEASE_CHECK=1 $(GO) run ./testdata/testall \
+	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
 		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest"
+	@$(MAKE) --no-print-directory release-race
+
+# The tests in virtual time skip themselves here. The tag also reaches the programs that tests build.
+release-race: export GOFLAGS += -tags=pebblegozstd
+release-race: ## the tests that CI runs without the race detector, with it
+	@$(TESTALL) "$(RACE) -timeout 2h $(PLAIN) $(TEST_HELPERS)" "$(RACE) -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
 race: ## all tests with the race detector
-	@$(GO) run ./testdata/testall "-race -timeout 60m ./..."
+	@$(TESTALL) "-race -timeout 60m ./..."
 
 docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
@@ -76,7 +87,7 @@ lint: ## run the linters of all languages, two at a time
 lint-go: export GOFLAGS += -trimpath
 lint-go: export CGO_ENABLED = 0
 lint-go: ## check formatting, and run vet and staticcheck
-	@out=$$($(GOFUMPT) -l $(FORMATTED)); if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
+	@out=$$($(GOFUMPT) -l $(FORMATTED)) || exit 1; if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
 	$(GO) vet ./... $(TEST_HELPERS) ./testdata/promises
 	$(STATICCHECK) ./... $(TEST_HELPERS) ./testdata/promises
 	$(GO) vet -tags imroute_nostore ./node/internal/history/homes ./node/internal/history/nostore ./testdata/nostore
@@ -84,24 +95,24 @@ lint-go: ## check formatting, and run vet and staticcheck
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
 
 lint-shell: ## run shellcheck
-	@if command -v shellcheck >/dev/null; then shellcheck $$(git ls-files '*.sh'); else echo "skipped: shellcheck is not installed"; fi
+	@if command -v shellcheck >/dev/null; then scripts=$$(git ls-files '*.sh') && shellcheck .ci/run $$scripts; else $(call missing,shellcheck is not installed); fi
 
 PYTHON_TOOLS = /opt/imroute-python
 PYTHON_PACKAGE = node/admin/python
 MQTT_STORIES = node/internal/e2e/conformance/testdata
 lint-examples lint-python: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
 lint-examples: ## check the examples in Python and Java
-	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else echo "skipped: ruff is not installed"; fi
-	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ testdata/examples; else echo "skipped: mypy is not installed"; fi
+	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else $(call missing,ruff is not installed); fi
+	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ testdata/examples; else $(call missing,mypy is not installed); fi
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config testdata/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
 	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
 	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
-		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else echo "skipped: javac is not installed"; fi
+		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else $(call missing,javac is not installed); fi
 
 lint-python: ## check the Python package, and the types of the example that uses it
-	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else echo "skipped: ruff is not installed"; fi
+	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else $(call missing,ruff is not installed); fi
 	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute testdata/examples/assistant; \
-		else echo "skipped: mypy and the libraries are not installed (make tools-python)"; fi
+		else $(call missing,mypy and the libraries are not installed: make tools-python); fi
 
 JS_TOOLS = testdata/jslint/node_modules
 REACT = testdata/react/node_modules
@@ -110,7 +121,7 @@ $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
 	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
 
 lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
-	@if [ ! -d $(JS_TOOLS) ]; then echo "skipped: ESLint and tsc, because npm is not installed"; else set -x; \
+	@if [ ! -d $(JS_TOOLS) ]; then $(call missing,ESLint and tsc need npm); else set -x; \
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json; fi
@@ -165,7 +176,7 @@ sim-large: export IMROUTE_SIM_NODES ?= 100
 sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
 	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
 
-DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium firefox-esr fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl shellcheck groff-base \
+DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium firefox-esr fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl openssl shellcheck groff-base \
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
@@ -177,24 +188,25 @@ tools: tools-conda tools-s3 tools-python ## install the programs that the long t
 	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
 	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
 	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
+	@command -v systemd-analyze >/dev/null || apt-get install -y -q --no-install-recommends systemd
 	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
 		dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x -C /usr/local --strip-components=2 ./usr/bin && rm -r $$dir; }
 	@command -v mosquitto >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q mosquitto && \
 		dpkg-deb --fsys-tarfile mosquitto_*.deb | tar -x -C /usr/local/bin --strip-components=3 ./usr/sbin/mosquitto && rm -r $$dir; }
 
 # These programs come from conda-forge, because Debian lacks them. Without them, the other tools are
-# still of use, so a failure is only reported.
+# still of use, so a failure ends only a strict run.
 tools-conda: ## install Kubernetes and Docker Compose, where there is micromamba
 	@if command -v micromamba && [ -w /usr/local/bin ] && ! { command -v etcd && command -v kube-apiserver && command -v docker-compose; }; then \
 		micromamba create -y -q -p /opt/imroute-tools --override-channels -c conda-forge --no-deps etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3 docker-compose=5.5.1 && \
 		for p in etcd kube-apiserver kube-controller-manager kubectl docker-compose; do command -v $$p || ln -sf /opt/imroute-tools/bin/$$p /usr/local/bin/; done || \
-		echo "Kubernetes and Docker Compose could not be installed, so some tests will be skipped"; fi
+		$(call missing,Kubernetes and Docker Compose could not be installed); fi
 
 tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v weed; then \
 		micromamba create -y -q -p /opt/imroute-s3 --override-channels -c conda-forge --no-deps seaweedfs=4.18 && \
 		ln -sf /opt/imroute-s3/bin/weed /usr/local/bin/ || \
-		echo "SeaweedFS could not be installed, so the tests with S3 will be skipped"; fi
+		$(call missing,SeaweedFS could not be installed); fi
 
 tools-react: $(REACT) ## install React, the AI SDK, React Native and Hermes's compiler for the tests of node/web
 
@@ -203,7 +215,7 @@ tools-openapi: $(OPENAPI) ## install the generator of the TypeScript client; the
 tools-python: ## install Ruff, mypy and the libraries of the Python tests, where there is micromamba
 	@if command -v micromamba && [ -w /opt ] && [ ! -x $(PYTHON_TOOLS)/bin/mypy ]; then \
 		micromamba create -y -q -p $(PYTHON_TOOLS) --override-channels -c conda-forge ruff=0.16.9 mypy=2.3.0 || \
-		echo "Ruff and mypy could not be installed, so the Python examples will not be checked"; fi
+		$(call missing,Ruff and mypy could not be installed); fi
 	@if [ -w $(PYTHON_TOOLS) ]; then \
 		$(PYTHON_TOOLS)/bin/python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore -r $(PYTHON_PACKAGE)/tests/requirements.txt; fi
 

@@ -27,7 +27,7 @@ func projectFiles(t *testing.T) (files []string) {
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && slices.Contains([]string{".git", ".results", "dist", "node_modules"}, d.Name()) {
+		if d.IsDir() && (slices.Contains([]string{".git", ".results", "node_modules"}, d.Name()) || name == filepath.Join("..", "dist")) {
 			return fs.SkipDir
 		}
 		files = append(files, strings.TrimPrefix(filepath.ToSlash(name), "../"))
@@ -84,6 +84,45 @@ func TestManualLinks(t *testing.T) {
 		if strings.HasPrefix(name, "docs/") && path.Ext(name) != "" && !linked[name] {
 			t.Errorf("no page links to %s", name)
 		}
+	}
+}
+
+// TestNamedPathsExist checks the folders that the pages name. Pages for contributors may leave out the
+// beginning of a path. In the others, only a path from the project's root is known to be one of ours.
+func TestNamedPathsExist(t *testing.T) {
+	var (
+		anyPath  = regexp.MustCompile("`(?:\\./)?([\\w-][\\w.-]*/[\\w./-]*)`")
+		rootPath = regexp.MustCompile("[`\\s](?:\\./)?((?:cli|docs|mesh|node|raftfsm|testdata)/[\\w./-]*\\w)")
+		foreign  = []string{"dist/", "testing/synctest"}
+	)
+	files := projectFiles(t)
+	checked := 0
+	for _, name := range files {
+		if path.Ext(name) != ".md" {
+			continue
+		}
+		patterns := []*regexp.Regexp{rootPath}
+		if strings.HasPrefix(name, "docs/develop/") || name == "node/README.md" {
+			patterns = append(patterns, anyPath)
+		}
+		text := readText(t, "../"+name)
+		var paths []string
+		for _, pattern := range patterns {
+			for _, m := range pattern.FindAllStringSubmatch(text, -1) {
+				paths = append(paths, m[1])
+			}
+		}
+		slices.Sort(paths)
+		for _, named := range slices.Compact(paths) {
+			endsLikeIt := func(file string) bool { return strings.HasSuffix("/"+file, "/"+path.Clean(named)) }
+			if !slices.ContainsFunc(files, endsLikeIt) && !slices.Contains(foreign, named) {
+				t.Errorf("%s names %s, which does not exist", name, named)
+			}
+			checked++
+		}
+	}
+	if checked == 0 {
+		t.Error("no page names a path")
 	}
 }
 

@@ -35,7 +35,7 @@ func FuzzAddr(f *testing.F) {
 		}
 		u, err := url.Parse(base + "/v1/nodes")
 		if err != nil {
-			t.Skip() // a host that net/url does not take is refused by the first call
+			return // a host that net/url does not take is refused by the first call
 		}
 		if !strings.HasSuffix(u.Path, "/v1/nodes") || u.User != nil || u.RawQuery != "" {
 			t.Fatalf("%q → %q", addr, base)

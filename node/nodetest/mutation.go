@@ -201,11 +201,8 @@ func (n *Node) awaitStalled(t testing.TB) {
 	})
 }
 
-// mutationsPatch adds a switch for each mutation. After a conflicting change of the program,
-// renew the patch on a clean tree:
-//
-//	git apply --reject testdata/mutations.patch    # then repair the rejected parts
-//	git add -A && git diff --cached -U2 > /tmp/new && git reset --hard && mv /tmp/new testdata/mutations.patch
+// mutationsPatch adds a switch for each mutation. Only TestMutations may read it, because any
+// change of the program can conflict with it.
 const mutationsPatch = "testdata/mutations.patch"
 
 // overlay returns the go build flag that adds the switches to the program. IMROUTE_MUTATION
@@ -262,7 +259,7 @@ func writeOverlay(root, dir string) (string, error) {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // dir must not count as part of a repository
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s no longer applies to the program; renew the patch: %w\n%s", mutationsPatch, err, out)
+		return "", fmt.Errorf("%s no longer applies to the program; docs/develop/contributing.md says how to renew it: %w\n%s", mutationsPatch, err, out)
 	}
 	b, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {

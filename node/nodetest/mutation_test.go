@@ -34,6 +34,7 @@ func TestMutations(t *testing.T) {
 	if os.Getenv("IMROUTE_MUTATIONS") == "" {
 		t.Skip("set IMROUTE_MUTATIONS=1: it takes some minutes")
 	}
+	checkSwitches(t)
 	runs, controls := countOf(t, "IMROUTE_MUTATIONS_RUNS", 5), countOf(t, "IMROUTE_MUTATIONS_CONTROLS", 1)
 	binary := binary(t, mutated)
 	only := os.Getenv("IMROUTE_MUTATIONS_ONLY")
@@ -116,11 +117,8 @@ func testStandIn(t *testing.T, m mutation) {
 	}
 }
 
-// The list must contain every switch and no other name.
-func TestMutationsAreComplete(t *testing.T) {
-	if _, err := overlay(); err != nil {
-		t.Error(err)
-	}
+// checkSwitches ends the test unless the list has every switch of the patch and no other name.
+func checkSwitches(t *testing.T) {
 	source, err := os.ReadFile(filepath.Join("..", "..", mutationsPatch))
 	if err != nil {
 		t.Fatal(err)
@@ -131,14 +129,19 @@ func TestMutationsAreComplete(t *testing.T) {
 	}
 	for _, m := range mutations() {
 		listed = append(listed, m.name)
-		if m.rule == "" || (m.trouble.do == nil) == (m.standIn[0] == "") || (m.standIn[0] == "") != (m.why == "") {
-			t.Errorf("%s: a mutation needs a rule, and either a trouble or a stand-in test with a reason", m.name)
-		}
 	}
 	slices.Sort(switches)
 	slices.Sort(listed)
 	if !slices.Equal(switches, listed) {
-		t.Errorf("the patch has %v,\nthe list %v", switches, listed)
+		t.Fatalf("the patch has %v,\nthe list %v", switches, listed)
+	}
+}
+
+func TestMutationsAreDescribed(t *testing.T) {
+	for _, m := range mutations() {
+		if m.rule == "" || (m.trouble.do == nil) == (m.standIn[0] == "") || (m.standIn[0] == "") != (m.why == "") {
+			t.Errorf("%s: a mutation needs a rule, and either a trouble or a stand-in test with a reason", m.name)
+		}
 	}
 }
 

@@ -43,7 +43,7 @@ func update(imctl, page string) error {
 		if err != nil {
 			return fmt.Errorf("imctl bench %s: %w", args, err)
 		}
-		lines[i] = fmt.Sprintf("| `%s` | %s | %s | %s | %s |", args, number(r.Rate), millis(r.P50), millis(r.P99), details(r))
+		lines[i] = fmt.Sprintf("| `%s` | %s | %s | %s | %s |", args, number(r.Rate), millis(r.P50), millis(r.P99), details(args, r))
 		fmt.Println(lines[i])
 	}
 	return os.WriteFile(page, []byte(strings.Join(lines, "\n")), 0o644)
@@ -59,11 +59,18 @@ func measure(imctl, args string) (r bench.Result, err error) {
 	return r, err
 }
 
-func details(r bench.Result) string {
+// details leaves out the processor time of logins and of idle WebSocket clients. The manual has medians
+// of those, and one quantity has one figure.
+func details(args string, r bench.Result) string {
 	switch {
+	case args == "login":
+		return ""
 	case r.Idle != nil:
-		return fmt.Sprintf("%.1f KiB per connection on top of %d MiB; idle nodes use %d ms of CPU per second",
-			float64(r.Idle.PerConn)/1024, r.Idle.RSSBefore>>20, r.Idle.NodesCPUMS)
+		memory := fmt.Sprintf("%.1f KiB per connection on top of %d MiB", float64(r.Idle.PerConn)/1024, r.Idle.RSSBefore>>20)
+		if strings.Contains(args, "--transport ws") {
+			return memory
+		}
+		return fmt.Sprintf("%s; idle nodes use %d ms of CPU per second", memory, r.Idle.NodesCPUMS)
 	case r.Failover != nil:
 		return fmt.Sprintf("all routed again after %.1f s; the p99 of other clients' messages goes from %s to %s meanwhile",
 			float64(r.Failover.AllRoutedMS)/1000, millis(r.Failover.BeforeP99), millis(r.Failover.MeanwhileP99))

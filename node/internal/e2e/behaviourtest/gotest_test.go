@@ -67,6 +67,9 @@ func failuresOf(t *testing.T, dir string, args ...string) (failures []string) {
 	dependOnSources(t)
 	// With -trimpath the build cache serves every folder.
 	flags := []string{"test", "-json", "-vet=off", "-count=1", "-trimpath", "-buildvcs=false", "-timeout=20m"}
+	if raceEnabled {
+		flags = append(flags, "-race")
+	}
 	cmd := exec.CommandContext(t.Context(), "go", append(flags, args...)...)
 	var stderr bytes.Buffer
 	cmd.Dir, cmd.Stderr = dir, &stderr
@@ -81,6 +84,9 @@ func failuresOf(t *testing.T, dir string, args ...string) (failures []string) {
 		if e.Test != "" {
 			count[e.Action]++
 		}
+		if e.Action == "skip" && e.Test != "" { // CI must see the reason
+			t.Run(e.Test, func(t *testing.T) { t.Skip(printed[name]) })
+		}
 		if e.Action == "fail" || e.Action == "build-fail" {
 			failures = append(failures, fmt.Sprintf("%s failed:\n%s", name, printed[name]))
 		}
@@ -88,9 +94,7 @@ func failuresOf(t *testing.T, dir string, args ...string) (failures []string) {
 	switch {
 	case err != nil:
 		failures = append(failures, fmt.Sprintf("%s: %v\n%s", cmd, err, &stderr))
-	case count["pass"] == 0 && count["skip"] > 0:
-		t.Skip("the programs that these stories need are not installed")
-	case count["pass"] == 0:
+	case count["pass"]+count["skip"] == 0:
 		t.Errorf("%s found no story", cmd)
 	}
 	t.Logf("%d passed, %d skipped", count["pass"], count["skip"])

@@ -1,0 +1,5 @@
+//go:build !race
+
+package behaviourtest
+
+const raceEnabled = false

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const sample = `package sample
+
+import "testing"
+
+func TestPasses(t *testing.T) {}
+func TestFails(t *testing.T)  { t.Error("a wrong sum") }
+func TestTool(t *testing.T)   { t.Skip("no PostgreSQL here") }
+func TestSilent(t *testing.T) { t.SkipNow() }
+func TestInner(t *testing.T)  { t.Run("part", func(t *testing.T) { t.Skip("needs git") }) }
+
+func TestFaults(t *testing.T) {
+	t.Log("before")
+	t.Cleanup(func() { t.Log("after") })
+	t.Skip("make faults runs it")
+}
+`
+
+func TestVerdicts(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"go.mod": "module sample\n", "sample_test.go": sample} {
+		if err := writeFile(name, text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		name   string
+		args   []string
+		passes bool
+		prints string
+	}{
+		{"a missing tool", []string{"-run Passes|Tool"}, true, "1 passed, 0 failed, 1 skipped\n"},
+		{"a missing tool, strict", []string{"-strict", "-run Passes|Tool"}, false, "no PostgreSQL here"},
+		{"no reason, strict", []string{"-strict", "-run Passes|Silent"}, false, "TestSilent was skipped"},
+		{"a skipped subtest, strict", []string{"-strict", "-run Inner"}, false, "TestInner/part was skipped"},
+		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, make faults runs it: TestFaults"},
+		{"a run without tests", []string{"-run Passes", "-run Renamed"}, false, "no test has passed"},
+		{"a failure", []string{"-run Fails", "-run Passes"}, false, "a wrong sum"},
+	} {
+		var out strings.Builder
+		if passes := testAll(c.args, &out, "details"); passes != c.passes || !strings.Contains(out.String(), c.prints) {
+			t.Errorf("%s: passes is %t; want %t, and %q in:\n%s", c.name, passes, c.passes, c.prints, &out)
+		}
+	}
+
+	var out strings.Builder
+	testAll([]string{"-run Passes|Tool"}, &out, "details")
+	details, err := os.ReadFile("details")
+	if err != nil || !strings.Contains(string(details), "TestTool") || strings.Contains(out.String(), "TestTool") {
+		t.Errorf("the name of a skipped test belongs in the file alone: %v\nfile:\n%s\noutput:\n%s", err, details, &out)
+	}
+}
+
+// The linters run on a machine without any of them.
+func TestMissingLinters(t *testing.T) {
+	makeProgram, err := exec.LookPath("make")
+	if err != nil {
+		t.Skip("make is not installed")
+	}
+	empty := t.TempDir()
+	if err := writeFile(filepath.Join(empty, "package-lock.json"), ""); err != nil {
+		t.Fatal(err)
+	}
+	absent := filepath.Join(empty, "node_modules")
+	for _, target := range []string{"lint-shell", "lint-js", "lint-python", "lint-examples"} {
+		for _, strict := range []string{"", "1"} {
+			cmd := exec.Command(makeProgram, target, "STRICT="+strict, "PYTHON_TOOLS="+absent, "JS_TOOLS="+absent, "REACT=")
+			cmd.Dir, cmd.Env = "../..", []string{"PATH=" + empty}
+			out, err := cmd.CombinedOutput()
+			if fails := err != nil; fails != (strict != "") || fails == strings.Contains(string(out), "skipped: ") {
+				t.Errorf("%s with STRICT=%s: %v\n%s", target, strict, err, out)
+			}
+		}
+	}
+}
