@@ -131,6 +131,7 @@ func answers() map[string]any {
 			{Name: "node-two", Copy: true, Changes: 400, Lag: 12, BehindMS: 20000, Bytes: 3 << 20, FsyncP99US: 12000, Full: true},
 			{Name: "n3"},
 			{Name: "n4", Error: "no answer"},
+			{Name: "n5", Copy: true, Lag: 412, Transfer: &admin.StoreTransfer{ReceivedBytes: 1 << 20, TotalBytes: 3 << 20}},
 		}},
 		"POST /v1/store/verify":               admin.StoreCheck{Agree: true, Nodes: []admin.StoreCheckNode{{Name: "n1", Rows: 1200, Checksum: "ff00"}}},
 		"GET /v1/store/rules":                 []admin.StoreRule{{AgeSeconds: 30 * 86400}, {Tenant: "acme", Group: "lobby", AgeSeconds: 5400, Count: 100, Bytes: 4096}, {Group: "archive"}},

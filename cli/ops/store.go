@@ -42,6 +42,9 @@ takes (99th percentile). WAITING counts messages of the node's clients that are 
 				if n.Full {
 					problem = "no room for more messages"
 				}
+				if n.Transfer != nil {
+					problem = strings.TrimSuffix(transferText(n.Transfer)+"; "+problem, "; ")
+				}
 				if !n.Copy {
 					has := "no"
 					if n.Error != "" {
@@ -62,6 +65,14 @@ takes (99th percentile). WAITING counts messages of the node's clients that are 
 			}
 		}),
 	}
+}
+
+func transferText(t *admin.StoreTransfer) string {
+	if t.MissingDiskBytes > 0 {
+		return fmt.Sprintf("lacks %s of disk space for a whole copy", bytesText(t.MissingDiskBytes))
+	}
+	return fmt.Sprintf("receiving a whole copy: %d%%, %s of %s",
+		100*t.ReceivedBytes/max(t.TotalBytes, 1), bytesText(t.ReceivedBytes), bytesText(t.TotalBytes))
 }
 
 func newStoreVerifyCmd(a *kit.App) *cobra.Command {

@@ -3881,6 +3881,9 @@ components:
           type: string
         name:
           type: string
+        transfer:
+          $ref: '#/components/schemas/StoreTransfer'
+          description: only while the node receives a whole copy
         waiting:
           description: messages of the node's clients that are being stored
           format: int64
@@ -3971,6 +3974,25 @@ components:
         - database
         - nodes
         - writer
+      type: object
+    StoreTransfer:
+      description: StoreTransfer is the progress of a whole copy on its way to a node.
+      properties:
+        missing_disk_bytes:
+          description: the disk space that the node lacks for the rest; the transfer waits until this is 0
+          pattern: ^[0-9]+$
+          type: string
+        received_bytes:
+          pattern: ^[0-9]+$
+          type: string
+        total_bytes:
+          description: an estimate if the writer runs an older release
+          pattern: ^[0-9]+$
+          type: string
+      required:
+        - missing_disk_bytes
+        - received_bytes
+        - total_bytes
       type: object
     StoredMessage:
       description: StoredMessage is a message of a conversation.

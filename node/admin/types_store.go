@@ -27,6 +27,16 @@ type StoreNode struct {
 	Waiting uint32 `json:"waiting"`
 	Full    bool   `json:"full"`            // the node has no room, so no message is stored
 	Error   string `json:"error,omitempty"` // why the node did not answer
+	// only while the node receives a whole copy
+	Transfer *StoreTransfer `json:"transfer,omitzero"`
+}
+
+// StoreTransfer is the progress of a whole copy on its way to a node.
+type StoreTransfer struct {
+	ReceivedBytes uint64 `json:"received_bytes,string"`
+	TotalBytes    uint64 `json:"total_bytes,string"` // an estimate if the writer runs an older release
+	// the disk space that the node lacks for the rest; the transfer waits until this is 0
+	MissingDiskBytes uint64 `json:"missing_disk_bytes,string"`
 }
 
 // StoreCheck compares the copies of the stored conversations as they were at one moment.

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
+	"imroute/node/internal/history"
 	"imroute/node/keep"
 	"imroute/node/member"
 	"imroute/node/own"
@@ -39,8 +40,11 @@ func TestStoreHealth(t *testing.T) {
 	node := func(id wire.NodeID, st keep.Status) keep.Copy {
 		return keep.Copy{Node: raftfsm.Node{ID: id, Name: fmt.Sprintf("n%d", uint64(id)), State: raftfsm.Up}, Status: st}
 	}
-	good, silent := node(1, keep.Status{Copy: true, Writes: true}), node(2, keep.Status{})
+	good, silent := node(1, keep.Status{Copy: true, Writes: true, Bytes: 4 << 20}), node(2, keep.Status{})
 	silent.Err = errors.New("no answer")
+	receiver := func(t history.Transfer) keep.Copy {
+		return node(2, keep.Status{Copy: true, Lag: 7, Behind: time.Minute, Transfer: t})
+	}
 	for want, copies := range map[string][]keep.Copy{
 		"":                               nil,
 		" ":                              {good, node(4, keep.Status{}), silent},
@@ -48,6 +52,10 @@ func TestStoreHealth(t *testing.T) {
 		"node n2 has no room":            {good, node(2, keep.Status{Copy: true, Full: true})},
 		"node n3 has no copy":            {good, node(3, keep.Status{})},
 		"n2 has lacked 7 changes for 1m": {good, node(2, keep.Status{Copy: true, Lag: 7, Behind: time.Minute})},
+
+		"n2 is receiving a whole copy of the stored conversations: 25%, 2 of 8 MiB": {good, receiver(history.Transfer{Received: 2 << 20, Size: 8 << 20})},
+		"50%, 2 of 4 MiB":           {good, receiver(history.Transfer{Received: 2 << 20})},
+		"lacks 3 MiB of disk space": {good, receiver(history.Transfer{Size: 8 << 20, ShortBy: 5 << 19})},
 	} {
 		f := &findings{health: admin.HealthOK}
 		checkStore(f, copies, []wire.NodeID{1, 2, 3})

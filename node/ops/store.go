@@ -28,6 +28,7 @@ func (o *Ops) StoreStatus(ctx context.Context) (admin.StoreStatus, error) {
 		n := admin.StoreNode{
 			Name: c.Node.Name, Copy: c.Copy, Changes: c.Changes, Lag: c.Lag, BehindMS: uint32(c.Behind.Milliseconds()),
 			Bytes: c.Bytes, FsyncP99US: uint32(c.Fsync.Microseconds()), Waiting: uint32(c.Waiting), Full: c.Full, Error: c.Problem,
+			Transfer: transferTo(c, survey.copies),
 		}
 		if c.Err != nil {
 			n.Error = c.Err.Error()
@@ -58,6 +59,10 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 			"Make the standby synchronous, and clear this report with `imctl store acknowledge-loss`")
 	}
 	for _, c := range copies {
+		transfer := transferTo(c, copies)
+		if transfer != nil && (slices.Contains(voters, c.Node.ID) || c.Behind > lagging) {
+			f.add(admin.HealthDegraded, "node %s %s", c.Node.Name, describeTransfer(transfer))
+		}
 		switch {
 		case c.Err != nil: // checkNodes says so
 		case c.Damaged:
@@ -72,11 +77,32 @@ func checkStore(f *findings, copies []keep.Copy, voters []wire.NodeID) {
 				"Add a node that has the store: it takes over that vote", c.Node.Name)
 		case !c.Copy && c.Node.State != raftfsm.Down && slices.Contains(voters, c.Node.ID):
 			f.add(admin.HealthDegraded, "node %s has no copy of the stored conversations yet. It gets one by itself; if this continues, its log says why", c.Node.Name)
-		case c.Behind > lagging:
+		case c.Behind > lagging && transfer == nil:
 			f.add(admin.HealthDegraded, "the copy of stored conversations on node %s has lacked %d changes for %v: check its disk and its network; "+
 				"if both work, restart the node", c.Node.Name, c.Lag, c.Behind.Round(time.Second))
 		}
 	}
+}
+
+// transferTo returns the progress of the whole copy that a node receives, or nil.
+func transferTo(c keep.Copy, all []keep.Copy) *admin.StoreTransfer {
+	if c.Transfer == (history.Transfer{}) {
+		return nil
+	}
+	t := &admin.StoreTransfer{ReceivedBytes: c.Transfer.Received, TotalBytes: c.Transfer.Size, MissingDiskBytes: c.Transfer.ShortBy}
+	if i := slices.IndexFunc(all, func(c keep.Copy) bool { return c.Writes }); t.TotalBytes == 0 && i >= 0 {
+		t.TotalBytes = all[i].Bytes
+	}
+	t.TotalBytes = max(t.TotalBytes, t.ReceivedBytes, 1)
+	return t
+}
+
+func describeTransfer(t *admin.StoreTransfer) string {
+	if t.MissingDiskBytes > 0 {
+		return fmt.Sprintf("needs a whole copy of the stored conversations, and lacks %d MiB of disk space for it: free some there", t.MissingDiskBytes>>20+1)
+	}
+	return fmt.Sprintf("is receiving a whole copy of the stored conversations: %d%%, %d of %d MiB",
+		100*t.ReceivedBytes/t.TotalBytes, t.ReceivedBytes>>20, t.TotalBytes>>20)
 }
 
 // noteDamage names the disks that had damage lately.

@@ -26,7 +26,9 @@ import { $, bytes, call, cells, number, show, span, write } from "./page.js";
  * @property {number} waiting
  * @property {boolean} full
  * @property {string} [error]
+ * @property {Transfer} [transfer]
  *
+ * @typedef {{received_bytes: string, total_bytes: string, missing_disk_bytes: string}} Transfer
  * @typedef {{database: boolean, writer: string, nodes: Copy[]}} Store
  */
 
@@ -59,6 +61,13 @@ function drawWebhooks(nodes) {
   });
 }
 
+/** @param {Transfer} t */
+function describeTransfer(t) {
+  if (t.missing_disk_bytes !== "0") return `lacks ${bytes(t.missing_disk_bytes)} of disk space for a whole copy`;
+  const percent = Math.floor((100 * Number(t.received_bytes)) / Number(t.total_bytes));
+  return `receiving a whole copy: ${percent}%, ${bytes(t.received_bytes)} of ${bytes(t.total_bytes)}`;
+}
+
 /** @param {Store} store */
 function drawStore({ database, writer, nodes }) {
   const where = database ? "in PostgreSQL" : "on the nodes";
@@ -66,7 +75,7 @@ function drawStore({ database, writer, nodes }) {
   const heads = ["Node", "State", "Role", "Changes", "Behind", "Size", "Waiting"];
   cells($("store-heads"), heads, [], "th");
   show($("store-list"), "tr", nodes, (/** @type {Copy} */ c) => c.name, (/** @type {HTMLElement} */ tr, /** @type {Copy} */ c) => {
-    const trouble = c.error || (c.full && "full");
+    const trouble = [c.transfer && describeTransfer(c.transfer), c.error || (c.full && "full")].filter(Boolean).join("; ");
     const role = c.name === writer ? "writer" : c.copy && !database ? "copy" : "reader";
     const behind = c.lag === "0" ? "no" : `${number(c.lag)} changes, ${span(c.behind_ms / 1000)}`;
     const ofCopy = c.copy ? [number(c.changes), behind, database ? "" : bytes(c.bytes)] : ["", "", ""];
