@@ -10,6 +10,7 @@ import (
 // Garbage collection starts at twice the ballast or later, unless the operator has set GOGC or
 // GOMEMLIMIT.
 func TestBallast(t *testing.T) {
+	ballast = nil // an earlier test may have started a node
 	defer func() { ballast = nil }()
 	for _, name := range []string{"GOGC", "GOMEMLIMIT"} {
 		t.Setenv("GOGC", "")

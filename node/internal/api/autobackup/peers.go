@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -67,7 +68,8 @@ func (s *Scheduler) notePeer(id wire.NodeID, r Report) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.record.add(r.Made...); !r.Records {
-		s.record.add(r.Newest)
+		s.record.add(r.Newest) // such a peer takes all earlier backups for the cluster's, and deletes them in turn
+		s.record.add(slices.DeleteFunc(slices.Clone(s.listed), func(t int64) bool { return t > r.Newest })...)
 	}
 	s.reviewLocked()
 	s.stopped, r.Made = s.stopped && !r.HasPlace, nil

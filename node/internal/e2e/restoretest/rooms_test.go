@@ -164,6 +164,10 @@ var comebacks = map[string]func(old *cluster, store string, backup []byte) *clus
 		c.check(c.restore(backup, false))
 		return c
 	},
+	"restore at the founding": func(old *cluster, store string, backup []byte) *cluster {
+		old.lose()
+		return start(old.t, store, from(backup))
+	},
 	"replace": func(old *cluster, store string, backup []byte) *cluster {
 		old.lose()
 		c := start(old.t, store)
