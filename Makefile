@@ -17,7 +17,7 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -180,7 +180,7 @@ DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium 
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
-tools: tools-conda tools-s3 tools-python ## install the programs that the long tests use, as root on Debian
+tools: tools-conda tools-helm tools-s3 tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
@@ -201,6 +201,12 @@ tools-conda: ## install Kubernetes and Docker Compose, where there is micromamba
 		micromamba create -y -q -p /opt/imroute-tools --override-channels -c conda-forge --no-deps etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3 docker-compose=5.5.1 && \
 		for p in etcd kube-apiserver kube-controller-manager kubectl docker-compose; do command -v $$p || ln -sf /opt/imroute-tools/bin/$$p /usr/local/bin/; done || \
 		$(call missing,Kubernetes and Docker Compose could not be installed); fi
+
+tools-helm: ## install Helm, where there is micromamba
+	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v helm; then \
+		micromamba create -y -q -p /opt/imroute-helm --override-channels -c conda-forge --no-deps kubernetes-helm=4.2.0 && \
+		ln -sf /opt/imroute-helm/bin/helm /usr/local/bin/ || \
+		$(call missing,Helm could not be installed); fi
 
 tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v weed; then \
