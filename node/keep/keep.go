@@ -107,6 +107,8 @@ type Keeper struct {
 	position atomic.Uint64          // the last change that the sessions here have got
 	told     atomic.Uint64          // the last change in a reply of the writer; no later reply lacks it
 
+	admission admission
+
 	unfinished atomic.Pointer[unfinishedRead] // the last one; may be nil
 
 	nextSender uint64 // owned by keepWriting, see retireSenders
@@ -125,6 +127,7 @@ func New(ctx context.Context, cfg Config) *Keeper {
 	k.writer.init(k)
 	k.line = k.newLine()
 	k.reads = line.NewReader(k.line.Writer, k.callWriter)
+	k.admission = newAdmission()
 	k.prover.init(k)
 	k.compares = make(chan struct{}, comparesAtOnce)
 	cfg.Mesh.Handle(wire.CallHistory, wire.Answer(whileOpen(k, k.handleAsk)))
@@ -226,6 +229,11 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 
 // ask is Ask for a reply that also has every change up to least.
 func (k *Keeper) ask(ctx context.Context, q history.Query, least history.At, fresh bool) (history.Reply, error) {
+	ctx, release, err := k.reads.Admit(ctx)
+	if err != nil {
+		return history.Reply{}, err
+	}
+	defer release()
 	r, err := k.askStore(ctx, q, least, fresh)
 	if err != nil || !k.hasFormat7() {
 		return r, err
@@ -247,23 +255,13 @@ func (k *Keeper) askStore(ctx context.Context, q history.Query, least history.At
 	}
 	known := history.At(max(k.position.Load(), k.told.Load(), uint64(least)))
 	fresh = fresh || history.OnlyAtWriter(q)
-	var r history.Reply
-	var local bool
-	err := k.reads.Ask(ctx, &askRequest{Question: history.QuestionOf(q), Known: known}, &r, func(writer wire.NodeID) (bool, error) {
-		c := k.home.Storage()
-		if c == nil || fresh && writer != k.cfg.Self {
-			return false, nil
+	if c := k.home.Storage(); c != nil && (!fresh || k.reads.Writer() == k.cfg.Self) {
+		if r, err := c.Ask(ctx, q, known); !errors.Is(err, history.ErrBehind) {
+			return r, err
 		}
-		own, err := c.Ask(ctx, q, known)
-		if errors.Is(err, history.ErrBehind) {
-			return false, nil
-		}
-		r, local = own, true
-		return true, err
-	})
-	if local {
-		return r, err
 	}
+	var r history.Reply
+	err := k.reads.AskNow(ctx, &askRequest{Question: history.QuestionOf(q), Known: known}, &r)
 	for told := k.told.Load(); told < uint64(r.At) && !k.told.CompareAndSwap(told, uint64(r.At)); {
 		told = k.told.Load()
 	}

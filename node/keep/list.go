@@ -2,7 +2,6 @@ package keep
 
 import (
 	"cmp"
-	"context"
 	"errors"
 
 	"imroute/mesh/wire"
@@ -48,9 +47,12 @@ func (r *Reader) passList(f *wire.Frame) (next history.At, err error) {
 	}
 	removed, stop := r.watchRemovals()
 	defer stop()
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		return 0, err
+	}
 	reply, err := r.k.read(ctx, q)
+	done()
 	if err != nil {
 		return 0, err
 	}

@@ -1,7 +1,6 @@
 package keep
 
 import (
-	"context"
 	"slices"
 
 	"imroute/mesh/wire"
@@ -18,9 +17,13 @@ func addPreferences(f *wire.Frame, h *history.Head) {
 
 // unread gives the client its user's total of unread messages, without the groups that its token hides.
 func (r *Reader) unread(f *wire.Frame) {
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		r.result(f.ID, 0, err)
+		return
+	}
 	reply, err := r.k.read(ctx, history.BadgeQuery(r.s.Client().Tenant, r.s.Client().User()))
+	done()
 	if err != nil {
 		r.result(f.ID, 0, err)
 		return

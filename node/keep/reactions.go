@@ -2,7 +2,6 @@ package keep
 
 import (
 	"cmp"
-	"context"
 	"errors"
 
 	"imroute/mesh/wire"
@@ -27,13 +26,16 @@ func (r *Reader) passReactors(f *wire.Frame) error {
 	case !r.may(with):
 		return wire.Errorf(wire.Forbidden, "this client may not join group %q, so it may not read it", f.To)
 	}
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		return err
+	}
 	q := history.ReactorsQuery{
 		Shelf: history.Shelf{Tenant: id.Tenant, User: id.User(), With: with}, Seq: history.Seq(f.Seq),
 		Key: f.Key, After: history.Reactor{Key: f.Key, User: f.Client}, Limit: cmp.Or(int(f.Limit), maxReactors),
 	}
 	page, found, err := q.Ask(func(q history.Query) (history.Reply, error) { return r.k.read(ctx, q) })
+	done()
 	if err != nil {
 		return err
 	}

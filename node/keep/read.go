@@ -12,14 +12,30 @@ import (
 	"imroute/raftfsm"
 )
 
-// read passes on what the store has behind a change.
-func (r *Reader) read(since history.At, limit int) error {
+// readNext is read for catchUp. Only the first read of an attempt waits among the other syncs.
+func (r *Reader) readNext(first bool, since history.At, limit int) error {
+	if !first {
+		ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
+		defer cancel()
+		return r.read(ctx, cancel, since, limit)
+	}
+	ctx, done, err := r.k.admit(r.k.admission.syncs)
+	if err != nil {
+		r.reached(since, true)
+		return r.noteFailure(err)
+	}
+	return r.read(ctx, done, since, limit)
+}
+
+// read passes on what the store has behind a change. answered is called when the store has answered.
+func (r *Reader) read(ctx context.Context, answered func(), since history.At, limit int) error {
 	removed, stop := r.watchRemovals()
 	defer stop()
 	known := r.k.position.Load()
 	r.beginRead()
 	upsets := r.upsets.Load()
-	reply, proven, err := r.ask(since, limit)
+	reply, proven, err := r.ask(ctx, since, limit)
+	answered()
 	if err != nil {
 		r.reached(since, true)
 		return err
@@ -61,7 +77,7 @@ func (r *Reader) reached(at history.At, more bool) {
 }
 
 // ask asks what the device has missed. The results are those of readProven.
-func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, error) {
+func (r *Reader) ask(ctx context.Context, since history.At, limit int) (history.Reply, history.At, error) {
 	id := r.s.Client()
 	q := history.DeviceQuery{SyncQuery: history.SyncQuery{Tenant: id.Tenant, User: id.User(), Since: since, Limit: limit, Whole: r.whole, Groups: true}}
 	q.Joined = r.knows() || r.k.wholeStreams()
@@ -72,8 +88,6 @@ func (r *Reader) ask(since history.At, limit int) (history.Reply, history.At, er
 			q.Begun = history.NotBegun
 		}
 	}
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
 	reply, proven, err := r.k.readSince(ctx, q, since)
 	return reply, proven, r.noteFailure(err)
 }
@@ -124,13 +138,16 @@ func (r *Reader) passPage(f *wire.Frame) (history.At, error) {
 	}
 	removed, stop := r.watchRemovals()
 	defer stop()
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		return 0, err
+	}
 	q := queryOf(r.s, f)
 	reply, err := r.k.read(ctx, q)
 	if page, is := q.(history.PageQuery); is && err == nil && r.keepsWhatItReads() {
 		err = r.withoutOpenTail(ctx, page, &reply)
 	}
+	done()
 	if err != nil {
 		return 0, err
 	}

@@ -350,7 +350,7 @@ var errEnded = errors.New("the session has ended")
 
 // catchUp passes on what is missing, until nothing is.
 func (r *Reader) catchUp(limit int) error {
-	for {
+	for first := true; ; first = false {
 		r.mu.Lock()
 		missed, since := r.missed, r.at
 		r.missed = false
@@ -360,7 +360,7 @@ func (r *Reader) catchUp(limit int) error {
 		case caughtUp:
 			return nil
 		case missed:
-			if err := r.read(since, limit); err != nil {
+			if err := r.readNext(first, since, limit); err != nil {
 				return err
 			}
 		default:

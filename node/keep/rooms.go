@@ -29,8 +29,11 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 	if why := r.k.lacksChat(); why != nil {
 		return why
 	}
-	ctx, cancel := context.WithTimeout(r.k.ctx, defaultTimeout)
-	defer cancel()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		return err
+	}
+	defer done()
 	id := r.s.Client()
 	member, err := r.k.IsMember(ctx, r.group(f.To), id.User())
 	if err != nil {
@@ -41,6 +44,7 @@ func (r *Reader) passRoster(f *wire.Frame) error {
 	}
 	q := history.RosterQuery{Tenant: id.Tenant, Group: f.To, After: f.Client, Limit: cmp.Or(int(f.Limit), maxRoster)}
 	page, err := r.k.rosterFor(ctx, id, q)
+	done()
 	for _, m := range page {
 		if r.queue(&wire.Frame{Type: wire.TypeRoster, ID: f.ID, Kind: f.Kind, To: f.To, Client: m.User, Read: uint64(m.Read)}) != wire.None {
 			return errEnded

@@ -7,9 +7,10 @@ import (
 	"imroute/node/internal/history"
 )
 
-// keptPerRound bounds the senders that one round looks at in vain. A store that keeps its messages
-// forever may have millions, and none to retire.
-const keptPerRound = 100_000
+// keptPerRetired is how many senders a round may look at in vain for each one that it retires. A store that
+// keeps its messages forever may have millions, and none to retire. Senders have random numbers, so a page is a
+// sample of them all.
+const keptPerRetired = 20
 
 // retireSenders deletes the rows of senders whose last message is gone. Each round continues where
 // the one before stopped.
@@ -17,7 +18,7 @@ func (w *writer) retireSenders(ctx context.Context, c history.Storage, now time.
 	if !w.k.revised() || c.Unmigrated() {
 		return nil
 	}
-	for kept := 0; kept < keptPerRound; {
+	for credit := history.MaxOutdated; credit > 0; {
 		page, err := c.IdleSenders(ctx, now, w.k.nextSender)
 		if err == nil && len(page.Ops) > 0 {
 			err = history.AppendAndWait(c, page.Ops...)
@@ -25,7 +26,7 @@ func (w *writer) retireSenders(ctx context.Context, c history.Storage, now time.
 		if err != nil {
 			return err
 		}
-		w.k.nextSender, kept = page.Next, kept+page.Kept
+		w.k.nextSender, credit = page.Next, credit+keptPerRetired*len(page.Ops)-page.Kept
 		if page.Next == 0 {
 			break
 		}

@@ -8,6 +8,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
+	"imroute/raftfsm"
 )
 
 // tidyEvery is the longest time between two searches for messages that the rules no longer keep.
@@ -50,24 +51,12 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 		return history.ErrNotWriter // the next tick tries again
 	}
 	now := walltime.Read(w.k.cfg.Now)
-	for from, first := []byte(nil), true; first || len(from) > 0; first = false {
-		ops, next, err := c.Outdated(ctx, now, from)
-		if err != nil {
-			return err
-		}
-		from = next
-		// An Expire leaves no trace for devices, so it follows the ops that do.
-		split := len(ops)
-		if split > 0 && ops[split-1].Kind == history.Expire {
-			split--
-		}
-		err = history.AppendInSteps(ctx, c, ops[:split])
-		if err == nil && w.tidyAt.Load() != 0 { // after a new rule, earlier pages lack some of those ops
-			err = history.AppendInSteps(ctx, c, ops[split:])
-		}
-		if err != nil {
-			return err
-		}
+	w.retention.Format = history.Format7
+	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
+		w.retention.Format = history.Format8
+	}
+	if err := w.retention.Pass(ctx, c, now, func() bool { return w.tidyAt.Load() == 0 }); err != nil {
+		return err
 	}
 	return w.retireSenders(ctx, c, now)
 }

@@ -35,8 +35,9 @@ type writer struct {
 
 	recording recording
 
-	tidying chan struct{} // full during tidy and during a restore into a database
-	marking sync.Mutex    // held during markPushed and during such a restore
+	tidying   chan struct{}     // full during tidy and during a restore into a database
+	retention history.Retention // owned by tidy
+	marking   sync.Mutex        // held during markPushed and during such a restore
 
 	begun atomic.Bool // this node has sent the store a history.Begin
 

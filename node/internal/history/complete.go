@@ -87,7 +87,7 @@ func addStates(a Answerer, r *Reply, user string) error {
 		if c.Kind != Send || c.Gone {
 			continue
 		}
-		states.add(c, Only(messageKey(c.Seq, noteState)), func(found []Note) {
+		states.add(c, Only(StateKey(c.Seq)), func(found []Note) {
 			if len(found) == 0 {
 				return
 			}

@@ -13,11 +13,12 @@ import (
 // has beyond the first reply is left to the next sync.
 func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Reply, error) {
 	r.Changes = withoutDeletions(r.Changes)
-	since := max(q.Since, q.Begun)
-	if q.Begun == NotBegun {
+	second, needed := PastOf(&q)
+	if !needed {
 		return r, nil
 	}
-	past, err := ask(PastQuery{Tenant: q.Tenant, User: q.User, Since: since, Limit: q.Limit})
+	since := second.Since
+	past, err := ask(second)
 	if err != nil {
 		return Reply{}, err
 	}
@@ -37,6 +38,11 @@ func (q DeviceQuery) complete(r Reply, ask func(PastQuery) (Reply, error)) (Repl
 	r.Heads = slices.DeleteFunc(r.Heads, func(h Head) bool { return h.Left && left[h.To] })
 	r.merge(slices.Concat(past.Changes, q.notices(&past, since)))
 	return r, nil
+}
+
+// PastOf returns the second step of a DeviceQuery, and whether that is needed.
+func PastOf(q *DeviceQuery) (_ PastQuery, needed bool) {
+	return PastQuery{Tenant: q.Tenant, User: q.User, Since: max(q.Since, q.Begun), Limit: q.Limit}, q.Begun != NotBegun
 }
 
 // withoutDeletions drops the changes for which notices stand, because a later deletion may take them away.

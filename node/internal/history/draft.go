@@ -164,6 +164,9 @@ func (d *Draft[K]) needSend(o *Op) {
 	}
 }
 
+// needOnlyTop is for an op that reads no more than NewDraft names for each.
+func needOnlyTop(drafting, *Op) {}
+
 // needMessage names message Seq, and the maker's membership.
 func (d *Draft[K]) needMessage(o *Op) {
 	d.Members[d.maker(o)], d.Named[Place[K]{d.conv, o.Seq}] = nil, nil

@@ -62,6 +62,7 @@ const (
 	// Steps of large jobs, see steps.go.
 	Index Kind = 50 // the store indexes more of what it had before Format7
 	Trim  Kind = 51 // a part of a deletion, which Payload describes in the terms of the store
+	Prune Kind = 52 // see Pruning
 )
 
 // kinds is the one place that tells the kinds apart. A Kind without an entry is unknown, and refused
@@ -96,7 +97,7 @@ var kinds = [256]Traits{
 	},
 	Forget: {
 		Maker: Operator, In: AnyConversation, Format: Format2, Bulk: true,
-		need: drafting.needMembers, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
+		need: needOnlyTop, rule: drafting.forget, write: Rows.AddForget, maintain: Upkeep.ForgetUnnumbered,
 		Audience: Holders, Removes: EarlierMessages, tell: tellForget, InFeed: "delete", describe: describeForget,
 	},
 	Erase: {
@@ -217,6 +218,7 @@ var kinds = [256]Traits{
 	Retire:  {Maker: Node, Format: Format3, maintain: retire},
 	Index:   {Maker: Node, Format: Format7, maintain: index},
 	Trim:    {Maker: Node, Format: Format7, maintain: Upkeep.Trim},
+	Prune:   {Maker: Node, Format: Format8, maintain: prune},
 	Upgrade: {Maker: Node, Format: Format3},                      // its format is all that it does
 	Command: {Maker: Node, Format: Format4, Room: LedgerDecides}, // see Draft.ApplyLedger
 	Facts:   {Maker: Node, Format: Format5},                      // likewise

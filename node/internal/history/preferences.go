@@ -141,7 +141,7 @@ func tellPrefer(f *wire.Frame, c *Change) {
 // preferredBetween returns the first note of each conversation whose preferences a user has last changed
 // after since, up to until.
 func preferredBetween(ask Asking, user Shelf, since, until At) ([]Note, error) {
-	r, err := ask(NotesQuery{Ranges: []NoteRange{{Shelf: user, Keys: Under([]byte{notePreferred})}}})
+	r, err := ask(NotesQuery{Ranges: []NoteRange{PreferredNotes(user.Tenant, user.User)}})
 	if err != nil || len(r.Notes) == 0 {
 		return nil, err
 	}

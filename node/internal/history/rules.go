@@ -42,3 +42,45 @@ func RuleFor[R any](rules map[string]R, o *Op) R {
 	}
 	return rules[""]
 }
+
+// Limit is a rule with its age as a change.
+type Limit struct {
+	Rules
+	Old At // what came up to here is too old; 0: no such change is left
+}
+
+// Limits has the Limit of each scope.
+type Limits map[string]Limit
+
+// boundsSize reports whether a new message can make an earlier one outdated.
+func (r Rules) boundsSize() bool { return r.Count > 0 || r.Bytes > 0 }
+
+// Expiry returns the op that deletes what is too old for every rule, if there is any.
+func (limits Limits) Expiry() []Op {
+	if old := limits.expired(); old != 0 {
+		return []Op{Expiry{UpTo: old}.Op()}
+	}
+	return nil
+}
+
+func (limits Limits) expired() At {
+	old := limits[""].Old
+	for _, l := range limits {
+		old = min(old, l.Old)
+	}
+	return old
+}
+
+// Cut returns the newest message of a conversation that l no longer keeps, or 0. It goes by the oldest message
+// that is left, the last number, and the store's Life. If these do not tell, the store must read the messages.
+func (l Limit) Cut(oldest Top, last Seq, life Life) (cut Seq, known bool) {
+	switch {
+	case oldest.At <= l.Old || l.Bytes > 0:
+		return 0, false
+	case l.Count == 0 || uint64(last-oldest.Seq) < l.Count:
+		return 0, true
+	case oldest.Seq > life.Seq && wire.Epoch(oldest.Seq).Generation() == wire.Epoch(last).Generation(): // no gaps
+		return last - Seq(l.Count), true
+	}
+	return 0, false
+}

@@ -15,6 +15,7 @@ import (
 type Storage interface {
 	Reading
 	Writing
+	Retaining
 	Upgrading
 	Copying
 }
@@ -55,9 +56,6 @@ type Writing interface {
 	// Repeats tells whether an op is a message that was sent before, and so needs no room. Only a
 	// store whose Home can be Full has to know.
 	Repeats(*Op) bool
-	// Outdated returns ops that delete what the rules no longer keep. It looks at some
-	// conversations behind from, which is empty at first. next is empty after the last one.
-	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
 	// IdleSenders looks at up to MaxOutdated senders, beginning with from. It must follow Upgrade.
 	IdleSenders(ctx context.Context, now time.Time, from uint64) (IdleSenders, error)
 	// BuildIndexes brings the store to Format7, and indexes what it had before. Other ops continue meanwhile.

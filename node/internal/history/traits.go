@@ -124,8 +124,10 @@ const (
 	// Format7 begins with the first op that has terms or is of a later kind, from
 	// raftfsm.DeliveryFeatureLevel on. It adds notes and fields of notes, and changes no existing row.
 	Format7 = 7
+	// Format8 begins with the first Prune, from raftfsm.ClockFeatureLevel on. It changes no row.
+	Format8 = 8
 
-	NewestFormat = Format7
+	NewestFormat = Format8
 )
 
 // FormatOf returns the oldest format that has all of these ops.

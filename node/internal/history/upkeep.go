@@ -16,6 +16,7 @@ type Upkeep interface {
 	Check() error
 	Index() error
 	Trim(*Op) error
+	Prune(Pruning) error
 	// ForgetUnnumbered deletes the messages of a Forget, unless Draft.Remembers makes it a change.
 	ForgetUnnumbered(*Op) error
 }
@@ -116,6 +117,15 @@ type Retirement struct{ Sender, ID uint64 }
 func (r Retirement) Op() Op { return Op{Kind: Retire, Sender: r.Sender, ID: r.ID} }
 
 func retire(u Upkeep, o *Op) error { return u.Retire(Retirement{o.Sender, o.ID}) }
+
+// Pruning deletes the marks, joins and leaves that a user made in a group before an old leave, and the spans that
+// later ones cover.
+type Pruning struct{ Leave At }
+
+// Op returns the op that deletes them.
+func (p Pruning) Op() Op { return Op{Kind: Prune, Seq: Seq(p.Leave)} }
+
+func prune(u Upkeep, o *Op) error { return u.Prune(Pruning{At(o.Seq)}) }
 
 func check(u Upkeep, _ *Op) error { return u.Check() }
 

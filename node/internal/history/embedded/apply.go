@@ -32,7 +32,7 @@ type batch struct {
 	renamed []history.At         // changes whose author is Nobody now
 	deleted map[hash]history.Seq // see noteDeletion
 
-	relinked []*history.Change // see trimMarks
+	relinked []*history.Change // see trimChain
 	indexes  bool              // the batch has an op of kind Index
 	lists    []hash            // the users whose rowList it writes
 }

@@ -61,3 +61,17 @@ func TestFrozenEntry(t *testing.T) {
 		}
 	}
 }
+
+func TestFrozenPrune(t *testing.T) {
+	entry, err := os.ReadFile("../../../../testdata/formats/8/log/store-entry")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, ops, err := decodeOps(nil, entry)
+	if err != nil || entry[0] != history.Format8 {
+		t.Fatalf("the format is %d: %v", entry[0], err)
+	}
+	if diff := cmp.Diff([]history.Op{history.Pruning{Leave: 4711}.Op()}, ops, cmpopts.EquateEmpty()); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

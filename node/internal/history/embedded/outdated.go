@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"context"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -9,26 +10,23 @@ import (
 	"imroute/node/internal/history"
 )
 
-// rule is a Rules with its age as a change: what came up to there is too old.
-type rule struct {
-	history.Rules
-	old history.At
-}
-
-// rulesOf returns all rules by scope, see Op.Scope.
-func (s *State) rulesOf(now time.Time) (map[string]rule, error) {
+// limits implements history.Retaining.Limits.
+func (s *State) limits(now time.Time) (history.Limits, error) {
 	list, err := s.allRules()
-	all := map[string]rule{}
+	all := history.Limits{}
 	for _, c := range list {
-		var r rule
-		err := wire.Unmarshal(c.Payload, &r.Rules)
-		if err == nil && r.Age > 0 {
-			r.old, err = s.ages.OlderThan(r.Age, now, s.times)
+		var l history.Limit
+		err := wire.Unmarshal(c.Payload, &l.Rules)
+		if err == nil && l.Age > 0 {
+			l.Old, err = s.ages.OlderThan(l.Age, now, s.times)
 		}
 		if err != nil {
 			return nil, err
 		}
-		all[c.Scope()] = r
+		if l.Old <= s.now().first {
+			l.Old = 0
+		}
+		all[c.Scope()] = l
 	}
 	return all, err
 }
@@ -36,8 +34,8 @@ func (s *State) rulesOf(now time.Time) (map[string]rule, error) {
 // Outdated returns ops that delete what the rules no longer keep. It looks at some conversations
 // behind from, which is empty at first. next is empty after the last one.
 func (s *State) Outdated(now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
-	rules, err := s.rulesOf(now)
-	if err != nil || len(rules) == 0 {
+	limits, err := s.limits(now)
+	if err != nil || len(limits) == 0 {
 		return nil, nil, err
 	}
 	if len(from) == 0 {
@@ -46,9 +44,9 @@ func (s *State) Outdated(now time.Time, from []byte) (ops []history.Op, next []b
 	for range history.MaxOutdated {
 		k, _, err := s.row(from, []byte{rowIndex + 1}, false)
 		if k == nil || err != nil {
-			return append(ops, s.expired(rules)...), nil, err
+			return append(ops, limits.Expiry()...), nil, err
 		}
-		if ops, err = s.shorten(ops, k[:17], rules); err != nil {
+		if ops, err = s.shorten(ops, hash(k[1:17]), limits); err != nil {
 			return nil, nil, err
 		}
 		from = after(k[:17])
@@ -56,16 +54,51 @@ func (s *State) Outdated(now time.Time, from []byte) (ops []history.Op, next []b
 	return ops, from, nil
 }
 
-// expired returns the op that deletes what is too old for every rule.
-func (s *State) expired(rules map[string]rule) []history.Op {
-	old := rules[""].old
-	for _, r := range rules {
-		old = min(old, r.old)
+// withState calls use while the state cannot be replaced.
+func (m *member) withState(use func(*State) error) (err error) {
+	if err := m.machine.enter(); err != nil {
+		return err
 	}
-	if old <= s.now().first {
-		return nil
-	}
-	return []history.Op{history.Expiry{UpTo: old}.Op()}
+	defer m.machine.leave(&err)
+	return use(m.machine.state)
+}
+
+// Limits implements history.Storage.
+func (m *member) Limits(_ context.Context, now time.Time) (limits history.Limits, err error) {
+	err = m.withState(func(s *State) (err error) {
+		limits, err = s.limits(now)
+		return err
+	})
+	return limits, err
+}
+
+// Headers implements history.Storage.
+func (m *member) Headers(_ context.Context, after, upTo history.At) (list []history.Change, err error) {
+	err = m.withState(func(s *State) (err error) {
+		for k, v := range s.rows(key(rowChange, nil, uint64(after)+1), key(rowChange, nil, uint64(upTo)+1), false, &err) {
+			var c history.Change
+			if err := history.DecodeChange(&c, v); err != nil {
+				return err
+			}
+			header := history.Op{Kind: c.Kind, Tenant: c.Tenant, From: c.From, To: c.To, Seq: c.Seq}
+			if list = append(list, history.Change{At: history.At(number(k, 0)), Op: header}); len(list) == history.MaxHeaders {
+				break
+			}
+		}
+		return err
+	})
+	return list, err
+}
+
+// Shorten implements history.Storage.
+func (m *member) Shorten(_ context.Context, conversations []history.Op, limits history.Limits) (ops []history.Op, err error) {
+	err = m.withState(func(s *State) (err error) {
+		for i := 0; i < len(conversations) && err == nil; i++ {
+			ops, err = s.shorten(ops, conversationOf(&conversations[i]), limits)
+		}
+		return err
+	})
+	return ops, err
 }
 
 // times implements history.Times.
@@ -106,9 +139,9 @@ func (s *State) before(t time.Time) (history.At, error) {
 	return low, nil
 }
 
-// shorten adds the op that deletes messages of a conversation, if any are outdated. Rows of the
-// conversation begin with in.
-func (s *State) shorten(ops []history.Op, in []byte, rules map[string]rule) (_ []history.Op, err error) {
+// shorten adds the op that deletes messages of a conversation, if any are outdated.
+func (s *State) shorten(ops []history.Op, conv hash, limits history.Limits) (_ []history.Op, err error) {
+	in := key(rowIndex, []hash{conv})
 	var oldest *history.Change // that is left
 	for k := range s.rows(in, after(in), false, &err) {
 		if oldest, err = s.change(history.At(number(k, 0))); err != nil || oldest != nil && oldest.Kind == history.Send {
@@ -119,13 +152,27 @@ func (s *State) shorten(ops []history.Op, in []byte, rules map[string]rule) (_ [
 	if oldest == nil || err != nil {
 		return ops, err
 	}
-	r, count, bytes := history.RuleFor(rules, &oldest.Op), uint64(0), uint64(0)
-	if r.Count == 0 && r.Bytes == 0 && oldest.At > r.old {
-		return ops, nil
+	top, err := s.findHead(conv) // the heads in memory follow the rows a moment later
+	if err != nil {
+		return nil, err
 	}
+	r := history.RuleFor(limits, &oldest.Op)
+	cut, known := r.Cut(history.Top{Seq: oldest.Seq, At: oldest.At}, top.Seq, s.now().life)
+	if !known {
+		cut, err = s.findCut(in, oldest.Seq, r)
+	}
+	if cut != 0 {
+		ops = append(ops, history.Op{Kind: history.Forget, Tenant: oldest.Tenant, From: oldest.From, To: oldest.To, Seq: cut})
+	}
+	return ops, err
+}
+
+// findCut is history.Limit.Cut by a look at each message that stays. The conversation's rows begin with in.
+func (s *State) findCut(in []byte, oldest history.Seq, r history.Limit) (_ history.Seq, err error) {
+	var count, bytes uint64
 	for k, v := range s.rows(in, after(in), true, &err) {
 		seq := history.Seq(number(k, 1))
-		if seq < oldest.Seq {
+		if seq < oldest {
 			break
 		}
 		if v[0] != byte(history.Send) {
@@ -133,11 +180,11 @@ func (s *State) shorten(ops []history.Op, in []byte, rules map[string]rule) (_ [
 		}
 		count++
 		bytes += uint64(binary.BigEndian.Uint32(v[5:]))
-		if r.Count > 0 && count > r.Count || r.Bytes > 0 && bytes > r.Bytes || history.At(number(k, 0)) <= r.old {
-			return append(ops, history.Op{Kind: history.Forget, Tenant: oldest.Tenant, From: oldest.From, To: oldest.To, Seq: seq}), nil
+		if r.Count > 0 && count > r.Count || r.Bytes > 0 && bytes > r.Bytes || history.At(number(k, 0)) <= r.Old {
+			return seq, nil
 		}
 	}
-	return ops, err
+	return 0, err
 }
 
 func (s *State) allRules() (all []history.Change, err error) {

@@ -154,6 +154,7 @@ func OpenState(cfg StateConfig) (*State, error) {
 	s := &State{fs: guard(cfg), cache: c, senders: recent.Map[uint64, history.Latest]{Limit: 1 << 16}}
 	s.usages.Limit = 1 << 10
 	s.skips, s.trimmer.searched.Limit = newSkips(), 1<<10
+	s.trimmer.marksCut.Limit = 1 << 16
 	o := &pebble.Options{
 		FS: s.fs, Cache: c, DisableWAL: true, FormatMajorVersion: pebbleFormat,
 		MemTableSize: memTableBytes, Logger: newLogger(cfg),

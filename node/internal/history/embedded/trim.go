@@ -36,6 +36,11 @@ type trimStep struct {
 	Recalls      []indexRow  `cbor:"5,keyasint,omitempty"` // they and their messages lose their author
 }
 
+func (step trimStep) op() history.Op {
+	payload, _ := wire.Marshal(step) // every field has a form in CBOR
+	return history.Op{Kind: history.Trim, Payload: payload}
+}
+
 // indexRow names a row in the index of a conversation.
 type indexRow struct {
 	Place history.Seq `cbor:"1,keyasint"`
@@ -45,7 +50,8 @@ type indexRow struct {
 // trimmer is what the writer remembers between two steps.
 type trimmer struct {
 	mu       sync.Mutex
-	searched recent.Map[[2]hash, []byte] // by user and group: the key at which the search for recalls continues
+	searched recent.Map[[2]hash, []byte]   // by user and group: the key at which the search for recalls continues
+	marksCut recent.Map[hash, history.Seq] // by conversation, see marksDue
 }
 
 // Screen implements history.Storage. After an error it defers nothing, and Append meets that again.
@@ -122,10 +128,7 @@ func (z *sizing) fits(o *history.Op) bool {
 	return z.messagesFit(o, conv) && (m == nil || o.Seq != top.Seq || z.marksFit(m.Changed))
 }
 
-func (z *sizing) trim(step trimStep) {
-	payload, _ := wire.Marshal(step) // every field has a form in CBOR
-	z.step = cmp.Or(z.step, &history.Op{Kind: history.Trim, Payload: payload})
-}
+func (z *sizing) trim(step trimStep) { z.step = cmp.Or(z.step, new(step.op())) }
 
 func (z *sizing) expiryFits(e history.Expiry) bool {
 	p, limit := z.s.now(), z.rows+trimRows
@@ -164,7 +167,7 @@ func (z *sizing) spansFit(user, conv hash) bool {
 }
 
 func (z *sizing) marksFit(last history.At) bool {
-	marks, _, err := z.s.marksBefore(last)
+	marks, _, err := z.s.chainBefore(last, isMark)
 	z.rows, z.err = z.rows+len(marks), cmp.Or(z.err, err)
 	if len(marks) == trimRows {
 		z.trim(trimStep{MarksBefore: last})
@@ -203,12 +206,15 @@ func (z *sizing) recallsFit(o *history.Op, user, conv hash) bool {
 	return true
 }
 
-// marksBefore returns up to trimRows marks that lead up to a change of a membership, and the change before them.
-func (s *State) marksBefore(last history.At) (marks []history.At, rest history.At, _ error) {
+func isMark(k history.Kind) bool { return k == history.Read }
+
+// chainBefore returns up to trimRows changes of some kinds that lead up to a change of a membership, and the change
+// before them.
+func (s *State) chainBefore(last history.At, inChain func(history.Kind) bool) (marks []history.At, rest history.At, _ error) {
 	c, err := s.change(last)
 	for c != nil && err == nil {
 		rest = history.Previous(c)
-		if c, err = s.change(rest); c == nil || c.Kind != history.Read || len(marks) == trimRows {
+		if c, err = s.change(rest); c == nil || !inChain(c.Kind) || len(marks) == trimRows {
 			break
 		}
 		marks = append(marks, rest)
@@ -225,7 +231,7 @@ func (b *batch) Trim(o *history.Op) error {
 	case step.Before != 0:
 		return b.trimMessages(&step)
 	case step.MarksBefore != 0:
-		return b.trimMarks(step.MarksBefore)
+		return b.trimChain(step.MarksBefore, isMark)
 	}
 	return b.trimAuthor(&step)
 }
@@ -241,8 +247,8 @@ func (b *batch) trimMessages(step *trimStep) (err error) {
 	return err
 }
 
-func (b *batch) trimMarks(last history.At) error {
-	marks, rest, err := b.s.marksBefore(last)
+func (b *batch) trimChain(last history.At, inChain func(history.Kind) bool) error {
+	marks, rest, err := b.s.chainBefore(last, inChain)
 	c, lastErr := b.s.change(last)
 	if err := errors.Join(err, lastErr); err != nil || c == nil {
 		return err

@@ -197,6 +197,7 @@ var makers = map[history.Kind]func(*story, history.Kind) history.Op{
 	history.Expire: func(s *story, _ history.Kind) history.Op { return history.Expiry{UpTo: s.recent()}.Op() },
 	history.Pushed: func(s *story, _ history.Kind) history.Op { return history.PushMark{UpTo: s.recent()}.Op() },
 	history.Begin:  func(*story, history.Kind) history.Op { return history.Renewal{Begins: true}.Op() },
+	history.Prune:  func(s *story, _ history.Kind) history.Op { return history.Pruning{Leave: s.recent()}.Op() },
 	history.Renew:  func(s *story, _ history.Kind) history.Op { return history.Renewal{Recoveries: uint16(s.IntN(2))}.Op() },
 	history.Retire: func(s *story, _ history.Kind) history.Op {
 		m := s.inGroup(history.Send)

@@ -2,12 +2,12 @@ package line
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/history"
 )
 
 // Reader brings queries to the writer. Conversations and the ledger have their own, so that a crowd of
@@ -15,7 +15,7 @@ import (
 type Reader struct {
 	writer func() wire.NodeID
 	call   Call
-	turns  chan struct{} // queries in progress
+	turns  history.Turns // queries in progress
 
 	repeating backoff.Crowd
 }
@@ -31,28 +31,29 @@ var ErrNoWriter = wire.Errorf(wire.Unavailable, "no node writes to the stored co
 
 // NewReader returns a Reader. writer is Client.Writer.
 func NewReader(writer func() wire.NodeID, call Call) *Reader {
-	return &Reader{writer: writer, call: call, turns: make(chan struct{}, readsAtOnce)}
+	return &Reader{writer: writer, call: call, turns: make(history.Turns, readsAtOnce)}
 }
 
-// Ask makes one attempt, once it is the query's turn. Unless here is nil, it first gets the chance to
-// answer from this node's own copy.
-func (r *Reader) Ask(ctx context.Context, query, reply any, here func(writer wire.NodeID) (answered bool, err error)) error {
-	select {
-	case r.turns <- struct{}{}:
-		defer func() { <-r.turns }()
-	case <-ctx.Done():
-		return fmt.Errorf("too many reads wait for the store: %w", context.Cause(ctx))
+// Writer returns the node that gets the queries, or 0.
+func (r *Reader) Writer() wire.NodeID { return r.writer() }
+
+// Admit waits for a turn, in which the caller may make several queries. See history.Turns.Take.
+func (r *Reader) Admit(ctx context.Context) (_ context.Context, release func(), _ error) {
+	return r.turns.Take(ctx)
+}
+
+// Ask makes one attempt, once it is the query's turn.
+func (r *Reader) Ask(ctx context.Context, query, reply any) error {
+	ctx, release, err := r.Admit(ctx)
+	if err != nil {
+		return err
 	}
-	if here != nil {
-		if answered, err := here(r.writer()); answered {
-			return err
-		}
-	}
+	defer release()
 	return r.AskNow(ctx, query, reply)
 }
 
-// AskNow makes one attempt without waiting for a turn. It is for the few goroutines that ask on behalf
-// of the whole node.
+// AskNow makes one attempt without waiting for a turn. It is for a caller that has one, and for the few
+// goroutines that ask on behalf of the whole node.
 func (r *Reader) AskNow(ctx context.Context, query, reply any) error {
 	writer := r.writer()
 	if writer == 0 {

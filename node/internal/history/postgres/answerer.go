@@ -9,8 +9,13 @@ import (
 	"imroute/node/internal/history"
 )
 
-// Ask implements history.Storage.
+// Ask implements history.Storage. A query waits for a connection once, however many transactions it takes.
 func (s *Store) Ask(ctx context.Context, q history.Query, known history.At) (history.Reply, error) {
+	ctx, release, err := s.turns.Take(ctx)
+	if err != nil {
+		return history.Reply{}, err
+	}
+	defer release()
 	for {
 		done := s.resolved.Load()
 		if done != nil {
@@ -18,7 +23,11 @@ func (s *Store) Ask(ctx context.Context, q history.Query, known history.At) (his
 				return history.Reply{}, err
 			}
 		}
-		r, err := history.AskOf(&answerer{s: s, ctx: ctx, known: known}, q)
+		a := &answerer{s: s, ctx: ctx, known: known}
+		if device, is := q.(history.DeviceQuery); is && !device.Summed && s.hasLists(ctx) {
+			a.ahead = &prefetch{query: device}
+		}
+		r, err := history.AskOf(a, q)
 		if s.resolved.Load() == done { // otherwise this node has just learned of a restore
 			return r, err
 		}
@@ -30,6 +39,7 @@ type answerer struct {
 	s     *Store
 	ctx   context.Context
 	known history.At // the next reply must have this change
+	ahead *prefetch  // nil: each step asks the database
 }
 
 // current refuses the reply of a server that only reads along, and lags behind. A reply with More
@@ -43,14 +53,19 @@ func (a *answerer) current(r history.Reply, err error) (history.Reply, error) {
 }
 
 func (a *answerer) Sync(q history.SyncQuery) (history.Reply, error) {
-	r, err := a.s.catchUp(a.ctx, &q)
-	if err == nil {
+	r, err := a.s.catchUp(a.ctx, &q, a.ahead)
+	if a.ahead != nil {
+		r.Void = a.ahead.void
+	} else if err == nil {
 		r.Void, err = a.s.skipped(a.ctx, q.Since)
 	}
 	return a.current(r, err)
 }
 
 func (a *answerer) Past(q history.PastQuery) (history.Reply, error) {
+	if p := a.ahead; p != nil && p.past != nil && p.at >= a.known {
+		return a.current(p.past.reply(p.at), nil)
+	}
 	return a.current(a.s.past(a.ctx, &q))
 }
 
@@ -121,5 +136,8 @@ func (a *answerer) Usage(history.UsageQuery) (history.Reply, error) {
 }
 
 func (a *answerer) Notes(q history.NotesQuery) (history.Reply, error) {
+	if r, found := a.ahead.answer(&q); found {
+		return r, nil
+	}
 	return a.current(a.s.notes(a.ctx, &q, a.known))
 }

@@ -84,6 +84,11 @@ func (s *Store) attemptLocked(ops []history.Op) (answers []history.Answer, err e
 			return nil, err
 		}
 	}
+	if s.hasUsage && !s.triedCounter {
+		if err := s.replaceCounterLocked(); err != nil {
+			return nil, err
+		}
+	}
 	if s.hasLedger { // outside the transaction, whose time is short
 		if _, err := s.ledgerLocked(s.ctx); err != nil {
 			return nil, err
@@ -131,23 +136,32 @@ func (s *Store) applyLocked(ctx context.Context, conn *pgxpool.Conn, ops []histo
 	return answers, nil
 }
 
+// These select the rows with the keys $1.
+var (
+	selectTops    = "select name, seq, at from unnest($1::text[]) as k, lateral " + conversationRows.find("k") + " as found"
+	selectSenders = "select sender, id from unnest($1::bigint[]) as k, lateral " + senderRows.find("k") + " as found"
+	selectMembers = "select who, conversation, joined, read, seen, changed from jsonb_array_elements($1::jsonb) as k, lateral " +
+		memberRows.find("k ->> 0", "k ->> 1") + " as found"
+)
+
 // load adds the queries for what the ops concern. The lock of the row with the numbers lets one
 // transaction write at a time.
 func (b *batch) load(q *pgx.Batch) {
 	q.Queue(byIndex)
-	q.Queue("select term, last, pushed, generation, version, " + lifeColumn + " from imroute.progress for update").
+	q.Queue("select term, last, pushed, generation, version, " + lifeColumn + progressRow + " for update").
 		Query(each(func(p *progress) { b.progress = *p }))
-	q.Queue("select name, seq, at from imroute.conversation where name = any($1)", slices.Collect(maps.Keys(b.Tops))).
+	q.Queue(selectTops, slices.Collect(maps.Keys(b.Tops))).
 		Query(each(func(h *head) { b.Tops[h.Name] = h.Top }))
 	var senders []int64
 	for sender := range b.Senders {
 		senders = append(senders, int64(sender))
 	}
-	q.Queue("select sender, id from imroute.sender where sender = any($1)", senders).
+	q.Queue(selectSenders, senders).
 		Query(each(func(m *message) { b.Senders[uint64(m.Sender)] = history.Latest{ID: uint64(m.ID)} }))
-	q.Queue(`select who, conversation, joined, read, seen, changed
-		from jsonb_array_elements($1::jsonb) as k join imroute.member on who = k ->> 0 and conversation = k ->> 1`, slices.Collect(maps.Keys(b.Members))).
-		Query(each(func(m *membership) { b.Members[[2]string{m.Who, m.Conversation}] = &m.Membership }))
+	if len(b.Members) > 0 { // planning takes longer than most of these queries run
+		q.Queue(selectMembers, slices.Collect(maps.Keys(b.Members))).
+			Query(each(func(m *membership) { b.Members[[2]string{m.Who, m.Conversation}] = &m.Membership }))
+	}
 	var sent []message
 	for id := range b.Sent {
 		sent = append(sent, message{int64(id.Instance), int64(id.Counter)})
@@ -205,7 +219,7 @@ func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
 			heads = append(heads, head{name, top})
 		}
 	}
-	upsert(q, "conversation", "name", "seq, at", heads)
+	upsert(q, conversationRows, "seq, at", heads)
 	b.writeSenders(q)
 	var members []membership
 	for k, m := range b.Members {
@@ -213,13 +227,13 @@ func (b *batch) finish(q *pgx.Batch, ops []history.Op) error {
 			members = append(members, membership{k[0], k[1], *m})
 		}
 	}
-	upsert(q, "member", "who, conversation", "joined, read, seen, changed", members)
+	upsert(q, memberRows, "joined, read, seen, changed", members)
 	b.writeNotes(q)
-	if err := (statements{b, q}).add(ops); err != nil {
+	if err := (statements{b, q, &forgets{}}).add(ops); err != nil {
 		return err
 	}
 	b.writeLists(q)
-	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4", num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
+	q.Queue("update imroute.progress set last = $1, pushed = $2, generation = $3, term = $4"+isProgressRow, num(b.Last), num(b.Pushed), b.Next, int64(b.Term))
 	q.Queue("commit")
 	return b.conn.SendBatch(b.ctx, q).Close()
 }
@@ -245,10 +259,11 @@ func (b *batch) insert(q *pgx.Batch) {
 	}
 }
 
-// upsert adds the statement that writes rows of a table.
-func upsert[T any](q *pgx.Batch, table, key, columns string, rows []T) {
+// upsert adds the statement that writes rows of a table. columns are those beside the key.
+func upsert[T any](q *pgx.Batch, table keyed, columns string, rows []T) {
 	if len(rows) > 0 {
-		q.Queue(fmt.Sprintf(`insert into imroute.%[1]s select * from jsonb_populate_recordset(null::imroute.%[1]s, $1)
-			on conflict (%[2]s) do update set (%[3]s) = row (%[4]s)`, table, key, columns, "excluded."+strings.ReplaceAll(columns, ", ", ", excluded.")), rows)
+		all := strings.Join(table.key, ", ") + ", " + columns
+		given := fmt.Sprintf("select %s from jsonb_populate_recordset(null::imroute.%s, $1)", all, table.name)
+		q.Queue(table.upsert(given, all, replacing(columns)), rows)
 	}
 }

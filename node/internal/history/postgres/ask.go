@@ -36,7 +36,7 @@ func (s *Store) snapshot(ctx context.Context, add func(*pgx.Batch)) (last histor
 	b.Queue(byIndex)
 	var present life
 	var found int
-	b.Queue("select last, version, " + lifeColumn + " from imroute.progress").
+	b.Queue("select last, version, " + lifeColumn + progressRow).
 		QueryRow(func(r pgx.Row) error { return r.Scan(&last, &found, &present) })
 	add(b)
 	b.Queue("commit")
@@ -84,13 +84,25 @@ const written = `
 const unreadMessages = `select 1 from imroute.change
 	where conversation = m.conversation and place > greatest(m.read, m.joined) and kind = 1 and not gone and ` + mayBeUnread
 
+// topOfMember follows a join, and adds the conversation c of a member m.
+var topOfMember = "lateral " + conversationRows.find("m.conversation") + " as c on true"
+
 // heads selects the conversations of user $1, whose name is $2, that changed behind $3.
-const heads = `
+var heads = headsOf("imroute.member")
+
+// oneHead is heads for the conversation with a name.
+func oneHead(name string) string { return headsOf(memberRows.find("$1", name)) }
+
+var pageHead = oneHead("$4")
+
+func headsOf(members string) string {
+	return `
 	select m.conversation, ` + lastShown + `, greatest(m.read, m.joined), m.seen, unread.n
-	from imroute.member m left join imroute.conversation c on c.name = m.conversation
+	from ` + members + ` m left join ` + topOfMember + `
 	cross join lateral (select count(*) as n from (
 		` + unreadMessages + ` and split_part(author, '/', 1) <> $2 limit 1000) as few) as unread
 	where m.who = $1 and greatest(coalesce(c.at, 0), m.changed) > $3`
+}
 
 // headOf reads a row of heads.
 func headOf(user string) pgx.RowToFunc[history.Head] {
@@ -107,7 +119,7 @@ type selection struct{ where, arg string }
 
 // forMember selects what a user may read at present.
 func forMember(tenant, user string) selection {
-	return selection{"place > (select joined from imroute.member where who = $2 and conversation = $1) and " + isShownTo2, who(tenant, user)}
+	return selection{"place > (select joined from " + memberRows.find("$2", "$1") + " as m) and " + isShownTo2, who(tenant, user)}
 }
 
 // writtenBy selects a user's messages in a group that are not recalled.
@@ -125,7 +137,7 @@ func (s *Store) page(ctx context.Context, q history.PageQuery, of history.Stretc
 	}
 	var rows []row
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue(heads+" and m.conversation = $4", who(q.Tenant, q.User), q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
+		b.Queue(pageHead, who(q.Tenant, q.User), q.User, -1, conv).Query(into(&r.Heads, headOf(q.User)))
 		b.Queue(some(`select * from imroute.change where conversation = $1 and kind = 1 and place > $3 and place < $4 and `+which.where+`
 			order by place `+order+` limit $5`, order), conv, which.arg, num(of.After), num(cmp.Or(of.Before, math.MaxInt64)), q.Limit).
 			Query(into(&rows, pgx.RowToStructByPos))
@@ -159,10 +171,10 @@ func (s *Store) refs(ctx context.Context, of *history.Change) (rows []row, err e
 
 // latestChanges selects what user $1 has missed after $2. In a conversation, at and place rise together.
 // So the latest rows are found by place. They follow cut, the last message that the limit $3 leaves out.
-const (
+var (
 	latestChanges = "select latest.* " + withCuts + " cross join lateral (" + afterCut + ") as latest where m.who = $1 and c.at > $2"
 
-	withCuts = `from imroute.member m join imroute.conversation c on c.name = m.conversation
+	withCuts = `from imroute.member m join ` + topOfMember + `
 		left join lateral (select place, at from imroute.change where conversation = m.conversation and place > m.joined
 			and kind = 1 and ($4::bigint = 0 or at <= $4) and ` + isShown + ` order by place desc offset $3 limit 1) as cut on true`
 	afterCut = `select * from imroute.change where conversation = m.conversation
@@ -170,8 +182,8 @@ const (
 		order by place, at limit $5`
 )
 
-// catchUp answers what is new for a user.
-func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Reply, err error) {
+// catchUp answers what is new for a user. It also fills ahead, unless that is nil.
+func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery, ahead *prefetch) (r history.Reply, err error) {
 	if q.Summed && s.hasLists(ctx) {
 		return s.sumUnread(ctx, q)
 	}
@@ -185,6 +197,8 @@ func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Re
 		args := []any{me, num(q.Since), q.Limit, num(q.Whole), mostOfOne}
 		switch {
 		case q.Limit == 0:
+		case q.Backlog && ahead != nil:
+			ahead.addBacklogs(b, args, &missed)
 		case q.Backlog:
 			b.Queue(backlogs, args...).Query(into(&missed, pgx.RowToStructByPos))
 		default:
@@ -200,7 +214,13 @@ func (s *Store) catchUp(ctx context.Context, q *history.SyncQuery) (r history.Re
 		if q.Groups && q.Joined {
 			b.Queue("select conversation, joined, 0, 0, 0 from imroute.member where who = $1 and "+isGroup, me).Query(into(&r.Memberships, spanOf))
 		}
+		if ahead != nil {
+			ahead.add(b)
+		}
 	})
+	if ahead != nil {
+		ahead.file(r.At, r.Members)
+	}
 	for _, group := range gone {
 		r.Heads = append(r.Heads, history.Head{To: history.Address{Kind: wire.ToGroup, Name: group}, Left: true})
 	}

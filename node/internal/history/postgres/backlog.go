@@ -7,7 +7,7 @@ import (
 )
 
 // backlogs selects, for each conversation, the first message and the numbers of latestChanges.
-const backlogs = `select m.conversation, coalesce(missed.first, 0), missed.numbers ` + withCuts + `
+var backlogs = `select m.conversation, coalesce(missed.first, 0), missed.numbers ` + withCuts + `
 	cross join lateral (select min(place) filter (where kind = 1) as first, array_agg(at) as numbers
 		from (` + afterCut + `) as latest) as missed
 	where m.who = $1 and c.at > $2`
@@ -43,16 +43,25 @@ func setBacklog(r *history.Reply, user string, rows []backlogRow) {
 
 // Pick implements history.Answerer.
 func (a *answerer) Pick(q history.PickQuery) (r history.Reply, err error) {
+	if p := a.ahead; p != nil && p.short { // a DeviceQuery picks only its whole backlog
+		return a.picked(p.at, p.picked, nil)
+	}
 	var numbers []int64
 	for _, at := range history.Picked(q) {
 		numbers = append(numbers, num(at))
 	}
 	var rows []row
-	r.At, err = a.s.snapshot(a.ctx, func(b *pgx.Batch) {
+	at, err := a.s.snapshot(a.ctx, func(b *pgx.Batch) {
 		b.Queue(byKey)
 		b.Queue(some("select at, size from imroute.change where at = any($1)", "asc"), numbers).Query(into(&rows, pgx.RowToStructByPos))
 	})
-	if r, err = a.current(r, err); err != nil {
+	return a.picked(at, rows, err)
+}
+
+// picked makes the reply to a history.PickQuery of its rows, and the result of their snapshot.
+func (a *answerer) picked(at history.At, rows []row, err error) (history.Reply, error) {
+	r, err := a.current(history.Reply{At: at}, err)
+	if err != nil {
 		return r, err
 	}
 	r.Changes = history.Fit(changes(rows))

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"slices"
+
 	"github.com/jackc/pgx/v5"
 
 	"imroute/mesh/wire"
@@ -12,12 +14,15 @@ import (
 type statements struct {
 	b *batch
 	q *pgx.Batch
+
+	forgets *forgets // not queued yet
 }
 
 func (s statements) add(ops []history.Op) error {
 	if err := history.WriteChanges(s, s.b.Fresh); err != nil {
 		return err
 	}
+	s.queueForgets()
 	for i := range ops {
 		if err := history.Maintain(s, &ops[i]); err != nil {
 			return err
@@ -35,6 +40,7 @@ func (statements) AddMark(*history.Change, int) error     { return nil }
 func (statements) AddJoin(*history.Change, int) error     { return nil }
 
 func (s statements) AddLeave(c *history.Change, i int) error {
+	s.queueForgets()
 	user, conv := who(c.Tenant, history.UserOf(c.From)), s.b.Places[i].Conversation
 	if s.b.Members[[2]string{user, conv}] == nil { // otherwise the user has joined again in this batch
 		s.q.Queue("delete from imroute.member where who = $1 and conversation = $2", user, conv)
@@ -47,19 +53,33 @@ func (s statements) AddLeave(c *history.Change, i int) error {
 
 func (s statements) AddForget(c *history.Change, i int) error {
 	conv := s.b.Places[i].Conversation
-	s.q.Queue("delete from imroute.change where conversation = $1 and place between 1 and $2 and at <= $3", conv, num(c.Seq), num(s.b.Before))
-	noteDeletion(s.q, c, conv)
+	if slices.Contains(s.forgets.conversations, conv) {
+		s.queueForgets()
+	}
+	s.forgets.add(c, conv)
 	return nil
 }
 
+// queueForgets must precede the statements that concern the same rows.
+func (s statements) queueForgets() {
+	if f := s.forgets; len(f.conversations) > 0 {
+		s.q.Queue(deleteForgotten, f.conversations, f.seqs, num(s.b.Before))
+		f.note(s.q)
+		*f = forgets{}
+	}
+}
+
 func (s statements) AddErase(c *history.Change, i int) error {
+	s.queueForgets()
 	conv := s.b.Places[i].Conversation
 	if c.To.Kind == wire.ToGroup {
 		eraseMember(s.q, c, conv)
 		return nil
 	}
 	s.q.Queue("delete from imroute.change where conversation = $1 and at < $2", conv, num(c.At))
-	noteDeletion(s.q, c, conv)
+	var erased forgets
+	erased.add(c, conv)
+	erased.note(s.q)
 	return nil
 }
 
@@ -108,6 +128,9 @@ func (s statements) Retire(r history.Retirement) error {
 
 // Trim does nothing, because Store.Trim needs no ops for its steps.
 func (statements) Trim(*history.Op) error { return nil }
+
+// Prune does nothing, because Store.DropMarks needs no ops.
+func (statements) Prune(history.Pruning) error { return nil }
 
 // Check does nothing, because there are no copies to compare.
 func (statements) Check() error { return nil }

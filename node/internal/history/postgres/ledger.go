@@ -74,7 +74,7 @@ func (s *Store) ledgerLocked(ctx context.Context) (*ledger.Ledger, error) {
 // loadTotals adds the query that tells whether the ledger in memory is that of the rows.
 func (b *batch) loadTotals(q *pgx.Batch) {
 	b.totals = new([]byte)
-	q.Queue("select (select value from imroute.ledger where key = $1)", ledger.TotalsKey()).
+	q.Queue("select (select value from "+ledgerTableRows.find("$1")+" as found)", ledger.TotalsKey()).
 		QueryRow(func(r pgx.Row) error { return r.Scan(b.totals) })
 }
 
@@ -148,13 +148,11 @@ func writeLedger(e *ledger.Effects) *pgx.Batch {
 		q.Queue("delete from imroute.ledger where key = any($1)", deleted)
 	}
 	if len(keys) > 0 {
-		q.Queue(`insert into imroute.ledger select * from unnest($1::bytea[], $2::bytea[])
-			on conflict (key) do update set value = excluded.value`, keys, values)
+		q.Queue(ledgerTableRows.upsert("select * from unnest($1::bytea[], $2::bytea[])", "key, value", replacing("value")), keys, values)
 	}
 	for tenant, gained := range e.Usage {
 		if gained != (ledger.Usage{}) {
-			q.Queue(`insert into imroute.usage as u (tenant, bytes, messages) values ($1, $2, $3) on conflict (tenant)
-				do update set bytes = u.bytes + excluded.bytes, messages = u.messages + excluded.messages`, tenant, gained.Bytes, gained.Messages)
+			q.Queue("with "+addUsage("select $1::text, $2::bigint, $3::bigint")+" select", tenant, gained.Bytes, gained.Messages)
 		}
 	}
 	return q
@@ -179,7 +177,7 @@ type numbered struct {
 func (run ledgerRows) Get(keys [][]byte) ([][]byte, error) {
 	values := make([][]byte, len(keys))
 	return values, run(func(q *pgx.Batch) {
-		q.Queue(`select n, null::bytea, (select value from imroute.ledger where key = k)
+		q.Queue(`select n, null::bytea, (select value from `+ledgerTableRows.find("k")+` as found)
 			from unnest($1::bytea[]) with ordinality as wanted (k, n)`, keys).
 			Query(each(func(r *numbered) { values[r.N-1] = r.Value }))
 	})
@@ -242,7 +240,7 @@ func (run ledgerRows) Unread(tenant, user string, after uint64, limit int) (foun
 	toSelf := conversation(tenant, user, history.Address{Name: user})
 	err = run(func(q *pgx.Batch) {
 		q.Queue(`select unread.at from (select * from imroute.member where who = $1 limit $7) m
-			join imroute.conversation c on c.name = m.conversation
+			join `+topOfMember+`
 			cross join lateral (select at from imroute.change
 				where conversation = m.conversation and place > greatest(m.read, m.joined) and at > $3 and kind = 1 and not gone
 					and `+mayBeUnread+` and (split_part(author, '/', 1) <> $2 or conversation = $5)

@@ -169,17 +169,19 @@ func (s *Store) skipped(ctx context.Context, at history.At) (skipped bool, err e
 	if at == 0 || at >= s.Life().From {
 		return false, nil
 	}
-	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select coalesce((select ended < $1 from imroute.life where began > $1 order by began limit 1), false)", num(at)).
-			QueryRow(func(r pgx.Row) error { return r.Scan(&skipped) })
-	})
+	_, err = s.snapshot(ctx, func(b *pgx.Batch) { addSkipped(b, at, &skipped) })
 	return skipped, err
+}
+
+func addSkipped(b *pgx.Batch, at history.At, skipped *bool) {
+	b.Queue("select coalesce((select ended < $1 from imroute.life where began > $1 order by began limit 1), false)", num(at)).
+		QueryRow(func(r pgx.Row) error { return r.Scan(skipped) })
 }
 
 // Term returns the term of the latest writer, see Lead.
 func (s *Store) Term(ctx context.Context) (term uint64, err error) {
 	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select term from imroute.progress").QueryRow(func(r pgx.Row) error { return r.Scan(&term) })
+		b.Queue("select term" + progressRow).QueryRow(func(r pgx.Row) error { return r.Scan(&term) })
 	})
 	return term, err
 }

@@ -70,8 +70,7 @@ func (s *Store) listAmong(ctx context.Context, q *history.ListQuery, short *hist
 		} else {
 			b.Queue(rank(someMemberships), me, until, most, short.Conversations, num(short.Since), num(short.UpTo))
 		}
-		// The limit keeps the planner from starting with all of the user's memberships.
-		b.Queue(`select head.*, page.at from `+listPage+` cross join lateral (`+heads+` and m.conversation = page.name limit 1) as head
+		b.Queue(`select head.*, page.at from `+listPage+` cross join lateral (`+oneHead("page.name")+` limit 1) as head
 			order by page.at desc`, me, q.User, -1).Query(into(&r.Heads, listedHeadOf(q.User)))
 		b.Queue(some(`select at, size from imroute.change
 			where at = any(array(select message from `+listPage+` order by page.at desc limit $1))`, "desc"), q.Most).

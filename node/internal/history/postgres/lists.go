@@ -40,11 +40,16 @@ insert into imroute.indexed values ('', '', false)`
 // updateLists makes a statement of a query for listUpdates. It adds the lists that are missing.
 func updateLists(updates string) string {
 	mutedKey, muted := history.MutedNote(history.Address{})
+	entries := listEntryRows.upsertParts("select who, conversation, at, unread, muted from fresh where at is not null",
+		"who, conversation, at, unread, muted", replacing("at, unread, muted"))
+	totals := listRows.upsertParts(`select * from (
+			select who, sum(case when not muted then unread else 0 end - counted) as gain from fresh group by who) as sums
+		where gain <> 0 or (select tuple from `+listRows.find("sums.who")+` as found) is null`,
+		"who, unread", "unread = t.unread + excluded.unread")
 	return fmt.Sprintf(`with fresh as materialized (
-		select u.who, u.conversation, e.*, case when not old.muted then old.unread else 0 end as counted
+		select u.who, u.conversation, old.tuple, e.*, case when not old.muted then old.unread else 0 end as counted
 		from (%[1]s) as u (who, conversation, recount, at, unread)
-		left join lateral (select * from imroute.list_entry
-			where conversation = u.conversation and who = u.who limit 1) as old on true
+		left join lateral `+listEntryRows.find("u.conversation", "u.who")+` as old on true
 		left join lateral (
 			select u.at, least(old.unread + u.unread, %[2]d) as unread, old.muted where not u.recount and old.at is not null
 			union all
@@ -58,16 +63,9 @@ func updateLists(updates string) string {
 			limit 1
 		) as e on true
 	), dropped as (
-		delete from imroute.list_entry where ctid = any(array(
-			select (select ctid from imroute.list_entry where conversation = f.conversation and who = f.who)
-			from fresh f where f.at is null))
-	), written as (
-		insert into imroute.list_entry select who, conversation, at, unread, muted from fresh where at is not null
-		on conflict (conversation, who) do update set at = excluded.at, unread = excluded.unread, muted = excluded.muted
-	)
-	insert into imroute.list as l select who, sum(case when not muted then unread else 0 end - counted) from fresh group by who
-	on conflict (who) do update set unread = l.unread + excluded.unread where excluded.unread <> 0`,
-		updates, history.MaxUnread, muted, mutedKey)
+		delete from imroute.list_entry where ctid = any(array(select tuple from fresh where at is null))
+	), %[5]s, %[6]s select`,
+		updates, history.MaxUnread, muted, mutedKey, entries, totals)
 }
 
 // otherUser is the one with whom the member m, whose name is name, has a direct conversation.
@@ -96,11 +94,14 @@ type listUpdate struct {
 	Unread       int        `json:"unread"`
 }
 
+var selectLists = "select who from unnest($1::text[]) as k, lateral " + listRows.find("k") + " as found"
+
 // loadLists adds the query that tells which users of the batch have an index.
 func (b *batch) loadLists(q *pgx.Batch) {
 	b.longLists = map[string]bool{}
 	if users := history.ListUsers(b.Draft); len(users) > 0 {
-		q.Queue("select who from imroute.list where who = any($1)", users).
+		slices.Sort(users)
+		q.Queue(selectLists, slices.Compact(users)).
 			Query(each(func(l *struct{ Who string }) { b.longLists[l.Who] = true }))
 	}
 }
@@ -144,12 +145,11 @@ func (s *Store) hasLists(ctx context.Context) bool {
 	return seen != nil && seen.version >= version6
 }
 
-const (
-	// listTotal selects the total of user $1, if the list has a complete index.
-	listTotal = "select unread from imroute.list where who = $1 and (select complete from imroute.indexed)"
-	// firstGroup sorts after the direct conversations of user $1, and before the groups.
-	firstGroup = "split_part($1, '/', 1) || ':'"
-)
+// listTotal selects the total of user $1, if the list has a complete index.
+var listTotal = "select unread from " + listRows.find("$1") + " as found where (select complete from imroute.indexed)"
+
+// firstGroup sorts after the direct conversations of user $1, and before the groups.
+const firstGroup = "split_part($1, '/', 1) || ':'"
 
 // indexedShortlist returns nil if the index is of no use.
 func (s *Store) indexedShortlist(ctx context.Context, q *history.ListQuery) (*history.Shortlist[string], error) {
@@ -175,7 +175,7 @@ func (s *Store) indexedShortlist(ctx context.Context, q *history.ListQuery) (*hi
 
 // sumUnread answers a history.SyncQuery with Summed.
 func (s *Store) sumUnread(ctx context.Context, q *history.SyncQuery) (r history.Reply, err error) {
-	const unsummed = " and m.conversation > coalesce((select " + firstGroup + " from (" + listTotal + ") as list), '')"
+	unsummed := " and m.conversation > coalesce((select " + firstGroup + " from (" + listTotal + ") as list), '')"
 	me := who(q.Tenant, q.User)
 	var totals []int
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {

@@ -35,7 +35,7 @@ func (h *home) Lost(ctx context.Context) bool {
 func (s *Store) readLoss(ctx context.Context) (last history.At, marked bool, err error) {
 	var l life
 	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select last, " + lifeColumn + " from imroute.progress").
+		b.Queue("select last, " + lifeColumn + progressRow).
 			QueryRow(func(r pgx.Row) error { return r.Scan(&last, &l) })
 	})
 	return last, l.Lost, err

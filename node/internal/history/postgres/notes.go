@@ -32,31 +32,25 @@ const notesIn = `
 const selectNotes = "select n, key, value, size, at, place " + notesIn + " order by n, key"
 
 // deleteFound deletes the notes of a query named doomed, and their changes.
-const deleteFound = `
+var deleteFound = `
 	cleared as (
 		delete from imroute.note where ctid = any(array(select tuple from doomed)) returning conversation, size, at
-	), freed as (
-		update imroute.usage u set bytes = u.bytes - less.bytes
-		from (select ` + tenantOf + ` as tenant, sum(size) as bytes from cleared where size > 0 group by 1) as less
-		where u.tenant = less.tenant
-	), dropped as (
+	), ` + addUsage("select "+tenantOf+", -sum(size), 0 from cleared where size > 0 group by 1") + `, dropped as (
 		delete from imroute.change where at = any(array(select at from cleared where at > 0)) returning at
 	)`
 
 // clearNotes deletes the notes in some ranges, and returns their changes.
-const clearNotes = "with doomed as (select tuple " + notesIn + "), " + deleteFound + " select at from dropped"
+var clearNotes = "with doomed as (select tuple " + notesIn + "), " + deleteFound + " select at from dropped"
 
 // trimNotes deletes $5 of them, if there are that many.
-const trimNotes = "with few as (select tuple " + notesIn + ` limit $5),
+var trimNotes = "with few as (select tuple " + notesIn + ` limit $5),
 	doomed as (select tuple from few where (select count(*) = $5 from few)), ` + deleteFound + " select at from cleared"
 
-const insertNotes = `
+var insertNotes = `
 	with written as (
 		insert into imroute.note
 		select * from unnest($1::text[], $2::bytea[], $3::bytea[], $4::int[], $5::bigint[], $6::bigint[]) returning conversation, size
-	)
-	insert into imroute.usage as u (tenant, bytes) select ` + tenantOf + `, sum(size) from written where size > 0 group by 1
-	on conflict (tenant) do update set bytes = u.bytes + excluded.bytes`
+	), ` + addUsage("select "+tenantOf+", sum(size), 0 from written where size > 0 group by 1") + " select"
 
 // noteRanges collects the arguments of notesIn.
 type noteRanges struct {

@@ -44,11 +44,33 @@ func setSpan(q *pgx.Batch, c *history.Change, conv string, s history.Span) {
 		who(c.Tenant, history.UserOf(c.From)), conv, num(s.Joined), num(s.Until), num(s.Left), num(s.Cleared))
 }
 
-func noteDeletion(q *pgx.Batch, c *history.Change, conv string) {
-	q.Queue(`insert into imroute.deletion values ($1, $2, $3) on conflict (conversation)
-		do update set seq = greatest(deletion.seq, excluded.seq), at = excluded.at`, conv, num(c.Seq), num(c.At))
-	if c.To.Kind == wire.ToGroup {
-		q.Queue("update imroute.span set cleared = $3 where conversation = $1 and until <= $2 and "+isOpen, conv, num(c.Seq), num(c.At))
+// forgets is deletions in different conversations, which share their statements.
+type forgets struct {
+	conversations []string
+	seqs, ats     []int64
+	inGroups      bool
+}
+
+func (f *forgets) add(c *history.Change, conv string) {
+	f.conversations, f.seqs, f.ats = append(f.conversations, conv), append(f.seqs, num(c.Seq)), append(f.ats, num(c.At))
+	f.inGroups = f.inGroups || c.To.Kind == wire.ToGroup
+}
+
+// deleteForgotten deletes the messages of the conversations $1 up to $2, with all that stands between them,
+// but nothing after the change $3.
+const deleteForgotten = `delete from imroute.change where ctid = any(array(
+	select old.ctid from unnest($1::text[], $2::bigint[]) as f (name, upto)
+	cross join lateral (select ctid from imroute.change
+		where conversation = f.name and place between 1 and f.upto and at + 0 <= $3 offset 0) as old))`
+
+// note adds the statements for what devices must learn of the deletions.
+func (f *forgets) note(q *pgx.Batch) {
+	q.Queue(`insert into imroute.deletion select * from unnest($1::text[], $2::bigint[], $3::bigint[]) on conflict (conversation)
+		do update set seq = greatest(deletion.seq, excluded.seq), at = excluded.at`, f.conversations, f.seqs, f.ats)
+	if f.inGroups {
+		q.Queue(`update imroute.span s set cleared = f.at from unnest($1::text[], $2::bigint[], $3::bigint[]) as f (name, upto, at)
+			cross join lateral (select ctid from imroute.span where conversation = f.name and until <= f.upto and `+isOpen+` offset 0) as ended
+			where s.ctid = ended.ctid`, f.conversations, f.seqs, f.ats)
 	}
 }
 
@@ -83,7 +105,7 @@ var revisionKinds = func() string {
 // missedIn selects the recalls and revisions after $2 within some ranges, and the messages of those that
 // have ended. At and place rise together, so the search goes back to the last row that is not newer.
 func missedIn(ranges string) string {
-	return `select x.* from (` + ranges + `) as r join imroute.conversation c on c.name = r.conversation and c.at > $2
+	return `select x.* from (` + ranges + `) as r join lateral ` + conversationRows.find("r.conversation") + ` as c on c.at > $2
 		left join lateral (select place from imroute.change where conversation = r.conversation and place > r.joined and at <= $2
 			order by place desc, at desc limit 1) as known on true
 		cross join lateral (select * from imroute.change where conversation = r.conversation and place >= coalesce(known.place, r.joined + 1)
@@ -93,40 +115,55 @@ func missedIn(ranges string) string {
 		order by x.at limit $3`
 }
 
-const deletions = `
+var deletions = `
 	select d.conversation, d.seq, d.at, coalesce(` + isErased + `, false)
 	from (select distinct conversation from (` + presentRanges + " union all " + endedRanges + `) as ranges) as r
-	join imroute.deletion d using (conversation) join imroute.conversation c on c.name = d.conversation
+	join imroute.deletion d using (conversation) cross join lateral ` + conversationRows.find("d.conversation") + ` as c
 	left join imroute.member m on m.who = $1 and m.conversation = d.conversation
 	where d.at > $2`
 
 // past answers a history.PastQuery.
-func (s *Store) past(ctx context.Context, q *history.PastQuery) (r history.Reply, err error) {
-	me, since, ranges := who(q.Tenant, q.User), num(q.Since), presentRanges
+func (s *Store) past(ctx context.Context, q *history.PastQuery) (history.Reply, error) {
 	remembers, err := s.remembers(ctx)
 	if err != nil {
-		return r, err
+		return history.Reply{}, err
 	}
-	var rows []row
-	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		if remembers {
-			ranges += " union all " + endedRanges
-			b.Queue("select conversation, joined, until, left_at, cleared from imroute.span where who = $1", me).Query(into(&r.Spans, spanOf))
-			b.Queue(deletions, me, since).Query(into(&r.Deletions, deletionOf(q.User)))
-		}
-		if q.Limit > 0 {
-			b.Queue(some(missedIn(ranges), "asc"), me, since, mostOfOne).Query(into(&rows, pgx.RowToStructByPos))
-		}
-	})
+	var found pastRows
+	at, err := s.snapshot(ctx, func(b *pgx.Batch) { found.add(b, q, remembers) })
 	if err != nil { // the database may have been set back to an earlier version
 		s.hasRemovals.Store(false)
 	}
-	rows = fitting(rows)
-	r.Changes = changes(rows)
+	return found.reply(at), err
+}
+
+// pastRows is what the database has for a history.PastQuery.
+type pastRows struct {
+	spans     []history.Span
+	deletions []history.Deletion
+	missed    []row
+}
+
+// add adds the queries that fill p. With remembers, the database has removalTables.
+func (p *pastRows) add(b *pgx.Batch, q *history.PastQuery, remembers bool) {
+	me, since, ranges := who(q.Tenant, q.User), num(q.Since), presentRanges
+	if remembers {
+		ranges += " union all " + endedRanges
+		b.Queue("select conversation, joined, until, left_at, cleared from imroute.span where who = $1", me).Query(into(&p.spans, spanOf))
+		b.Queue(deletions, me, since).Query(into(&p.deletions, deletionOf(q.User)))
+	}
+	if q.Limit > 0 {
+		b.Queue(some(missedIn(ranges), "asc"), me, since, mostOfOne).Query(into(&p.missed, pgx.RowToStructByPos))
+	}
+}
+
+// reply takes the last change of the snapshot.
+func (p *pastRows) reply(at history.At) history.Reply {
+	rows := fitting(p.missed)
+	r := history.Reply{At: at, Spans: p.spans, Deletions: p.deletions, Changes: changes(rows)}
 	if n := len(rows); n > 0 && (n < rows[0].Found || n == mostOfOne) {
 		r.At, r.More = rows[n-1].At, true
 	}
-	return r, err
+	return r
 }
 
 // remembers tells whether the database has removalTables.
@@ -136,7 +173,7 @@ func (s *Store) remembers(ctx context.Context) (bool, error) {
 	}
 	var found int
 	_, err := s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select version from imroute.progress").QueryRow(func(r pgx.Row) error { return r.Scan(&found) })
+		b.Queue("select version" + progressRow).QueryRow(func(r pgx.Row) error { return r.Scan(&found) })
 	})
 	s.hasRemovals.Store(found >= version2)
 	return found >= version2, err

@@ -1,10 +1,8 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -17,7 +15,7 @@ import (
 func (s *Store) Pushed(ctx context.Context, since time.Time) (at history.At, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askWait)
 	defer cancel()
-	err = s.pool.QueryRow(ctx, "select pushed from imroute.progress").Scan(&at)
+	err = s.pool.QueryRow(ctx, "select pushed"+progressRow).Scan(&at)
 	if err == nil && at == 0 {
 		at, err = s.before(ctx, since)
 	}
@@ -31,7 +29,7 @@ func (s *Store) before(ctx context.Context, t time.Time) (history.At, error) {
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
 	var first, high history.At
-	err := s.pool.QueryRow(ctx, "select coalesce((select min(at) from imroute.change), 0), last from imroute.progress").Scan(&first, &high)
+	err := s.pool.QueryRow(ctx, "select coalesce((select min(at) from imroute.change), 0), last"+progressRow).Scan(&first, &high)
 	if err != nil || first == 0 {
 		return 0, err
 	}
@@ -95,19 +93,13 @@ func (s *Store) times(ctx context.Context, after history.At, visit func(history.
 	}
 }
 
-// rule is a history.Rules with its age as a change: what came up to there is too old.
-type rule struct {
-	history.Rules
-	old history.At
-}
-
-// rules returns all rules by scope.
-func (s *Store) rules(ctx context.Context, now time.Time) (map[string]rule, error) {
+// Limits implements history.Storage.
+func (s *Store) Limits(ctx context.Context, now time.Time) (history.Limits, error) {
 	all, err := s.Ask(ctx, history.RulesQuery{}, 0)
 	if err != nil {
 		return nil, err
 	}
-	rules, byAge := map[string]rule{}, map[time.Duration]history.At{0: 0}
+	limits, byAge := history.Limits{}, map[time.Duration]history.At{0: 0}
 	for _, c := range all.Changes {
 		var r history.Rules
 		if err := wire.Unmarshal(c.Payload, &r); err != nil {
@@ -118,114 +110,9 @@ func (s *Store) rules(ctx context.Context, now time.Time) (map[string]rule, erro
 				return nil, s.explain(err)
 			}
 		}
-		rules[c.Scope()] = rule{r, byAge[r.Age]}
+		limits[c.Scope()] = history.Limit{Rules: r, Old: byAge[r.Age]}
 	}
-	return rules, nil
-}
-
-// Outdated implements history.Storage.
-func (s *Store) Outdated(ctx context.Context, now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
-	rules, err := s.rules(ctx, now)
-	if err != nil || len(rules) == 0 {
-		return nil, nil, err
-	}
-	var names []string
-	_, err = s.snapshot(ctx, func(b *pgx.Batch) {
-		b.Queue("select name from imroute.conversation where name > $1 order by name limit $2", string(from), history.MaxOutdated).
-			Query(into(&names, pgx.RowTo[string]))
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	var walks []*walk
-	for _, name := range names {
-		o := opOf(name)
-		if r := history.RuleFor(rules, &o); r.Count > 0 || r.Bytes > 0 || r.old > 0 {
-			walks = append(walks, newWalk(name, r))
-		}
-	}
-	if ops, err = s.shorten(ctx, walks); err != nil {
-		return nil, nil, err
-	}
-	if len(names) == history.MaxOutdated {
-		return ops, []byte(names[len(names)-1]), nil
-	}
-	return append(ops, expired(rules)...), nil, nil
-}
-
-// walk goes through the messages of a conversation from the newest one, until the rule keeps no more.
-type walk struct {
-	name         string
-	old          int64
-	ageOnly      bool
-	before       int64 // the messages from this one on are kept
-	count, bytes int64 // what the rule keeps beyond those
-	cut          int64 // the newest message that is not kept; 0: none was found
-	done         bool
-}
-
-func newWalk(name string, r rule) *walk {
-	return &walk{
-		name: name, old: num(r.old), ageOnly: r.Count == 0 && r.Bytes == 0, before: math.MaxInt64,
-		count: cmp.Or(num(r.Count), math.MaxInt64), bytes: cmp.Or(num(r.Bytes), math.MaxInt64),
-	}
-}
-
-// Limits of the search for outdated messages: the rows of a step, and the steps of a round trip.
-const (
-	stepRows    = 5000
-	stepsAtOnce = 32
-)
-
-// step looks at $7 messages of conversation $1 before message $2. It selects the newest one that
-// exceeds $3 messages or $4 bytes or is not after change $5, and then the oldest one, their number
-// and their bytes. With $6 it looks at none unless the oldest of the conversation is too old.
-const step = `
-	select coalesce(max(place) filter (where n > $3 or total > $4::bigint or at <= $5), 0), coalesce(min(place), 0), count(*), coalesce(max(total), 0)
-	from (
-		select place, at, row_number() over newest as n, sum(size - 100) over newest as total
-		from (
-			select place, at, size from imroute.change where conversation = $1 and kind = 1 and place < $2
-			and (not $6 or (select at from imroute.change where conversation = $1 and kind = 1 and place >= 1 order by place limit 1) <= $5)
-			order by place desc limit $7
-		) as few window newest as (order by place desc rows unbounded preceding)
-	) as summed`
-
-// read takes the result of a step.
-func (w *walk) read(row pgx.Row) error {
-	var count, bytes int64
-	err := row.Scan(&w.cut, &w.before, &count, &bytes)
-	w.count -= count
-	w.bytes -= bytes
-	w.done = w.cut > 0 || count < stepRows
-	return err
-}
-
-// shorten finishes walks, and returns the ops that delete what they have found.
-func (s *Store) shorten(ctx context.Context, walks []*walk) (ops []history.Op, err error) {
-	for len(walks) > 0 {
-		some := walks[:min(len(walks), stepsAtOnce)]
-		walks = walks[len(some):]
-		_, err := s.snapshot(ctx, func(b *pgx.Batch) {
-			for _, w := range some {
-				b.Queue(step, w.name, w.before, w.count, w.bytes, w.old, w.ageOnly, stepRows).QueryRow(w.read)
-			}
-		})
-		if err != nil {
-			return nil, err
-		}
-		for _, w := range some {
-			switch {
-			case !w.done:
-				walks = append(walks, w)
-			case w.cut > 0:
-				o := opOf(w.name)
-				o.Seq = history.Seq(w.cut)
-				ops = append(ops, o)
-			}
-		}
-	}
-	return ops, nil
+	return limits, nil
 }
 
 func ruleOf(r pgx.CollectableRow) (history.Change, error) {
@@ -233,27 +120,4 @@ func ruleOf(r pgx.CollectableRow) (history.Change, error) {
 	var rules []byte
 	err := r.Scan(&scope, &rules)
 	return history.RuleOf(scope, rules), err
-}
-
-// expired returns the op that deletes what is too old for every rule.
-func expired(rules map[string]rule) []history.Op {
-	old := rules[""].old
-	for _, r := range rules {
-		old = min(old, r.old)
-	}
-	if old == 0 {
-		return nil
-	}
-	return []history.Op{history.Expiry{UpTo: old}.Op()}
-}
-
-// opOf makes an op on a conversation of its name.
-func opOf(conversation string) history.Op {
-	tenant, to := address(conversation, "")
-	o := history.Op{Kind: history.Forget, Tenant: tenant, To: to, From: "-"}
-	if to.Kind == wire.ToClient {
-		_, other := address(conversation, to.Name)
-		o.From = other.Name
-	}
-	return o
 }

@@ -22,6 +22,7 @@ type storage struct {
 	migrated atomic.Bool                     // the tables are those of the agreed level, see Upgrade
 	noStamps atomic.Bool                     // the last Screen could not get the tables that its batch needs
 	refusal  atomic.Pointer[history.Failure] // why they are not
+	unsized  atomic.Bool                     // the last Screen of a deletion has failed
 }
 
 // Ask implements history.Storage. While this node has no connection to its database, it counts as a
@@ -60,12 +61,17 @@ func (s *storage) Append(ops []history.Op, done func([]history.Answer, error)) {
 	if s.noStamps.Load() {
 		ops = withoutStamps(ops)
 	}
-	s.Store.Append(ops, func(answers []history.Answer, err error) {
+	finish := func(answers []history.Answer, err error) {
 		if errors.Is(err, history.ErrNotWriter) {
 			s.fenced.Store(true)
 		}
 		done(answers, err)
-	})
+	}
+	if s.unsized.Load() {
+		s.Store.Append(ops, finish)
+	} else { // Screen has found the deletions small
+		finish(s.apply(ops))
+	}
 }
 
 // Screen begins with the deletions of a batch, and defers them if much is left, so that messages do
@@ -73,6 +79,9 @@ func (s *storage) Append(ops []history.Op, done func([]history.Answer, error)) {
 // the others must not fail with those.
 func (s *storage) Screen(ops []history.Op) []error {
 	small, err := s.Trim(ops)
+	if slices.ContainsFunc(ops, func(o history.Op) bool { return Trims(&o) }) {
+		s.unsized.Store(err != nil)
+	}
 	later := !small && err == nil // Append meets an error again
 	refusal := s.prepareFor(ops)
 	if s.noStamps.Store(refusal != nil); refusal != nil { // an op must not fail for its stamp alone

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgconn/ctxwatch"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"imroute/node/internal/history"
@@ -24,6 +26,7 @@ import (
 type Store struct {
 	pool   *pgxpool.Pool // for questions
 	writer *pgxpool.Pool // has one connection, so that no number of questions delays a write
+	turns  history.Turns // of Ask, one for each connection of pool
 	link   link
 	health health
 	orders history.Orders[string]
@@ -38,14 +41,15 @@ type Store struct {
 
 	preparing sync.Mutex // keeps one migration from being the obstacle of another; taken before writing
 
-	writing   sync.Mutex    // held while writer is used
-	term      uint64        // of this writer, see Lead; guarded by writing
-	hasUsage  bool          // see loadAll; guarded by writing
-	hasLedger bool          // likewise
-	hasFacts  bool          // likewise
-	hasNotes  bool          // likewise
-	hasTerms  bool          // likewise
-	patience  time.Duration // for the next transaction, see silence; guarded by writing
+	writing      sync.Mutex    // held while writer is used
+	term         uint64        // of this writer, see Lead; guarded by writing
+	hasUsage     bool          // see loadAll; guarded by writing
+	hasLedger    bool          // likewise
+	hasFacts     bool          // likewise
+	hasNotes     bool          // likewise
+	hasTerms     bool          // likewise
+	triedCounter bool          // see replaceCounterLocked; guarded by writing
+	patience     time.Duration // for the next transaction, see silence; guarded by writing
 
 	seen        atomic.Pointer[sighting]      // by the last snapshot; nil: there was none
 	resolved    atomic.Pointer[resolved]      // nil: the tables have no placeholders
@@ -63,6 +67,9 @@ const (
 	// askWait and writeWait bound what the database may take for a question and for a batch.
 	askWait   = 10 * time.Second
 	writeWait = 30 * time.Second
+	// abandonAfter is how long a transaction may continue once its caller has gone. Abandoning it costs its
+	// connection.
+	abandonAfter = 500 * time.Millisecond
 )
 
 // Open connects to a database and makes the tables if there are none. Once ctx has ended, nothing
@@ -88,6 +95,10 @@ func open(ctx context.Context, from credentials, log *slog.Logger) (*Store, erro
 		return nil, s.explain(err)
 	}
 	cfg.MaxConns, cfg.PingTimeout = max(cfg.MaxConns-1, 1), silence
+	cfg.ConnConfig.BuildContextWatcherHandler = func(c *pgconn.PgConn) ctxwatch.Handler {
+		return &pgconn.DeadlineContextWatcherHandler{Conn: c.Conn(), DeadlineDelay: abandonAfter}
+	}
+	s.turns = make(history.Turns, cfg.MaxConns)
 	if s.pool, err = s.link.pool(ctx, cfg, true); err != nil {
 		s.writer.Close()
 		return nil, s.explain(err)

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
@@ -90,12 +89,8 @@ func (s *Store) Trim(ops []history.Op) (done bool, err error) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	err = s.writeLocked(s.ctx, s.term, func(ctx context.Context, conn *pgxpool.Conn) error {
-		var last history.At
-		var found int
-		err := conn.QueryRow(ctx, "select last, version from imroute.progress where term <= $1 for update", int64(s.term)).Scan(&last, &found)
-		if errors.Is(err, pgx.ErrNoRows) {
-			return history.ErrNotWriter
-		} else if err != nil {
+		last, found, err := s.lockProgress(ctx, conn)
+		if err != nil {
 			return err
 		}
 		q := trimStatements(ops, last, found)
@@ -123,6 +118,17 @@ func (s *Store) Trim(ops []history.Op) (done bool, err error) {
 		return err
 	})
 	return done, err
+}
+
+// lockProgress shuts out other writers, and returns the last change and the version of the tables. The caller
+// holds s.writing.
+func (s *Store) lockProgress(ctx context.Context, conn *pgxpool.Conn) (last history.At, version int, err error) {
+	var term uint64
+	err = conn.QueryRow(ctx, "select last, version, term"+progressRow+" for update").Scan(&last, &version, &term)
+	if err == nil && term > s.term {
+		err = history.ErrNotWriter
+	}
+	return last, version, err
 }
 
 // trimStatements returns byIndex, and then one step for those ops that will take effect in tables

@@ -18,7 +18,17 @@ create table imroute.usage (
 	messages bigint not null default 0,
 	quota    bigint not null default 0       -- in bytes; 0: none of its own
 );
-create function imroute.count_usage() returns trigger language plpgsql as $$
+create function imroute.count_usage() returns trigger language plpgsql as $$` + firstCounter + `$$;
+create trigger usage_insert after insert on imroute.change referencing new table as new_rows
+	for each statement execute function imroute.count_usage();
+create trigger usage_update after update on imroute.change referencing old table as old_rows new table as new_rows
+	for each statement execute function imroute.count_usage();
+create trigger usage_delete after delete on imroute.change referencing old table as old_rows
+	for each statement execute function imroute.count_usage();
+`
+
+// firstCounter is the function that the migration makes, see counter.
+const firstCounter = `
 begin
 	if tg_op <> 'INSERT' then
 		update imroute.usage u set bytes = u.bytes - less.bytes, messages = u.messages - less.messages
@@ -31,14 +41,7 @@ begin
 		on conflict (tenant) do update set bytes = u.bytes + excluded.bytes, messages = u.messages + excluded.messages;
 	end if;
 	return null;
-end $$;
-create trigger usage_insert after insert on imroute.change referencing new table as new_rows
-	for each statement execute function imroute.count_usage();
-create trigger usage_update after update on imroute.change referencing old table as old_rows new table as new_rows
-	for each statement execute function imroute.count_usage();
-create trigger usage_delete after delete on imroute.change referencing old table as old_rows
-	for each statement execute function imroute.count_usage();
-`
+end `
 
 // countUsage reads all messages, which may take long.
 const countUsage = `insert into imroute.usage (tenant, bytes, messages)
@@ -51,9 +54,11 @@ const tenantOf = "split_part(split_part(conversation, '/', 1), ':', 1)"
 // migration.
 const senderTimes = "alter table imroute.sender add column time timestamptz not null default now()"
 
+var selectUsage = "select tenant, bytes, messages, quota from unnest($1::text[]) as k, lateral " + usageRows.find("k") + " as found"
+
 // loadUsage adds the query that gives the Draft its quotas.
 func (b *batch) loadUsage(q *pgx.Batch) {
-	q.Queue("select tenant, bytes, messages, quota from imroute.usage where tenant = any($1)", b.Tenants()).Query(func(r pgx.Rows) error {
+	q.Queue(selectUsage, b.Tenants()).Query(func(r pgx.Rows) error {
 		rows, err := pgx.CollectRows(r, pgx.RowToStructByPos[history.Usage])
 		b.Limit(rows)
 		return err
@@ -159,5 +164,5 @@ func (b *batch) writeSenders(q *pgx.Batch) {
 	if b.Version < version2 {
 		columns = "id"
 	}
-	upsert(q, "sender", "sender", columns, senders)
+	upsert(q, senderRows, columns, senders)
 }

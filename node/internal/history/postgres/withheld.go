@@ -80,7 +80,7 @@ const lastShown = `case
 func (s *Store) tops(ctx context.Context, q *history.TopsQuery) (r history.Reply, err error) {
 	r.At, err = s.snapshot(ctx, func(b *pgx.Batch) {
 		b.Queue(`select m.conversation, coalesce(c.seq, 0), 0, 0, 0
-			from imroute.member m left join imroute.conversation c on c.name = m.conversation
+			from imroute.member m left join `+topOfMember+`
 			where m.who = $1 and (m.read < m.joined or not `+isErased+`)`, who(q.Tenant, q.User)).Query(into(&r.Heads, headOf(q.User)))
 	})
 	return r, err

@@ -114,7 +114,7 @@ func (s *Store) Lead(ctx context.Context, term uint64) error {
 	if err != nil {
 		return err
 	}
-	s.term = term
+	s.term, s.triedCounter = term, false
 	s.ledger.Store(nil)
 	s.broken.Store(nil)
 	s.reached(last, true) // another writer may have recalled what this one wrote before

@@ -227,7 +227,7 @@ func (st *Store) askThrough(ctx context.Context, reader *line.Reader, q *questio
 	defer cancel()
 	err = reader.Repeat(ctx, opTimeout, func() (final bool, err error) {
 		r = &reply{}
-		err = reader.Ask(ctx, q, r, nil)
+		err = reader.Ask(ctx, q, r)
 		return st.ctx.Err() != nil, err
 	})
 	if err != nil {

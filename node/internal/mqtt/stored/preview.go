@@ -29,7 +29,7 @@ func (st *Store) Preview(client wire.ClientID) *Preview {
 		defer cancel()
 		q := &question{Head: &ledger.HeadQuestion{Tenant: client.Tenant, ID: client.ID, Subscriptions: true}}
 		var r reply
-		if st.opens.Ask(ctx, q, &r, nil) == nil {
+		if st.opens.Ask(ctx, q, &r) == nil {
 			p.head = &r.Head
 		}
 	}

@@ -1,9 +1,11 @@
 package pgrig
 
 import (
+	"bytes"
 	"net"
 	"path/filepath"
 	"sync"
+	"time"
 )
 
 // Network forwards a TCP port on the loopback interface to a server. Its methods are safe for
@@ -15,6 +17,7 @@ type Network struct {
 	resumed *sync.Cond
 	silent  bool
 	closed  bool
+	delay   time.Duration // in each direction
 	conns   []net.Conn
 }
 
@@ -67,18 +70,40 @@ func (n *Network) Silence(silent bool) {
 	n.resumed.Broadcast()
 }
 
+// SetRoundTrip makes the way as long as that to a distant server.
+func (n *Network) SetRoundTrip(d time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.delay = d / 2
+}
+
+// packet is data on its way.
+type packet struct {
+	data []byte
+	sent time.Time
+}
+
 func (n *Network) forward(to, from net.Conn) {
+	packets := make(chan packet, 64)
+	go func() {
+		defer close(packets)
+		for b, err := make([]byte, 32<<10), error(nil); err == nil; {
+			var size int
+			size, err = from.Read(b)
+			packets <- packet{bytes.Clone(b[:size]), time.Now()}
+		}
+	}()
 	defer to.Close()
-	b := make([]byte, 32<<10)
-	for {
-		size, err := from.Read(b)
+	for p := range packets { // to the end, which waits for the reader
 		n.mu.Lock()
 		for n.silent {
 			n.resumed.Wait()
 		}
+		due := p.sent.Add(n.delay)
 		n.mu.Unlock()
-		if _, failed := to.Write(b[:size]); err != nil || failed != nil {
-			return
+		time.Sleep(time.Until(due))
+		if _, err := to.Write(p.data); err != nil {
+			_ = to.Close() // the other direction then closes from
 		}
 	}
 }

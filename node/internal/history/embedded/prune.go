@@ -1,0 +1,67 @@
+package embedded
+
+import (
+	"bytes"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// Prune implements history.Upkeep. Like a Trim, it deletes a bounded part of the chain that leads up to the leave.
+func (b *batch) Prune(p history.Pruning) error {
+	leave, err := b.s.change(p.Leave)
+	if leave == nil || leave.Kind != history.Leave || leave.To.Kind != wire.ToGroup || b.gone[p.Leave] {
+		return err
+	}
+	if err := b.trimChain(p.Leave, ofMemberships); err != nil {
+		return err
+	}
+	return b.dropSpans(leave)
+}
+
+// ofMemberships reports whether a change belongs to the chain of a user's memberships.
+func ofMemberships(k history.Kind) bool {
+	return k == history.Read || k == history.Join || k == history.Leave
+}
+
+// dropSpans deletes those of a user's spans up to a leave that tell a device nothing beyond a later one. Any later
+// span has a later leave, and one that is cleared has a later deletion. A span stays while its leave does, because
+// eraseSpans finds the user's marks through it.
+func (b *batch) dropSpans(leave *history.Change) (err error) {
+	type row struct {
+		key  []byte
+		left history.At
+	}
+	drop := func(r *row) error {
+		if r.key == nil {
+			return nil
+		}
+		c, err := b.s.change(r.left)
+		if err == nil && (c == nil || b.gone[r.left]) {
+			b.delete(r.key)
+		}
+		*r = row{}
+		return err
+	}
+	var empty, cleared row // the last span of each sort, until a later one covers it
+	in, seen := key(rowSpan, []hash{authorOf(leave), conversationOf(&leave.Op)}), 0
+	for k, v := range b.s.rows(in, after(in), false, &err) {
+		span, err := decodeSpan(k, v)
+		if seen++; err != nil || span.Left > leave.At || seen > trimRows {
+			return err
+		}
+		if err := drop(&empty); err != nil {
+			return err
+		}
+		switch {
+		case span.Cleared != 0:
+			if err := drop(&cleared); err != nil {
+				return err
+			}
+			cleared = row{bytes.Clone(k), span.Left}
+		case !history.IsOpen(&span):
+			empty = row{bytes.Clone(k), span.Left}
+		}
+	}
+	return err
+}

@@ -1,0 +1,268 @@
+package historytest
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+)
+
+// Retainer fills a store of the newest format, and applies its rules.
+type Retainer struct {
+	T      testing.TB
+	Store  history.Storage
+	Format uint8 // see history.Retention; 0: the newest
+
+	retention history.Retention
+	sent      uint64
+}
+
+func (r *Retainer) must(err error) {
+	r.T.Helper()
+	if err != nil {
+		r.T.Fatal(err)
+	}
+}
+
+// Apply appends ops in batches as large as those of a busy writer.
+func (r *Retainer) Apply(ops ...history.Op) {
+	r.T.Helper()
+	for some := range slices.Chunk(ops, history.StepOps) {
+		r.must(history.AppendAndWait(r.Store, some...))
+	}
+}
+
+// Message returns the op for a new message.
+func (r *Retainer) Message(tenant, from string, to history.Address) history.Op {
+	r.sent++
+	return history.Op{Kind: history.Send, Tenant: tenant, From: from, To: to, Sender: 1, ID: r.sent, Payload: []byte("hello")}
+}
+
+// Greet stores one message in each of the direct conversations with some numbers.
+func (r *Retainer) Greet(from, to int) {
+	var ops []history.Op
+	for i := from; i < to; i++ {
+		ops = append(ops, r.Message("", fmt.Sprint("agent", i), customer(i)))
+	}
+	r.Apply(ops...)
+}
+
+// Keep sets the rule of a scope. Nil removes it.
+func (r *Retainer) Keep(tenant, group string, rules *history.Rules) {
+	setting := history.RuleSetting{Tenant: tenant, Group: group}
+	if rules != nil {
+		var err error
+		setting.Rules, err = wire.Marshal(rules)
+		r.must(err)
+	}
+	r.Apply(setting.Op())
+}
+
+// Pass applies the rules as they are at a time.
+func (r *Retainer) Pass(now time.Time) {
+	r.T.Helper()
+	r.retention.Format = cmp.Or(r.Format, history.NewestFormat)
+	r.must(r.retention.Pass(r.T.Context(), r.Store, now, func() bool { return false }))
+}
+
+// changes returns all changes of some kinds.
+func (r *Retainer) changes(kinds ...history.Kind) (all []history.Change) {
+	for at := history.At(0); at < r.Store.Last(); {
+		some, err := r.Store.Feed(r.T.Context(), at)
+		r.must(err)
+		all, at = append(all, some...), some[len(some)-1].At
+	}
+	return slices.DeleteFunc(all, func(c history.Change) bool { return !slices.Contains(kinds, c.Kind) })
+}
+
+// Count returns the number of changes of some kinds.
+func (r *Retainer) Count(kinds ...history.Kind) int { return len(r.changes(kinds...)) }
+
+// IdlePasses checks that a pass with nothing to delete costs the same for ten times the conversations. cost
+// returns the rows that some work reads.
+func (r *Retainer) IdlePasses(cost func(work func()) int) {
+	r.Keep("", "", &history.Rules{Age: time.Hour, Count: 5, Bytes: 1000})
+	r.Keep("", "archive", &history.Rules{})
+	var costs []int
+	for _, conversations := range []int{100, 1000} {
+		r.Greet(0, conversations)
+		r.Pass(time.Now())
+		r.Greet(0, 3)
+		costs = append(costs, cost(func() { r.Pass(time.Now()) }))
+	}
+	if r.T.Logf("rows of an idle pass: %v", costs); costs[0] == 0 || 2*costs[1] > 3*costs[0] {
+		r.T.Error("the cost grows with the conversations")
+	}
+}
+
+// LongConversation checks that a count does not make a pass read the messages that it keeps.
+func (r *Retainer) LongConversation(cost func(work func()) int) {
+	const kept = 2000
+	r.Keep("long", "", &history.Rules{Count: kept})
+	grow := func(messages int) {
+		ops := make([]history.Op, messages)
+		for i := range ops {
+			ops[i] = r.Message("long", "ann", history.Address{Name: "bob"})
+		}
+		r.Apply(ops...)
+	}
+	grow(kept)
+	r.Pass(time.Now())
+	before := r.Count(history.Send)
+	grow(10)
+	if rows := cost(func() { r.Pass(time.Now()) }); rows > kept/10 || r.Count(history.Send) != before {
+		r.T.Errorf("a pass read %d rows, and left %d messages too many", rows, r.Count(history.Send)-before)
+	}
+}
+
+// MarksGoWithMessages checks that no rule keeps the marks of messages that are deleted.
+func (r *Retainer) MarksGoWithMessages() {
+	room := func(name string) history.Address { return history.AddressOf(wire.ToGroup, name) }
+	bob, ann := history.Address{Name: "bob"}, history.Address{Name: "ann"}
+	r.Keep("", "", &history.Rules{Age: time.Hour})
+	r.Keep("", "archive", &history.Rules{})
+	r.Keep("", "short", &history.Rules{Count: 2})
+	r.Keep("few", "", &history.Rules{Count: 2})
+	var ops []history.Op
+	talk := func(tenant string, to, readerSees history.Address, reader string, from, upTo history.Seq) {
+		if to.Kind == wire.ToGroup {
+			ops = append(ops, history.Op{Kind: history.Join, Tenant: tenant, From: reader, To: to})
+		}
+		for seq := from; seq <= upTo; seq++ {
+			ops = append(ops, r.Message(tenant, "ann", to), history.Op{Kind: history.Read, Tenant: tenant, From: reader, To: readerSees, Seq: seq})
+		}
+	}
+	talk("", room("archive"), room("archive"), "bob", 1, 20)
+	talk("", room("lobby"), room("lobby"), "bob", 1, 20)
+	talk("", room("short"), room("short"), "eve", 1, 20)
+	ops = append(ops, history.Op{Kind: history.Leave, From: "eve", To: room("short")})
+	talk("", room("short"), room("short"), "bob", 21, 40)
+	talk("few", bob, ann, "bob", 1, 20)
+	const many = 2500 // more than one step deletes
+	talk("", bob, ann, "bob", 1, many)
+	r.Apply(ops...)
+	r.Pass(time.Now().Add(2 * time.Hour))
+	left := map[string]int{}
+	for _, c := range r.changes(history.Read) {
+		left[c.Tenant+":"+c.To.Name]++
+	}
+	// The embedded store keeps the last mark of a membership.
+	if left[":archive"] != 20 || left[":short"] != 2 || left["few:ann"] != 2 || left[":lobby"] > 1 || left[":ann"] > 1 {
+		r.T.Errorf("these marks are left: %v", left)
+	}
+	reply, err := r.Store.Ask(r.T.Context(), history.PageQuery{User: "bob", With: ann}, 0)
+	if r.must(err); len(reply.Heads) != 1 || reply.Heads[0].Read != many {
+		r.T.Errorf("the reader's head is %+v", reply.Heads)
+	}
+	// Deleting a user must still find the join and the marks that are left.
+	r.Apply(history.Op{Kind: history.Leave, From: "bob", To: room("short")})
+	r.Apply(history.Op{Kind: history.Erase, From: "bob", To: room("short")}, history.Op{Kind: history.Erase, From: "eve", To: room("short")})
+	if slices.ContainsFunc(r.changes(history.Read, history.Join), func(c history.Change) bool { return c.To.Name == "short" }) {
+		r.T.Error("marks or joins of deleted users are left")
+	}
+}
+
+// EndedMemberships has a user join and leave again and again, while another group keeps everything. spans
+// counts the rows of ended memberships.
+func (r *Retainer) EndedMemberships(spans func() int) {
+	lobby := history.AddressOf(wire.ToGroup, "lobby")
+	r.Keep("", "", &history.Rules{Age: time.Hour})
+	r.Keep("", "archive", &history.Rules{})
+	r.Apply(history.Op{Kind: history.Join, From: "ann", To: lobby})
+	var since history.At // of a device that has the first message
+	for visit := range 10 {
+		r.Apply(history.Op{Kind: history.Join, From: "bob", To: lobby})
+		if visit%3 != 2 { // some memberships have no message
+			r.Apply(r.Message("", "ann", lobby))
+		}
+		since = cmp.Or(since, r.Store.Last())
+		r.Apply(history.Op{Kind: history.Leave, From: "bob", To: lobby}, r.Message("", "ann", lobby))
+	}
+	r.Pass(time.Now().Add(2 * time.Hour))
+	if joins, leaves := r.Count(history.Join), r.Count(history.Leave); joins != 1 || leaves != 1 || spans() != 1 {
+		r.T.Errorf("%d joins, %d leaves and %d spans are left", joins, leaves, spans())
+	}
+	reply, err := r.Store.Ask(r.T.Context(), history.DeviceQuery{SyncQuery: history.SyncQuery{User: "bob", Since: since, Limit: 10}}, 0)
+	r.must(err)
+	if c := reply.Changes; len(c) != 2 || c[0].Kind != history.Leave || c[1].Kind != history.Forget || c[1].Seq != 16 {
+		r.T.Errorf("the device learns %+v", c)
+	}
+}
+
+// FollowModel makes random messages and rules. After each pass, exactly the messages that the rules keep must be left.
+func (r *Retainer) FollowModel(random *rand.Rand) {
+	tenants := []string{"", "acme"}
+	places := []history.Address{{Name: "bob"}, {Name: "ann"}, history.AddressOf(wire.ToGroup, "a"), history.AddressOf(wire.ToGroup, "b")}
+	choices := []*history.Rules{nil, {}, {Age: time.Hour}, {Age: time.Hour}, {Age: 3 * time.Hour}, {Count: 3}, {Bytes: 22}, {Age: time.Hour, Count: 6}}
+	rules := map[string]history.Rules{}
+	for range 60 {
+		var ops []history.Op
+		for range random.IntN(12) {
+			ops = append(ops, r.Message(tenants[random.IntN(2)], "ann", places[random.IntN(len(places))]))
+		}
+		r.Apply(ops...)
+		if random.IntN(2) == 0 {
+			scope := history.RuleSetting{Tenant: tenants[random.IntN(2)], Group: []string{"", "", "a", "b"}[random.IntN(4)]}
+			rule := choices[random.IntN(len(choices))]
+			if delete(rules, scope.Scope()); rule != nil {
+				rules[scope.Scope()] = *rule
+			}
+			r.Keep(scope.Tenant, scope.Group, rule)
+		}
+		if random.IntN(10) == 0 { // another process writes
+			r.retention = history.Retention{}
+		}
+		messages, now := r.changes(history.Send), time.Now()
+		if len(messages) > 0 { // some are older than an hour
+			now = messages[random.IntN(len(messages))].Time.Add(time.Hour)
+		}
+		r.Pass(now)
+		if got, want := numbersOf(r.changes(history.Send)), numbersOf(keptBy(rules, messages, now)); !slices.Equal(got, want) {
+			r.T.Fatalf("the rules %+v leave\n%v, want\n%v", rules, got, want)
+		}
+	}
+}
+
+func keptBy(rules map[string]history.Rules, messages []history.Change, now time.Time) (kept []history.Change) {
+	later := map[history.Shelf]uint64{}
+	for _, c := range slices.Backward(messages) {
+		rule, in := history.RuleFor(rules, &c.Op), history.ShelfOf(&c.Op)
+		later[in]++
+		switch {
+		case rule.Age > 0 && c.Time.Before(now.Add(-rule.Age)):
+		case rule.Count > 0 && later[in] > rule.Count:
+		case rule.Bytes > 0 && later[in]*uint64(len(c.Payload)) > rule.Bytes:
+		default:
+			kept = append(kept, c)
+		}
+	}
+	slices.Reverse(kept)
+	return kept
+}
+
+func numbersOf(changes []history.Change) (numbers []history.At) {
+	for i := range changes {
+		numbers = append(numbers, changes[i].At)
+	}
+	return numbers
+}
+
+// BenchmarkIdlePass measures a pass with nothing to delete, in a store with more and more conversations.
+func BenchmarkIdlePass(b *testing.B, open func(testing.TB) history.Storage) {
+	for _, conversations := range []int{2000, 20_000} {
+		b.Run(fmt.Sprint("conversations=", conversations), func(b *testing.B) {
+			r := &Retainer{T: b, Store: open(b)}
+			r.Keep("", "", &history.Rules{Age: time.Hour, Count: 100})
+			r.Greet(0, conversations)
+			r.Pass(time.Now())
+			for b.Loop() {
+				r.Pass(time.Now())
+			}
+		})
+	}
+}

@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"context"
+	"reflect"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"imroute/node/internal/history"
+	"imroute/testdata/wait"
+)
+
+// TestSyncTakesOneTransaction: and its reply is the one that separate steps give.
+func TestSyncTakesOneTransaction(t *testing.T) {
+	r := newRig(t)
+	bob, ann, team := history.Address{Name: "bob"}, history.Address{Name: "ann"}, group("team")
+	r.apply(history.Op{Kind: history.Join, From: "bob", To: team}, history.Op{Kind: history.Join, From: "bob", To: group("left")})
+	r.apply(history.Op{Kind: history.Leave, From: "bob", To: group("left")}, r.message("ann", bob), r.message("ann", team))
+	first := r.Last()
+	r.apply(r.message("ann", bob), r.message("ann", team), r.message("bob", ann))
+	r.apply(history.Op{Kind: history.Edit, From: "ann", To: team, Seq: 2, Sender: 7, ID: 100, Payload: []byte("edited")})
+	check := func(since history.At, want int64) {
+		t.Helper()
+		q := history.DeviceQuery{SyncQuery: history.SyncQuery{User: "bob", Since: since, Limit: 1000, Groups: true, Joined: true, Backlog: true}}
+		before := r.pool.Stat().AcquireCount()
+		got, err := r.Ask(t.Context(), q, 0)
+		r.must(err)
+		if took := r.pool.Stat().AcquireCount() - before; took != want {
+			t.Errorf("a sync after %d took %d transactions, want %d", since, took, want)
+		}
+		stepwise, err := history.AskOf(&answerer{s: r.Store, ctx: t.Context()}, q)
+		if r.must(err); !reflect.DeepEqual(got, stepwise) || since < r.Last() && len(got.Changes) == 0 {
+			t.Errorf("after %d, the reply is\n%+v, want\n%+v", since, got, stepwise)
+		}
+	}
+	for _, since := range []history.At{0, 5, first, r.Last()} { // 5 is void
+		check(since, 1)
+	}
+	var many []history.Op
+	for range mostPrefetched {
+		many = append(many, r.message("ann", bob))
+	}
+	r.apply(many...)
+	check(first, 3) // the changes of a long backlog, and their states
+}
+
+// TestCallerThatGivesUpCostsNoConnection: its transaction ends as usual.
+func TestCallerThatGivesUpCostsNoConnection(t *testing.T) {
+	r := newRig(t)
+	wait.For(t, "a query to outlast its caller", func() error { // a busy machine may take longer than abandonAfter
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		_, err := r.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue("select repeat('x', 100000)").Query(func(pgx.Rows) error { // so much is sent at once
+				cancel()
+				return nil
+			})
+			b.Queue("select pg_sleep(0.05)")
+		})
+		return err
+	})
+}

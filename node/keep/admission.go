@@ -1,0 +1,35 @@
+package keep
+
+import (
+	"context"
+	"sync"
+
+	"imroute/node/internal/history"
+)
+
+// requestsAtOnce bounds the syncs that a node has begun, and likewise the other queries of clients.
+const requestsAtOnce = 64
+
+// admission is where a crowd of clients waits. A request may need several reads. It waits here once, and
+// its reads then find the queue of line.Reader short. Syncs have their own queue, so that returning devices
+// do not hold up the connected ones.
+type admission struct{ syncs, queries history.Turns }
+
+func newAdmission() admission {
+	return admission{make(history.Turns, requestsAtOnce), make(history.Turns, requestsAtOnce)}
+}
+
+// admit waits for one of some turns, and returns the context for a request's reads. done may be called
+// repeatedly. It must be called before anything waits for the client.
+func (k *Keeper) admit(turns history.Turns) (_ context.Context, done func(), _ error) {
+	waiting, cancel := context.WithTimeout(k.ctx, defaultTimeout)
+	ctx, release, err := turns.Take(waiting)
+	if err != nil {
+		cancel()
+		return nil, nil, notCurrent(err)
+	}
+	return ctx, sync.OnceFunc(func() {
+		release()
+		cancel()
+	}), nil
+}
