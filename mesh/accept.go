@@ -96,6 +96,9 @@ func (m *Mesh) admitMember(ctx context.Context, conn *quic.Conn, kind connKind) 
 	if len(theirs.Notice) > 0 {
 		m.takeNotice(ctx, id, newLink(conn, kind, theirs, time.Now()), theirs.Notice)
 	}
+	if theirs.Resign && theirs.Standing.Lineage == mine.Standing.Lineage {
+		mine.Floor = m.takeResignation(ctx, id, newLink(conn, kind, theirs, time.Now()))
+	}
 	if !theirs.Probe {
 		if err := m.cfg.Judge(theirs.Standing); err != nil {
 			return err

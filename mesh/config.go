@@ -55,6 +55,8 @@ type Config struct {
 	Refused func(by wire.NodeID)
 	// Succeeded gets the notice of a member's new process, whose Announce waits for it to return.
 	Succeeded func(ctx context.Context, member wire.NodeID, notice []byte)
+	// Dismiss answers a member's Resign. It may be nil.
+	Dismiss func(ctx context.Context, member wire.NodeID) (floor uint64, err error)
 
 	// Stream decides about a member's request for a stream of bytes: see OpenStream. After the
 	// answer, serve gets the stream.

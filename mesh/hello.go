@@ -70,6 +70,8 @@ type hello struct {
 	Standing Standing `cbor:"5,keyasint,omitzero"`
 	Relays   bool     `cbor:"6,keyasint,omitempty"` // the node knows tunnels
 	Notice   []byte   `cbor:"7,keyasint,omitempty"` // with Probe: see Announce
+	Resign   bool     `cbor:"8,keyasint,omitempty"` // with Probe: see Resign
+	Floor    uint64   `cbor:"9,keyasint,omitempty"` // the answer to Resign
 }
 
 // Standing is what a node tells a peer before any other message. Nodes notice by it that one of

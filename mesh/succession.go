@@ -15,22 +15,48 @@ func (m *Mesh) Process() uint64 { return m.process }
 // Config.Succeeded gets the notice. Announce returns when the member has acted on it or ignored it, as older
 // versions do. It may be called before Open and concurrently with it, and binds the socket.
 func (m *Mesh) Announce(ctx context.Context, to wire.NodeID, notice []byte) error {
+	_, err := m.greet(ctx, to, &hello{Node: m.self, Process: m.process, Probe: true, Notice: notice})
+	return err
+}
+
+// Resign reports to a member that this node has lost its Raft log, and returns the result of the member's
+// Config.Dismiss. That is 0 after a failure there, and from a member of another lineage or an older version.
+// Like Announce, Resign needs no open mesh, so nobody takes this node for a voter meanwhile.
+func (m *Mesh) Resign(ctx context.Context, to wire.NodeID) (floor uint64, err error) {
+	mine := m.hello(to, true)
+	mine.Resign = true
+	theirs, err := m.greet(ctx, to, mine)
+	if err != nil {
+		return 0, err
+	}
+	return theirs.Floor, nil
+}
+
+// greet exchanges hellos with a member, and closes the connection.
+func (m *Mesh) greet(ctx context.Context, to wire.NodeID, mine *hello) (*hello, error) {
 	m.mu.Lock()
 	err := m.bindLocked()
 	m.mu.Unlock()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	addr, member := m.cfg.Members(to)
 	if !member {
-		return ErrNotMember
+		return nil, ErrNotMember
 	}
-	mine := &hello{Node: m.self, Process: m.process, Probe: true, Notice: notice}
-	conn, _, err := m.connect(ctx, kindData, to, addr, mine)
+	conn, theirs, err := m.connect(ctx, kindData, to, addr, mine)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return conn.CloseWithError(closeBye, "")
+	return theirs, conn.CloseWithError(closeBye, "")
+}
+
+// takeResignation ignores a clone of a node that runs.
+func (m *Mesh) takeResignation(ctx context.Context, from wire.NodeID, l *link) (floor uint64) {
+	if p := m.member(from); p != nil && m.cfg.Dismiss != nil && p.slots[kindData].twin(l) == nil {
+		floor, _ = m.cfg.Dismiss(ctx, from) // the node asks again, and asks all members
+	}
+	return floor
 }
 
 // takeNotice passes an announcement to Config.Succeeded, unless it may come from a clone. The lock of a

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh"
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/datadir"
 )
@@ -93,12 +94,62 @@ func TestCloneIsEnded(t *testing.T) {
 	if err := closeNode(twin); err != nil {
 		t.Error(err)
 	}
+	c.refused(twice, "is a copy") // without asking anybody, who might not reach the original then
 	c.healthy(n1)
 	select {
 	case <-n2.ctx.Done():
 		t.Errorf("the node itself ended: %v", n2.Wait())
 	default:
 	}
+}
+
+// A process gives up no id of an incarnation that it has not reached. That one may be a clone's.
+func TestRevokeOfAnotherProcessIsRefused(t *testing.T) {
+	c := newCluster(t)
+	n := c.found("n1")
+	own := n.own.Life().Incarnation()
+	for incarnation, want := range map[wire.Incarnation]wire.Code{own: wire.OK, own + 1: wire.Unavailable} {
+		q := &wire.RevokeRequest{Client: wire.ClientID{ID: "meter"}, Incarnation: incarnation, Epoch: 1}
+		if reply, err := n.own.HandleRevoke(c.ctx, 2, q); err != nil || reply.Code != want {
+			t.Errorf("incarnation %d of %d: %+v, %v", incarnation, own, reply, err)
+		}
+	}
+}
+
+// The last nodes to stop find no leader. At new addresses, they wait for the lease only if their folders
+// do not show that they stopped in order.
+func TestNewAddressWaitsOnlyWithoutProof(t *testing.T) {
+	long(t)
+	c := newCluster(t)
+	n1, n2, n3 := c.three()
+	c.stop(n1)
+	c.stop(n2)
+	counter := filepath.Join(c.dir["n3"], "boot.json")
+	running, err := os.ReadFile(counter)
+	c.stop(n3)
+	if err := errors.Join(err, os.WriteFile(counter, running, 0o600)); err != nil { // as after a kill
+		t.Fatal(err)
+	}
+	for inOrder, n := range map[bool]*Node{true: n2, false: n3} {
+		dir, err := datadir.Open(n.cfg.Data)
+		if err != nil || (dir.Fenced() != 0) != inOrder || dir.Close() != nil {
+			t.Fatalf("the folder of %s: %v", n.Name(), err)
+		}
+	}
+	first, err := c.open(c.config("n2"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := c.config("n3")
+	cfg.Join = []string{first.Addrs().Mesh}
+	second := c.start(cfg)
+	c.ready(first)
+	c.until("an expiry", func() error {
+		if first.lead.Stats().Expiries.Load()+second.lead.Stats().Expiries.Load() == 0 {
+			return errors.New("n3 has come up without the end of its lease")
+		}
+		return nil
+	})
 }
 
 func TestFolderMovedAway(t *testing.T) {

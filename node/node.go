@@ -216,7 +216,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 		return err
 	}
 	n.log.Info("starting", "name", n.name, "id", n.id.String(), "version", Version, "cluster", n.ClusterID())
-	if err := n.makeParts(); err != nil {
+	if err := n.makeParts(ctx); err != nil {
 		return err
 	}
 	if err := n.listen(ctx); err != nil {
@@ -227,7 +227,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 }
 
 // makeParts makes the parts of a member. Nothing listens yet, and only Raft runs.
-func (n *Node) makeParts() (err error) {
+func (n *Node) makeParts(ctx context.Context) (err error) {
 	n.lease = own.NewLease(n.cfg.Timings.Lease, n.cfg.Timings.Margin)
 	n.trace.Spans = trace.NewSpans(n.cfg.Spans, n.name, n.log)
 	n.refusals = refusal.NewBook(n.log.With("part", "gateway"), &n.trace)
@@ -251,6 +251,7 @@ func (n *Node) makeParts() (err error) {
 		Refused:   func(id wire.NodeID) { n.member.Refused(id) },
 		Join:      n.admitJoiner,
 		Succeeded: func(ctx context.Context, id wire.NodeID, notice []byte) { n.notices.Succeeded(ctx, id, notice) },
+		Dismiss:   func(ctx context.Context, id wire.NodeID) (uint64, error) { return n.store.Dismiss(ctx, id) },
 		Stream:    func(_ wire.NodeID, req []byte) (func(net.Conn), error) { return n.program.Take(req) },
 		GuestKey:  n.self.GuestKey, Guest: n.admitGuest,
 		Lanes: n.cfg.Lanes, Handler: n.router, MaxPayload: n.cfg.MaxPayload, Version: Version, Logger: n.log.With("part", "mesh"),
@@ -261,16 +262,8 @@ func (n *Node) makeParts() (err error) {
 	if n.journal, err = own.OpenJournal(n.cfg.Journal, n.log); err != nil {
 		return err
 	}
-	hasNoState := func() bool { return !n.store.HasState() }
-	if n.lineage, err = member.NewLineage(n.dir, n.mesh.Layer(mesh.RoutingRaft), n.log.With("part", "raft"), hasNoState, n.end); err != nil {
-		return err
-	}
 	// Raft starts before the mesh, because a peer's first message needs a recipient.
-	if n.store, err = store.Open(store.Config{
-		Dir: n.dir.RaftDir(), Local: n.id, FSM: n.fsm, Layer: n.lineage, Await: n.mesh.AwaitRaft, Logger: n.log.With("part", "raft"),
-		Heartbeat: n.cfg.Timings.Heartbeat, Election: n.cfg.Timings.Election, Fatal: n.fatal, RequireState: n.dir.LastBoot() > 0,
-		StoreDeadline: n.cfg.DiskTimeout,
-	}); err != nil {
+	if err := n.openRouting(ctx); err != nil {
 		return err
 	}
 	n.quorum = quorum.New(n.ctx, quorum.Config{
@@ -384,6 +377,9 @@ func (n *Node) banished(err error) {
 	case errors.Is(err, mesh.ErrRecovered):
 		n.fatal(member.ErrGivenUp)
 		return
+	}
+	if !n.dir.SameLock() { // a later start would get in while the original is cut off
+		err = errors.Join(err, n.dir.MarkAsCopy())
 	}
 	n.fatal(fmt.Errorf("%w: both processes use copies of one data folder (here %s): never run both; "+
 		"once the original runs, delete the copy, and start its node with an empty folder, --join and a token", err, n.cfg.Data))
@@ -525,6 +521,9 @@ func (n *Node) sayDown(ctx context.Context) {
 	n.resign(ctx)
 	if why := context.Cause(n.ctx); n.own != nil && !errors.Is(why, member.ErrLeft) && !errors.Is(why, own.ErrRemoved) {
 		n.own.SayDown(ctx)
+		if !n.failed.Load() {
+			_ = n.dir.NoteFenced(wire.Boot(n.boot.Load())) // otherwise the next process may wait for the lease
+		}
 	}
 }
 

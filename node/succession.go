@@ -8,8 +8,8 @@ import (
 	"imroute/node/internal/routing/succession"
 )
 
-// announceStart tells the other members that the former process is gone. It needs only the mesh. Their own
-// notices arrive once the mesh is open, when all parts exist.
+// announceStart tells the other members that the former process is gone, if the lock proves that. They compare
+// the address. It needs only the mesh. Their own notices arrive once the mesh is open, when all parts exist.
 func (n *Node) announceStart() {
 	n.notices = succession.New(n.ctx, succession.Config{
 		Self: n.id, Mesh: n.mesh, Others: n.self.Peers.Others, Boot: n.self.Peers.Boot,
@@ -20,7 +20,9 @@ func (n *Node) announceStart() {
 		Expire: func(node wire.NodeID, boot wire.Boot) { n.lead.Gone(node, boot) },
 	})
 	n.mesh.Handle(wire.CallGone, n.notices.Handle)
-	n.announced = n.notices.Announce(n.dir.LastBoot(), !n.dir.HasSecret(datadir.Guests))
+	if n.dir.SameLock() {
+		n.announced = n.notices.Announce(n.dir.LastBoot(), !n.dir.HasSecret(datadir.Guests))
+	}
 }
 
 // resign tells the other members that this node has failed. All holders must be fenced. If another node

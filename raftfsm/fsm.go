@@ -193,6 +193,15 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	if err != nil {
 		return err
 	}
+	f.replace(t, index)
+	f.config.Logger.Info("restored a snapshot", "index", index, "routes", t.rows, "nodes", len(t.nodes))
+	return nil
+}
+
+// Reset empties the table, for a log that begins anew. Raft must not be running.
+func (f *FSM) Reset() { f.replace(NewTable(), 0) }
+
+func (f *FSM) replace(t *Table, index uint64) {
 	f.applyMu.Lock()
 	f.lockAll()
 	f.table = t
@@ -202,8 +211,6 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	f.mark.Store(nil)
 	f.hub.emit(Event{Kind: Resync, Index: index})
 	f.wake()
-	f.config.Logger.Info("restored a snapshot", "index", index, "routes", t.rows, "nodes", len(t.nodes))
-	return nil
 }
 
 // Grab returns the table as it is.

@@ -128,7 +128,8 @@ func (o *raftRecoverOptions) ask(ctx context.Context, p member.RecoverPlan) erro
 	fmt.Fprintf(&b, "  all routes (%d in this node's table): clients log in again by themselves\n", p.Routes)
 	if !p.CAKey {
 		b.WriteString(`This node has no copy of the cluster's CA key; only voters have one. Unless another remaining
-node has a copy, no new node can ever join.
+node has a copy, no new node can join until you have removed the lost nodes and run
+"imctl cluster rotate ca".
 `)
 	}
 	if p.NoCopy {

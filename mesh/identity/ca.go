@@ -73,7 +73,8 @@ func NewCA(clusterID uint64) (*CA, error) {
 }
 
 // LoadCAs returns the CAs of which there are both a certificate and a key, in the order of the
-// certificates. certPEM and keyPEM are any number of results of CertPEM and KeyPEM.
+// certificates. certPEM and keyPEM are any number of results of CertPEM and KeyPEM. A damaged key
+// counts as missing.
 func LoadCAs(certPEM, keyPEM []byte) (cas []*CA, err error) {
 	certs, err := parseCerts(certPEM)
 	if err != nil {
@@ -81,11 +82,9 @@ func LoadCAs(certPEM, keyPEM []byte) (cas []*CA, err error) {
 	}
 	var keys []crypto.Signer
 	for block, rest := pem.Decode(keyPEM); block != nil; block, rest = pem.Decode(rest) {
-		key, err := ParseKey(pem.EncodeToMemory(block))
-		if err != nil {
-			return nil, fmt.Errorf("cluster CA: %w", err)
+		if key, err := ParseKey(pem.EncodeToMemory(block)); err == nil {
+			keys = append(keys, key)
 		}
-		keys = append(keys, key)
 	}
 	for _, cert := range certs {
 		i := slices.IndexFunc(keys, func(k crypto.Signer) bool { return samePublic(k.Public(), cert.PublicKey) })

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 )
@@ -32,6 +33,7 @@ type Dir struct {
 	path     string
 	id       wire.NodeID
 	resetKey [32]byte
+	fenced   wire.Boot
 
 	mu      sync.Mutex
 	lock    *os.File  // guarded by mu: nil after Close
@@ -40,6 +42,9 @@ type Dir struct {
 	marked  uint64    // guarded by mu: see Tick
 	boot    wire.Boot // guarded by mu
 	version int       // guarded by mu: as in node.json
+
+	protected map[string][]byte // guarded by mu: see Protect
+	sameLock  atomic.Bool       // see SameLock
 }
 
 // Open opens the folder at path, or creates it (0700) with a new, random node id. It holds the
@@ -170,6 +175,19 @@ func (d *Dir) tickLocked(pid int) error {
 	return note{pid, created(d.lock), d.marked}.write(d.lock)
 }
 
+// MarkAsCopy makes CheckCopy fail from now on, also in later processes. Call it when the cluster has
+// refused this process because the original runs. It leaves the folder as if older files had been
+// copied over it.
+func (d *Dir) MarkAsCopy() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lock == nil || !d.begun {
+		return nil
+	}
+	d.begun, d.copied = false, true
+	return errors.Join(d.lock.Sync(), SyncDir(d.path), WriteFileAtomic(d.markPath(d.marked+2), nil, 0o600))
+}
+
 // used returns a file of the folder that a first start cannot have left before it wrote the
 // identity.
 func (d *Dir) used() (string, error) {
@@ -208,6 +226,18 @@ func (d *Dir) Path() string { return d.path }
 // RaftDir returns the folder for the Raft log and snapshots. It exists.
 func (d *Dir) RaftDir() string { return filepath.Join(d.path, raftDir) }
 
+// SetRaftAside renames that folder to raft.damaged, which it replaces, and makes an empty one.
+func (d *Dir) SetRaftAside() error {
+	aside := d.RaftDir() + ".damaged"
+	if err := os.RemoveAll(aside); err != nil {
+		return err
+	}
+	if err := os.Rename(d.RaftDir(), aside); err != nil {
+		return err
+	}
+	return mkdir(d.RaftDir())
+}
+
 // HistoryDir returns the folder for stored conversations. It exists once a message was stored.
 func (d *Dir) HistoryDir() string { return filepath.Join(d.path, "history") }
 
@@ -242,7 +272,7 @@ func (d *Dir) checkLocked() error {
 // CheckCopy returns ErrCopied if the folder was copied while its node ran, or if older files were
 // copied into it. Such a folder is older than it looks: the node may have voted, and acknowledged
 // entries, after the copy was made. Nobody else can know that. The check works on Linux, for copies
-// of files. A clone of a whole disk looks like the original.
+// of files. A clone of a whole disk looks like the original until MarkAsCopy.
 func (d *Dir) CheckCopy() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -302,5 +332,6 @@ func (d *Dir) writeLocked(name string, content []byte) error {
 	if err := WriteFileAtomic(filepath.Join(d.path, name), content, 0o600); err != nil {
 		return fmt.Errorf("%w; check the disk and its free space, then start the node again", err)
 	}
+	d.rememberLocked(name, content)
 	return nil
 }

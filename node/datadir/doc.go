@@ -2,10 +2,10 @@
 // Raft log. Its promises are:
 //
 //   - One process at a time: Open takes a lock that the system releases when the process ends. So
-//     its holder knows that the node's former process has ended.
+//     its holder knows that the former process in this folder has ended: see SameLock.
 //   - What was written survives a power loss, in the order in which it was written.
 //   - A damaged file is an error that names the file and says what to do. It never counts as
-//     missing.
+//     missing. A running node restores such a file from memory: see Repair.
 //   - Only the owner may read the folder: modes 0700 and 0600.
 //
 // The files are:
@@ -13,11 +13,12 @@
 //	lock              the process that has the lock; empty: the last one ended in order
 //	mark-N            shows copies by their age: see CheckCopy
 //	node.json         the folder's version, the node's id and reset key; its presence marks a complete folder
-//	boot.json         how often the node was started
+//	boot.json         how often the node was started, and under which lock
 //	members.json      the last known members
 //	recovered.json    the recovery that the Raft folder descends from; missing: none
 //	leaving.json      how far the node has come with leaving; missing: it stays
 //	raft/             see package raftfsm/store
+//	raft.damaged/     the last log that was replaced
 //	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM)
 //	secrets/          admin.token, client.key, timings, and if they apply dev-mode, needs-audience and discovery
 package datadir

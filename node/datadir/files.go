@@ -81,6 +81,9 @@ const lastResort = "keep a copy of the data folder, which may have the last copy
 
 type bootJSON struct {
 	Boot wire.Boot `json:"boot"`
+	Lock string    `json:"lock,omitempty"` // the lockID of the process that raised the counter
+	// That process had an incarnation with this boot, and stopped in order.
+	Fenced bool `json:"fenced,omitempty"`
 }
 
 func (d *Dir) readBoot() (wire.Boot, error) {
@@ -89,8 +92,32 @@ func (d *Dir) readBoot() (wire.Boot, error) {
 	if err == nil && !found { // with a new counter, this start would pass for an earlier one
 		err = fmt.Errorf("%w: %s is missing; %s", ErrIncomplete, filepath.Join(d.path, bootFile), rejoin)
 	}
+	d.sameLock.Store(b.Lock == lockID(d.lock))
+	if b.Fenced {
+		d.fenced = b.Boot
+	}
 	return b.Boot, err
 }
+
+// SameLock reports whether the process that raised the boot counter last held the very lock that
+// this one holds. So it is this process, or it has ended. The lock of a clone proves nothing about
+// the original.
+func (d *Dir) SameLock() bool { return d.sameLock.Load() }
+
+// NoteFenced records that the incarnation which began with boot has no holders any more, and never
+// will. It does nothing if the counter has risen since.
+func (d *Dir) NoteFenced(boot wire.Boot) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	b, err := encode(bootJSON{Boot: boot, Lock: lockID(d.lock), Fenced: true})
+	if err != nil || boot == 0 || boot != d.boot {
+		return err
+	}
+	return d.writeLocked(bootFile, b)
+}
+
+// Fenced returns the boot that the former process has passed to NoteFenced, or 0.
+func (d *Dir) Fenced() wire.Boot { return d.fenced }
 
 // LastBoot returns the latest boot, also of an earlier process; 0 if there was none.
 func (d *Dir) LastBoot() wire.Boot {
@@ -105,7 +132,7 @@ func (d *Dir) Boot() (wire.Boot, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	next := d.boot + 1
-	b, err := encode(bootJSON{next})
+	b, err := encode(bootJSON{Boot: next, Lock: lockID(d.lock)})
 	if err != nil {
 		return 0, err
 	}
@@ -113,6 +140,7 @@ func (d *Dir) Boot() (wire.Boot, error) {
 		return 0, err
 	}
 	d.boot = next
+	d.sameLock.Store(true)
 	return next, nil
 }
 

@@ -86,6 +86,7 @@ func (d *Dir) remove(name string) error {
 	if err := d.lockedLocked(); err != nil {
 		return err
 	}
+	d.rememberLocked(name, nil)
 	path := filepath.Join(d.path, name)
 	switch err := os.Remove(path); {
 	case errors.Is(err, os.ErrNotExist):

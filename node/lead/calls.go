@@ -10,6 +10,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/routing/succession"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -154,12 +155,15 @@ func (l *Leader) HandlePropose(ctx context.Context, from wire.NodeID, q *wire.Pr
 		return &wire.ProposeReply{Code: wire.Refused, Text: err.Error()}, nil
 	}
 	report, former := func(bool) {}, wire.Incarnation(0)
-	if cmd.Kind == raftfsm.KindNodeUp { // the sessions of the former incarnation ended with it
-		var live bool
-		if former, live = l.cfg.Table.Incarnation(from); live {
-			if report, err = l.beginEnding(ctx, from, former); err != nil {
-				return nil, err
-			}
+	if row, _ := l.cfg.Table.Node(from); cmd.Kind == raftfsm.KindNodeUp && row.State != raftfsm.Down {
+		// The sender has checked its lock. But another process may have come up since, and a sender of
+		// release 0.5.0 checks nothing.
+		if !succession.MayReplace(row, len(l.cfg.Table.Nodes()), cmd.Addrs.Mesh, true) {
+			return &wire.ProposeReply{Code: wire.NotReady, Leader: l.leader()}, nil
+		}
+		former = row.Incarnation // its sessions end with it
+		if report, err = l.beginEnding(ctx, from, former); err != nil {
+			return nil, err
 		}
 	}
 	r, index, err := l.cfg.Store.Propose(ctx, q.Command)

@@ -86,3 +86,23 @@ func TestUnprovenRenewalDelaysExpiry(t *testing.T) {
 		t.Errorf("expired: %+v; want only the silent node", dead)
 	}
 }
+
+// A clone may have seen its node down a moment before the original came up again.
+func TestNodeUpFromElsewhereWaitsForTheLease(t *testing.T) {
+	up := func(boot wire.Boot, addr string) *raftfsm.Command {
+		return &raftfsm.Command{Kind: raftfsm.KindNodeUp, Node: 2, Boot: boot, Addrs: wire.Addrs{Mesh: addr}}
+	}
+	l := unprovenLeader(t,
+		&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 7},
+		&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: 1, Name: "leader"},
+		&raftfsm.Command{Kind: raftfsm.KindNodeJoin, Node: 2, Name: "cloned"},
+		up(1, "original:1"),
+	)
+	for _, boot := range []wire.Boot{1, 2} {
+		b, _ := raftfsm.Encode(up(boot, "clone:1"))
+		reply, err := l.HandlePropose(t.Context(), 2, &wire.ProposeRequest{Command: b})
+		if row, _ := l.cfg.Table.Node(2); err != nil || reply.Code != wire.NotReady || row.Incarnation != 1 {
+			t.Errorf("boot %d: %+v, %v; the incarnation is %d", boot, reply, err, row.Incarnation)
+		}
+	}
+}

@@ -82,7 +82,7 @@ func (m *Member) Problems() (out []string) {
 	}
 	if since := m.keyless.Load(); since != 0 && m.self.cas.Load() == nil && clock.Now()-time.Duration(since) > orphanedAfter {
 		out = append(out, "no voter has the key of the cluster's CA: nobody can join, and certificates cannot be renewed. "+
-			"Copy identity/ca.key from the data folder of a former voter into that of a voter, and start that voter again")
+			"Remove the nodes that are lost, and run `imctl cluster rotate ca` for a new one")
 	}
 	return out
 }
@@ -94,7 +94,8 @@ func (m *Member) misdatedCA() bool {
 	return err == nil && (now.Before(ca.NotBefore) || now.After(ca.NotAfter))
 }
 
-// RotateCA makes a new CA and lists it in the table. followCA does the rest on every node.
+// RotateCA makes a new CA and lists it in the table. followCA does the rest on every node. None of
+// that needs the key of the old CA, so a cluster that has lost it gets a new one in the same way.
 func (m *Member) RotateCA(ctx context.Context) error {
 	if s := m.succession(); len(s.cas) != 1 {
 		return wire.Errorf(wire.Refused, "the last new CA is not in force everywhere yet: try again in a minute. `imctl cluster health` says if it waits for a node")
@@ -114,14 +115,11 @@ func (m *Member) RotateCA(ctx context.Context) error {
 func (m *Member) addCAKey(ca *identity.CA) error {
 	m.caFile.Lock()
 	defer m.caFile.Unlock()
-	keys, err := m.self.cfg.Dir.Secret(datadir.CAKey)
-	if errors.Is(err, datadir.ErrMissing) {
+	if m.self.Keyless() && !m.isVoter(m.self.ID) {
 		return wire.Errorf(wire.Refused, "this node holds no CA key: ask a voter, with --addr")
 	}
-	if err != nil {
-		return err
-	}
-	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, slices.Concat(keys, ca.KeyPEM())); err != nil {
+	keys, _ := m.self.cfg.Dir.Secret(datadir.CAKey) // may have the key of a concurrent call
+	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, slices.Concat(ca.KeyPEM(), keysOf(m.self.cas.Load()), keys)); err != nil {
 		return m.fail(fmt.Errorf("keeping the new CA key: %w", err))
 	}
 	return nil
@@ -192,7 +190,17 @@ func (s *Self) ca(hash wire.Key) *identity.CA {
 	return nil
 }
 
-// holdCAs gives a voter the keys of all CAs that the node trusts, and any other node none.
+// keysOf encodes the keys of CAs. cas may be nil.
+func keysOf(cas *[]*identity.CA) (keys []byte) {
+	if cas != nil {
+		for _, ca := range *cas {
+			keys = append(keys, ca.KeyPEM()...)
+		}
+	}
+	return keys
+}
+
+// holdCAs gives a voter the key of the newest CA that the node trusts, and any other node none.
 func (m *Member) holdCAs(ctx context.Context) error {
 	held, want := m.self.cas.Load(), m.self.Identity().CAs()
 	switch {
@@ -200,10 +208,10 @@ func (m *Member) holdCAs(ctx context.Context) error {
 		return nil
 	case !m.isVoter(m.self.ID):
 		return m.giveUpCAKeys(ctx)
-	case held != nil && len(*held) == len(want):
+	case held != nil && (*held)[0].Hash() == want[0] && len(*held) <= len(want):
 		return nil
 	}
-	if all, err := m.keepCAKeys(nil); all || err != nil {
+	if kept, err := m.keepCAKeys(nil); kept || err != nil {
 		return err
 	}
 	reply, err := m.askVoters(ctx, secretsRequest{CAKey: true, CA: want[0]})
@@ -215,27 +223,20 @@ func (m *Member) holdCAs(ctx context.Context) error {
 	return err
 }
 
-// keepCAKeys adds keys to those that this node has, and drops those of former CAs. It returns
-// false, and does nothing, if one is missing then.
-func (m *Member) keepCAKeys(more []byte) (all bool, err error) {
+// keepCAKeys adds keys to those that this node has in memory and on disk, and drops damaged ones and
+// those of former CAs. It returns false, and does nothing, if that of the newest CA is missing then.
+func (m *Member) keepCAKeys(more []byte) (kept bool, err error) {
 	m.caFile.Lock()
 	defer m.caFile.Unlock()
-	keys, err := m.self.cfg.Dir.Secret(datadir.CAKey)
-	if err != nil && !errors.Is(err, datadir.ErrMissing) {
-		return false, err
-	}
 	id := m.self.Identity()
-	cas, err := identity.LoadCAs(id.CAPEM, slices.Concat(keys, more))
-	if err != nil || len(cas) < len(id.CAs()) {
-		return false, nil //nolint:nilerr // there is no key yet
+	cas := loadCAs(m.self.cfg.Dir, id.CAPEM, append(keysOf(m.self.cas.Load()), more...)...)
+	if cas == nil || cas[0].Hash() != id.CAs()[0] {
+		return false, nil
 	}
-	keys = nil
-	for _, ca := range cas {
-		keys = append(keys, ca.KeyPEM()...)
-	}
-	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, keys); err != nil {
+	if err := m.self.cfg.Dir.SetSecret(datadir.CAKey, keysOf(&cas)); err != nil {
 		return false, m.fail(fmt.Errorf("keeping the CA key: %w", err))
 	}
 	m.self.cas.Store(&cas)
+	m.keyless.Store(0)
 	return true, nil
 }

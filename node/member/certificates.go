@@ -5,6 +5,7 @@ import (
 	"crypto"
 	"crypto/x509"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -43,8 +44,7 @@ func (m *Member) handleSecrets(_ context.Context, from wire.NodeID, q *secretsRe
 			return nil, wire.Errorf(wire.Refused, "only voters hold the CA key")
 		}
 		m.log.Info("gave the CA key to a new voter", "peer", from)
-		keys, err := m.self.cfg.Dir.Secret(datadir.CAKey)
-		return &secretsReply{CAKey: keys}, err
+		return &secretsReply{CAKey: keysOf(m.self.cas.Load())}, nil // the file may be damaged
 	}
 	pub, err := m.maySign(from, q)
 	if err != nil {
@@ -124,6 +124,8 @@ func (m *Member) askEach(ctx context.Context, q secretsRequest, voters bool) (*s
 	if err != nil {
 		return nil, err
 	}
+	// In a fixed order, a voter of release 0.5.0 could answer with its damaged key every time.
+	rand.Shuffle(len(config), func(i, j int) { config[i], config[j] = config[j], config[i] })
 	last := error(wire.Errorf(wire.Unavailable, "there is no other voter"))
 	for _, peer := range config {
 		if peer.Voter != voters || peer.ID == m.self.ID {
@@ -234,6 +236,8 @@ func (m *Member) giveUpCAKeys(ctx context.Context) error {
 	if _, err := m.askEach(ctx, secretsRequest{SignNode: m.self.ID, SignKey: pub, CA: now.signer()}, true); err != nil {
 		return err
 	}
+	m.caFile.Lock()
+	defer m.caFile.Unlock()
 	m.self.cas.Store(nil)
 	return m.self.cfg.Dir.RemoveSecret(datadir.CAKey)
 }

@@ -108,8 +108,10 @@ func Enter(ctx context.Context, cfg Config) (_ *Self, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Peers, err = newPeers(cfg.Dir, cfg.Table)
-	return s, err
+	if s.Peers, err = newPeers(cfg.Dir, cfg.Table); err != nil {
+		return s, err
+	}
+	return s, s.protectFolder()
 }
 
 // Close ends the announcements on the LAN.
@@ -134,7 +136,7 @@ func (s *Self) Keys() wire.NodeKeys {
 	id := s.Identity()
 	keys.Mesh, _ = identity.KeyHash(id.Cert.Leaf.PublicKey) // it was read from a certificate
 	keys.CA = id.CA()
-	if held := s.cas.Load(); held == nil || len(*held) == len(id.CAs()) {
+	if held := s.cas.Load(); held == nil || (*held)[0].Hash() == id.CAs()[0] {
 		keys.Trusts = sha256.Sum256(id.CAPEM)
 	}
 	return keys
@@ -164,16 +166,10 @@ func (s *Self) load() error {
 	if err := s.loadName(); err != nil {
 		return err
 	}
-	if dir.HasSecret(datadir.CAKey) {
-		key, err := dir.Secret(datadir.CAKey)
-		if err != nil {
-			return err
-		}
-		cas, err := identity.LoadCAs(ca, key)
-		if err != nil {
-			return fmt.Errorf("CA key in %s: %w; %s", dir.Path(), err, restoreFile)
-		}
+	if cas := loadCAs(dir, ca); cas != nil {
 		s.cas.Store(&cas)
+	} else if dir.HasSecret(datadir.CAKey) {
+		s.cfg.Log.Warn("the CA key is damaged; a voter fetches it from another one", "file", dir.SecretPath(datadir.CAKey), "hint", "check the disk")
 	}
 	if err := s.migrateFolder(ca); err != nil {
 		return fmt.Errorf("migrate the data folder %s: %w", dir.Path(), err)
@@ -190,6 +186,13 @@ func (s *Self) load() error {
 	}
 	s.secrets.Store(secrets)
 	return s.cfg.flags().fit(s.Shared)
+}
+
+// loadCAs returns those of the CAs in certs whose sound key is in the folder, or in more.
+func loadCAs(dir *datadir.Dir, certs []byte, more ...byte) []*identity.CA {
+	keys, _ := dir.Secret(datadir.CAKey)                         // an unreadable file has none
+	cas, _ := identity.LoadCAs(certs, slices.Concat(more, keys)) // nil without any
+	return cas
 }
 
 const restoreFile = "restore the file from a copy. Otherwise " + store.Advice

@@ -216,7 +216,7 @@ func findPeers(peers []RecoverPeer, dir *datadir.Dir) (members []store.Member, e
 func makePlan(cfg RecoverConfig, dir *datadir.Dir, table *raftfsm.FSM, found store.Found, members []store.Member) (RecoverPlan, error) {
 	p := RecoverPlan{
 		Cluster: fmt.Sprintf("%016x", table.ClusterID()), Index: found.Index, Term: found.Term, Routes: table.Stats().Routes,
-		Generation: cfg.Generation, CAKey: dir.HasSecret(datadir.CAKey),
+		Generation: cfg.Generation, CAKey: loadCAs(dir, table.CACert()) != nil,
 		NoCopy: len(table.Settings().History) > 0 && !dir.HasSecret(datadir.History),
 	}
 	if table.ClusterID() == 0 {

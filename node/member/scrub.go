@@ -1,19 +1,59 @@
 package member
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"imroute/node/datadir"
+	"imroute/node/internal/access/audience"
 	"imroute/node/internal/base/scrub"
 	"imroute/raftfsm/store"
 )
 
-// scrubFolder looks for damage in the files that only the next start would read. The node continues
-// with such damage, so that an operator can still take a backup.
+// protectFolder names the files that repairFolder restores. The CA key is not among them, because a
+// node also starts with a damaged one.
+func (s *Self) protectFolder() error {
+	return s.cfg.Dir.Protect(
+		datadir.NodeCert, datadir.NodeKey, datadir.CACert, datadir.JoinedCA, datadir.AdminTok, datadir.ClientKey,
+		datadir.DevMode, datadir.Timings, datadir.Discovery, datadir.FoundAt, datadir.Guests, datadir.History, datadir.Founded, audience.Mark,
+	)
+}
+
+// isOwnSecret reports whether a file has a usable admin token or login key. An operator may replace
+// these two, and the next start uses them.
+func isOwnSecret(file datadir.Secret, content []byte) bool {
+	if file == datadir.ClientKey {
+		_, err := (&Secrets{ClientKeys: string(content)}).public()
+		return err == nil
+	}
+	token := bytes.TrimSpace(content)
+	return file == datadir.AdminTok && len(token) > 0 && !bytes.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' })
+}
+
+// repairFolder restores the damaged small files of the data folder from memory.
+func (m *Member) repairFolder() {
+	dir := m.self.cfg.Dir
+	if m.out.Load() || dir.Check() != nil { // the secrets are deleted, or another folder is in this one's place
+		return
+	}
+	repaired := dir.Repair(isOwnSecret)
+	if held := m.self.cas.Load(); held != nil && len(loadCAs(dir, m.self.Identity().CAPEM)) < len(*held) {
+		if kept, _ := m.keepCAKeys(nil); kept { // a failure has stopped the node
+			repaired = append(repaired, dir.SecretPath(datadir.CAKey))
+		}
+	}
+	for _, file := range repaired {
+		m.log.Warn("a damaged file was restored from memory", "file", file, "hint", "check the disk")
+	}
+}
+
+// scrubFolder looks for damage in the files that only the next start would read, and repairs it from
+// memory. The node continues with damage that remains, so that an operator can still take a backup.
 func (m *Member) scrubFolder(ctx context.Context) {
 	scrub.Run(ctx, func(pace func(int) error) { m.checkFolder(ctx, pace) })
+	m.repairFolder() // the last chance before the next start
 }
 
 // CheckFolder reads those files at once, and returns the new result of Damage.
@@ -31,6 +71,7 @@ func (m *Member) Damage() string {
 }
 
 func (m *Member) checkFolder(ctx context.Context, pace func(int) error) {
+	m.repairFolder()
 	err := m.self.cfg.Dir.Verify()
 	if err == nil {
 		err = m.Store.Check(ctx, pace)

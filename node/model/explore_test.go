@@ -268,6 +268,10 @@ func (a action) String() string {
 		return "the guests of the former process of " + n + " give up their ids"
 	case actProven:
 		return n + " ends the incarnation that the notice names"
+	case actCloneUp:
+		return "the NodeUp of a clone of " + n + " enters the log"
+	case actCloneAnswers:
+		return "a clone of " + n + " answers a Revoke"
 	case actRecover:
 		return "all processes are stopped and one of them is recovered with the table of the start"
 	case actAsk:

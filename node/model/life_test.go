@@ -47,6 +47,10 @@ func (m *model) lifeSteps(w *world) (progress bool) {
 			must(actGuestsEnd, m.guestsEnd)
 			may(actProven, m.expireProven)
 		}
+		if m.cfg.budget.clones > 0 {
+			may(actCloneUp, m.cloneUp)
+			may(actCloneAnswers, m.cloneAnswers)
+		}
 		if m.cfg.raft {
 			must(actServe, m.serve)
 		}

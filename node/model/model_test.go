@@ -71,6 +71,10 @@ var worlds = []config{
 		budget: budget{crashes: 1, notices: 1},
 	},
 	{
+		name: "clone", place: [3]uint8{nodeA, nodeB, nodeA}, registered: true, leader: nodeC,
+		budget: budget{clones: 2, expiries: 1},
+	},
+	{
 		name: "succession of a leader", leader: nodeA, only: nobody, timed: true, raft: true, renews: 1 << nodeA, length: 1,
 		budget: budget{elections: 2, renewals: 1, crashes: 1, notices: 1},
 	},

@@ -147,6 +147,9 @@ func TestRules(t *testing.T) {
 		{"a process on a copied folder proves nothing", ruleNoticeNeedsLock, restarting},
 		{"a notice ends no incarnation that has left guests", ruleNoticeAfterGuests, withGuests(restarting)},
 		{"all nodes drop the former process before its incarnation ends", ruleDropBeforeEnd, restarting},
+		{"a process under another lock waits for the lease", ruleUpNeedsLock, withBudget(moving, budget{clones: 1})},
+		{"so does a process at another address", ruleUpNeedsAddress, withBudget(moving, budget{clones: 1})},
+		{"a process answers a Revoke only for its own or an earlier incarnation", ruleRevokeNeedsIncarnation, withBudget(moving, budget{clones: 1})},
 		{"a node that fails reports this once its sessions are fenced", ruleResignAfterFence, withBudget(moving, budget{stops: 1, notices: 1})},
 
 		{"a holder counts no longer than the leader that granted", ruleLeaderLength, withLongerLease(oneLease)},

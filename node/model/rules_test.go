@@ -44,6 +44,9 @@ const (
 	ruleNoticeAfterGuests
 	ruleResignAfterFence
 	ruleDropBeforeEnd
+	ruleUpNeedsLock
+	ruleUpNeedsAddress
+	ruleRevokeNeedsIncarnation
 
 	// of the table, as the protocol needs them
 	ruleAttempts
@@ -127,4 +130,6 @@ const (
 	actDrop
 	actGuestsEnd
 	actProven
+	actCloneUp
+	actCloneAnswers
 )

@@ -2,6 +2,7 @@ package model
 
 import (
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing/succession"
 	"imroute/node/lead"
 	"imroute/raftfsm"
 )
@@ -78,6 +79,39 @@ func (m *model) expireProven(w *world, x uint8) bool {
 		return false
 	}
 	return m.propose(w, x, entry{kind: raftfsm.KindNodeExpire, node: s.node, inc: t.inc, decided: l.leads})
+}
+
+// cloneUp is Owner.comeUp in a second process of a node, while the first one goes on. A clone of the disk may
+// have the node's address, and a clone of the running machine seems to have its lock.
+func (m *model) cloneUp(w *world, n uint8) bool {
+	t := m.committed(w).nodes[n]
+	row := tableNode(n, t.inc, t.live)
+	row.Addrs.Mesh = "original"
+	machineAddr := "clone"
+	if m.without == ruleUpNeedsAddress {
+		machineAddr = row.Addrs.Mesh
+	}
+	disk := succession.MayReplace(row, nodeCount, row.Addrs.Mesh, m.without == ruleUpNeedsLock)
+	machine := succession.MayReplace(row, nodeCount, machineAddr, true)
+	if w.left.clones == 0 || t.boot == lives || !disk && !machine {
+		return false
+	}
+	w.left.clones--
+	return m.propose(w, m.cfg.leader, entry{kind: raftfsm.KindNodeUp, node: n, boot: t.boot + 1})
+}
+
+// cloneAnswers is Owner.HandleRevoke in such a process. It answers once it has begun a later incarnation.
+func (m *model) cloneAnswers(w *world, n uint8) bool {
+	for i := range uint8(sessionCount) {
+		r := &w.revokes[i]
+		later := m.committed(w).nodes[n].inc > r.inc
+		if w.left.clones > 0 && r.stage == revokeAsked && r.node == n && (later || m.without == ruleRevokeNeedsIncarnation) {
+			w.left.clones--
+			r.stage = revokeAnswered
+			return true
+		}
+	}
+	return false
 }
 
 // checkNotice finds an incarnation that has ended while its process still has an effect.

@@ -54,6 +54,8 @@ type world struct {
 type budget struct {
 	crashes, elections, lates, lateRevokes, disconnects, expiries, kicks      uint8
 	reasks, renewals, losses, ends, stops, leaves, removes, recovers, notices uint8
+
+	clones uint8 // steps of a second process of a node
 }
 
 type nodeState struct {

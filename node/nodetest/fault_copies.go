@@ -48,6 +48,8 @@ func copied(clone bool) func(*Node, testing.TB) {
 		defer twin.finish()
 		twin.begin(t, "--name", n.Name, "--advertise-mesh", twin.mesh)
 		twin.AwaitStop(t, time.Minute, says, "delete the copy")
+		twin.begin(t, "--name", n.Name, "--advertise-mesh", twin.mesh) // as its supervisor would
+		twin.AwaitStop(t, time.Minute, "is a copy, or older files")
 	}
 }
 

@@ -98,15 +98,20 @@ func (c *Cluster) damageBesideStale(t testing.TB, h harm) {
 	h.do(t, damaged)
 	damaged.Start(t)
 	stale.Start(t)
-	if !strings.HasPrefix(h.files, "history/") {
+	switch folder, _, _ := strings.Cut(h.files, "/"); folder {
+	case "history":
+		damaged.awaitLogged(t, "nothing is changed")
+		sound.comeBack(t)
+		damaged.awaitLogged(t, copyReplaced)
+	case "raft":
+		damaged.awaitLogged(t, "the routing log is damaged")
+		sound.comeBack(t)
+		damaged.awaitLogged(t, logReplaced)
+	default:
 		damaged.AwaitStop(t, stopWait, "damaged", wipeAdvice)
 		sound.comeBack(t)
 		damaged.Rejoin(t)
-		return
 	}
-	damaged.awaitLogged(t, "nothing is changed")
-	sound.comeBack(t)
-	damaged.awaitLogged(t, copyReplaced)
 }
 
 const copyReplaced = "the damaged copy of the stored conversations is replaced"
@@ -127,9 +132,8 @@ func unreadDamage(t testing.TB, c *Cluster) time.Duration {
 	}
 	harm{files: "boot.json"}.do(t, other)
 	writer.awaitLogged(t, copyReplaced)
-	other.awaitLogged(t, "the data folder is damaged")
-	other.leave(t)
-	other.Rejoin(t)
+	other.awaitLogged(t, "a damaged file was restored from memory")
+	other.Restart(t)
 	return Now()
 }
 

@@ -24,9 +24,9 @@ const (
 // wipeAdvice is the advice that a node with damaged state must print.
 const wipeAdvice = "empty its data folder and let it join again as a new member"
 
-// diskFaults returns the faults of one node's disk. The node must stop and give the reason, and
-// the other nodes continue. Afterwards the node returns with its state if the state is intact,
-// else as a new member.
+// diskFaults returns the faults of one node's disk. A node that cannot write its routing log must stop
+// and give the reason, and the other nodes continue. Afterwards the node returns with its state if
+// the state is intact, else with a new log from the others.
 func diskFaults() []Fault {
 	return []Fault{
 		diskFull("a follower's disk is full", (*Cluster).Follower, served),
@@ -110,8 +110,9 @@ func (n *Node) awaitStop(t testing.TB, tr *tracer, says ...string) (gaveUp time.
 // lastWord starts the JSON line that imctl prints before it exits with an error.
 const lastWord = `{"error":{`
 
-// damage stops a node, damages a file in its data folder and expects the node to refuse to
-// start. The node then returns as a new member with its old name.
+const logReplaced = "the damaged routing log is set aside"
+
+// damage stops a node and damages its routing log. The node must return with a new one by itself.
 func damage(name string, who func(*Cluster, testing.TB) *Node, bound func(Timings) time.Duration, spoil func(t testing.TB, n *Node)) Fault {
 	return one(name, who, bound, func(n *Node, t testing.TB) time.Duration {
 		// The log faults need a snapshot too: at its start, a node reads only the log after the
@@ -120,28 +121,13 @@ func damage(name string, who func(*Cluster, testing.TB) *Node, bound func(Timing
 			_, err := n.admin.TakeSnapshot(ctx)
 			return err
 		})
-		n.awaitOtherCAKey(t)
 		since := Now()
 		n.Kill(t)
 		spoil(t, n)
 		n.Start(t)
-		n.AwaitStop(t, stopWait, "damaged", wipeAdvice, n.data)
+		n.awaitLogged(t, logReplaced)
 		return since
-	}, (*Node).Rejoin)
-}
-
-// awaitOtherCAKey waits until the cluster could admit a node without n. A voter fetches the key a
-// moment after its promotion.
-func (n *Node) awaitOtherCAKey(t testing.TB) {
-	t.Helper()
-	n.c.Await(t, "the CA key at another node", startWait, func(context.Context) (err error) {
-		for _, other := range n.c.Others(n) {
-			if _, err = os.Stat(filepath.Join(other.data, "identity", "ca.key")); err == nil {
-				break
-			}
-		}
-		return err
-	})
+	}, nil)
 }
 
 func (n *Node) raftFile(t testing.TB, pattern string) string {

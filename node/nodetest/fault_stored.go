@@ -116,12 +116,13 @@ func farBehind(name string, starts int) Fault {
 // storeDisk is the size of a disk on which messages can be stored.
 const storeDisk = 600 << 20
 
-// storeFull leaves a node's disk less room than it needs to store messages. Then senders hear that
-// the store is full. The node goes on, with its part in the routing table.
+// storeFull leaves a node's disk less room than it needs to store messages. The node closes its copy,
+// and the others keep storing. It goes on with its part in the routing table.
 func storeFull(name string, who func(*Cluster, testing.TB) *Node) Fault {
 	return withOptions(one(name, who, nil, fromEnd(func(n *Node, t testing.TB) {
 		n.disk.fill(t, 100<<20)
-		n.c.awaitStored(t, wire.Full, Now())
+		n.awaitLogged(t, "closes its copy of the stored conversations")
+		n.c.awaitStored(t, wire.Stored, Now())
 		n.disk.free(t)
 	}), nil), Options{DiskBytes: storeDisk}, needsDisks)
 }

@@ -9,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/routing/succession"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
@@ -157,14 +158,14 @@ func (o *Owner) comeUp(ctx context.Context) (wire.Incarnation, error) {
 			return 0, err
 		}
 	}
-	if err := o.checkBoot(ctx); err != nil {
+	addrs := o.cfg.Host.Addrs()
+	if err := o.awaitSuccession(ctx, addrs.Mesh); err != nil {
 		return 0, err
 	}
 	boot, err := o.cfg.Boots.Boot()
 	if err != nil {
 		return 0, o.fail(fmt.Errorf("raising the boot counter: %w", err))
 	}
-	addrs := o.cfg.Host.Addrs()
 	if o.cfg.Table.FeatureLevel() < raftfsm.FilterFeatureLevel {
 		addrs.MQTT = "" // older members would drop it, and their tables would differ
 	}
@@ -189,23 +190,41 @@ func (o *Owner) comeUp(ctx context.Context) (wire.Incarnation, error) {
 	return r.Incarnation, o.cfg.Table.WaitApplied(ctx, r.Index)
 }
 
-// checkBoot stops the node if the cluster has seen a later start than the data folder has recorded.
-// Such a folder is an old copy. It lacks promises of the node, above all its votes.
+// awaitSuccession returns once this process may begin the node's next incarnation.
 //
-// The check comes before the counter rises. Otherwise the next start of a folder that is one start
-// behind would look like a repetition. Peers tell what they know in their hellos, before this node
-// can vote. Here the whole cluster answers.
-func (o *Owner) checkBoot(ctx context.Context) error {
-	try, cancel := context.WithTimeout(ctx, quorum.ProposeTimeout)
-	defer cancel()
-	if err := o.cfg.Quorum.Refresh(try); err != nil {
-		return err
+// It stops the node if the cluster has seen a later start than the data folder has recorded. Such a
+// folder is an old copy. It lacks promises of the node, above all its votes. That check comes before
+// the counter rises. Otherwise the next start of a folder that is one start behind would look like a
+// repetition. Peers tell what they know in their hellos, before this node can vote. Here the whole
+// cluster answers.
+func (o *Owner) awaitSuccession(ctx context.Context, addr string) error {
+	for {
+		try, cancel := context.WithTimeout(ctx, quorum.ProposeTimeout)
+		err := o.cfg.Quorum.Refresh(try)
+		cancel()
+		if err != nil {
+			return err
+		}
+		row, _ := o.cfg.Table.Node(o.cfg.Node)
+		if row.Role == raftfsm.RoleRemoved {
+			return fmt.Errorf("%w: this node is being removed", errNotYet)
+		}
+		if err := o.CheckBoot(row.Boot); err != nil {
+			return err
+		}
+		if succession.MayReplace(row, len(o.cfg.Table.Nodes()), addr, o.cfg.SameLock()) {
+			return nil
+		}
+		if row.Boot == o.cfg.Fenced { // no leader heard the former process when it stopped
+			_, err = o.cfg.Quorum.Propose(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDown, Node: row.ID, Incarnation: row.Incarnation})
+		} else {
+			o.cfg.Log.Info("waiting for the lease of the former process, which may still run elsewhere", "addr", row.Addrs.Mesh)
+			err = o.cfg.Table.WaitIncarnationEnd(ctx, row.ID, row.Incarnation)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	node, _ := o.cfg.Table.Node(o.cfg.Node)
-	if node.Role == raftfsm.RoleRemoved {
-		return fmt.Errorf("%w: this node is being removed", errNotYet)
-	}
-	return o.CheckBoot(node.Boot)
 }
 
 // CheckBoot stops the node if somebody has seen a later start of it than the data folder knows.

@@ -30,6 +30,11 @@ type Config struct {
 	Name    string // name of this node, for people
 	Version string // of this program
 
+	// SameLock is datadir.Dir.SameLock: see succession.MayReplace.
+	SameLock func() bool
+	// Fenced is datadir.Dir.Fenced: the boot of a former process that stopped in order, or 0.
+	Fenced wire.Boot
+
 	Boots  Boots
 	Store  *store.Store
 	Table  *raftfsm.FSM

@@ -77,14 +77,14 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 // HandleRevoke answers a node that wants an id which this node holds. The answer promises that this
 // process delivers nothing more to the id under that epoch or an older one.
 func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.RevokeRequest) (*wire.RevokeReply, error) {
-	if !o.awaitFormer(ctx) {
-		return nil, context.Cause(ctx) // the other node repeats the request
+	if q.Incarnation > wire.Incarnation(o.last.Load()) {
+		// That incarnation is another process's, which may still run. The other node sees its end in the table.
+		return &wire.RevokeReply{Code: wire.Unavailable}, nil
 	}
 	l := o.Life()
 	if l == nil || l.incarnation != q.Incarnation {
-		// That incarnation is over. Either its process has ended, as the boot counter and the lock
-		// of the data folder prove. Or this process closed all holders of the incarnation before it
-		// began the next one.
+		// That incarnation is over. Either the table ended it before this process came up, or this
+		// process has closed all its holders.
 		return &wire.RevokeReply{Code: wire.OK}, nil
 	}
 	kick := q.Code != 0

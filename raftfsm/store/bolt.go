@@ -57,7 +57,7 @@ func openBolt(dir string) (db, error) {
 	})
 	switch {
 	case errors.Is(err, berrors.ErrTimeout):
-		return nil, fmt.Errorf("the Raft log %s is open in another process: stop it first", path)
+		return nil, fmt.Errorf("%w: the Raft log %s is open in another process: stop it first", os.ErrDeadlineExceeded, path)
 	case errors.Is(err, ErrDamaged), errors.Is(err, berrors.ErrInvalid), errors.Is(err, berrors.ErrChecksum), errors.Is(err, berrors.ErrVersionMismatch):
 		return nil, fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", path, ErrDamaged, err, Advice)
 	case err != nil:

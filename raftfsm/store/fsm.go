@@ -1,14 +1,11 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
-
-	"imroute/mesh/wire"
 )
 
 // fsm counts what is applied, and notices a failed Restore. Raft only logs such a failure and goes
@@ -27,12 +24,10 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 
 func (f *fsm) Restore(r io.ReadCloser) error {
 	err := f.BatchingFSM.Restore(r)
-	if err == nil || errors.Is(err, wire.ErrNewer) {
-		// The state machine may stop reading at the end of its own data. The checksum is compared
-		// only after the last byte, and tells a newer version from a damaged one.
-		if _, damage := io.Copy(io.Discard, r); damage != nil {
-			err = damage
-		}
+	// The state machine may stop reading early. The checksum is compared only after the last byte,
+	// and tells damage from any other failure, such as a newer version.
+	if _, damage := io.Copy(io.Discard, r); damage != nil {
+		err = damage
 	}
 	if err == nil {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -66,7 +67,7 @@ func (d *disk) writeNow(what string, fn func() error) {
 		d.fail.halt(nil)
 	}
 	stop := afterRunning(d.deadline, func() {
-		d.fail.fail(fmt.Errorf("%s: the disk did not answer within %v; check the disk, then start the node again", what, d.deadline))
+		d.fail.fail(fmt.Errorf("%s: %w: the disk did not answer within %v; check the disk, then start the node again", what, os.ErrDeadlineExceeded, d.deadline))
 	})
 	start := time.Now()
 	err := guard(fn)

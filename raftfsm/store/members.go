@@ -82,6 +82,22 @@ func (s *Store) Demote(ctx context.Context, id wire.NodeID) error { return s.cha
 // only voter. Only the leader can remove.
 func (s *Store) Remove(ctx context.Context, id wire.NodeID) error { return s.change(ctx, id, remove) }
 
+// Dismiss lets a member that has given up its log begin anew without a vote, and returns its
+// Config.VoteFloor. The member must take no part in the group until then. Only the leader can dismiss.
+//
+// Removing the member makes Raft forget how far its log went. Adding it always takes a new entry. The
+// others commit both without it, so the leader has every entry that the member helped to commit.
+func (s *Store) Dismiss(ctx context.Context, id wire.NodeID) (floor uint64, err error) {
+	if err := s.Remove(ctx, id); err != nil {
+		return 0, err
+	}
+	if err := s.AddNonvoter(ctx, id); err != nil {
+		return 0, err
+	}
+	_, floor, err = s.Members()
+	return floor, err
+}
+
 func (s *Store) change(ctx context.Context, id wire.NodeID, want change) error {
 	if err := s.begin(); err != nil {
 		return err

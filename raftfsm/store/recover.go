@@ -25,6 +25,8 @@ type Found struct {
 	Index   uint64   // of the last entry; all entries take effect, committed or not
 	Term    uint64   // of that entry
 	Members []Member // the newest configuration in the log, sorted by id
+
+	Refilling bool // the member has not reached its Config.VoteFloor
 }
 
 // Recover replaces the Raft configuration of a stopped member by members. It is for a cluster that
@@ -63,20 +65,24 @@ func Recover(cfg Config, members []Member, before func(Found) error) (found Foun
 		return found, err
 	}
 	defer func() { err = errors.Join(err, s.abort()) }()
+	if before == nil {
+		before = func(Found) error { return nil }
+	}
 	if !s.hadState {
-		if len(members) == 1 {
-			err = guard(func() error { return raft.BootstrapCluster(s.raftConfig(), s.disk, s.stable, s.snaps, nil, wanted) })
+		if err := before(found); err != nil {
+			return found, err
 		}
-		return found, err
+		return found, guard(func() error { return s.beginEmpty(wanted) })
 	}
 	f := &recoverFSM{fsm: s.fsm, before: func() (err error) {
 		if found, err = s.found(); err != nil {
 			return err
 		}
-		if before != nil {
-			if err := before(found); err != nil {
-				return err
-			}
+		if err := before(found); err != nil {
+			return err
+		}
+		if found.Index == 0 { // Raft would write a snapshot that it cannot use
+			return fmt.Errorf("the Raft log in %s is %w: it has a term, but no entry", s.cfg.Dir, ErrDamaged)
 		}
 		return s.raiseTerm()
 	}}
@@ -97,6 +103,18 @@ func Recover(cfg Config, members []Member, before func(Found) error) (found Foun
 		return found, errors.New("the recovered snapshot is not the newest one: correct this machine's clock, then recover again")
 	}
 	return found, nil
+}
+
+// beginEmpty founds the group of a single member. Any other member notes a vote in term 1, which never
+// has an election, so that RequireState does not take its empty folder for a lost one.
+func (s *Store) beginEmpty(c raft.Configuration) error {
+	if err := s.disk.db.Set([]byte(keyFloor), sealValue(keyFloor, make([]byte, 8))); err != nil {
+		return err
+	}
+	if len(c.Servers) == 1 {
+		return raft.BootstrapCluster(s.raftConfig(), s.disk, s.stable, s.snaps, nil, c)
+	}
+	return s.disk.db.Set([]byte(keyVote), sealValue(keyVote, binary.BigEndian.AppendUint64(nil, 1)))
 }
 
 func configurationOf(members []Member) (c raft.Configuration, err error) {
@@ -138,6 +156,7 @@ func (s *Store) found() (f Found, err error) {
 		}
 		f.Index, f.Term = l.Index, l.Term
 	}
+	f.Refilling = f.Index < s.stable.floor
 	f.Members, _, err = s.Members()
 	return f, err
 }

@@ -26,12 +26,17 @@ func (m *machine) replace(old *machine) *machine {
 	return joined
 }
 
+// ruin damages a file so that its node cannot restore it.
+func (m *machine) ruin(file string) {
+	must(m.t, os.MkdirAll(filepath.Join(m.cfg.Data, file+".tmp", "in the way"), 0o700))
+	m.remove(file)
+}
+
 func TestNodeThatDoesNotStartJoinsAgain(t *testing.T) {
 	long(t)
 	all := found(t, 3)
 	m := all[2]
 	for _, spoil := range []func(){
-		func() { m.remove("raft/raft.db") },
 		func() { m.remove("identity/node.crt") },
 		func() { m.write("mark-100000", "") }, // as if an older folder was copied over it
 	} {
@@ -46,7 +51,7 @@ func TestNodeThatDoesNotStartJoinsAgain(t *testing.T) {
 func TestNodeThatMayNotStartAgainIsReplaced(t *testing.T) {
 	long(t)
 	old := found(t, 1)[0]
-	old.remove("identity/node.crt")
+	old.ruin("identity/node.crt")
 	old.awaitHealth("node n1 may not start again", "add a new node, and let this one leave")
 	_, err := old.backup()
 	must(t, err)

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,22 +24,34 @@ import (
 // This file keeps the files of damaged copies.
 
 const (
-	asidePrefix = "damaged-"
+	asidePrefix    = "damaged-"
+	salvagedPrefix = "salvaged-" // of files that a recovery could not use; only an operator deletes them
 	// asideLasts is how long they stay beside a sound copy. They have texts that users delete.
 	asideLasts = 24 * time.Hour
 )
 
-// checkSpace refuses a new copy that would use the reserve, which stops the whole store. A copy
-// arrives packed, and is unpacked.
+// checkSpace refuses a new copy that would use the reserve.
 func (h *home) checkSpace(others []history.Copy) error {
-	var size uint64
-	for _, c := range others {
-		size = max(size, c.Bytes)
-	}
-	if free, err := datadir.Free(h.Dir); err == nil && free < 2*size+h.Reserve {
-		return fmt.Errorf("a new one needs free disk space of twice its size plus %d MiB: free some, or move %s to another disk", h.Reserve>>20, h.Dir)
+	size := largest(others)
+	if need := size + size/5 + h.Reserve; h.freeSpace() < need {
+		return fmt.Errorf("a new one needs %d MiB of free disk space: free some, or move %s to another disk", need>>20, h.Dir)
 	}
 	return nil
+}
+
+func largest(copies []history.Copy) (size uint64) {
+	for _, c := range copies {
+		size = max(size, c.Bytes)
+	}
+	return size
+}
+
+// freeSpace counts a disk that cannot be measured as large enough.
+func (h *home) freeSpace() uint64 {
+	if free, err := datadir.Free(h.Dir); err == nil {
+		return free
+	}
+	return math.MaxUint64
 }
 
 // setAside moves the closed copy into a new folder. If the process ends before a new copy has begun,
@@ -63,34 +78,45 @@ func moveAside(dir, prefix string, parts ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, part := range parts {
-		err := os.Rename(filepath.Join(dir, part), filepath.Join(aside, part))
-		if err == nil {
-			err = errors.Join(syncFolder(vfs.Default, aside), syncFolder(vfs.Default, dir))
-		}
-		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			_ = os.Remove(aside) // only if it is empty
-			return "", err
-		}
+	if err := moveParts(dir, aside, parts...); err != nil {
+		_ = os.Remove(aside) // only if it is empty
+		return "", err
 	}
 	return aside, nil
 }
 
-// aside lists the folders that setAside has made.
-func (h *home) aside() (folders []string) {
-	entries, _ := os.ReadDir(h.Dir) // a node without a copy has no folder
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), asidePrefix) {
-			folders = append(folders, filepath.Join(h.Dir, e.Name()))
+func moveParts(from, to string, parts ...string) error {
+	for _, part := range parts {
+		err := os.Rename(filepath.Join(from, part), filepath.Join(to, part))
+		if err == nil {
+			err = errors.Join(syncFolder(vfs.Default, to), syncFolder(vfs.Default, from))
+		}
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
 		}
 	}
-	return folders
+	return nil
+}
+
+// listAside returns the folders that setAside has made, the oldest first.
+func listAside(dir string) []string {
+	entries, _ := os.ReadDir(dir) // a node without a copy has no folder
+	changed := map[string]time.Time{}
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), asidePrefix) {
+			continue
+		}
+		if info, err := e.Info(); err == nil {
+			changed[filepath.Join(dir, e.Name())] = info.ModTime()
+		}
+	}
+	return slices.SortedFunc(maps.Keys(changed), func(a, b string) int { return changed[a].Compare(changed[b]) })
 }
 
 // tidyAside deletes them after asideLasts, or when the disk is short of space. That needs a majority
 // of sound copies, as setting them aside did.
 func (h *home) tidyAside(ctx context.Context) {
-	folders := h.aside()
+	folders := listAside(h.Dir)
 	h.replaced.Store(len(folders) > 0)
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
 	if len(folders) == 0 || clock.Now()-h.soundSince < asideLasts && h.HasRoom(0) {

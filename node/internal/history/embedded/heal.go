@@ -12,11 +12,14 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/history"
 	"imroute/raftfsm/store"
 )
 
-// This file replaces a damaged copy. DESIGN.md says why the steps have this order.
+// This file decides what a node does with a copy whose disk it cannot trust. It closes the copy, and
+// the others continue without it. A damaged copy is then replaced, and any other one is opened again
+// and catches up. DESIGN.md says why the steps have this order.
 
 // phase is how far that has come.
 type phase int
@@ -25,16 +28,18 @@ const (
 	sound    phase = iota
 	suspect        // a check found damage, and the copy still works
 	unusable       // Tend closes the copy
-	closed         // heal has the writer dismiss it, and sets its files aside
+	closed         // resume opens an intact copy again; for any other, heal has the writer dismiss it, and sets its files aside
 	filling        // Tend opens an empty copy, which joins as a new member does
 )
 
-// condition is what a node knows about damage in its copy.
+// condition is what a node knows about its copy and its disk.
 type condition struct {
 	phase    phase
 	cause    string
 	obstacle string // why the copy is not replaced yet
 	floor    uint64 // while filling: see store.Config.VoteFloor
+	intact   bool   // the disk is full, hung or failing, and the files are not damaged
+	size     uint64 // of an intact copy when it was closed; 0: unknown
 }
 
 // repair guards a condition.
@@ -64,10 +69,18 @@ func (r *repair) advance(from, to phase) bool {
 	return r.in(func(c *condition) { c.phase = to }, from)
 }
 
+// causeOf leaves out the advice for a node that stops.
+func causeOf(err error) string {
+	cause := err.Error()
+	for _, end := range []string{"; " + store.Advice, "; check the disk", "\n"} {
+		cause, _, _ = strings.Cut(cause, end)
+	}
+	return cause
+}
+
 // found notes damage with which the copy can continue. It returns the error for users.
 func (h *home) found(err error) error {
-	cause, _, _ := strings.Cut(err.Error(), "; "+store.Advice)
-	cause, _, _ = strings.Cut(cause, "\n")
+	cause := causeOf(err)
 	if h.repair.in(func(c *condition) { *c = condition{phase: suspect, cause: cause} }, sound, filling) {
 		h.Log.Error("this node's copy of the stored conversations is damaged", "err", cause,
 			"hint", "check the disk. `imctl cluster health` shows whether the copy is being replaced")
@@ -76,44 +89,114 @@ func (h *home) found(err error) error {
 }
 
 // failed gets each failure after which the copy must not be used. The node continues without the
-// copy if that is damaged and there are others.
+// copy if the disk is to blame and there are other voters.
 func (h *home) failed(err error) {
 	if p := h.repair.now().phase; p == unusable || p == closed {
 		return // a consequence of the first failure
 	}
 	voters, _ := h.Voters() // none after an error
-	if !isDamage(err) || slices.Equal(voters, []wire.NodeID{h.Self}) {
+	switch {
+	case !isDamage(err) && !isDiskFault(err) || slices.Equal(voters, []wire.NodeID{h.Self}):
 		h.Raft.Fatal(err)
 		return
+	case isDamage(err):
+		_ = h.found(err)
+	default:
+		h.suspend(causeOf(err), 0)
 	}
-	_ = h.found(err)
 	h.repair.advance(suspect, unusable)
+}
+
+// suspend has Tend close an intact copy of this size.
+func (h *home) suspend(cause string, size uint64) {
+	if h.repair.in(func(c *condition) {
+		*c = condition{phase: unusable, cause: cause, floor: c.floor, intact: true, size: size}
+	}, sound, filling) {
+		h.Log.Error("this node closes its copy of the stored conversations until its disk works again", "err", cause,
+			"hint", "check the disk and its free space")
+	}
+}
+
+// noteRoom decides what a lack of room means. It stops the store if the copy has reached --store-max, or
+// if too few other copies have room. Otherwise the copy continues on half of the reserve, so that it can
+// still compact, and is then closed. The other half belongs to the routing log.
+func (h *home) noteRoom(ctx context.Context, c *member, voters []wire.NodeID) {
+	short := slices.Contains(voters, h.Self) && !h.HasRoom(c.Size()) // the majority does not need other copies
+	h.short.Store(short)                                             // first, so that two nodes do not rely on each other
+	spared := !h.HasRoom(0) && h.othersSuffice(h.Survey(ctx))
+	h.spared.Store(spared)
+	if spared && h.freeSpace() < h.Reserve/2 {
+		h.suspend(fmt.Sprintf("its disk has less than %d MiB left", h.Reserve>>21), c.Size())
+	}
+	h.setFull(short && !spared)
+}
+
+func (h *home) setFull(full bool) {
+	if h.full.Swap(full) == full {
+		return
+	}
+	if full {
+		h.Log.Error("no message can be stored: this node has no room", "hint", "free disk space, raise --store-max, or delete messages")
+	} else {
+		h.Log.Info("this node no longer keeps messages from being stored")
+	}
+	h.FullChanged()
+}
+
+// othersSuffice tells whether a majority is sound and has room.
+func (h *home) othersSuffice(all []history.Copy) bool {
+	others := slices.DeleteFunc(slices.Clone(all), func(c history.Copy) bool { return c.Full || c.Node.ID == h.Self })
+	_, err := h.soundMajority(others)
+	return err == nil
+}
+
+// resumePauses spaces the attempts to use a disk that keeps failing.
+var resumePauses = backoff.Policy{First: healEvery, Max: time.Minute}
+
+// resume lets Tend open an intact copy again once the disk has room for what the copy has missed. A copy
+// that the others need may use the reserve.
+func (h *home) resume(ctx context.Context, now condition) {
+	all := h.Survey(ctx)
+	spared, size := h.othersSuffice(all), largest(all)
+	h.spared.Store(spared)
+	missed := size - min(size, cmp.Or(now.size, size))
+	free := h.freeSpace()
+	if fits := free >= h.Reserve+missed || !spared && free/2 > missed; !fits || clock.Now() < h.nextResume {
+		return
+	}
+	h.nextResume = clock.Now() + resumePauses.Pause(h.resumes)
+	h.resumes++
+	next := condition{phase: sound}
+	if now.floor > 0 {
+		next = condition{phase: filling, cause: now.cause, floor: now.floor}
+	}
+	h.repair.in(func(c *condition) { *c = next }, closed)
 }
 
 // tendRepair does the steps that belong to Tend. It tells whether the node may have an open copy.
 func (h *home) tendRepair(voters []wire.NodeID) bool {
 	switch now, c := h.repair.now(), h.copy.Load(); {
 	case now.phase == unusable:
-		h.closeDamaged()
+		h.closeUnusable()
 		h.repair.advance(unusable, closed)
 		return false
 	case now.phase == closed:
 		return false
 	case now.phase == filling && c != nil && c.CommitIndex() >= now.floor:
-		if (h.Status().Votes || !slices.Contains(voters, h.Self)) && h.repair.advance(filling, sound) {
+		if (h.Status().Votes || !slices.Contains(voters, h.Self)) && h.repair.in(func(c *condition) { *c = condition{} }, filling) {
 			h.Log.Info("the damaged copy of the stored conversations is replaced")
 		}
 	}
 	return true
 }
 
-func (h *home) closeDamaged() {
-	if err := h.Close(); err != nil {
-		h.Log.Warn("the damaged copy did not close in order", "err", err)
-	}
-	h.copy.Store(nil)
-	if h.full.Swap(false) {
-		h.FullChanged()
+// closeUnusable first takes the copy from its readers, because a hung disk may keep it from closing.
+func (h *home) closeUnusable() {
+	c := h.copy.Swap(nil)
+	h.short.Store(false)
+	h.setFull(false)
+	if err := h.closeCopy(c); err != nil {
+		h.Log.Warn("the copy did not close in order", "err", err)
 	}
 }
 
@@ -136,10 +219,12 @@ func (h *home) keepHealing(ctx context.Context) {
 				h.failed(err)
 			}
 		}
-		switch now := h.repair.now(); now.phase {
-		case sound:
+		switch now := h.repair.now(); {
+		case now.phase == sound:
 			h.tidyAside(ctx)
-		case suspect, closed:
+		case now.phase == closed && now.intact:
+			h.resume(ctx, now)
+		case now.phase == suspect, now.phase == closed:
 			err := h.heal(ctx, now.phase)
 			if err != nil && ctx.Err() == nil && err.Error() != now.obstacle {
 				h.repair.in(func(c *condition) { c.obstacle = err.Error() }, now.phase)
@@ -273,10 +358,14 @@ func (h *home) resign(ctx context.Context, others []history.Copy) (uint64, error
 // Problem implements history.Home.
 func (h *home) Problem(context.Context) string {
 	switch now, c := h.repair.now(), h.copy.Load(); {
+	case now.intact:
+		return fmt.Sprintf("its copy is closed (%s), and catches up once the disk works again. Check the disk and its free space", now.cause)
 	case now.phase != sound && now.obstacle != "":
 		return fmt.Sprintf("its copy is damaged (%s), and %s", now.cause, now.obstacle)
 	case now.phase != sound:
 		return fmt.Sprintf("its copy is damaged (%s), and is being replaced. Check its disk", now.cause)
+	case h.short.Load() && h.spared.Load():
+		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there", h.Reserve>>20)
 	case c != nil && c.machine.refusedCopy.Load() && c.Last() < h.Position():
 		writer, _ := c.Leader()
 		return fmt.Sprintf("it cannot catch up, because the copy that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))

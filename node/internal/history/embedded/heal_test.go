@@ -3,12 +3,16 @@ package embedded
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
+	"imroute/raftfsm"
 )
 
 func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
@@ -46,6 +50,40 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 		stays := h.repair.now().phase == suspect
 		if stays != (c.obstacle != "") || !strings.Contains(fmt.Sprint(err), c.obstacle) {
 			t.Errorf("want obstacle %q, got %v; the copy stays: %v", c.obstacle, err, stays)
+		}
+	}
+}
+
+func TestEachDiskFaultClosesTheCopy(t *testing.T) {
+	for _, c := range []struct {
+		err           error
+		voters        []wire.NodeID
+		stops, intact bool
+	}{
+		{syscall.ENOSPC, []wire.NodeID{1, 2, 3}, false, true},
+		{syscall.EIO, []wire.NodeID{1, 2, 3}, false, true},
+		{os.ErrDeadlineExceeded, []wire.NodeID{1, 2, 3}, false, true},
+		{history.ErrDamaged, []wire.NodeID{1, 2, 3}, false, false},
+		{wire.ErrNewer, []wire.NodeID{1, 2, 3}, true, false},
+		{syscall.ENOSPC, []wire.NodeID{1}, true, false},
+	} {
+		stopped := false
+		h := &home{Host: history.Host{
+			Self: 1, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
+			Voters: func() ([]wire.NodeID, error) { return c.voters, nil },
+			Survey: func(context.Context) []history.Copy { return nil },
+		}}
+		h.Raft.Fatal = func(error) { stopped = true }
+		h.failed(fmt.Errorf("append: %w", c.err))
+		h.tendRepair(c.voters)
+		now := h.repair.now()
+		if stopped != c.stops || (now.phase == closed) == c.stops || now.intact != c.intact {
+			t.Errorf("%v among %v: stopped %v, %+v", c.err, c.voters, stopped, now)
+		}
+		if c.intact {
+			if h.resume(t.Context(), now); h.Status().Damaged {
+				t.Errorf("after %v, the copy is not opened again", c.err)
+			}
 		}
 	}
 }

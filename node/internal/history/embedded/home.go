@@ -25,7 +25,9 @@ type home struct {
 	history.Host
 
 	copy   atomic.Pointer[member] // nil: this node has none
-	full   atomic.Bool            // the copy has no room
+	short  atomic.Bool            // the copy votes, and has no room
+	spared atomic.Bool            // the disk is full or failing, and the other copies suffice
+	full   atomic.Bool            // short and not spared: no message is stored
 	keptUp atomic.Int64           // when the copy was opened or last reached wanted, by clock.Now
 
 	election atomic.Pointer[store.Store] // of the latest copy, which may be closed
@@ -37,6 +39,8 @@ type home struct {
 	inspectedUntil time.Duration
 	nextHandOver   time.Duration
 	soundSince     time.Duration
+	nextResume     time.Duration
+	resumes        int
 
 	// Owned by Tend.
 	wanted   history.At // a position that the copy did not have
@@ -98,7 +102,7 @@ func (h *home) Tend(ctx context.Context) error {
 		}
 		return nil
 	}
-	h.noteRoom(c, voters)
+	h.noteRoom(ctx, c, voters)
 	if err := h.noteProgress(c); err != nil {
 		return err
 	}
@@ -149,20 +153,6 @@ func (h *home) spareSpace() uint64 {
 	return free - min(free, h.Reserve)
 }
 
-func (h *home) noteRoom(c *member, voters []wire.NodeID) {
-	// Only a voter's full disk stops the store. The majority does not need other copies.
-	full := slices.Contains(voters, h.Self) && !h.HasRoom(c.Size())
-	if h.full.Swap(full) == full {
-		return
-	}
-	if full {
-		h.Log.Error("no message can be stored: this node has no room", "hint", "free disk space, raise --store-max, or delete messages")
-	} else {
-		h.Log.Info("this node has room for stored conversations again")
-	}
-	h.FullChanged()
-}
-
 func (h *home) noteProgress(c *member) error {
 	last := c.Last()
 	if !h.isMember && last > 0 { // an empty copy would look damaged after a restart
@@ -196,7 +186,7 @@ func (h *home) Remedy(ctx context.Context) {
 func (h *home) keepFreeing(ctx context.Context) {
 	for clock.Tick(ctx, history.Tick) {
 		c := h.copy.Load()
-		if c == nil || !h.Full() {
+		if c == nil || !h.short.Load() {
 			continue
 		}
 		var err error
@@ -221,7 +211,7 @@ func (h *home) Status() history.Status {
 	st := history.Status{
 		Copy: true, Writes: c.IsLeader(), Votes: err == nil && slices.Contains(voters, h.Self),
 		Changes: life.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
-		Bytes: c.Size(), Full: h.Full(), Fsync: c.Stats().Fsync.Quantile(.99),
+		Bytes: c.Size(), Full: h.short.Load(), Fsync: c.Stats().Fsync.Quantile(.99),
 		Damaged: damaged, Replaced: h.replaced.Load(), Transfer: c.machine.incoming.progress(),
 	}
 	if st.Lag > 0 {
@@ -248,8 +238,9 @@ const maxLag = 1 << 32
 // handOverWait bounds the time that a node needs longer to end because it writes.
 const handOverWait = time.Second
 
-func (h *home) Close() error {
-	c := h.copy.Load()
+func (h *home) Close() error { return h.closeCopy(h.copy.Load()) }
+
+func (h *home) closeCopy(c *member) error {
 	if c == nil {
 		return nil
 	}

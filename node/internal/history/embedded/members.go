@@ -75,8 +75,7 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 	return nil
 }
 
-// Dismiss implements history.Home. Removing the member makes Raft forget how far its log went. Adding
-// it always takes a new entry, which proves that this node still leads.
+// Dismiss implements history.Home.
 func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	c := h.copy.Load()
 	if c == nil {
@@ -84,14 +83,7 @@ func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	}
 	h.changing.Lock() // follow may be about to promote the copy that is gone
 	defer h.changing.Unlock()
-	if err := c.Remove(ctx, id); err != nil {
-		return 0, err
-	}
-	if err := c.AddNonvoter(ctx, id); err != nil {
-		return 0, err
-	}
-	_, index, err := c.Members()
-	return index, err
+	return c.Dismiss(ctx, id)
 }
 
 func named(what string, id wire.NodeID, err error) error {
@@ -110,19 +102,14 @@ func (h *home) caughtUp(ctx context.Context, c *member, id wire.NodeID) bool {
 }
 
 // lost tells whether no copy is left, because a cluster was recovered from nodes that had none. All
-// nodes must say so. While a founder is a member, the store may be about to be founded.
+// nodes must say so. Until each founder has opened its copy, the store may be about to be founded.
 func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.NodeID) bool {
 	if c.HasState() {
 		return false
 	}
-	for _, id := range founders {
-		if _, in := h.Table.Node(id); in {
-			return false
-		}
-	}
 	return !slices.ContainsFunc(h.Survey(ctx), func(c history.Copy) bool {
-		starting := c.Opening || !c.Copy && slices.Contains(voters, c.Node.ID)
-		return c.Err != nil || starting || c.Votes || c.Changes > 0
+		starting := c.Opening || !c.Copy && slices.Contains(slices.Concat(voters, founders), c.Node.ID)
+		return c.Err != nil || starting || c.Votes || c.Changes > 0 || c.Damaged || c.Replaced
 	})
 }
 
@@ -130,7 +117,7 @@ func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.Node
 func (h *home) Needed() bool {
 	c := h.copy.Load()
 	if c == nil {
-		return h.HasFolder() || slices.Contains(h.founders(), h.Self)
+		return !h.spared.Load() && (h.HasFolder() || slices.Contains(h.founders(), h.Self))
 	}
 	members, index, err := c.Members()
 	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: h.Self, Voter: true})

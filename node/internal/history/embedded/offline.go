@@ -2,7 +2,6 @@ package embedded
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"imroute/mesh/wire"
@@ -11,10 +10,10 @@ import (
 // BackupScratch returns a backup of a stopped member with its whole log applied, and the backup's size.
 // cfg is as for Recover. Its folder must be a copy, because it is useless afterwards.
 func BackupScratch(ctx context.Context, cfg GroupConfig) (io.ReadCloser, int64, error) {
-	if err := Recover(cfg, []wire.NodeID{cfg.Raft.Local}); err != nil {
+	cfg.Raft.Fatal = func(error) {} // failures are returned
+	if err := salvage(cfg, []wire.NodeID{cfg.Raft.Local}, false); err != nil {
 		return nil, 0, err
 	}
-	cfg.Raft.Fatal = func(error) {} // failures are returned
 	m, err := openMachine(&cfg)
 	if err != nil {
 		return nil, 0, err
@@ -24,7 +23,7 @@ func BackupScratch(ctx context.Context, cfg GroupConfig) (io.ReadCloser, int64, 
 		return nil, 0, err
 	}
 	if index == 0 && last == 0 {
-		return nil, 0, errors.New("this node's copy is empty: use the folder of another voter")
+		return nil, 0, errIncomplete
 	}
 	return openRewrite(ctx, m.StateConfig, m.Dir, index)
 }

@@ -3,20 +3,96 @@ package embedded
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"log/slog"
-	"slices"
+	"os"
+	"path/filepath"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/raftfsm/store"
 )
 
+var errIncomplete = errors.New("this node's copy is empty: use the folder of another voter")
+
 // Recover makes a stopped member the member of a group that has only these voters, after a majority
 // was lost for good. See store.Recover. Raft needs only Local and Logger.
 //
-// The only voter continues with what it can read of a damaged log.
+// Beside other voters, a damaged copy is set aside, and the member refills from them. The only voter
+// continues with what it can read, also of a copy that it had set aside and not replaced yet.
 func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 	cfg.Raft.Fatal = func(error) {} // failures are returned
+	alone, log := len(voters) == 1, cmp.Or(cfg.Raft.Logger, slog.Default())
+	err := salvage(cfg, voters, alone)
+	if alone && errors.Is(err, errIncomplete) {
+		if err := takeBack(cfg, voters); err != nil {
+			return err
+		}
+		err = salvage(cfg, voters, false)
+	}
+	switch {
+	case errors.Is(err, errIncomplete):
+		err = os.RemoveAll(filepath.Join(cfg.Dir, logDir)) // it has no entry
+	case isDamage(err) && alone:
+		return fmt.Errorf("%w. To continue without any stored message, move %s aside, and recover again", err, cfg.Dir)
+	case isDamage(err):
+		log.Warn("the damaged copy of the stored conversations is set aside; the other nodes must have a sound one", "err", err)
+		_, err = moveAside(cfg.Dir, asidePrefix, logDir, stateDir)
+	default:
+		return err
+	}
+	if err != nil {
+		return err
+	}
+	if alone && cfg.WasMember {
+		log.Warn("no copy of the stored conversations is left, so new ones begin", "hint", "`imctl cluster restore` brings back a backup")
+	}
+	return recoverCopy(cfg, voters, nil)
+}
+
+// salvage recovers a copy that has entries, and with whole only one that is not being refilled. For the
+// only voter it rebuilds a damaged state from the log, if that still begins with the first entry.
+func salvage(cfg GroupConfig, voters []wire.NodeID, whole bool) error {
+	check := func(found store.Found) error {
+		if found.Index == 0 || whole && found.Refilling {
+			return errIncomplete
+		}
+		return nil
+	}
+	damage := recoverCopy(cfg, voters, check)
+	if len(voters) > 1 || !isDamage(damage) {
+		return damage
+	}
+	aside, err := moveAside(cfg.Dir, salvagedPrefix, stateDir)
+	if err != nil || recoverCopy(cfg, voters, check) == nil {
+		return err
+	}
+	state := filepath.Join(cfg.Dir, stateDir)
+	return errors.Join(damage, os.RemoveAll(state), os.Rename(filepath.Join(aside, stateDir), state), os.Remove(aside))
+}
+
+// takeBack replaces a copy that is being refilled by the one that was set aside last, if that can be
+// salvaged. Otherwise it keeps those files from tidyAside.
+func takeBack(cfg GroupConfig, voters []wire.NodeID) error {
+	folders := listAside(cfg.Dir)
+	if len(folders) == 0 {
+		return nil
+	}
+	old := cfg
+	old.Dir = folders[len(folders)-1]
+	if salvage(old, voters, false) != nil {
+		return os.Rename(old.Dir, filepath.Join(cfg.Dir, salvagedPrefix+filepath.Base(old.Dir)))
+	}
+	if _, err := moveAside(cfg.Dir, salvagedPrefix, logDir, stateDir); err != nil {
+		return err
+	}
+	return moveParts(old.Dir, cfg.Dir, stateDir, logDir) // after an interruption, the state alone is enough
+}
+
+// recoverCopy is store.Recover for a copy. The only voter continues without its log if that is damaged
+// or missing.
+func recoverCopy(cfg GroupConfig, voters []wire.NodeID, check func(store.Found) error) error {
+	cfg.WasMember = false // check finds an empty copy
 	m, err := openMachine(&cfg)
 	if err != nil {
 		return err
@@ -25,9 +101,12 @@ func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 	for _, id := range voters {
 		members = append(members, store.Member{ID: id, Voter: true})
 	}
-	_, err = store.Recover(cfg.Raft, members, nil)
-	alone := slices.Equal(voters, []wire.NodeID{cfg.Raft.Local})
-	if alone && isDamage(err) && m.failed == nil && !m.closed.Load() && (m.Index() > 0 || m.state.Last() > 0) {
+	found, err := store.Recover(cfg.Raft, members, check)
+	hasState := m.failed == nil && !m.closed.Load() && (m.Index() > 0 || m.state.Last() > 0)
+	if hasState && found.Index == 0 && errors.Is(err, errIncomplete) {
+		err = fmt.Errorf("the log of the stored conversations is %w: it is empty", store.ErrDamaged)
+	}
+	if hasState && len(voters) == 1 && isDamage(err) {
 		err = m.replaceLog(cfg, members)
 	}
 	return errors.Join(err, m.closeState())
@@ -39,7 +118,7 @@ func (m *machine) replaceLog(cfg GroupConfig, members []store.Member) error {
 	if err := m.state.Flush(); err != nil {
 		return err
 	}
-	aside, err := moveAside(cfg.Dir, "salvaged-", logDir)
+	aside, err := moveAside(cfg.Dir, salvagedPrefix, logDir)
 	if err != nil {
 		return err
 	}
@@ -49,7 +128,6 @@ func (m *machine) replaceLog(cfg GroupConfig, members []store.Member) error {
 	if err := m.state.renumber(0, m.state.now(), time.Now()); err != nil {
 		return err
 	}
-	cfg.Raft.RequireState = false
 	if _, err := store.Recover(cfg.Raft, members, nil); err != nil { // founds the group
 		return err
 	}

@@ -1,6 +1,7 @@
-// Package succession spreads the proof that a node's process is gone, so that nobody waits for its lease or for
-// an election time-out. The proof comes from the next process, which holds the lock of the data folder, or from
-// a process that stops itself. DESIGN.md of package own has the rules.
+// Package succession decides whether a process may take the place of a node's former one: see MayReplace. It also
+// spreads the proof that the former process is gone, so that nobody waits for its lease or for an election
+// time-out. The proof comes from the next process, or from a process that stops itself. DESIGN.md of package own
+// has the rules.
 //
 // A notice only saves time. If it is lost, the incarnation ends with its lease or with the node's next one.
 package succession
@@ -12,7 +13,19 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/work"
+	"imroute/raftfsm"
 )
+
+// MayReplace reports whether a process at the mesh address addr may end the incarnation in its node's row, and
+// begin the next one. members is the size of the cluster, and sameLock is datadir.Dir.SameLock.
+//
+// A live incarnation may still deliver. So a process ends it only with proof that the former process is gone: it
+// holds the same lock, and has the same address. A clone of the disk lacks the first, and a clone of a running
+// machine the second. Any other process waits until the leader has ended the incarnation with its lease. Only
+// the single node of a cluster never waits, because a clone of it is a cluster of its own.
+func MayReplace(row raftfsm.Node, members int, addr string, sameLock bool) bool {
+	return row.State == raftfsm.Down || members == 1 || sameLock && addr == row.Addrs.Mesh
+}
 
 const (
 	// peerWait bounds the wait for members that do not confirm a notice.
