@@ -111,12 +111,17 @@ func (r *record) classify(listed []int64) (own, earlier, foreign []int64) {
 // reason to make none.
 func (s *Scheduler) saveRecord() {
 	s.mu.Lock()
-	content, _ := json.Marshal(s.record) // numbers cannot fail to encode
+	r := &s.record // the other fields never change
+	changed := r.Since != s.saved.Since || r.Stored != s.saved.Stored || !slices.Equal(r.Made, s.saved.Made)
+	if changed {
+		s.saved = *r
+		s.saved.Made = slices.Clone(r.Made)
+	}
 	s.mu.Unlock()
-	if string(content) == s.saved {
+	if !changed {
 		return
 	}
-	s.saved = string(content)
+	content, _ := json.Marshal(s.saved) // numbers cannot fail to encode
 	if err := s.cfg.Folder.SetSecret(recordFile, content); err != nil {
 		s.cfg.Log.Warn("cannot note which backups this cluster has made", "err", err)
 	}

@@ -123,10 +123,10 @@ func TestNewNodeRotatesTheBackupsOfAnOlderPeer(t *testing.T) {
 
 func TestKeepAll(t *testing.T) {
 	alone(t, func(c *cluster) {
-		const periods = recentTimes + 5
-		c.change = func(cfg *Config) { cfg.KeepAll = true }
+		const periods, every = recentTimes + 5, 2 * time.Minute
+		c.change = func(cfg *Config) { cfg.KeepAll, cfg.Every = true, every }
 		c.start(1)
-		c.after(periods*period+period/2, periods+1)
+		c.after(periods*every+every*3/4, periods+1)
 		c.expectKept(periods + 1)
 		c.expectHint("")
 	})

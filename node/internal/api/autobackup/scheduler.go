@@ -72,7 +72,7 @@ type Scheduler struct {
 	readyAt    time.Duration // by clock.Now, like the next two
 	listedAt   time.Duration
 	silentAt   time.Duration // since when a due backup waits for a silent peer; 0: it does not
-	saved      string        // the record as it was last written
+	saved      record        // as it was last written
 
 	mu       sync.Mutex
 	own      Report
