@@ -16,7 +16,7 @@ func TestAdviceChangesNoExitCode(t *testing.T) {
 	advised := func(unset1, unset2 []string) (checks []string) {
 		t.Helper()
 		node := func(name string, unset []string) admin.NodeDetail {
-			return admin.NodeDetail{Node: admin.Node{Name: name, State: admin.StateUp}, Reachable: true, Detail: &admin.Detail{UnsetFlags: unset}}
+			return admin.NodeDetail{Node: admin.Node{Name: name, ID: 1, State: admin.StateUp}, Reachable: true, Detail: &admin.Detail{UnsetFlags: unset}}
 		}
 		api.Set("GET /v1/overview", http.StatusOK, admin.Overview{
 			Cluster: admin.ClusterStatus{Health: admin.HealthOK, Voters: 3}, Nodes: []admin.NodeDetail{node("n1", unset1), node("n2", unset2)},
@@ -30,7 +30,7 @@ func TestAdviceChangesNoExitCode(t *testing.T) {
 		}
 		return checks
 	}
-	api.Set("GET /v1/nodes", http.StatusUnauthorized, admin.Errorf(admin.StatusUnauthorized, "no token").Body())
+	api.Refuse("GET /v1/nodes", http.StatusUnauthorized, admin.StatusUnauthorized, "no token", "") // as outside development mode
 	api.Set("GET /v1/store/rules", http.StatusOK, []admin.StoreRule{})
 	api.Set("GET /v1/group-defaults", http.StatusOK, admin.GroupDefaults{Access: admin.AccessOpen})
 	all := []string{"backup-to", "client-rate", "max-open-streams", "mqtt-max-session-expiry", "trusted-proxies"}

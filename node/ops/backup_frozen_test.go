@@ -57,7 +57,7 @@ func TestFrozenBackupWithTime(t *testing.T) {
 		t.Fatal(err)
 	}
 	made := time.Date(2026, 12, 29, 16, 48, 3, 0, time.UTC)
-	want := BackupInfo{Cluster: "040377741f220818", Made: made, FeatureLevel: 12, Database: true}
+	want := BackupInfo{Cluster: "040377741f220818", Made: made, FeatureLevel: 12, Database: true, LacksMessages: true}
 	if got, err := CheckBackup(bytes.NewReader(backup)); err != nil || got != want {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
