@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/member"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
@@ -66,4 +67,29 @@ func TestNodeThatMayNotStartAgainIsNotRestarted(t *testing.T) {
 	m.awaitRefusal(m.api.Restart, "n1", "may not start again", "node.json")
 	_, _ = m.api.ForceRestart(t.Context(), "n1") // the node may stop before it answers
 	must(t, mentions(m.ends(), member.ErrRestart.Error()))
+}
+
+func TestOnlyNodeWithDatabaseIsNeeded(t *testing.T) {
+	long(t)
+	db := pgrig.Start(t)
+	db.AddPoorUser()
+	n1 := &machine{t: t, cfg: testcluster.Config(t)}
+	n1.cfg.Store = db.URL("poor")
+	n1.start()
+	network := db.Network()
+	for _, name := range []string{"n2", "n3"} {
+		token, err := n1.api.CreateToken(t.Context(), admin.JoinTokenRequest{})
+		must(t, err)
+		m := &machine{t: t, cfg: testcluster.Config(t)}
+		m.cfg.Name, m.cfg.Bootstrap, m.cfg.Store = name, false, network.URL("poor")
+		m.cfg.Join, m.cfg.Token = []string{n1.node.Addrs().Mesh}, token.Token
+		m.start()
+	}
+	n1.awaitHealth("MayFail:1")
+
+	network.Silence(true)
+	n1.awaitHealth("MayFail:0", "node n2 cannot store", "node n3 cannot store")
+	n1.awaitRefusal(n1.api.Leave, "n1", "no voter that can use the database")
+	network.Silence(false)
+	n1.awaitHealth("MayFail:1")
 }
