@@ -22,8 +22,8 @@ type Config struct {
 	Bind string
 	// Listen opens the listener at Bind; network is "tcp".
 	Listen func(network, addr string) (net.Listener, error)
-	// Throttle precedes each call, and with accept each connection. It waits while the node is overloaded.
-	// Nil: none waits.
+	// Throttle precedes each call but the health checks, and waits while the node is overloaded. accept is
+	// false, since no connection waits. Nil: no call waits.
 	Throttle func(accept bool)
 	// ReadyForRollout answers GET /readyz?rollout. Nil: Backend.Ready does.
 	ReadyForRollout func() admin.Readiness

@@ -104,11 +104,8 @@ func (s *Server) Open() error {
 		// Only HTTP/1: one connection carries one call, so limits stay simple.
 		Protocols:   new(http.Protocols),
 		BaseContext: func(net.Listener) context.Context { return s.base },
-		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			s.throttle(true) // in the accept loop, so that handshakes take turns too
-			return withConn(ctx, c)
-		},
-		ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
+		ConnContext: withConn,
+		ErrorLog:    slog.NewLogLogger(s.log.Handler(), slog.LevelDebug),
 	}
 	s.http.Protocols.SetHTTP1(true)
 	closeUnusedAtShutdown(s.http)

@@ -7,15 +7,9 @@ var urgentPaths = map[string]bool{"/healthz": true, "/readyz": true, "/metrics":
 
 func (s *Server) throttled(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !urgentPaths[r.URL.Path] {
-			s.throttle(false)
+		if s.cfg.Throttle != nil && !urgentPaths[r.URL.Path] {
+			s.cfg.Throttle(false)
 		}
 		h.ServeHTTP(w, r)
 	})
-}
-
-func (s *Server) throttle(accept bool) {
-	if s.cfg.Throttle != nil {
-		s.cfg.Throttle(accept)
-	}
 }

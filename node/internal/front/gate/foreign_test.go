@@ -61,9 +61,8 @@ func TestOverloadBesideABusyProgram(t *testing.T) {
 			g.probe()
 			return g.Throttling()
 		}
-		for range foreignSamples {
-			throttlesAt(160 * time.Millisecond)
-		}
+		throttlesAt(160 * time.Millisecond)
+		g.pauseTraffic()
 		if throttlesAt(200*time.Millisecond) || !throttlesAt(time.Second) {
 			t.Error("the gate does not react to exactly the lag beyond the program's")
 		}
@@ -74,11 +73,21 @@ func TestOverloadBesideABusyProgram(t *testing.T) {
 }
 
 func TestLagOfRequestsIsNotForeign(t *testing.T) {
-	var f foreignLag
-	for range 10 * foreignSamples {
-		f.note(time.Second, fewRequests+1)
-	}
-	if estimate := f.estimate.Load(); estimate != 0 {
-		t.Errorf("the estimate is %v", time.Duration(estimate))
+	for name, lagOf := range map[string]func(g *Gate, sample int) time.Duration{
+		"admitted work that ends within the pause": func(_ *Gate, sample int) time.Duration { return time.Second >> (4 * sample) },
+		"requests that go on passing": func(g *Gate, _ int) time.Duration {
+			g.foreign.requests.Add(fewRequests)
+			return time.Second
+		},
+	} {
+		g, samples := newGate(false), 0
+		g.cfg.Shared = true
+		g.schedulerLag = func() time.Duration {
+			samples++
+			return lagOf(g, samples-1)
+		}
+		if g.pauseLogins(); samples != foreignSamples || g.tolerated() != 0 {
+			t.Errorf("%s: %v are tolerated after %d samples", name, g.tolerated(), samples)
+		}
 	}
 }

@@ -39,8 +39,11 @@ func schedulerLag() time.Duration {
 // it up, at most maxYieldTime, and the lag that other work causes. It never leaves a processor idle.
 func (g *Gate) yield() (held, foreign time.Duration) {
 	for held < maxYieldTime {
-		lag := g.measureLag() - g.tolerated()
-		if lag < harmlessLag {
+		lag := g.measureLag()
+		if lag-g.tolerated() >= harmlessLag {
+			g.learnForeignLag(lag)
+		}
+		if lag -= g.tolerated(); lag < harmlessLag {
 			break
 		}
 		held += lag

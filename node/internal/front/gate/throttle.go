@@ -64,6 +64,7 @@ func (g *Gate) probe() {
 
 func (g *Gate) awaitTurn(credit *Credit) {
 	now := g.now()
+	defer g.foreign.requests.Add(1)
 	if credit != nil && now < credit.until {
 		return
 	}
@@ -108,7 +109,7 @@ func (g *Gate) pauseTraffic() (allowance time.Duration) {
 	began := g.now()
 	held, foreign := g.yield()
 	allowance = max(slice, held/8, foreign/2)
-	if g.now()-began > g.cfg.MaxLag+2*foreign {
+	if held > 0 && g.now()-began > g.cfg.MaxLag+2*foreign {
 		allowance = slice
 	}
 	return allowance * time.Duration(runtime.GOMAXPROCS(0))
