@@ -32,10 +32,13 @@ func (d doubtful) Unwrap() error { return d.Refusal }
 var aboutSignature = regexp.MustCompile(`(?i)signatur|hmac|(bad|wrong|invalid|webhook) secret`)
 
 // isDoubtful reports whether an answer is about the way to the hook, and not about the message or the join.
-func isDoubtful(d *webhook.Denied) bool {
+// The whole text of a stream can wait for a clear answer without holding up its client.
+func isDoubtful(d *webhook.Denied, wholeStream bool) bool {
 	switch d.Status {
-	case http.StatusUnauthorized, http.StatusProxyAuthRequired:
-		if aboutSignature.MatchString(d.Text) {
+	case http.StatusProxyAuthRequired:
+		return true
+	case http.StatusUnauthorized:
+		if wholeStream || aboutSignature.MatchString(d.Text) {
 			return true
 		}
 	case http.StatusBadRequest, http.StatusPaymentRequired, http.StatusForbidden, http.StatusNotAcceptable,

@@ -124,24 +124,24 @@ func askMessage(ctx context.Context, asker *webhook.Asker, node string, m *backe
 	if err == nil && answer.changed {
 		m.Payload = answer.payload
 	}
-	return refusalOf(err)
+	return refusalOf(err, m.Change == "message" && m.Seq != 0)
 }
 
 func askJoin(ctx context.Context, asker *webhook.Asker, node string, j backend.PendingJoin) error {
 	q := joinQuestion{Tenant: j.Client.Tenant, Client: j.Client.ID, User: j.Client.User(), Node: node, Group: j.Group, Keep: j.Keep}
 	return refusalOf(asker.Ask(ctx, map[string]any{"join": q}, func(name string, _ json.RawMessage) error {
 		return unknown(name, "{}")
-	}))
+	}), false)
 }
 
 // refusalOf turns a status 4xx into a refusal.
-func refusalOf(err error) error {
+func refusalOf(err error, wholeStream bool) error {
 	denied, ok := errors.AsType[*webhook.Denied](err)
 	if !ok {
 		return err
 	}
 	refusal := backend.Refusal(denied.Error())
-	if isDoubtful(denied) {
+	if isDoubtful(denied, wholeStream) {
 		return doubtful{refusal}
 	}
 	return refusal
