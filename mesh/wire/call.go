@@ -146,6 +146,8 @@ type RevokeRequest struct {
 	// WaitMS is how long the session that takes over still waits. A node that sends it repeats the request at once
 	// after NotReady, and cancels the call if that session gives up.
 	WaitMS uint32 `cbor:"7,keyasint,omitempty"`
+	// GivenUp revokes nothing: that session has given up between two requests. Send it only after NotReady.
+	GivenUp bool `cbor:"8,keyasint,omitempty"`
 }
 
 // RevokeReply is OK after the last delivery to the old session, and NotReady while a program finishes its

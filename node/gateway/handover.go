@@ -20,8 +20,11 @@ type handoverState struct {
 	deadline time.Duration // on the clock of Gateway.now
 	expected bool          // a successor is likely
 	done     bool
-	// required is the first seal that is not for a takeover. The id then moves even if the taker gives up.
+	// required makes the id move even if the taker gives up. It is the first seal that is not for a takeover, or
+	// notes that the holder has missed a message which nobody repeats.
 	required *sealing
+
+	resumesAt time.Duration // until then, messages to the id wait although the move was called off
 }
 
 // sealing has the arguments of seal.
@@ -34,6 +37,9 @@ type sealing struct {
 // closeGrace is how long a sealed session outlasts its work. In that time a takeover replaces its route, so
 // that the id is never offline.
 const closeGrace = 2 * time.Second
+
+// resumeDelay lets a taker that tries again at once find the holder with no more work than it had before.
+const resumeDelay = time.Second
 
 // newHandover returns nil for a login without an offer.
 func newHandover(login *wire.Frame) *handoverState {
@@ -168,7 +174,7 @@ func (s *Session) resume() {
 		return
 	}
 	close(h.finished)
-	h.finished, s.goawayAt = nil, 0
+	h.finished, h.resumesAt, s.goawayAt = nil, s.g.now()+resumeDelay, 0
 	s.rearmLocked()
 	if h.required != nil {
 		s.sealLocked(*h.required)
@@ -179,7 +185,7 @@ func (s *Session) resume() {
 func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	h := s.handover
 	refusal := h.refusal
-	if h.finished != nil {
+	if h.finished != nil || h.resumesAt != 0 && o.epoch != 0 && s.g.now() < h.resumesAt {
 		refusal = wire.NotOwner
 	}
 	if refusal == wire.None || o.answer || o.stored {
@@ -189,10 +195,15 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	switch {
 	case state == repeated, state == forgotten && o.repeats == inOrder:
 		return wire.None // it gets its first result, and must not reach the successor too
+	case o.id.Instance == wire.Sender(s.client, s.id.Instance) && h.finished == nil && h.refusal == wire.None:
+		return wire.None // the holder has resumed
 	case o.id.Instance == wire.Sender(s.client, s.id.Instance):
 		return wire.Unavailable // the holder would wait for itself
 	}
 	h.expected = h.expected || o.epoch != 0 // somebody is calling this very id
+	if h.finished != nil && o.epoch == 0 && h.required == nil { // such as a message to a group: only Lost tells of the gap
+		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
+	}
 	return refusal
 }
 

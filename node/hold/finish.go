@@ -43,10 +43,14 @@ func (h *Held) letGo(step uint32, code wire.Code) time.Time {
 }
 
 // onSealed follows the last message. It begins an orderly move at the node's wish, unless one has begun.
-func (h *Held) onSealed(left time.Duration) {
+func (h *Held) onSealed(left time.Duration, takeover bool) {
 	h.change(func() {
 		if h.move == nil {
-			go h.finish(h.beginMoveLocked(left, h.waitedLocked()))
+			var had time.Duration
+			if takeover {
+				had = h.waitedLocked()
+			}
+			go h.finish(h.beginMoveLocked(left, had))
 		}
 		h.move.sealed = true
 	})

@@ -9,13 +9,19 @@ import (
 
 // This file fits an orderly move to the program that takes the id over. DESIGN.md has the rules.
 
-// registerTime is the most that a move leaves its taker for the fence and the registration.
-const registerTime = 500 * time.Millisecond
+// A move leaves its taker a fifth of its time for the fence and the registration, within these limits.
+const (
+	minRegisterTime = 100 * time.Millisecond
+	maxRegisterTime = 500 * time.Millisecond
+)
 
 // onWanted notes how long a taker waits. The node repeats that while the move lasts.
 func (h *Held) onWanted(left time.Duration) {
+	if left < minRegisterTime { // the holder would give up its id for nobody
+		return
+	}
 	h.change(func() {
-		end := time.Now().Add(left - min(left/5, registerTime))
+		end := time.Now().Add(left - min(max(left/5, minRegisterTime), maxRegisterTime))
 		if h.wanted.IsZero() || end.Before(h.wanted) {
 			h.wanted = end
 			h.shortenLocked()

@@ -136,6 +136,40 @@ func TestShortTakersLeaveTimeToSave(t *testing.T) {
 	})
 }
 
+func TestHolderLearnsOfAMissedGroupMessage(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		held, _ := r.holdBusy(r.node(1), "room", hold.Handler{Groups: []string{"news"}, Finish: func(context.Context) {}})
+		sender := r.hold(r.node(0), "sender", hold.Handler{})
+		var takers sync.WaitGroup
+		takers.Go(func() { _ = r.holdWithin(2*time.Second, r.node(2), "room") })
+		time.Sleep(time.Second)
+		_, _ = sender.SendTo(r.ctx, client.ToGroup("news"), nil) // it reaches nobody
+		takers.Wait()
+		if time.Sleep(10 * time.Second); held.Context().Err() == nil {
+			t.Error("the holder goes on as if it had missed nothing")
+		}
+	})
+}
+
+func TestManyTakersGiveUp(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		var all []*hold.Held
+		for i := range 300 { // more than may ask one node at a time
+			held, _ := r.holdBusy(r.node(1), strconv.Itoa(i), hold.Handler{Finish: func(context.Context) {}})
+			all = append(all, held)
+		}
+		var takers sync.WaitGroup
+		for i := range all {
+			takers.Go(func() { _ = r.holdWithin(2200*time.Millisecond, r.node(2), strconv.Itoa(i)) })
+		}
+		takers.Wait()
+		time.Sleep(8 * time.Second)
+		if lost := slices.DeleteFunc(all, func(h *hold.Held) bool { return h.Context().Err() == nil }); len(lost) > 0 {
+			t.Errorf("%d ids have no holder", len(lost))
+		}
+	})
+}
+
 func TestReleaseOutlastsATakerThatGivesUp(t *testing.T) {
 	withTakers(t, func(t *testing.T, r *programRig, holder, taker hold.IDs, id string) {
 		var saved atomic.Bool

@@ -55,3 +55,18 @@ func (l *Life) handOverHere(ctx context.Context, taker Holder) error {
 		}
 	}
 }
+
+// withdraw tells the holder's node that a taker has given up, in case no call was open whose end could show that.
+func (o *Owner) withdraw(ctx context.Context, q wire.RevokeRequest, at wire.NodeID) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), handOverStep)
+	defer cancel()
+	q.GivenUp = true
+	_ = o.cfg.Quorum.Ask(ctx, at, wire.CallRevoke, q, &wire.RevokeReply{}) // otherwise the id moves without a taker
+}
+
+// withdrawn is the other end of withdraw.
+func (l *Life) withdrawn(id wire.ClientID, upTo wire.Epoch) {
+	if h, epoch := l.seats.open(id); h != nil && epoch <= upTo && l.o.cfg.Wanted != nil {
+		l.o.cfg.Wanted(h, 0)
+	}
+}

@@ -47,6 +47,7 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		}
 	}
 	pauses := backoff.Policy{First: 50 * time.Millisecond, Max: time.Second, Jitter: backoff.Around}
+	moving := false // the holder has begun to finish its work
 	for attempt := 0; ; attempt++ {
 		var reply wire.RevokeReply
 		err := turns.take(over, tell)
@@ -57,7 +58,7 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 			stop()
 			if (err != nil || reply.Code != wire.OK) && over.Err() == nil {
 				tell()
-				if reply.Code != wire.NotReady {
+				if moving = moving || reply.Code == wire.NotReady; reply.Code != wire.NotReady {
 					clock.Sleep(over, pauses.Pause(attempt)) // within the turn, or a whole crowd would keep asking a dead node
 				}
 			}
@@ -67,6 +68,9 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		case err == nil && reply.Code == wire.OK:
 			return nil
 		case ctx.Err() != nil:
+			if moving {
+				o.withdraw(ctx, q, at)
+			}
 			return context.Cause(ctx)
 		case errors.Is(context.Cause(over), errEnded):
 			return nil
@@ -89,6 +93,10 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 	}
 	kick := q.Code != 0
 	if !kick {
+		if q.GivenUp {
+			l.withdrawn(q.Client, q.Epoch)
+			return &wire.RevokeReply{Code: wire.NotReady}, nil
+		}
 		l.letFinish(ctx, q.Client, nil)
 		finished, err := l.handOver(ctx, q.Client, q.Epoch, time.Duration(q.WaitMS)*time.Millisecond)
 		if err != nil {

@@ -48,7 +48,7 @@ type Link struct {
 	Context   func() context.Context // ends with the id
 	Go        func(handlers func())  // runs handlers on a new goroutine
 	MayBegin  func() bool            // precedes each handler, and may wait
-	Sealed    func(left time.Duration)
+	Sealed    func(left time.Duration, takeover bool)
 	Wanted    func(left time.Duration)
 	Withdrawn func()
 
