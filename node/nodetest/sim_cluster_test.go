@@ -19,6 +19,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/own"
 )
 
 // simulation is a cluster of whole nodes in this process. Time and network are simulated; the
@@ -32,6 +33,8 @@ type simulation struct {
 	ctx      context.Context
 	token    string
 	discover node.Discover // a secret admits guests
+	// supervised nodes may end by themselves, because they are started again.
+	supervised bool
 
 	mu    sync.Mutex
 	story []string // faults and operations, with times
@@ -208,6 +211,8 @@ func (n *simNode) start(change func(*node.Config)) error {
 		err := nd.Wait()
 		switch {
 		case n.expected():
+		case n.s.supervised && err != nil && !errors.Is(err, own.ErrRemoved):
+			n.s.note("%s ended: %v", n.label(), err)
 		case n.asked() && err != nil || err == nil: // the node may not have heard of its removal yet
 			n.left = true
 		case err != nil:

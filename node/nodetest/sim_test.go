@@ -50,7 +50,20 @@ func TestSimulation(t *testing.T) {
 			t.Skip("the race detector may crash in virtual time: make test runs this without it")
 		}
 	}
-	seconds, minutes := envFloat(t, "IMROUTE_SIM_SECONDS", length), envFloat(t, "IMROUTE_SIM_MINUTES", 0)
+	seconds := envFloat(t, "IMROUTE_SIM_SECONDS", length)
+	simulateSeeds(t, seeds, fmt.Sprint("IMROUTE_SIM_SECONDS=", seconds, " "), func(t *testing.T, seed uint64) (*simulation, func() []Violation) {
+		s := newSimulation(t, seed, now)
+		return s, func() []Violation { return s.underRandomFaults(time.Duration(seconds*float64(time.Second)), now) }
+	})
+}
+
+// scenario makes the cluster of a seed. play starts it, and returns what it has found beside the history's checks.
+type scenario func(t *testing.T, seed uint64) (s *simulation, play func() []Violation)
+
+// simulateSeeds runs a scenario with the seeds that the environment asks for, or with so many. env precedes the
+// command that repeats a failed seed.
+func simulateSeeds(t *testing.T, seeds float64, env string, run scenario) {
+	minutes := envFloat(t, "IMROUTE_SIM_MINUTES", 0)
 	seed, count := seed.Of(t), int(envFloat(t, "IMROUTE_SIM_SEEDS", seeds))
 	if v := os.Getenv("IMROUTE_SIM_SEED"); v != "" {
 		var err error
@@ -68,7 +81,7 @@ func TestSimulation(t *testing.T) {
 	ran := 0
 	// Stop at the first failing seed, so that its cause can be examined first.
 	for ; minutes > 0 && time.Since(began) < time.Duration(minutes*float64(time.Minute)) || minutes == 0 && ran < count; ran++ {
-		simulate(t, seed+uint64(ran), time.Duration(seconds*float64(time.Second)), now, &total)
+		simulate(t, seed+uint64(ran), env, run, &total)
 		if t.Failed() {
 			ran++
 			break
@@ -128,8 +141,36 @@ func watchTime(seed uint64) (tick func(context.Context), stop func()) {
 	}, func() { close(done); watching.Wait() }
 }
 
+// underRandomFaults is the scenario of TestSimulation.
+func (s *simulation) underRandomFaults(length time.Duration, now func() time.Duration) []Violation {
+	t, seed := s.t, s.seed
+	if seed%2 == 1 { // a node without a back end takes other paths
+		s.addBackEnd()
+	}
+	withMQTT := seed%3 != 0 // and so does one without MQTT
+	if withMQTT {
+		s.addMQTT()
+	}
+	s.begin()
+	w := s.c.Load(t, LoadOptions{
+		Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true,
+		MQTT: withMQTT, values: true, hoarder: true, club: true,
+		chat: true, rivals: true, awaitSilence: seed%4 == 0,
+	})
+	rooms := usePrivateRooms(w)
+	s.torment(length)
+	s.note("faults are over")
+	s.awaitWhole()
+	w.AwaitServed(t, now(), startWait)
+	s.agree()
+	broken, _ := w.things.judge(t)
+	lost, _ := w.readBack(t)
+	w.stop()
+	return slices.Concat(lost, broken, rooms.judge(t))
+}
+
 // simulate runs one seed and checks the result.
-func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.Duration, total *simOutcome) {
+func simulate(t *testing.T, seed uint64, env string, run scenario, total *simOutcome) {
 	var s *simulation
 	var e Evidence
 	var lost []Violation
@@ -139,31 +180,10 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 		defer stop()
 		synctest.Test(t, func(t *testing.T) {
 			go tick(t.Context())
-			s = newSimulation(t, seed, now)
+			var play func() []Violation
+			s, play = run(t, seed)
 			defer s.end()
-			if seed%2 == 1 { // a node without a back end takes other paths
-				s.addBackEnd()
-			}
-			withMQTT := seed%3 != 0 // and so does one without MQTT
-			if withMQTT {
-				s.addMQTT()
-			}
-			s.begin()
-			w := s.c.Load(t, LoadOptions{
-				Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true,
-				MQTT: withMQTT, values: true, hoarder: true, club: true,
-				chat: true, rivals: true, awaitSilence: seed%4 == 0,
-			})
-			rooms := usePrivateRooms(w)
-			s.torment(length)
-			s.note("faults are over")
-			s.awaitWhole()
-			w.AwaitServed(t, now(), startWait)
-			s.agree()
-			broken, _ := w.things.judge(t)
-			lost, _ = w.readBack(t)
-			w.stop()
-			lost = slices.Concat(lost, broken, rooms.judge(t))
+			lost = play()
 			var err error
 			if e, err = s.evidence(); err != nil {
 				t.Error(err)
@@ -194,8 +214,8 @@ func simulate(t *testing.T, seed uint64, length time.Duration, now func() time.D
 			logs.Reset()
 			logs.WriteString("(IMROUTE_SIM_LOG=1 shows the nodes' logs)")
 		}
-		t.Errorf("seed %d failed; to run it again: IMROUTE_SIM_SEED=%d IMROUTE_SIM_SECONDS=%v go test -run TestSimulation ./node/nodetest\n%s\n%s",
-			seed, seed, length.Seconds(), strings.Join(s.story, "\n"), logs.String())
+		t.Errorf("seed %d failed; to run it again: IMROUTE_SIM_SEED=%d %sgo test -run %s ./node/nodetest\n%s\n%s",
+			seed, seed, env, t.Name(), strings.Join(s.story, "\n"), logs.String())
 	}
 }
 

@@ -52,7 +52,7 @@ func runWorker(ctx context.Context, t *testing.T, from uint64, seeds int, passed
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, self, "-test.run=^TestSimulation$", "-test.v", "-test.timeout=0")
+	cmd := exec.CommandContext(ctx, self, "-test.run=^"+t.Name()+"$", "-test.v", "-test.timeout=0")
 	cmd.Env = append(os.Environ(), "IMROUTE_SIM_WORKERS=1", fmt.Sprint("IMROUTE_SIM_SEED=", from), fmt.Sprint("IMROUTE_SIM_SEEDS=", seeds))
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -65,7 +65,7 @@ func runWorker(ctx context.Context, t *testing.T, from uint64, seeds int, passed
 	}
 	for lines := bufio.NewReader(out); ; {
 		line, err := lines.ReadString('\n')
-		if strings.Contains(line, "--- PASS: TestSimulation/seed=") {
+		if strings.Contains(line, "--- PASS: "+t.Name()+"/seed=") {
 			passed.Add(1)
 		}
 		fmt.Fprint(t.Output(), line)

@@ -86,8 +86,9 @@ func (w *Workload) talk(t testing.TB, n int) {
 	})
 	for _, user := range readers {
 		for _, d := range []*device{{name: "stays"}, {name: "leaves", leaves: true}, {name: "slow", slow: true}} {
-			d.user = user
-			w.addDevice(d)
+			if d.user = user; !w.o.sparse || d.name == "stays" {
+				w.addDevice(d)
+			}
 		}
 	}
 	for i := range n {
@@ -107,7 +108,7 @@ func (w *Workload) talk(t testing.TB, n int) {
 	}
 	// A store of an earlier feature level cannot tell its own positions from others, and tells
 	// devices of no deletion.
-	if slices.ContainsFunc(w.c.history.stored(), func(m Stored) bool { return m.At > newLife }) {
+	if !w.o.sparse && slices.ContainsFunc(w.c.history.stored(), func(m Stored) bool { return m.At > newLife }) {
 		w.addDevice(&device{user: readers[0], name: "below", leaves: true, void: newLife})
 		w.addDevice(&device{user: readers[1], name: "ahead", leaves: true, void: 1 << 62})
 		w.deletions.running.Store(true)
@@ -156,7 +157,11 @@ func (w *Workload) write(name string, random *rand.Rand) {
 			})
 		}
 		results.Wait()
-		w.rest(random, 50*time.Millisecond)
+		pause := 50 * time.Millisecond
+		if w.o.sparse {
+			pause = time.Second
+		}
+		w.rest(random, pause)
 	}
 }
 

@@ -37,6 +37,8 @@ type LoadOptions struct {
 	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get; needs the newest feature level
 	club      bool          // with MQTT: clients try the rules of private groups; needs the newest feature level too
 
+	sparse bool // with Writers: about three messages per second, to one device of each reader
+
 	chat         bool // with Writers: users edit, react and stream; needs the newest feature level
 	rivals       bool // with chat: workers compete for answers, and pause for long enough to be replaced
 	awaitSilence bool // with chat: the check waits half a minute for the store to end the streams of silent authors

@@ -1,0 +1,249 @@
+package nodetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/own"
+)
+
+// TestCombinations draws two faults and one command of an operator for each seed, and lets them begin and end in
+// any order, in virtual time. A supervisor starts each process that ends, and nobody else helps. It checks that:
+//
+//   - any node may die while health says so;
+//   - the cluster repairs itself once the faults are over, since a majority of its disks stays sound;
+//   - the clients' history keeps the guarantees.
+//
+// It reads the variables of TestSimulation. make faults runs 200 seeds.
+func TestCombinations(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the race detector may crash in virtual time")
+	}
+	if testing.Short() {
+		t.Skip("long: simulated clusters")
+	}
+	now := virtualClock(t)
+	simulateSeeds(t, 3, "", func(t *testing.T, seed uint64) (*simulation, func() []Violation) {
+		nodes := 3
+		if seed%8 == 0 {
+			nodes = 5
+		}
+		c := &combination{
+			simulation: newSimulationOf(t, nodes, seed, now), now: now, random: rand.New(rand.NewPCG(seed, 5)),
+			machines: make([]machine, nodes),
+		}
+		return c.simulation, c.play
+	})
+}
+
+// combination is one run of TestCombinations. One goroutine does all of it.
+type combination struct {
+	*simulation
+	now      func() time.Duration
+	random   *rand.Rand
+	machines []machine // of the nodes
+}
+
+// machine is what the faults and the operator have done to a node.
+type machine struct {
+	off     int  // faults that keep it down
+	cut     int  // faults that keep it from the network
+	full    int  // faults that fill its disk
+	damaged bool // it has lost data
+	spared  bool // a command may have taken its vote
+}
+
+const (
+	// settleTime lets health notice a fault.
+	settleTime = 12 * time.Second
+	// repairTime is how long a cluster may take to repair itself.
+	repairTime = 2 * time.Minute
+)
+
+func (c *combination) play() []Violation {
+	c.c.Timings, c.supervised = CalmTimings(), true
+	c.begin()
+	w := c.c.Load(c.t, LoadOptions{Pause: time.Second, Clients: 3, Lookers: 1, Couriers: 1, Writers: 1, sparse: true})
+	c.c.awaitStored(c.t, wire.Stored, c.now())
+	c.awaitHealth()
+
+	steps := []func() (end func()){c.drawFault, c.drawFault, c.drawCommand}
+	c.random.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
+	var ends []func()
+	for _, begin := range steps {
+		ends = append(ends, begin())
+		c.pass(c.upTo(c.random, 1.5))
+		if c.random.IntN(4) == 0 { // it is over before the next one begins
+			ends[len(ends)-1]()
+			ends = ends[:len(ends)-1]
+		}
+	}
+	if c.random.IntN(2) == 0 {
+		c.pass(settleTime)
+		c.tryHealthsClaim()
+	}
+	for _, i := range c.random.Perm(len(ends)) {
+		ends[i]()
+		c.pass(c.upTo(c.random, 1))
+	}
+	c.note("the faults are over")
+	c.await("a stored message without an operator", repairTime, c.storesAgain())
+	c.await("all members without an operator", repairTime, c.membersReady)
+
+	c.note("the operator restores the cluster's size")
+	c.await("all nodes to vote", repairTime, c.undoCommand)
+	c.awaitHealth()
+	c.tryHealthsClaim()
+	c.awaitHealth()
+	w.AwaitServed(c.t, c.now(), startWait)
+	c.agree()
+	lost, _ := w.readBack(c.t)
+	w.stop()
+	return lost
+}
+
+// supervise starts each node that has ended, with the same folder and flags. A former member stays stopped.
+func (c *combination) supervise() {
+	for i, n := range c.nodes {
+		if n.running() || n.left || c.machines[i].off > 0 {
+			continue
+		}
+		n.close()
+		err := n.start(func(cfg *node.Config) {
+			if n.i > 0 || n.disk > 0 {
+				n.joining(cfg)
+			}
+			if c.machines[i].full > 0 {
+				cfg.MinFreeDisk = 1 << 60
+			}
+		})
+		if err != nil {
+			c.note("%v", err)
+			n.left = errors.Is(err, own.ErrRemoved)
+		}
+	}
+}
+
+// pass lets virtual time pass under the supervisor.
+func (c *combination) pass(d time.Duration) {
+	for until := time.Now().Add(d); time.Now().Before(until); c.supervise() {
+		time.Sleep(min(time.Until(until), time.Second))
+	}
+}
+
+// await is Cluster.Await under the supervisor.
+func (c *combination) await(what string, limit time.Duration, holds func(context.Context) error) {
+	c.t.Helper()
+	for until := time.Now().Add(limit); ; c.pass(time.Second) {
+		ctx, cancel := context.WithTimeout(c.ctx, 5*time.Second)
+		err := holds(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if time.Now().After(until) {
+			status, _ := c.health()
+			c.t.Fatalf("waited %v for %s: %v\nhealth: %q", limit, what, err, status.Problems)
+		}
+	}
+}
+
+// operatorsNode returns a node that an operator can reach and that reaches the others, or nil.
+func (c *combination) operatorsNode() *admin.Client {
+	for _, i := range c.random.Perm(len(c.nodes)) {
+		if c.nodes[i].running() && c.machines[i].cut == 0 {
+			return c.c.Nodes[i].admin
+		}
+	}
+	return nil
+}
+
+func (c *combination) health() (admin.ClusterStatus, error) {
+	at := c.operatorsNode()
+	if at == nil {
+		return admin.ClusterStatus{}, errors.New("no node runs")
+	}
+	return at.ClusterStatus(c.ctx)
+}
+
+func (c *combination) awaitHealth() {
+	c.t.Helper()
+	c.await("a healthy cluster", repairTime, func(context.Context) error {
+		status, err := c.health()
+		if err == nil && (status.Health != "ok" || int(status.MayFail) != len(c.nodes)/2) {
+			err = fmt.Errorf("it is %s, and %d nodes may fail", status.Health, status.MayFail)
+		}
+		return err
+	})
+}
+
+// storesAgain holds once the workload has stored a message that was sent from now on.
+func (c *combination) storesAgain() func(context.Context) error {
+	since := c.now()
+	return func(context.Context) error {
+		if !slices.ContainsFunc(c.c.history.stored(), func(m Stored) bool { return m.Code == wire.Stored && m.Call >= since }) {
+			return errors.New("there is none")
+		}
+		return nil
+	}
+}
+
+// tryHealthsClaim kills any node if health says that one may fail. The others must go on.
+func (c *combination) tryHealthsClaim() {
+	status, err := c.health()
+	c.note("health: %s, and %d nodes may fail (%v)", status.Health, status.MayFail, err)
+	if err != nil || status.MayFail == 0 {
+		return
+	}
+	end := c.switchOff(c.nodes[c.random.IntN(len(c.nodes))])
+	c.await("a stored message after a failure that health has allowed", time.Minute, c.storesAgain())
+	end()
+}
+
+func (c *combination) membersReady(ctx context.Context) error {
+	for i, n := range c.nodes {
+		if c.machines[i].spared {
+			continue
+		}
+		if r, err := c.c.Nodes[i].admin.Ready(ctx); err != nil || !r.Ready {
+			return fmt.Errorf("%s is not ready: %v %v", n.name, r.Reasons, err)
+		}
+	}
+	return nil
+}
+
+// undoCommand lets a node that has left join again, and gives a demoted one its vote back.
+func (c *combination) undoCommand(ctx context.Context) error {
+	for i, n := range c.nodes {
+		if n.left {
+			n.close()
+			n.disk, n.left = n.disk+1, false
+			n.askLeave(false)
+			return fmt.Errorf("%s joins again", n.name)
+		}
+		at := c.c.Nodes[i].admin
+		if r, err := at.Ready(ctx); err != nil || !r.Ready {
+			if slices.Contains(r.Reasons, "draining") && !n.asked() {
+				_, err = at.Drain(ctx, n.name, true)
+			}
+			return fmt.Errorf("%s is not ready: %v %v", n.name, r.Reasons, err)
+		}
+		if c.machines[i].spared {
+			if _, err := at.Promote(ctx, n.name); err != nil {
+				c.note("promote %s: %v", n.name, err)
+			}
+		}
+	}
+	if !c.allVote() {
+		return errors.New("some do not")
+	}
+	return nil
+}
