@@ -1,11 +1,13 @@
 package node
 
 import (
+	"context"
 	"net"
 	"strings"
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/internal/api/order"
 	"imroute/raftfsm"
 )
 
@@ -26,6 +28,10 @@ func (n *Node) newGateway() (err error) {
 	cfg.Overdue = func() bool { return n.own.Overdue() }
 	cfg.Moving = func(id wire.ClientID) { n.moves.Announce(id) }
 	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
+	cfg.SetBlocked = func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error {
+		return n.ops.ForChat().Changes(order.New(stamp)).SetBlocked(ctx, user, other, blocked)
+	}
+	cfg.Blocked = func(ctx context.Context, user wire.ClientID) ([]string, error) { return n.ops.Blocked(ctx, user) }
 	cfg.CutOff = n.cutOff
 	cfg.MaxLag = max(n.cfg.Timings.Heartbeat/4, n.cfg.Timings.Lease/32)
 	cfg.OwnProcess = n.cfg.OwnProcess

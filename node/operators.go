@@ -66,7 +66,7 @@ func (n *Node) mqttCalls() *backends.API {
 func (n *Node) chatCalls() *chat.Calls {
 	return &chat.Calls{
 		Keeper: n.keep, Table: n.fsm, Quorum: n.quorum, Access: n.policy.Guard, Seen: n.seen,
-		ExportMQTT: n.mqttCalls().ExportMQTT,
+		ExportMQTT: n.mqttCalls().ExportMQTT, Ops: n.ops.ForChat(),
 	}
 }
 

@@ -18,7 +18,7 @@ func (n *Node) newSessions() *session.Clients {
 		Self: n.id, Name: n.name, Idle: n.cfg.Idle, CloseWait: closeWait, Addrs: n.Addrs,
 		Table: n.fsm, Quorum: n.quorum, Lease: n.lease, Life: n.present.Load, Member: laterParts{n},
 		MaxPayload: n.cfg.MaxPayload,
-		Policy:     n.policy, Hooks: n.hooks, Backends: n.backends, Blocks: laterParts{n}, Accounts: n.accounts,
+		Policy:     n.policy, Hooks: n.hooks, Backends: n.backends, Accounts: n.accounts,
 		Router: n.router, Presence: n.presence, Keeper: n.keep, Seen: n.seen, Queues: n.stored,
 		Registrations: &n.metrics.registrations, Refusals: n.refusals,
 	})
@@ -36,14 +36,6 @@ func (p laterParts) Screens(s keep.Session, kind wire.Kind) bool {
 
 func (p laterParts) ReviewStop(ctx context.Context, stop *history.Op) *wire.Error {
 	return p.n.sessions.ReviewStop(ctx, stop)
-}
-
-func (p laterParts) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
-	return p.n.ops.SetBlocked(ctx, user, other, blocked)
-}
-
-func (p laterParts) Blocked(ctx context.Context, user wire.ClientID) ([]string, error) {
-	return p.n.ops.Blocked(ctx, user)
 }
 
 // The methods below serve parts that are made before the sessions.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/api/order"
+	"imroute/node/internal/seam"
 	"imroute/node/work"
 )
 
@@ -53,10 +53,10 @@ func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
 	case ctx.Err() != nil: // the session has ended
 		return
 	case f.Type == wire.TypeBlocked:
-		list, err = s.g.node.Blocked(ctx, user)
+		list, err = s.g.cfg.Blocked(ctx, user)
 	default:
 		stamp := wire.Stamp{Caller: wire.Sender(s.client, s.ID().Instance), Number: f.Order}
-		err = s.g.node.SetBlocked(order.With(ctx, stamp), user, f.To, f.Type == wire.TypeBlock)
+		err = s.g.cfg.SetBlocked(ctx, stamp, user, f.To, f.Type == wire.TypeBlock)
 	}
 	if err != nil {
 		why := wire.ErrorOf(err, wire.Unavailable)
@@ -69,4 +69,8 @@ func (s *Session) answerBlock(ctx context.Context, f *wire.Frame) {
 		list = list[n:]
 	}
 	s.Result(f.ID, wire.OK, "", "")
+}
+
+func (g *Gateway) setBlockedInBackend(ctx context.Context, _ wire.Stamp, user wire.ClientID, other string, blocked bool) error {
+	return seam.BlockerOf(g.cfg.Backend).SetBlocked(ctx, user, other, blocked)
 }

@@ -66,6 +66,10 @@ type Config struct {
 	// Overdue reports whether the node's lease is in danger, so that only a trickle of clients may log in.
 	// Nil: it never is.
 	Overdue func() bool
+	// SetBlocked carries out the frames block and unblock in the order of their stamps, and Blocked lists whom a
+	// user blocks. Both are set, or neither: then Backend does that, without the order.
+	SetBlocked func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error
+	Blocked    func(ctx context.Context, user wire.ClientID) ([]string, error)
 	// CutOff reports whether the node reaches no majority of the voters. It must not block. Nil: it reaches one.
 	CutOff func() bool
 	// MaxLag is how long goroutines may wait for a processor before clients are throttled. Default 1 s.

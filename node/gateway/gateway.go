@@ -104,6 +104,9 @@ func New(cfg Config) (*Gateway, error) {
 		g.refusals = refusal.NewBook(cfg.Logger, cfg.Trace)
 	}
 	g.gate = g.newGate()
+	if cfg.SetBlocked == nil {
+		g.cfg.SetBlocked, g.cfg.Blocked = g.setBlockedInBackend, seam.BlockerOf(cfg.Backend).Blocked
+	}
 	g.refusing.Store(uint32(wire.NoQuorum))
 	g.refusingChanged.Store(new(make(chan struct{})))
 	if l := cfg.Limits; l.File != "" || len(l.Tenants) > 0 || l.Limits != (Limits{}) {

@@ -11,13 +11,12 @@ import (
 	"imroute/raftfsm"
 )
 
-// Ban has the cluster agree on a ban. Each node then closes the sessions that it holds.
-func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
+func (o ordered) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
 		b.EndsUnix = o.now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
 	}
-	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.stampOf(ctx)})
+	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.stamp()})
 	if err != nil {
 		return admin.Ban{}, err
 	}
@@ -43,11 +42,11 @@ func (o *Ops) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, 
 	}
 }
 
-func (o *Ops) Unban(ctx context.Context, client wire.ClientID) error {
+func (o ordered) Unban(ctx context.Context, client wire.ClientID) error {
 	if err := o.Quorum.Refresh(ctx); err != nil {
 		return err
 	}
-	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.stampOf(ctx)}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindUnban, Ban: raftfsm.Ban{Client: client}, Stamp: o.stamp()}
 	switch b, ok := o.Table.Ban(client); {
 	case !ok:
 		if cmd.Stamp.Number != 0 { // the caller may have given up on a ban that is still on its way

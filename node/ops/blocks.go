@@ -12,9 +12,7 @@ import (
 
 // Blocks between users. Clients ask for them too, so errors are those of package wire.
 
-// SetBlocked makes a user block another one, or ends that. It returns once the change holds on
-// every node.
-func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
+func (o ordered) SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error {
 	if blocked && other == apiid.DefaultFrom {
 		return wire.Errorf(wire.BadRequest, "%q cannot be blocked: back ends send under that name", other)
 	}
@@ -28,15 +26,16 @@ func (o *Ops) SetBlocked(ctx context.Context, user wire.ClientID, other string, 
 	if blocked {
 		cmd.Kind = raftfsm.KindBlock
 	}
-	cmd.Stamp = o.stampOf(ctx)
+	cmd.Stamp = o.stamp()
 	return o.changeBlocks(ctx, cmd)
 }
 
-func (o *Ops) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
+func (o ordered) changeBlocks(ctx context.Context, cmd *raftfsm.Command) error {
 	if err := o.Table.Check(cmd); err != nil {
 		return wire.Errorf(wire.BadRequest, "%v", err)
 	}
 	r, err := o.proposeForCaller(ctx, cmd)
+	o.call.Found(r.Superseded)
 	if err != nil {
 		return wire.Errorf(wire.Timeout, "the change may have taken effect, and may be repeated: %v", err)
 	}
@@ -61,5 +60,5 @@ func (o *Ops) forgetBlocks(ctx context.Context, user wire.ClientID) error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	return o.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
+	return ordered{Ops: o}.changeBlocks(ctx, &raftfsm.Command{Kind: raftfsm.KindUnblock, Blocks: []raftfsm.BlockList{{User: user}}})
 }

@@ -10,8 +10,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/auth"
-	"imroute/node/internal/api/apiid"
-	"imroute/node/internal/seam/adminseam"
+	"imroute/node/internal/api/chat"
 	"imroute/raftfsm"
 )
 
@@ -50,62 +49,8 @@ func (o *Ops) Kick(ctx context.Context, client wire.ClientID, reason string) (ad
 }
 
 func (o *Ops) Send(ctx context.Context, m server.Message) (admin.SendResult, error) {
-	started := time.Now()
-	o.recent.sent.Add(1)
-	f := wire.Forward{
-		Tenant: m.To.Tenant, To: m.To.ID, From: m.From, Kind: m.Kind,
-		Counter: m.ID.Counter, Ack: m.Ack, Payload: m.Payload, Trace: m.Trace, Open: adminseam.IsOpen(ctx),
-		Terms: adminseam.TermsOf(ctx),
-	}
-	if m.From == "" {
-		f.From = apiid.DefaultFrom
-	} else if m.Kind == wire.ToOthers {
-		f.Epoch = wire.WholeSender
-	}
-	envelope := apiid.Envelope{Tenant: f.Tenant, From: f.From, Kind: f.Kind, To: f.To, Keep: m.Keep}
-	if f.Terms != nil && f.Terms.Exclusive { // the devices of a user compete for it
-		envelope.From = wire.ClientID{ID: f.From}.User()
-	}
-	f.Instance = envelope.Sender(m.ID.Instance)
-	id := envelope.Seen(m.ID)
-	end := make(outcome, 1)
-	if m.Keep {
-		o.Keeper.Send(o.Router.Follow(end, &f, true), &f, id, m.Refs, m.Timeout)
-	} else {
-		o.Router.Send(end, nil, &f, m.Timeout)
-	}
-	out := wire.Outcome{Code: wire.Accepted}
-	if m.Ack == wire.AckNone && !m.Keep {
-		select {
-		case out = <-end: // refused at once
-		default:
-		}
-	} else {
-		select {
-		case out = <-end:
-		case <-ctx.Done():
-			out.Code = wire.Unknown
-		}
-	}
-	o.noteRefused(&f, &out)
-	if m.Keep && (out.Code == wire.BadRequest || out.Code == wire.Refused) {
-		return admin.SendResult{}, wire.Errorf(out.Code, "%s", out.Text)
-	}
-	return admin.SendResult{
-		Result: out.Code.String(), Code: out.Code, Owner: out.Node, ID: m.ID.String(), SeenID: id.String(),
-		Count: out.Count, Missed: out.Missed.Count, MissedIDs: out.Missed.IDs, Text: out.Text, Seq: out.Seq, At: out.At,
-		RTTUS: uint32(time.Since(started).Microseconds()), Stream: out.Claim,
-	}, nil
-}
-
-// outcome takes the outcome of one message. Its capacity is 1.
-type outcome chan wire.Outcome
-
-func (c outcome) Ended(_ uint64, out wire.Outcome) {
-	select {
-	case c <- out:
-	default:
-	}
+	calls := chat.Calls{Keeper: o.Keeper, Ops: o.ForChat()}
+	return calls.SendMessage(ctx, chat.Message(m), false, nil)
 }
 
 func (o *Ops) ClientToken(_ context.Context, client wire.ClientID, ttl time.Duration, g auth.Lists) (admin.ClientToken, error) {

@@ -8,7 +8,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/access"
 	"imroute/node/internal/api/chat"
-	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
@@ -49,8 +48,7 @@ func (o *Ops) groupSettings(group wire.Topic) admin.GroupSettings {
 	return out
 }
 
-// SetGroup changes the settings of a group, and returns them once they hold on all nodes.
-func (o *Ops) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
+func (o ordered) SetGroup(ctx context.Context, group wire.Topic, change admin.GroupChange) (admin.GroupSettings, error) {
 	rule := raftfsm.GroupRule{Tenant: group.Tenant, Group: group.Name}
 	if change.Announcements != nil {
 		rule = withFlag(rule, raftfsm.GroupAnnouncements, *change.Announcements)
@@ -59,13 +57,11 @@ func (o *Ops) SetGroup(ctx context.Context, group wire.Topic, change admin.Group
 	return o.groupSettings(group), err
 }
 
-// SetMuted stops a user from sending to a group, or ends that. It returns like SetGroup.
-func (o *Ops) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
+func (o ordered) SetMuted(ctx context.Context, group wire.Topic, user string, muted bool) error {
 	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupMuted, muted))
 }
 
-// SetWriter lets a user send announcements to a group, or ends that. It returns like SetGroup.
-func (o *Ops) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
+func (o ordered) SetWriter(ctx context.Context, group wire.Topic, user string, writer bool) error {
 	return o.setGroupRule(ctx, withFlag(userRule(group, user), raftfsm.GroupWriter, writer))
 }
 
@@ -84,8 +80,7 @@ func (o *Ops) GroupDefaults(ctx context.Context) (admin.GroupDefaults, error) {
 	return out, nil
 }
 
-// SetGroupDefault sets the default of a tenant, or of admin.EveryTenant. It returns like SetGroup.
-func (o *Ops) SetGroupDefault(ctx context.Context, tenant, value string) error {
+func (o ordered) SetGroupDefault(ctx context.Context, tenant, value string) error {
 	return o.setGroupRule(ctx, withAccess(raftfsm.GroupRule{Tenant: tenant}, value))
 }
 
@@ -111,11 +106,11 @@ func withAccess(r raftfsm.GroupRule, value string) raftfsm.GroupRule {
 	return r
 }
 
-func (o *Ops) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
+func (o ordered) setGroupRule(ctx context.Context, rule raftfsm.GroupRule) error {
 	if err := o.needRevision(ctx, "private groups and mutes"); err != nil {
 		return err
 	}
-	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: o.stampOf(ctx)}
+	cmd := &raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: []raftfsm.GroupRule{rule}, Stamp: o.stamp()}
 	if _, err := o.propose(ctx, cmd); err != nil {
 		return err
 	}
@@ -155,10 +150,9 @@ func unfenced(err error) error {
 
 // removeMember stores the end of a persistent membership, and then takes the user's sessions out of
 // the group on all nodes. That goes on if the caller gives up.
-func (o *Ops) removeMember(ctx context.Context, group wire.Topic, leave history.Op) error {
-	call := order.Of(ctx)
+func (o ordered) removeMember(ctx context.Context, group wire.Topic, leave history.Op) error {
 	done, err := access.Remove(ctx, o.Access, func(ctx context.Context) error {
-		answer, err := chat.DoOnce(ctx, o.Keeper, call, leave)
+		answer, err := chat.DoOnce(ctx, o.Keeper, o.call, leave)
 		if err != nil {
 			return err
 		}

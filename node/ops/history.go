@@ -10,7 +10,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/api/chat"
-	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/raftfsm"
@@ -124,7 +123,7 @@ func (o *Ops) MarkRead(ctx context.Context, of admin.ConversationRef, seq uint64
 	return o.store(ctx, history.Op{Kind: history.Read, Tenant: of.Tenant, From: of.User, To: history.AddressOf(of.Kind, of.With), Seq: history.Seq(seq)})
 }
 
-func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, member bool) error {
+func (o ordered) SetMember(ctx context.Context, group wire.Topic, user string, member bool) error {
 	op := history.Op{Kind: history.Leave, Tenant: group.Tenant, From: user, To: history.Address{Kind: wire.ToGroup, Name: group.Name}}
 	if !member {
 		return o.removeMember(ctx, group, op)
@@ -138,7 +137,7 @@ func (o *Ops) SetMember(ctx context.Context, group wire.Topic, user string, memb
 	if len(r.Members) >= wire.MaxGroups && !slices.Contains(r.Members, group.Name) {
 		return tooManyGroups()
 	}
-	answer, err := chat.DoOnce(ctx, o.Keeper, order.Of(ctx), op)
+	answer, err := chat.DoOnce(ctx, o.Keeper, o.call, op)
 	if err != nil {
 		return err
 	}
@@ -175,7 +174,7 @@ func (o *Ops) lastingMembers(ctx context.Context, group wire.Topic, q admin.Grou
 // ForgetUser recalls the user's messages in groups, deletes the user's direct conversations, and
 // ends the lasting memberships, the user's blocks and stored sessions. It takes the user's name from
 // lists and marks, and the user's messages from all queues. A repeated call finds what is left.
-func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
+func (o ordered) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserForgotten, error) {
 	out := admin.UserForgotten{User: user.ID, Tenant: user.Tenant}
 	r, err := o.askHistory(ctx, history.WrittenQuery{Tenant: user.Tenant, User: user.ID})
 	if err != nil {
@@ -184,7 +183,7 @@ func (o *Ops) ForgetUser(ctx context.Context, user wire.ClientID) (admin.UserFor
 	if r.At == 0 { // nothing was ever stored, and an op would found the store
 		return o.forgetUser(ctx, user, r.Members)
 	}
-	deletion := chat.Deletion{Keeper: o.Keeper, Table: o.Table, Call: order.Of(ctx), Op: history.DeletionOfUser(user)}
+	deletion := chat.Deletion{Keeper: o.Keeper, Table: o.Table, Call: o.call, Op: history.DeletionOfUser(user)}
 	err = deletion.Run(ctx, func() (err error) {
 		out, err = o.forgetUser(ctx, user, r.Members)
 		return err

@@ -19,16 +19,6 @@ type viewReply struct {
 // incidentsWait is short, because a node that is gone must not hold up each look-up of an absent client.
 const incidentsWait = 500 * time.Millisecond
 
-// noteRefused reports a message of a back end if its outcome is a refusal.
-func (o *Ops) noteRefused(m *wire.Forward, out *wire.Outcome) {
-	if refusal.Is(out.Code) {
-		o.Gateway.Refusals().Report(refusal.Event{
-			What: refusal.Message, Client: wire.ClientID{Tenant: m.Tenant, ID: m.From}, Target: m.To,
-			Code: out.Code, Text: out.Text, Traced: true,
-		})
-	}
-}
-
 // remembered returns the last refusals of a client on this node, and the end of its last session.
 func (o *Ops) remembered(c wire.ClientID) []refusal.Record {
 	return o.Gateway.Refusals().Last(c)

@@ -10,7 +10,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/auth"
-	"imroute/node/internal/seam/adminseam"
 )
 
 // Handlers for back ends: messages, presence, groups, kicks, login tokens.
@@ -44,7 +43,7 @@ func ban(r *request, q *admin.BanRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.s.cfg.Backend.Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
+	return r.changes().Ban(r.ctx, id, time.Duration(q.TTLSeconds)*time.Second, q.Reason)
 }
 
 func unban(r *request) (any, error) {
@@ -53,7 +52,7 @@ func unban(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.s.cfg.Backend.Unban(r.ctx, id)
+	return done{}, r.changes().Unban(r.ctx, id)
 }
 
 func listBans(r *request) (any, error) {
@@ -171,13 +170,10 @@ func sendMessage(r *request, q *admin.SendRequest) (any, error) {
 	r.note("id", m.ID.String(), "bytes", len(m.Payload))
 	ctx, cancel := context.WithTimeout(r.Context(), m.Timeout+sendGrace)
 	defer cancel()
-	if q.Open {
-		ctx = adminseam.WithOpen(ctx)
+	if !m.Keep {
+		terms = nil
 	}
-	if m.Keep {
-		ctx = adminseam.WithTerms(ctx, terms)
-	}
-	res, err := r.s.cfg.Backend.Send(ctx, m)
+	res, err := r.send(ctx, m, q.Open, terms)
 	if err != nil {
 		return nil, err
 	}
@@ -248,7 +244,7 @@ func (r *request) sendOne(ctx context.Context, m Message, to wire.ClientID, unti
 	if m.Timeout = time.Until(until); m.Timeout > 0 {
 		m.To = to
 		m.Payload = append([]byte(nil), m.Payload...) // the backend keeps it
-		res, err := r.s.cfg.Backend.Send(ctx, m)
+		res, err := r.send(ctx, m, false, nil)
 		if err == nil {
 			return res
 		}

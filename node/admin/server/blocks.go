@@ -16,6 +16,6 @@ func setBlocked(blocked bool) handler {
 		if err != nil {
 			return nil, err
 		}
-		return done{}, r.s.more.SetBlocked(r.ctx, user, other.ID, blocked)
+		return done{}, r.changes().SetBlocked(r.ctx, user, other.ID, blocked)
 	})
 }

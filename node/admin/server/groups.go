@@ -9,7 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/internal/seam/adminseam"
+	"imroute/node/internal/api/chat"
 )
 
 func checkAccess(access string) error {
@@ -101,7 +101,7 @@ func setGroup(r *request, q *admin.GroupChange) (any, error) {
 	}
 	var settings admin.GroupSettings
 	if q.Access != "" || q.Announcements != nil {
-		settings, err = r.s.more.SetGroup(r.ctx, group, *q)
+		settings, err = r.changes().SetGroup(r.ctx, group, *q)
 	} else {
 		settings, err = r.s.more.Group(r.ctx, group)
 	}
@@ -112,7 +112,7 @@ func setGroup(r *request, q *admin.GroupChange) (any, error) {
 		tryRoom(r, group, &settings)
 		return settings, nil
 	}
-	if err := r.s.more.SetRoom(r.ctx, group, *q); err != nil {
+	if err := r.changes().SetRoom(r.ctx, group, *q); err != nil {
 		return nil, err
 	}
 	err = r.s.more.AddRoom(r.ctx, group, &settings)
@@ -125,17 +125,17 @@ func deleteGroup(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return done{}, r.s.more.DeleteGroup(r.ctx, group)
+	return done{}, r.changes().DeleteGroup(r.ctx, group)
 }
 
 // setListed turns a change of a group's muted users or writers into a handler.
-func setListed(set func(adminseam.Backend, context.Context, wire.Topic, string, bool) error, listed bool) handler {
+func setListed(set func(chat.Changes, context.Context, wire.Topic, string, bool) error, listed bool) handler {
 	return ofUser(func(r *request, user wire.ClientID) (any, error) {
 		group, err := r.group(user.Tenant)
 		if err != nil {
 			return nil, err
 		}
-		return done{}, set(r.s.more, r.ctx, group, user.ID, listed)
+		return done{}, set(r.changes(), r.ctx, group, user.ID, listed)
 	})
 }
 
@@ -157,5 +157,5 @@ func setGroupDefault(r *request, q *admin.GroupDefault) (any, error) {
 		return nil, err
 	}
 	r.note("access", q.Access)
-	return done{}, r.s.more.SetGroupDefault(r.ctx, *q.Tenant, q.Access)
+	return done{}, r.changes().SetGroupDefault(r.ctx, *q.Tenant, q.Access)
 }

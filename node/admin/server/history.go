@@ -86,10 +86,10 @@ func setMember(member bool) handler {
 		if err != nil {
 			return nil, err
 		}
-		return done{}, r.s.cfg.Backend.SetMember(r.ctx, group, user.ID, member)
+		return done{}, r.changes().SetMember(r.ctx, group, user.ID, member)
 	})
 }
 
 func forgetUser(r *request, user wire.ClientID) (any, error) {
-	return r.s.cfg.Backend.ForgetUser(r.ctx, user)
+	return r.changes().ForgetUser(r.ctx, user)
 }

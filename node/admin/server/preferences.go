@@ -22,7 +22,7 @@ func setPreferences(r *request, q *admin.PreferenceChange) (any, error) {
 			return nil, badRequest("%v", err)
 		}
 	}
-	return done{}, r.s.more.SetPreferences(r.ctx, of, *q)
+	return done{}, r.changes().SetPreferences(r.ctx, of, *q)
 }
 
 func unread(r *request, user wire.ClientID) (any, error) { return r.s.more.Unread(r.ctx, user) }

@@ -40,7 +40,7 @@ func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error)
 	}
 	switch {
 	case q.IfVersion == nil:
-		return done{}, r.s.more.Edit(r.ctx, m.of, m.seq, text)
+		return done{}, r.changes().Edit(r.ctx, m.of, m.seq, text)
 	case *q.IfVersion == 0:
 		return nil, badRequest(`field "if_version" is 0`).WithHint("give the version of the message as you have read it")
 	}
@@ -75,7 +75,7 @@ func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, er
 	if int64(p.Offset)+int64(len(p.Payload)) > int64(most) {
 		return nil, admin.Errorf(admin.StatusTooLarge, "a streamed message has at most %d bytes", most)
 	}
-	return done{}, r.s.more.Append(r.ctx, m.of, m.seq, p)
+	return done{}, r.changes().Append(r.ctx, m.of, m.seq, p)
 }
 
 func setReaction(set bool) handler {
@@ -83,7 +83,7 @@ func setReaction(set bool) handler {
 		if err := wire.CheckReactionKey(r.params["key"]); err != nil {
 			return nil, badRequest("path: %v", err)
 		}
-		return done{}, r.s.more.SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
+		return done{}, r.changes().SetReaction(r.ctx, m.of, m.seq, r.params["key"], set)
 	})
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/api/order"
 	"imroute/node/internal/base/budget"
 	"imroute/node/internal/base/fair"
 )
@@ -52,7 +53,8 @@ type request struct {
 	raw    []byte            // the body, once request.body has read it
 	w      http.ResponseWriter
 	who    caller
-	audit  []any // what the audit line says about the change
+	call   *order.Call // its place among the calls of its caller; nil: it has none
+	audit  []any       // what the audit line says about the change
 
 	bodyRoom, pageRoom budget.Share // see memory.go
 }

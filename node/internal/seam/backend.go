@@ -10,7 +10,6 @@ import (
 // Backend completes gateway.Backend. S is *gateway.Session.
 type Backend[S any] interface {
 	renewer[S]
-	blocker
 	advertiser
 }
 
@@ -24,8 +23,8 @@ type renewer[S any] interface {
 	Regranted(s S)
 }
 
-// blocker knows whom users block. Both methods may wait until ctx ends.
-type blocker interface {
+// Blocker knows whom users block. Both methods may wait until ctx ends.
+type Blocker interface {
 	SetBlocked(ctx context.Context, user wire.ClientID, other string, blocked bool) error
 	Blocked(ctx context.Context, user wire.ClientID) ([]string, error)
 }
@@ -40,14 +39,17 @@ func BackendOf[S any](released any) Backend[S] {
 	absent := plainBackend[S]{}
 	return struct {
 		renewer[S]
-		blocker
 		advertiser
 	}{
 		Or[renewer[S]](released, absent),
-		Or[blocker](released, absent),
 		Or[advertiser](released, absent),
 	}
 }
+
+// BlockerOf adapts a gateway.Backend. The node itself gives the gateway functions instead.
+func BlockerOf(released any) Blocker { return Or[Blocker](released, noBlocking{}) }
+
+type noBlocking struct{}
 
 // plainBackend has the defaults of Backend.
 type plainBackend[S any] struct{}
@@ -60,11 +62,11 @@ func (plainBackend[S]) Permit(context.Context, S) (*auth.Grants, error) {
 
 func (plainBackend[S]) Regranted(S) {}
 
-func (plainBackend[S]) SetBlocked(context.Context, wire.ClientID, string, bool) error {
+func (noBlocking) SetBlocked(context.Context, wire.ClientID, string, bool) error {
 	return errNoBlocking
 }
 
-func (plainBackend[S]) Blocked(context.Context, wire.ClientID) ([]string, error) {
+func (noBlocking) Blocked(context.Context, wire.ClientID) ([]string, error) {
 	return nil, errNoBlocking
 }
 

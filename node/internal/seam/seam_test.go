@@ -20,7 +20,7 @@ func TestForeignBackendKeepsWhatItHas(t *testing.T) {
 	if grants, err := b.Permit(t.Context(), 0); grants != nil || err != nil {
 		t.Errorf("a renewal gets %v, %v", grants, err)
 	}
-	if err := b.SetBlocked(t.Context(), wire.ClientID{ID: "ann"}, "bob", true); !errors.Is(err, errNoBlocking) {
+	if err := BlockerOf(nil).SetBlocked(t.Context(), wire.ClientID{ID: "ann"}, "bob", true); !errors.Is(err, errNoBlocking) {
 		t.Errorf("a block gets %v", err)
 	}
 }

@@ -45,7 +45,6 @@ type Config struct {
 	Policy   *access.Policy
 	Hooks    *hook.Hooks // has the queues in which frames wait for the policy
 	Backends *backend.Backends
-	Blocks   BlockLists
 	Accounts *accounts.Directory
 
 	Router   *route.Router

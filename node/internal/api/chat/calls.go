@@ -5,15 +5,18 @@ package chat
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/access"
 	"imroute/node/internal/api/order"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/lastseen"
 	"imroute/node/keep"
 	"imroute/node/quorum"
+	"imroute/node/route"
 	"imroute/raftfsm"
 )
 
@@ -26,6 +29,19 @@ type Calls struct {
 	Seen   *lastseen.Book // may be nil
 
 	ExportMQTT func(context.Context, wire.ClientID, Emit) error
+
+	Ops Ops
+
+	call *order.Call // of the request; see For
+}
+
+// Ops is what package ops contributes to Calls.
+type Ops struct {
+	Router   *route.Router
+	Refusals refusal.Recorder
+	Sent     *atomic.Uint64 // counts the messages of back ends
+	// Changes returns the older changes, in the order of a call. The call may be nil.
+	Changes func(*order.Call) OlderChanges
 }
 
 // storeWait is how long a change waits for a node that writes stored conversations.
@@ -52,7 +68,7 @@ func (a *Calls) do(ctx context.Context, op history.Op) (history.Answer, error) {
 	if err := a.needLevel(ctx, raftfsm.ChatFeatureLevel); err != nil {
 		return history.Answer{}, err
 	}
-	answer, err := DoOnce(ctx, a.Keeper, order.Of(ctx), op)
+	answer, err := DoOnce(ctx, a.Keeper, a.call, op)
 	if err != nil {
 		return answer, err
 	}

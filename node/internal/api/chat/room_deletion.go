@@ -9,7 +9,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/internal/access"
-	"imroute/node/internal/api/order"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/removed"
 	"imroute/node/internal/routing/everywhere"
@@ -23,7 +22,7 @@ func (a *Calls) DeleteGroup(ctx context.Context, group wire.Topic) error {
 		return err
 	}
 	op := history.RoomOp(history.MarkDeletion, group.Tenant, group.Name)
-	deletion := Deletion{Keeper: a.Keeper, Table: a.Table, Call: order.Of(ctx), Op: op}
+	deletion := Deletion{Keeper: a.Keeper, Table: a.Table, Call: a.call, Op: op}
 	_, err := access.Remove(ctx, a.Access, func(ctx context.Context) error {
 		return deletion.Run(ctx, func() error { return a.deleteGroup(ctx, group) })
 	})

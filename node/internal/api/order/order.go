@@ -1,10 +1,8 @@
-// Package order carries the stamp of a call from the door at which it arrives to the store or the routing
-// table, and reports back if it was superseded. It uses the context, because the interfaces in between are
-// released.
+// Package order describes a call that takes effect once, and in the order of its caller. The door at which the
+// call arrives passes it on to the store or the routing table, which report back if it was superseded.
 package order
 
 import (
-	"context"
 	"sync"
 
 	"imroute/mesh/wire"
@@ -18,20 +16,12 @@ type Call struct {
 	successor uint64
 }
 
-type callKey struct{}
-
-// With returns the context of a call with this stamp, which counts only if it has a number.
-func With(ctx context.Context, stamp wire.Stamp) context.Context {
+// New returns the call with this stamp, or nil if the stamp has no number.
+func New(stamp wire.Stamp) *Call {
 	if stamp.Number == 0 {
-		return ctx
+		return nil
 	}
-	return context.WithValue(ctx, callKey{}, &Call{stamp: stamp})
-}
-
-// Of is the reverse of With.
-func Of(ctx context.Context) *Call {
-	call, _ := ctx.Value(callKey{}).(*Call)
-	return call
+	return &Call{stamp: stamp}
 }
 
 // Stamp returns the call's stamp.

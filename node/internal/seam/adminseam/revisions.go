@@ -3,7 +3,6 @@ package adminseam
 import (
 	"context"
 
-	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -31,25 +30,4 @@ func (plain) Reactions(context.Context, admin.ConversationRef, uint64, admin.Rea
 
 func (plain) Append(context.Context, admin.ConversationRef, uint64, admin.Piece) error {
 	return errNoRevisions
-}
-
-type openKey struct{}
-
-// WithOpen marks the context of a Backend.Send whose message will grow. server.Message can get no new field.
-func WithOpen(ctx context.Context) context.Context { return context.WithValue(ctx, openKey{}, true) }
-
-// IsOpen is the reverse of WithOpen.
-func IsOpen(ctx context.Context) bool { return ctx.Value(openKey{}) != nil }
-
-type termsKey struct{}
-
-// WithTerms is WithOpen for the terms of a stored message.
-func WithTerms(ctx context.Context, t *wire.Terms) context.Context {
-	return context.WithValue(ctx, termsKey{}, t)
-}
-
-// TermsOf is the reverse of WithTerms. It may return nil.
-func TermsOf(ctx context.Context) *wire.Terms {
-	t, _ := ctx.Value(termsKey{}).(*wire.Terms)
-	return t
 }
