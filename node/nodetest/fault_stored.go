@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/admin"
 )
 
 // storedFaults are faults of nodes while messages are stored.
@@ -87,6 +88,7 @@ func killed(name string, nodes int) Fault {
 func farBehind(name string, starts int) Fault {
 	f := one(name, (*Cluster).reader, nil, fromEnd(func(n *Node, t testing.TB) {
 		n.Kill(t)
+		n.c.Others(n)[0].outgrowLog(t)
 		before := len(n.c.history.stored())
 		n.c.Await(t, "the log to be replaced", startWait, func(context.Context) error {
 			if k := len(n.c.history.stored()) - before; k < 700 { // several of them share an entry
@@ -111,6 +113,22 @@ func farBehind(name string, starts int) Fault {
 	}), nil)
 	f.Options.Args = []string{"--store-log", "32768"}
 	return f
+}
+
+// outgrowLog stores more than the log keeps for an absent node under farBehind. The messages compress
+// well, so the store stays small.
+func (n *Node) outgrowLog(t testing.TB) {
+	t.Helper()
+	m := admin.SendRequest{Kind: "user", To: "nobody", Keep: true, Payload: new(strings.Repeat("x", 100<<10))}
+	for range 20 {
+		n.c.Await(t, "a large message to be stored", recoverWait, func(ctx context.Context) error {
+			r, err := n.admin.Send(ctx, m)
+			if err == nil && r.Code != wire.Stored {
+				err = errors.New(r.Result)
+			}
+			return err
+		})
+	}
 }
 
 // storeDisk is the size of a disk on which messages can be stored.
