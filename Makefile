@@ -17,14 +17,14 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
+.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
 
 # Tests and the programs that they start are built like "make build", and share its cache. Their
 # seeds are fixed: see testdata/seed.
-test test-long release-check release-race race sim faults mutations: export GOFLAGS += -trimpath -ldflags=-w
+test test-long release-check release-race race sim faults combinations mutations: export GOFLAGS += -trimpath -ldflags=-w
 test test-long release-race race: export RAPID_SEED ?= 1
 
 # Most tests wait for clusters, so more packages run at once than there are cores. The longest begin
@@ -161,12 +161,16 @@ crowd: build ## run 100,000 chat clients on this machine and kill a node, for do
 	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
 faults: export GOFLAGS += -tags=pebblegozstd
-faults: ## run all faults on real processes, and the test of a split LAN; about an hour
+faults: combinations ## run the combinations, all faults on real processes, and the test of a split LAN; about an hour
 	IMROUTE_FAULTS=1 $(GO) test -count=1 -run TestOverloadPasses -v ./node/nodetest
 	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
 
+combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
+	CGO_ENABLED=0 IMROUTE_SIM_SEEDS=$(or $(IMROUTE_SIM_SEEDS),200) IMROUTE_SEED=$(or $(IMROUTE_SEED),random) \
+		$(GO) test -count=1 -timeout 0 -run TestCombinations -v ./node/nodetest
+
 sim: export CGO_ENABLED = 0
-sim: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
+sim combinations: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
 sim: export IMROUTE_SIM_MINUTES ?= $(if $(IMROUTE_SIM_SEEDS)$(IMROUTE_SIM_SEED),,5)
 sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
 	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
