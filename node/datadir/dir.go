@@ -43,8 +43,8 @@ type Dir struct {
 	boot    wire.Boot // guarded by mu
 	version int       // guarded by mu: as in node.json
 
-	protected map[string][]byte // guarded by mu: see Protect
-	sameLock  atomic.Bool       // see SameLock
+	protected *contents   // guarded by mu: see Protect; a pointer keeps Dir comparable
+	sameLock  atomic.Bool // see SameLock
 }
 
 // Open opens the folder at path, or creates it (0700) with a new, random node id. It holds the
@@ -64,7 +64,7 @@ func Open(path string) (_ *Dir, err error) {
 	if err := mkdirAll(path); err != nil {
 		return nil, fmt.Errorf("create the data folder %s: %w", path, err)
 	}
-	d := &Dir{path: path}
+	d := &Dir{path: path, protected: &contents{of: map[string][]byte{}}}
 	if d.lock, err = acquire(filepath.Join(path, lockFile)); err != nil {
 		return nil, err
 	}

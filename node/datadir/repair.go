@@ -7,26 +7,28 @@ import (
 	"path/filepath"
 )
 
+// contents has what each protected file should hold, by its name.
+type contents struct{ of map[string][]byte }
+
 // Protect keeps the content of the JSON files and of these secrets in memory, for Repair. Call it
 // once they are known to be sound. Later writes keep that content up to date.
 func (d *Dir) Protect(secrets ...Secret) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.protected = map[string][]byte{}
 	for _, s := range append([]Secret{nodeFile, bootFile, membersFile, recoveredFile, leavingFile}, secrets...) {
 		b, err := os.ReadFile(d.SecretPath(s))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
-		d.protected[filepath.FromSlash(string(s))] = b
+		d.protected.of[filepath.FromSlash(string(s))] = b
 	}
 	return nil
 }
 
 // rememberLocked notes the new content of a file, if that is protected; nil: it has none.
 func (d *Dir) rememberLocked(name string, content []byte) {
-	if _, ok := d.protected[name]; ok {
-		d.protected[name] = bytes.Clone(content)
+	if _, ok := d.protected.of[name]; ok {
+		d.protected.of[name] = bytes.Clone(content)
 	}
 }
 
@@ -35,7 +37,7 @@ func (d *Dir) rememberLocked(name string, content []byte) {
 func (d *Dir) Repair(accepted func(Secret, []byte) bool) (repaired []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for name, want := range d.protected {
+	for name, want := range d.protected.of {
 		path := filepath.Join(d.path, name)
 		found, err := os.ReadFile(path)
 		if want == nil || err == nil && (bytes.Equal(found, want) || accepted(Secret(filepath.ToSlash(name)), found)) {

@@ -261,6 +261,22 @@ func TestRecoverWithoutState(t *testing.T) {
 	}
 }
 
+// A member that refills may have heard of a term before its first entry.
+func TestRecoverWritesNoEmptySnapshot(t *testing.T) {
+	cfg := recoverConfig(1, t.TempDir())
+	b, err := openBolt(cfg.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(b.Set([]byte(keyTerm), sealValue(keyTerm, []byte{7: 5})), b.Close()); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Recover(cfg, []Member{{1, true}}, nil)
+	if snapshots, _ := os.ReadDir(filepath.Join(cfg.Dir, snapDir)); !errors.Is(err, ErrDamaged) || len(snapshots) > 0 {
+		t.Errorf("%v, with the snapshots %v", err, snapshots)
+	}
+}
+
 func TestRecoverRefuses(t *testing.T) {
 	dir, _ := history(t)
 	for want, members := range map[string][]Member{
