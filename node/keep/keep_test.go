@@ -31,6 +31,7 @@ type openHome struct {
 }
 
 func (openHome) Exists() bool               { return true }
+func (openHome) OnNodes() bool              { return true }
 func (openHome) Mismatch() *wire.Error      { return nil }
 func (h openHome) Storage() history.Storage { return h.storage }
 

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -40,24 +41,32 @@ func TestLongTransactionSlowsNothing(t *testing.T) {
 	}
 }
 
-// TestCounterIsReplaced: a role that may not do that stores messages too, and both functions count the same.
+// TestCounterIsReplaced: a role that may not do that stores messages too, and all functions count the same.
 func TestCounterIsReplaced(t *testing.T) {
 	r := newRig(t)
 	const replaced = "select count(*) from pg_proc where proname = 'count_usage' and prosrc like '%ctid%'"
 	r.server.Exec("create or replace function imroute.count_usage() returns trigger language plpgsql as $$"+firstCounter+"$$",
 		"create role guest login; grant usage on schema imroute to guest; grant all on all tables in schema imroute to guest")
+	count := func(name string) {
+		to := group(name)
+		r.apply(r.message("ann", to), r.message("ann", to), r.message("ann", to))
+		r.apply(history.Op{Kind: history.Recall, From: "ann", To: to, Seq: 3}, history.Op{Kind: history.Forget, From: "-", To: to, Seq: 1})
+		got := r.server.Value("select bytes || ' ' || messages from imroute.usage")
+		if want := r.server.Value("select sum(size) || ' ' || count(*) from imroute.change where kind = 1"); got != want {
+			t.Errorf("%s has counted %s, want %s", name, got, want)
+		}
+	}
 	for want, role := range []string{"guest", "imroute"} {
 		r.open(r.server.URL(role))
-		r.apply(r.message("ann", group(role)), r.message("ann", group(role)), r.message("ann", group(role)))
-		r.apply(history.Op{Kind: history.Recall, From: "ann", To: group(role), Seq: 3}, history.Op{Kind: history.Forget, From: "-", To: group(role), Seq: 1})
+		count(role)
 		if got := r.number(replaced); got != want || r.Trouble() != nil {
 			t.Errorf("%s has replaced %d functions: %v", role, got, r.Trouble())
 		}
-		const counted, stored = "select bytes || ' ' || messages from imroute.usage", "select sum(size) || ' ' || count(*) from imroute.change where kind = 1"
-		if got, want := r.server.Value(counted), r.server.Value(stored); got != want {
-			t.Errorf("%s has counted %s, want %s", role, got, want)
-		}
 	}
+	sample, err := os.ReadFile("../../../../testdata/formats/8/counter/function.sql")
+	r.must(err)
+	r.server.Exec(string(sample))
+	count("frozen")
 }
 
 // BenchmarkLongTransaction compares the time of a stored message after 200,000 commits during a dump with the
