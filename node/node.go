@@ -170,16 +170,18 @@ func New(cfg Config, log *slog.Logger) (*Node, error) {
 // Ready. After an error nothing runs any more.
 func (n *Node) Open(ctx context.Context) (err error) {
 	n.ctx, n.stop = context.WithCancelCause(context.Background())
+	lastRun := walltime.LastRun(n.cfg.Data) // before this run writes
 	defer func() {
 		if err != nil {
 			n.shutdown(err)
+			walltime.NoteRun(n.cfg.Data, lastRun) // the next attempt must not trust a clock that is behind either
 		}
 	}()
-	lastRun := walltime.LastRun(n.cfg.Data) // before this run writes
 	// The lock of the data folder comes first: it proves that no other process is this node.
 	if n.dir, err = datadir.Open(n.cfg.Data); err != nil {
 		return err
 	}
+	walltime.NoteRun(n.cfg.Data, lastRun)
 	if err := n.dir.CheckCopy(); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func newNodeDemoteCmd(a *kit.App) *cobra.Command {
 		return c.Demote(ctx, ref)
 	}
 	c := newRoleCmd(a, "demote NODE", "Take away a node's vote", "let %s give up its vote?", "%s is a non-voter\n", demote)
-	c.Flags().BoolVar(&force, "force", false, "take the vote even if the node cannot be spared")
+	c.Flags().BoolVar(&force, "force", false, "take the vote even if the node cannot be spared; a vote that routing needs goes only later")
 	return c
 }
 

@@ -125,7 +125,7 @@ A node that is restarted meanwhile continues to leave. "imctl node drain NODE --
 		},
 	}
 	c.Flags().BoolVar(&noWait, "no-wait", false, "return as soon as the node has begun to leave")
-	c.Flags().BoolVar(&force, "force", false, "leave even if the node cannot be spared, which may stop the store")
+	c.Flags().BoolVar(&force, "force", false, "leave even if the node cannot be spared, which may stop the store; a vote that routing needs goes only later")
 	return c
 }
 

@@ -10,7 +10,7 @@ import (
 // runFile is the file of a data folder that a node rewrites every second, and when it stops.
 const runFile = "lock"
 
-// NoteRun must follow each such write while the node runs. It dates the file by the cluster's time if the
+// NoteRun must follow each such write but that of an orderly stop. It dates the file by the cluster's time if the
 // machine's clock is behind, so that a second power cut finds the same evidence as the first.
 func NoteRun(dir string, now time.Time) {
 	if now.Round(0).Sub(time.Now()) > tolerance {
