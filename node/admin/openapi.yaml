@@ -3873,7 +3873,7 @@ components:
           minimum: 0
           type: integer
         full:
-          description: the node has no room, so no message is stored
+          description: the node has no room; the store may continue on the other copies
           type: boolean
         lag:
           description: changes that the copy does not have yet

@@ -25,7 +25,7 @@ type StoreNode struct {
 	FsyncP99US uint32 `json:"fsync_p99_us"`   // of the log of the copy
 	// messages of the node's clients that are being stored
 	Waiting uint32 `json:"waiting"`
-	Full    bool   `json:"full"`            // the node has no room, so no message is stored
+	Full    bool   `json:"full"`            // the node has no room; the store may continue on the other copies
 	Error   string `json:"error,omitempty"` // why the node did not answer
 	// only while the node receives a whole copy
 	Transfer *StoreTransfer `json:"transfer,omitzero"`

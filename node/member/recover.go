@@ -102,6 +102,10 @@ func Recover(cfg RecoverConfig) (plan RecoverPlan, err error) {
 	table := raftfsm.NewFSM(raftfsm.FSMConfig{Logger: log, Fatal: func(error) {}}) // the store returns its error
 	var recovered datadir.Recovered
 	_, err = store.Recover(store.Config{Dir: dir.RaftDir(), RequireState: true, Local: dir.ID(), FSM: table, Logger: log}, members, func(found store.Found) error {
+		if found.Refilling { // its table may lack bans and revocations that the node had acknowledged
+			return fmt.Errorf("this node moved its damaged routing log to %s.damaged, and has only a part of the new one, so its table is out of date; "+
+				"recover the other nodes without it. If none is left, see 'Save the last copy' in the manual", dir.RaftDir())
+		}
 		if plan, err = makePlan(cfg, dir, table, found, members); err != nil {
 			return err
 		}

@@ -196,7 +196,7 @@ func (o *Ops) checkNodes(f *findings, st *admin.ClusterStatus, quorum bool) {
 			f.add(admin.HealthDegraded, "new voters still fetch the key of the cluster's CA; that takes a second")
 		} else {
 			f.add(admin.HealthDegraded, "no voter that is up has the key of the cluster's CA, so no node can join: start the voters that are down. "+
-				"If they are lost for good, restore a backup into a new cluster")
+				"If they are lost for good, remove them and run `imctl cluster rotate ca`")
 		}
 	} else if surplus == 0 && st.Voters > 2 {
 		f.add(admin.HealthDegraded, "no further voter may fail: %d of %d are up, %d are needed. "+

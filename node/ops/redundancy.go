@@ -159,10 +159,10 @@ func (s *survey) storeFault(id wire.NodeID) string {
 	switch c := s.copyOf(id); {
 	case c.Err != nil:
 		return "it does not answer"
+	case c.Problem != "": // first, because a copy that is closed for its disk is also Damaged
+		return c.Problem
 	case c.Damaged:
 		return "its copy of the store is damaged"
-	case c.Problem != "":
-		return c.Problem
 	case !c.Copy:
 		return "it has not opened the store"
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -68,7 +69,12 @@ func Recover(cfg Config, members []Member, before func(Found) error) (found Foun
 	if before == nil {
 		before = func(Found) error { return nil }
 	}
-	if !s.hadState {
+	// Unlike hadState, this does not count the vote that beginEmpty has noted.
+	hasState, err := apart(s, func() (bool, error) { return raft.HasExistingState(s.disk, s.stable, s.snaps) })
+	if err = cmp.Or(s.fail.hasFailed(), err); err != nil {
+		return found, err
+	}
+	if !hasState {
 		if err := before(found); err != nil {
 			return found, err
 		}

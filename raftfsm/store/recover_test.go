@@ -261,6 +261,18 @@ func TestRecoverWithoutState(t *testing.T) {
 	}
 }
 
+func TestRecoverWithoutStateCanBeRepeated(t *testing.T) {
+	cfg := recoverConfig(1, t.TempDir())
+	cfg.RequireState = false
+	two := []Member{{1, true}, {2, true}}
+	for i, members := range [][]Member{two, two, {{1, true}}} {
+		if _, err := Recover(cfg, members, nil); err != nil {
+			t.Fatalf("recovery %d: %v", i+1, err)
+		}
+	}
+	waitLeads(t, open(t, newHub(), 1, cfg.Dir))
+}
+
 // A member that refills may have heard of a term before its first entry.
 func TestRecoverWritesNoEmptySnapshot(t *testing.T) {
 	cfg := recoverConfig(1, t.TempDir())

@@ -26,7 +26,9 @@ import (
 const (
 	asidePrefix    = "damaged-"
 	salvagedPrefix = "salvaged-" // of files that a recovery could not use; only an operator deletes them
-	// asideLasts is how long they stay beside a sound copy. They have texts that users delete.
+	// keptPrefix marks a whole copy among those. It may be the last one, so a later recovery can take it back.
+	keptPrefix = salvagedPrefix + asidePrefix
+	// asideLasts is how long the files of setAside stay beside a sound copy. They have texts that users delete.
 	asideLasts = 24 * time.Hour
 )
 
@@ -98,12 +100,32 @@ func moveParts(from, to string, parts ...string) error {
 	return nil
 }
 
-// listAside returns the folders that setAside has made, the oldest first.
-func listAside(dir string) []string {
+// keepAside keeps the folders that setAside has made from tidyAside. The majority that had their
+// messages may be lost.
+func keepAside(dir string) error {
+	for _, folder := range listAside(dir, asidePrefix) {
+		if err := os.Rename(folder, filepath.Join(dir, salvagedPrefix+filepath.Base(folder))); err != nil {
+			return err
+		}
+		if err := syncFolder(vfs.Default, dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hasDamagedSegment tells whether store.Recover has kept a damaged segment in the log of a copy.
+func hasDamagedSegment(dir string) bool {
+	entries, _ := os.ReadDir(filepath.Join(dir, logDir)) // a copy may lack its log
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".damaged") })
+}
+
+// listAside returns the folders with this prefix, the oldest first.
+func listAside(dir, prefix string) []string {
 	entries, _ := os.ReadDir(dir) // a node without a copy has no folder
 	changed := map[string]time.Time{}
 	for _, e := range entries {
-		if !strings.HasPrefix(e.Name(), asidePrefix) {
+		if !strings.HasPrefix(e.Name(), prefix) {
 			continue
 		}
 		if info, err := e.Info(); err == nil {
@@ -113,11 +135,16 @@ func listAside(dir string) []string {
 	return slices.SortedFunc(maps.Keys(changed), func(a, b string) int { return changed[a].Compare(changed[b]) })
 }
 
-// tidyAside deletes them after asideLasts, or when the disk is short of space. That needs a majority
-// of sound copies, as setting them aside did.
+// noteAside sets Status.Replaced, which keeps the nodes from founding an empty store.
+func (h *home) noteAside() {
+	h.replaced.Store(len(listAside(h.Dir, asidePrefix))+len(listAside(h.Dir, keptPrefix)) > 0)
+}
+
+// tidyAside deletes the folders of setAside after asideLasts, or when the disk is short of space. That
+// needs a majority of sound copies, as setting them aside did. It deletes nothing that a recovery has kept.
 func (h *home) tidyAside(ctx context.Context) {
-	folders := listAside(h.Dir)
-	h.replaced.Store(len(folders) > 0)
+	h.noteAside()
+	folders := slices.DeleteFunc(listAside(h.Dir, asidePrefix), hasDamagedSegment)
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
 	if len(folders) == 0 || clock.Now()-h.soundSince < asideLasts && h.HasRoom(0) {
 		return

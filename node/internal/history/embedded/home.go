@@ -141,6 +141,7 @@ func (h *home) open(founders []wire.NodeID) error {
 	}
 	c.now = h.Now
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
+	h.noteAside()                      // before lost can see an empty copy
 	h.election.Store(c.Store)
 	h.copy.Store(&member{c})
 	h.Log.Info("this node has a copy of the stored conversations", "founded", founders != nil)

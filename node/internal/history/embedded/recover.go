@@ -19,9 +19,13 @@ var errIncomplete = errors.New("this node's copy is empty: use the folder of ano
 // was lost for good. See store.Recover. Raft needs only Local and Logger.
 //
 // Beside other voters, a damaged copy is set aside, and the member refills from them. The only voter
-// continues with what it can read, also of a copy that it had set aside and not replaced yet.
+// continues with what it can read, also of a copy that it had set aside and not replaced yet. Only
+// an operator deletes what is set aside, before or by a recovery: the others may have no copy.
 func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 	cfg.Raft.Fatal = func(error) {} // failures are returned
+	if err := keepAside(cfg.Dir); err != nil {
+		return err
+	}
 	alone, log := len(voters) == 1, cmp.Or(cfg.Raft.Logger, slog.Default())
 	err := salvage(cfg, voters, alone)
 	if alone && errors.Is(err, errIncomplete) {
@@ -31,13 +35,15 @@ func Recover(cfg GroupConfig, voters []wire.NodeID) error {
 		err = salvage(cfg, voters, false)
 	}
 	switch {
+	case errors.Is(err, errIncomplete) && hasDamagedSegment(cfg.Dir):
+		_, err = moveAside(cfg.Dir, keptPrefix, logDir, stateDir)
 	case errors.Is(err, errIncomplete):
 		err = os.RemoveAll(filepath.Join(cfg.Dir, logDir)) // it has no entry
 	case isDamage(err) && alone:
 		return fmt.Errorf("%w. To continue without any stored message, move %s aside, and recover again", err, cfg.Dir)
 	case isDamage(err):
 		log.Warn("the damaged copy of the stored conversations is set aside; the other nodes must have a sound one", "err", err)
-		_, err = moveAside(cfg.Dir, asidePrefix, logDir, stateDir)
+		_, err = moveAside(cfg.Dir, keptPrefix, logDir, stateDir)
 	default:
 		return err
 	}
@@ -72,21 +78,25 @@ func salvage(cfg GroupConfig, voters []wire.NodeID, whole bool) error {
 }
 
 // takeBack replaces a copy that is being refilled by the one that was set aside last, if that can be
-// salvaged. Otherwise it keeps those files from tidyAside.
+// salvaged.
 func takeBack(cfg GroupConfig, voters []wire.NodeID) error {
-	folders := listAside(cfg.Dir)
+	folders := listAside(cfg.Dir, keptPrefix)
 	if len(folders) == 0 {
 		return nil
 	}
 	old := cfg
 	old.Dir = folders[len(folders)-1]
 	if salvage(old, voters, false) != nil {
-		return os.Rename(old.Dir, filepath.Join(cfg.Dir, salvagedPrefix+filepath.Base(old.Dir)))
+		return nil // the files stay for the operator
 	}
 	if _, err := moveAside(cfg.Dir, salvagedPrefix, logDir, stateDir); err != nil {
 		return err
 	}
-	return moveParts(old.Dir, cfg.Dir, stateDir, logDir) // after an interruption, the state alone is enough
+	err := moveParts(old.Dir, cfg.Dir, stateDir, logDir) // after an interruption, the state alone is enough
+	if err == nil {
+		_ = os.Remove(old.Dir) // only if salvage has set nothing aside there
+	}
+	return err
 }
 
 // recoverCopy is store.Recover for a copy. The only voter continues without its log if that is damaged
