@@ -125,7 +125,7 @@ func (m *machine) prepareIncoming(o offer) (has []uint64, err error) {
 	if err := m.checkSpaceFor(size - received); err != nil {
 		return nil, err
 	}
-	m.Log.Info("receiving the stored conversations from another member", "bytes", size, "present", received)
+	m.Log.Info("receiving the stored conversations from another member", "detail", fmt.Sprintf("%d of %d bytes are present", received, size))
 	// The former offer must describe the files until the others are gone.
 	if err := syncFolder(m.FS, dir); err != nil {
 		return nil, err
