@@ -12,3 +12,10 @@ func (d *Dir) Birth() time.Time {
 	}
 	return time.Unix(0, created(d.lock))
 }
+
+// Moved reports whether the folder's files were copied here after a process last opened them.
+func (d *Dir) Moved() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.moved
+}

@@ -198,8 +198,8 @@ func TestCopiedFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{path, moved} {
-		if err := mustOpen(t, path).CheckCopy(); err != nil {
-			t.Error(err)
+		if d := mustOpen(t, path); d.CheckCopy() != nil || d.Moved() != (path == moved) {
+			t.Errorf("%s: %v; moved: %t", path, d.CheckCopy(), d.Moved())
 		}
 	}
 	for range 2 { // opening the copy does not make it an original

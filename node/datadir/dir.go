@@ -38,6 +38,7 @@ type Dir struct {
 	mu      sync.Mutex
 	lock    *os.File  // guarded by mu: nil after Close
 	copied  bool      // guarded by mu: see ErrCopied
+	moved   bool      // guarded by mu: see Moved
 	begun   bool      // guarded by mu: the folder is whole, and the lock file says that it is in use
 	marked  uint64    // guarded by mu: see Tick
 	boot    wire.Boot // guarded by mu
@@ -124,7 +125,8 @@ func (d *Dir) begin(was note) error {
 		d.marked = marks[len(marks)-1]
 	}
 	now := created(d.lock)
-	copiedInUse := was.pid != 0 && was.created != 0 && now != 0 && was.created != now
+	d.moved = was.created != 0 && now != 0 && was.created != now
+	copiedInUse := was.pid != 0 && d.moved
 	overwritten := was.mark != 0 && d.marked > was.mark+1 && d.hasSecondMark(marks)
 	if d.copied = copiedInUse || overwritten; d.copied {
 		return nil

@@ -27,6 +27,7 @@ type Folder interface {
 	Secret(datadir.Secret) ([]byte, error)
 	SetSecret(datadir.Secret, []byte) error
 	Birth() time.Time
+	Moved() bool
 }
 
 // record is the content of recordFile. Times are seconds since 1970.
@@ -34,8 +35,8 @@ type record struct {
 	Origin origin `json:"origin"`
 	// Since is when the folder first ran with this origin; 0: it has not been ready yet.
 	Since int64 `json:"since"`
-	// Adopts says that the folder comes from a release without a record. The backups between its birth and
-	// Since are then its cluster's.
+	// Adopts says that the folder comes from a release without a record, and has run since its birth. The backups
+	// between that and Since are then its cluster's.
 	Adopts bool    `json:"adopts,omitempty"`
 	Made   []int64 `json:"made,omitempty"`   // sorted; also those that were only begun
 	Stored int64   `json:"stored,omitempty"` // the newest of them that was seen in this node's place
@@ -59,7 +60,7 @@ func loadRecord(folder Folder, recovery uint16) record {
 		slices.Sort(r.Made)
 		return r
 	}
-	return record{Origin: now, Adopts: errors.Is(err, datadir.ErrMissing) && recovery == 0}
+	return record{Origin: now, Adopts: errors.Is(err, datadir.ErrMissing) && recovery == 0 && !folder.Moved()}
 }
 
 func (r *record) has(t int64) bool {

@@ -14,9 +14,11 @@ import (
 type folder struct {
 	record []byte
 	birth  time.Time
+	moved  bool
 }
 
 func (f *folder) Birth() time.Time { return f.birth }
+func (f *folder) Moved() bool      { return f.moved }
 
 func (f *folder) Secret(datadir.Secret) ([]byte, error) {
 	if f.record == nil {
@@ -51,6 +53,7 @@ func TestCopyDeletesNoBackupOfTheOriginal(t *testing.T) {
 	for name, change := range map[string]func(*cluster){
 		"copied":            func(c *cluster) { c.dirs[1].birth = time.Now() },
 		"copied from 0.5.0": func(c *cluster) { c.dirs[1] = folder{birth: time.Now()} },
+		"copied long ago":   func(c *cluster) { c.dirs[1] = folder{birth: c.dirs[1].birth, moved: true} },
 		"recovered clone":   func(c *cluster) { c.change = func(cfg *Config) { cfg.Recovery = 1 } },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -159,7 +162,7 @@ func TestHintsOfBackupsThatEnd(t *testing.T) {
 // TestRecordIsFrozen: data folders have such files.
 func TestRecordIsFrozen(t *testing.T) {
 	const sample = `{"origin":{"birth":100,"recovery":2},"since":200,"adopts":true,"made":[300,400],"stored":400}`
-	r := loadRecord(&folder{[]byte(sample), time.Unix(100, 0)}, 2)
+	r := loadRecord(&folder{record: []byte(sample), birth: time.Unix(100, 0)}, 2)
 	if r.Since != 200 || !r.Adopts || !slices.Equal(r.Made, []int64{300, 400}) || r.Stored != 400 {
 		t.Errorf("read as %+v", r)
 	}
