@@ -65,6 +65,15 @@ func (k *Keeper) InheritsRules(ctx context.Context) (bool, error) {
 	return head.Inherited || head.Cluster != 0 && head.Cluster != k.cfg.Table.ClusterID(), err
 }
 
+// GroupsBegunSince returns the groups of which a database has nothing older than a time.
+func (k *Keeper) GroupsBegunSince(ctx context.Context, since time.Time) ([]wire.Topic, error) {
+	c := k.home.Storage()
+	if c == nil {
+		return nil, wire.Errorf(wire.Unavailable, "this node has no connection to the database yet: its log says why")
+	}
+	return c.GroupsBegunSince(ctx, since)
+}
+
 // recordRules brings the record up to date. c may be nil.
 func (w *writer) recordRules(c history.Storage) error {
 	k, r := w.k, &w.recording

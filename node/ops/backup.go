@@ -40,7 +40,7 @@ type backupHead struct {
 	Blocks     []raftfsm.BlockList `cbor:"9,keyasint,omitempty"`  // from raftfsm.RevisionFeatureLevel on
 	GroupRules []raftfsm.GroupRule `cbor:"10,keyasint,omitempty"` // likewise
 
-	MadeUnix int64 `cbor:"11,keyasint,omitempty"` // only describes the backup; earlier releases ignore it
+	MadeUnix int64 `cbor:"11,keyasint,omitempty"` // 0 up to release 0.4.0, which ignores it
 }
 
 // lacksMessages reports whether the cluster had stored conversations that are not in its backup. They are in a

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"imroute/node/member"
+	"imroute/raftfsm"
 )
 
 // BackupInfo describes a backup.
@@ -40,6 +41,12 @@ func (b BackupInfo) Lack() string {
 			"After a restore, the nodes need --store to find them"
 	}
 	return "the stored conversations are not in this file, because a node with a mistaken --store made it: use another backup"
+}
+
+// ClosesNewerRooms reports whether a restore makes the rooms private that are newer than the backup. Nodes of
+// release 0.5.0 record no rules for groups in their database, and only a higher feature level rules them out.
+func (b BackupInfo) ClosesNewerRooms() bool {
+	return b.Database && b.FeatureLevel < raftfsm.ClockFeatureLevel && !b.Made.IsZero()
 }
 
 func (h *backupHead) info() BackupInfo {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -62,7 +63,43 @@ func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, 
 		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
 			WithHint("run the command again, with --replace")
 	}
+	if err := o.closeNewerGroups(ctx, h); err != nil {
+		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private rooms that are newer than it may be open: %v", err).
+			WithHint("run the command again, with --replace")
+	}
 	return o.fenceRestore(ctx)
+}
+
+// namesPerLine is how many groups one line of the log names.
+const namesPerLine = 100
+
+// closeNewerGroups makes the groups private whose access nobody knows. They are in the database and newer than a
+// backup whose cluster may have recorded no rules there. It follows restoreTable.
+func (o *Ops) closeNewerGroups(ctx context.Context, h *backupHead) error {
+	if !h.info().ClosesNewerRooms() || !o.Keeper.InDatabase() || h.Cluster == o.Table.ClusterID() {
+		return nil
+	}
+	groups, err := o.Keeper.GroupsBegunSince(ctx, time.Unix(h.MadeUnix, 0))
+	if err != nil {
+		return err
+	}
+	table := o.Table.GroupRules()
+	var closed []raftfsm.GroupRule
+	for _, g := range groups {
+		known := table.Flags(g.Tenant, g.Name, "")&raftfsm.GroupAccess != 0
+		if !known && !table.Private(g.Tenant, g.Name) {
+			closed = append(closed, raftfsm.GroupRule{Tenant: g.Tenant, Group: g.Name, Flags: raftfsm.GroupPrivate})
+		}
+	}
+	for part := range slices.Chunk(closed, namesPerLine) { // first, because a repetition does not name them again
+		var names []string
+		for _, r := range part {
+			names = append(names, r.Tenant+":"+r.Group)
+		}
+		o.Log.Warn("making rooms private that are newer than the backup, because their access is unknown", "names", names,
+			"hint", "open those that were open: imctl group set GROUP --tenant TENANT --access open")
+	}
+	return o.proposeGroupRules(ctx, closed...)
 }
 
 // closeGroups returns once the groups that are private in a backup are private on all nodes.

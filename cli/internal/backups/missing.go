@@ -17,7 +17,14 @@ func Missing(b ops.BackupInfo) string {
 		return "what was changed " + since + " is missing, such as newer bans, blocks, mutes, private groups, " +
 			"removals of members and revocations of API keys" + redo
 	}
-	return "what was changed " + since + " is missing, such as newer bans, blocks and revocations of API keys" + redo +
-		". Newer settings of groups come from the database, unless the former cluster ran release 0.5.0 or was not upgraded. " +
-		"In that case, rooms that were made private since are open: close them before you let clients in"
+	missing := "what was changed " + since + " is missing, such as newer bans, blocks and revocations of API keys" + redo
+	switch {
+	case b.Made.IsZero():
+		return missing + ". Rooms that were made private since may be open: close them before you let clients in"
+	case b.ClosesNewerRooms():
+		return missing + ". The former cluster may have left no settings of groups in the database. So rooms that are newer than " +
+			"the backup become private, and the node's log names them: open those that were open. " +
+			"Older rooms that were made private since may be open: close them before you let clients in"
+	}
+	return missing + ". Newer settings of groups come from the database"
 }

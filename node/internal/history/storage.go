@@ -62,6 +62,8 @@ type Writing interface {
 	BuildIndexes(ctx context.Context) error
 	// Record writes the notes of RecordNotes, all or none. Only a store that outlives its cluster has to.
 	Record([]Note) error
+	// GroupsBegunSince returns the groups whose oldest stored change is not older than a time. Only such a store has to.
+	GroupsBegunSince(ctx context.Context, since time.Time) ([]wire.Topic, error)
 }
 
 // Upgrading is the part of a Storage that brings it to Format3.

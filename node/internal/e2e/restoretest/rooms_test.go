@@ -14,6 +14,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/client"
 	"imroute/node/internal/testkit/pgrig"
+	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
@@ -244,6 +245,38 @@ func TestDatabaseKeepsItsRoomsPrivate(t *testing.T) {
 	c.check(c.restore(backup, false))
 	if lobby, err := c.Admin.Group(t.Context(), "", "lobby"); err != nil || len(lobby.Muted) != 1 || c.reads(mallory, "ticket") {
 		t.Errorf("after the restore, the ticket is open or the mute is gone: %+v, %v", lobby, err)
+	}
+}
+
+// TestDatabaseWithoutRecord: release 0.5.0 has written the database and the backup.
+func TestDatabaseWithoutRecord(t *testing.T) {
+	db := pgrig.Start(t)
+	store, ann := db.URL("imroute"), wire.ClientID{ID: "ann"}
+	old := start(t, store, func(cfg *node.Config) { cfg.FeatureLevel = raftfsm.DeliveryFeatureLevel })
+	old.open("", "lobby", admin.AccessDefault)
+	db.Exec("update imroute.change set time = time - interval '1 hour'")
+	_, err := old.Admin.SetGroup(t.Context(), "announced", admin.GroupChange{Access: admin.AccessOpen})
+	old.check(err)
+	backup := old.backup()
+	old.say("", "lobby")
+	old.open("", "announced", admin.AccessOpen)
+	old.open("", "ticket", admin.AccessMembers)
+	old.check(old.Admin.AddMember(t.Context(), "ticket", ann))
+	old.open("acme", "a/b:c", admin.AccessMembers)
+	old.lose()
+	db.Exec("delete from imroute.note where conversation = '' and key >= 'G' and key < 'H'",
+		// More conversations than one query reads come before the tenant's.
+		`insert into imroute.change (at, conversation, place, kind, author, seq, sender, id, time)
+			select n, 'a/x/y' || n, 0, 3, 'a/x', 0, 0, 0, now() from generate_series(1, 600) as n`)
+
+	c := start(t, store, from(backup))
+	for at, want := range map[seat]bool{
+		{mallory, "lobby"}: true, {mallory, "announced"}: true, {mallory, "ticket"}: false, {ann, "ticket"}: true,
+		{wire.ClientID{Tenant: "acme", ID: "mallory"}, "a/b:c"}: false,
+	} {
+		if read := c.reads(at.user, at.room); read != want {
+			t.Errorf("%v reads %s: %t", at.user, at.room, read)
+		}
 	}
 }
 

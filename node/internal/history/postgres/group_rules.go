@@ -2,10 +2,12 @@ package postgres
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 )
 
@@ -43,4 +45,48 @@ func (s *storage) Record(notes []history.Note) error {
 		return err
 	}
 	return refusal
+}
+
+// begunSince selects the first $3 conversations after $1, and whether each is a group that began at $2 or later.
+// The time of an imported message says nothing about that.
+const begunSince = `
+	with recursive found (conversation) as (
+		select min(conversation) from imroute.change where conversation > $1
+		union all
+		select (select min(c.conversation) from imroute.change c where c.conversation > found.conversation)
+		from found where conversation is not null
+	)
+	select conversation, ` + isGroup + ` and coalesce($2 <= least(
+		(select time from imroute.change c where c.conversation = found.conversation and place = 0 order by at limit 1),
+		(select case when split_part(author, '/', 4) = '` + importedPart + `' then 'infinity' else time end
+			from imroute.change c where c.conversation = found.conversation and place > 0 order by place, at limit 1)
+	), false) from found where conversation is not null limit $3`
+
+// begunPage is how many conversations one query looks at.
+const begunPage = 500
+
+// GroupsBegunSince implements history.Storage.
+func (s *storage) GroupsBegunSince(ctx context.Context, since time.Time) (groups []wire.Topic, _ error) {
+	type row struct {
+		Conversation string
+		Begun        bool
+	}
+	for after := ""; ; {
+		var page []row
+		_, err := s.snapshot(ctx, func(b *pgx.Batch) {
+			b.Queue(begunSince, after, since, begunPage).Query(into(&page, pgx.RowToStructByPos))
+		})
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range page {
+			if after = r.Conversation; r.Begun {
+				tenant, group := address(r.Conversation, "")
+				groups = append(groups, wire.Topic{Tenant: tenant, Kind: wire.TopicGroup, Name: group.Name})
+			}
+		}
+		if len(page) < begunPage {
+			return groups, nil
+		}
+	}
 }
