@@ -59,6 +59,7 @@ func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, 
 	// The caller may go now. Half a restored table would help nobody.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreWait)
 	defer cancel()
+	up := o.upNodes()
 	if err := o.restoreTable(ctx, h, saved); err != nil {
 		return admin.Errorf(admin.StatusUnavailable, "the conversations are restored, but not all keys and bans: %v", err).
 			WithHint("run the command again, with --replace")
@@ -67,6 +68,7 @@ func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, 
 		return admin.Errorf(admin.StatusUnavailable, "the backup is restored, but private rooms that are newer than it may be open: %v", err).
 			WithHint("run the command again, with --replace")
 	}
+	o.awaitReturn(ctx, up)
 	return o.fenceRestore(ctx)
 }
 
@@ -247,7 +249,6 @@ func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.Save
 	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules())...); err != nil {
 		return err
 	}
-	up := o.upNodes()
 	if h.Cluster != o.Table.ClusterID() {
 		if err := o.newGeneration(ctx, h); err != nil {
 			return err
@@ -271,15 +272,24 @@ func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.Save
 	for _, c := range commands {
 		g.Go(func() error { _, err := o.propose(gctx, c); return err })
 	}
-	if err := g.Wait(); err != nil {
-		return err
+	return g.Wait()
+}
+
+// returnWait limits how long a restore waits for the nodes.
+const returnWait = 5 * time.Second
+
+// awaitReturn waits until nodes have begun their next incarnation after a new generation, and this one has its
+// lease. Until then they refuse logins.
+func (o *Ops) awaitReturn(ctx context.Context, nodes []raftfsm.Node) {
+	isDown := func(n raftfsm.Node) bool {
+		now, member := o.Table.Node(n.ID)
+		return member && now.State == raftfsm.Down
 	}
-	for _, n := range up { // each begins its next incarnation
-		for now, member := n, true; member && now.State == raftfsm.Down && clock.Sleep(ctx, poll); {
-			now, member = o.Table.Node(n.ID)
+	for end := clock.Now() + returnWait; slices.ContainsFunc(nodes, isDown) || o.Owner.Life() == nil || o.leaseLeft() <= 0; {
+		if clock.Now() > end || !clock.Sleep(ctx, poll) {
+			return
 		}
 	}
-	return nil
 }
 
 // newGeneration makes epochs and message numbers higher than all that the lost cluster gave out,

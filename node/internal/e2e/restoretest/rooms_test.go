@@ -163,6 +163,9 @@ var comebacks = map[string]func(old *cluster, store string, backup []byte) *clus
 		old.lose()
 		c := start(old.t, store)
 		c.check(c.restore(backup, false))
+		if ready, _ := c.Admin.Ready(c.t.Context()); strings.Contains(strings.Join(ready.Reasons, ""), "not caught up") {
+			c.t.Errorf("the restore has returned before the node: %v", ready.Reasons)
+		}
 		return c
 	},
 	"restore at the founding": func(old *cluster, store string, backup []byte) *cluster {
