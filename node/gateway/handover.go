@@ -200,7 +200,7 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 	case o.id.Instance == wire.Sender(s.client, s.id.Instance):
 		return wire.Unavailable // the holder would wait for itself
 	}
-	h.expected = h.expected || o.epoch != 0 // somebody is calling this very id
+	h.expected = h.expected || o.epoch != 0                     // somebody is calling this very id
 	if h.finished != nil && o.epoch == 0 && h.required == nil { // such as a message to a group: only Lost tells of the gap
 		h.required = &sealing{code: wire.Replaced, limit: handover.MaxTimeout}
 	}

@@ -37,7 +37,7 @@ func TestReadOutlastsWriter(t *testing.T) {
 				return nil
 			})
 			var got wire.NodeID
-			err := r.Repeat(t.Context(), 5*time.Second, func() (bool, error) { return c.final, r.Ask(t.Context(), nil, &got, nil) })
+			err := r.Repeat(t.Context(), 5*time.Second, func() (bool, error) { return c.final, r.Ask(t.Context(), nil, &got) })
 			if got != c.want || errors.Is(err, ErrNoWriter) != (c.want == 0) || time.Since(began) > 6*time.Second {
 				t.Errorf("%s: node %d answered after %v: %v", name, got, time.Since(began), err)
 			}
@@ -58,7 +58,7 @@ func TestReadsTakeTurns(t *testing.T) {
 		var asking sync.WaitGroup
 		for range 2 * readsAtOnce {
 			asking.Go(func() {
-				if err := r.Ask(ctx, nil, nil, nil); !errors.Is(err, context.Canceled) {
+				if err := r.Ask(ctx, nil, nil); !errors.Is(err, context.Canceled) {
 					t.Error(err)
 				}
 			})
