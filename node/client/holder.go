@@ -81,7 +81,11 @@ func (s *session) heardStep(f *wire.Frame) {
 	left, _ := wire.TimeLeft(f.TimeoutMS, node)
 	switch holder := s.c.cfg.Holder; f.Handover {
 	case handover.Sealed:
-		holder.Sealed(time.Duration(left)*time.Millisecond, f.Code == wire.Replaced)
+		if f.Code == wire.Replaced {
+			holder.TakenOver(time.Duration(left) * time.Millisecond)
+		} else {
+			holder.Sealed(time.Duration(left) * time.Millisecond)
+		}
 	case handover.Wanted:
 		holder.Wanted(time.Duration(left) * time.Millisecond)
 	case handover.Withdrawn:

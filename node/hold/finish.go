@@ -43,7 +43,12 @@ func (h *Held) letGo(step uint32, code wire.Code) time.Time {
 }
 
 // onSealed follows the last message. It begins an orderly move at the node's wish, unless one has begun.
-func (h *Held) onSealed(left time.Duration, takeover bool) {
+func (h *Held) onSealed(left time.Duration) { h.noteSeal(left, false) }
+
+// onTakenOver is onSealed for a takeover.
+func (h *Held) onTakenOver(left time.Duration) { h.noteSeal(left, true) }
+
+func (h *Held) noteSeal(left time.Duration, takeover bool) {
 	h.change(func() {
 		if h.move == nil {
 			var had time.Duration

@@ -81,7 +81,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 	h.link = handover.Link{
 		Login: how.step, Timeout: handler.FinishTimeout,
 		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
-		Sealed: h.onSealed, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
+		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
 	}
 	return h
 }

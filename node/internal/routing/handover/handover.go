@@ -48,7 +48,8 @@ type Link struct {
 	Context   func() context.Context // ends with the id
 	Go        func(handlers func())  // runs handlers on a new goroutine
 	MayBegin  func() bool            // precedes each handler, and may wait
-	Sealed    func(left time.Duration, takeover bool)
+	Sealed    func(left time.Duration)
+	TakenOver func(left time.Duration) // in place of Sealed, if a takeover has sealed the session
 	Wanted    func(left time.Duration)
 	Withdrawn func()
 
