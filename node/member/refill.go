@@ -3,10 +3,12 @@ package member
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"imroute/mesh"
 	"imroute/node/clock"
+	"imroute/raftfsm/store"
 )
 
 const (
@@ -26,7 +28,8 @@ func (s *Self) GiveUpLog(ctx context.Context, m *mesh.Mesh, damage error) (floor
 	if len(others) == 0 || s.cfg.Dir.LastBoot() == 0 {
 		return 0, damage
 	}
-	s.cfg.Log.Error("the routing log is damaged; asking the other nodes for a new one", "err", damage, "hint", "check the disk")
+	cause, _, _ := strings.Cut(damage.Error(), "; "+store.Advice) // no operator needs to act yet
+	s.cfg.Log.Error("the routing log is damaged; asking the other nodes for a new one", "err", cause, "hint", "check the disk")
 	for end := clock.Now() + s.cfg.JoinWait; clock.Now() < end && clock.Sleep(ctx, resignPause); {
 		for _, id := range others {
 			try, cancel := context.WithTimeout(ctx, resignWait)

@@ -115,10 +115,20 @@ func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 			continue
 		}
 		if margin, faults := s.margin(n, id, l); margin < 0 {
-			return strings.Join(append([]string{"without it, there is no " + n.what}, faults...), "; "), faults
+			return strings.Join(slices.Concat([]string{"without it, there is no " + n.what}, faults, s.down(n)), "; "), faults
 		}
 	}
 	return "", nil
+}
+
+// down names the members of a need that are down.
+func (s *survey) down(n need) (all []string) {
+	for _, id := range n.members {
+		if !s.isUp(id) {
+			all = append(all, "node "+s.name(id)+" is down")
+		}
+	}
+	return all
 }
 
 // NeededAsVoter tells whether a node must keep its vote in the routing table. It asks the nodes, which may take
@@ -150,7 +160,7 @@ func (o *Ops) awaitSpare(ctx context.Context, node raftfsm.Node, wait time.Durat
 		}
 		if clock.Now() >= end || !clock.Sleep(ctx, 4*poll) {
 			return admin.Errorf(admin.StatusConflict, "%s cannot be spared: %s", node.Name, why).
-				WithHint("fix what `imctl cluster health` lists, or promote another node. --force skips this check")
+				WithHint("fix what `imctl cluster health` lists, or promote another node. --force skips this check, and may stop the store")
 		}
 	}
 }
