@@ -22,14 +22,9 @@ func newAdmission() admission {
 // admit waits for one of some turns, and returns the context for a request's reads. done may be called
 // repeatedly. It must be called before anything waits for the client.
 func (k *Keeper) admit(turns history.Turns) (_ context.Context, done func(), _ error) {
-	waiting, cancel := context.WithTimeout(k.ctx, defaultTimeout)
-	ctx, release, err := turns.Take(waiting)
+	ctx, release, err := turns.TakeWithin(k.ctx, defaultTimeout)
 	if err != nil {
-		cancel()
 		return nil, nil, notCurrent(err)
 	}
-	return ctx, sync.OnceFunc(func() {
-		release()
-		cancel()
-	}), nil
+	return ctx, sync.OnceFunc(release), nil
 }

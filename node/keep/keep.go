@@ -229,7 +229,7 @@ func (k *Keeper) Ask(ctx context.Context, q history.Question, fresh bool) (histo
 
 // ask is Ask for a reply that also has every change up to least.
 func (k *Keeper) ask(ctx context.Context, q history.Query, least history.At, fresh bool) (history.Reply, error) {
-	ctx, release, err := k.reads.Admit(ctx)
+	release, err := k.reads.Admit(ctx)
 	if err != nil {
 		return history.Reply{}, err
 	}

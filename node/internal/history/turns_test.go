@@ -18,9 +18,7 @@ func TestCrowdFinishesWhatItBegins(t *testing.T) {
 		var crowd sync.WaitGroup
 		for range 100 {
 			crowd.Go(func() {
-				ctx, cancel := context.WithTimeout(t.Context(), timeout)
-				defer cancel()
-				ctx, release, err := turns.Take(ctx)
+				ctx, release, err := turns.TakeWithin(t.Context(), timeout)
 				if err != nil {
 					return
 				}
@@ -43,16 +41,16 @@ func TestCrowdFinishesWhatItBegins(t *testing.T) {
 func TestTurnEndsWithItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		turns := make(Turns, 1)
-		_, release, _ := turns.Take(t.Context())
+		release, _ := turns.Take(t.Context())
 		time.AfterFunc(time.Second, release)
 		caller, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		ctx, done, err := turns.Take(caller)
+		ctx, done, err := turns.TakeWithin(caller, time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer done()
-		if deadline, _ := ctx.Deadline(); time.Until(deadline) != time.Minute {
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) != time.Minute-time.Second {
 			t.Errorf("%v are left", time.Until(deadline))
 		}
 		cancel()

@@ -37,14 +37,24 @@ func NewReader(writer func() wire.NodeID, call Call) *Reader {
 // Writer returns the node that gets the queries, or 0.
 func (r *Reader) Writer() wire.NodeID { return r.writer() }
 
-// Admit waits for a turn, in which the caller may make several queries. See history.Turns.Take.
-func (r *Reader) Admit(ctx context.Context) (_ context.Context, release func(), _ error) {
+// Admit waits for a turn, in which the caller may make several queries.
+func (r *Reader) Admit(ctx context.Context) (release func(), _ error) {
 	return r.turns.Take(ctx)
 }
 
 // Ask makes one attempt, once it is the query's turn.
 func (r *Reader) Ask(ctx context.Context, query, reply any) error {
-	ctx, release, err := r.Admit(ctx)
+	release, err := r.Admit(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return r.AskNow(ctx, query, reply)
+}
+
+// AskWithin is Ask with a time-out of the node's own: see history.Turns.TakeWithin.
+func (r *Reader) AskWithin(ctx context.Context, timeout time.Duration, query, reply any) error {
+	ctx, release, err := r.turns.TakeWithin(ctx, timeout)
 	if err != nil {
 		return err
 	}

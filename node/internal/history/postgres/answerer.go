@@ -11,7 +11,7 @@ import (
 
 // Ask implements history.Storage. A query waits for a connection once, however many transactions it takes.
 func (s *Store) Ask(ctx context.Context, q history.Query, known history.At) (history.Reply, error) {
-	ctx, release, err := s.turns.Take(ctx)
+	release, err := s.turns.Take(ctx)
 	if err != nil {
 		return history.Reply{}, err
 	}

@@ -223,11 +223,10 @@ func (st *Store) ask(ctx context.Context, q *question) (*reply, error) {
 }
 
 func (st *Store) askThrough(ctx context.Context, reader *line.Reader, q *question) (r *reply, err error) {
-	ctx, cancel := context.WithTimeout(ctx, opTimeout)
-	defer cancel()
+	deadline := time.Now().Add(opTimeout)
 	err = reader.Repeat(ctx, opTimeout, func() (final bool, err error) {
 		r = &reply{}
-		err = reader.Ask(ctx, q, r)
+		err = reader.AskWithin(ctx, time.Until(deadline), q, r)
 		return st.ctx.Err() != nil, err
 	})
 	if err != nil {
