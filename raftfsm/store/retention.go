@@ -184,6 +184,13 @@ func (s *Store) cheaperThanCopy(logBytes uint64) bool {
 	return logBytes <= s.smallLogBytes() || s.cfg.Copier != nil && 2*logBytes <= s.cfg.Copier.Size()
 }
 
+// noteKeptLog takes a large log at the start for one that a former process has kept for a member.
+func (s *Store) noteKeptLog() {
+	if files, ok := s.readLogFiles(); ok && files.bytesFrom(files.first) > s.smallLogBytes() {
+		s.retention.holds.Store(true)
+	}
+}
+
 // mayRelease reports whether a snapshot would halve a log that has kept entries for a member. An idle
 // store would otherwise keep them forever.
 func (s *Store) mayRelease() bool {

@@ -63,15 +63,15 @@ func openMachine(cfg *GroupConfig) (*machine, error) {
 }
 
 // OpenGroup opens a folder, or makes it.
-func OpenGroup(cfg GroupConfig) (*Group, error) { return openGroup(cfg, nil) }
+func OpenGroup(cfg GroupConfig) (*Group, error) { return openGroup(cfg, nil, 0) }
 
-// openGroup also takes machine.report.
-func openGroup(cfg GroupConfig, report func(error) error) (*Group, error) {
+// openGroup also takes machine.report and machine.leastFree.
+func openGroup(cfg GroupConfig, report func(error) error, leastFree uint64) (*Group, error) {
 	m, err := openMachine(&cfg)
 	if err != nil {
 		return nil, errors.Join(err, cfg.Raft.Layer.Close())
 	}
-	m.report = report
+	m.report, m.leastFree = report, leastFree
 	g := &Group{machine: m}
 	if g.Store, err = store.Open(cfg.Raft); err != nil {
 		return nil, errors.Join(err, m.closeState())
@@ -156,6 +156,8 @@ type machine struct {
 	StateConfig
 	self   wire.NodeID
 	report func(error) error // gets damage, and returns the error for users; may be nil
+
+	leastFree uint64 // with less free disk space, the member may be closed
 
 	mu       sync.RWMutex // held to replace state; readers hold it while they read
 	state    *State

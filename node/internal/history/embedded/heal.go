@@ -198,6 +198,11 @@ func (h *home) closeUnusable() {
 	if err := h.closeCopy(c); err != nil {
 		h.Log.Warn("the copy did not close in order", "err", err)
 	}
+	if c != nil && h.freeSpace() < h.Reserve { // resume would wait for the space that a transfer has taken
+		if err := c.machine.dropPartialCopy(); err != nil {
+			h.Log.Warn("an incomplete copy of the stored conversations cannot be deleted", "err", err)
+		}
+	}
 }
 
 const (

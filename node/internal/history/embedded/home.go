@@ -131,7 +131,7 @@ func (h *home) open(founders []wire.NodeID) error {
 	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
 	raft.Fatal, raft.VoteFloor = h.failed, h.repair.now().floor
 	raft.Spare = h.spareSpace
-	c, err := openGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, Raft: raft}, h.found)
+	c, err := openGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, Raft: raft}, h.found, h.Reserve/2)
 	if err != nil {
 		if was || isDamage(err) || errors.Is(err, wire.ErrNewer) {
 			h.failed(err)

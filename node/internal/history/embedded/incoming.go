@@ -100,6 +100,15 @@ func (m *machine) dropUnneededCopy() {
 	}
 }
 
+// dropPartialCopy frees the disk space of an unfinished transfer, once the member is closed.
+func (m *machine) dropPartialCopy() error {
+	if err := m.incoming.acquire(); err != nil {
+		return err
+	}
+	defer m.incoming.release()
+	return m.FS.RemoveAll(m.Dir + partialSuffix)
+}
+
 // prepareIncoming leaves only files of an offer in the folder, and returns how much it has of each.
 func (m *machine) prepareIncoming(o offer) (has []uint64, err error) {
 	in, dir := &m.incoming, m.Dir+partialSuffix
@@ -195,10 +204,11 @@ func (m *machine) formerFiles(dir string, sender uint64) map[offeredFile]bool {
 // spaceAfterCopy is the disk space that a large copy leaves to the logs.
 const spaceAfterCopy = 64 << 20
 
-// checkSpaceFor refuses a transfer that would fill the disk. The store's reserve does not count: a
-// member whose disk is short may need the new copy to get rid of a larger one.
+// checkSpaceFor refuses a transfer that would fill the disk, or have noteRoom close the member before its
+// end. The rest of the store's reserve does not count: a member whose disk is short may need the new copy
+// to get rid of a larger one.
 func (m *machine) checkSpaceFor(missing uint64) error {
-	need := missing + min(missing, spaceAfterCopy)
+	need := missing + min(missing, spaceAfterCopy) + m.leastFree
 	disk, err := m.FS.GetDiskUsage(m.FS.PathDir(m.Dir))
 	if err != nil || disk.AvailBytes >= need { // a disk that cannot be measured counts as large enough
 		m.incoming.shortBy.Store(0)

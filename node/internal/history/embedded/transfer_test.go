@@ -305,8 +305,9 @@ func (smallDisk) GetDiskUsage(string) (vfs.DiskUsage, error) {
 func TestCopyDoesNotFillTheDisk(t *testing.T) {
 	sender, _ := pair(t)
 	receiver := offlineMachine(t, t.TempDir(), smallDisk{vfs.Default})
+	receiver.leastFree = 300
 	_, _, err := transfer(sender, receiver, unlimited)
-	if p := receiver.incoming.progress(); err == nil || p.Received != 0 || p.ShortBy != 2*p.Size-1000 {
+	if p := receiver.incoming.progress(); err == nil || p.Received != 0 || p.ShortBy != 2*p.Size+300-1000 {
 		t.Errorf("the progress is %+v after %v", p, err)
 	}
 }

@@ -42,7 +42,7 @@ func loneGroup(t testing.TB, report func(error) error) (g *Group, storeBatch fun
 	succeed(t, err)
 	g, err = openGroup(GroupConfig{Dir: t.TempDir(), Founders: []wire.NodeID{1}, Raft: store.Config{
 		Local: 1, Layer: noPeers{l}, Logger: slog.New(slog.DiscardHandler), Fatal: func(error) {},
-	}}, report)
+	}}, report, 0)
 	succeed(t, err)
 	wait.Until(t, "a writer", g.IsLeader)
 	random, id := rand.NewChaCha8([32]byte{}), uint64(0)
