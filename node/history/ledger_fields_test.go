@@ -192,6 +192,17 @@ func (s sample) inEachStore(t *testing.T, check func(*testing.T, withLedger)) {
 
 // freeze writes a sample of the ledger.
 func (s sample) freeze(t *testing.T, tell func(*testing.T, history.Store)) {
+	s.freezeEmbedded(t, tell)
+	url := pgtest.Start(t).URL()
+	tell(t, openPostgres(t, url))
+	dump, err := exec.Command("pg_dump", "--inserts", "--no-owner", "--schema", "imroute", url).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.write(t, "postgres.sql", regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil)) // without commands of psql
+}
+
+func (s sample) freezeEmbedded(t *testing.T, tell func(*testing.T, history.Store)) {
 	g := openGroup(t, t.TempDir())
 	defer g.Close()
 	tell(t, g)
@@ -199,17 +210,15 @@ func (s sample) freeze(t *testing.T, tell func(*testing.T, history.Store)) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	backup, err1 := io.ReadAll(stream)
-	url := pgtest.Start(t).URL()
-	tell(t, openPostgres(t, url))
-	dump, err2 := exec.Command("pg_dump", "--inserts", "--no-owner", "--schema", "imroute", url).Output()
-	if err := errors.Join(err1, err2, stream.Close(), os.MkdirAll(string(s), 0o755)); err != nil {
+	backup, err := io.ReadAll(stream)
+	if err := errors.Join(err, stream.Close()); err != nil {
 		t.Fatal(err)
 	}
-	dump = regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(dump, nil) // commands of psql
-	for name, content := range map[string][]byte{"conversations": backup, "postgres.sql": dump} {
-		if err := os.WriteFile(filepath.Join(string(s), name), content, 0o644); err != nil {
-			t.Fatal(err)
-		}
+	s.write(t, "conversations", backup)
+}
+
+func (s sample) write(t *testing.T, name string, content []byte) {
+	if err := errors.Join(os.MkdirAll(string(s), 0o755), os.WriteFile(filepath.Join(string(s), name), content, 0o644)); err != nil {
+		t.Fatal(err)
 	}
 }

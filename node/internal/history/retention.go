@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -98,7 +99,26 @@ func (r *Retention) Pass(ctx context.Context, s Storage, now time.Time, rulesCha
 		func() error { return AppendInSteps(ctx, s, limits.Expiry()) },
 	}
 	for _, step := range steps {
-		if err := step(); err != nil || rulesChange() {
+		if err := step(); errors.Is(err, errRulesChanged) {
+			break
+		} else if err != nil || rulesChange() {
+			return err
+		}
+	}
+	return nil
+}
+
+// errRulesChanged ends a step without advancing its position.
+var errRulesChanged = errors.New("the rules have changed")
+
+// inChunks calls apply for MaxOutdated conversations at a time, so that a rule which has been corrected deletes in
+// no more than that. The first call is always made: retention must advance however often rules are set.
+func (p *pass) inChunks(conversations []Op, apply func([]Op) error) error {
+	for i := 0; i < len(conversations); i += MaxOutdated {
+		if i > 0 && p.rulesChange() {
+			return errRulesChanged
+		}
+		if err := apply(conversations[i:min(i+MaxOutdated, len(conversations))]); err != nil {
 			return err
 		}
 	}
@@ -188,7 +208,7 @@ func (p *pass) deleteRound(age time.Duration, old At) error {
 		}
 	})
 	if err == nil {
-		err = AppendInSteps(p.ctx, p.store, found.forgets)
+		err = p.inChunks(found.forgets, func(some []Op) error { return AppendInSteps(p.ctx, p.store, some) })
 	}
 	if err == nil { // the deletions have cleared spans, which can now go too
 		err = p.dropMarks(found.oldMarks(end))
@@ -265,16 +285,13 @@ func (p *pass) forget(ops []Op) error {
 
 // check applies the limits to some conversations.
 func (p *pass) check(conversations []Op) error {
-	for some := range slices.Chunk(conversations, MaxOutdated) {
+	return p.inChunks(conversations, func(some []Op) error {
 		ops, err := p.store.Shorten(p.ctx, some, p.limits)
-		if err == nil {
-			err = p.forget(ops)
-		}
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return p.forget(ops)
+	})
 }
 
 func (p *pass) checkGroups() error {

@@ -24,20 +24,25 @@ func ofMemberships(k history.Kind) bool {
 	return k == history.Read || k == history.Join || k == history.Leave
 }
 
-// dropSpans deletes those of a user's spans up to a leave that tell a device nothing beyond a later one. Any later
-// span has a later leave, and one that is cleared has a later deletion. A span stays while its leave does, because
-// eraseSpans finds the user's marks through it.
+// covers reports whether a span tells a device all that an old one does. The order of the rows does not show that:
+// in a room that shows all history, the latest span begins at 0.
+func covers(s, old *history.Span) bool {
+	return s.Left > old.Left && s.Until >= old.Until && s.Cleared >= old.Cleared
+}
+
+// dropSpans deletes those of a user's spans up to a leave that tell a device nothing beyond a later one. A span
+// stays while its leave does, because eraseSpans finds the user's marks through it.
 func (b *batch) dropSpans(leave *history.Change) (err error) {
 	type row struct {
 		key  []byte
-		left history.At
+		span history.Span
 	}
-	drop := func(r *row) error {
-		if r.key == nil {
+	drop := func(r *row, next *history.Span) error {
+		if r.key == nil || !covers(next, &r.span) {
 			return nil
 		}
-		c, err := b.s.change(r.left)
-		if err == nil && (c == nil || b.gone[r.left]) {
+		c, err := b.s.change(r.span.Left)
+		if err == nil && (c == nil || b.gone[r.span.Left]) {
 			b.delete(r.key)
 		}
 		*r = row{}
@@ -50,17 +55,17 @@ func (b *batch) dropSpans(leave *history.Change) (err error) {
 		if seen++; err != nil || span.Left > leave.At || seen > trimRows {
 			return err
 		}
-		if err := drop(&empty); err != nil {
+		if err := drop(&empty, &span); err != nil {
 			return err
 		}
 		switch {
 		case span.Cleared != 0:
-			if err := drop(&cleared); err != nil {
+			if err := drop(&cleared, &span); err != nil {
 				return err
 			}
-			cleared = row{bytes.Clone(k), span.Left}
+			cleared = row{bytes.Clone(k), span}
 		case !history.IsOpen(&span):
-			empty = row{bytes.Clone(k), span.Left}
+			empty = row{bytes.Clone(k), span}
 		}
 	}
 	return err

@@ -73,6 +73,14 @@ func TestEndedMembershipsAreDropped(t *testing.T) {
 	})
 }
 
+func TestSpansOutOfOrder(t *testing.T) {
+	(&historytest.Retainer{T: t, Store: onlyMember(t)}).SpansOutOfOrder()
+}
+
+func TestRuleChangeEndsPass(t *testing.T) {
+	(&historytest.Retainer{T: t, Store: onlyMember(t)}).RuleChangeEndsPass()
+}
+
 // TestRetentionKeepsTheFormat: during a rolling upgrade, the other copies may not know a later one.
 func TestRetentionKeepsTheFormat(t *testing.T) {
 	m := onlyMember(t)

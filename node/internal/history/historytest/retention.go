@@ -194,6 +194,62 @@ func (r *Retainer) EndedMemberships(spans func() int) {
 	}
 }
 
+// SpansOutOfOrder has a user's longest membership begin before an earlier one, in a room that shows all history
+// for a while. A device that was away must still learn that all messages are deleted.
+func (r *Retainer) SpansOutOfOrder() {
+	lobby := history.AddressOf(wire.ToGroup, "lobby")
+	say := func(messages int) {
+		for range messages {
+			r.Apply(r.Message("", "ann", lobby))
+		}
+	}
+	visit := func(allHistory bool, messages int) {
+		r.Apply(history.RoomSetting{AllHistory: &allHistory}.Op("", "lobby"))
+		r.Apply(history.Op{Kind: history.Join, From: "bob", To: lobby})
+		say(messages)
+		r.Apply(history.Op{Kind: history.Leave, From: "bob", To: lobby})
+	}
+	r.Keep("", "", &history.Rules{Age: time.Hour})
+	r.Keep("", "archive", &history.Rules{})
+	r.Apply(history.Op{Kind: history.Join, From: "ann", To: lobby})
+	say(2)
+	visit(false, 2) // messages 3 and 4
+	visit(true, 3)  // messages 1 to 7
+	visit(false, 0)
+	since := r.Store.Last()
+	r.Pass(time.Now().Add(2 * time.Hour))
+	reply, err := r.Store.Ask(r.T.Context(), history.DeviceQuery{SyncQuery: history.SyncQuery{User: "bob", Since: since, Limit: 10}}, 0)
+	r.must(err)
+	if c := reply.Changes; len(c) != 1 || c[0].Kind != history.Forget || c[0].Seq != 7 {
+		r.T.Errorf("the device learns %+v", c)
+	}
+}
+
+// RuleChangeEndsPass sets a rule once a pass has begun to delete. The next pass must do what that one has left.
+func (r *Retainer) RuleChangeEndsPass() {
+	const spared = 10
+	const conversations = history.MaxOutdated + spared
+	later := time.Now().Add(2 * time.Hour)
+	interrupt := func(rule string) { // that deletes one message in each conversation
+		before := r.Count(history.Send)
+		deleted := func() int { return before - r.Count(history.Send) }
+		r.must(r.retention.Pass(r.T.Context(), r.Store, later, func() bool { return deleted() > 0 }))
+		if n := deleted(); n != history.MaxOutdated {
+			r.T.Errorf("%s: the interrupted pass deleted %d messages", rule, n)
+		}
+		if r.Pass(later); deleted() != conversations {
+			r.T.Errorf("%s: both passes deleted %d messages", rule, deleted())
+		}
+	}
+	r.Keep("", "", &history.Rules{Count: 1})
+	r.Pass(later)
+	r.Greet(0, conversations)
+	r.Greet(0, conversations)
+	interrupt("count")
+	r.Keep("", "", &history.Rules{Age: time.Hour})
+	interrupt("age")
+}
+
 // FollowModel makes random messages and rules. After each pass, exactly the messages that the rules keep must be left.
 func (r *Retainer) FollowModel(random *rand.Rand) {
 	tenants := []string{"", "acme"}

@@ -25,13 +25,15 @@ var oldMarks = `
 
 // dropSpans deletes spans of the users $1 in the groups $2 that ended by the changes $3. It leaves those that may
 // have messages, and those that tell a device more than a later one does: the last leave, and the last deletion.
+// The order of joined is not that of time: in a room that shows all history, the latest span begins at 0.
 const dropSpans = `
 	delete from imroute.span where ctid = any(array(
 		select old.ctid from unnest($1::text[], $2::text[], $3::bigint[]) as k (member, name, upto)
 		cross join lateral (select ctid from imroute.span s
 			where who = k.member and conversation = k.name and left_at <= k.upto and not (` + isOpen + `)
 			and (select true from imroute.span later where later.who = s.who and later.conversation = s.conversation
-				and later.joined > s.joined and later.cleared >= s.cleared limit 1)
+				and later.joined > s.joined and later.left_at > s.left_at and later.until >= s.until
+				and later.cleared >= s.cleared limit 1)
 			offset 0) as old))`
 
 // marksAtOnce bounds the conversations of one query for oldMarks.

@@ -48,6 +48,10 @@ func TestEndedMembershipsAreDropped(t *testing.T) {
 	r.retainer().EndedMemberships(func() int { return r.number("select count(*) from imroute.span") })
 }
 
+func TestSpansOutOfOrder(t *testing.T) { newRig(t).retainer().SpansOutOfOrder() }
+
+func TestRuleChangeEndsPass(t *testing.T) { newRig(t).retainer().RuleChangeEndsPass() }
+
 func BenchmarkIdlePass(b *testing.B) {
 	historytest.BenchmarkIdlePass(b, func(t testing.TB) history.Storage { return newRig(t).storage })
 }
