@@ -13,7 +13,7 @@ const runFile = "lock"
 // NoteRun must follow each such write but that of an orderly stop. It dates the file by the cluster's time if the
 // machine's clock is behind, so that a second power cut finds the same evidence as the first.
 func NoteRun(dir string, now time.Time) {
-	if now.Round(0).Sub(time.Now()) > tolerance {
+	if time.Until(now.Round(0)) > tolerance {
 		_ = os.Chtimes(filepath.Join(dir, runFile), now, now) // the machine's time is the next best
 	}
 }
