@@ -110,7 +110,13 @@ func TestValuesOfTheChart(t *testing.T) {
 			}
 		}
 	}
+	if out, err := rendered(t, "chat", "prod", "service: {type: NodePort}"); err != nil || strings.Contains(out, "{name: admin, port: 7903}") {
+		t.Errorf("a Service for the outside has the admin API: %v\n%s", err, out)
+	}
 	for values, want := range map[string]string{
+		"backups: {keepAll: true}":                    "need backups.to",
+		"backups: {to: /b, s3: {addressing: path}}":   "backups.s3 needs",
+		`backups: {to: "s3://acme\n--dev"}`:           "on one line",
 		"replicaCount: 0":                             "want 1 to 9",
 		"fullnameOverride: 1st":                       "a letter first",
 		"backups: {to: nas:/export}":                  "an absolute path",

@@ -19,18 +19,17 @@ var flagAdvice = []struct{ flag, check, text string }{
 
 // advise names the settings that production needs and that are off by default. Nodes for development and
 // those of releases up to 0.5.0 report no flags.
-func (d *doctor) advise(ctx context.Context, c *admin.Client, nodes []admin.NodeDetail) {
-	lacking, answered := map[string][]string{}, 0
+func (d *doctor) advise(ctx context.Context, c *admin.Client, nodes []admin.NodeDetail, members int) {
+	lacking := map[string][]string{}
 	for _, n := range nodes {
 		if n.Detail == nil {
 			continue
 		}
-		answered++
 		for _, flag := range n.Detail.UnsetFlags {
 			lacking[flag] = append(lacking[flag], n.Name)
 		}
 	}
-	if answered > 0 && len(lacking["backup-to"]) == answered { // one node with a place is enough
+	if members > 0 && len(lacking["backup-to"]) == members { // one node with a place is enough
 		d.say("backups", advice, "the cluster makes none, so the loss of its disks is final: give the nodes --backup-to, unless you run \"%s cluster backup\" regularly", d.Program())
 	}
 	for _, a := range flagAdvice {

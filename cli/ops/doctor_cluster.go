@@ -42,13 +42,14 @@ func (d *doctor) cluster(ctx context.Context) error {
 			return err
 		}
 		d.health(o.Cluster)
+		members := len(o.Nodes)
 		up := slices.DeleteFunc(o.Nodes, func(n admin.NodeDetail) bool { return n.State == admin.StateDown || n.State == admin.StateUnreachable })
 		d.versions(o.Cluster, up)
 		d.nodes(up)
 		d.ports(ctx, up)
 		d.mqtt(up)
 		if dev := d.access(ctx, t); !dev {
-			d.advise(ctx, c, up)
+			d.advise(ctx, c, up, members)
 		}
 		return nil
 	})

@@ -35,7 +35,7 @@ tls:
   existingSecret: "" # of the type kubernetes.io/tls; default: NAME-tls
 
 service:
-  type: "" # default: see tls
+  type: "" # default: see tls. Without tls.host, LoadBalancer and NodePort need a balancer that ends TLS
   annotations: {}
 
 mqtt:

@@ -104,7 +104,7 @@ start
 --log-format=json
 {{- with .Values.backups }}
 {{- if .to }}
---backup-to={{ .to }}
+--backup-to={{ trim .to }}
 --backup-every={{ .every }}
 {{- if .keepAll }}
 --backup-keep-all
@@ -112,7 +112,7 @@ start
 --backup-keep={{ int .keep }}
 {{- end }}
 {{- range .encryptTo }}
---backup-encrypt-to={{ required "backups.encryptTo has an empty key" . }}
+--backup-encrypt-to={{ required "backups.encryptTo has an empty key" (trim .) }}
 {{- end }}
 {{- end }}
 {{- with .s3.endpoint }}
@@ -126,7 +126,7 @@ start
 {{- end }}
 {{- end }}
 {{- with .Values.restore.from }}
---restore-from={{ . }}
+--restore-from={{ trim . }}
 --restore-identity=/etc/imroute-restore/identity
 {{- end }}
 {{- end -}}
@@ -138,6 +138,16 @@ start
 {{- end -}}
 {{- if and .Values.tls.existingSecret (not .Values.tls.host) -}}
 {{- fail "tls.existingSecret needs tls.host" -}}
+{{- end -}}
+{{- $backups := .Values.backups -}}
+{{- range $text := concat (list $backups.to .Values.restore.from .Values.tls.host) (values $backups.s3) $backups.encryptTo -}}
+{{- if contains "\n" (trim (toString $text)) }}{{ fail "backups, restore and tls: want each value on one line" }}{{ end -}}
+{{- end -}}
+{{- if and (or $backups.encryptTo $backups.keepAll) (not $backups.to) -}}
+{{- fail "backups.encryptTo and backups.keepAll need backups.to" -}}
+{{- end -}}
+{{- if and (compact (values $backups.s3)) (not (hasPrefix "s3://" $backups.to)) (not (hasPrefix "s3://" .Values.restore.from)) -}}
+{{- fail "backups.s3 needs s3://BUCKET/PREFIX in backups.to or restore.from" -}}
 {{- end -}}
 {{- $from := .Values.restore.from -}}
 {{- $folder := include "imroute.backupFolder" . -}}

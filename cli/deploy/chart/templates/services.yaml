@@ -22,7 +22,7 @@ metadata:
   {{- end }}
 spec:
   {{- if or .Values.service.type .Values.tls.host }}
-  type: {{ .Values.service.type | default "LoadBalancer" }}
+  type: {{ .Values.service.type | default "LoadBalancer" | quote }}
   {{- end }}
   selector: {app: {{ quote $name }}}
   ports:
@@ -31,6 +31,6 @@ spec:
     {{- if .Values.mqtt.enabled }}
     - {name: mqtt, port: {{ include "imroute.mqttPort" . }}}
     {{- end }}
-    {{- if not .Values.tls.host }}
+    {{- if and (not .Values.tls.host) (has .Values.service.type (list "" "ClusterIP")) }}
     - {name: admin, port: 7903}
     {{- end }}

@@ -46,7 +46,7 @@ spec:
         - name: imroute
           image: {{ print .Values.image.repository ":" (include "imroute.word" (.Values.image.tag | default .Chart.AppVersion)) | quote }}
           {{- with .Values.image.pullPolicy }}
-          imagePullPolicy: {{ . }}
+          imagePullPolicy: {{ quote . }}
           {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
