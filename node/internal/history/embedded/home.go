@@ -32,8 +32,8 @@ type home struct {
 
 	election atomic.Pointer[store.Store] // of the latest copy, which may be closed
 	repair   repair
-	replaced atomic.Bool // the files of a damaged copy are still there
-	changing sync.Mutex  // held while the leader decides on a change of the members, and makes it
+	replaced atomic.Bool   // the files of a damaged copy are still there
+	changing chan struct{} // capacity 1; full while the leader decides on a change of the members, and makes it
 
 	// Owned by keepHealing, by clock.Now.
 	inspectedUntil time.Duration
@@ -48,7 +48,9 @@ type home struct {
 }
 
 // NewHome returns the home of conversations that are stored on the nodes. It opens nothing yet.
-func NewHome(host history.Host) history.Home { return &home{Host: host} }
+func NewHome(host history.Host) history.Home {
+	return &home{Host: host, changing: make(chan struct{}, 1)}
+}
 
 func (h *home) founders() []wire.NodeID { return h.Table.Settings().History }
 

@@ -20,8 +20,8 @@ import (
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
 // is up loses its vote: there would be fewer copies. Nor does one whose copy is needed.
 func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
-	h.changing.Lock()
-	defer h.changing.Unlock()
+	h.changing <- struct{}{} // Dismiss frees it within its own deadline
+	defer func() { <-h.changing }()
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	members, _, err := c.Members()
@@ -81,8 +81,12 @@ func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	if c == nil {
 		return 0, history.ErrNotWriter
 	}
-	h.changing.Lock() // follow may be about to promote the copy that is gone
-	defer h.changing.Unlock()
+	select {
+	case h.changing <- struct{}{}: // follow may be about to promote the copy that is gone
+		defer func() { <-h.changing }()
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
+	}
 	return c.Dismiss(ctx, id)
 }
 
