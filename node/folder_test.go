@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -124,6 +125,13 @@ func TestNewAddressWaitsOnlyWithoutProof(t *testing.T) {
 	n1, n2, n3 := c.three()
 	c.stop(n1)
 	c.stop(n2)
+	// While n3 leads, it would write its own end to its log. That entry is a proof too, once it is committed.
+	c.until("no leader", func() error {
+		if id, ok := n3.store.Leader(); ok {
+			return fmt.Errorf("%v leads", id)
+		}
+		return nil
+	})
 	counter := filepath.Join(c.dir["n3"], "boot.json")
 	running, err := os.ReadFile(counter)
 	c.stop(n3)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -61,13 +62,17 @@ func TestAskingWhetherRemovedProposesNothing(t *testing.T) {
 	c := newCluster(t)
 	n1 := c.found("n1")
 	n2 := c.join("n2", n1)
-	before := c.leader(n1, n2).store.CommitIndex()
-	for range 3 {
-		if n2.member.IsRemoved(c.ctx) {
-			t.Error("a member was told that it was removed")
+	// A new member causes some entries of its own, which may fall into the first tries.
+	c.until("questions without an entry", func() error {
+		before := c.leader(n1, n2).store.CommitIndex()
+		for range 3 {
+			if n2.member.IsRemoved(c.ctx) {
+				t.Fatal("a member was told that it was removed")
+			}
 		}
-	}
-	if after := c.leader(n1, n2).store.CommitIndex(); after != before {
-		t.Errorf("the question made %d entries", after-before)
-	}
+		if after := c.leader(n1, n2).store.CommitIndex(); after != before {
+			return fmt.Errorf("the questions made %d entries", after-before)
+		}
+		return nil
+	})
 }

@@ -31,7 +31,8 @@ type receiver struct {
 
 	mu      sync.Mutex
 	down    bool
-	refused int // requests
+	refused int             // requests
+	offered []webhook.Event // by the last of them
 	events  []webhook.Event
 	ids     map[string]bool
 	repeats int
@@ -61,7 +62,7 @@ func (r *receiver) take(events []webhook.Event) (status int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.down {
-		r.refused++
+		r.refused, r.offered = r.refused+1, events
 		return http.StatusServiceUnavailable
 	}
 	r.largest = max(r.largest, len(events))
@@ -277,8 +278,14 @@ func discardQueue(b broker, r *receiver) {
 	r.awaitRefusal(b.t)
 	b.check(b.Admin.DeleteMQTTSession(b.t.Context(), wire.ClientID{ID: "$webhook"}))
 	wait.Until(b.t, "a new session", func() bool { return b.tap("").Stored.Subscriptions == 2 })
-	r.setDown(false)
 	b.publish(admin.PublishRequest{Topic: "sensors/1", QoS: 1}, "new")
+	// A request from the former queue may still be on its way.
+	wait.Until(b.t, "a request from the new queue", func() bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return slices.ContainsFunc(r.offered, func(e webhook.Event) bool { return *e.Publish.Payload == "new" })
+	})
+	r.setDown(false)
 	_, payloads := r.until(b.t, "new")
 	b.same("payloads", payloads, []string{"new"})
 }
