@@ -2,7 +2,14 @@
 
 from ._blocking import Client, Stream
 from ._client import AsyncClient
-from ._errors import Error, NotAuthorError, SignatureError, StoppedError, UnavailableError
+from ._errors import (
+    AnswerError,
+    Error,
+    NotAuthorError,
+    SignatureError,
+    StoppedError,
+    UnavailableError,
+)
 from ._question import Answer, Question
 from ._stream import AsyncStream
 from ._types import (
@@ -21,6 +28,7 @@ from ._worker import Worker
 
 __all__ = [
     "Answer",
+    "AnswerError",
     "AsyncClient",
     "AsyncStream",
     "Change",

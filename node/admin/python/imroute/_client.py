@@ -10,6 +10,7 @@ from ._nodes import Call, Nodes
 from ._pieces import Outbox, PieceSender
 from ._stream import AsyncStream
 from ._types import (
+    MAX_LIVE,
     Change,
     ChangePage,
     Conversation,
@@ -115,7 +116,7 @@ class AsyncClient:
 
     async def send_live(self, conversation: Conversation, payload: str | bytes) -> bool:
         """Sends a message without storing it. Returns False if nobody is online to receive it."""
-        result = await self._send(_envelope(conversation) | payload_fields(payload), None)
+        result = await self._send(_envelope(conversation) | payload_fields(payload, MAX_LIVE), None)
         return bool(result["result"] == "delivered")
 
     async def stream(
@@ -149,7 +150,7 @@ class AsyncClient:
             body = {"data": new, "author": author}
             await self._change("PUT", conversation.path(seq, "data"), body)
 
-        return AsyncStream(int(seq), claim, outbox, set_data)
+        return AsyncStream(int(seq), claim, outbox, set_data, data)
 
     async def stop(self, conversation: Conversation, seq: int) -> None:
         """Stops a stream in the name of its sender, or of a reader who may. Its text stays."""

@@ -38,6 +38,14 @@ class SignatureError(Error):
     """A webhook request has no valid signature."""
 
 
+class AnswerError(Error):
+    """A worker's handler raises it to tell the conversation's readers why the answer failed."""
+
+    def __init__(self, message: str, reason: str = "error") -> None:
+        super().__init__(reason, message)
+        self.args = (message, reason)  # for pickle
+
+
 def error_for(reason: str, message: str, status: int = 0) -> Error:
     if reason in _TRANSIENT:
         return UnavailableError(reason, message, status)

@@ -2,7 +2,6 @@
 
 import asyncio
 import itertools
-import json
 import os
 import random
 import secrets
@@ -16,6 +15,7 @@ import httpx
 
 from ._background import in_background
 from ._errors import Error, UnavailableError, parse_error
+from ._text import to_json, well_formed_data
 from ._types import Fields
 
 # A stream's author must get past a frozen node before it counts as silent, which takes 7 s.
@@ -55,6 +55,15 @@ def _base_url(address: str) -> str:
     if "://" not in address and url.host in ("localhost", "127.0.0.1", "::1"):
         url = url.copy_with(scheme="http")
     return str(url).rstrip("/")
+
+
+def _encode(body: Fields) -> bytes:
+    """Repairs broken characters in content. A repaired name or key could be somebody else's."""
+    try:
+        return to_json(body).encode()
+    except UnicodeEncodeError:
+        content = {name: value for name, value in body.items() if name in ("payload", "data")}
+        return to_json(body | well_formed_data(content)).encode()
 
 
 def _parse(response: httpx.Response) -> Any:
@@ -166,9 +175,7 @@ class Nodes:
             raise
 
     async def _send(self, url: str, call: Call, seconds: float) -> httpx.Response:
-        content = None
-        if call.body is not None:
-            content = json.dumps(call.body, ensure_ascii=False, allow_nan=False).encode()
+        content = None if call.body is None else _encode(call.body)
         try:
             return await self._http.request(
                 call.method,

@@ -6,17 +6,18 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from typing import Any
 
 from ._background import background_loop, in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._nodes import Call, Nodes
-from ._types import Fields, payload_fields
+from ._text import Encoder
+from ._types import MAX_STORED, Fields, given, payload_fields
 
 _INTERVAL = 0.05
 _HEARTBEAT = 0.7  # also how soon a silent author learns of a stop
 _MAX_OUTAGE = 120
 _MAX_HANG = 60  # seconds for which an author's event loop may be blocked
-_MAX_BYTES = 1 << 20
 _BATCH_PIECES = 250
 _BATCH_BYTES = 512 << 10
 _PIECE_BYTES = 32 << 10
@@ -42,25 +43,27 @@ class Outbox:
 
     # Changed under the lock.
     lock: threading.Lock = field(default_factory=threading.Lock)
+    encoder: Encoder = field(default_factory=Encoder)
     stored: int = 0  # bytes
     unsent: bytearray = field(default_factory=bytearray)
     ending: Fields = field(default_factory=dict)  # goes with the last piece
     error: Error | None = None
     is_open: bool = True
 
-    def write(self, piece: bytes) -> None:
+    def write(self, piece: str | bytes) -> None:
         with self.lock:
             if self.error:
                 raise self.error
             if self.ending:
                 raise Error("closed", "the stream has ended")
-            if self.stored + len(self.unsent) + len(piece) > _MAX_BYTES:
-                raise Error("too_large", f"a streamed message has at most {_MAX_BYTES} bytes")
-            self.unsent += piece
+            if not self._append(self.encoder.encode(piece)):
+                raise Error("too_large", f"a streamed message has at most {MAX_STORED} bytes")
 
-    def end(self, *, incomplete: bool) -> None:
+    def end(self, *, incomplete: bool, data: Any = None) -> None:
         with self.lock:
-            self.ending = self.ending or {"end": True, "incomplete": incomplete}
+            if not self.ending:
+                self._append(self.encoder.flush())
+                self.ending = given(end=True, incomplete=incomplete, data=data)
 
     def check_author(self, now: float) -> None:
         """An author that hangs must not hold its message for ever."""
@@ -108,6 +111,11 @@ class Outbox:
             if self.is_open:
                 self.is_open, self.error = False, self.error or error
                 self._tell_author(self.closed.set)
+
+    def _append(self, piece: bytes) -> bool:
+        if fits := self.stored + len(self.unsent) + len(piece) <= MAX_STORED:
+            self.unsent += piece
+        return fits
 
     def _answer_probe(self) -> None:
         self.probe_answered = True

@@ -1,11 +1,12 @@
 """What a worker's handler receives, and the meaning of the messages' data."""
 
+import itertools
 from typing import Any
 
 from ._client import AsyncClient
 from ._errors import Error, UnavailableError
 from ._stream import AsyncStream
-from ._types import Change, Conversation, Message, direct, in_room
+from ._types import Change, Conversation, Fields, Message, direct, in_room
 
 _MAX_SKIPPED = 1000  # a prompt gives up its search after this many unusable messages
 
@@ -19,6 +20,11 @@ def seq_field(data: Any, name: str) -> int:
     """Returns the number of the message that a field names, or 0."""
     text = str(data_field(data, name))
     return int(text) if text.isdecimal() and len(text) <= 20 else 0
+
+
+def answer_fields(question: int, attempt: int) -> Fields:
+    """Returns what workers read in the data of an answer."""
+    return {"question": str(question)} | ({"attempt": attempt} if attempt > 1 else {})
 
 
 def answer_conversation(assistant: str, question: Change) -> Conversation:
@@ -43,16 +49,58 @@ def _usable(newest_first: list[Message | Change], assistant: str) -> list[Messag
     unread = range(min(replaced_from.values()), newest_first[-1].seq)
 
     def is_replaced(m: Message | Change) -> bool:
-        seq = seq_field(m.data, "question") if m.user == assistant else m.seq
+        seq = _question_of(m) if m.user == assistant else m.seq
         return seq in replaced or seq in unread
 
     return [m for m in newest_first if m.payload and not (m.open or m.incomplete or is_replaced(m))]
 
 
-class Question:
-    """A message that needs an answer. `room` is None in a direct conversation."""
+def _without_failed(
+    context: list[Message | Change], read: list[Message | Change], assistant: str
+) -> list[Message | Change]:
+    """Leaves out the questions whose answer failed, or was stopped before its first word.
 
-    def __init__(self, client: AsyncClient, assistant: str, change: Change) -> None:
+    Such a question may be the cause, and would then fail every later answer too. It still counts
+    against the prompt's limit, so a history that has become too long shrinks with each failure.
+    """
+    answers = [m for m in read if m.user == assistant]
+    failed = {_question_of(m) for m in answers if m.incomplete or (m.stopped and not m.payload)}
+    failed -= {_question_of(m) for m in context if m.user == assistant}
+    kept = context[:1] + [m for m in context[1:] if m.seq not in failed]
+    if len(kept) < len(context) and kept[-1].user == assistant and _question_of(kept[-1]):
+        kept.pop()  # the limit has cut off its question
+    return kept
+
+
+def _question_of(answer: Message | Change) -> int:
+    return seq_field(answer.data, "question")
+
+
+def _within(newest_first: list[Message | Change], max_chars: int) -> list[Message | Change]:
+    """The question stays, however long it is."""
+    totals = itertools.accumulate(len(m.text) for m in newest_first)
+    return newest_first[: max(1, sum(total <= max_chars for total in totals))]
+
+
+def _alternating(messages: list[Fields]) -> list[Fields]:
+    """Begins with the user, and joins neighbours that have the same role."""
+    from_user = itertools.dropwhile(lambda m: m["role"] != "user", messages)
+    return [
+        {"role": role, "content": "\n\n".join(m["content"] for m in neighbours)}
+        for role, neighbours in itertools.groupby(from_user, lambda m: m["role"])
+    ]
+
+
+class Question:
+    """A message that needs an answer. `room` is None in a direct conversation.
+
+    `attempt` is 1, or higher if earlier workers began the answer and did not end it.
+    """
+
+    def __init__(
+        self, client: AsyncClient, assistant: str, change: Change, attempt: int = 1
+    ) -> None:
+        self.attempt = attempt
         self.user = change.user
         self.text = change.text
         self.data = change.data
@@ -63,19 +111,37 @@ class Question:
         self._assistant = assistant
         self._change = change
 
-    async def prompt(self, *, system: str = "", limit: int = 20) -> list[Any]:
+    async def prompt(
+        self,
+        *,
+        system: str = "",
+        limit: int = 20,
+        max_chars: int | None = None,
+        alternate: bool = False,
+        keep_failed: bool = False,
+    ) -> list[Any]:
         """Returns `system`, `limit` earlier messages and the question, as {"role", "content"}.
 
-        It has only what the asking user may read, and no failed, open or replaced answers.
+        It has only what the asking user may read, and no failed, open or replaced answers. The
+        questions of failed answers are left out too, unless `keep_failed` is set. The oldest
+        messages are left out until all fit into `max_chars`. With `alternate`, the user begins, and
+        neighbours of one role are joined.
         """
-        instructions = [{"role": "system", "content": system}] if system else []
-        return instructions + [
+        read = await self._read(limit)
+        context = _usable(read, self._assistant)[: limit + 1]
+        if not keep_failed:
+            context = _without_failed(context, read, self._assistant)
+        if max_chars is not None:
+            context = _within(context, max_chars - len(system))
+        messages = [
             {"role": "assistant" if m.user == self._assistant else "user", "content": m.text}
-            for m in reversed(await self._context(limit))
+            for m in reversed(context)
         ]
+        instructions = [{"role": "system", "content": system}] if system else []
+        return instructions + (_alternating(messages) if alternate else messages)
 
-    async def _context(self, limit: int) -> list[Message | Change]:
-        """Returns the question and `limit` usable messages before it, the newest first."""
+    async def _read(self, limit: int) -> list[Message | Change]:
+        """Returns the question and its history, the newest first, with `limit` usable messages."""
         read: list[Message | Change] = [self._change]
         while True:
             size = max(limit, len(read))
@@ -83,7 +149,7 @@ class Question:
             read += page
             usable = _usable(read, self._assistant)
             if len(usable) > limit or len(page) < size or len(read) > limit + _MAX_SKIPPED:
-                return usable[: limit + 1]
+                return read
 
     async def _earlier(self, before: int, limit: int) -> list[Message]:
         while True:
@@ -104,12 +170,12 @@ class Answer:
     def __init__(self, stream: AsyncStream, question: Question) -> None:
         self.seq = stream.seq
         self._stream = stream
-        self._question = question
+        self._fields = answer_fields(question.seq, question.attempt)
 
     def write(self, text: str) -> None:
         """Adds text without waiting for the cluster."""
         self._stream.write(text)
 
     async def set_data(self, data: dict[str, Any]) -> None:
-        """Replaces the data, such as sources or tool calls. The field "question" stays."""
-        await self._stream.set_data(data | {"question": str(self._question.seq)})
+        """Replaces the data, such as sources or tool calls. The workers' own fields stay."""
+        await self._stream.set_data(data | self._fields)

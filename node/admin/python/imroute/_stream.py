@@ -5,6 +5,8 @@ from typing import Any, Literal, Self
 
 from ._errors import Error
 from ._pieces import Outbox
+from ._text import to_json, well_formed_data
+from ._types import MAX_DATA, Fields
 
 Claim = Literal["won", "held", "ended"]
 
@@ -16,13 +18,19 @@ class AsyncStream:
     """
 
     def __init__(
-        self, seq: int, claim: Claim, outbox: Outbox, set_data: Callable[[Any], Awaitable[object]]
+        self,
+        seq: int,
+        claim: Claim,
+        outbox: Outbox,
+        set_data: Callable[[Any], Awaitable[object]],
+        data: Any = None,
     ) -> None:
         self.seq = seq
         self.claim = claim
         self.won = claim == "won"
         self._outbox = outbox
         self._set_data = set_data
+        self._data = data  # as last stored
 
     @property
     def error(self) -> Error | None:
@@ -31,13 +39,15 @@ class AsyncStream:
 
     def write(self, piece: str | bytes) -> None:
         """Adds a piece without waiting for the cluster. Raises `error`, if there is one."""
-        self._outbox.write(piece.encode() if isinstance(piece, str) else piece)
+        self._outbox.write(piece)
 
     async def set_data(self, data: Any) -> None:
         """Replaces the message's data."""
         if self.error:
             raise self.error
+        data = well_formed_data(data)
         await self._set_data(data)
+        self._data = data
 
     async def end(self) -> None:
         """Returns once the whole text is stored, or raises `error`."""
@@ -48,6 +58,13 @@ class AsyncStream:
     async def fail(self) -> None:
         """Ends the message as incomplete, if it is still open. No successor can take it over."""
         self._outbox.end(incomplete=True)
+        await self.wait_closed()
+
+    async def _fail_with(self, fields: Fields) -> None:
+        """Adds fields to the data with the last piece, unless that piece would then be refused."""
+        data = self._data | well_formed_data(fields)
+        fits = len(to_json(data).encode()) <= MAX_DATA
+        self._outbox.end(incomplete=True, data=data if fits else None)
         await self.wait_closed()
 
     def abandon(self) -> None:

@@ -6,7 +6,14 @@ from datetime import datetime
 from typing import Any, Literal, Self
 from urllib.parse import quote
 
+from ._errors import Error
+from ._text import well_formed
+
 Fields = dict[str, Any]
+
+MAX_DATA = 4 << 10  # bytes of JSON
+MAX_STORED = 1 << 20  # bytes of a payload
+MAX_LIVE = 16 << 20  # the highest --max-payload
 
 
 def segment(name: str) -> str:
@@ -20,7 +27,13 @@ def given(**fields: Any) -> Fields:
     return {name: value for name, value in fields.items() if value is not None}
 
 
-def payload_fields(payload: str | bytes) -> Fields:
+def payload_fields(payload: str | bytes, limit: int = MAX_STORED) -> Fields:
+    """Refuses what no node accepts, which may close the connection before its reason is read."""
+    if isinstance(payload, str):
+        payload = well_formed(payload)
+    size = len(payload.encode()) if isinstance(payload, str) else memoryview(payload).nbytes
+    if size > limit:
+        raise Error("too_large", f"the payload has {size} bytes: at most {limit}", 413)
     if isinstance(payload, str):
         return {"payload": payload}
     return {"payload_b64": base64.b64encode(payload).decode()}

@@ -9,9 +9,10 @@ from contextlib import suppress
 
 from ._backlog import Backlog, Pending
 from ._client import AsyncClient
-from ._errors import Error, NotAuthorError, StoppedError, UnavailableError
+from ._errors import AnswerError, Error, NotAuthorError, StoppedError, UnavailableError
 from ._question import Answer, Question
 from ._stream import AsyncStream
+from ._text import well_formed
 
 _log = logging.getLogger("imroute")
 
@@ -19,6 +20,23 @@ _SAVE_INTERVAL = 1
 _LAST_SAVE_TIMEOUT = 5
 _RETRY_PAUSE = 2
 _RECHECK = 15  # seconds; the feed usually reports sooner what became of another worker's answer
+_MAX_FAILURE = 200  # bytes of the message that readers get
+
+
+async def _fail(stream: AsyncStream, error: AnswerError) -> None:
+    message = well_formed(str(error.message)).encode()[:_MAX_FAILURE].decode(errors="ignore")
+    await stream._fail_with({"failure": {"reason": str(error.reason), "message": message}})
+
+
+def _for_readers(error: Exception) -> AnswerError:
+    """The text of any other exception may have secrets, so it goes only to the log."""
+    if isinstance(error, AnswerError):
+        return error
+    if isinstance(error, TimeoutError):
+        return AnswerError("The answer took too long.", "timeout")
+    if isinstance(error, Error) and error.reason == "too_large":
+        return AnswerError("The answer is too large.", "too_large")
+    return AnswerError("The assistant ran into an error.")
 
 
 class Worker:
@@ -200,5 +218,6 @@ class Worker:
         except Exception as error:
             if not stream.error and not isinstance(error, StoppedError):
                 _log.exception("answer %d of %s failed", stream.seq, question.conversation)
+                await _fail(stream, _for_readers(error))
         finally:
             await stream.fail()

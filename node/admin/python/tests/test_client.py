@@ -56,6 +56,31 @@ def test_life_of_a_message(client):
     assert [(m.recalled, m.text) for m in client.history(BOB)] == [(True, "")]
 
 
+def test_broken_characters(client):
+    broken, repaired = "\ud83d\ude00 \ud83d!", "😀 \ufffd!"
+    seq = client.send(SHOP, broken, data={broken: [broken]})
+    assert [(m.text, m.data) for m in client.history(BOB)] == [(repaired, {repaired: [repaired]})]
+    client.edit(SHOP, seq, broken * 2)
+    client.set_room("news", data=broken)
+    assert (texts(client), client.room("news").data) == ([repaired * 2], repaired)
+    for conversation, key in (direct("shop", broken), None), (SHOP, broken):
+        with pytest.raises(ValueError, match="surrogates"):
+            client.send(conversation, "a name is never repaired", key=key)
+
+
+def test_far_too_large_is_not_sent(proxied, proxy):
+    seq, requests = proxied.send(SHOP, "x" * 2**20), []
+    proxy.handle = requests.append
+    for call in (
+        lambda: proxied.send(SHOP, "界" * 2**19),
+        lambda: proxied.edit(SHOP, seq, bytes(12 << 20)),
+        lambda: proxied.send_live(SHOP, "x" * (17 << 20)),
+    ):
+        with pytest.raises(imroute.Error, match="too_large"):
+            call()
+    assert requests == []
+
+
 @pytest.mark.parametrize("name", ["..", "a/b c?d=%2F#世界"])
 def test_room(client, name):
     client.set_room(name, access="members", history="all", data={"title": "Refund"})

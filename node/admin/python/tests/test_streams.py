@@ -19,6 +19,25 @@ def test_one_author(client):
     assert (m.text, m.data, m.open) == ("世界🌍" * 10_000, {"sources": ["a"]}, False)
 
 
+@pytest.mark.parametrize(
+    ("pieces", "text"),
+    [
+        (["a\ud83d", "", "\ude00b"], "a😀b"),
+        (["\ud83d\ude00\ud83d", "\ude00"], "😀😀"),
+        (["a\ud83d", "b", "\ude00c", "\ud83dd"], "a\ufffdb\ufffdc\ufffdd"),
+        (["\ufeffa\ud83d", b"b", "\ud83d"], "\ufeffa\ufffdb\ufffd"),
+        ([b"\xf0\x9f", b"\x98\x80"], "😀"),
+    ],
+)
+def test_halves_of_characters(client, pieces, text):
+    with client.stream(BOT) as stream:
+        for piece in pieces:
+            stream.write(piece)
+        with pytest.raises(TypeError, match="str or bytes"):
+            stream.write(None)
+    assert [(m.payload, m.incomplete) for m in client.history(ANN)] == [(text.encode(), False)]
+
+
 def test_stop_reaches_only_its_silent_author(client):
     stopped, other = client.stream(BOT, stoppable_by="ann"), client.stream(BOT)
     client.stop(ANN, stopped.seq)

@@ -139,7 +139,33 @@ async def test_stop_cancels_the_handler(aclient, pool):
 async def test_timeout(pool):
     pool.start(timeout=0.1)
     await pool.ask("slow")
-    assert [a.incomplete for a in await pool.answers()] == [True]
+    [answer] = await pool.answers()
+    assert (answer.incomplete, answer.data["failure"]["reason"]) == (True, "timeout")
+
+
+@pytest.mark.parametrize(
+    ("error", "size", "failure"),
+    [
+        (RuntimeError("key sk-1"), 1, ("error", "The assistant ran into an error.")),
+        (imroute.AnswerError("Busy \ud83d", "rate_limited"), 1, ("rate_limited", "Busy \ufffd")),
+        (imroute.AnswerError("界" * 5000), 1, ("error", "界" * 66)),
+        (imroute.AnswerError("No space for this."), 4050, None),
+    ],
+)
+async def test_failed_answer_says_why(pool, error, size, failure):
+    async def reply(question, answer):
+        await answer.set_data({"note": "x" * size})
+        answer.write("So far")
+        raise error
+
+    pool.reply = reply
+    pool.start()
+    want = {"question": str(await pool.ask("Well?")), "note": "x" * size}
+    if failure:
+        want["failure"] = {"reason": failure[0], "message": failure[1]}
+    assert [(a.text, a.incomplete, a.data) for a in await pool.answers()] == [
+        ("So far", True, want)
+    ]
 
 
 async def test_prompt_has_no_failed_or_replaced_answers(pool):
@@ -149,7 +175,7 @@ async def test_prompt_has_no_failed_or_replaced_answers(pool):
     await pool.ask("fail")
     typo = await pool.ask("tow")
     await pool.ask("two", data={"replaces": str(typo)})
-    assert pool.prompts["two"] == ["one", "re one", "fail", "two"]
+    assert pool.prompts["two"] == ["one", "re one", "two"]
     assert [a.incomplete for a in await pool.answers()] == [False, True, False, False]
     assert pool.calls == ["one", "fail", "tow", "two"]
 
