@@ -26,7 +26,7 @@ package wire
 // bad_request or too_large. Any other wrong frame closes the connection with kick protocol_error.
 const (
 	TypeLogin   Type = 1 // C → S  client, instance, attempt, version, [token, tenant, groups, if_free, keep, node]
-	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, token_ms, revision]
+	TypeWelcome Type = 2 // S → C  epoch, instance, node, idle_ms, max_payload, clock, [addrs, addr, client, tenant, token_ms, revision]
 	TypeWaiting Type = 3 // S → C  timeout_ms: how long the takeover from another node may last
 
 	TypeSend    Type = 4 // C → S  to, id, [kind, ack, timeout_ms, re, re_instance, fault, keep, open, instance, refs, traceparent] · payload
@@ -49,8 +49,8 @@ const (
 
 	// Stored conversations. kind and to name one as this client sees it: by the other user or
 	// group.
-	TypeSync   Type = 18 // C → S  id, [at, limit, keep, first, from_now, revision]; head and deliver frames follow, then a result with at
-	TypeHead   Type = 19 // S → C  to, [kind, seq, read, seen, count, first]; in a list also id, at
+	TypeSync   Type = 18 // C → S  id, [at, limit, keep, first, from_now, revision, recount]; head and deliver frames follow, then a result with at
+	TypeHead   Type = 19 // S → C  to, [kind, seq, read, seen, count, first, recount]; in a list also id, at
 	TypeFetch  Type = 20 // C → S  id, to, [kind, before, after, first, refs_of, limit]; entry frames and a result follow
 	TypeEntry  Type = 21 // S → C  re: id of the fetch, and all that deliver has
 	TypeMark   Type = 22 // C → S  to, seq, id, [kind]: read up to there.  S → C  to, client, seq, at, [kind]
@@ -111,6 +111,8 @@ const (
 	StreamRevision = 3 // the types from TypeData on, and data and exclusive in a send
 	// HeartbeatRevision adds no type. It says that the heartbeats of streams do not count against a rate.
 	HeartbeatRevision = 4
+	// RecountRevision adds no type either, but the fields recount, and tenant in a welcome.
+	RecountRevision = 5
 )
 
 // ProtocolVersion is the version that a login must name.
@@ -163,7 +165,7 @@ type Frame struct {
 	Text       string   `cbor:"16,keyasint,omitempty"` // explanation for people
 	MaxPayload uint32   `cbor:"17,keyasint,omitempty"` // largest payload in bytes
 	Version    uint32   `cbor:"18,keyasint,omitempty"` // ProtocolVersion
-	Tenant     string   `cbor:"19,keyasint,omitempty"` // login in development mode; otherwise the token names the tenant
+	Tenant     string   `cbor:"19,keyasint,omitempty"` // welcome, and login in development mode; otherwise the token names the tenant
 	Kind       Kind     `cbor:"20,keyasint,omitempty"` //
 	Groups     []string `cbor:"21,keyasint,omitempty"` // the client is a member of these groups before welcome
 	Count      uint32   `cbor:"22,keyasint,omitempty"` // result: recipients reached; join: requests that a service takes at once; members: names that are still to come
@@ -201,6 +203,9 @@ type Frame struct {
 
 	Replayed Flag `cbor:"60,keyasint,omitempty"` // deliver: read from the store to catch up; the head before it has counted it
 	FromNow  Flag `cbor:"61,keyasint,omitempty"` // sync without at: begin at the login, and replay nothing earlier
+
+	// Recount in a sync asks for a head with the new unread count after each recall. That head has it too.
+	Recount Flag `cbor:"112,keyasint,omitempty"`
 
 	// A ping with one of these says whether the user sees the application from now on. A session
 	// begins in the foreground.

@@ -80,6 +80,7 @@ var jsonFields = [...]struct {
 	{"revision", func(f *Frame) any { return &f.Revision }},
 	{"replayed", func(f *Frame) any { return &f.Replayed }},
 	{"from_now", func(f *Frame) any { return &f.FromNow }},
+	{"recount", func(f *Frame) any { return &f.Recount }},
 	{"background", func(f *Frame) any { return &f.Background }},
 	{"foreground", func(f *Frame) any { return &f.Foreground }},
 	{"handover", func(f *Frame) any { return &f.Handover }},

@@ -49,6 +49,10 @@ func grouped(b []byte, cuts ...int) string {
 }
 
 func TestFrameVectors(t *testing.T) {
+	// The instances that others see are hashes of the login's.
+	const login = 0x0123456789abcdef
+	phone := ClientID{ID: "alice/phone"}
+	own, toClock := Sender(phone, login), CastSender(login, ToService, "clock")
 	var out strings.Builder
 	out.WriteString("# Client frames: as JSON on WebSocket, as bytes on TCP (length, fields, payload; spaces do not count).\n")
 	for _, v := range []struct {
@@ -57,13 +61,13 @@ func TestFrameVectors(t *testing.T) {
 	}{
 		{"log in", Frame{Type: TypeLogin, Client: "alice/phone", Instance: 0x0123456789abcdef, Attempt: 1, Version: 1, Token: "eyJ"}},
 		{"log in to a tenant (development mode)", Frame{Type: TypeLogin, Client: "alice", Instance: 1, Attempt: 2, Version: 1, Tenant: "acme"}},
-		{"the registration holds", Frame{Type: TypeWelcome, Epoch: MakeEpoch(1, 42), Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, Addrs: []string{"10.0.0.2:7001", "10.0.0.3:7001"}}},
+		{"the registration holds", Frame{Type: TypeWelcome, Instance: own, Epoch: MakeEpoch(1, 42), Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, Revision: 5, Addrs: []string{"10.0.0.2:7001", "10.0.0.3:7001"}}},
 		{"the former owner is being fenced", Frame{Type: TypeWaiting, TimeoutMS: 4250}},
 		{"send, ack by the owner", Frame{Type: TypeSend, To: "bob", ID: 1, Ack: AckOwner, TimeoutMS: 5000, Payload: []byte("hello")}},
 		{"send, no ack, bytes that are no text", Frame{Type: TypeSend, To: "größe", ID: 24, Payload: []byte{0, 0xff}}},
 		{"send, empty, largest id", Frame{Type: TypeSend, To: "bob", ID: 1<<64 - 1, Ack: AckClient}},
-		{"deliver, to be acknowledged", Frame{Type: TypeDeliver, From: "alice", Instance: 0x0123456789abcdef, ID: 1, Epoch: MakeEpoch(1, 43), Ack: AckClient, Payload: []byte("hello")}},
-		{"acknowledge it", Frame{Type: TypeAck, Instance: 0x0123456789abcdef, ID: 1}},
+		{"deliver, to be acknowledged", Frame{Type: TypeDeliver, From: phone.ID, Instance: own, ID: 1, Epoch: MakeEpoch(1, 43), Ack: AckClient, Payload: []byte("hello")}},
+		{"acknowledge it", Frame{Type: TypeAck, Instance: own, ID: 1}},
 		{"result: delivered", Frame{Type: TypeResult, ID: 1, Code: Delivered, Node: "n2"}},
 		{"result: offline", Frame{Type: TypeResult, ID: 255, Code: Offline}},
 		{"result: overloaded, with a text", Frame{Type: TypeResult, ID: 256, Code: Overloaded, Text: "the lane to n2 is full"}},
@@ -78,7 +82,7 @@ func TestFrameVectors(t *testing.T) {
 		{"join a group", Frame{Type: TypeJoin, To: "lobby", ID: 2}},
 		{"result: joined", Frame{Type: TypeResult, ID: 2, Code: Joined}},
 		{"send to a group", Frame{Type: TypeSend, Kind: ToGroup, To: "lobby", ID: 3, Ack: AckOwner, TimeoutMS: 5000, Payload: []byte("hello")}},
-		{"deliver to a member", Frame{Type: TypeDeliver, From: "alice", Kind: ToGroup, To: "lobby", Instance: 0x0123456789abcdef, ID: 3, Epoch: 43, Payload: []byte("hello")}},
+		{"deliver to a member", Frame{Type: TypeDeliver, From: phone.ID, Kind: ToGroup, To: "lobby", Instance: CastSender(own, ToGroup, "lobby"), ID: 3, Epoch: 43, Payload: []byte("hello")}},
 		{"result: 9998 members reached", Frame{Type: TypeResult, ID: 3, Code: Delivered, Count: 9998}},
 		{"result: 9998 members reached, two did not acknowledge it in time", Frame{Type: TypeResult, ID: 3, Code: Delivered, Count: 9998, Missed: 2, MissedIDs: []string{"bob", "größe/web"}}},
 		{"send to all", Frame{Type: TypeSend, Kind: ToAll, ID: 4, Payload: []byte("hello")}},
@@ -88,9 +92,10 @@ func TestFrameVectors(t *testing.T) {
 		{"leave a group", Frame{Type: TypeLeave, To: "lobby", ID: 8}},
 		{"be an instance of a service, for 64 requests at a time", Frame{Type: TypeJoin, Kind: ToService, To: "clock", ID: 9, Count: 64}},
 		{"request of a service", Frame{Type: TypeSend, Kind: ToService, To: "clock", ID: 10, Ack: AckOwner, TimeoutMS: 5000, Payload: []byte("now?")}},
-		{"the request as an instance gets it", Frame{Type: TypeDeliver, From: "alice", Kind: ToService, To: "clock", Instance: 0x0123456789abcdef, ID: 10, Epoch: 43, TimeoutMS: 4990, Payload: []byte("now?")}},
-		{"its answer", Frame{Type: TypeSend, To: "alice", ID: 1, Ack: AckOwner, Re: 10, ReInstance: 0x0123456789abcdef, Payload: []byte("12:00")}},
-		{"the answer: it failed", Frame{Type: TypeDeliver, From: "clock/1", Instance: 7, ID: 1, Epoch: 44, Re: 10, ReInstance: 0x0123456789abcdef, Fault: 503, Payload: []byte("stopped")}},
+		{"the request as an instance gets it", Frame{Type: TypeDeliver, From: phone.ID, Kind: ToService, To: "clock", Instance: toClock, ID: 10, Epoch: 43, TimeoutMS: 4990, Payload: []byte("now?")}},
+		{"its answer", Frame{Type: TypeSend, To: phone.ID, ID: 1, Ack: AckOwner, Re: 10, ReInstance: toClock, Payload: []byte("12:00")}},
+		{"the answer as the requester gets it", Frame{Type: TypeDeliver, From: "clock/1", Instance: 7, ID: 1, Ack: AckOwner, Epoch: MakeEpoch(1, 42), Re: 10, ReInstance: toClock, Payload: []byte("12:00")}},
+		{"the answer: it failed", Frame{Type: TypeDeliver, From: "clock/1", Instance: 7, ID: 1, Epoch: 44, Re: 10, ReInstance: toClock, Fault: 503, Payload: []byte("stopped")}},
 		{"no instance any more", Frame{Type: TypeLeave, Kind: ToService, To: "clock", ID: 11}},
 		{"login only if nobody holds the id", Frame{Type: TypeLogin, Client: "alice", Instance: 0x0123456789abcdef, Attempt: 1, Version: 1, IfFree: 1}},
 		{"watch two users and a device", Frame{Type: TypeWatch, ID: 12, IDs: []string{"bob", "größe", "carol/web"}}},
@@ -145,6 +150,10 @@ func TestFrameVectors(t *testing.T) {
 		{"rooms: a room has changed", Frame{Type: TypeRoom, Kind: ToGroup, To: "lobby", At: 90250, Data: `{"title":"Lobby"}`, AllHistory: 1}},
 		{"rooms: ask for the members", Frame{Type: TypeRoster, Kind: ToGroup, To: "lobby", ID: 19}},
 		{"rooms: one of them", Frame{Type: TypeRoster, Kind: ToGroup, To: "lobby", ID: 19, Client: "alice", Read: 9001}},
+		{"store a message under a key", Frame{Type: TypeSend, To: "bob", ID: 3, Instance: 901, Keep: 1, Payload: []byte("once")}},
+		{"it comes back to its sender", Frame{Type: TypeDeliver, To: "bob", From: phone.ID, Instance: Sender(phone, 901), ID: 1, Epoch: MakeEpoch(1, 42), Seq: 414, At: 90235, Time: 1700000000000, Payload: []byte("once")}},
+		{"sync, and ask for the unread count after each recall", Frame{Type: TypeSync, ID: 1, Keep: 1, First: 1, FromNow: 1, Revision: 3, Recount: 1}},
+		{"the unread count after a recall", Frame{Type: TypeHead, To: "alice", Seq: 412, Read: 409, Count: 2, Recount: 1}},
 		{"revisions: ask for them", Frame{Type: TypeSync, ID: 1, At: 90180, Revision: 2}},
 		{"revisions: edit a message", Frame{Type: TypeEdit, To: "alice", ID: 14, Seq: 413, Payload: []byte("hi")}},
 		{"revisions: somebody has reacted", Frame{Type: TypeReact, To: "alice", From: "alice/phone", Seq: 413, At: 90240, Time: 1700000000000, Key: "+1", Count: 1}},
