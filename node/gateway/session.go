@@ -188,9 +188,9 @@ func (s *Session) Fenced() <-chan struct{} { return s.fenced }
 // Returning from Backend.Login without an error does the same. Only the first of the two counts.
 func (s *Session) Open(epoch wire.Epoch) {
 	f := wire.Frame{
-		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance),
+		Type: wire.TypeWelcome, Epoch: epoch, Instance: wire.Sender(s.client, s.id.Instance), Tenant: s.client.Tenant,
 		Node: s.g.cfg.Backend.NodeName(), IdleMS: uint32(s.g.cfg.Idle.Milliseconds()),
-		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.HeartbeatRevision,
+		MaxPayload: uint32(s.g.cfg.MaxPayload), Clock: clockField(), Revision: wire.RecountRevision,
 	}
 	if s.spoken == nil {
 		f.Addr, f.Addrs = s.g.advertised(s.Transport()), s.g.alternatives(s.Transport())

@@ -83,6 +83,9 @@ type Reader struct {
 	sight   sight
 	counted map[wire.MessageID]bool // see noteCountedLocked
 
+	wantsRecounts bool                         // the last sync has asked for them
+	recounts      map[history.Address]struct{} // that are due; nil unless recountAll runs
+
 	exclusions uint64 // their number when the last read began; guarded by mu
 
 	// Guarded by formers.mu.
@@ -232,6 +235,9 @@ func (r *Reader) pass(c *live) (code wire.Code) {
 	}
 	if code == wire.None {
 		r.at = c.At
+		if r.wantsRecounts {
+			r.noteRecountLocked(&c.Change)
+		}
 	}
 	return code
 }
@@ -290,6 +296,7 @@ func (r *Reader) sync(f *wire.Frame) {
 	r.mu.Lock()
 	r.at, r.behind, r.later, r.size, r.missed = history.At(f.At), true, nil, 0, true
 	r.syncs++
+	r.wantsRecounts = f.Recount != 0
 	r.mu.Unlock()
 	r.revision.Store(f.Revision)
 	r.follows.Store(r.knows() && f.End == 0)

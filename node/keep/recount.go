@@ -1,0 +1,95 @@
+package keep
+
+import (
+	"errors"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/history"
+)
+
+// A recall or a deletion may lower an unread count, by an amount that only the store knows. A session whose
+// sync had wire.Frame.Recount gets that count in a head after the recall, which does not wait for it.
+//
+// The head is never older than a change that the client got before it: changes wait while the store is read.
+// It may include some of those that wait, which the client can tell by its seq. They do not wait for the
+// read's admission, so a recall in a large group holds up each member's messages for one read only.
+
+// noteRecountLocked plans a recount if a change that the client has just got calls for one.
+func (r *Reader) noteRecountLocked(c *history.Change) {
+	user := r.s.Client().User()
+	switch history.TraitsOf(c.Kind).Removes {
+	case history.OneMessage:
+		if history.UserOf(c.From) == user { // own messages are never unread
+			return
+		}
+	case history.EarlierMessages:
+	default:
+		return
+	}
+	with := c.Seen(user)
+	if with.Kind == wire.ToGroup && !r.groups.Lasting(r.group(with.Name)) || !r.k.revised() {
+		return // no list has the conversation
+	}
+	if r.recounts == nil {
+		r.recounts = map[history.Address]struct{}{}
+		r.k.group.Go(r.recountAll)
+	}
+	r.recounts[with] = struct{}{}
+}
+
+// recountAll runs until no recount is left, or the session has ended.
+func (r *Reader) recountAll() {
+	for {
+		with, found := r.nextRecount()
+		if !found {
+			return
+		}
+		err := r.recount(with)
+		if errors.Is(err, errEnded) || err != nil && !clock.Sleep(r.k.ctx, retryAfter) {
+			return
+		}
+	}
+}
+
+func (r *Reader) nextRecount() (with history.Address, found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for with := range r.recounts {
+		return with, true
+	}
+	r.recounts = nil
+	return with, false
+}
+
+// recount queues the head of a conversation, and removes it from r.recounts.
+func (r *Reader) recount(with history.Address) error {
+	r.turn <- struct{}{}
+	defer func() { <-r.turn }()
+	ctx, done, err := r.k.admit(r.k.admission.queries)
+	if err != nil {
+		return r.noteFailure(err)
+	}
+	r.mu.Lock()
+	if !r.behind {
+		r.fallBehindLocked() // its goroutine passes on the waiting changes when it gets the turn
+	}
+	r.mu.Unlock()
+	id := r.s.Client()
+	reply, err := r.k.read(ctx, history.ListQuery{Tenant: id.Tenant, User: id.User(), With: with, Most: 1})
+	done()
+	if err != nil {
+		return r.noteFailure(err)
+	}
+	if len(reply.Heads) > 0 && r.may(with) {
+		head := headFrame(&reply.Heads[0])
+		head.Recount = 1
+		if r.queue(head) != wire.None {
+			return errEnded
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.recounts, with) // no recall has been passed on since the read began
+	return nil
+}
