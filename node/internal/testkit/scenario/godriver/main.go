@@ -1,0 +1,84 @@
+// Command godriver is the driver of the Go SDK for the scenarios: see docs/develop/scenarios.md.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log"
+	"os"
+	"sync"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+)
+
+type object = map[string]any
+
+// command has the arguments of all commands.
+type command struct {
+	ID      int
+	Who, Do string
+
+	Client        string
+	URLs, Tokens  []string
+	Sync, FromNow bool
+	Since         uint64 `json:",string"`
+
+	To, Kind, Text, Ack, Key string
+	Keep                     bool
+	Seq, Before              uint64 `json:",string"`
+	Limit, TimeoutMs         int    `json:",string"`
+}
+
+var (
+	printing sync.Mutex
+	output   = json.NewEncoder(os.Stdout)
+)
+
+func printLine(line object) {
+	printing.Lock()
+	defer printing.Unlock()
+	if err := output.Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	printLine(object{"offers": []string{"core", "inbox"}})
+	users := map[string]*user{}
+	for input := json.NewDecoder(os.Stdin); ; {
+		var c command
+		if err := input.Decode(&c); errors.Is(err, io.EOF) {
+			return
+		} else if err != nil {
+			log.Fatal(err)
+		}
+		if c.Do == "connect" {
+			users[c.Who] = newUser(c.Who)
+		}
+		go answer(users[c.Who], c) // the end of the process ends it
+	}
+}
+
+func answer(u *user, c command) {
+	found, err := u.do(context.Background(), c)
+	if err != nil {
+		found = object{"error": reasonOf(err)}
+	} else if found == nil {
+		found = object{}
+	}
+	found["id"] = c.ID
+	printLine(found)
+}
+
+func reasonOf(err error) string {
+	if errors.Is(err, client.ErrClosed) {
+		return wire.Bye.String()
+	}
+	if refusal, ok := errors.AsType[*wire.Error](err); ok {
+		return refusal.Code.String()
+	}
+	return err.Error()
+}

@@ -1,0 +1,226 @@
+// Package scenario runs the scenarios in testdata/scenarios against the driver of an SDK. It starts
+// real nodes, and gives each client a proxy that reads its frames and injects faults.
+// docs/develop/scenarios.md describes drivers and the language of the files.
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	parallel    = 12               // scenarios at a time, beside those with their own cluster
+	defaultWait = time.Minute      // for one step
+	withoutWait = 10 * time.Second // for one step after a "without", where a failure is expected
+	closeWait   = 5 * time.Second
+)
+
+// Config says what to run.
+type Config struct {
+	Imctl  string         // path of the program that the nodes run
+	Dir    string         // folder with the files PROFILE/NAME.txt
+	Driver []string       // the driver's command and its arguments
+	Stderr io.Writer      // gets the driver's logs; nil: they are discarded
+	Match  *regexp.Regexp // selects scenarios by PROFILE/NAME; nil: all
+	Wait   time.Duration  // for one step; 0: a minute
+
+	// Without puts the lines "without" in force, which take a scenario's rule away from the client.
+	// A scenario then succeeds if one of the steps after such a line fails.
+	Without bool
+}
+
+// Result is the outcome of one scenario.
+type Result struct {
+	Name    string   // PROFILE/NAME
+	Lacks   []string // what the driver does not offer. Unless this is empty, the scenario was skipped
+	Err     error    // has the line that failed, and the frames and events before it
+	Noticed string   // with Config.Without: the line that failed as expected, and why
+	Took    time.Duration
+}
+
+// runner holds what the scenarios of one Run share.
+type runner struct {
+	cfg    Config
+	driver *driver
+	shared func() (*cluster, error)
+
+	mu       sync.Mutex
+	cleanUps []func()
+}
+
+// Run runs the scenarios in parallel, and calls report after each, one call at a time. The error is
+// about the run as a whole; a failed scenario is only reported.
+func Run(ctx context.Context, cfg Config, report func(Result)) error {
+	scripts, err := load(cfg.Dir)
+	if err != nil {
+		return err
+	}
+	if cfg.Match != nil {
+		scripts = slices.DeleteFunc(scripts, func(s *script) bool { return !cfg.Match.MatchString(s.name) })
+	}
+	if cfg.Wait == 0 {
+		cfg.Wait = defaultWait
+	}
+	r := &runner{cfg: cfg}
+	if r.driver, err = startDriver(ctx, cfg.Driver, cfg.Stderr); err != nil {
+		return err
+	}
+	defer r.stop()
+	if !slices.ContainsFunc(scripts, func(s *script) bool { return len(r.driver.lacks(s.needs)) == 0 }) {
+		return fmt.Errorf("none of %d selected scenarios fits a driver that offers %v", len(scripts), r.driver.offers)
+	}
+	ctx = r.driver.broken
+	r.shared = sync.OnceValues(func() (*cluster, error) {
+		c, err := startCluster(ctx, cfg.Imctl, longLease)
+		if err == nil {
+			r.later(c.stop)
+		}
+		return c, err
+	})
+	r.runAll(ctx, scripts, report)
+	return context.Cause(ctx)
+}
+
+func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Result)) {
+	var reporting sync.Mutex
+	run := func(s *script) {
+		if ctx.Err() != nil {
+			return
+		}
+		result := r.run(ctx, s)
+		reporting.Lock()
+		defer reporting.Unlock()
+		report(result)
+	}
+	var alone sync.WaitGroup // these take longest, so they begin first
+	for _, s := range scripts {
+		if s.needsOwnCluster() {
+			alone.Go(func() { run(s) })
+		}
+	}
+	var sharing errgroup.Group
+	if !r.cfg.Without { // with it, most scenarios only wait
+		sharing.SetLimit(parallel)
+	}
+	for _, s := range scripts {
+		if !s.needsOwnCluster() {
+			sharing.Go(func() error { run(s); return nil })
+		}
+	}
+	_ = sharing.Wait() // the results have the errors
+	alone.Wait()
+}
+
+// later calls cleanUp after the driver has stopped. Until then a proxy keeps its ports, so that a
+// client that was not closed cannot reach another scenario.
+func (r *runner) later(cleanUp func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.cleanUps = append(r.cleanUps, cleanUp)
+}
+
+func (r *runner) stop() {
+	r.driver.stop()
+	for _, cleanUp := range slices.Backward(r.cleanUps) {
+		cleanUp()
+	}
+}
+
+func (r *runner) clusterFor(ctx context.Context, s *script) (*cluster, error) {
+	switch {
+	case s.has("kill"):
+		return startCluster(ctx, r.cfg.Imctl, shortLease)
+	case s.needsOwnCluster():
+		return startCluster(ctx, r.cfg.Imctl, longLease)
+	}
+	return r.shared()
+}
+
+func (r *runner) run(ctx context.Context, s *script) Result {
+	result := Result{Name: s.name, Lacks: r.driver.lacks(s.needs)}
+	if len(result.Lacks) > 0 {
+		return result
+	}
+	c, err := r.clusterFor(ctx, s)
+	if err != nil {
+		result.Err = err
+		return result
+	}
+	if s.needsOwnCluster() {
+		defer c.stop()
+	}
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	e := &execution{
+		script: s, tenant: strings.ReplaceAll(s.name, "/", "-"), cluster: c, driver: r.driver,
+		journal: newJournal(), ctx: ctx, clients: map[string]*client{}, vars: fields{},
+	}
+	result.Noticed, result.Err = r.runSteps(ctx, e)
+	if result.Err != nil {
+		result.Err = fmt.Errorf("%w\n%s", result.Err, e.journal)
+	}
+	result.Took = time.Since(e.journal.began)
+
+	closing, cancel := context.WithTimeout(ctx, closeWait)
+	defer cancel()
+	e.closeClients(closing)
+	for _, c := range e.clients {
+		r.later(c.close)
+	}
+	return result
+}
+
+func (r *runner) runSteps(ctx context.Context, e *execution) (noticed string, err error) {
+	wait, lacking := r.cfg.Wait, false
+	for _, s := range e.script.steps {
+		if s.verb == "without" {
+			if !r.cfg.Without {
+				continue
+			}
+			wait, lacking = min(wait, withoutWait), true
+		}
+		bounded, cancel := context.WithTimeoutCause(ctx, wait, fmt.Errorf("waited for %v", wait))
+		err := e.do(bounded, s)
+		cancel()
+		if err == nil {
+			continue
+		}
+		if err = e.script.errorAt(s, err); lacking && ctx.Err() == nil {
+			return err.Error(), nil
+		}
+		return "", err
+	}
+	if r.cfg.Without {
+		return "", fmt.Errorf("%s passes with a client that lacks its rule", e.script.path)
+	}
+	if s := e.unfired(); s != nil {
+		return "", e.script.errorAt(*s, errors.New("no such frame has passed"))
+	}
+	return "", nil
+}
+
+func (s *script) errorAt(at step, err error) error {
+	return fmt.Errorf("%s:%d: %.200s: %w", s.path, at.line, at.text, err)
+}
+
+// String returns one line, and for a failure its details.
+func (r Result) String() string {
+	switch {
+	case len(r.Lacks) > 0:
+		return fmt.Sprintf("skip  %s: needs %s", r.Name, strings.Join(r.Lacks, ", "))
+	case r.Err != nil:
+		return fmt.Sprintf("FAIL  %s\n%v\n", r.Name, r.Err)
+	case r.Noticed != "":
+		return fmt.Sprintf("ok    %s fails at %s", r.Name, r.Noticed)
+	}
+	return fmt.Sprintf("ok    %s (%.1fs)", r.Name, r.Took.Seconds())
+}

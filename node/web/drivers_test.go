@@ -1,0 +1,37 @@
+package web_test
+
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"imroute/node/internal/testkit/scenario"
+)
+
+// Node.js 22 and later have both features without the flags.
+var jsDriver = []string{"node", "--no-warnings", "--experimental-websocket", "--experimental-detect-module", "testdata/driver.mjs"}
+
+func TestScenariosInJavaScript(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.Test(t, jsDriver...)
+}
+
+func TestScenariosFailWithoutTheirRules(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.TestWithout(t, jsDriver...)
+}
+
+// TestScenariosInGo is in this package to share its build of imctl.
+func TestScenariosInGo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: runs the scenarios for SDKs")
+	}
+	t.Parallel()
+	driver := filepath.Join(t.TempDir(), "godriver")
+	if out, err := exec.Command("go", "build", "-o", driver, "imroute/node/internal/testkit/scenario/godriver").CombinedOutput(); err != nil {
+		t.Fatalf("building the driver: %v\n%s", err, out)
+	}
+	scenario.Test(t, driver)
+}
