@@ -1,9 +1,11 @@
 package client
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +16,9 @@ import (
 )
 
 const subprotocol = "imroute.v1.json"
+
+// closeCodeBase plus the code of its kick is the close code with which a node ends a WebSocket.
+const closeCodeBase = 4000
 
 // maxMessage bounds a received WebSocket message, in bytes.
 const maxMessage = wire.MaxHeader*2 + maxReceive*4/3
@@ -61,7 +66,12 @@ func (t *wsTransport) read() (*wire.Frame, error) {
 	t.frame.Payload = nil // an idle connection keeps no large message alive
 	text, err := t.next()
 	if err == nil {
-		err = t.decoder.Decode(text, &t.frame)
+		err = t.decode(text)
+	}
+	if closed, ok := errors.AsType[*wsconn.CloseError](err); ok && closed.Code > closeCodeBase {
+		// The kick before it was lost.
+		t.frame = wire.Frame{Type: wire.TypeKick, Code: wire.Code(closed.Code - closeCodeBase), Text: closed.Reason}
+		return &t.frame, nil
 	}
 	if err != nil || t.frame.Type != wire.TypePong || t.frame.Progress == 0 {
 		return &t.frame, err
@@ -71,7 +81,29 @@ func (t *wsTransport) read() (*wire.Frame, error) {
 	if text, err = t.join(parts); err != nil {
 		return nil, err
 	}
-	return &t.frame, t.decoder.Decode(text, &t.frame)
+	return &t.frame, t.decode(text)
+}
+
+// decode gives a frame of a later version a type that the session ignores, as in the binary form.
+func (t *wsTransport) decode(text []byte) error {
+	err := t.decoder.Decode(text, &t.frame)
+	if err != nil && hasUnknownType(text) {
+		t.frame = wire.Frame{Type: math.MaxUint8}
+		return nil
+	}
+	return err
+}
+
+// hasUnknownType reports whether text is a JSON object whose type has a name that wire does not know.
+func hasUnknownType(text []byte) bool {
+	var head struct {
+		Type string `json:"type"`
+	}
+	if json.Unmarshal(text, &head) != nil || head.Type == "" {
+		return false
+	}
+	alone, err := json.Marshal(head)
+	return err == nil && wire.UnmarshalFrameJSON(alone, new(wire.Frame)) != nil
 }
 
 // next returns a text message, which is valid until the following call.
