@@ -44,7 +44,7 @@ func (f *Frame) hasState() bool {
 
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
 func FrameSize(f *Frame) int {
-	n := LengthBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
+	n := LengthBytes + slotBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
 	if f.hasStored() {
 		n += 44 + len(f.Trace)
 		for _, r := range f.Refs {
@@ -66,6 +66,7 @@ func FrameSize(f *Frame) int {
 	n += 256 + len(f.Client) + len(f.Token) + len(f.Text) + len(f.Tenant) + len(f.Addr) + len(f.Key) // 256: keys and numbers
 
 	n += 48 + len(f.Data) + len(f.OwnData) + len(f.Claim) // 48: the keys and numbers that come with these
+	n += 34                                               // the fields of slots
 	for _, list := range [...][]string{f.Addrs, f.Groups, f.IDs, f.MissedIDs, f.Left} {
 		for _, s := range list {
 			n += 3 + len(s)
@@ -79,7 +80,7 @@ func FrameSize(f *Frame) int {
 // only if Validate does.
 func AppendFrame(dst []byte, f *Frame) []byte {
 	start := len(dst)
-	dst = append(dst, 0, 0, 0, 0)
+	dst = appendSlot(append(dst, 0, 0, 0, 0), f.Slot)
 	if !f.Type.hot() {
 		if heartbeat, ok := appendHeartbeat(dst, f); ok {
 			return setLength(heartbeat, start)
@@ -143,7 +144,12 @@ func setLength(dst []byte, start int) []byte {
 // the size of the payload and calls Validate.
 func DecodeFrame(body []byte, f *Frame) error {
 	*f = Frame{}
-	err := decodeFrame(body, f)
+	var err error
+	if len(body) > 0 && body[0] == SlotPrefix {
+		err = decodeInSlot(body, f)
+	} else {
+		err = decodeFrame(body, f)
+	}
 	if err != nil {
 		*f = Frame{}
 	}

@@ -20,6 +20,7 @@ package wire
 //	Rooms:         C → S  roster      S → C  room, roster
 //	Preferences:   C → S  prefer, unread               S → C  prefer
 //	Blocking:      C → S  block, unblock, blocked      S → C  blocked
+//	Slots:         C → S  credit, declare              both ways: start
 //
 // Every frame from the server is a sign of life, and so is every frame from the client. An idle
 // client sends ping before the idle time of welcome ends. A wrong frame that expects a result gets
@@ -101,6 +102,11 @@ const (
 	TypeData    Type = 42 // [author] · payload: the message's new data, in JSON; none removes it
 	TypeStop    Type = 43 // C → S  ends an open message with its text so far
 	TypeRestart Type = 44 // S → C  [data] · payload: another author has begun the text again
+
+	// Only on a connection whose welcome has slots. 45 is SlotPrefix.
+	TypeCredit  Type = 46 // C → S  slot, credit
+	TypeDeclare Type = 47 // C → S  id, to: the pattern of a kind, [limit, rebalance, end]; a result follows
+	TypeStart   Type = 48 // S → C  to: the id to open.  C → S  to, code, [text]: the holder cannot
 )
 
 // Revisions count the additions of frame types that clients send. A welcome has the node's, because a
@@ -146,6 +152,15 @@ const (
 // fields that are zero, and readers ignore fields that do not belong to the type.
 type Frame struct {
 	Type Type `cbor:"-"`
+
+	// These are about sessions that share a connection: see docs/reference/slots.md.
+	Slots     Flag   `cbor:"120,keyasint,omitempty"` // login, welcome: the connection carries slots
+	Fenced    Flag   `cbor:"121,keyasint,omitempty"` // likewise: they are held under a lease
+	Rebalance Flag   `cbor:"125,keyasint,omitempty"` // declare: other instances release their ids beyond the average
+	Slot      uint32 `cbor:"-"`                      // the session that the frame belongs to; 0: the connection's own
+	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong repeats
+	LeaseMS   uint32 `cbor:"123,keyasint,omitempty"` // pong: the holder's lease, counted from sent
+	Credit    uint32 `cbor:"124,keyasint,omitempty"` // login of a slot, credit: further deliver frames that it takes
 
 	Client     string   `cbor:"1,keyasint,omitempty"`  // whose login or presence this is
 	To         string   `cbor:"2,keyasint,omitempty"`  // recipient; Kind says what the name means
@@ -216,7 +231,8 @@ type Frame struct {
 	// parts. In a pong: the next Count WebSocket messages are the parts of one frame.
 	Progress Flag `cbor:"70,keyasint,omitempty"`
 
-	// Handover is a step in the orderly move of an id that a Go program holds. Nodes ignore it from clients.
+	// Handover is a step in the orderly move of an id that a Go program or a fenced slot holds.
+	// Nodes ignore it from other clients.
 	Handover uint32 `cbor:"110,keyasint,omitempty"`
 	// WaitMS in a login is how long the client waits for its welcome. 0: it names no limit.
 	WaitMS uint32 `cbor:"111,keyasint,omitempty"`

@@ -128,7 +128,12 @@ func (fr *FrameReader) Next(f *Frame) error {
 
 // mayCarryToken reports whether the frame that begins with body is a login or renew, or has not
 // shown its type yet.
-func mayCarryToken(body []byte) bool { return len(body) == 0 || Type(body[0]).carriesToken() }
+func mayCarryToken(body []byte) bool {
+	if len(body) > 0 && body[0] == SlotPrefix {
+		body = body[min(slotBytes, len(body)):]
+	}
+	return len(body) == 0 || Type(body[0]).carriesToken()
+}
 
 func (fr *FrameReader) decode(body []byte, f *Frame) error {
 	if fr.err = fr.decodeBody(body, f); fr.err != nil {

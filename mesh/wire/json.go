@@ -29,6 +29,7 @@ var jsonFields = [...]struct {
 	name  string
 	field func(f *Frame) any
 }{
+	{"slot", func(f *Frame) any { return &f.Slot }},
 	{"client", func(f *Frame) any { return &f.Client }},
 	{"kind", func(f *Frame) any { return &f.Kind }},
 	{"to", func(f *Frame) any { return &f.To }},
@@ -111,6 +112,12 @@ var jsonFields = [...]struct {
 	{"author", func(f *Frame) any { return &f.Author }},
 	{"stoppable_by", func(f *Frame) any { return &f.StoppableBy }},
 	{"claim", func(f *Frame) any { return &f.Claim }},
+	{"slots", func(f *Frame) any { return &f.Slots }},
+	{"fenced", func(f *Frame) any { return &f.Fenced }},
+	{"sent", func(f *Frame) any { return &f.Sent }},
+	{"lease_ms", func(f *Frame) any { return &f.LeaseMS }},
+	{"credit", func(f *Frame) any { return &f.Credit }},
+	{"rebalance", func(f *Frame) any { return &f.Rebalance }},
 }
 
 // AppendFrameJSON appends the WebSocket form of f. Fields that are zero are left out, except online

@@ -259,6 +259,7 @@ func fullFrame() Frame {
 		Keep: 1, Seq: 1 << 49, At: 1 << 50, Time: 1 << 41, Refs: []Ref{{ToGroup, "größe", 1 << 55}, {To: "bob", Seq: 7}}, RefsOf: 3, Before: 4, After: 5, Limit: 6,
 		Data: `"größe"`, AllHistory: 1, Order: 115, IfVersion: 116, RoomAt: 1 << 53,
 		Revised: 1 << 52, Edited: 1 << 42, Offset: 70002, Open: 1, End: 1, Incomplete: 1, Key: "größe", Reactions: []Reaction{{"größe", 70000, true}, {"+1", 1, false}},
+		Slot: 70003, Slots: 1, Fenced: 1, Sent: 1 << 43, LeaseMS: 3000, Credit: 70004, Rebalance: 1,
 		Exclusive: 1, Stopped: 1, Author: 1 << 60, StoppableBy: "größe", Claim: ClaimWon,
 		Muted: 1, OwnData: "größe", OwnAt: 1 << 51, SetMuted: 1, SetOwnData: 1, LastSeen: 1 << 41, Imported: 1,
 		Read: 8, Seen: 9, First: 10, TokenMS: 11, Revision: 12, Replayed: 1, FromNow: 1, Recount: 1, Background: 1,

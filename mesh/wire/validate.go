@@ -124,6 +124,10 @@ var typeRules = [...]typeRule{
 		name: "restart", traits: byServer | revises | inConversation | withPayload | withData, since: StreamRevision,
 		required: needs{needTo, needSeq},
 	},
+
+	TypeCredit:  {name: "credit", traits: byClient},
+	TypeDeclare: {name: "declare", traits: byClient | answered, required: needs{needTo, needID}},
+	TypeStart:   {name: "start", traits: byBoth, required: needs{needTo}},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -302,6 +306,11 @@ func (f *Frame) address() error {
 		if kind != ToClient && kind != ToUser {
 			return fmt.Errorf("kind is %s: only users can be blocked", kind)
 		}
+	case TypeDeclare: // to is a pattern, which the node checks
+		if len(f.To) > MaxClientID {
+			return fmt.Errorf("to is %d bytes long: at most %d", len(f.To), MaxClientID)
+		}
+		return nil
 	case TypeMembers:
 		kind = ToGroup
 	case TypeWatch, TypeUnwatch, TypePresence:

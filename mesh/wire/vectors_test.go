@@ -174,6 +174,16 @@ func TestFrameVectors(t *testing.T) {
 		{"authors: replace its data", Frame{Type: TypeData, To: "alice", ID: 22, Seq: 415, Author: 7, Payload: []byte("[1]")}},
 		{"authors: a successor begins again", Frame{Type: TypeRestart, To: "bob", From: "bob", Seq: 415, At: 90270, Time: 1700000000000}},
 		{"authors: a reader stops it", Frame{Type: TypeStop, To: "bob", ID: 5, Seq: 415}},
+		{"slots: ask for fenced ones", Frame{Type: TypeLogin, Client: "rooms/9c1e", Instance: 81, Attempt: 1, Version: 1, Slots: 1, Fenced: 1}},
+		{"slots: the node has them", Frame{Type: TypeWelcome, Epoch: 43, Node: "n1", IdleMS: 30000, MaxPayload: 1 << 20, Slots: 1, Fenced: 1}},
+		{"slots: hold an id", Frame{Type: TypeLogin, Slot: 7, Client: "bob/web", Instance: 72, Attempt: 1, Version: 1, Credit: 64}},
+		{"slots: a message", Frame{Type: TypeDeliver, Slot: 7, From: "alice", Instance: 5501, ID: 1, Epoch: 42, Payload: []byte("hello")}},
+		{"slots: return credit", Frame{Type: TypeCredit, Slot: 7, Credit: 32}},
+		{"slots: end one", Frame{Type: TypeBye, Slot: 7}},
+		{"slots: renew the lease", Frame{Type: TypePing, Sent: 120500}},
+		{"slots: it is renewed", Frame{Type: TypePong, Sent: 120500, LeaseMS: 3000}},
+		{"slots: declare a kind", Frame{Type: TypeDeclare, To: "room-*", ID: 1, Limit: 10000, Rebalance: 1}},
+		{"slots: open an id of it", Frame{Type: TypeStart, To: "room-7"}},
 	} {
 		if err := v.f.Validate(true); err != nil {
 			if err := v.f.Validate(false); err != nil {

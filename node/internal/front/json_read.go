@@ -61,7 +61,7 @@ func (c *JSON) Next(f *wire.Frame) error {
 	return c.skip(text, whole, f, err)
 }
 
-// skip reads a refused message to its end, and leaves its type and id in f. start is what has been
+// skip reads a refused message to its end, and leaves its type, slot and id in f. start is what has been
 // read already.
 func (c *JSON) skip(start []byte, whole bool, f *wire.Frame, why error) error {
 	var skim skimmer
@@ -72,7 +72,7 @@ func (c *JSON) skip(start []byte, whole bool, f *wire.Frame, why error) error {
 			return c.ws.readFailed(err)
 		}
 	}
-	*f = wire.Frame{Type: skim.Type, ID: skim.ID}
+	*f = wire.Frame{Type: skim.Type, Slot: skim.Slot, ID: skim.ID}
 	return skipped{why}
 }
 

@@ -6,13 +6,14 @@ import (
 	"imroute/mesh/wire"
 )
 
-// skimmer finds the type and the id of a JSON frame that is too large or too wrong to be decoded,
+// skimmer finds the type, the slot and the id of a JSON frame that is too large or too wrong to be decoded,
 // so that its sender can be answered. It sees the text in pieces, and needs constant memory.
 //
-// It only splits the outermost object into members. Package wire decodes the two short ones.
+// It only splits the outermost object into members. Package wire decodes the three short ones.
 type skimmer struct {
 	Type   wire.Type // 0: missing or unknown
 	ID     uint64    // 0: missing or no number
+	Slot   uint32    // likewise
 	Header int       // bytes of all finished members but the payload
 
 	depth    int
@@ -76,6 +77,8 @@ func (s *skimmer) endMember() {
 		s.Type = s.decode(string(member)).Type
 	case named("id"):
 		s.ID = s.decode(`"type":"send",` + string(member)).ID
+	case named("slot"):
+		s.Slot = s.decode(`"type":"send",` + string(member)).Slot
 	}
 }
 

@@ -120,6 +120,10 @@ func (s *scanner) field(name string, f *wire.Frame) {
 	switch name {
 	case "type":
 		f.Type = frequentType(s.plainString())
+	case "slot":
+		f.Slot = uint32(s.number(math.MaxUint32))
+	case "credit":
+		f.Credit = uint32(s.number(math.MaxUint32))
 	case "kind":
 		f.Kind, err = wire.ParseKind(s.plainString())
 	case "to":
@@ -184,6 +188,8 @@ func frequentType(name string) wire.Type {
 		return wire.TypePing
 	case "pong":
 		return wire.TypePong
+	case "credit":
+		return wire.TypeCredit
 	}
 	return 0
 }
