@@ -86,11 +86,15 @@ func StartModel(t testing.TB, answer func(*Completion)) string {
 	return server.URL
 }
 
+// WorkerEnv returns the environment of the guide's worker.
+func WorkerEnv(name, model string, nodes []string) []string {
+	return []string{"IMROUTE_NODES=" + strings.Join(nodes, ","), "OPENAI_BASE_URL=" + model, "OPENAI_API_KEY=" + name, "MODEL=m"}
+}
+
 // StartWorker runs the worker of docs/start/ai-assistant.md.
 func StartWorker(t testing.TB, root, name, model string, nodes ...string) *exec.Cmd {
 	t.Helper()
-	env := []string{"IMROUTE_NODES=" + strings.Join(nodes, ","), "OPENAI_BASE_URL=" + model, "OPENAI_API_KEY=" + name, "MODEL=m"}
-	cmd := Example(t, root, env, "-m", "worker")
+	cmd := Example(t, root, WorkerEnv(name, model, nodes), "-m", "worker")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

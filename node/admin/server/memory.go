@@ -19,6 +19,9 @@ const (
 	// largestPage is what a page of the store takes until it is encoded: up to 3 MiB as another node
 	// sends them, as changes, and as text or base64.
 	largestPage = 8 << 20
+	// maxDiscarded is the largest body that is read to its end in order to refuse it. Many HTTP libraries
+	// read no answer until they have sent the body, and take a closed connection for a failed node.
+	maxDiscarded = 128 << 20
 )
 
 var errNoRoom = admin.Errorf(admin.StatusOverloaded, "too many large requests and answers are under way").
@@ -63,6 +66,9 @@ func (r *request) readBody(limit int64) (raw []byte, err error) {
 	case r.ContentLength > limit:
 		// Unread bytes could reset the connection before the caller has the answer.
 		_, err = io.Copy(io.Discard, body)
+		if !r.rt.open && r.ContentLength <= maxDiscarded {
+			_, _ = io.Copy(io.Discard, r.Body)
+		}
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, r.s.cfg.RoomWait)

@@ -12,11 +12,12 @@ from email.message import Message
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.error import HTTPError
-from urllib.request import Request, urlopen
+from urllib.request import ProxyHandler, Request, build_opener
 
 Json = dict[str, Any]
 
 NODES = ["http://127.0.0.1:7713", "http://127.0.0.1:7723", "http://127.0.0.1:7733"]
+HTTP = build_opener(ProxyHandler({}))  # HTTP_PROXY must not get the API key
 API_KEY = os.environ["API_KEY"]
 WEBHOOK_SECRET = os.environ["IMROUTE_WEBHOOK_SECRET"].encode()
 MAX_BODY = 8 << 20
@@ -41,7 +42,7 @@ def imroute(method: str, path: str, body: Json | None = None) -> Json:
     for node in NODES:
         request = Request(node + path, data, {"Authorization": f"Bearer {API_KEY}"}, method=method)
         try:
-            with urlopen(request, timeout=15) as response:
+            with HTTP.open(request, timeout=15) as response:
                 answer: Json = json.loads(response.read() or "{}")
                 return answer
         except HTTPError as error:

@@ -2,76 +2,83 @@
 
 Each worker keeps every question until it knows that the answer has ended, whoever wrote it. So the
 position before a worker's oldest question is a safe start for all, and any of them may save it.
+
+A worker reads to the end of the feed before it claims an answer. It then knows, without further
+requests, whether the question has changed, whose answers are under way, and how often each was
+begun. So a full backlog must not stop the reading: it skips further questions, and returns to the
+first of them once half of it is free.
 """
 
 import asyncio
 import logging
 import time
-from collections.abc import Callable
-from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
 from ._client import AsyncClient
 from ._errors import Error, UnavailableError
 from ._question import answer_conversation, data_field, seq_field
+from ._queue import Pending, Queue
 from ._types import Change, ChangePage, Conversation
 
 _log = logging.getLogger("imroute")
 
 _FIRST_START = timedelta(hours=1)  # an assistant without a cursor ignores older questions
-_MAX_PENDING = 10_000
+_MAX_PENDING = 100_000
+_MAX_KEPT = 10_000  # questions whose text stays in memory
+_MAX_KEPT_BYTES = 4 << 10  # of one text
 _MAX_ROOMS = 100_000
-_FRESH = 0.5  # seconds for which a question need not be read again
-
-
-@dataclass
-class Pending:
-    """A question whose answer has not ended. It lacks the text, which may be large or recalled."""
-
-    conversation: Conversation
-    seq: int
-    at: int
-    before: int  # the position after which it is the next change
-    settled: bool = False
-    news: asyncio.Event = field(default_factory=asyncio.Event)  # its answer has stalled or ended
+_FRESH = 0.5  # seconds for which the feed need not be read again
+_READ_INTERVAL = 0.05  # lets the changes of a busy feed share a request
 
 
 class Backlog:
-    def __init__(self, client: AsyncClient, assistant: str) -> None:
+    """Keeps `queue` up to date. An answer of another worker waits there for `recheck` seconds."""
+
+    def __init__(self, client: AsyncClient, assistant: str, queue: Queue, recheck: float) -> None:
         self._client = client
         self._assistant = assistant
+        self._queue = queue
+        self._recheck = recheck
         self._position: int | None = None
         self._saved: int | None = None
-        self._pending: dict[tuple[Conversation, int], Pending] = {}  # the oldest first
-        self._capacity = asyncio.Semaphore(_MAX_PENDING)
+        self._skipped_after: int | None = None  # the position before the first skipped question
+        self._read_to_end: float | None = None  # when; None while the feed has more
+        self._catching_up = asyncio.Lock()
+        self._pending: dict[Pending, None] = {}  # the oldest first
+        self._by_conversation: dict[Conversation, dict[int, Pending]] = {}
         self._rooms: dict[str, bool] = {}  # whether the assistant answers there
-        self._last_page: dict[int, Change] = {}
-        self._last_read = 0.0
 
-    async def follow(self, found: Callable[[Pending], object]) -> None:
-        """Reports each question, until it is cancelled or the cluster refuses the worker."""
+    async def follow(self) -> None:
+        """Reads the feed, until it is cancelled or the cluster refuses the worker."""
         while True:
-            try:
-                await self._read(found)
-            except UnavailableError as error:
-                _log.warning("cannot read the feed, and will try again: %s", error)
-            except Error as error:
-                if error.reason != "position_void":
-                    raise
-                _log.warning("the store was restored or wiped, so the feed starts over")
-                self._reset()
+            if self._read_to_end is None:
+                await self.catch_up()
+            await self._read(wait=2)
+            await asyncio.sleep(_READ_INTERVAL)
+
+    async def catch_up(self) -> None:
+        """Returns once all changes are known that are older than _FRESH."""
+        needed = time.monotonic() - _FRESH
+        async with self._catching_up:
+            while self._read_to_end is None or self._read_to_end < needed:
+                await self._read(wait=0)
 
     def settle(self, pending: Pending) -> None:
         """Forgets a question that needs no further answer."""
-        if not pending.settled:
-            pending.settled = True
-            pending.news.set()
-            del self._pending[pending.conversation, pending.seq]
-            self._capacity.release()
+        if pending.settled:
+            return
+        pending.settled = True
+        self._queue.remove(pending)
+        del self._pending[pending]
+        others = self._by_conversation[pending.conversation]
+        del others[pending.seq]
+        if not others:
+            del self._by_conversation[pending.conversation]
 
     async def save(self) -> None:
         """Stores the cursor. A failure only makes the next worker read more of the feed."""
-        position = next((pending.before for pending in self._pending.values()), self._position)
+        unread = self._position if self._skipped_after is None else self._skipped_after
+        position = next((pending.before for pending in self._pending), unread)
         if position is None or position == self._saved:
             return
         try:
@@ -82,20 +89,29 @@ class Backlog:
 
     async def question(self, pending: Pending) -> Change | None:
         """Returns a question as it is now, or None if it was withdrawn or handed over."""
-        if time.monotonic() - self._last_read < _FRESH and pending.at in self._last_page:
-            return self._last_page[pending.at]
+        conversation = pending.conversation
+        if conversation.kind == "group" and not await self._answers_in(conversation.to):
+            return None
+        if pending.change:
+            return pending.change
         page = ChangePage(changes=[], next=pending.before, more=True)
         while page.more and page.next < pending.at:
             page = await self._page(page.next, limit=1)
-        change = next((each for each in page.changes if each.at == pending.at), None)
-        if not change or not self._asks(change):
-            return None
-        return change if change.kind == "user" or await self._answers_in(change.to) else None
+        return next((c for c in page.changes if c.at == pending.at and self._asks(c)), None)
+
+    async def _answers_in(self, room: str) -> bool:
+        if room not in self._rooms:
+            settings = await self._client.room(room)
+            self._rooms.setdefault(room, self._is_named(settings.data))  # the feed may be newer
+        return self._rooms[room]
+
+    def _is_named(self, room_data: object) -> bool:
+        return bool(data_field(room_data, "assistant") == self._assistant)
 
     def _reset(self) -> None:
-        self._position = self._saved = None
+        self._position = self._saved = self._skipped_after = self._read_to_end = None
         self._rooms.clear()
-        for pending in list(self._pending.values()):
+        for pending in list(self._pending):
             self.settle(pending)
 
     async def _page(self, since: int, limit: int = 1000, wait: float = 0) -> ChangePage:
@@ -107,22 +123,21 @@ class Backlog:
             self._rooms.clear()
             return await self._client.changes_page(0, limit=limit, wait=wait)
 
-    async def _read(self, found: Callable[[Pending], object]) -> None:
-        if self._position is None:
-            self._position = await self._start()
-            await self.save()
-            _log.info("%s is waiting for questions", self._assistant)
-        page = await self._page(self._position, wait=2)
-        self._last_page = {change.at: change for change in page.changes}
-        self._last_read = time.monotonic()
-        self._forget_changed_rooms(page)
-        for change in page.changes:
-            if self._asks(change) and await self._is_addressed(change):
-                found(await self._add(change, before=self._position))
-            else:
-                self._note_answer(change)
-            self._position = change.at
-        self._position = page.next
+    async def _read(self, wait: float) -> None:
+        try:
+            if self._position is not None:
+                await self._read_page(self._position, wait)
+            elif not wait:  # only the holder of _catching_up starts
+                self._position = await self._start()
+                await self.save()
+                _log.info("%s is waiting for questions", self._assistant)
+        except UnavailableError as error:
+            _log.warning("cannot read the feed, and will try again: %s", error)
+        except Error as error:
+            if error.reason != "position_void":
+                raise
+            _log.warning("the store was restored or wiped, so the feed starts over")
+            self._reset()
 
     async def _start(self) -> int:
         saved = await self._client.cursor(self._assistant)
@@ -140,27 +155,31 @@ class Backlog:
             position = change.at
         return position
 
-    async def _add(self, change: Change, before: int) -> Pending:
-        await self._capacity.acquire()
-        conversation = answer_conversation(self._assistant, change)
-        pending = Pending(conversation, seq=change.seq, at=change.at, before=before)
-        self._pending[conversation, change.seq] = pending
-        return pending
+    async def _read_page(self, since: int, wait: float) -> None:
+        asked = time.monotonic()
+        page = await self._page(since, wait=wait)
+        if self._position != since or (wait and self._catching_up.locked()):
+            return  # catch_up has read these changes, or is reading them
+        self._note_rooms(page)
+        for change in page.changes:
+            if self._asks(change) and self._may_be_addressed(change, page):
+                self._add(change, before=since)
+            else:
+                self._note(change)
+            since = change.at
+        self._position = page.next
+        self._read_to_end = None if page.more else time.monotonic() if wait else asked
+        has_space = len(self._pending) <= _MAX_PENDING // 2
+        if self._skipped_after is not None and has_space:
+            self._position, self._skipped_after = self._skipped_after, None
+            self._read_to_end = None
 
-    def _forget_changed_rooms(self, page: ChangePage) -> None:
-        """The feed has only a room's last change, which may follow the question that it affects."""
-        if page.more or len(self._rooms) >= _MAX_ROOMS:
+    def _note_rooms(self, page: ChangePage) -> None:
+        if len(self._rooms) >= _MAX_ROOMS:
             self._rooms.clear()
         for change in page.changes:
             if change.type in ("room", "room_deleted"):
-                self._rooms.pop(change.to, None)
-
-    def _note_answer(self, change: Change) -> None:
-        pending = self._pending.get((change.conversation, seq_field(change.data, "question")))
-        if pending and change.type == "end" and not change.incomplete:
-            self.settle(pending)
-        elif pending and change.type in ("end", "stalled"):
-            pending.news.set()
+                self._rooms[change.to] = self._is_named(change.data)
 
     def _asks(self, change: Change) -> bool:
         """Streamed messages ask nothing, so two assistants never answer each other."""
@@ -171,13 +190,52 @@ class Backlog:
             and data_field(change.data, "answer") is not False
         )
 
-    async def _is_addressed(self, change: Change) -> bool:
+    def _may_be_addressed(self, change: Change, page: ChangePage) -> bool:
+        """The feed has only a room's last change, which may follow the question that it affects."""
         if change.kind == "user":
             return change.to == self._assistant
-        if change.to not in self._rooms:
-            self._rooms[change.to] = await self._answers_in(change.to)
-        return self._rooms[change.to]
+        return page.more or self._rooms.get(change.to, True)
 
-    async def _answers_in(self, room: str) -> bool:
-        settings = await self._client.room(room)
-        return bool(data_field(settings.data, "assistant") == self._assistant)
+    def _add(self, change: Change, before: int) -> None:
+        if self._skipped_after is None and len(self._pending) >= _MAX_PENDING:
+            self._skipped_after = before
+        if self._skipped_after is not None:
+            return
+        conversation = answer_conversation(self._assistant, change)
+        if former := self._by_conversation.get(conversation, {}).get(change.seq):
+            self.settle(former)  # its conversation was deleted
+        keep = len(self._pending) < _MAX_KEPT and len(change.payload) <= _MAX_KEPT_BYTES
+        pending = Pending(conversation, change.seq, change.at, before, change if keep else None)
+        self._pending[pending] = None
+        self._by_conversation.setdefault(conversation, {})[change.seq] = pending
+        self._queue.add(pending)
+
+    def _note(self, change: Change) -> None:
+        """Applies a change that is no question to the questions of its conversation."""
+        is_own = change.user == self._assistant
+        if change.kind == "user" and not is_own and change.to != self._assistant:
+            return
+        conversation = change.conversation
+        if not is_own:
+            conversation = answer_conversation(self._assistant, change)
+        questions = self._by_conversation.get(conversation, {})
+        if change.type in ("delete", "erase", "room_deleted"):
+            for each in questions.values():
+                each.change = None
+        elif change.type in ("edit", "data", "recall") and change.seq in questions:
+            questions[change.seq].change = None
+        elif is_own and (pending := questions.get(seq_field(change.data, "question"))):
+            self._note_answer(pending, change)
+
+    def _note_answer(self, pending: Pending, change: Change) -> None:
+        """Each of these changes has the answer's present data, so the count survives any worker."""
+        begins = change.type == "restart" or (change.type == "message" and change.open)
+        if not begins and change.type not in ("stalled", "end"):
+            return
+        pending.attempts = max(pending.attempts, seq_field(change.data, "attempt"), 1)
+        if begins:
+            self._queue.postpone(pending, self._recheck)
+        elif change.type == "end" and not change.incomplete:
+            self.settle(pending)
+        else:  # only a claim tells a failure from silence
+            self._queue.add(pending)

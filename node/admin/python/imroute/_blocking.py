@@ -1,12 +1,11 @@
 """The blocking client. It runs an AsyncClient in the background loop."""
 
-import asyncio
 import functools
 import os
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequence
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
-from ._background import background_loop
+from ._background import wait_for
 from ._client import AsyncClient
 from ._errors import Error
 from ._stream import AsyncStream
@@ -16,20 +15,12 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-def _wait(call: Coroutine[Any, Any, T]) -> T:
-    future = asyncio.run_coroutine_threadsafe(call, background_loop())
-    try:
-        return future.result()
-    finally:
-        future.cancel()  # after Ctrl-C
-
-
 def _blocking(
     method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Any, P], T]:
     @functools.wraps(method)
     def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return _wait(method(self._inner, *args, **kwargs))
+        return wait_for(method(self._inner, *args, **kwargs))
 
     return call
 
@@ -43,7 +34,7 @@ def _iterating(
     @functools.wraps(method)
     def call(self: Any, /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
         items = method(self._inner, *args, **kwargs)
-        while (item := _wait(take(items))) is not None:
+        while (item := wait_for(take(items))) is not None:
             yield item
 
     return call
@@ -82,7 +73,7 @@ class Stream:
 
 
 class Client:
-    """An AsyncClient whose methods block. Threads and forked processes may share it."""
+    """An AsyncClient whose methods block. Threads, greenlets and forked processes may share it."""
 
     def __init__(
         self,
@@ -92,16 +83,11 @@ class Client:
         tenant: str = "",
         ca: str | os.PathLike[str] | None = None,
         timeout: float = 30,
+        trust_env: bool = True,
     ) -> None:
-        self._create = functools.partial(
-            AsyncClient, nodes, key, tenant=tenant, ca=ca, timeout=timeout
+        self._inner = AsyncClient(
+            nodes, key, tenant=tenant, ca=ca, timeout=timeout, trust_env=trust_env
         )
-        self._by_process = {os.getpid(): self._create()}
-
-    @property
-    def _inner(self) -> AsyncClient:
-        pid = os.getpid()
-        return self._by_process.get(pid) or self._by_process.setdefault(pid, self._create())
 
     def stream(
         self,
@@ -113,7 +99,7 @@ class Client:
     ) -> Stream:
         """Opens a message: see AsyncClient.stream."""
         opening = self._inner.stream(conversation, key=key, data=data, stoppable_by=stoppable_by)
-        return Stream(_wait(opening))
+        return Stream(wait_for(opening))
 
     close = _blocking(AsyncClient.close)
     request = _blocking(AsyncClient.request)

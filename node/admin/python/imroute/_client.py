@@ -1,10 +1,12 @@
 """The calls of the HTTP API, for asyncio."""
 
+import functools
 import os
 import secrets
 from collections.abc import AsyncIterator, Sequence
 from typing import Any, Literal, Self
 
+from ._background import PerProcess
 from ._errors import Error, NotAuthorError, UnavailableError, error_for
 from ._nodes import Call, Nodes
 from ._pieces import Outbox, PieceSender
@@ -54,7 +56,8 @@ class AsyncClient:
 
     `nodes` are admin addresses, as a list or separated by commas. `key` is an API key, and `ca` a
     file with the authority of the nodes' certificates. Each call tries the nodes in turn for
-    `timeout` seconds, and then raises UnavailableError.
+    `timeout` seconds, and then raises UnavailableError. The environment's proxies apply only with
+    `trust_env`, and never to loopback.
     """
 
     def __init__(
@@ -65,14 +68,15 @@ class AsyncClient:
         tenant: str = "",
         ca: str | os.PathLike[str] | None = None,
         timeout: float = 30,
+        trust_env: bool = True,
     ) -> None:
-        self._nodes = Nodes(nodes, key, ca, timeout)
+        self._nodes = Nodes(nodes, key, ca, timeout, trust_env)
         self._tenant: Fields = {"tenant": tenant}
-        self._pieces = PieceSender(self._nodes, self._tenant)
+        self._pieces = PerProcess(functools.partial(PieceSender, self._nodes, self._tenant))
 
     async def close(self) -> None:
         """Closes the connections, and abandons open streams."""
-        await self._pieces.close()
+        await self._pieces.get().close()
         await self._nodes.close()
 
     async def __aenter__(self) -> Self:
@@ -142,7 +146,7 @@ class AsyncClient:
         seq, claim = result["seq"], result["stream"]
         outbox = Outbox(_envelope(conversation) | {"seq": seq}, author)
         if claim == "won":
-            self._pieces.add(outbox)
+            self._pieces.get().add(outbox)
         else:
             outbox.close(NotAuthorError("not_author", f"the stream is {claim}"))
 

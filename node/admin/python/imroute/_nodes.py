@@ -1,6 +1,8 @@
 """Requests to a cluster: the choice of a node, and retries."""
 
 import asyncio
+import functools
+import ipaddress
 import itertools
 import os
 import random
@@ -13,7 +15,7 @@ from typing import Any
 
 import httpx
 
-from ._background import in_background
+from ._background import PerProcess, in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._text import to_json, well_formed_data
 from ._types import Fields
@@ -24,6 +26,7 @@ _MAX_PAUSE = 0.5
 # The work of httpx's pool grows with the square of its requests, so further ones wait outside.
 _MAX_REQUESTS = 16
 _ORDERED_ROUNDS = 4
+_MAX_BODY = 128 << 20  # a node closes the connection instead of refusing a larger one
 
 
 class _OvertakenError(Exception):
@@ -57,13 +60,26 @@ def _base_url(address: str) -> str:
     return str(url).rstrip("/")
 
 
+def _is_local(url: str) -> bool:
+    host = httpx.URL(url).host.removesuffix(".")
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost" or host.endswith(".localhost")
+    address = getattr(address, "ipv4_mapped", None) or address
+    return address.is_loopback or address.is_unspecified
+
+
 def _encode(body: Fields) -> bytes:
     """Repairs broken characters in content. A repaired name or key could be somebody else's."""
     try:
-        return to_json(body).encode()
+        encoded = to_json(body).encode()
     except UnicodeEncodeError:
         content = {name: value for name, value in body.items() if name in ("payload", "data")}
-        return to_json(body | well_formed_data(content)).encode()
+        encoded = to_json(body | well_formed_data(content)).encode()
+    if len(encoded) > _MAX_BODY:
+        raise Error("too_large", f"the body is larger than {_MAX_BODY} bytes", 413)
+    return encoded
 
 
 def _parse(response: httpx.Response) -> Any:
@@ -83,6 +99,31 @@ def _parse(response: httpx.Response) -> Any:
     raise Error("bad_response", f"{what}: is that a node's admin port?", status)
 
 
+class _Connections:
+    """A proxy cannot reach this machine's loopback, and must not see the key of a call to it."""
+
+    def __init__(
+        self,
+        urls: list[str],
+        headers: dict[str, str],
+        ca: str | os.PathLike[str] | None,
+        trust_env: bool,
+    ) -> None:
+        tls = ssl.create_default_context(cafile=ca)
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=2 * _MAX_REQUESTS)
+        may_proxy = {url: trust_env and not _is_local(url) for url in urls}
+        clients = {
+            each: httpx.AsyncClient(headers=headers, verify=tls, limits=limits, trust_env=each)
+            for each in set(may_proxy.values())
+        }
+        self.by_url = {url: clients[may_proxy[url]] for url in urls}
+        self.slots = asyncio.Semaphore(_MAX_REQUESTS)
+
+    async def close(self) -> None:
+        for client in self.by_url.values():
+            await client.aclose()
+
+
 class Nodes:
     """Stays with one node until it fails."""
 
@@ -92,6 +133,7 @@ class Nodes:
         key: str | None,
         ca: str | os.PathLike[str] | None,
         timeout: float,
+        trust_env: bool,
     ) -> None:
         if isinstance(addresses, str):
             addresses = addresses.replace(",", " ").split()
@@ -107,15 +149,12 @@ class Nodes:
         self._caller = secrets.token_hex(16)
         self._numbers = itertools.count(1)
         self._timeout = timeout
-        self._slots = asyncio.Semaphore(_MAX_REQUESTS)
-        self._http = httpx.AsyncClient(
-            headers=headers,
-            verify=ssl.create_default_context(cafile=ca),
-            limits=httpx.Limits(max_connections=None, max_keepalive_connections=2 * _MAX_REQUESTS),
-        )
+        connect = functools.partial(_Connections, self._urls, headers, ca, trust_env)
+        self._connections = PerProcess(connect)
+        self._connections.get()  # reports a bad `ca` at once
 
     async def close(self) -> None:
-        await in_background(self._http.aclose())
+        await in_background(self._connections.get().close())
 
     async def do(self, call: Call) -> Any:
         """Tries the nodes in turn, until one answers or the client's timeout is over."""
@@ -147,7 +186,7 @@ class Nodes:
         while True:
             rounds = len(failures) // len(self._urls)
             try:
-                async with self._slots if call.queued else nullcontext():
+                async with self._connections.get().slots if call.queued else nullcontext():
                     return await self._attempt(call, self._attempt_timeout(call, failures))
             except UnavailableError as error:
                 if not call.repeatable and error.reason != "unreachable":
@@ -176,15 +215,16 @@ class Nodes:
 
     async def _send(self, url: str, call: Call, seconds: float) -> httpx.Response:
         content = None if call.body is None else _encode(call.body)
+        http = self._connections.get().by_url[url]
         try:
-            return await self._http.request(
+            return await http.request(
                 call.method,
                 httpx.URL(url + call.path).copy_merge_params(call.query),
                 headers=call.headers,
                 content=content,
                 timeout=httpx.Timeout(seconds, connect=_ATTEMPT_TIMEOUT),
             )
-        except (httpx.ConnectError, httpx.ConnectTimeout) as error:
+        except (httpx.ConnectError, httpx.ConnectTimeout, httpx.ProxyError) as error:
             raise UnavailableError("unreachable", f"{url}: {error!r}") from error
         except httpx.TimeoutException as error:
             raise UnavailableError("timeout", f"{url} did not answer") from error

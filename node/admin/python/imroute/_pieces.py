@@ -1,17 +1,17 @@
 """Sends the pieces and heartbeats of all streams of a client, many in each request."""
 
 import asyncio
+import os
 import threading
 import time
-from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
-from ._background import background_loop, in_background
+from ._background import background_loop, call_in, in_background
 from ._errors import Error, UnavailableError, parse_error
 from ._nodes import Call, Nodes
 from ._text import Encoder
+from ._threads import new_lock
 from ._types import MAX_STORED, Fields, given, payload_fields
 
 _INTERVAL = 0.05
@@ -31,9 +31,9 @@ class Outbox:
     address: Fields  # of the message
     author: str
     loop: asyncio.AbstractEventLoop = field(default_factory=asyncio.get_running_loop)
+    pid: int = field(default_factory=os.getpid)
 
     # Set in the author's loop.
-    closed: asyncio.Event = field(default_factory=asyncio.Event)
     probe_answered: bool = True
 
     # Set in the background loop.
@@ -42,15 +42,17 @@ class Outbox:
     probed: float = field(default_factory=time.monotonic)
 
     # Changed under the lock.
-    lock: threading.Lock = field(default_factory=threading.Lock)
+    lock: threading.Lock = field(default_factory=new_lock)
     encoder: Encoder = field(default_factory=Encoder)
     stored: int = 0  # bytes
     unsent: bytearray = field(default_factory=bytearray)
     ending: Fields = field(default_factory=dict)  # goes with the last piece
     error: Error | None = None
     is_open: bool = True
+    waiters: dict[asyncio.Event, asyncio.AbstractEventLoop] = field(default_factory=dict)
 
     def write(self, piece: str | bytes) -> None:
+        self._check_process()
         with self.lock:
             if self.error:
                 raise self.error
@@ -60,16 +62,31 @@ class Outbox:
                 raise Error("too_large", f"a streamed message has at most {MAX_STORED} bytes")
 
     def end(self, *, incomplete: bool, data: Any = None) -> None:
+        self._check_process()
         with self.lock:
             if not self.ending:
                 self._append(self.encoder.flush())
                 self.ending = given(end=True, incomplete=incomplete, data=data)
 
+    async def wait_closed(self) -> None:
+        """Works in any loop, because the author's may have ended."""
+        self._check_process()
+        closed = asyncio.Event()
+        with self.lock:
+            if not self.is_open:
+                return
+            self.waiters[closed] = asyncio.get_running_loop()
+        try:
+            await closed.wait()
+        finally:
+            with self.lock:
+                del self.waiters[closed]
+
     def check_author(self, now: float) -> None:
         """An author that hangs must not hold its message for ever."""
         if self.probe_answered and now - self.probed > _HEARTBEAT:
             self.probe_answered, self.probed = False, now
-            self._tell_author(self._answer_probe)
+            call_in(self.loop, self._answer_probe)
         if self.loop.is_closed() or now - self.probed > _MAX_HANG:
             self.close(Error("closed", "the stream's event loop has stopped"))
 
@@ -108,9 +125,16 @@ class Outbox:
 
     def close(self, error: Error | None) -> None:
         with self.lock:
-            if self.is_open:
-                self.is_open, self.error = False, self.error or error
-                self._tell_author(self.closed.set)
+            if not self.is_open:
+                return
+            self.is_open, self.error = False, self.error or error
+            waiters = list(self.waiters.items())
+        for closed, loop in waiters:
+            call_in(loop, closed.set)
+
+    def _check_process(self) -> None:
+        if self.pid != os.getpid():
+            raise Error("closed", "the stream belongs to the process that opened it")
 
     def _append(self, piece: bytes) -> bool:
         if fits := self.stored + len(self.unsent) + len(piece) <= MAX_STORED:
@@ -119,10 +143,6 @@ class Outbox:
 
     def _answer_probe(self) -> None:
         self.probe_answered = True
-
-    def _tell_author(self, callback: Callable[[], None]) -> None:
-        with suppress(RuntimeError):  # its loop is closed
-            self.loop.call_soon_threadsafe(callback)
 
 
 class PieceSender:

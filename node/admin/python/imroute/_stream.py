@@ -73,7 +73,7 @@ class AsyncStream:
 
     async def wait_closed(self) -> Error | None:
         """Waits until the stream has ended, was stopped or is lost, and returns `error`."""
-        await self._outbox.closed.wait()
+        await self._outbox.wait_closed()
         return self.error
 
     async def __aenter__(self) -> Self:

@@ -7,10 +7,11 @@ import signal
 from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 
-from ._backlog import Backlog, Pending
+from ._backlog import Backlog
 from ._client import AsyncClient
 from ._errors import AnswerError, Error, NotAuthorError, StoppedError, UnavailableError
-from ._question import Answer, Question
+from ._question import Answer, Question, answer_fields
+from ._queue import Pending, Queue
 from ._stream import AsyncStream
 from ._text import well_formed
 
@@ -18,8 +19,9 @@ _log = logging.getLogger("imroute")
 
 _SAVE_INTERVAL = 1
 _LAST_SAVE_TIMEOUT = 5
-_RETRY_PAUSE = 2
-_RECHECK = 15  # seconds; the feed usually reports sooner what became of another worker's answer
+_MAX_CLAIMS = 16  # under way; further ones would race with other workers' in vain
+_RETRY_PAUSE = 2.0
+_RECHECK = 60.0  # seconds; the feed usually reports sooner what became of another worker's answer
 _MAX_FAILURE = 200  # bytes of the message that readers get
 
 
@@ -44,7 +46,8 @@ class Worker:
 
     Questions are the stored messages to that user, and those in rooms whose data has
     {"assistant": name}. The handler is cancelled when its answer is stopped or taken over. If it
-    raises or takes more than `timeout` seconds, the answer ends as incomplete.
+    raises or takes more than `timeout` seconds, the answer ends as incomplete. So does one
+    that has lost its worker in each of `attempts` attempts.
     """
 
     def __init__(
@@ -55,6 +58,7 @@ class Worker:
         name: str = "assistant",
         concurrency: int = 100,
         timeout: float = 600,
+        attempts: int = 5,
     ) -> None:
         if not isinstance(client, AsyncClient):
             raise TypeError("a Worker needs an AsyncClient")
@@ -63,14 +67,17 @@ class Worker:
                 "want a handler like `async def reply(question, answer)`, with no yield"
             )
         inspect.signature(handler).bind("question", "answer")
-        if concurrency < 1 or timeout <= 0:
-            raise ValueError("concurrency and timeout must be positive")
+        if concurrency < 1 or timeout <= 0 or attempts < 1:
+            raise ValueError("concurrency, timeout and attempts must be positive")
         self._client = client
         self._handler = handler
         self._name = name
         self._timeout = timeout
-        self._backlog = Backlog(client, name)
+        self._attempts = attempts
+        self._queue = Queue()
+        self._backlog = Backlog(client, name, self._queue, _RECHECK)
         self._slots = asyncio.Semaphore(concurrency)
+        self._claims = asyncio.Semaphore(_MAX_CLAIMS)
         self._stopping = asyncio.Event()
         self._tasks: set[asyncio.Task[None]] = set()
         self._busy: set[asyncio.Task[None] | None] = set()  # those that may hold an answer
@@ -88,7 +95,8 @@ class Worker:
 
         It outlasts outages, and raises if the cluster refuses it, as for a revoked API key.
         """
-        self._spawn(self._backlog.follow(lambda pending: self._spawn(self._attend(pending))))
+        self._spawn(self._backlog.follow())
+        self._spawn(self._dispatch())
         self._spawn(self._save_regularly())
         try:
             await self._stopping.wait()
@@ -145,52 +153,67 @@ class Worker:
             await asyncio.sleep(_SAVE_INTERVAL)
             await self._backlog.save()
 
-    async def _attend(self, pending: Pending) -> None:
-        """Competes for an answer until it has ended, here or at another worker."""
-        while True:
-            async with self._slots:
-                if pending.settled or self._stopping.is_set():
-                    return
-                pending.news.clear()
-                pause = await self._attempt(pending)
-            if pending.settled or self._stopping.is_set():
-                return
-            with suppress(TimeoutError):
-                async with asyncio.timeout(pause):
-                    await pending.news.wait()
+    async def _dispatch(self) -> None:
+        """Chooses each question as late as possible, so that it knows of other workers' claims."""
+        while not self._stopping.is_set():
+            await self._slots.acquire()
+            await self._claims.acquire()
+            pending = None
+            while not pending:
+                await self._queue.wait()
+                await self._backlog.catch_up()
+                pending = self._queue.take()
+            self._spawn(self._attempt(pending))
 
-    async def _attempt(self, pending: Pending) -> float:
-        """Returns the seconds until the next attempt."""
+    async def _attempt(self, pending: Pending) -> None:
+        if self._stopping.is_set():
+            return
         self._busy.add(asyncio.current_task())
+        pause = _RECHECK
         try:
             if await self._compete(pending):
                 self._backlog.settle(pending)
-            return _RECHECK
         except Error as error:
             if error.status in (401, 403):
                 raise
             _log.warning("cannot answer %d of %s: %s", pending.seq, pending.conversation, error)
             if error.reason in ("forbidden", "bad_request"):
                 self._backlog.settle(pending)
-            return _RETRY_PAUSE
+            pause = _RETRY_PAUSE
         finally:
             self._busy.remove(asyncio.current_task())
+            self._queue.finish(pending, pause)
+            self._slots.release()
 
-    async def _compete(self, pending: Pending) -> bool:
-        """Returns whether the question is settled."""
+    async def _claim(self, pending: Pending) -> tuple[Question, AsyncStream] | None:
+        """The claim stores the attempt's number, so it counts however the worker ends."""
         change = await self._backlog.question(pending)
-        if not change:
-            return True
-        conversation = pending.conversation
+        if not change or pending.settled:
+            return None
+        conversation, attempt = pending.conversation, pending.attempts + 1
         stream = await self._client.stream(
             conversation,
             key=f"answer/{conversation.kind}/{conversation.to}/{change.seq}",
-            data={"question": str(change.seq)},
+            data=answer_fields(change.seq, attempt),
             stoppable_by=change.user,
         )
+        if attempt == 1:  # all workers claim a stalled answer, in whatever order
+            self._queue.note_claim(won=stream.won)
+        return Question(self._client, self._name, change, attempt), stream
+
+    async def _compete(self, pending: Pending) -> bool:
+        """Returns whether the question is settled."""
+        try:
+            claimed = await self._claim(pending)
+        finally:
+            self._claims.release()
+        if not claimed:
+            return True
+        question, stream = claimed
         if not stream.won:
             return stream.claim == "ended"
-        await self._write(Question(self._client, self._name, change), stream)
+        conversation = pending.conversation
+        await self._write(question, stream)
         error = stream.error
         if error and (error.status or isinstance(error, NotAuthorError | UnavailableError)):
             raise error
@@ -210,6 +233,8 @@ class Worker:
 
     async def _handle(self, question: Question, stream: AsyncStream) -> None:
         try:
+            if question.attempt > self._attempts:
+                raise AnswerError("The assistant was interrupted too often.", "crashed")
             async with asyncio.timeout(self._timeout) as deadline:
                 await self._handler(question, Answer(stream, question))
             if deadline.expired():  # the handler has swallowed its cancellation

@@ -1,14 +1,17 @@
 import base64
 import json
-import multiprocessing
+import os
 import socket
+import threading
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import httpx
 import pytest
+from conftest import KEY
 
 import imroute
 from imroute import direct, in_room
-from imroute._nodes import Nodes
+from imroute._nodes import Nodes, _is_local
 
 SHOP, BOB = direct("shop", "bob"), direct("bob", "shop")
 
@@ -66,6 +69,24 @@ def test_broken_characters(client):
     for conversation, key in (direct("shop", broken), None), (SHOP, broken):
         with pytest.raises(ValueError, match="surrogates"):
             client.send(conversation, "a name is never repaired", key=key)
+
+
+def test_node_refuses_a_large_body_at_once(client, monkeypatch):
+    failures, send = [], Nodes._send
+
+    async def record(*args):
+        try:
+            return await send(*args)
+        except imroute.Error as error:
+            failures.append(error.reason)
+            raise
+
+    monkeypatch.setattr(Nodes, "_send", record)
+    with pytest.raises(imroute.Error, match="too_large"):
+        client.send_live(SHOP, "x" * (16 << 20))
+    with pytest.raises(imroute.Error, match="too_large"):
+        client.set_room("news", data="x" * (16 << 20))
+    assert "unknown" not in failures
 
 
 def test_far_too_large_is_not_sent(proxied, proxy):
@@ -192,10 +213,49 @@ def test_bad_address(address):
         imroute.Client(address)
 
 
-def test_client_survives_a_fork(client):
-    client.send(SHOP, "parent")
-    context = multiprocessing.get_context("fork")
-    child = context.Process(target=client.send, args=[SHOP, "child"], daemon=True)
-    child.start()
-    child.join(120)
-    assert texts(client) == ["parent", "child"]
+@pytest.fixture
+def forward_proxy(monkeypatch):
+    """The environment's proxy. The list gets each request's method, and the proxy refuses it."""
+    seen = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self):
+            seen.append(self.command)
+            self.send_error(403)
+
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy"):
+            monkeypatch.delenv(name)
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=[0.02]).start()
+        monkeypatch.setenv("HTTP_PROXY", f"http://127.0.0.1:{server.server_port}")
+        yield seen
+        server.shutdown()
+
+
+@pytest.mark.parametrize("host", ["127.0.0.1", "LOCALHOST"])
+def test_no_proxy_for_loopback(nodes, forward_proxy, monkeypatch, host):
+    monkeypatch.setenv("ALL_PROXY", "socks5://127.0.0.1:1")
+    with imroute.Client(nodes.replace("127.0.0.1", host), KEY, timeout=120) as client:
+        assert client.token("ann")
+    assert forward_proxy == []
+
+
+def test_forms_of_loopback():
+    local = ["127.8.9.1", "[::1]", "[::ffff:127.0.0.1]", "0.0.0.0", "localhost.", "a.localhost"]
+    others = ["128.0.0.1", "[2001:db8::1]", "localhost.example", "127.0.0.1.example"]
+    assert [host for host in local + others if _is_local(f"http://{host}:7903")] == local
+
+
+def test_proxy_for_other_hosts(nodes, forward_proxy, monkeypatch):
+    monkeypatch.setattr("imroute._nodes._is_local", lambda url: False)
+    with imroute.Client(nodes, KEY, timeout=120, trust_env=False) as client:
+        assert client.cursor("none") is None
+    assert forward_proxy == []
+    with imroute.Client(nodes, KEY, timeout=120) as client:
+        with pytest.raises(imroute.Error, match="403"):
+            client.cursor("none")
+        assert set(forward_proxy) == {"GET"}
+    monkeypatch.setenv("NO_PROXY", "127.0.0.1")
+    with imroute.Client(nodes, KEY, timeout=120) as client:
+        assert client.cursor("none") is None

@@ -1,11 +1,15 @@
 import asyncio
+from collections import Counter
+from contextlib import AsyncExitStack
 from datetime import timedelta
 
 import pytest
+from conftest import KEY
 from support import until
 
 import imroute
 from imroute import direct, in_room
+from imroute._nodes import Nodes
 
 pytestmark = pytest.mark.anyio
 
@@ -127,6 +131,81 @@ async def test_cursor_stays_before_the_answer_of_a_dead_worker(aclient, pool):
     assert pool.calls == ["slow", "quick", "slow"]
 
 
+async def test_attempts_are_counted_across_workers(aclient, pool):
+    attempts = []
+
+    async def reply(question, answer):
+        await answer.set_data({"step": 1})
+        attempts.append(question.attempt)
+        await pool.proceed.wait()
+
+    pool.reply = reply
+    seq = await aclient.send(ANN, "deadly")
+    for attempt in 1, 2:
+        _, doomed = pool.start(attempts=2)
+        await until(lambda want=attempt: len(attempts) == want)
+        doomed.cancel()
+        await until(doomed.done)
+    pool.start(attempts=2)
+    [answer] = await pool.settled()
+    assert (attempts, answer.incomplete) == ([1, 2], True)
+    assert (answer.data["question"], answer.data["failure"]["reason"]) == (str(seq), "crashed")
+
+
+async def test_one_worker_keeps_the_order(aclient, pool, monkeypatch):
+    monkeypatch.setattr("imroute._backlog._MAX_KEPT", 3)
+    users = list("fbdcae")
+    for user in users:
+        await aclient.send(direct(user, "assistant"), user)
+    pool.start(concurrency=1)
+    await pool.settled()
+    assert pool.calls == users
+
+
+async def test_three_workers_share_a_backlog(aclient, nodes, tenant, monkeypatch):
+    rooms, requests, answered = [f"room{i}" for i in range(150)], [], []
+
+    async def ask(room):
+        await aclient.set_room(room, data={"assistant": "assistant"})
+        await aclient.send(in_room("ann", room), "Well?")
+
+    async def reply(question, answer):
+        await question.prompt()
+        answer.write("Yes.")
+        answered.append(question.room)
+
+    def count(self, url, call, seconds):
+        requests.append(call.path.split("/")[2])
+        return send(self, url, call, seconds)
+
+    await asyncio.gather(*map(ask, rooms))
+    send = Nodes._send
+    monkeypatch.setattr(Nodes, "_send", count)
+    async with AsyncExitStack() as stack, asyncio.TaskGroup() as group:
+        workers = []
+        for _ in range(3):
+            client = imroute.AsyncClient(nodes, KEY, tenant=tenant, timeout=120)
+            workers.append(imroute.Worker(await stack.enter_async_context(client), reply))
+            group.create_task(workers[-1].serve())
+        await until(lambda: len(answered) >= len(rooms))
+        for worker in workers:
+            worker.stop()
+    assert sorted(answered) == sorted(rooms)
+    assert len(requests) <= 6 * len(rooms), Counter(requests)
+    assert "groups" not in requests  # the feed has their data
+
+
+async def test_rooms_from_before_the_cursor(aclient, pool):
+    await aclient.set_room("desk", data={"assistant": "assistant"})
+    await aclient.set_room("other", data={"assistant": "another"})
+    await aclient.set_cursor("assistant", (await aclient.changes_page("now")).next)
+    for room in "desk", "other", "lobby":
+        await aclient.send(in_room("ann", room), room)
+    pool.start()
+    await pool.settled()
+    assert pool.calls == ["desk"]
+
+
 async def test_stop_cancels_the_handler(aclient, pool):
     pool.start()
     seq = await aclient.send(ANN, "slow")
@@ -204,16 +283,20 @@ async def test_prompt_has_no_withdrawn_or_recalled_questions(aclient):
     assert [m["content"] for m in prompt] == ["for a person", "x"]
 
 
-async def test_queued_question_is_read_again(aclient, pool, monkeypatch):
+async def test_queued_question_is_read_again(aclient, tenant, pool, monkeypatch):
     monkeypatch.setattr("imroute._backlog._FRESH", 0)
     await aclient.set_room("desk", data={"assistant": "assistant"})
     await aclient.send(ANN, "slow")
     recalled, edited = await aclient.send(ANN, "secret"), await aclient.send(ANN, "tpyo")
     await aclient.send(in_room("ann", "desk"), "for a person")
+    withdrawn = await aclient.send(ANN, "never mind")
+    await aclient.send(direct("eve", "assistant"), "of a deleted user")
     pool.start(concurrency=1)
     await until(lambda: pool.calls)
     await aclient.recall(ANN, recalled)
     await aclient.edit(ANN, edited, "typo")
+    await aclient.set_data(ANN, withdrawn, {"answer": False})
+    await aclient.request("DELETE", "/v1/users/eve/history", query={"tenant": tenant})
     await aclient.set_room("desk", data={"assistant": None})
     pool.proceed.set()
     await pool.settled()

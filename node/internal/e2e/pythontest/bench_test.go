@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/client"
+	"imroute/node/internal/testkit/release"
 	"imroute/node/nodetest"
 	"imroute/testdata/testpython"
 	"imroute/testdata/wait"
@@ -62,7 +64,26 @@ func BenchmarkAnswers(b *testing.B) {
 }
 
 // BenchmarkRooms starts three workers of the guide after a question was asked in each of b.N rooms.
+// The package and the guide are those of release 0.5.0, or today's. The nodes are always today's.
 func BenchmarkRooms(b *testing.B) {
+	b.Run("0.5.0", func(b *testing.B) { clearBacklog(b, release.Source(b, release.Format5), 3) })
+	b.Run("today", func(b *testing.B) { clearBacklog(b, root, 3) })
+	b.Run("today-alone", func(b *testing.B) { clearBacklog(b, root, 1) })
+}
+
+// countingWorker runs the guide's worker until SIGTERM, and prints the number of its requests to nodes.
+const countingWorker = `
+import itertools
+from imroute._nodes import Nodes
+requests, send = itertools.count(), Nodes._send
+def counted(*args):
+    next(requests)
+    return send(*args)
+Nodes._send = counted
+import worker
+print(next(requests))`
+
+func clearBacklog(b *testing.B, source string, workers int) {
 	c := nodetest.Start(b, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	var calls atomic.Int64
 	model := testpython.StartModel(b, func(call *testpython.Completion) {
@@ -72,12 +93,36 @@ func BenchmarkRooms(b *testing.B) {
 	})
 	askInRooms(b, c, b.N, func(room int) string { return fmt.Sprint("user-", room) })
 	b.ResetTimer()
-	for range 3 {
-		testpython.StartWorker(b, root, "worker", model, adminAddrs(c)...)
+	var stops []func() int
+	for range workers {
+		stops = append(stops, startCountingWorker(b, source, testpython.WorkerEnv("worker", model, adminAddrs(c))))
 	}
 	awaitAnswers(b, c, b.N)
+	b.StopTimer()
+	requests := 0
+	for _, stop := range stops {
+		requests += stop()
+	}
+	b.ReportMetric(float64(requests)/float64(b.N), "requests/answer")
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "answers/s")
 	b.ReportMetric(float64(calls.Load()), "model-calls")
+}
+
+// startCountingWorker returns a function that stops the worker, and returns the number of its requests.
+func startCountingWorker(b *testing.B, source string, env []string) (stop func() int) {
+	var printed strings.Builder
+	cmd := testpython.Example(b, source, env, "-c", countingWorker)
+	cmd.Stdout = &printed
+	if err := cmd.Start(); err != nil {
+		b.Fatal(err)
+	}
+	return func() int {
+		// A worker that is still starting dies of the signal. It has made no request, and prints nothing.
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+		_ = cmd.Wait()
+		requests, _ := strconv.Atoi(strings.TrimSpace(printed.String()))
+		return requests
+	}
 }
 
 func askInRooms(b *testing.B, c *nodetest.Cluster, rooms int, userOf func(room int) string) {

@@ -30,17 +30,18 @@ func TestPytest(t *testing.T) {
 	testpython.Interpreter(t)
 	t.Run("embedded", func(t *testing.T) {
 		t.Parallel()
-		runPytest(t, 3)
+		runPytest(t, 3, "")
 	})
 	t.Run("postgres", func(t *testing.T) {
 		t.Parallel()
 		db := pgrig.Start(t)
 		db.AddPoorUser()
-		runPytest(t, 1, "--store", db.URL("poor"))
+		runPytest(t, 1, "not test_servers.py and not test_queue.py", "--store", db.URL("poor"))
 	})
 }
 
-func runPytest(t *testing.T, nodes int, args ...string) {
+// runPytest runs the tests that match selection, an expression for pytest's -k.
+func runPytest(t *testing.T, nodes int, selection string, args ...string) {
 	var sample atomic.Pointer[[]byte]
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil {
@@ -52,13 +53,7 @@ func runPytest(t *testing.T, nodes int, args ...string) {
 	args = append(args, "--dev=false", "--webhook", receiver.URL, "--webhook-secret", webhookSecret)
 	c := nodetest.Start(t, nodetest.Options{Nodes: nodes, Timings: nodetest.PatientTimings(), Args: args})
 	first := admin.SendRequest{From: "cat", To: "dan", Payload: new("Grüße"), Key: "first"}
-	wait.For(t, "a stored message", func() error {
-		result, err := c.Nodes[0].Admin().Send(t.Context(), first)
-		if err == nil && result.Code != wire.Stored {
-			return &wire.Error{Code: result.Code, Text: result.Text}
-		}
-		return err
-	})
+	wait.For(t, "a stored message", func() error { return store(t, c.Nodes[0].Admin(), first) })
 	wait.Until(t, "a request to the webhook", func() bool { return sample.Load() != nil })
 
 	key, err := c.Nodes[0].Admin().CreateAPIKey(t.Context(), admin.APIKeyRequest{Name: "pytest", Scopes: []string{"admin"}})
@@ -71,10 +66,18 @@ func runPytest(t *testing.T, nodes int, args ...string) {
 		"IMROUTE_WEBHOOK_SAMPLE=" + string(*sample.Load()),
 		"PYTEST_ADDOPTS=" + os.Getenv("PYTEST_ADDOPTS"),
 	}
-	pytest := testpython.Example(t, root, env, "-m", "pytest", "-q", "--tb=short", "--maxfail=3", root+"/node/admin/python")
+	pytest := testpython.Example(t, root, env, "-m", "pytest", "-q", "--tb=short", "--maxfail=3", "-k", selection, root+"/node/admin/python")
 	if err := pytest.Run(); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func store(t *testing.T, api *admin.Client, message admin.SendRequest) error {
+	result, err := api.Send(t.Context(), message)
+	if err == nil && result.Code != wire.Stored {
+		return &wire.Error{Code: result.Code, Text: result.Text}
+	}
+	return err
 }
 
 func adminAddrs(c *nodetest.Cluster) (addrs []string) {
