@@ -34,7 +34,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Life:           n.routed,
 		ToFilters:      n.router.ToFilters,
 		Now:            n.wall.Now,
-		Corrected:      n.wall.Corrected,
+		Corrections:    n.wall.Corrections,
 		LearnTime:      n.wall.Settle,
 		ToShares:       n.keptToShares,
 		Withdraw:       func(gone removed.Notice) { n.removals.Add(gone) },

@@ -15,7 +15,7 @@ func (n *Node) newLeader() *lead.Leader {
 	return lead.New(n.ctx, lead.Config{
 		Self: n.id, Store: n.store, Table: n.fsm, Quorum: n.quorum, Log: n.log, Audit: n.audit.Logger,
 		Lease: t.Lease, Margin: t.Margin, Election: t.Election,
-		Now: n.wall.Now, KnowsTime: n.wall.Settled,
+		Now: n.wall.Now, KnowsTime: n.wall.Settled, Corrections: n.wall.Corrections,
 		Founding: n.founding, Leaving: n.member.Leaving, Generation: n.lineage.Generation,
 		Needed: func(ctx context.Context, id wire.NodeID) bool { return n.ops.NeededAsVoter(ctx, id) },
 		Ending: func(node wire.NodeID, ends wire.Incarnation) func(bool) {

@@ -17,7 +17,7 @@ func (n *Node) newStored() *stored.Store {
 	st := stored.New(n.ctx, stored.Config{
 		Self: n.id, Log: n.log.With("part", "mqtt"), Keeper: n.keep, Cluster: storedCluster{n}, Now: n.wall.Now,
 		Policy: n.policy, Trace: &n.trace, Refusals: n.refusals, Publish: n.publishWill, Republish: n.republish, Taps: n.taps,
-		ACL: n.accounts,
+		ACL: n.accounts, Corrections: n.wall.Corrections,
 	})
 	n.mesh.Handle(wire.CallSessions, st.Handle)
 	return st

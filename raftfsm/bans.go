@@ -24,6 +24,8 @@ type Ban struct {
 	Client   wire.ClientID `cbor:"1,keyasint"`
 	EndsUnix int64         `cbor:"2,keyasint,omitempty"` // seconds since 1970; 0: never
 	Reason   string        `cbor:"3,keyasint,omitempty"` // for the client
+	// BeganUnix is when EndsUnix was set, from ClockFeatureLevel on; 0: unknown.
+	BeganUnix int64 `cbor:"4,keyasint,omitempty"`
 }
 
 func (b *Ban) check() error {

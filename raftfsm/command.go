@@ -171,7 +171,7 @@ const (
 	// publish names the incarnation of its node.
 	DeliveryFeatureLevel uint32 = 12
 
-	// ClockFeatureLevel lets the expiry of MQTT sessions count from a correction of the cluster's time.
+	// ClockFeatureLevel keeps a correction of the cluster's time from ending bans and what MQTT stores.
 	ClockFeatureLevel uint32 = 13
 
 	MaxFeatureLevel uint32 = 13 // the highest this program can read
@@ -200,6 +200,8 @@ func commandCRC(b []byte) uint32 {
 // needs returns the feature level that a program must know to read c.
 func (c *Command) needs() uint32 {
 	switch {
+	case c.Ban.BeganUnix != 0:
+		return ClockFeatureLevel
 	case c.Stamp != (wire.Stamp{}):
 		return DeliveryFeatureLevel
 	case c.Addrs.MQTT != "", slices.ContainsFunc(c.Ops, func(op Op) bool { return op.Topic.Kind >= wire.TopicFilter }):

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/raftfsm"
@@ -56,8 +57,8 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
 	facts.WholeStreams = whole
 	facts.Hidden = hidden
-	if w.k.cfg.Corrected != nil && w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
-		facts.Corrected = max(w.k.cfg.Corrected().UnixMilli(), 0)
+	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
+		facts.Corrections = walltime.ReadCorrections(w.k.cfg.Corrections)
 	}
 	return append(ops, history.FactsOp(facts)), nil
 }

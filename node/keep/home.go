@@ -14,7 +14,7 @@ func (k *Keeper) host() history.Host {
 	cfg := &k.cfg
 	return history.Host{
 		Self: cfg.Self, Dir: cfg.Dir, Database: cfg.Database, DatabaseFile: cfg.DatabaseFile, Log: cfg.Log, Seldom: k.log,
-		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now,
+		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now, Corrections: cfg.Corrections,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
 		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded,

@@ -19,6 +19,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/guard"
 	"imroute/node/internal/api/refusal"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/homes"
 	"imroute/node/internal/history/line"
@@ -76,8 +77,8 @@ type Config struct {
 
 	Now func() time.Time // the cluster's time; nil: the machine's
 	// LearnTime reports whether Now can be trusted yet, and may ask other nodes for that. Nil: always.
-	LearnTime func(context.Context) bool
-	Corrected func() time.Time // when Now last jumped forward; may be nil
+	LearnTime   func(context.Context) bool
+	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
 
 	Reviewer Reviewer // may be nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
 
@@ -18,6 +19,7 @@ func (w *writer) retireSenders(ctx context.Context, c history.Storage, now time.
 	if !w.k.revised() || c.Unmigrated() {
 		return nil
 	}
+	now = walltime.ReadCorrections(w.k.cfg.Corrections).Cutoff(now, history.SenderMemory).Add(history.SenderMemory)
 	for credit := history.MaxOutdated; credit > 0; {
 		page, err := c.IdleSenders(ctx, now, w.k.nextSender)
 		if err == nil && len(page.Ops) > 0 {

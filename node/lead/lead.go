@@ -56,6 +56,8 @@ type Config struct {
 
 	Now       func() time.Time // the cluster's time; nil: the machine's
 	KnowsTime func() bool      // whether Now can be trusted yet; nil: always
+
+	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
 }
 
 // Leader follows the leadership of this node. Its methods are safe for concurrent use.
@@ -254,12 +256,32 @@ func (l *Leader) endBans(ctx context.Context) {
 		return
 	}
 	now := walltime.Read(l.cfg.Now).Unix()
-	if !slices.ContainsFunc(l.cfg.Table.Bans(), func(b raftfsm.Ban) bool { return b.Over(now) }) {
+	if !l.extendBans(ctx, now) || !slices.ContainsFunc(l.cfg.Table.Bans(), func(b raftfsm.Ban) bool { return b.Over(now) }) {
 		return
 	}
 	if _, err := l.apply(ctx, &raftfsm.Command{Kind: raftfsm.KindBansEnd, ExpiresUnix: now}); err != nil {
 		l.log.Warn("ending the bans that are over failed; retrying", "err", err)
 	}
+}
+
+// extendBans gives each ban the time back that a correction has taken, and reports whether all have it.
+func (l *Leader) extendBans(ctx context.Context, now int64) bool {
+	corrections := walltime.ReadCorrections(l.cfg.Corrections)
+	for _, b := range l.cfg.Table.Bans() {
+		ends := corrections.Deadline(b.BeganUnix*1000, b.EndsUnix*1000) / 1000
+		if b.BeganUnix == 0 || ends <= max(b.EndsUnix, now) {
+			continue
+		}
+		if present, _ := l.cfg.Table.Ban(b.Client); present != b { // lifted or replaced during this loop
+			return false
+		}
+		b.BeganUnix, b.EndsUnix = corrections.Latest()/1000+1, ends // so no correction counts twice
+		if _, err := l.apply(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b}); err != nil {
+			l.log.Warn("extending a ban after a correction of the time failed; retrying", "err", err)
+			return false
+		}
+	}
+	return true
 }
 
 // Expire ends an incarnation in the table, which makes its routes void. The command has no effect

@@ -14,7 +14,11 @@ import (
 func (o ordered) Ban(ctx context.Context, client wire.ClientID, ttl time.Duration, reason string) (admin.Ban, error) {
 	b := raftfsm.Ban{Client: client, Reason: reason}
 	if ttl > 0 {
-		b.EndsUnix = o.now().Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
+		now := o.now()
+		b.EndsUnix = now.Add(ttl + time.Second - 1).Unix() // in whole seconds, and not too early
+		if o.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
+			b.BeganUnix = now.Unix()
+		}
 	}
 	r, err := o.propose(ctx, &raftfsm.Command{Kind: raftfsm.KindBan, Ban: b, Stamp: o.stamp()})
 	if err != nil {

@@ -31,11 +31,11 @@ const futureMargin = time.Hour
 
 // OlderThan returns the last change that is older than age, together with all before it, or 0. A change whose
 // time cannot be right is as old as the next one.
-func (a *Ages) OlderThan(age time.Duration, now time.Time, times Times) (At, error) {
+func (a *Ages) OlderThan(age time.Duration, now time.Time, corrections walltime.Corrections, times Times) (At, error) {
 	a.mu.Lock()
 	mark := a.marks[age]
 	a.mu.Unlock()
-	limit := now.Add(-age)
+	limit := corrections.Cutoff(now, age)
 	switch {
 	case mark.searched.Equal(now):
 		return mark.upTo, nil

@@ -30,12 +30,12 @@ func TestAges(t *testing.T) {
 			return nil
 		}
 		for _, wrong := range []time.Duration{0, -400 * day, 100 * day} { // a search at a wrong time leaves no trace
-			_, _ = ages.OlderThan(30*day, now.Add(wrong), times)
-			if got, err := ages.OlderThan(30*day, now, times); got != row.want || err != nil {
+			_, _ = ages.OlderThan(30*day, now.Add(wrong), nil, times)
+			if got, err := ages.OlderThan(30*day, now, nil, times); got != row.want || err != nil {
 				t.Errorf("%s, after a search that was off by %v: %d, %v, want %d", name, wrong, got, err, row.want)
 			}
 		}
-		if _, _ = ages.OlderThan(30*day, now.Add(time.Minute), times); from != row.want {
+		if _, _ = ages.OlderThan(30*day, now.Add(time.Minute), nil, times); from != row.want {
 			t.Errorf("%s: the next search begins after %d, want %d", name, from, row.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/guard"
+	"imroute/node/internal/base/walltime"
 	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
@@ -115,7 +116,8 @@ type Host struct {
 	// Reached asks another node whether its copy has a change.
 	Reached func(context.Context, wire.NodeID, At) bool
 
-	Now func() time.Time // the cluster's time; nil: the machine's
+	Now         func() time.Time             // the cluster's time; nil: the machine's
+	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
 }
 
 // HasFolder tells whether the node has had a copy, or was named in a recovery of the store.

@@ -2,6 +2,7 @@ package walltime
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -21,13 +22,15 @@ const (
 type Reading struct {
 	System    int64 `cbor:"1,keyasint,omitempty"` // the machine's clock; 0: it has no vote
 	Confirmed int64 `cbor:"2,keyasint,omitempty"` // the cluster's time; 0: no majority has confirmed it
+
+	Corrections Corrections `cbor:"3,keyasint,omitempty"`
 }
 
 // Reading returns this node's clocks.
 func (c *Clock) Reading() Reading {
 	confirmed := c.estimate.Load().confirmed
 	system, cluster := c.read()
-	var r Reading
+	r := Reading{Corrections: c.Corrections()}
 	if c.credible(system) || system.Equal(cluster) {
 		r.System = system.UnixMilli()
 	}
@@ -39,8 +42,15 @@ func (c *Clock) Reading() Reading {
 
 // Run compares clocks until ctx ends.
 func (c *Clock) Run(ctx context.Context) {
+	saved := c.Corrections()
 	for logged := false; ctx.Err() == nil; {
 		c.compare(ctx, false)
+		if known := c.Corrections(); !slices.Equal(known, saved) {
+			encoded, _ := json.Marshal(known)   // numbers cannot fail to encode
+			if c.cluster.Save(encoded) == nil { // otherwise after the next comparison
+				saved = known
+			}
+		}
 		skew := c.skew()
 		switch problems := c.Problems(); {
 		case !logged && problems != nil:
@@ -112,8 +122,12 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	p.add(r, began+took/2)
 	was := *c.estimate.Load()
 	next := p.decide(was)
-	if was.settled && next.origin.Sub(was.origin) > reportedSkew {
-		next.corrected = next.origin.Add(clock.Now())
+	from, to := was.origin.Add(clock.Now()), next.origin.Add(clock.Now())
+	if was.settled && to.Sub(from) > reportedSkew {
+		p.corrections = append(p.corrections, Correction{max(from.UnixMilli(), 0), to.UnixMilli()})
+	}
+	if next.settled {
+		next.corrections = was.corrections.merge(p.corrections, to)
 	}
 	c.estimate.Store(&next)
 }
@@ -122,14 +136,16 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 type poll struct {
 	majority int
 
-	answers   int
-	clocks    []time.Time // of the machines, in order; one that is not set has no vote
-	confirmed []time.Time
+	answers     int
+	clocks      []time.Time // of the machines, in order; one that is not set has no vote
+	confirmed   []time.Time
+	corrections []Correction
 }
 
 // add notes a reading that was taken at a moment of clock.Now.
 func (p *poll) add(r Reading, at time.Duration) {
 	p.answers++
+	p.corrections = append(p.corrections, r.Corrections...)
 	if system := time.UnixMilli(r.System); IsSet(system) {
 		p.clocks = append(p.clocks, system.Add(-at))
 		slices.SortFunc(p.clocks, time.Time.Compare)
@@ -151,7 +167,7 @@ func (p *poll) decide(e estimate) estimate {
 	case e.confirmed: // time continues from the last agreement
 	case len(p.confirmed) > 0:
 		e.origin, e.confirmed = slices.MinFunc(p.confirmed, time.Time.Compare), true
-	case len(p.clocks) > 0: // a clock that is ahead deletes at once; for one that is behind, see Clock.Corrected
+	case len(p.clocks) > 0: // a clock that is ahead deletes at once; for one that is behind, see Corrections
 		e.origin = p.clocks[0]
 	}
 	return e

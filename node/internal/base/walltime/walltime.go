@@ -46,6 +46,9 @@ type Cluster struct {
 	Ask func(context.Context, wire.NodeID) (Reading, error)
 	// LastRun is a time at which this node ran before, or the zero time.
 	LastRun time.Time
+	// Save keeps the corrections for the next start, which passes them as Saved.
+	Save  func([]byte) error
+	Saved []byte
 }
 
 // Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Attach.
@@ -65,7 +68,8 @@ type estimate struct {
 	origin    time.Time // see originOf
 	settled   bool      // most voters have answered since the start
 	confirmed bool      // it goes back to a majority that agreed
-	corrected time.Time // see Clock.Corrected
+
+	corrections Corrections
 }
 
 // originOf returns what a clock that shows now would have shown when clock.Now was zero. That stays the
@@ -88,7 +92,7 @@ func (c *Clock) Attach(cluster Cluster) {
 	if IsSet(cluster.LastRun) && cluster.LastRun.Sub(start) > reportedSkew {
 		c.disproved, start = originOf(start), cluster.LastRun
 	}
-	c.estimate.Store(&estimate{origin: originOf(start)})
+	c.estimate.Store(&estimate{origin: originOf(start), corrections: decodeCorrections(cluster.Saved)})
 }
 
 // Now returns the cluster's time. It may jump, so do not measure durations with it.
@@ -112,9 +116,9 @@ func (c *Clock) credible(system time.Time) bool {
 	return IsSet(system) && !agree(originOf(system), c.disproved)
 }
 
-// Corrected returns the time to which the cluster's time last jumped forward while this node used it, or the
-// zero time. An earlier stamp may be much younger than it looks.
-func (c *Clock) Corrected() time.Time { return c.estimate.Load().corrected }
+// Corrections returns the last forward jumps of the cluster's time that this node or a voter has seen. The
+// caller must not change them.
+func (c *Clock) Corrections() []Correction { return c.estimate.Load().corrections }
 
 // skew returns how far the machine's clock is ahead of the cluster's time, or 0 if they agree.
 func (c *Clock) skew() time.Duration {

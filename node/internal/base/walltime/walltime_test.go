@@ -117,13 +117,13 @@ func TestUndecidedDisputeBlamesNoClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := startVoters(t.Context(), 0, -time.Minute, down)
 		c := v.clocks[0]
-		if got := c.Problems(); len(got) != 1 || strings.Contains(got[0], "its clock") || !c.Corrected().IsZero() {
-			t.Errorf("the problems are %q, and the time was corrected at %v", got, c.Corrected())
+		if got := c.Problems(); len(got) != 1 || strings.Contains(got[0], "its clock") || len(c.Corrections()) > 0 {
+			t.Errorf("the problems are %q, and the corrections %v", got, c.Corrections())
 		}
 		v.offsets[2] = 0
 		c.compare(t.Context(), false)
-		if c.Problems() != nil || !c.Corrected().Equal(trueTime()) {
-			t.Errorf("with a majority, the problems are %q, and the time was corrected at %v", c.Problems(), c.Corrected())
+		if c.Problems() != nil || Corrections(c.Corrections()).Latest() != trueTime().UnixMilli() {
+			t.Errorf("with a majority, the problems are %q, and the corrections %v", c.Problems(), c.Corrections())
 		}
 	})
 }

@@ -1,6 +1,8 @@
 package clocktest
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -89,28 +91,66 @@ func TestSingleNodeBootsInThePast(t *testing.T) {
 			t.Error("the session has ended")
 		}
 
-		m.shift(100 * day)
-		m.awaitOwnTime()
+		m.stop()
+		m.shift(100 * day) // as if that time had passed
+		m.start().awaitOwnTime()
 		m.wantKept(0)
 	})
 }
 
 // No last run disproves the clock of a new node, so its stamps are wrong.
-func TestSessionOutlivesACorrection(t *testing.T) {
+func TestNothingExpiresByACorrection(t *testing.T) {
 	inBothStores(t, func(t *testing.T, store string) {
 		m := newMachine(t, store)
+		m.cfg.Data = filepath.Join(m.cfg.Data, "new") // the date of an existing folder counts as a run
 		m.shift(-400 * day)
-		m.start().store("", 1)
+		m.start().store("", 3)
 		m.visit()
 		wait.Until(t, "an absent session", func() bool {
 			page, err := m.api.MQTTSessions(t.Context(), admin.GroupQuery{})
 			return err == nil && len(page.Sessions) == 1 && page.Sessions[0].Left != nil
 		})
+		shop := mqtttest.Connect(t, m.node.MQTTAddr(), packet.Connect{Version: packet.V5, ClientID: "shop"})
+		for _, topic := range []string{"commands", "state"} {
+			p := packet.Publish{Topic: topic, Payload: []byte("on"), QoS: 1, Retain: topic == "state"}
+			p.Properties.MessageExpiry = packet.Some(uint32(day / time.Second))
+			shop.PublishWith(p)
+		}
+		shop.Disconnect()
+		_, err := m.api.Ban(t.Context(), wire.ClientID{ID: "mallory"}, day, "")
+		m.check(err)
+
 		m.shift(0)
 		m.awaitOwnTime()
-		if !m.visit() {
-			t.Error("the session has ended")
+		wait.Until(t, "a saved correction", func() bool {
+			_, err := os.Stat(filepath.Join(m.cfg.Data, "corrections.json"))
+			return err == nil
+		})
+		m.stop()
+		m.start().wantKept(3)
+		wait.Until(t, "a ban that lasts a day", func() bool {
+			bans, err := m.api.Bans(t.Context(), nil)
+			return err == nil && len(bans) == 1 && time.Until(*bans[0].Ends).Round(4*time.Hour) == day
+		})
+		hello := packet.Connect{Version: packet.V5, ClientID: "sensor"}
+		hello.SessionExpiry = uint32(day / time.Second)
+		sensor := mqtttest.Connect(t, m.node.MQTTAddr(), hello)
+		queued := sensor.Take("commands", "on")
+		sensor.Subscribe("state", 0)
+		for _, p := range []*packet.Publish{queued, sensor.Take("state", "on")} {
+			if left := time.Duration(p.Properties.MessageExpiry.Value) * time.Second; left.Round(4*time.Hour) != day {
+				t.Errorf("the message to %s has %v left", p.Topic, left)
+			}
 		}
+		sensor.Disconnect()
+
+		m.stop()
+		m.shift(31 * day) // as if that time had passed
+		m.start().wantKept(0)
+		wait.Until(t, "the end of the ban", func() bool {
+			bans, err := m.api.Bans(t.Context(), nil)
+			return err == nil && len(bans) == 0
+		})
 	})
 }
 

@@ -27,6 +27,8 @@ type Group struct {
 	*store.Store
 	machine *machine
 	now     func() time.Time // see history.Host.Now
+
+	corrections func() []walltime.Correction // see history.Host.Corrections
 }
 
 // GroupConfig says how to open a Group. The zero value of a time means the default of package
@@ -321,7 +323,7 @@ func (g *Group) Outdated(_ context.Context, now time.Time, from []byte) (ops []h
 		return ops, next, err
 	}
 	defer g.machine.leave(&err)
-	return g.machine.state.Outdated(now, from)
+	return g.machine.state.outdated(now, walltime.ReadCorrections(g.corrections), from)
 }
 
 // Pushed implements history.Storage.

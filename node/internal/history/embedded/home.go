@@ -141,7 +141,7 @@ func (h *home) open(founders []wire.NodeID) error {
 		}
 		return err
 	}
-	c.now = h.Now
+	c.now, c.corrections = h.Now, h.Corrections
 	h.keptUp.Store(int64(clock.Now())) // a new copy has not lagged yet
 	h.noteAside()                      // before lost can see an empty copy
 	h.election.Store(c.Store)

@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
 
 // limits implements history.Retaining.Limits.
-func (s *State) limits(now time.Time) (history.Limits, error) {
+func (s *State) limits(now time.Time, corrections walltime.Corrections) (history.Limits, error) {
 	list, err := s.allRules()
 	all := history.Limits{}
 	for _, c := range list {
 		var l history.Limit
 		err := wire.Unmarshal(c.Payload, &l.Rules)
 		if err == nil && l.Age > 0 {
-			l.Old, err = s.ages.OlderThan(l.Age, now, s.times)
+			l.Old, err = s.ages.OlderThan(l.Age, now, corrections, s.times)
 		}
 		if err != nil {
 			return nil, err
@@ -34,7 +35,11 @@ func (s *State) limits(now time.Time) (history.Limits, error) {
 // Outdated returns ops that delete what the rules no longer keep. It looks at some conversations
 // behind from, which is empty at first. next is empty after the last one.
 func (s *State) Outdated(now time.Time, from []byte) (ops []history.Op, next []byte, err error) {
-	limits, err := s.limits(now)
+	return s.outdated(now, nil, from)
+}
+
+func (s *State) outdated(now time.Time, corrections walltime.Corrections, from []byte) (ops []history.Op, next []byte, err error) {
+	limits, err := s.limits(now, corrections)
 	if err != nil || len(limits) == 0 {
 		return nil, nil, err
 	}
@@ -66,7 +71,7 @@ func (m *member) withState(use func(*State) error) (err error) {
 // Limits implements history.Storage.
 func (m *member) Limits(_ context.Context, now time.Time) (limits history.Limits, err error) {
 	err = m.withState(func(s *State) (err error) {
-		limits, err = s.limits(now)
+		limits, err = s.limits(now, walltime.ReadCorrections(m.corrections))
 		return err
 	})
 	return limits, err

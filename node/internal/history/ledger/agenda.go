@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 )
 
 // This file has what the writer looks after. No row depends on it.
@@ -149,20 +150,23 @@ type Chores struct {
 	Expiring bool // some retained message has an expiry
 }
 
-// Chores returns some of what is due.
-func (l *Ledger) Chores(now time.Time) (c Chores, err error) {
+// Chores is ChoresOf without corrections of the time.
+func (l *Ledger) Chores(now time.Time) (Chores, error) { return ChoresOf(l, now, nil) }
+
+// ChoresOf returns some of what is due.
+func ChoresOf(l *Ledger, now time.Time, corrections walltime.Corrections) (c Chores, err error) {
 	err = l.read(func() error {
 		c = Chores{Owners: slices.Collect(maps.Keys(l.owners)), Due: l.agenda.due(nil, 0, now.UnixMilli()), Stats: l.stats()}
 		c.Used, c.Expiring = l.Last != 0, l.Expiring > 0
 		c.Backlogs, c.Losing = l.backlogs(now.UnixMilli()), l.someLosing()
 		var idle []uint64
 		for id, s := range l.streams {
-			if s.idle(now.UnixMilli()) && len(idle) < choresAtOnce {
+			if s.idle(now, corrections) && len(idle) < choresAtOnce {
 				idle = append(idle, id)
 			}
 		}
 		unswept := len(idle) + len(l.ended) + len(l.broadcasts)
-		if unswept > 0 || l.fences.older(FenceMemory+expiryDelay*time.Millisecond, now.UnixMilli()) {
+		if unswept > 0 || l.fences.before(corrections.Cutoff(now, FenceMemory+expiryDelay*time.Millisecond)) {
 			c.Sweep = &Sweep{Streams: idle}
 		}
 		return nil

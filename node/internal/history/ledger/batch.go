@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 )
 
 // Input is what one entry of the log brings.
@@ -43,6 +44,8 @@ type batch struct {
 	now   int64  // in milliseconds since 1970
 	began uint64 // the last number before the batch
 	err   error  // of the rows; it ends the batch
+
+	corrections walltime.Corrections // of the facts
 
 	ops       []Op
 	searched  Rows          // see retainedRows
@@ -91,6 +94,9 @@ func (l *Ledger) Apply(rows Rows, in *Input, commit func(*Effects) error) error 
 		writes: map[string][]byte{}, usage: map[string]Usage{}, turned: map[*subscription]struct{}{},
 		used: map[uint64]struct{}{}, held: map[uint64]*held{}, retains: map[string]*retained{},
 		defers: in.Defers,
+	}
+	if facts != nil {
+		b.corrections = facts.corrections
 	}
 	effects := &Effects{Answers: make([]Answer, len(in.Ops)), Usage: b.usage}
 	b.learnAhead()
@@ -253,14 +259,16 @@ func (b *batch) sweep(c *Sweep) {
 		b.removeOutgoing(at)
 	}
 	for _, id := range c.Streams {
-		if s := b.streams[id]; s != nil && s.idle(b.now) {
+		if s := b.streams[id]; s != nil && s.idle(time.UnixMilli(b.now), b.corrections) {
 			delete(b.streams, id)
 			b.delete(key(rowStream, id))
 		}
 	}
 }
 
-func (s *stream) idle(now int64) bool { return now-s.Time > StreamMemory.Milliseconds() }
+func (s *stream) idle(now time.Time, corrections walltime.Corrections) bool {
+	return s.Time < corrections.Cutoff(now, StreamMemory).UnixMilli()
+}
 
 // finish turns what the commands did into rows.
 func (b *batch) finish() error {

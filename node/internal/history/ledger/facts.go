@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/routing/message"
 )
 
@@ -24,8 +25,8 @@ type Facts struct {
 	Hidden []Hidden `cbor:"11,keyasint,omitempty"`
 	// WholeStreams says that a streamed message enters the queues at its end, from raftfsm.DeliveryFeatureLevel on.
 	WholeStreams bool `cbor:"12,keyasint,omitempty"`
-	// Corrected is walltime.Clock.Corrected of the writer in milliseconds, from raftfsm.ClockFeatureLevel on.
-	Corrected int64 `cbor:"13,keyasint,omitempty"`
+	// Corrections are those that the writer knows, from raftfsm.ClockFeatureLevel on.
+	Corrections walltime.Corrections `cbor:"13,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -134,7 +135,7 @@ type facts struct {
 	hidden   map[string][]uint64 // by Hidden.Topic
 
 	wholeStreams bool
-	corrected    int64
+	corrections  walltime.Corrections
 }
 
 // readFacts returns nil for a batch without any.
@@ -146,7 +147,7 @@ func readFacts(encoded []byte) (*facts, error) {
 	if err := decode(encoded, &given); err != nil {
 		return nil, err
 	}
-	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}, given.WholeStreams, given.Corrected}
+	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}, given.WholeStreams, given.Corrections}
 	for _, h := range given.Hidden {
 		f.hidden[string(h.Topic)] = h.Sessions
 	}

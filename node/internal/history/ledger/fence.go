@@ -54,9 +54,9 @@ func (f *fences) add(one *fence) {
 	f.all, f.latest[one.Client] = append(f.all, one), one
 }
 
-// older reports whether some fence has stood for this long. now is in milliseconds.
-func (f *fences) older(age time.Duration, now int64) bool {
-	return len(f.all) > 0 && int64(f.all[0].at/1000) < now-age.Milliseconds()
+// before reports whether some fence is from before a time.
+func (f *fences) before(cutoff time.Time) bool {
+	return len(f.all) > 0 && int64(f.all[0].at/1000) < cutoff.UnixMilli()
 }
 
 // shutsOut reports whether a connection may store nothing more. f may be nil.
@@ -101,7 +101,8 @@ func (b *batch) publishFenced(op *Op, s *session, c *Publish) Answer {
 const fencesAtOnce = 8192
 
 func (b *batch) sweepFences() {
-	for n := 0; n < fencesAtOnce && b.fences.older(FenceMemory, b.now); n++ {
+	cutoff := b.corrections.Cutoff(time.UnixMilli(b.now), FenceMemory)
+	for n := 0; n < fencesAtOnce && b.fences.before(cutoff); n++ {
 		f := b.fences.all[0]
 		b.fences.all[0], b.fences.all = nil, b.fences.all[1:]
 		if b.fences.latest[f.Client] == f {

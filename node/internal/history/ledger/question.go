@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
 )
@@ -256,8 +257,11 @@ type Encoded struct {
 	Seq     uint64 `cbor:"5,keyasint,omitempty"` // its number there
 }
 
-// Decode returns the message with its At, or nil if it is gone.
-func (e *Encoded) Decode() (*message.Message, error) {
+// Decode is MessageOf without corrections of the time.
+func (e *Encoded) Decode() (*message.Message, error) { return MessageOf(e, nil) }
+
+// MessageOf returns the message with its At and its corrected expiry, or nil if it is gone.
+func MessageOf(e *Encoded, corrections walltime.Corrections) (*message.Message, error) {
 	if e.Message == nil {
 		return nil, nil
 	}
@@ -266,6 +270,7 @@ func (e *Encoded) Decode() (*message.Message, error) {
 		return nil, ErrDamaged
 	}
 	m.At, m.Sender, m.Counter, m.Seq = e.At, e.Sender, e.Counter, e.Seq
+	m.Expires = deadline(corrections, e.At, e.Seq != 0, m.Expires)
 	return m, nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+
+	"imroute/node/internal/base/walltime"
 )
 
 // entry is one place of a queue. sameEntry must compare each field.
@@ -159,6 +161,16 @@ func (p span) entries(chunks []Row) (all []entry, err error) {
 	return all, nil
 }
 
+// deadline returns when the message at a position really expires. That of a conversation tells no time.
+func deadline(corrections walltime.Corrections, at uint64, kept bool, expires int64) int64 {
+	if kept {
+		return corrections.Deadline(walltime.UnknownStart, expires)
+	}
+	return corrections.Deadline(int64(at/1000), expires)
+}
+
+func (b *batch) deadline(e *entry) int64 { return deadline(b.corrections, e.At, e.Kept, e.Expires) }
+
 // expiredAtOnce bounds the entries that one Expire looks at.
 const expiredAtOnce = 1024
 
@@ -180,11 +192,11 @@ func (b *batch) dropExpired(s *session) {
 		b.err = err
 		return
 	}
-	n := slices.IndexFunc(entries, func(e entry) bool { return e.Expires == 0 || e.Expires > b.now })
+	n := slices.IndexFunc(entries, func(e entry) bool { return e.Expires == 0 || b.deadline(&e) > b.now })
 	if n < 0 {
 		n, s.Soonest = len(entries), 1 // more may follow, so look again at once
 	} else {
-		s.Soonest = entries[n].Expires
+		s.Soonest = b.deadline(&entries[n])
 	}
 	s.advance(s.Mark + uint64(n))
 }

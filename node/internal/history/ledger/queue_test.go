@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	. "imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
@@ -140,6 +141,23 @@ func TestNoRoom(t *testing.T) {
 		r.quota = 0
 	}
 	r.want("queue", r.queue("a"), "1")
+}
+
+func TestCorrectionOfTheTimeExpiresNothing(t *testing.T) {
+	r := newRig(t)
+	r.join("a", "t")
+	r.leave("a")
+	m := retain("t", "1")
+	m.Expires = r.now.Add(time.Hour).UnixMilli()
+	r.publish(m)
+	from := r.now.Add(20 * time.Minute)
+	r.now = from.AddDate(1, 0, 0)
+	r.corrections = walltime.Corrections{{From: from.UnixMilli(), To: r.now.UnixMilli()}}
+	r.pass(39 * time.Minute)
+	r.want("retained", r.retained("t"), "1")
+	r.want("queued", must(r.l.List(&ListQuestion{Limit: 1}))[0].Queued, 1)
+	r.pass(2 * time.Minute)
+	r.want("messages", r.rows.Usage("").Messages, 0)
 }
 
 func TestExpiredMessagesLeaveAnAbsentQueue(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/message"
 )
@@ -23,7 +24,9 @@ type retained struct {
 	Private bool   `cbor:"7,keyasint,omitempty"` // the topic was a private group then
 }
 
-func (r *retained) expired(now int64) bool { return r.Expires != 0 && r.Expires <= now }
+func (r *retained) expired(now int64, corrections walltime.Corrections) bool {
+	return r.Expires != 0 && deadline(corrections, r.At, false, r.Expires) <= now
+}
 
 // keyedBytes is how much of a topic a key has. A digest stands for the rest, because PostgreSQL
 // indexes no long keys.
@@ -103,7 +106,7 @@ func (b *batch) finishRetained() error {
 			if err := decode(values[i], &old); err != nil {
 				return err
 			}
-			if replaced || old.expired(b.now) || b.purged(old.At) {
+			if replaced || old.expired(b.now, b.corrections) || b.purged(old.At) {
 				b.hold(tenantOf(k), old.At, old.Size, -1)
 				b.delete(k)
 				b.countRetained(&old, -1)
@@ -168,7 +171,7 @@ func (b *batch) queueRetained(sub *subscription) wire.Code {
 	for _, r := range found {
 		var how message.Match
 		matches := filter.Match(sub.Filter, r.Topic) && how.Add(sub.options(), &message.Message{From: r.From, QoS: r.QoS}, s.ID)
-		if matches && how.QoS > 0 && !r.expired(b.now) {
+		if matches && how.QoS > 0 && !r.expired(b.now, b.corrections) {
 			b.enqueue(s, entry{At: r.At, Size: r.Size, QoS: how.QoS, Retain: true, IDs: how.IDs, Expires: r.Expires})
 		}
 	}
@@ -215,9 +218,14 @@ type RetainedPage struct {
 // pageRows bounds the rows that a page looks at.
 const pageRows = 1000
 
-// RetainedPage answers a question. A message that is replaced during the call may be gone. Its
+// RetainedPage is RetainedPageOf without corrections of the time.
+func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (RetainedPage, error) {
+	return RetainedPageOf(l, rows, q, now, nil)
+}
+
+// RetainedPageOf answers a question. A message that is replaced during the call may be gone. Its
 // successor is later than the page's At, so a subscriber gets that one live.
-func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (page RetainedPage, err error) {
+func RetainedPageOf(l *Ledger, rows Rows, q *RetainedQuestion, now time.Time, corrections walltime.Corrections) (page RetainedPage, err error) {
 	in := retainedRange(q.Tenant, cmp.Or(q.Filter, "#"), min(cmp.Or(q.Limit, pageRows), pageRows))
 	if bytes.Compare(q.After, in.From) >= 0 {
 		in.From = successor(q.After)
@@ -251,7 +259,7 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 		if err := decode(row.Value, &r); err != nil {
 			return page, err
 		}
-		if (q.Filter == "" || filter.Match(q.Filter, r.Topic)) && !r.expired(now.UnixMilli()) {
+		if (q.Filter == "" || filter.Match(q.Filter, r.Topic)) && !r.expired(now.UnixMilli(), corrections) {
 			wanted, size = append(wanted, r.At), size+r.Size
 		}
 		if size >= replyBytes || i == in.Limit-1 {
@@ -265,9 +273,9 @@ func (l *Ledger) RetainedPage(rows Rows, q *RetainedQuestion, now time.Time) (pa
 
 // ExpiredRetained looks at a page of all retained messages after a key, which is nil at first. It
 // returns the keys for a Sweep. next is nil after the last page.
-func ExpiredRetained(rows Rows, after []byte, now time.Time) (keys [][]byte, next []byte, err error) {
+func ExpiredRetained(rows Rows, after []byte, now time.Time, corrections walltime.Corrections) (keys [][]byte, next []byte, err error) {
 	next, err = eachRetained(rows, after, func(k []byte, r *retained) {
-		if r.expired(now.UnixMilli()) {
+		if r.expired(now.UnixMilli(), corrections) {
 			keys = append(keys, k)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	. "imroute/node/internal/history/ledger"
 	"imroute/node/internal/history/ledger/ledgertest"
 	"imroute/node/internal/routing/filter"
@@ -31,6 +32,8 @@ type rig struct {
 
 	unindexed bool // see Facts.Indexed
 	defers    bool // see Input.Defers
+
+	corrections walltime.Corrections
 }
 
 var node1 = Owner{Node: 1, Incarnation: 1}
@@ -58,6 +61,7 @@ func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 	}}
 	if !r.old {
 		facts := r.facts(l, ops, kept)
+		facts.Corrections = r.corrections
 		facts.Indexed = !r.unindexed
 		in.Facts = facts.Encode()
 	}
@@ -216,7 +220,7 @@ func (r *rig) ack(id string, places ...uint64) {
 func (r *rig) retained(name string) string {
 	var shown []string
 	for q := (RetainedQuestion{Filter: name}); ; {
-		page := must(r.l.RetainedPage(&r.rows, &q, r.now))
+		page := must(RetainedPageOf(r.l, &r.rows, &q, r.now, r.corrections))
 		for _, e := range page.Messages {
 			shown = append(shown, string(must(e.Decode()).Payload))
 		}
@@ -245,7 +249,7 @@ func (r *rig) pass(d time.Duration) {
 	r.t.Helper()
 	r.now = r.now.Add(d)
 	for range 1000 {
-		c := must(r.l.Chores(r.now))
+		c := must(ChoresOf(r.l, r.now, r.corrections))
 		var ops []Op
 		for _, client := range c.Due {
 			ops = append(ops, r.op(client.ID, Command{Expire: &Expire{}}))
@@ -253,7 +257,7 @@ func (r *rig) pass(d time.Duration) {
 		for _, b := range c.Backlogs {
 			ops = append(ops, r.op(b.Client.ID, Command{HandOver: &b.HandOver}))
 		}
-		keys, _, err := ExpiredRetained(&r.rows, nil, r.now)
+		keys, _, err := ExpiredRetained(&r.rows, nil, r.now, r.corrections)
 		if len(must(keys, err)) > 0 {
 			ops = append(ops, r.op("", Command{Sweep: &Sweep{Retained: keys}}))
 		}

@@ -245,9 +245,9 @@ func (s *session) endTime() int64 {
 // Nobody knows how long ago a client left if the time has jumped forward since, so those times then count
 // from the jump.
 func (b *batch) keepDeadlines(s *session) {
-	if b.facts != nil && s.Left < b.facts.corrected {
+	if corrected := b.corrections.Latest(); s.Left < corrected {
 		b.touch(s)
-		s.Left = max(s.Left, min(b.facts.corrected, b.now))
+		s.Left = max(s.Left, min(corrected, b.now))
 	}
 	switch {
 	case b.now >= s.endTime():

@@ -189,7 +189,7 @@ func TestRetainedExpire(t *testing.T) {
 	r.want("chores", must(r.l.Chores(r.now)).Expiring, true)
 	r.now = r.now.Add(time.Second)
 	r.want("expired", r.retained("t"), "")
-	keys, _, _ := ExpiredRetained(&r.rows, nil, r.now)
+	keys, _, _ := ExpiredRetained(&r.rows, nil, r.now, nil)
 	r.publish(retain("t", "2"))
 	r.do("", Command{Sweep: &Sweep{Retained: keys}})
 	r.want("a late sweep", r.retained("t"), "2")

@@ -101,7 +101,7 @@ func (b *batch) unreadEntries(sub *subscription) (entries []entry, err error) {
 		}
 		b.scanned += len(some)
 		for _, k := range messages {
-			e, wanted := sub.entryFor(k, b.now)
+			e, wanted := b.entryFor(sub, k)
 			if !wanted || !b.queues(k) {
 				continue
 			}
@@ -116,7 +116,7 @@ func (b *batch) unreadEntries(sub *subscription) (entries []entry, err error) {
 }
 
 // entryFor returns the entry of a direct message, unless that is not for sub. k may be nil.
-func (sub *subscription) entryFor(k *Kept, now int64) (e entry, wanted bool) {
+func (b *batch) entryFor(sub *subscription, k *Kept) (e entry, wanted bool) {
 	if k == nil || k.To != sub.session.client().User() {
 		return e, false
 	}
@@ -127,5 +127,5 @@ func (sub *subscription) entryFor(k *Kept, now int64) (e entry, wanted bool) {
 	}
 	e = k.entry(m)
 	e.Topic, e.QoS, e.IDs = sub.Filter, how.QoS, how.IDs
-	return e, e.QoS > 0 && (e.Expires == 0 || e.Expires > now)
+	return e, e.QoS > 0 && (e.Expires == 0 || b.deadline(&e) > b.now)
 }

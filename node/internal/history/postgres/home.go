@@ -72,7 +72,7 @@ func (h *home) Tend(ctx context.Context) error {
 		h.unopened.Store(history.FailureOf(err))
 		return err
 	}
-	db.now = h.Now
+	db.now, db.corrections = h.Now, h.Corrections
 	h.open.Store(&storage{Store: db, home: h})
 	return nil
 }

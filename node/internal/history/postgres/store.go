@@ -18,6 +18,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn/ctxwatch"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 )
@@ -31,10 +32,12 @@ type Store struct {
 	health health
 	orders history.Orders[string]
 	ages   history.Ages
-	now    func() time.Time  // see history.Host.Now
-	hide   *strings.Replacer // see hider
-	log    *slog.Logger
-	ctx    context.Context // of each Append
+	now    func() time.Time // see history.Host.Now
+
+	corrections func() []walltime.Correction // see history.Host.Corrections
+	hide        *strings.Replacer            // see hider
+	log         *slog.Logger
+	ctx         context.Context // of each Append
 
 	stop    context.CancelFunc // ends watch
 	watcher sync.WaitGroup

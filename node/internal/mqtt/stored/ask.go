@@ -130,7 +130,7 @@ func (st *Store) look(ctx context.Context, q *question) (*reply, error) {
 		case q.Wanted != nil:
 			r.Wanted, err = l.Wanted(q.Wanted)
 		case q.Retained != nil:
-			err = r.readRetained(l, rows, q, st.now())
+			err = r.readRetained(l, rows, q, st.now(), st.corrections())
 		case q.Fetch != nil:
 			r.Fetch, err = l.Fetch(rows, q.Fetch)
 		case q.HasMembers != nil:

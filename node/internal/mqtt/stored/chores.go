@@ -73,7 +73,7 @@ func (c *chores) due() (ops []ledger.Op, err error) {
 	err = st.cfg.Keeper.ReadLedger(st.ctx, false, func(l *ledger.Ledger, rows ledger.Rows) (err error) {
 		c.noteLimits(l)
 		refused = append(refused, l.TakeRefusedWills()...)
-		list, err = l.Chores(st.now())
+		list, err = ledger.ChoresOf(l, st.now(), st.corrections())
 		if err == nil && list.Expiring {
 			err = c.scanRetained(rows, &list)
 		}
@@ -107,7 +107,7 @@ func (c *chores) scanRetained(rows ledger.Rows, list *ledger.Chores) error {
 	if clock.Now() < c.nextScan {
 		return nil
 	}
-	keys, next, err := ledger.ExpiredRetained(rows, c.scanned, c.st.now())
+	keys, next, err := ledger.ExpiredRetained(rows, c.scanned, c.st.now(), c.st.corrections())
 	if err != nil {
 		return err
 	}

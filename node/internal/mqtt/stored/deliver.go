@@ -128,7 +128,7 @@ func (st *Store) fetch(sessions []*Session) {
 	r, err := st.askOnce(st.ctx, q)
 	var messages []*message.Message
 	if err == nil {
-		messages, err = decodeFetched(r.Fetch, len(sessions))
+		messages, err = st.decodeFetched(r.Fetch, len(sessions))
 	}
 	if errors.Is(err, ledger.ErrDamaged) {
 		st.log.Write(slog.LevelError, "fetch", "the queue of an MQTT session cannot be read; trying again", "err", err)
@@ -147,13 +147,13 @@ func (st *Store) fetch(sessions []*Session) {
 }
 
 // decodeFetched checks a reply, and returns its messages. Those that are gone are nil.
-func decodeFetched(f *ledger.Fetched, parts int) (messages []*message.Message, err error) {
+func (st *Store) decodeFetched(f *ledger.Fetched, parts int) (messages []*message.Message, err error) {
 	if f == nil || len(f.Parts) != parts {
 		return nil, ledger.ErrDamaged
 	}
 	messages = make([]*message.Message, len(f.Messages))
 	for i := range messages {
-		if messages[i], err = f.Messages[i].Decode(); err != nil {
+		if messages[i], err = ledger.MessageOf(&f.Messages[i], st.corrections()); err != nil {
 			return nil, err
 		}
 	}

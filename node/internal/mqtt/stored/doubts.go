@@ -114,7 +114,7 @@ func (st *Store) publishRuns(some []ledger.Doubt, runs [][]ledger.Encoded) error
 	byTenant := map[string][]*message.Message{}
 	for i, d := range some {
 		for _, e := range runs[i] {
-			m, err := e.Decode()
+			m, err := ledger.MessageOf(&e, st.corrections())
 			if err != nil {
 				return err
 			}

@@ -22,7 +22,7 @@ func (st *Store) export(ctx context.Context, q ledger.ExportQuestion, visit Visi
 	}
 	for i := 0; i < len(r.Export.Messages) && err == nil; i++ {
 		var m *message.Message
-		if m, err = r.Export.Messages[i].Decode(); m != nil {
+		if m, err = ledger.MessageOf(&r.Export.Messages[i], st.corrections()); m != nil {
 			err = visit(m)
 		}
 	}

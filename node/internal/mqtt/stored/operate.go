@@ -45,7 +45,7 @@ func (st *Store) AllRetained(ctx context.Context, tenant, filter, after string, 
 	}
 	page := Page{Next: string(r.Retained.Next), At: r.Retained.At}
 	for i := range r.Retained.Messages {
-		m, err := r.Retained.Messages[i].Decode()
+		m, err := ledger.MessageOf(&r.Retained.Messages[i], st.corrections())
 		if err != nil {
 			return Page{}, wire.ErrorOf(err, wire.Unavailable)
 		}

@@ -111,7 +111,7 @@ func (o *outbox) finish(first attempt) error {
 
 // sendWill returns an error if the will must be sent again.
 func (st *Store) sendWill(w *ledger.Outgoing) error {
-	m, err := (&ledger.Encoded{At: w.At, Message: w.Message}).Decode()
+	m, err := ledger.MessageOf(&ledger.Encoded{At: w.At, Message: w.Message}, st.corrections())
 	if m != nil {
 		err = st.cfg.Publish(st.ctx, w.Tenant, m, w.Served)
 	}

@@ -38,18 +38,18 @@ func prefetch(l *ledger.Ledger, rows ledger.Rows, q *ledger.NewsQuestion, n *led
 
 // takeNews serves the sessions that a reply names. withdrawals is Store.withdrawals before the question.
 func (st *Store) takeNews(r *reply, withdrawals uint64) {
-	serve := r.Prefetched.server(withdrawals)
+	serve := r.Prefetched.server(st, withdrawals)
 	for _, s := range st.named(&r.News) {
 		serve(s)
 	}
 }
 
 // server returns a function that gives a session its part, or else makes it fetch. p may be nil.
-func (p *prefetched) server(withdrawals uint64) func(*Session) {
+func (p *prefetched) server(st *Store, withdrawals uint64) func(*Session) {
 	if p == nil || len(p.Epochs) != len(p.Sessions) {
 		return (*Session).wake
 	}
-	messages, err := decodeFetched(p.Fetched, len(p.Sessions))
+	messages, err := st.decodeFetched(p.Fetched, len(p.Sessions))
 	if err != nil {
 		return (*Session).wake
 	}

@@ -57,5 +57,5 @@ func (st *Store) valueOf(t ledger.Topic) (*message.Message, error) {
 	if err != nil || len(r.Retained.Messages) == 0 {
 		return nil, err
 	}
-	return r.Retained.Messages[0].Decode()
+	return ledger.MessageOf(&r.Retained.Messages[0], st.corrections())
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/message"
 )
@@ -57,7 +58,7 @@ func (st *Store) RetainedAhead(ctx context.Context, client wire.ClientID, filter
 func (st *Store) readable(ctx context.Context, client wire.ClientID, from *ledger.RetainedPage, seats memberships) (Page, error) {
 	page := Page{Next: string(from.Next), At: from.At}
 	for i := range from.Messages {
-		m, err := from.Messages[i].Decode()
+		m, err := ledger.MessageOf(&from.Messages[i], st.corrections())
 		may := false
 		if m != nil {
 			may, err = st.mayRead(ctx, client, m.Topic, seats)
@@ -79,9 +80,9 @@ const (
 )
 
 // readRetained answers a question for retained messages. It stops at the first filter with a second page.
-func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question, now time.Time) (err error) {
+func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question, now time.Time, corrections walltime.Corrections) (err error) {
 	began := time.Now()
-	r.Retained, err = l.RetainedPage(rows, q.Retained, now)
+	r.Retained, err = ledger.RetainedPageOf(l, rows, q.Retained, now, corrections)
 	last, size := r.Retained, sizeOf(&r.Retained)
 	var ahead ledger.Rows
 	prepared := 0 // grows in steps, so that a reply that ends early has wasted little
@@ -95,7 +96,7 @@ func (r *reply) readRetained(l *ledger.Ledger, rows ledger.Rows, q *question, no
 				break
 			}
 		}
-		last, err = l.RetainedPage(ahead, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, now)
+		last, err = ledger.RetainedPageOf(l, ahead, &ledger.RetainedQuestion{Tenant: q.Retained.Tenant, Filter: filter}, now, corrections)
 		last.At = r.Retained.At
 		size += sizeOf(&last)
 		if size <= othersBytes {

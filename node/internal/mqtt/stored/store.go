@@ -100,7 +100,8 @@ type Config struct {
 	// go to no share.
 	Republish func(ctx context.Context, tenant string, all []*message.Message) error
 
-	Now func() time.Time // the cluster's time; nil: the machine's
+	Now         func() time.Time             // the cluster's time; nil: the machine's
+	Corrections func() []walltime.Correction // the forward jumps of Now; may be nil
 }
 
 // Store serves the connections of one node. Its methods are safe for concurrent use.
@@ -289,3 +290,7 @@ var (
 )
 
 func (st *Store) now() time.Time { return walltime.Read(st.cfg.Now) }
+
+func (st *Store) corrections() walltime.Corrections {
+	return walltime.ReadCorrections(st.cfg.Corrections)
+}

@@ -1,0 +1,98 @@
+package walltime
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"slices"
+	"time"
+)
+
+// Correction is a forward jump of the cluster's time while the cluster ran, in milliseconds since 1970.
+// The time between From and To has not passed, so it counts for no expiry.
+type Correction struct {
+	From int64 `cbor:"1,keyasint" json:"from"`
+	To   int64 `cbor:"2,keyasint" json:"to"`
+}
+
+// Corrections are in the order of their times, and never change.
+//
+// Stamps stay as they were made. Whoever compares one with the present asks Cutoff or Deadline. Both take a
+// stamp up to From for one that is late by the jump, and a stamp between From and To, which can only be from
+// a clock that was right earlier, for To. So nothing expires early, and nothing later than its whole period
+// after the jump.
+type Corrections []Correction
+
+// maxCorrections bounds what a node remembers, and what each batch of the store carries.
+const maxCorrections = 8
+
+// ReadCorrections calls the optional field Corrections of a part's configuration. Call it after Read, so that it
+// has every jump that the time has made.
+func ReadCorrections(known func() []Correction) Corrections {
+	if known == nil {
+		return nil
+	}
+	return known()
+}
+
+// Latest returns the time to which the last correction jumped, or 0.
+func (all Corrections) Latest() int64 {
+	if len(all) == 0 {
+		return 0
+	}
+	return all[len(all)-1].To
+}
+
+// Cutoff returns the time before which a stamp is older than age.
+func (all Corrections) Cutoff(now time.Time, age time.Duration) time.Time {
+	cutoff := now.Add(-age)
+	for _, c := range slices.Backward(all) {
+		if cutoff.UnixMilli() <= c.To {
+			cutoff = cutoff.Add(-time.Duration(c.To-c.From) * time.Millisecond)
+		}
+	}
+	return cutoff
+}
+
+// UnknownStart is the start of a period of which Deadline is given only the end.
+const UnknownStart = math.MaxInt64 / 2
+
+// Deadline returns when a period really ends, whose start and end were stamped in milliseconds. An end of 0
+// means never. A start long after the end counts as unknown, because the store's positions do not follow a
+// time that goes back. Such a period is extended only by the jumps that have passed its end.
+func (all Corrections) Deadline(start, end int64) int64 {
+	for _, c := range all {
+		if end <= c.From {
+			break
+		}
+		jump := c.To - c.From
+		if unknown := start-end > reportedSkew.Milliseconds(); !unknown || end >= c.To {
+			jump = min(jump, max(c.To-start, 0))
+		}
+		start, end = start+jump, end+jump
+	}
+	return end
+}
+
+// merge adds the corrections that another node knows. Nodes notice one jump at different moments, so the
+// earliest of several that overlap stands for all. A correction to a time that is still to come has been
+// taken back.
+func (all Corrections) merge(more Corrections, now time.Time) (merged Corrections) {
+	sorted := slices.Concat(all, more)
+	slices.SortFunc(sorted, func(a, b Correction) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.From, b.From)) })
+	for _, c := range sorted {
+		if merged.Latest() <= c.From && c.From < c.To && c.To <= now.Add(tolerance).UnixMilli() {
+			merged = append(merged, c)
+		}
+	}
+	return merged[max(len(merged)-maxCorrections, 0):]
+}
+
+// decodeCorrections reads what Cluster.Save was given. It returns none for a damaged file, because the voters
+// tell theirs.
+func decodeCorrections(saved []byte) (all Corrections) {
+	if json.Unmarshal(saved, &all) != nil {
+		return nil
+	}
+	return all
+}
