@@ -144,7 +144,7 @@ type Config struct {
 	AnyOrigin  bool          // accept WebSocket connections from web pages of any origin
 	Lanes      int           // ordered streams for each peer; default 4
 	PendingMax int64         // bytes of messages that wait for their outcome; default 64 MiB
-	// A write to the Raft log that takes longer ends the node. Default 10 s.
+	// A write to the Raft log that takes longer ends the node, or closes its copy of the store. Default 10 s.
 	DiskTimeout time.Duration
 	MinFreeDisk uint64 // with fewer free bytes the node is not ready; default 64 MiB
 	// Store is the address of a PostgreSQL database that stores conversations, postgres://…. Give

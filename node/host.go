@@ -16,6 +16,8 @@ type Host struct {
 	Listen func(ctx context.Context, network, addr string) (net.Listener, error)
 	// Now reads the machine's time of day.
 	Now func() time.Time
+	// BeforeWrite precedes each write to a Raft log, and each probe of the disk. It may block or fail.
+	BeforeWrite func() error
 }
 
 func (h *Host) listen() func(ctx context.Context, network, addr string) (net.Listener, error) {

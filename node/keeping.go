@@ -22,7 +22,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,
 		Raft: store.Config{
 			Local: n.id, Await: n.mesh.AwaitRaft, Logger: n.log.With("part", "history"), Fatal: n.fatal,
-			Heartbeat: t.Heartbeat, Election: t.Election, StoreDeadline: n.cfg.DiskTimeout,
+			Heartbeat: t.Heartbeat, Election: t.Election, StoreDeadline: n.cfg.DiskTimeout, BeforeWrite: n.cfg.Host.BeforeWrite,
 			SnapshotBytes: int64(n.cfg.StoreLog), SegmentBytes: n.cfg.StoreLog,
 		},
 		Generation:     func() uint16 { return max(n.fsm.Generation(), n.lineage.Generation()) },

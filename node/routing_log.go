@@ -3,9 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/member"
 	"imroute/raftfsm/store"
 )
@@ -21,7 +24,7 @@ func (n *Node) openRouting(ctx context.Context) error {
 		n.store, err = store.Open(store.Config{
 			Dir: n.dir.RaftDir(), Local: n.id, FSM: n.fsm, Layer: n.lineage, Await: n.mesh.AwaitRaft, Logger: log,
 			Heartbeat: n.cfg.Timings.Heartbeat, Election: n.cfg.Timings.Election, Fatal: n.fatal, StoreDeadline: n.cfg.DiskTimeout,
-			RequireState: !isNew && floor == 0, VoteFloor: floor,
+			RequireState: !isNew && floor == 0, VoteFloor: floor, BeforeWrite: n.cfg.Host.BeforeWrite,
 		})
 		return err
 	}
@@ -34,4 +37,15 @@ func (n *Node) openRouting(ctx context.Context) error {
 		return err
 	}
 	return open(floor)
+}
+
+// blameDisk adds member.ErrDisk to the cause of the node's end, where that applies.
+func (n *Node) blameDisk(cause error) error {
+	if n.store == nil || !datadir.IsDiskFault(cause) && !errors.Is(cause, store.ErrDamaged) {
+		return cause
+	}
+	if voters, err := n.store.Voters(); err != nil || slices.Equal(voters, []wire.NodeID{n.id}) {
+		return cause
+	}
+	return fmt.Errorf("%w: %w", member.ErrDisk, cause)
 }

@@ -149,7 +149,7 @@ func (s *settings) limitFlags(f *pflag.FlagSet) {
 	f.IntVar(&s.TakeoverBurst, "takeover-burst", 0, "how often in a row another device may take over a client id (default 5)")
 	f.DurationVar(&s.TakeoverEvery, "takeover-every", 0, "after that, time between two takeovers (default 2s)")
 	f.DurationVar(&s.CheckEvery, "check-every", 0, "time between two checks of the sessions against the table of routes (default 5m)")
-	f.DurationVar(&s.DiskTimeout, "disk-timeout", 0, "stop the node when a write to the log takes longer than this (default 10s)")
+	f.DurationVar(&s.DiskTimeout, "disk-timeout", 0, "close the node, or its copy of the store, when a write to a log takes longer than this (default 10s)")
 	f.BoolVar(&s.LastSeen, "last-seen", false, "store when each user was last connected, and add that to presence. Give all nodes the same")
 	flagkind.Secret(f, &s.Store, "store",
 		"store conversations in this PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE. Give all nodes the same one "+

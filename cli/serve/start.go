@@ -160,12 +160,24 @@ func (o *startOptions) run(ctx context.Context) error {
 		return err
 	}
 	n, err := o.open(ctx, log)
-	if err != nil {
-		if ctx.Err() != nil && kit.Interrupted(ctx) {
-			return nil
+	for err == nil {
+		why := o.serve(ctx, n, log, hangup, func() {
+			started()
+			_ = dataOwner.RestoreData() // keepOwner reports a failure
+		})
+		if !errors.Is(why, member.ErrDisk) {
+			return o.close(n, why)
 		}
-		return o.startError(err)
+		n, err = o.reopen(ctx, n, why, log)
 	}
+	if ctx.Err() != nil && kit.Interrupted(ctx) {
+		return nil
+	}
+	return o.startError(err)
+}
+
+// serve returns why an open node must be closed, or nil if that is no error.
+func (o *startOptions) serve(ctx context.Context, n server, log *slog.Logger, hangup <-chan os.Signal, becameReady func()) error {
 	if err := rememberBinds(o.settings, n.Bound()); err != nil {
 		log.Warn("cannot remember this node's addresses; it may listen at others the next time", "err", err)
 	}
@@ -176,18 +188,17 @@ func (o *startOptions) run(ctx context.Context) error {
 		select {
 		case <-ready:
 			ready = nil
-			started()
-			_ = dataOwner.RestoreData() // keepOwner reports a failure
+			becameReady()
 			if err := o.announce(n, log); err != nil {
-				return o.close(n, err)
+				return err
 			}
 		case <-hangup:
 			n.Reload()
 		case <-ctx.Done():
 			log.Info("stopping")
-			return o.close(n, nil)
+			return nil
 		case err := <-ended:
-			return o.close(n, err)
+			return err
 		}
 	}
 }

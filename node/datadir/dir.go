@@ -65,7 +65,7 @@ func Open(path string) (_ *Dir, err error) {
 	if err := mkdirAll(path); err != nil {
 		return nil, fmt.Errorf("create the data folder %s: %w", path, err)
 	}
-	d := &Dir{path: path, protected: &contents{of: map[string][]byte{}}}
+	d := &Dir{path: path, protected: &contents{}}
 	if d.lock, err = acquire(filepath.Join(path, lockFile)); err != nil {
 		return nil, err
 	}
@@ -76,6 +76,10 @@ func Open(path string) (_ *Dir, err error) {
 		}
 	}()
 	if err := checkVersion(path); err != nil {
+		return nil, err
+	}
+	d.restoreJSON()
+	if err := checkVersion(path); err != nil { // node.json may have been restored
 		return nil, err
 	}
 	// Others may have rights in a folder that was created by hand or copied.
@@ -334,6 +338,5 @@ func (d *Dir) writeLocked(name string, content []byte) error {
 	if err := WriteFileAtomic(filepath.Join(d.path, name), content, 0o600); err != nil {
 		return fmt.Errorf("%w; check the disk and its free space, then start the node again", err)
 	}
-	d.rememberLocked(name, content)
-	return nil
+	return d.rememberLocked(name, content)
 }

@@ -4,8 +4,8 @@
 //   - One process at a time: Open takes a lock that the system releases when the process ends. So
 //     its holder knows that the former process in this folder has ended: see SameLock.
 //   - What was written survives a power loss, in the order in which it was written.
-//   - A damaged file is an error that names the file and says what to do. It never counts as
-//     missing. A running node restores such a file from memory: see Repair.
+//   - A damaged file is restored from its copy: see Protect. Without one, it is an error that names
+//     the file and says what to do. It never counts as missing.
 //   - Only the owner may read the folder: modes 0700 and 0600.
 //
 // The files are:
@@ -19,6 +19,6 @@
 //	leaving.json      how far the node has come with leaving; missing: it stays
 //	raft/             see package raftfsm/store
 //	raft.damaged/     the last log that was replaced
-//	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM)
+//	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM); copies.json has the copies
 //	secrets/          admin.token, client.key, timings, and if they apply dev-mode, needs-audience and discovery
 package datadir

@@ -6,6 +6,17 @@ import (
 	"testing"
 )
 
+func TestFrozenCopies(t *testing.T) {
+	path := t.TempDir()
+	succeed(t, os.CopyFS(path, os.DirFS("../../testdata/formats/8/copies")))
+	d := mustOpen(t, path)
+	restored := d.Repair(func(Secret, []byte) bool { return false })
+	key, err := d.Secret(NodeKey)
+	if len(restored) != 3 || d.ID() != 7 || d.LastBoot() != 3 || string(key) != "key\n" {
+		t.Errorf("restored %v: node %v, boot %d, key %q: %v", restored, d.ID(), d.LastBoot(), key, err)
+	}
+}
+
 func TestFrozenOptionalFiles(t *testing.T) {
 	d := mustOpen(t, t.TempDir())
 	if err := os.CopyFS(d.Path(), os.DirFS("../../testdata/formats/7/folder")); err != nil {

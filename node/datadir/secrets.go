@@ -71,7 +71,7 @@ func (d *Dir) SetSecret(s Secret, content []byte) error {
 
 // RemoveSecrets deletes every file with which somebody could act as this node or admit others.
 func (d *Dir) RemoveSecrets() (err error) {
-	for _, s := range []Secret{NodeKey, CAKey, AdminTok, ClientKey, Discovery} {
+	for _, s := range []Secret{NodeKey, CAKey, AdminTok, ClientKey, Discovery, copiesFile} {
 		err = errors.Join(err, d.RemoveSecret(s))
 	}
 	return err
@@ -86,13 +86,13 @@ func (d *Dir) remove(name string) error {
 	if err := d.lockedLocked(); err != nil {
 		return err
 	}
-	d.rememberLocked(name, nil)
+	forgotten := d.rememberLocked(name, nil) // first, or a crash could bring the file back
 	path := filepath.Join(d.path, name)
 	switch err := os.Remove(path); {
 	case errors.Is(err, os.ErrNotExist):
-		return nil
+		return forgotten
 	case err != nil:
 		return err
 	}
-	return SyncDir(filepath.Dir(path))
+	return errors.Join(forgotten, SyncDir(filepath.Dir(path)))
 }

@@ -88,3 +88,23 @@ func TestRepairRestoresTheLatestContent(t *testing.T) {
 		t.Errorf("repaired %v: boot %d, key %q, token %q, guests %v", repaired, d.LastBoot(), key, token, d.HasSecret(Guests))
 	}
 }
+
+func TestCopiesFollowEveryProcess(t *testing.T) {
+	d := mustOpen(t, t.TempDir())
+	succeed(t, errors.Join(d.SetSecret(NodeKey, []byte("key")), d.Protect(NodeKey), d.SetLeaving(AskedLeave)))
+	d = reopen(t, d) // like a recovery, it does not call Protect
+	boot, err := d.Boot()
+	succeed(t, errors.Join(err, d.SetRecovered(Recovered{Generation: 2}), d.Close()))
+	for _, file := range []Secret{nodeFile, bootFile, recoveredFile, leavingFile} {
+		succeed(t, os.WriteFile(d.SecretPath(file), []byte("{"), 0o600))
+	}
+	again := mustOpen(t, d.Path())
+	recovered, err := again.Recovered()
+	leaving, err2 := again.Leaving()
+	if again.ID() != d.ID() || again.LastBoot() != boot || recovered.Generation != 2 || leaving != AskedLeave {
+		t.Errorf("node %v, boot %d, %+v, leaving %q: %v", again.ID(), again.LastBoot(), recovered, leaving, errors.Join(err, err2))
+	}
+	if succeed(t, again.RemoveSecrets()); again.HasSecret(copiesFile) {
+		t.Error("the copies of the secrets are left")
+	}
+}

@@ -146,15 +146,10 @@ func (s *Self) Keys() wire.NodeKeys {
 // be started with the same flags every time.
 func (s *Self) load() error {
 	dir := s.cfg.Dir
-	cert, err1 := dir.Secret(datadir.NodeCert)
-	key, err2 := dir.Secret(datadir.NodeKey)
-	ca, err3 := dir.Secret(datadir.CACert)
-	if err := cmp.Or(err1, err2, err3); err != nil {
-		return incomplete(err)
-	}
-	id, err := identity.Load(cert, key, ca, s.keyOf)
+	s.restoreSecrets()
+	id, err := s.loadIdentity()
 	if err != nil {
-		return fmt.Errorf("identity in %s: %w; %s", dir.Path(), err, restoreFile)
+		return err
 	}
 	if id.Node != s.ID {
 		return fmt.Errorf("identity in %s is node %s's, but the folder is node %s's: was a file copied from another node?", dir.Path(), id.Node, s.ID)
@@ -166,12 +161,12 @@ func (s *Self) load() error {
 	if err := s.loadName(); err != nil {
 		return err
 	}
-	if cas := loadCAs(dir, ca); cas != nil {
+	if cas := loadCAs(dir, id.CAPEM); cas != nil {
 		s.cas.Store(&cas)
 	} else if dir.HasSecret(datadir.CAKey) {
 		s.cfg.Log.Warn("the CA key is damaged; a voter fetches it from another one", "file", dir.SecretPath(datadir.CAKey), "hint", "check the disk")
 	}
-	if err := s.migrateFolder(ca); err != nil {
+	if err := s.migrateFolder(id.CAPEM); err != nil {
 		return fmt.Errorf("migrate the data folder %s: %w", dir.Path(), err)
 	}
 	if s.Shared, err = loadShared(dir); err != nil {
@@ -186,6 +181,21 @@ func (s *Self) load() error {
 	}
 	s.secrets.Store(secrets)
 	return s.cfg.flags().fit(s.Shared)
+}
+
+func (s *Self) loadIdentity() (*identity.Identity, error) {
+	dir := s.cfg.Dir
+	cert, err1 := dir.Secret(datadir.NodeCert)
+	key, err2 := dir.Secret(datadir.NodeKey)
+	ca, err3 := dir.Secret(datadir.CACert)
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return nil, incomplete(err)
+	}
+	id, err := identity.Load(cert, key, ca, s.keyOf)
+	if err != nil {
+		return nil, fmt.Errorf("identity in %s: %w; %s", dir.Path(), err, restoreFile)
+	}
+	return id, nil
 }
 
 // loadCAs returns those of the CAs in certs whose sound key is in the folder, or in more.

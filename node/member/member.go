@@ -47,6 +47,8 @@ type Parts struct {
 	Stop func(why error)
 
 	Now func() time.Time // the cluster's time; nil: the machine's
+
+	BeforeWrite func() error // see node.Host; may be nil
 }
 
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.

@@ -7,12 +7,13 @@ import (
 	"fmt"
 
 	"imroute/node/datadir"
+	"imroute/node/discover"
 	"imroute/node/internal/access/audience"
 	"imroute/node/internal/base/scrub"
 	"imroute/raftfsm/store"
 )
 
-// protectFolder names the files that repairFolder restores. The CA key is not among them, because a
+// protectFolder names the files that the node restores. The CA key is not among them, because a
 // node also starts with a damaged one.
 func (s *Self) protectFolder() error {
 	return s.cfg.Dir.Protect(
@@ -32,7 +33,33 @@ func isOwnSecret(file datadir.Secret, content []byte) bool {
 	return file == datadir.AdminTok && len(token) > 0 && !bytes.ContainsFunc(token, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// repairFolder restores the damaged small files of the data folder from memory.
+// restoreSecrets restores the secrets that were damaged while the node was stopped. A file that differs from its
+// copy stays if it is usable, because an operator or an earlier release may have replaced it.
+func (s *Self) restoreSecrets() {
+	_, unusable := s.loadIdentity() // the three files must fit together
+	s.logRestored(s.cfg.Dir.Repair(func(file datadir.Secret, content []byte) bool {
+		switch file {
+		case datadir.NodeCert, datadir.NodeKey, datadir.CACert:
+			return unusable == nil
+		case datadir.AdminTok, datadir.ClientKey:
+			return isOwnSecret(file, content)
+		case datadir.Discovery:
+			_, err := discover.ParseKey(content)
+			return content == nil || err == nil
+		case datadir.JoinedCA, datadir.Timings: // they never change
+			return false
+		}
+		return content == nil || len(content) > 0 // the others are optional, and never empty
+	}))
+}
+
+func (s *Self) logRestored(files []string) {
+	for _, file := range files {
+		s.cfg.Log.Warn("a damaged file was restored from its copy", "file", file, "hint", "check the disk")
+	}
+}
+
+// repairFolder restores the damaged small files of a running node.
 func (m *Member) repairFolder() {
 	dir := m.self.cfg.Dir
 	if m.out.Load() || dir.Check() != nil { // the secrets are deleted, or another folder is in this one's place
@@ -44,9 +71,7 @@ func (m *Member) repairFolder() {
 			repaired = append(repaired, dir.SecretPath(datadir.CAKey))
 		}
 	}
-	for _, file := range repaired {
-		m.log.Warn("a damaged file was restored from memory", "file", file, "hint", "check the disk")
-	}
+	m.self.logRestored(repaired)
 }
 
 // scrubFolder looks for damage in the files that only the next start would read, and repairs it from

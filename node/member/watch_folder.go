@@ -3,6 +3,7 @@ package member
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -11,6 +12,10 @@ import (
 	"imroute/node/datadir"
 	"imroute/node/internal/base/walltime"
 )
+
+// ErrDisk ends a node whose disk is full, hung or failing, or whose routing log is damaged, unless it is the
+// only voter. Open a new node in the same folder once the disk works: it catches up or fetches a new log.
+var ErrDisk = errors.New("this node cannot use its disk")
 
 const (
 	folderEvery = time.Second     // between two probes of the data folder
@@ -32,6 +37,9 @@ func (m *Member) watchFolder(ctx context.Context) {
 			return
 		}
 		err := dir.Tick()
+		if err == nil && m.BeforeWrite != nil {
+			err = m.BeforeWrite()
+		}
 		walltime.NoteRun(dir.Path(), walltime.Read(m.Now))
 		if count%syncEvery == 0 || synced != nil {
 			synced = datadir.SyncDir(dir.Path())

@@ -108,13 +108,15 @@ func (c *Cluster) damageBesideStale(t testing.TB, h harm) {
 		sound.comeBack(t)
 		damaged.awaitLogged(t, logReplaced)
 	default:
-		damaged.AwaitStop(t, stopWait, "damaged", wipeAdvice)
+		damaged.awaitLogged(t, fileRestored)
 		sound.comeBack(t)
-		damaged.Rejoin(t)
 	}
 }
 
-const copyReplaced = "the damaged copy of the stored conversations is replaced"
+const (
+	copyReplaced = "the damaged copy of the stored conversations is replaced"
+	fileRestored = "a damaged file was restored from its copy"
+)
 
 // unreadDamage overwrites an old entry in the log of the running writer, and deletes another node's
 // counter of starts.
@@ -132,7 +134,7 @@ func unreadDamage(t testing.TB, c *Cluster) time.Duration {
 	}
 	harm{files: "boot.json"}.do(t, other)
 	writer.awaitLogged(t, copyReplaced)
-	other.awaitLogged(t, "a damaged file was restored from memory")
+	other.awaitLogged(t, fileRestored)
 	other.Restart(t)
 	return Now()
 }

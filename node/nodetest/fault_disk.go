@@ -17,16 +17,13 @@ const (
 	diskBytes = 80 << 20
 	// diskTimeout is the longest write that a node accepts, in clusters with a hanging disk.
 	diskTimeout = 2 * time.Second
-	// stopWait limits the wait for a node that must stop by itself.
+	// stopWait limits the wait for a node that must close by itself.
 	stopWait = 2 * time.Minute
 )
 
-// wipeAdvice is the advice that a node with damaged state must print.
-const wipeAdvice = "empty its data folder and let it join again as a new member"
-
-// diskFaults returns the faults of one node's disk. A node that cannot write its routing log must stop
-// and give the reason, and the other nodes continue. Afterwards the node returns with its state if
-// the state is intact, else with a new log from the others.
+// diskFaults returns the faults of one node's disk. A node that cannot write its routing log must close
+// and give the reason, and the other nodes continue. Afterwards the node returns by itself: with its
+// state if that is intact, else with a new log from the others.
 func diskFaults() []Fault {
 	return []Fault{
 		diskFull("a follower's disk is full", (*Cluster).Follower, served),
@@ -43,18 +40,21 @@ func diskFaults() []Fault {
 			n := c.Follower(t)
 			n.disk.fill(t, 0)
 			c.Leader(t).Restart(t)
-			n.AwaitStop(t, stopWait, "no space left on device", "free space")
+			n.awaitClosed(t, "no space left on device", "free space")
 			return func() {
 				n.disk.free(t)
-				n.comeBack(t)
+				n.awaitReopened(t)
 			}
 		}), Options{DiskBytes: diskBytes}, needsDisks),
 		withOptions(pairOf("the leader's fsync hangs, a follower is killed and restarted", func(t testing.TB, c *Cluster) func() {
 			l := c.Leader(t)
 			tracer := l.inject(t, "delay_enter=60000000")
 			c.Others(l)[0].Restart(t)
-			l.awaitStop(t, tracer, "the disk did not answer within")
-			return func() { l.comeBack(t) }
+			l.awaitClosed(t, "the disk did not answer within")
+			return func() {
+				tracer.kill()
+				l.awaitReopened(t)
+			}
 		}), Options{Args: []string{"--disk-timeout", diskTimeout.String()}}, needsTracer),
 	}
 }
@@ -64,51 +64,60 @@ func withOptions(f Fault, o Options, skip func() string) Fault {
 	return f
 }
 
-// diskFull fills a node's disk until the node stops. Then the space is free again, and the node
+// diskFull fills a node's disk until the node closes. Then the space is free again, and the node
 // continues with its old data.
 func diskFull(name string, who func(*Cluster, testing.TB) *Node, bound func(Timings) time.Duration) Fault {
 	return withOptions(one(name, who, bound, func(n *Node, t testing.TB) time.Duration {
 		n.disk.fill(t, 0)
-		return n.AwaitStop(t, stopWait, "no space left on device", "free space")
+		return n.awaitClosed(t, "no space left on device", "free space")
 	}, func(n *Node, t testing.TB) {
 		n.disk.free(t)
-		n.comeBack(t)
+		n.awaitReopened(t)
 	}), Options{DiskBytes: diskBytes}, needsDisks)
 }
 
 // badSync makes every fsync of a running node fail or hang, starting at a random time.
 func badSync(name string, who func(*Cluster, testing.TB) *Node, how string, bound func(Timings) time.Duration, says ...string) Fault {
+	var tr *tracer
 	return withOptions(one(name, who, bound, func(n *Node, t testing.TB) time.Duration {
-		return n.awaitStop(t, n.inject(t, how), says...)
-	}, (*Node).comeBack), Options{Args: []string{"--disk-timeout", diskTimeout.String()}}, needsTracer)
+		tr = n.inject(t, how)
+		return n.awaitClosed(t, says...)
+	}, func(n *Node, t testing.TB) {
+		tr.kill()
+		n.awaitReopened(t)
+	}), Options{Args: []string{"--disk-timeout", diskTimeout.String()}}, needsTracer)
 }
 
-// awaitStop is AwaitStop for a node with a tracer. A process with a hanging system call stays in
-// the process table even after its end. awaitStop therefore waits for the last log line, and
-// then removes the tracer.
-//
-// awaitStop returns the time at which the node gave up. A hanging disk delays that by
-// diskTimeout.
-func (n *Node) awaitStop(t testing.TB, tr *tracer, says ...string) (gaveUp time.Duration) {
+// awaitClosed waits until a node gives up its disk, and returns that time. A hanging disk delays it by
+// diskTimeout. The log must contain each string in says.
+func (n *Node) awaitClosed(t testing.TB, says ...string) time.Duration {
 	t.Helper()
-	for _, word := range []string{distrust, lastWord} {
-		n.c.Await(t, n.Name+" to log the reason for its exit", stopWait, func(context.Context) error {
-			if n.Running() && !strings.Contains(n.logOfRun(t), word) {
-				return errors.New("no final error in the log")
-			}
-			return nil
-		})
-		if gaveUp == 0 {
-			gaveUp = Now()
+	n.c.Await(t, n.Name+" to close", stopWait, func(context.Context) error {
+		if strings.Count(n.wholeLog(t), distrust) <= n.stops {
+			return errors.New("nothing in its log")
 		}
+		return nil
+	})
+	gaveUp := Now()
+	for _, text := range says {
+		n.awaitLogged(t, text)
 	}
-	tr.kill()
-	n.AwaitStop(t, stopWait, says...)
 	return gaveUp
 }
 
-// lastWord starts the JSON line that imctl prints before it exits with an error.
-const lastWord = `{"error":{`
+// awaitReopened waits until the same process is ready again.
+func (n *Node) awaitReopened(t testing.TB) {
+	t.Helper()
+	n.c.Await(t, n.Name+" to open again", startWait, func(context.Context) error {
+		log := n.logOfRun(t)
+		if !n.Running() || strings.LastIndex(log, `"event":"ready"`) < strings.LastIndex(log, distrust) {
+			return errors.New("it has not been ready since it closed")
+		}
+		return nil
+	})
+	n.AwaitReady(t)
+	n.stops = strings.Count(n.wholeLog(t), distrust)
+}
 
 const logReplaced = "the damaged routing log is set aside"
 

@@ -99,6 +99,9 @@ type Config struct {
 	// goroutine. Default (nil): only TrailingLogs counts.
 	Spare func() uint64
 
+	// BeforeWrite precedes each write to the log. Simulations let it block or fail, as a disk does. May be nil.
+	BeforeWrite func() error
+
 	// salvage accepts a log that has lost its end. Only Recover sets it.
 	salvage bool
 	// wrapDB lets tests simulate a disk that fails or hangs.

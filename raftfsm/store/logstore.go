@@ -30,6 +30,8 @@ type disk struct {
 	behind   atomic.Pointer[ownWrite] // the last write that overlapped
 	deleting sync.Mutex               // held while entries are deleted, so that checks do not miss them
 
+	beforeWrite func() error // see Config.BeforeWrite
+
 	applied   atomic.Uint64 // the last entry that the state machine has got
 	fsync     Durations
 	writes    chan struct{} // has a token when a snapshot may be due
@@ -70,7 +72,13 @@ func (d *disk) writeNow(what string, fn func() error) {
 		d.fail.fail(fmt.Errorf("%s: %w: the disk did not answer within %v; check the disk, then start the node again", what, os.ErrDeadlineExceeded, d.deadline))
 	})
 	start := time.Now()
-	err := guard(fn)
+	var err error
+	if d.beforeWrite != nil {
+		err = d.beforeWrite()
+	}
+	if err == nil {
+		err = guard(fn)
+	}
 	stop()
 	d.fsync.Add(time.Since(start))
 	if err != nil {

@@ -121,7 +121,7 @@ func (s *Store) openDisk() error {
 	}
 	s.disk = &disk{
 		db: b, fail: s.fail, deadline: s.cfg.StoreDeadline, configs: new(configTracker), writes: make(chan struct{}, 1),
-		local: raft.ServerID(s.cfg.Local.String()), overlap: s.cfg.Overlap,
+		local: raft.ServerID(s.cfg.Local.String()), overlap: s.cfg.Overlap, beforeWrite: s.cfg.BeforeWrite,
 	}
 	s.stable = &stable{disk: s.disk}
 	s.fsm = &fsm{BatchingFSM: s.cfg.FSM, fail: s.fail, applied: &s.disk.applied}

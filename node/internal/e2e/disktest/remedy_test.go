@@ -2,12 +2,14 @@ package disktest
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
 
+	"imroute/node/member"
 	"imroute/testdata/testcluster"
 )
 
@@ -53,6 +55,7 @@ func TestDamagedTimingsAreRestored(t *testing.T) {
 	long(t)
 	m := found(t, 1)[0]
 	m.stop()
+	m.remove(copiesFile)
 	const file = "secrets/timings"
 	sound, err := os.ReadFile(filepath.Join(m.cfg.Data, file))
 	must(t, err)
@@ -85,6 +88,7 @@ func TestStoreMovesToNewCluster(t *testing.T) {
 	old := found(t, 1)[0]
 	old.store("order")
 	old.stop()
+	old.remove(copiesFile)
 	for _, file := range []string{"identity/node.crt", "raft/raft.db", "node.json"} {
 		old.remove(file)
 		old.refuses() // although it is told to found a cluster
@@ -105,6 +109,7 @@ func TestOnlyNodeKeepsItsData(t *testing.T) {
 	older := filepath.Join(t.TempDir(), "older")
 	must(t, os.CopyFS(older, os.DirFS(m.cfg.Data)))
 
+	m.remove(copiesFile)
 	m.flip("members.json", "name")
 	must(t, mentions(m.open(), "delete it", "its own, if it is the only one"))
 	m.remove("members.json")
@@ -144,5 +149,9 @@ func TestDeletedRoutingLogStopsNode(t *testing.T) {
 	t.Parallel()
 	m := found(t, 1)[0]
 	m.remove("raft")
-	must(t, mentions(m.ends(), "deleted while the node ran"))
+	why := m.ends()
+	must(t, mentions(why, "deleted while the node ran"))
+	if errors.Is(why, member.ErrDisk) {
+		t.Error("the only voter expects to be opened again")
+	}
 }

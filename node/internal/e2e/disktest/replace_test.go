@@ -28,7 +28,9 @@ func (m *machine) replace(old *machine) *machine {
 
 // ruin damages a file so that its node cannot restore it.
 func (m *machine) ruin(file string) {
-	must(m.t, os.MkdirAll(filepath.Join(m.cfg.Data, file+".tmp", "in the way"), 0o700))
+	wait.For(m.t, "a folder in the way", func() error { // the node may be writing that file
+		return os.MkdirAll(filepath.Join(m.cfg.Data, file+".tmp", "in the way"), 0o700)
+	})
 	m.remove(file)
 }
 
@@ -37,7 +39,7 @@ func TestNodeThatDoesNotStartJoinsAgain(t *testing.T) {
 	all := found(t, 3)
 	m := all[2]
 	for _, spoil := range []func(){
-		func() { m.remove("identity/node.crt") },
+		func() { m.remove("identity/node.crt"); m.remove(copiesFile) },
 		func() { m.write("mark-100000", "") }, // as if an older folder was copied over it
 	} {
 		m.stop()

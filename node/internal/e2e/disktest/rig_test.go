@@ -23,6 +23,7 @@ import (
 const (
 	stateFiles = "history/state/0*"
 	logFiles   = "history/raft/log/*.wal"
+	copiesFile = "identity/copies.json"
 )
 
 func must(t *testing.T, err error) {

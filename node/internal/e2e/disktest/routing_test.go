@@ -89,6 +89,48 @@ func TestRunningNodeRestoresItsSmallFiles(t *testing.T) {
 	m.add("n2").has("precious")
 }
 
+func TestStoppedNodeRestoresItsSmallFiles(t *testing.T) {
+	long(t)
+	m := found(t, 1)[0]
+	m.stop()
+	m.recoverAlone() // for recovered.json
+	flip := func(file string) {
+		b := m.read(file)
+		b[len(b)/2] ^= 0x80
+		m.write(file, string(b))
+	}
+	fixed := []string{
+		"node.json", "recovered.json", "identity/node.key", "identity/node.crt", "identity/ca.crt", "identity/joined.crt",
+		"secrets/admin.token", "secrets/client.key", "secrets/timings",
+	}
+	for _, spoil := range []func(string){flip, m.remove, func(file string) { m.write(file, "") }} {
+		m.stop()
+		sound := map[string][]byte{}
+		for _, file := range fixed {
+			sound[file] = m.read(file)
+			spoil(file)
+		}
+		spoil("boot.json")
+		spoil("members.json")
+		m.start()
+		for file, want := range sound {
+			if got := m.read(file); !bytes.Equal(got, want) {
+				t.Errorf("%s is %q, want %q", file, got, want)
+			}
+		}
+	}
+	m.stop()
+	timings := m.read("secrets/timings")
+	m.flip("secrets/timings", "0") // they may still fit each other
+	const own = "an operator's token\n"
+	m.write("secrets/admin.token", own)
+	m.start()
+	if !bytes.Equal(m.read("secrets/timings"), timings) || string(m.read("secrets/admin.token")) != own {
+		t.Errorf("the timings are %s, and the token is %s", m.read("secrets/timings"), m.read("secrets/admin.token"))
+	}
+	m.add("n2").has("precious")
+}
+
 func TestDamagedCAKeyIsFetchedAgain(t *testing.T) {
 	long(t)
 	all := found(t, 3)

@@ -28,15 +28,21 @@ func (m *machine) awaitRefusal(command func(context.Context, string) (admin.Node
 	})
 }
 
-func TestNeededCopyIsKept(t *testing.T) {
-	long(t)
-	n1 := &machine{t: t, cfg: testcluster.Config(t)}
+// foundWithTwoCopies starts three voters, of which the last one cannot open a copy of the store.
+func foundWithTwoCopies(t *testing.T) (n1, n2, n3 *machine) {
+	n1 = &machine{t: t, cfg: testcluster.Config(t)}
 	n1.start()
-	n2, n3 := n1.add("n2"), n1.add("n3")
-	n3.write("history", "") // so n3 cannot open a copy
+	n2, n3 = n1.add("n2"), n1.add("n3")
+	n3.write("history", "")
 	n1.awaitHealth("MayFail:1")
 	n1.store("first")
 	n2.awaitVote()
+	return n1, n2, n3
+}
+
+func TestNeededCopyIsKept(t *testing.T) {
+	long(t)
+	n1, n2, n3 := foundWithTwoCopies(t)
 
 	const cause = "node n3 could not take over: it has not opened the store"
 	n2.awaitRefusal(n2.api.Leave, "n1", "n1 cannot be spared", cause)
@@ -58,6 +64,29 @@ func TestNeededCopyIsKept(t *testing.T) {
 	must(t, n1.ends())
 	n2.store("third")
 	n3.has("first second third")
+}
+
+func TestForcedLeaveTakesANeededCopy(t *testing.T) {
+	long(t)
+	n1, n2, _ := foundWithTwoCopies(t)
+	n2.awaitRefusal(n2.api.Leave, "n1", "n1 cannot be spared", "--force")
+	_, err := n2.api.ForceLeave(t.Context(), "n1")
+	must(t, err)
+	must(t, n1.ends())
+	wait.Until(t, "two members", func() bool {
+		o, err := n2.api.Overview(t.Context())
+		return err == nil && len(o.Nodes) == 2
+	})
+}
+
+func TestForcedLeaveOfASpareNodeKeepsTheStore(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	_, err := all[1].api.ForceLeave(t.Context(), "n1")
+	must(t, err)
+	must(t, all[0].ends())
+	all[1].store("later")
+	all[2].has("precious later")
 }
 
 func TestNodeThatMayNotStartAgainIsNotRestarted(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/mesh/wire"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/walltime"
 	"imroute/node/internal/history"
 )
@@ -83,7 +84,7 @@ func unpackBackup(fs vfs.FS, dir string, r io.Reader) error {
 	if err == nil {
 		err = expectEnd(r)
 	}
-	if noRoom(err) {
+	if datadir.IsFull(err) {
 		return fmt.Errorf("the writer has no disk space to unpack the backup: %w", err)
 	}
 	if err != nil {

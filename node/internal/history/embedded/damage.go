@@ -32,11 +32,6 @@ func isDamage(err error) bool {
 	return (damaged || errors.Is(err, os.ErrNotExist) || pebble.IsCorruptionError(err)) && !hasOtherCause(err)
 }
 
-// isDiskFault tells whether the disk has refused or not answered a write. The files are intact then.
-func isDiskFault(err error) bool {
-	return noRoom(err) || errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EROFS) || errors.Is(err, os.ErrDeadlineExceeded)
-}
-
 // asDamage is for failures to read Pebble's files, many of which have no type.
 func asDamage(err error) error {
 	if err == nil || hasOtherCause(err) || errors.Is(err, history.ErrDamaged) {

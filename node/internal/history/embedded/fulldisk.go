@@ -6,13 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"imroute/node/datadir"
 )
 
 // Pebble 2.1.7 repeats a flush or compaction that failed, with one exception. If the last write of
@@ -57,12 +57,6 @@ const (
 
 	freeDisk = "check the disk and its free space, then start the node again"
 )
-
-// noRoom tells whether a write failed because the disk, or the user's share of it, is full.
-func noRoom(err error) bool {
-	const windowsDiskFull = syscall.Errno(112)
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || runtime.GOOS == "windows" && errors.Is(err, windowsDiskFull)
-}
 
 // err returns the failure that has stopped the member, or nil.
 func (fs *guardedFS) err() error {
@@ -133,7 +127,7 @@ func (f *blobFile) Write(b []byte) (int, error) {
 		return n, err
 	}
 	written, err := f.File.Write(b)
-	for end := time.Now().Add(f.fs.patience); noRoom(err) && f.fs.alive.Err() == nil && time.Now().Before(end); {
+	for end := time.Now().Add(f.fs.patience); datadir.IsFull(err) && f.fs.alive.Err() == nil && time.Now().Before(end); {
 		time.Sleep(roomPoll)
 		var n int
 		n, err = f.File.Write(b[written:])
@@ -178,7 +172,7 @@ func checkRoom(fs vfs.FS, dir string) error {
 		err = cmp.Or(err, f.Close())
 		_ = fs.Remove(name) // the next start overwrites it
 	}
-	if noRoom(err) {
+	if datadir.IsFull(err) {
 		return err
 	}
 	return nil // Pebble makes a missing folder, and reports other errors

@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/datadir"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/history"
 	"imroute/raftfsm/store"
@@ -96,7 +97,7 @@ func (h *home) failed(err error) {
 	}
 	voters, _ := h.Voters() // none after an error
 	switch {
-	case !isDamage(err) && !isDiskFault(err) || slices.Equal(voters, []wire.NodeID{h.Self}):
+	case !isDamage(err) && !datadir.IsDiskFault(err) || slices.Equal(voters, []wire.NodeID{h.Self}):
 		h.Raft.Fatal(err)
 		return
 	case isDamage(err):

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"imroute/node/datadir"
 	"imroute/node/internal/history"
 )
 
@@ -181,7 +182,7 @@ func (m *machine) receiveFiles(o offer, r io.Reader, answers io.Writer) (err err
 	}
 	defer in.release()
 	defer func() {
-		if noRoom(err) { // the rest of the node needs that space
+		if datadir.IsFull(err) { // the rest of the node needs that space
 			err = errors.Join(err, m.discardIncoming())
 		}
 	}()

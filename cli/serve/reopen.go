@@ -1,0 +1,63 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"imroute/cli/kit"
+	"imroute/node/datadir"
+)
+
+// A node cannot serve without its routing log. So where a bad disk closes only the copy of the store, here it
+// closes the whole node. The process stays, and opens the node again once the disk works.
+
+const (
+	// probeEvery separates two attempts to write to the disk.
+	probeEvery = time.Second
+	// probeBytes keeps a node closed on a disk that has only a few free blocks.
+	probeBytes = 1 << 20
+)
+
+// reopen closes a node that has ended with member.ErrDisk, and returns its successor.
+func (o *startOptions) reopen(ctx context.Context, n server, why error, log *slog.Logger) (server, error) {
+	log.Error("this node closes until its disk works again", "err", why, "hint", "check the disk and its free space")
+	closing, cancel := context.WithTimeout(o.Forced, CloseTimeout)
+	defer cancel()
+	hung := n.Close(closing) != nil // it may still have the folder's lock
+	for {
+		if err := kit.Pause(ctx, probeEvery); err != nil {
+			return nil, err
+		}
+		if member, err := IsMember(o.Data); !member && err == nil { // --bootstrap would found another cluster
+			return nil, why
+		}
+		err := probeDisk(ctx, o.Data)
+		if err == nil {
+			n, err = o.open(ctx, log)
+		}
+		if !datadir.IsDiskFault(err) && !(hung && errors.Is(err, datadir.ErrInUse)) {
+			return n, err
+		}
+	}
+}
+
+// probeDisk writes and syncs a file in a folder. It does not wait for a hung disk once ctx has ended.
+func probeDisk(ctx context.Context, dir string) error {
+	result := make(chan error, 1)
+	go func() { // ends with the write, or with the process
+		path := filepath.Join(dir, "probe.tmp")
+		err := datadir.WriteFileAtomic(path, make([]byte, probeBytes), 0o600)
+		_, _ = os.Remove(path), os.Remove(path+".tmp") // one of them exists
+		result <- err
+	}()
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
