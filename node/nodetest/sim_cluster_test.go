@@ -27,6 +27,7 @@ import (
 type simulation struct {
 	t        *testing.T
 	seed     uint64
+	began    time.Time
 	net      *simNet
 	c        *Cluster // the parts that a Workload needs: history, addresses, admin clients
 	nodes    []*simNode
@@ -54,7 +55,8 @@ type simNode struct {
 	left      bool          // the node left the cluster; valid after ended
 	expecting bool          // a stop is expected. Guarded by s.mu
 	leaving   bool          // the node was asked to leave. Guarded by s.mu
-	released  bool          // the cluster confirmed the leave, so the node is about to end
+	hardware  hardware
+	released  bool // the cluster confirmed the leave, so the node is about to end
 }
 
 // simTimings are FastTimings. Virtual time passes only in the network, which leaves enough
@@ -71,7 +73,7 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 	h := newHistory()
 	h.now = now
 	s := &simulation{
-		t: t, seed: seed, ctx: t.Context(), net: newSimNet(nodes, base, random),
+		t: t, seed: seed, began: time.Now(), ctx: t.Context(), net: newSimNet(nodes, base, random),
 		c: &Cluster{Timings: simTimings(), Seed: seed, dir: simDir(t), history: h},
 	}
 	s.c.dial, s.c.Net = s.net.dial, s.net.paths
@@ -113,7 +115,7 @@ func (n *simNode) config() node.Config {
 	return node.Config{
 		Name: n.name, Data: filepath.Join(n.s.c.dir, n.label()), Dev: true, Mesh: b(7900), ClientTCP: b(7901), ClientWS: b(7902), Admin: b(7903),
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
-		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1, Journal: n.journal(n.label()), Host: n.s.net.host(n.i),
+		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1, Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.net.host(n.i)),
 		Discover: n.s.discover,
 		StoreLog: n.s.storeLog(), Webhook: n.webhook(), MQTT: node.Bind{Bind: n.s.c.Nodes[n.i].MQTT},
 	}
@@ -147,10 +149,7 @@ func (s *simulation) blame(format string, args ...any) {
 	s.wrong = append(s.wrong, fmt.Sprintf(format, args...))
 }
 
-// simEpoch is the start time of every synctest bubble.
-var simEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-
-func (s *simulation) since() time.Duration { return time.Since(simEpoch) }
+func (s *simulation) since() time.Duration { return time.Since(s.began) }
 
 // begin creates the cluster and waits until all three nodes vote.
 func (s *simulation) begin() {

@@ -35,11 +35,28 @@ func (c *combination) drawFault() (end func()) {
 		func() func() { return c.damage(n, harm{"history/state/MANIFEST-*", flipFrame}) },
 		func() func() { return c.damage(n, harm{"raft/raft.db", cutUsed}) },
 		func() func() { return c.damage(n, harm{"identity/ca.key", flipMiddle}) },
+		func() func() { return c.damage(n, harm{c.smallFile(), flipMiddle}) },
+		func() func() { return c.breakDisk(n, "hangs", diskHangs) },
+		func() func() { return c.breakDisk(n, "hangs", diskHangs) },
+		func() func() { return c.breakDisk(n, "fails", diskFails) },
+		func() func() { return c.startClone(n) },
+		func() func() { return c.startClone(n) },
+		func() func() { return c.shiftClock(n) },
+		func() func() { defer c.switchOff(n)(); return c.shiftClock(n) },
 	}
 	return faults[c.random.IntN(len(faults))]()
 }
 
+func (c *combination) smallFile() string {
+	files := []string{"node.json", "boot.json", "members.json", "identity/node.key", "identity/node.crt", "secrets/timings"}
+	return files[c.random.IntN(len(files))]
+}
+
 func (c *combination) switchOff(n *simNode) (end func()) {
+	if n.hardware.disk.CompareAndSwap(diskHangs, diskFails) { // the writes end with the process
+		defer n.hardware.disk.Store(diskHangs)
+		defer time.Sleep(2 * diskPoll)
+	}
 	if n.running() {
 		n.crash()
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -20,6 +22,7 @@ import (
 //
 //   - any node may die while health says so;
 //   - the cluster repairs itself once the faults are over, since a majority of its disks stays sound;
+//   - a clone never serves, and one wrong clock ends no ban;
 //   - the clients' history keeps the guarantees.
 //
 // It reads the variables of TestSimulation. make faults runs 200 seeds.
@@ -36,6 +39,7 @@ func TestCombinations(t *testing.T) {
 		if seed%8 == 0 {
 			nodes = 5
 		}
+		time.Sleep(thirtyYears) // virtual time begins in 2000, when no clock counts as set
 		c := &combination{
 			simulation: newSimulationOf(t, nodes, seed, now), now: now, random: rand.New(rand.NewPCG(seed, 5)),
 			machines: make([]machine, nodes),
@@ -50,6 +54,8 @@ type combination struct {
 	now      func() time.Duration
 	random   *rand.Rand
 	machines []machine // of the nodes
+	clone    *clone    // nil: none is supervised
+	misdated int       // faults of clocks
 }
 
 // machine is what the faults and the operator have done to a node.
@@ -57,11 +63,15 @@ type machine struct {
 	off     int  // faults that keep it down
 	cut     int  // faults that keep it from the network
 	full    int  // faults that fill its disk
+	broken  int  // faults that make its disk hang or fail
 	damaged bool // it has lost data
 	spared  bool // a command may have taken its vote
+	closed  bool // its node has ended, and was closed
 }
 
 const (
+	day         = 24 * time.Hour
+	thirtyYears = 30 * 365 * day
 	// settleTime lets health notice a fault.
 	settleTime = 12 * time.Second
 	// repairTime is how long a cluster may take to repair itself.
@@ -74,6 +84,9 @@ func (c *combination) play() []Violation {
 	w := c.c.Load(c.t, LoadOptions{Pause: time.Second, Clients: 3, Lookers: 1, Couriers: 1, Writers: 1, sparse: true})
 	c.c.awaitStored(c.t, wire.Stored, c.now())
 	c.awaitHealth()
+	if _, err := c.operatorsNode().Ban(c.ctx, wire.ClientID{ID: "mallory"}, day, ""); err != nil {
+		c.t.Fatal(err)
+	}
 
 	steps := []func() (end func()){c.drawFault, c.drawFault, c.drawCommand}
 	c.random.Shuffle(len(steps), func(i, j int) { steps[i], steps[j] = steps[j], steps[i] })
@@ -105,27 +118,48 @@ func (c *combination) play() []Violation {
 	c.awaitHealth()
 	w.AwaitServed(c.t, c.now(), startWait)
 	c.agree()
+	c.await("the ban", repairTime, c.stillBanned)
 	lost, _ := w.readBack(c.t)
 	w.stop()
 	return lost
 }
 
-// supervise starts each node that has ended, with the same folder and flags. A former member stays stopped.
+// stillBanned does not hold if most clocks were ahead at a start, which no node can know.
+func (c *combination) stillBanned(ctx context.Context) error {
+	bans, err := c.operatorsNode().Bans(ctx, nil)
+	if err == nil && len(bans) == 0 && c.misdated < 2 {
+		err = errors.New("it has ended")
+	}
+	return err
+}
+
+// supervise starts each node that has ended, with the same folder and flags, once its disk works. A former
+// member stays stopped.
 func (c *combination) supervise() {
+	c.superviseClone()
 	for i, n := range c.nodes {
-		if n.running() || n.left || c.machines[i].off > 0 {
+		m := &c.machines[i]
+		if n.running() || n.left {
 			continue
 		}
-		n.close()
+		if !m.closed {
+			n.close()
+			m.closed = true
+		}
+		if m.off > 0 || m.broken > 0 {
+			continue
+		}
+		// The file system would date the last run by the real clock.
+		_ = os.Chtimes(filepath.Join(n.config().Data, "lock"), time.Now(), time.Now()) // a new folder has none
 		err := n.start(func(cfg *node.Config) {
 			if n.i > 0 || n.disk > 0 {
 				n.joining(cfg)
 			}
-			if c.machines[i].full > 0 {
+			if m.full > 0 {
 				cfg.MinFreeDisk = 1 << 60
 			}
 		})
-		if err != nil {
+		if m.closed = err != nil; err != nil {
 			c.note("%v", err)
 			n.left = errors.Is(err, own.ErrRemoved)
 		}

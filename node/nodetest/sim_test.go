@@ -179,9 +179,9 @@ func simulate(t *testing.T, seed uint64, env string, run scenario, total *simOut
 	passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		defer stop()
 		synctest.Test(t, func(t *testing.T) {
-			go tick(t.Context())
 			var play func() []Violation
-			s, play = run(t, seed)
+			s, play = run(t, seed) // it may let years pass
+			go tick(t.Context())
 			defer s.end()
 			lost = play()
 			var err error
