@@ -19,6 +19,7 @@ type overview struct {
 	asking chan struct{} // capacity 1: taken while the nodes are asked, guards the fields below
 	last   admin.Overview
 	until  time.Duration // of the node's clock: last is used until then
+	voters []wire.NodeID // at that time
 }
 
 func (o *Ops) Overview(ctx context.Context) (admin.Overview, error) {
@@ -29,12 +30,13 @@ func (o *Ops) Overview(ctx context.Context) (admin.Overview, error) {
 	case <-ctx.Done():
 		return admin.Overview{}, context.Cause(ctx)
 	}
-	if clock.Now() < v.until {
+	voters := o.voters() // which nodes can be spared changes with them
+	if clock.Now() < v.until && slices.Equal(voters, v.voters) {
 		return v.last, nil
 	}
 	out, err := o.lookOver(ctx)
 	if err == nil && ctx.Err() == nil { // otherwise nodes may be missing because the caller is gone
-		v.last, v.until = out, clock.Now()+overviewRest
+		v.last, v.until, v.voters = out, clock.Now()+overviewRest, voters
 	}
 	return out, err
 }
