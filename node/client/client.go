@@ -38,6 +38,8 @@ type Client struct {
 	closing  chan struct{} // closed by Close
 	done     chan struct{} // closed when the loop has ended
 
+	tenant atomic.Pointer[string] // as the last welcome names it; nil before
+
 	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any
 
 	// Owned by the loop goroutine.

@@ -74,6 +74,10 @@ type Config struct {
 	// IfFree refuses the login with wire.AlreadyOnline while another program holds the id. Without
 	// IfFree, the newer login takes the id over.
 	IfFree bool
+	// ReturnIfFree is IfFree for the logins after the first session. So a Client that was offline while
+	// another program logged in ends with wire.AlreadyOnline, instead of taking the id back. The Client's own
+	// former session is no obstacle.
+	ReturnIfFree bool
 	// ManualAck leaves acknowledgements to Message.Ack. Without ManualAck, a message is
 	// acknowledged when OnMessage has returned, or when Receive returns it.
 	ManualAck bool
@@ -137,6 +141,10 @@ type Sync struct {
 	// One call runs at a time, on any goroutine. It must return soon, and must not call the Client
 	// except to send with AckNone. May be nil.
 	OnChange func(Change)
+	// Recount gives OnChange a Conversation with the new unread count after each deletion, and each recall by
+	// another user. It may include messages that are still to come, up to its Last. If the session ends in
+	// between, it does not come: see Client.Conversations. Nodes up to 0.5.0 ignore Recount.
+	Recount bool
 	// OnRevision gets the changes to stored messages, also those of this Client. Each follows the messages
 	// before it as a recall does, and the rules of OnChange apply. After a new login some may come again,
 	// which Message.Apply ignores. May be nil.

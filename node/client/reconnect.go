@@ -15,6 +15,16 @@ func newSession(c *Client, a address, attempt uint64) *session {
 	return s
 }
 
+// takesOnlyFreeID reports whether the next login leaves the id to another program that holds it.
+func (c *Client) takesOnlyFreeID() bool {
+	select {
+	case <-c.up:
+		return c.cfg.IfFree || c.cfg.ReturnIfFree
+	default:
+		return c.cfg.IfFree
+	}
+}
+
 // sessionEnded decides what follows the end of a session.
 func (c *Client) sessionEnded(s *session, e *ending) {
 	l := &c.loop
@@ -34,10 +44,11 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 	c.arrive()
 	class := c.classify(s, e)
 	st := State{Kind: Closed, Addr: s.addr.String(), Code: e.code, Text: e.text, Peer: e.peer}
+	taken := c.cfg.ReturnIfFree && e.code == wire.AlreadyOnline // so a silent session has ended too
 	switch {
 	case l.stopping, s.state == superseded:
 		return
-	case spare && (class == wire.Final || !l.cur.silent()): // the session may outlast a refusal
+	case spare && !taken && (class == wire.Final || !l.cur.silent()): // the session may outlast a refusal
 		return
 	case class == wire.Final || c.cfg.DisableReconnect && s.state != loggingIn:
 		c.stop(e)

@@ -170,7 +170,7 @@ func (s *session) serve() *ending {
 	if h := s.c.cfg.Holder; h != nil {
 		login.Handover, login.TimeoutMS = h.Login, uint32(h.Timeout.Milliseconds())
 	}
-	if s.c.cfg.IfFree {
+	if s.c.takesOnlyFreeID() {
 		login.IfFree = 1
 	}
 	if s.c.cfg.Sync != nil {
@@ -244,6 +244,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 			s.handsOver = s.c.cfg.Holder != nil && f.Handover == handover.Offer
 			s.tokenEnds = s.c.tokenEnd(f)
 			s.c.sender.Store(f.Instance)
+			s.c.tenant.Store(new(strings.Clone(f.Tenant)))
 			s.idle = max(time.Duration(f.IdleMS)*time.Millisecond, minIdle)
 			if f.IdleMS == 0 {
 				s.idle = defaultIdle

@@ -18,14 +18,29 @@ func Keep() SendOption { return func(o *sendOptions) { o.keep = 1 } }
 
 // KeepOnce is Keep with a key that the application chooses for one message of this client id. A
 // message with the same key is not stored again, also after a restart of the program. Its result
-// has the first Seq. The message comes back to this Client like one from another device. Recipients
-// see another id than Result.ID. An empty key counts as none.
+// has the first Seq. The message comes back to this Client like one from another device, see
+// Client.HasKey. Recipients see another id than Result.ID. An empty key counts as none.
 func KeepOnce(key string) SendOption {
 	if key == "" {
 		return Keep()
 	}
+	number := keyNumber(key)
+	return func(o *sendOptions) { o.keep, o.key = 1, number }
+}
+
+func keyNumber(key string) uint64 {
 	sum := sha256.Sum256([]byte(key))
-	return func(o *sendOptions) { o.keep, o.key = 1, binary.BigEndian.Uint64(sum[:])|1 }
+	return binary.BigEndian.Uint64(sum[:]) | 1
+}
+
+// HasKey reports whether this client id has sent m with KeepOnce(key), also in an earlier run of the program.
+// It is false for exclusive streams, and at nodes up to 0.5.0 if only the token names a tenant.
+func (c *Client) HasKey(m Message, key string) bool {
+	id := c.id
+	if tenant := c.tenant.Load(); tenant != nil && *tenant != "" {
+		id.Tenant = *tenant
+	}
+	return m.ID.Instance == wire.Sender(id, keyNumber(key))
 }
 
 // PassOn names stored messages that this one passes on. It needs Keep. The cluster refuses messages
@@ -48,7 +63,7 @@ type Conversation struct {
 
 // Change is news about a stored conversation. Exactly one field is set.
 type Change struct {
-	// After a login, each conversation that has changed; also a group that was joined.
+	// After a login, each conversation that has changed; also a group that was joined. See also Sync.Recount.
 	Conversation *Conversation
 	// Somebody has read messages: this user on another device, or the other user.
 	Read     *Mark
@@ -85,6 +100,9 @@ func (c *Client) syncLocked(s *session) {
 	f := wire.Frame{Type: wire.TypeSync, At: c.in.position(), Limit: uint32(c.cfg.Sync.Limit), Keep: 1}
 	if c.cfg.Sync.OnReset != nil {
 		f.First = 1
+	}
+	if c.cfg.Sync.Recount {
+		f.Recount = 1
 	}
 	if c.cfg.Sync.wantsChatFrames() {
 		f.Revision = wire.StreamRevision

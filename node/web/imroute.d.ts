@@ -119,6 +119,11 @@ export interface Config {
   /** false: the client ends with its first session. A silent node ends that after 20 s, or 3 s while a send awaits its result. */
   reconnect?: boolean;
   /**
+   * After its first session, the client logs in only if no other program holds its id, and otherwise ends
+   * with `already_online`. By default it takes the id back, also from a login that is newer than its first.
+   */
+  returnIfFree?: boolean;
+  /**
    * Uses a worker for timers while the page is hidden. Browsers run the timers of hidden pages once
    * a minute, which is too slow for a session. A Content-Security-Policy must allow `worker-src blob:`,
    * or `'self'` if the page imports imroute.js from its own origin. Without the worker, a hidden page
@@ -554,7 +559,7 @@ export interface SendOptions {
   keep?: boolean;
   /**
    * Names one stored message of this client id, and implies `keep`. A message with the same key is
-   * not stored again, also after a reload. It comes back like a message from another device.
+   * not stored again, also after a reload. It comes back like a message from another device: see `hasKey`.
    */
   key?: string;
   /** Up to 100 stored messages that this one passes on. Needs `keep`. */
@@ -882,6 +887,11 @@ export class Client {
    * for a connection and survive reconnects.
    */
   history(conversation: ConversationName, page?: Page): Promise<Message[]>;
+  /**
+   * Whether this client id has sent a stored message with that `key`, also in an earlier run. It is false for
+   * exclusive streams, before the first login, and at nodes of 0.5.0 if only the token names a tenant.
+   */
+  hasKey(message: Message, key: string): boolean;
   /**
    * Notes that this user has read a conversation up to message seq. All devices of this user hear
    * of it, and the other user of a direct conversation.

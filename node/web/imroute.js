@@ -379,6 +379,7 @@ const CHAT_REVISION = 2;
 /** The one that brought the data of messages, and the authors and the stop of streams. */
 const STREAM_REVISION = 3;
 const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
+const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
@@ -890,13 +891,20 @@ function sha256(bytes) {
  * in an answer.
  */
 function serviceInstance(secret, service) {
-  const name = encoder.encode(service);
-  const b = new Uint8Array(9 + name.length);
-  new DataView(b.buffer).setBigUint64(0, BigInt(secret));
-  b[8] = SERVICE;
-  b.set(name, 9);
-  const n = new DataView(sha256(b).buffer).getBigUint64(0);
-  return (n || 1n).toString();
+  return hashOf(secret, [SERVICE, ...encoder.encode(service)]);
+}
+
+/**
+ * The instance that the cluster derives from a number of 64 bits and further bytes.
+ * @param {string} number
+ * @param {number[]} bytes
+ * @returns {string}
+ */
+function hashOf(number, bytes) {
+  const b = new Uint8Array(8 + bytes.length);
+  new DataView(b.buffer).setBigUint64(0, BigInt(number));
+  b.set(bytes, 8);
+  return (new DataView(sha256(b).buffer).getBigUint64(0) || 1n).toString();
 }
 
 /** Whether from is the client `to`, or a device of the user `to`. */
@@ -1624,6 +1632,7 @@ const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
  * @property {EnqueueOptions} options
  * @property {boolean} doubtful an attempt may have stored it
  * @property {string} seq once it is stored
+ * @property {string} instance of its message, once that is known
  *
  * @typedef {object} Owner the thread
  * @property {() => string} lastSeq of its messages
@@ -1636,6 +1645,7 @@ class Outbox {
   #with;
   #thread;
   #env;
+  #keys;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
   /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
@@ -1647,12 +1657,14 @@ class Outbox {
    * @param {Conversation} of
    * @param {Owner} thread
    * @param {Environment} env
+   * @param {Keys} keys
    */
-  constructor(client, of, thread, env) {
+  constructor(client, of, thread, env, keys) {
     this.#client = client;
     this.#with = of;
     this.#thread = thread;
     this.#env = env;
+    this.#keys = keys;
   }
 
   /**
@@ -1675,6 +1687,7 @@ class Outbox {
       options: { key, refs, traceparent, data },
       doubtful: false,
       seq: "",
+      instance: "",
     });
     this.#changed();
     return key;
@@ -1708,20 +1721,22 @@ class Outbox {
    */
   after(messages) {
     const last = messages.at(-1)?.seq ?? "";
-    for (const [key, { seq }] of this.#entries) {
-      if (seq && !isAfter(seq, last)) this.#entries.delete(key);
+    const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
+    for (const [key, entry] of this.#entries) {
+      entry.instance ||= this.#keys.instanceOf(key);
+      if (instances.has(entry.instance) || (entry.seq && !isAfter(entry.seq, last))) this.#entries.delete(key);
     }
     const arrived = this.#arrivedEarly(messages);
     return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
   }
 
   /**
-   * Returns the entry on its way if its message has overtaken its result. A message does not name its
-   * key, so this goes by sender and payload, and decides only what is shown.
+   * Returns the entry on its way if its message seems to have overtaken its result. This is only for nodes
+   * of 0.5.0 that leave its instance unknown. It goes by sender and payload, and decides only what is shown.
    * @param {readonly Message[]} messages
    */
   #arrivedEarly(messages) {
-    if (!this.#sending) return null;
+    if (!this.#sending || this.#sending.entry.instance) return null;
     const { entry, after } = this.#sending;
     const found = messages.some((m) => isAfter(m.seq, after) && m.from === this.#client.id && m.text === entry.shown.text);
     return found ? entry : null;
@@ -1856,14 +1871,15 @@ class ThreadView {
    * @param {Conversation} of
    * @param {ListEntry} list
    * @param {Environment} env
+   * @param {Keys} keys
    */
-  constructor(client, of, list, env) {
+  constructor(client, of, list, env, keys) {
     this.#client = client;
     this.#with = Object.freeze(of);
     this.#list = list;
     this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
     const lastSeq = () => this.#range.messages.at(-1)?.seq ?? "";
-    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env);
+    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env, keys);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,
@@ -2148,6 +2164,7 @@ const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole lis
 
 class InboxView {
   #client;
+  #stored;
   #env;
   #reader;
   #total;
@@ -2173,6 +2190,7 @@ class InboxView {
    */
   constructor(client, stored, env) {
     this.#client = client;
+    this.#stored = stored;
     this.#env = env;
     this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
     this.#total = new UnreadTotal(client, () => this.#publish(), env);
@@ -2206,7 +2224,7 @@ class InboxView {
     let thread = this.#threads.get(key);
     if (!thread) {
       const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
-      thread = new ThreadView(this.#client, of, list, this.#env);
+      thread = new ThreadView(this.#client, of, list, this.#env, this.#stored.keys);
       this.#threads.set(key, thread);
     }
     return thread;
@@ -2225,7 +2243,7 @@ class InboxView {
     if (!news.with) return false; // the total follows the next read of the list
     if (news.kind === "message") return isUnread(news.message) && !this.#summaries.get(keyOf(news.with))?.muted;
     if (news.kind === "read") return userOf(news.from) === this.#client.user;
-    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent";
+    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent" && news.kind !== "recount";
   }
 
   /** @param {Conversation} of is to be read again */
@@ -2246,6 +2264,7 @@ class InboxView {
     else if (news.kind === "revision") this.#applyRevision(summary, news.revision);
     else if (news.kind === "room") this.#applyRoom(summary, news.room);
     else if (news.kind === "preferences") this.#applyPreferences(summary, news.preferences);
+    else if (news.kind === "recount") this.#applyRecount(summary, news);
     else if (news.kind === "message" && summary) this.#applyMessage(summary, news.message);
     else if (news.kind !== "read" && news.kind !== "recalled") this.#doubt(news.with);
     else if (summary && news.kind === "read") this.#applyMark(summary, news);
@@ -2314,7 +2333,17 @@ class InboxView {
     if (last && all && !isAfter(last.seq, seq)) this.#update(summary, { last: null });
     else if (last?.seq === seq) this.#update(summary, { last: recalledCopy(last) });
     // The cluster's count may or may not have included the message.
-    if (all || isAfter(seq, summary.read)) this.#doubt(summary.with);
+    if (all || (isAfter(seq, summary.read) && !this.#stored.recounts)) this.#doubt(summary.with);
+  }
+
+  /**
+   * @param {Summary | undefined} summary
+   * @param {{seq: string, read: string, unread: number}} head
+   */
+  #applyRecount(summary, { seq, read, unread }) {
+    if (!summary) return;
+    if (seq !== summary.seq || read !== summary.read) this.#doubt(summary.with);
+    else if (unread !== summary.unread) this.#update(summary, { unread });
   }
 
   /**
@@ -2402,6 +2431,58 @@ function keepUnchanged(former, fresh) {
   const merged = { ...fresh, with: former.with, last: sameMessage(former.last, fresh.last) ? former.last : fresh.last };
   if (JSON.stringify(former.data) === JSON.stringify(fresh.data)) merged.data = former.data;
   return sameMembers(former, merged) ? former : Object.freeze(merged);
+}
+
+// ---- keys.js ----
+// The keys of stored messages, and the instances under which such messages come back.
+
+const AFTER_TENANT = 0xff; // as in mesh/wire.Sender
+
+/**
+ * The number that stands for a key in a send frame.
+ * @param {string} key
+ * @returns {string}
+ */
+function keyNumber(key) {
+  return String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
+}
+
+class Keys {
+  #client;
+  /** @type {string | null} null while it is unknown */
+  #tenant = null;
+
+  /** @param {string} client id */
+  constructor(client) {
+    this.#client = client;
+  }
+
+  /**
+   * Learns the tenant. A node of 0.5.0 names none, but the instance in its welcome confirms a guess.
+   * @param {Frame} welcome
+   * @param {{instance: string, tenant?: string}} login
+   */
+  welcomed(welcome, login) {
+    const tenant = text(welcome.tenant) || login.tenant || "";
+    if (this.#sender(tenant, login.instance) === welcome.instance) this.#tenant = tenant;
+  }
+
+  /**
+   * Returns the instance of this client's message with a key, or "" while the tenant is unknown.
+   * @param {string} key
+   * @returns {string}
+   */
+  instanceOf(key) {
+    return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
+  }
+
+  /**
+   * @param {string} tenant
+   * @param {string} number
+   */
+  #sender(tenant, number) {
+    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#client)]);
+  }
 }
 
 // ---- login_times.js ----
@@ -2650,6 +2731,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  */
 
 class Stored {
+  keys;
   #link;
   /** @type {Sync | undefined} */
   #sync;
@@ -2664,6 +2746,8 @@ class Stored {
   #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
+  #followed = false;
+  #recounts = false; // the last sync has asked for the unread count after each recall
   #unfinished = new Unfinished();
 
   /**
@@ -2672,10 +2756,16 @@ class Stored {
    * @param {number} maxCalls
    */
   constructor(link, sync, maxCalls) {
+    this.keys = new Keys(link.id);
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
     this.#maxCalls = maxCalls;
     this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
+  }
+
+  /** Whether the node reports the unread count after each recall. */
+  get recounts() {
+    return this.#recounts;
   }
 
   get syncs() {
@@ -2689,6 +2779,7 @@ class Stored {
    */
   follow(follower) {
     this.#follower = follower;
+    this.#followed = true;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
     if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
@@ -2988,6 +3079,8 @@ class Stored {
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
     if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
+    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
+    if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
@@ -3107,6 +3200,9 @@ class Stored {
   /** @param {Frame} f news about a conversation other than a message */
   changed(f) {
     if (!this.#sync) return;
+    if (f.recount) {
+      return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
+    }
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
     if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);
@@ -3864,7 +3960,7 @@ class Client {
       }
       if (key !== undefined) {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
-        more.instance = String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
+        more.instance = keyNumber(key);
       }
       this.#post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
     });
@@ -3998,6 +4094,15 @@ class Client {
 
   history(conversation, page) {
     return this.#stored.history(conversation, page);
+  }
+
+  /**
+   * @param {import("../imroute.js").Message} message
+   * @param {string} key
+   * @returns {boolean}
+   */
+  hasKey(message, key) {
+    return message.instance === this.#stored.keys.instanceOf(key);
   }
 
   markRead(conversation, seq, options) {
@@ -4454,6 +4559,7 @@ class Client {
       const login = { type: "login", version: PROTOCOL_VERSION, client: this.#cfg.client, instance: this.#instance, attempt: String(s.attempt), progress: true };
       if (this.#cfg.tenant) login.tenant = this.#cfg.tenant;
       if (token) login.token = s.token = token;
+      if (this.#cfg.returnIfFree && this.#welcomed) login.if_free = true;
       if (s.avoid) login.node = s.avoid;
       s.groups = loginGroups(this.groups);
       if (s.groups.length) login.groups = s.groups;
@@ -4585,6 +4691,7 @@ class Client {
     if (newer && newer !== s.token) this.renew(newer).catch(() => {}); // renew came during the login
     for (const m of this.#services.values()) this.#askJoin(m);
     this.#watches.welcomed();
+    this.#stored.keys.welcomed(f, { instance: this.#instance, tenant: this.#cfg.tenant });
     this.#stored.welcomed();
     this.#resendAll(s);
     this.#moving?.resolve(s.node);
@@ -4719,7 +4826,8 @@ class Client {
     this.#arrive();
     if (this.#stopping || s.phase === "superseded") return;
     const cls = this.#classify(s, e);
-    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving) return; // the session may outlast a refusal
+    const taken = this.#cfg.returnIfFree && e.code === codes.already_online; // so the silent session has ended too
+    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving && !taken) return; // the session may outlast a refusal
     if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
       this.#stop(e);
       return this.#reportClosed(e, false, 0);

@@ -11,6 +11,7 @@ export const CHAT_REVISION = 2;
 /** The one that brought the data of messages, and the authors and the stop of streams. */
 export const STREAM_REVISION = 3;
 export const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
+export const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {

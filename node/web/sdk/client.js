@@ -9,8 +9,9 @@ import { deviceName } from "./device.js";
 import { NO_WEBSOCKET, browser, withResolvers } from "./environment.js";
 import { FAILED, Fault, ImrouteError, complain, faults, isPromise, tell } from "./errors.js";
 import { Malformed, encodePayload, loginGroups, number, numeral, text, texts, u64, userOf } from "./frames.js";
-import { Recent, SEEN_IDS, SEEN_SENDERS, randomID, serviceInstance, sha256, standsFor } from "./ids.js";
+import { Recent, SEEN_IDS, SEEN_SENDERS, randomID, serviceInstance, standsFor } from "./ids.js";
 import { InboxView } from "./inbox.js";
+import { keyNumber } from "./keys.js";
 import {
   ACKS, ANSWER_WITHIN, ASK_AFTER, CLOCK_AGE, COST, DEFAULT_IDLE, DRAIN_OLD, DRAIN_POLL, GRACE, HIGH_WATER, IDLE_SPREAD, LARGE_UPLOAD,
   LINGER_BYE, MAX_AFTER, MAX_GROUPS, MAX_HEADER, MAX_HELD, MAX_HERE, MAX_LAG, MAX_LATE, MAX_MOVE_PAUSE, MAX_PAYLOAD,
@@ -25,7 +26,7 @@ import { Snapshots } from "./snapshots.js";
 import { Stored } from "./stored.js";
 import { openingOf, StreamWriter } from "./stream.js";
 import { startTicker } from "./ticker.js";
-import { byteLength, encoder } from "./utf8.js";
+import { byteLength } from "./utf8.js";
 import { Watches } from "./watches.js";
 
 const EVENTS = new Set(["message", "revision", "room", "preferences", "state", "left", "unwatched", "refused", "frame"]); // events that no frame type can replace
@@ -246,7 +247,7 @@ export class Client {
       }
       if (key !== undefined) {
         if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
-        more.instance = String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
+        more.instance = keyNumber(key);
       }
       this.#post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
     });
@@ -380,6 +381,15 @@ export class Client {
 
   history(conversation, page) {
     return this.#stored.history(conversation, page);
+  }
+
+  /**
+   * @param {import("../imroute.js").Message} message
+   * @param {string} key
+   * @returns {boolean}
+   */
+  hasKey(message, key) {
+    return message.instance === this.#stored.keys.instanceOf(key);
   }
 
   markRead(conversation, seq, options) {
@@ -836,6 +846,7 @@ export class Client {
       const login = { type: "login", version: PROTOCOL_VERSION, client: this.#cfg.client, instance: this.#instance, attempt: String(s.attempt), progress: true };
       if (this.#cfg.tenant) login.tenant = this.#cfg.tenant;
       if (token) login.token = s.token = token;
+      if (this.#cfg.returnIfFree && this.#welcomed) login.if_free = true;
       if (s.avoid) login.node = s.avoid;
       s.groups = loginGroups(this.groups);
       if (s.groups.length) login.groups = s.groups;
@@ -967,6 +978,7 @@ export class Client {
     if (newer && newer !== s.token) this.renew(newer).catch(() => {}); // renew came during the login
     for (const m of this.#services.values()) this.#askJoin(m);
     this.#watches.welcomed();
+    this.#stored.keys.welcomed(f, { instance: this.#instance, tenant: this.#cfg.tenant });
     this.#stored.welcomed();
     this.#resendAll(s);
     this.#moving?.resolve(s.node);
@@ -1101,7 +1113,8 @@ export class Client {
     this.#arrive();
     if (this.#stopping || s.phase === "superseded") return;
     const cls = this.#classify(s, e);
-    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving) return; // the session may outlast a refusal
+    const taken = this.#cfg.returnIfFree && e.code === codes.already_online; // so the silent session has ended too
+    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving && !taken) return; // the session may outlast a refusal
     if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
       this.#stop(e);
       return this.#reportClosed(e, false, 0);

@@ -50,13 +50,20 @@ export function sha256(bytes) {
  * in an answer.
  */
 export function serviceInstance(secret, service) {
-  const name = encoder.encode(service);
-  const b = new Uint8Array(9 + name.length);
-  new DataView(b.buffer).setBigUint64(0, BigInt(secret));
-  b[8] = SERVICE;
-  b.set(name, 9);
-  const n = new DataView(sha256(b).buffer).getBigUint64(0);
-  return (n || 1n).toString();
+  return hashOf(secret, [SERVICE, ...encoder.encode(service)]);
+}
+
+/**
+ * The instance that the cluster derives from a number of 64 bits and further bytes.
+ * @param {string} number
+ * @param {number[]} bytes
+ * @returns {string}
+ */
+export function hashOf(number, bytes) {
+  const b = new Uint8Array(8 + bytes.length);
+  new DataView(b.buffer).setBigUint64(0, BigInt(number));
+  b.set(bytes, 8);
+  return (new DataView(sha256(b).buffer).getBigUint64(0) || 1n).toString();
 }
 
 /** Whether from is the client `to`, or a device of the user `to`. */

@@ -20,6 +20,7 @@ const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole lis
 
 export class InboxView {
   #client;
+  #stored;
   #env;
   #reader;
   #total;
@@ -45,6 +46,7 @@ export class InboxView {
    */
   constructor(client, stored, env) {
     this.#client = client;
+    this.#stored = stored;
     this.#env = env;
     this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
     this.#total = new UnreadTotal(client, () => this.#publish(), env);
@@ -78,7 +80,7 @@ export class InboxView {
     let thread = this.#threads.get(key);
     if (!thread) {
       const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
-      thread = new ThreadView(this.#client, of, list, this.#env);
+      thread = new ThreadView(this.#client, of, list, this.#env, this.#stored.keys);
       this.#threads.set(key, thread);
     }
     return thread;
@@ -97,7 +99,7 @@ export class InboxView {
     if (!news.with) return false; // the total follows the next read of the list
     if (news.kind === "message") return isUnread(news.message) && !this.#summaries.get(keyOf(news.with))?.muted;
     if (news.kind === "read") return userOf(news.from) === this.#client.user;
-    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent";
+    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent" && news.kind !== "recount";
   }
 
   /** @param {Conversation} of is to be read again */
@@ -118,6 +120,7 @@ export class InboxView {
     else if (news.kind === "revision") this.#applyRevision(summary, news.revision);
     else if (news.kind === "room") this.#applyRoom(summary, news.room);
     else if (news.kind === "preferences") this.#applyPreferences(summary, news.preferences);
+    else if (news.kind === "recount") this.#applyRecount(summary, news);
     else if (news.kind === "message" && summary) this.#applyMessage(summary, news.message);
     else if (news.kind !== "read" && news.kind !== "recalled") this.#doubt(news.with);
     else if (summary && news.kind === "read") this.#applyMark(summary, news);
@@ -186,7 +189,17 @@ export class InboxView {
     if (last && all && !isAfter(last.seq, seq)) this.#update(summary, { last: null });
     else if (last?.seq === seq) this.#update(summary, { last: recalledCopy(last) });
     // The cluster's count may or may not have included the message.
-    if (all || isAfter(seq, summary.read)) this.#doubt(summary.with);
+    if (all || (isAfter(seq, summary.read) && !this.#stored.recounts)) this.#doubt(summary.with);
+  }
+
+  /**
+   * @param {Summary | undefined} summary
+   * @param {{seq: string, read: string, unread: number}} head
+   */
+  #applyRecount(summary, { seq, read, unread }) {
+    if (!summary) return;
+    if (seq !== summary.seq || read !== summary.read) this.#doubt(summary.with);
+    else if (unread !== summary.unread) this.#update(summary, { unread });
   }
 
   /**

@@ -6,6 +6,7 @@
 
 /** @import { Client, Conversation, EnqueueOptions, Environment, Message, Outgoing, Payload } from "../imroute.js" */
 /** @import { ImrouteError as Failure } from "../imroute.js" */
+/** @import { Keys } from "./keys.js" */
 import { warnOfUnknownOptions } from "./checks.js";
 import { codes, inDoubt } from "./codes.js";
 import { decodeData, encodeData } from "./data.js";
@@ -26,6 +27,7 @@ const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
  * @property {EnqueueOptions} options
  * @property {boolean} doubtful an attempt may have stored it
  * @property {string} seq once it is stored
+ * @property {string} instance of its message, once that is known
  *
  * @typedef {object} Owner the thread
  * @property {() => string} lastSeq of its messages
@@ -38,6 +40,7 @@ export class Outbox {
   #with;
   #thread;
   #env;
+  #keys;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
   /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
@@ -49,12 +52,14 @@ export class Outbox {
    * @param {Conversation} of
    * @param {Owner} thread
    * @param {Environment} env
+   * @param {Keys} keys
    */
-  constructor(client, of, thread, env) {
+  constructor(client, of, thread, env, keys) {
     this.#client = client;
     this.#with = of;
     this.#thread = thread;
     this.#env = env;
+    this.#keys = keys;
   }
 
   /**
@@ -77,6 +82,7 @@ export class Outbox {
       options: { key, refs, traceparent, data },
       doubtful: false,
       seq: "",
+      instance: "",
     });
     this.#changed();
     return key;
@@ -110,20 +116,22 @@ export class Outbox {
    */
   after(messages) {
     const last = messages.at(-1)?.seq ?? "";
-    for (const [key, { seq }] of this.#entries) {
-      if (seq && !isAfter(seq, last)) this.#entries.delete(key);
+    const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
+    for (const [key, entry] of this.#entries) {
+      entry.instance ||= this.#keys.instanceOf(key);
+      if (instances.has(entry.instance) || (entry.seq && !isAfter(entry.seq, last))) this.#entries.delete(key);
     }
     const arrived = this.#arrivedEarly(messages);
     return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
   }
 
   /**
-   * Returns the entry on its way if its message has overtaken its result. A message does not name its
-   * key, so this goes by sender and payload, and decides only what is shown.
+   * Returns the entry on its way if its message seems to have overtaken its result. This is only for nodes
+   * of 0.5.0 that leave its instance unknown. It goes by sender and payload, and decides only what is shown.
    * @param {readonly Message[]} messages
    */
   #arrivedEarly(messages) {
-    if (!this.#sending) return null;
+    if (!this.#sending || this.#sending.entry.instance) return null;
     const { entry, after } = this.#sending;
     const found = messages.some((m) => isAfter(m.seq, after) && m.from === this.#client.id && m.text === entry.shown.text);
     return found ? entry : null;

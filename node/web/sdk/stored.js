@@ -3,12 +3,13 @@
 
 /** @import { Conversation, ConversationList, ListPage, Member, Message, Page, Payload, Revision, Sync, UserPage } from "../imroute.js" */
 /** @import { Frame, Link, News } from "./types.js" */
-import { CHAT_REVISION, STREAM_REVISION, tooOldFor, withOrder } from "./calls.js";
+import { CHAT_REVISION, RECOUNT_REVISION, STREAM_REVISION, tooOldFor, withOrder } from "./calls.js";
 import { checkConversation, checkLimit, checkNumber, checkOwnData, checkReaction, checkSignal, checkTo } from "./checks.js";
 import { codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
 import { ImrouteError, tell } from "./errors.js";
 import { conversationOf, encodePayload, keyOf, number, numeral, text, texts, u64, userOf } from "./frames.js";
+import { Keys } from "./keys.js";
 import { MAX_LIST_PAGE, MAX_USER_PAGE } from "./limits.js";
 import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
@@ -32,6 +33,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  */
 
 export class Stored {
+  keys;
   #link;
   /** @type {Sync | undefined} */
   #sync;
@@ -46,6 +48,8 @@ export class Stored {
   #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
+  #followed = false;
+  #recounts = false; // the last sync has asked for the unread count after each recall
   #unfinished = new Unfinished();
 
   /**
@@ -54,10 +58,16 @@ export class Stored {
    * @param {number} maxCalls
    */
   constructor(link, sync, maxCalls) {
+    this.keys = new Keys(link.id);
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
     this.#maxCalls = maxCalls;
     this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
+  }
+
+  /** Whether the node reports the unread count after each recall. */
+  get recounts() {
+    return this.#recounts;
   }
 
   get syncs() {
@@ -71,6 +81,7 @@ export class Stored {
    */
   follow(follower) {
     this.#follower = follower;
+    this.#followed = true;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
     if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
@@ -370,6 +381,8 @@ export class Stored {
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
     if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
+    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
+    if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
     if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
@@ -489,6 +502,9 @@ export class Stored {
   /** @param {Frame} f news about a conversation other than a message */
   changed(f) {
     if (!this.#sync) return;
+    if (f.recount) {
+      return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
+    }
     const change = changeOf(f);
     if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
     if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);

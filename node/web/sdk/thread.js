@@ -2,6 +2,7 @@
 // The latest messages of one conversation, without gaps, kept current while somebody subscribes.
 
 /** @import { Client, Conversation, Environment, Message, Payload, Revision, SendOptions, Summary, Thread, ThreadSnapshot } from "../imroute.js" */
+/** @import { Keys } from "./keys.js" */
 /** @import { News } from "./types.js" */
 import { isAfter, isNext } from "./frames.js";
 import { recalledCopy, sameMessage } from "./message.js";
@@ -49,14 +50,15 @@ export class ThreadView {
    * @param {Conversation} of
    * @param {ListEntry} list
    * @param {Environment} env
+   * @param {Keys} keys
    */
-  constructor(client, of, list, env) {
+  constructor(client, of, list, env, keys) {
     this.#client = client;
     this.#with = Object.freeze(of);
     this.#list = list;
     this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
     const lastSeq = () => this.#range.messages.at(-1)?.seq ?? "";
-    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env);
+    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env, keys);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,

@@ -36,6 +36,8 @@ export type News =
   | { kind: "revision"; with: Conversation; revision: Revision }
   | { kind: "room"; with: Conversation; room: Room }
   | { kind: "preferences"; with: Conversation; preferences: Preferences }
+  /** The unread count after a recall, for a conversation with this last message and read mark. */
+  | { kind: "recount"; with: Conversation; seq: string; read: string; unread: number }
   /** This client has stored a message, or may have. A hook may have changed its text. */
   | { kind: "sent"; with: Conversation }
   /** Anything may have changed; with null, in any conversation. */

@@ -2,6 +2,7 @@
 // Orders of frames that a real node produces only by chance, and the promises of stores to React.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { setImmediate as settle } from "node:timers/promises";
 import { Client, codes } from "imroute";
 
@@ -307,7 +308,74 @@ async function anOlderNodeLeavesTheSumOfTheList() {
   assert.deepEqual([more, unread, error, node.sent.map((f) => f.type)], [true, 3, null, ["login"]]);
 }
 
+async function theUnreadCountFollowsARecall() {
+  for (const revision of [4, 5]) {
+    const { inbox, node } = await start(revision);
+    while (node.sent.some((f) => f.type === "list")) await node.answer("list", listed(3, 3));
+    await node.say({ type: "recall", to: "bob", client: "bob", seq: "2", at: "4" });
+    if (revision === 4) await node.answer("list", listed(3, 2));
+    else await node.say({ type: "head", to: "bob", seq: "3", count: 2, recount: true });
+    assert.deepEqual([inbox.getSnapshot().unread, node.sent.map((f) => f.type)], [2, ["login"]]);
+  }
+}
+
+/**
+ * The instance that recipients see for a number of ann's.
+ * @param {string} number
+ * @param {string} tenant
+ */
+function hashed(number, tenant) {
+  const bytes = Buffer.alloc(8);
+  bytes.writeBigUInt64BE(BigInt(number));
+  return createHash("sha256").update(bytes).update(tenant).update(Buffer.of(0xff)).update("ann").digest().readBigUInt64BE().toString();
+}
+
+async function anOutboxKnowsItsMessagesByTheirKeys() {
+  for (const tenant of ["", "acme"]) {
+    const client = new Client({ client: "ann", addrs: ["n1:1"], environment: { WebSocket: Socket } });
+    const thread = client.inbox.thread("bob");
+    thread.subscribe(() => {});
+    client.connect();
+    await settle();
+    const node = Socket.last;
+    node.onopen();
+    await node.say({ type: "welcome", epoch: "7", instance: hashed(node.sent[0].instance, tenant), tenant, node: "n1", revision: 5 });
+    assert.equal(node.sent[1].recount, true);
+    for (let call; (call = node.sent.find((f) => f.type !== "login")); ) await node.answer(call.type, call.type === "fetch" ? [fromBob("entry", 1)] : []);
+
+    const key = thread.enqueue("darn");
+    const { instance } = node.sent.find((f) => f.type === "send");
+    const shown = () => [...thread.getSnapshot().messages, ...thread.getSnapshot().outbox].map((m) => m.text);
+    await node.say(fromBob("deliver", 2, { from: "ann", to: "bob", payload: "darn" })); // another message with that text
+    assert.deepEqual(shown(), ["m1", "darn", "darn"]);
+    await node.say(fromBob("deliver", 3, { from: "ann", to: "bob", instance: hashed(instance, tenant), payload: "d**n" })); // after a hook
+    assert.deepEqual(shown(), ["m1", "darn", "d**n"]);
+    assert.deepEqual(thread.getSnapshot().messages.map((m) => client.hasKey(m, key)), [false, false, true]);
+    client.abandon();
+  }
+}
+
+async function onlyLaterLoginsAskForAFreeID() {
+  for (const returnIfFree of [false, true]) {
+    const client = new Client({ client: "ann", addrs: ["n1:1"], returnIfFree, environment: { WebSocket: Socket } });
+    const logins = [];
+    let node = Socket.last;
+    client.connect();
+    for (const answers of [[{ type: "kick", code: codes.busy }], [{ type: "welcome", epoch: "7" }, { type: "kick", code: codes.idle_timeout }], [{ type: "kick", code: codes.already_online }]]) {
+      while (Socket.last === node) await settle();
+      node = Socket.last;
+      node.onopen();
+      logins.push(node.sent[0].if_free === true);
+      await node.say(...answers);
+    }
+    assert.deepEqual([logins, client.error?.reason], [[false, false, returnIfFree], "already_online"]);
+  }
+}
+
 const tests = [
+  theUnreadCountFollowsARecall,
+  anOutboxKnowsItsMessagesByTheirKeys,
+  onlyLaterLoginsAskForAFreeID,
   aUserIsAClient,
   unknownOptionsWarnOnce,
   messagesCountOnce,

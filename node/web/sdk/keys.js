@@ -1,0 +1,56 @@
+// @ts-check
+// The keys of stored messages, and the instances under which such messages come back.
+
+/** @import { Frame } from "./types.js" */
+import { text } from "./frames.js";
+import { hashOf, sha256 } from "./ids.js";
+import { encoder } from "./utf8.js";
+
+const AFTER_TENANT = 0xff; // as in mesh/wire.Sender
+
+/**
+ * The number that stands for a key in a send frame.
+ * @param {string} key
+ * @returns {string}
+ */
+export function keyNumber(key) {
+  return String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
+}
+
+export class Keys {
+  #client;
+  /** @type {string | null} null while it is unknown */
+  #tenant = null;
+
+  /** @param {string} client id */
+  constructor(client) {
+    this.#client = client;
+  }
+
+  /**
+   * Learns the tenant. A node of 0.5.0 names none, but the instance in its welcome confirms a guess.
+   * @param {Frame} welcome
+   * @param {{instance: string, tenant?: string}} login
+   */
+  welcomed(welcome, login) {
+    const tenant = text(welcome.tenant) || login.tenant || "";
+    if (this.#sender(tenant, login.instance) === welcome.instance) this.#tenant = tenant;
+  }
+
+  /**
+   * Returns the instance of this client's message with a key, or "" while the tenant is unknown.
+   * @param {string} key
+   * @returns {string}
+   */
+  instanceOf(key) {
+    return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
+  }
+
+  /**
+   * @param {string} tenant
+   * @param {string} number
+   */
+  #sender(tenant, number) {
+    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#client)]);
+  }
+}
