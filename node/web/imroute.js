@@ -4414,6 +4414,7 @@ class Client {
       if (s.asked === NEVER) ping = Math.min(ping, ask);
       look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
     }
+    if (this.#env.pingEvery) ping = s.pinged + this.#env.pingEvery; // set by imroute/holder
     if (mayLook) look = Math.min(look, Math.max(s.asked + s.pongWithin + way, s.busyUntil));
     const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
     if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
