@@ -7,7 +7,9 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/guard"
 	"imroute/node/internal/api/order"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/raftfsm"
 )
 
@@ -16,7 +18,7 @@ func (n *Node) newGateway() (err error) {
 	cfg := gateway.Config{
 		TCP: n.cfg.ClientTCP.Bind, WS: n.cfg.ClientWS.Bind, DevMode: n.cfg.Dev, Idle: n.cfg.Idle, MaxPayload: n.cfg.MaxPayload,
 		Listen: n.clientListen(), AllowedOrigins: n.cfg.AllowedOrigins,
-		MaxSessions: n.cfg.MaxSessions, LoginRate: n.cfg.LoginRate, AnyOrigin: n.cfg.AnyOrigin,
+		MaxSessions: n.cfg.MaxSessions, MaxConnections: n.fitConnections(), LoginRate: n.cfg.LoginRate, AnyOrigin: n.cfg.AnyOrigin,
 		// A login that has to wait for a lease to run out must not time out before.
 		LoginTimeout: 2*n.cfg.Timings.Lease + n.cfg.Timings.Quiet,
 		Limits:       n.cfg.Limits,
@@ -28,6 +30,8 @@ func (n *Node) newGateway() (err error) {
 	cfg.Overdue = func() bool { return n.own.Overdue() }
 	cfg.Moving = func(id wire.ClientID) { n.moves.Announce(id) }
 	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
+	cfg.NoteFenced = func() error { return n.noteGuests() }
+	cfg.Announce = func(ctx context.Context, in ondemand.Instance) error { return n.program.Announce(ctx, in) }
 	cfg.SetBlocked = func(ctx context.Context, stamp wire.Stamp, user wire.ClientID, other string, blocked bool) error {
 		return n.ops.ForChat().Changes(order.New(stamp)).SetBlocked(ctx, user, other, blocked)
 	}
@@ -59,6 +63,15 @@ func (n *Node) newGateway() (err error) {
 		return n.files.Add("--tenants", n.gateway.ReadLimits, n.cfg.Limits.File)
 	}
 	return nil
+}
+
+// fitConnections returns how many clients can connect within the limit of open files.
+func (n *Node) fitConnections() int {
+	fit, warning := guard.FitClients(n.cfg.MaxSessions)
+	if warning != "" && !n.cfg.Dev && n.cfg.ClientTCP.Bind+n.cfg.ClientWS.Bind != "" { // otherwise few clients come
+		n.log.Warn(warning)
+	}
+	return fit
 }
 
 // advertised completes the operator's address with the bound one. A full address stays, a host gets

@@ -125,7 +125,7 @@ func (n *Node) topics() *topic.Registry[*route.Member] {
 // closedToClients tells whether the other nodes should send no clients here, even if this node
 // holds a lease.
 func (n *Node) closedToClients() bool {
-	if n.member.Draining() || n.member.Leaving() || n.own.Stopping() || n.gateway.Count() >= n.cfg.MaxSessions {
+	if n.member.Draining() || n.member.Leaving() || n.own.Stopping() || n.gateway.Count() >= n.gateway.Capacity() {
 		return true
 	}
 	free, err := n.dir.Free()

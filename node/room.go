@@ -17,7 +17,7 @@ func (n *Node) roomHints() (hints []string) {
 		used         int
 		what, remedy string
 	}{
-		{fair.Limit(n.cfg.MaxSessions), n.gateway.Count(), "sessions", "add nodes, or raise --max-sessions"},
+		{fair.Limit(n.gateway.Capacity()), n.gateway.Count(), "sessions", "add nodes, or raise --max-sessions"},
 		{
 			fair.Limit(n.cfg.StoreMax), int(store.Bytes), "bytes of the store",
 			"raise --store-max, or delete messages; `imctl store quota` shows each tenant's part",

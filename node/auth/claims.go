@@ -15,6 +15,7 @@ import (
 type claims struct {
 	Tenant string `json:"tenant,omitempty"`
 	Lists
+	Declare []string `json:"declare,omitempty"`
 	jwt.RegisteredClaims
 
 	clientID string // the application that the token was issued to
@@ -33,6 +34,9 @@ func (c *claims) UnmarshalJSON(b []byte) error {
 		switch name {
 		case "client_id":
 			_ = json.Unmarshal(value, &c.clientID) // anything but a string names no audience
+			return nil
+		case "declare":
+			c.Declare = readKinds(value)
 			return nil
 		case "sub":
 			if c.userClaim != "" {

@@ -54,6 +54,7 @@ type Grants struct{ sources []source }
 type source struct {
 	by                string    // for people: "the token"
 	send, join, watch *patterns // nil: the source does not decide
+	kinds             []pattern // see Declare
 }
 
 // ByToken names login tokens as the source of patterns.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -33,6 +34,7 @@ const clockSkew = time.Minute
 //	nbf                when the token begins
 //	tenant             the tenant; absent: the default tenant
 //	send, join, watch  lists of patterns, see Grants
+//	declare            a list of kinds, see Grants.Declare
 //	iss, aud           must be those of Issued, if Issued names any
 //	client_id          stands in for aud where that is absent
 //
@@ -169,6 +171,7 @@ func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identit
 		return id, err
 	}
 	id.Grants, err = ParseGrants(ByToken, c.Lists)
+	id.Grants = id.Grants.withKinds(c.Declare)
 	return id, err
 }
 
@@ -197,6 +200,8 @@ type Token struct {
 	Lists  // a nil list leaves its claim out
 	Begins time.Time
 	TTL    time.Duration // at least a second
+
+	Declare *[]string // patterns such as "kind:room-*", see Grants.Declare. Nil leaves the claim out
 }
 
 // Sign makes a login token. The key must be a private EdDSA key or an HS256 secret.
@@ -218,6 +223,12 @@ func Sign(key Key, t Token) (string, error) {
 		return "", err
 	}
 	c := claims{Tenant: t.Client.Tenant, Lists: t.Lists}
+	if t.Declare != nil {
+		c.Declare = *t.Declare
+	}
+	if i := slices.IndexFunc(c.Declare, isNoKind); i >= 0 {
+		return "", fmt.Errorf(`declare: pattern %.80q: want one like "kind:room-*"`, c.Declare[i])
+	}
 	issued := t.Issued.named()
 	c.Issuer, c.Subject = issued.Issuer, t.Client.ID
 	c.IssuedAt, c.ExpiresAt = jwt.NewNumericDate(t.Begins), jwt.NewNumericDate(t.Begins.Add(t.TTL))

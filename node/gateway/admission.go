@@ -27,7 +27,7 @@ func (s *Session) refuseEarly(f *wire.Frame) *wire.Error {
 		return nil
 	}
 	g := s.g
-	why := g.checkSessions()
+	why := s.checkSessions()
 	if why == nil && g.isOverRate() {
 		why = g.overRate()
 	}
@@ -53,11 +53,13 @@ func (s *Session) mayTry() *wire.Error {
 	if l := s.g.attempts; l != nil && !l.AllowN(s.g.cfg.clock.Now(), 1) {
 		return s.g.overRate()
 	}
-	return s.g.checkSessions() // others may have logged in since this connection came
+	return s.checkSessions() // others may have logged in since this connection came
 }
 
-func (g *Gateway) checkSessions() *wire.Error {
-	if g.conns.Trusted() < g.cfg.MaxSessions {
+func (s *Session) checkSessions() *wire.Error {
+	g := s.g
+	conns := g.conns.Trusted()
+	if conns+int(g.slots.Load()) < g.cfg.MaxSessions && (conns < g.cfg.MaxConnections || s.slot() != nil) {
 		return nil
 	}
 	g.st.drop(DropMaxSessions, 1)

@@ -50,6 +50,9 @@ func (s *Session) control(f *wire.Frame) bool {
 }
 
 func (s *Session) controlLocked(f *wire.Frame) {
+	if s.slot() != nil {
+		s.ctl.tightRoom(s.conn.Size(f))
+	}
 	if err := s.ctl.add(s.conn.Codec, f); err != nil { // only a type without a name fails, and all of ours have one
 		s.g.log.Error("control frame not encoded", "type", f.Type, "err", err)
 	}
@@ -193,13 +196,21 @@ func (s *Session) waiting(left time.Duration) {
 }
 
 // Goaway asks the client to finish and to connect elsewhere. After `after` the session is closed
-// with code, unless after is 0.
+// with code, unless after is 0. For a slot, that concerns its whole connection.
 func (s *Session) Goaway(code wire.Code, after time.Duration) {
-	if s.handover != nil && after > 0 {
-		s.sealAfterStreams(code, s.g.now()+after)
-		return
+	c := s.carrier
+	if sl := s.slot(); sl != nil {
+		c = sl.c
 	}
-	s.GoawayTo(code, after, s.g.alternatives(s.Transport()))
+	if c != nil {
+		after = c.leave(code, after)
+	}
+	switch {
+	case s.handover != nil && after > 0:
+		s.sealAfterStreams(code, s.g.now()+after)
+	case c == nil:
+		s.GoawayTo(code, after, s.g.alternatives(s.Transport()))
+	}
 }
 
 // GoawayTo is Goaway with the addresses to connect to, best first.
@@ -237,6 +248,9 @@ func (s *Session) awaitRoom() {
 
 // crowdedLocked notes whether many answers wait to be written.
 func (s *Session) crowdedLocked() {
+	if sl := s.slot(); sl != nil {
+		sl.countAnswersLocked()
+	}
 	switch {
 	case s.ctl.cost > s.g.cfg.queueBytes/2:
 		s.crowded.Store(true)
@@ -254,17 +268,22 @@ func (g *Gateway) kickFrame(code wire.Code, text, transport string) *wire.Frame 
 	if code == wire.Bye || code == wire.ConnectionLost {
 		return nil
 	}
-	f := &wire.Frame{Type: wire.TypeKick, Code: code, Text: clip(text)}
+	f := &wire.Frame{Type: wire.TypeKick, Code: code, Text: clip(text), RetryMS: g.retryAfter(code)}
 	if code.Class() == wire.RetryElsewhere {
 		f.Addrs = g.alternatives(transport)
 	}
+	return f
+}
+
+// retryAfter returns the field retry_ms of a kick.
+func (g *Gateway) retryAfter(code wire.Code) uint32 {
 	switch code {
 	case wire.Busy:
-		f.RetryMS = g.retryMS()
+		return g.retryMS()
 	case wire.NoQuorum:
-		f.RetryMS = g.comingBackMS()
+		return g.comingBackMS()
 	}
-	return f
+	return 0
 }
 
 // retryMS spreads refused clients over a second, or over the two in which the limiter recovers. While
@@ -296,6 +315,9 @@ func (g *Gateway) comingBackMS() uint32 {
 
 // alternatives returns as many addresses of other nodes as fit a frame.
 func (g *Gateway) alternatives(transport string) []string {
+	if transport == transportSlot { // its connection has them
+		return nil
+	}
 	var out []string
 	for _, a := range g.cfg.Backend.Alternatives(transport) {
 		if len(a) <= 128 && len(out) < 8 {

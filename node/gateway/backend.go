@@ -69,6 +69,8 @@ const (
 	TransportTCP     = "tcp"
 	TransportWS      = "ws"
 	TransportProgram = "program" // the Go program around this node: see Gateway.Connect
+
+	transportSlot = "slot" // a session that shares its connection
 )
 
 // Subprotocol is the WebSocket subprotocol that a client must offer. PathWS is the path of the

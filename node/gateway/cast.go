@@ -47,7 +47,7 @@ func (s *Session) expiryOfCast(c *own.Cast) time.Duration {
 func (s *Session) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Code {
 	s.describe(o, f.Frame())
 	s.mu.Lock()
-	o.size = s.conn.SharedSize(f, s.epoch)
+	o.size, o.shared = s.conn.SharedSize(f, s.epoch), f
 	code, admitted := s.admitLocked(o)
 	if admitted {
 		s.dlv.addShared(f, o.size, s.acceptLocked(o))

@@ -16,6 +16,7 @@ import (
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/base/alarm"
 	"imroute/node/internal/front"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
@@ -59,9 +60,17 @@ type Config struct {
 	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
 	Streaming func(wire.ClientID) bool
 
+	// NoteFenced precedes each login with fenced slots. It writes down that a restart must wait for their leases,
+	// and may be nil.
+	NoteFenced func() error
+	// Announce is hold.Program.Announce. Nil: clients declare no kinds.
+	Announce func(context.Context, ondemand.Instance) error
+
 	MaxPayload  int // bytes of one payload. Default wire.MaxPayload (1 MiB), at most 64 MiB
-	MaxSessions int // clients at once. Default 100,000
+	MaxSessions int // clients at once, slots included. Default 100,000
 	LoginRate   int // logins per second on average. Default: no limit
+
+	MaxConnections int // those of MaxSessions that have a connection of their own. Default: all
 
 	// Overdue reports whether the node's lease is in danger, so that only a trickle of clients may log in.
 	// Nil: it never is.
@@ -143,6 +152,7 @@ func (c *Config) validate() error {
 	c.MaxLag = cmp.Or(c.MaxLag, time.Second)
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)
 	c.MaxSessions = cmp.Or(c.MaxSessions, 100_000)
+	c.MaxConnections = cmp.Or(c.MaxConnections, c.MaxSessions)
 	c.tuning = cmp.Or(c.tuning, defaultTuning)
 	c.clock = cmp.Or[clock](c.clock, new(systemClock))
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
@@ -161,6 +171,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("gateway config: MaxPayload is %d: want 1 to %d", c.MaxPayload, 64<<20)
 	case c.MaxSessions < 1:
 		return fmt.Errorf("gateway config: MaxSessions is %d: want at least 1", c.MaxSessions)
+	case c.MaxConnections < 1:
+		return fmt.Errorf("gateway config: MaxConnections is %d: want at least 1", c.MaxConnections)
 	case c.LoginRate < 0 || c.LoginRate > maxRate:
 		return fmt.Errorf("gateway config: LoginRate is %d: want 0 to %d", c.LoginRate, int(maxRate))
 	case c.Backend == nil:

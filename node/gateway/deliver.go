@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 	mqttmessage "imroute/node/internal/routing/message"
 	"imroute/node/own"
 	"imroute/node/trace"
@@ -103,10 +104,22 @@ func (s *Session) Uncork() {
 
 func (s *Session) deliverLocked(m *wire.Forward, o *offer) wire.Code {
 	o.size = s.conn.DeliverSize(m)
+	sl := s.slot()
+	if sl != nil && sl.overtakes(m) {
+		o.room = front.Wide
+	}
 	if code, admitted := s.admitLocked(o); !admitted {
 		return code
 	}
-	c := s.dlv.room(o.size)
+	var c *chunk
+	switch {
+	case sl == nil:
+		c = s.dlv.room(o.size)
+	case sl.overtakes(m):
+		c = s.dlv.urgentChunk()
+	default:
+		c = s.dlv.tightRoom(o.size)
+	}
 	b, err := s.conn.AppendDeliver(c.buf, m, cmp.Or(s.epoch, m.Epoch))
 	if err != nil {
 		s.g.st.drop(DropTooLarge, 1)

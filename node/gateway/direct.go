@@ -41,7 +41,7 @@ func (s *Session) unlockAndWrite(what load) {
 // onlyWaitsLocked reports whether the session is open and idle, but for a few bytes of this load.
 func (s *Session) onlyWaitsLocked(what load) bool {
 	switch {
-	case s.writing || s.closing || s.deaf || s.phase != open || s.ctl.cost+s.dlv.cost > direct.MaxBytes:
+	case s.writing || s.closing || s.deaf || s.conn.front == slots || s.phase != open || s.ctl.cost+s.dlv.cost > direct.MaxBytes:
 		return false
 	case what == answers:
 		return !s.ctl.empty() && !s.deliverableLocked()

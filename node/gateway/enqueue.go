@@ -22,7 +22,8 @@ type offer struct {
 	payload int    // its length
 	size    int    // in the queue
 	room    front.Room
-	stored  bool // the store keeps the message, so a refusal loses nothing
+	stored  bool         // the store keeps the message, so a refusal loses nothing
+	shared  *wire.Shared // nil: only this session has its bytes
 
 	answer bool // it passes a handover: see Session.HandsOver
 
@@ -108,6 +109,9 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 }
 
 func (s *Session) hasRoomLocked(o *offer) bool {
+	if sl := s.slot(); sl != nil && !sl.hasRoomLocked(o) {
+		return false
+	}
 	cfg := &s.g.cfg
 	most := cfg.queueMost
 	switch o.room {
@@ -145,6 +149,9 @@ func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w
 // the item that the caller must queue.
 func (s *Session) acceptLocked(o *offer) item {
 	it := item{expires: o.expires, trace: o.trace}
+	if sl := s.slot(); sl != nil {
+		sl.countMessageLocked(o)
+	}
 	switch {
 	case o.ack == wire.AckNone:
 	case o.confirm == front.WhenQueued:

@@ -50,6 +50,7 @@ type Gateway struct {
 	coarse        atomic.Int64  // now() at the last tick
 	resumed       atomic.Int64  // see resumedAt
 	slowLogins    atomic.Int64  // see watchLogin
+	slots         atomic.Int64  // that have shown who they are
 	parked        atomic.Bool   // deliver frames of some session wait for the lease
 	cutOff        atomic.Bool   // see noteCutOff
 	refusing      atomic.Uint32 // why logins are refused; 0: they are not
@@ -80,7 +81,7 @@ const tick = 250 * time.Millisecond
 // Attempts with wrong tokens would otherwise keep clients out.
 const strangers = 10
 
-// sparePlaces are connections beyond MaxSessions, in which a full node tells clients that it is.
+// sparePlaces are connections beyond MaxConnections, in which a full node tells clients that it is.
 const sparePlaces = 256
 
 // New checks cfg and returns a gateway that does not listen yet.
@@ -92,7 +93,7 @@ func New(cfg Config) (*Gateway, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gateway config: AllowedOrigins: %w", err)
 	}
-	places := cfg.MaxSessions + sparePlaces
+	places := cfg.MaxConnections + sparePlaces
 	g := &Gateway{
 		cfg: cfg, log: cfg.Logger, start: cfg.clock.Now(), node: seam.BackendOf[*Session](cfg.Backend),
 		conns: guard.NewConns(places, places/4), summary: guard.NewLog(cfg.Logger),
@@ -215,6 +216,11 @@ func (g *Gateway) addrLocked(front string) string {
 // Count returns the number of sessions that are logged in.
 func (g *Gateway) Count() int { return int(g.st.sessions.Load()) }
 
+// Capacity returns how many sessions the gateway can have, with its present slots.
+func (g *Gateway) Capacity() int {
+	return min(g.cfg.MaxSessions, g.cfg.MaxConnections+int(g.slots.Load()))
+}
+
 // Stats returns the counters, which go on counting.
 func (g *Gateway) Stats() *Stats { return &g.st }
 
@@ -235,16 +241,20 @@ func (g *Gateway) Sessions(yield func(*Session) bool) {
 // its reader and a writer, and Raft must not queue behind thousands of them.
 const closeTogether = 8
 
-// CloseAll closes every session, logged in or not, and returns when all are fenced. Sessions that
-// are accepted meanwhile stay: call SetAccepting(false, …) first.
-func (g *Gateway) CloseAll(code wire.Code) {
-	all := g.snapshot()
+func closeEach[T any](all []T, closeOne func(T)) {
 	for i, s := range all {
-		s.Close(code, "")
+		closeOne(s)
 		if i%closeTogether == closeTogether-1 {
 			runtime.Gosched()
 		}
 	}
+}
+
+// CloseAll closes every session, logged in or not, and returns when all are fenced. Sessions that
+// are accepted meanwhile stay: call SetAccepting(false, …) first.
+func (g *Gateway) CloseAll(code wire.Code) {
+	all := g.snapshot()
+	closeEach(all, func(s *Session) { s.Close(code, "") })
 	for _, s := range all {
 		<-s.fenced
 	}
@@ -346,5 +356,7 @@ func (g *Gateway) remove(s *Session) {
 	g.mu.Lock()
 	delete(g.all, s)
 	g.mu.Unlock()
-	g.st.Connections.Add(-1)
+	if s.slot() == nil {
+		g.st.Connections.Add(-1)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"imroute/mesh/wire"
 	nodeclock "imroute/node/clock"
 	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/routing/ondemand"
 )
 
 // handoverState is the node's side of an orderly move: see node/hold/DESIGN.md. Guarded by Session.mu.
@@ -38,6 +39,9 @@ type sealing struct {
 // that the id is never offline.
 const closeGrace = 2 * time.Second
 
+// defaultFinishTimeout is for a holder that names no time to finish.
+const defaultFinishTimeout = 5 * time.Second
+
 // resumeDelay lets a taker that tries again at once find the holder with no more work than it had before.
 const resumeDelay = time.Second
 
@@ -45,15 +49,15 @@ const resumeDelay = time.Second
 func newHandover(login *wire.Frame) *handoverState {
 	switch login.Handover {
 	case handover.Offer:
-		return &handoverState{timeout: finishTimeout(login)}
+		return &handoverState{timeout: finishTimeout(login, defaultFinishTimeout)}
 	case handover.Paused:
-		return &handoverState{timeout: finishTimeout(login), refusal: wire.NotReady}
+		return &handoverState{timeout: finishTimeout(login, defaultFinishTimeout), refusal: wire.NotReady}
 	}
 	return nil
 }
 
-func finishTimeout(f *wire.Frame) time.Duration {
-	return min(time.Duration(f.TimeoutMS)*time.Millisecond, handover.MaxTimeout)
+func finishTimeout(f *wire.Frame, otherwise time.Duration) time.Duration {
+	return min(cmp.Or(time.Duration(f.TimeoutMS)*time.Millisecond, otherwise), handover.MaxTimeout)
 }
 
 // HandsOver reports whether the session belongs to a program that finishes its work before its id moves. Such
@@ -102,7 +106,7 @@ func (s *Session) Wanted(wait time.Duration) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: deadlineField(wait)}
+	f := wire.Frame{Type: wire.TypePong, Handover: handover.Wanted, TimeoutMS: s.deadlineField(wait)}
 	if wait == 0 {
 		f = wire.Frame{Type: wire.TypePong, Handover: handover.Withdrawn}
 	}
@@ -111,13 +115,17 @@ func (s *Session) Wanted(wait time.Duration) {
 	}
 }
 
-func deadlineField(left time.Duration) uint32 {
+// deadlineField gives a slot the time itself, so that its holder need not follow the node's clock.
+func (s *Session) deadlineField(left time.Duration) uint32 {
+	if s.slot() != nil {
+		return uint32(max(left.Milliseconds(), 1))
+	}
 	return wire.Deadline(uint32(left.Milliseconds()), nodeclock.Now().Milliseconds())
 }
 
 // sendStepLocked queues a step after the last accepted message, so that the program reads the steps in order.
 func (s *Session) sendStepLocked(f *wire.Frame) {
-	_ = s.dlv.add(s.conn.Codec, f) // the binary form encodes every frame
+	_ = s.dlv.add(s.conn.Codec, f) // fails only for a type without a name
 	s.wakeLocked()
 }
 
@@ -160,7 +168,7 @@ func (s *Session) sealLocked(how sealing) bool {
 	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
 	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code
 	s.rearmLocked()
-	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: deadlineField(limit)})
+	s.sendStepLocked(&wire.Frame{Type: wire.TypeGoaway, Code: how.code, Handover: handover.Sealed, TimeoutMS: s.deadlineField(limit)})
 	return true
 }
 
@@ -211,10 +219,13 @@ func (s *Session) handoverRefusalLocked(o *offer) wire.Code {
 func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 	switch f.Handover {
 	case handover.Ready:
-		s.unpause(wire.None, finishTimeout(f))
+		s.unpause(wire.None, f)
 	case handover.Failed:
-		s.unpause(wire.Unavailable, finishTimeout(f))
+		s.unpause(wire.Unavailable, f)
 	case handover.Release, handover.Move:
+		s.mu.Lock()
+		s.handover.timeout = finishTimeout(f, s.handover.timeout)
+		s.mu.Unlock()
 		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
 	case handover.Resumed:
 		s.resume()
@@ -224,10 +235,24 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 	return nil
 }
 
-func (s *Session) unpause(refusal wire.Code, timeout time.Duration) {
+// unpause takes the step Ready or Failed. A Go program answers the start and ends a failed id by itself, and
+// the node does both for a slot.
+func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
+	sl := s.slot()
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.handover.refusal, s.handover.timeout = refusal, timeout
+	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
+	if sl != nil && refusal != wire.None {
+		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
+		s.rearmLocked()
+	}
+	s.mu.Unlock()
+	switch {
+	case sl == nil:
+	case refusal == wire.None:
+		sl.opened(ondemand.Reply{Code: wire.OK, Epoch: s.Epoch()})
+	default:
+		sl.opened(ondemand.NotOpened(step.Text))
+	}
 }
 
 // handedOver ends a session whose program has finished, unless a takeover or the program is about to.
@@ -250,7 +275,7 @@ func (s *Session) handedOver() *wire.Error {
 	if expected && s.g.cfg.Moving != nil {
 		s.g.cfg.Moving(s.client)
 	}
-	if code == wire.Bye {
+	if code == wire.Bye && s.slot() == nil {
 		return nil
 	}
 	return &wire.Error{Code: code}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -28,6 +29,9 @@ func (l *latest) add(from string, size int, at time.Duration) {
 // Describe says where the client connects from, and what was sent to it last.
 func (s *Session) Describe(to *wire.ProbeReply) {
 	to.Addr = s.RemoteAddr()
+	if n, ok := s.Slots(); ok {
+		to.Addr += fmt.Sprintf(", slots: %d", n)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &s.latest

@@ -60,13 +60,13 @@ func (g *Gateway) Throttle(accept bool) {
 	}
 }
 
-// awaitLoginTurn precedes the check of a login.
+// awaitLoginTurn precedes the check of a login. That of a slot has had its turn: see carrier.admit.
 func (s *Session) awaitLoginTurn() *wire.Error {
 	stage := gate.Beginning
 	if s.g.tlsOf(s.conn.front) != nil {
 		stage = gate.Continuing
 	}
-	if s.conn.front == programs || s.g.gate.Pass(stage) {
+	if s.conn.front == programs || s.conn.front == slots || s.g.gate.Pass(stage) {
 		return nil
 	}
 	return &wire.Error{Code: wire.Busy, Text: textLoginRate}
@@ -75,7 +75,7 @@ func (s *Session) awaitLoginTurn() *wire.Error {
 // throttle precedes each request after the login. Pings and acknowledgements must not wait, or clients
 // would give up their connections.
 func (s *Session) throttle() {
-	if s.conn.front == programs {
+	if _, inside := s.Program(); inside {
 		return
 	}
 	if s.g.gate.Throttling() { // otherwise the request does not wait

@@ -53,8 +53,11 @@ func (g *Gateway) Take(nc net.Conn, owner any, ended func()) {
 // Program tells whether the session belongs to a program. owner is nil for the program around this
 // node: see Take.
 func (s *Session) Program() (owner any, ok bool) {
-	if p, ok := s.conn.Transport.(*program); ok {
-		return p.owner, true
+	switch t := s.conn.Transport.(type) {
+	case *program:
+		return t.owner, true
+	case *slot:
+		return t.c.own.Program()
 	}
 	return nil, false
 }
@@ -68,9 +71,12 @@ func (g *Gateway) ClosePrograms() {
 	}
 }
 
-// parkReader reports whether the read goroutine of an idle program must return. Another one then takes its
-// place when the next frame comes.
+// parkReader reports whether the read goroutine of an idle program or slot must return. Another one then takes
+// its place when the next frame comes.
 func (s *Session) parkReader() bool {
+	if sl := s.slot(); sl != nil {
+		return sl.park()
+	}
 	p := s.conn.Transport.(*program)
 	codec, ok := s.conn.Codec.(*front.Binary)
 	if p.pipe == nil || !ok || codec.Buffered() > 0 {

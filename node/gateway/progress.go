@@ -108,6 +108,9 @@ func (s *Session) wasUploading() bool {
 // beginWriteLocked precedes the write of a chunk. left is the rest of the lease, or 0 if none is needed.
 func (s *Session) beginWriteLocked(c *chunk, what load, left time.Duration) {
 	s.sending = what
+	if s.conn.front == slots { // the connection has the deadline and the backlog
+		return
+	}
 	s.rhythm.Gathered(len(c.items))
 	s.allowWriteLocked(left)
 	b := &s.backlog

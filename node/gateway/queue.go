@@ -70,6 +70,7 @@ type chunk struct {
 	expires time.Duration // of the item that expires first; 0: none does
 	lazy    int           // size of shared frames, which are not in buf yet; 0: none
 	answers int           // number of items at the front that come from the queue of answers
+	urgent  bool          // see urgentChunk
 	alone   [1]*chunk     // the array of a queue that has only this chunk; a second one moves the queue out
 }
 
@@ -165,15 +166,30 @@ func (q *queue) room(n int) *chunk {
 	size := smallChunk
 	if k := len(q.chunks); k > 0 {
 		last := q.chunks[k-1]
-		if last.lazy == 0 && cap(last.buf)-len(last.buf) >= n {
+		if last.lazy == 0 && !last.urgent && cap(last.buf)-len(last.buf) >= n {
 			return last
 		}
 		size = max(size, min(4*cap(last.buf), largeChunk))
 	}
-	c := spare.Get().(*chunk)
-	c.loan = wire.GetBuffer(max(n, size))
-	c.buf = c.loan.B[:0]
+	c := newChunk(max(n, size))
 	q.push(c)
+	return c
+}
+
+// tightRoom is room with a first chunk that is as small as possible. It is for slots, thousands of which may wait
+// for the same writer.
+func (q *queue) tightRoom(n int) *chunk {
+	if q.empty() {
+		q.push(newChunk(n))
+	}
+	return q.room(n)
+}
+
+// newChunk returns an empty chunk with at least n free bytes.
+func newChunk(n int) *chunk {
+	c := spare.Get().(*chunk)
+	c.loan = wire.GetBuffer(n)
+	c.buf = c.loan.B[:0]
 	return c
 }
 
@@ -262,6 +278,9 @@ func (s *Session) fitsLocked(size, most int) bool {
 // giveBackLocked returns what was borrowed once the queue fits without.
 func (s *Session) giveBackLocked() {
 	s.drainedLocked()
+	if sl := s.slot(); sl != nil {
+		sl.uncountMessagesLocked()
+	}
 	if s.borrowed > 0 && s.dlv.cost <= s.g.cfg.queueBytes {
 		s.g.reserve.Give(s.borrowed)
 		s.borrowed = 0

@@ -85,6 +85,10 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 			return readEnd(err)
 		}
 		s.hear()
+		if s.carrier != nil && !s.muted.Load() && meantForSlot(f, err) {
+			s.carrier.take(f, err)
+			continue
+		}
 		if f.Type != wire.TypePing && f.Type != wire.TypeAck && f.Type != wire.TypeBye {
 			s.throttle()
 		}
@@ -112,7 +116,7 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 		if why != nil {
 			return why
 		}
-		if s.conn.front == programs && s.parkReader() {
+		if (s.conn.front == programs || s.conn.front == slots) && s.parkReader() {
 			return nil
 		}
 	}
@@ -157,7 +161,11 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 			return s.handoverStep(f)
 		}
 		s.noteBackground(f)
+		sent := f.Sent
 		s.makePong(f) // a new frame would be garbage of idle sessions
+		if sent != 0 && s.carrier != nil && s.carrier.fenced {
+			s.carrier.grant(f, sent)
+		}
 		s.control(f)
 	case wire.TypeJoin:
 		s.pace()
@@ -182,10 +190,20 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		s.block(f)
 	case wire.TypeRenew:
 		s.renew(f)
+	case wire.TypeDeclare:
+		s.declare(f)
+	case wire.TypeStart:
+		if s.carrier == nil {
+			return wire.Errorf(wire.ProtocolError, "start: only a connection with kinds sends this, and without slot")
+		}
+		s.carrier.decline(f)
 	case wire.TypeBye:
+		if s.carrier != nil {
+			s.carrier.giveUp()
+		}
 		return &wire.Error{Code: wire.Bye}
 	case wire.TypeLogin:
-		return wire.Errorf(wire.ProtocolError, "second login: one connection carries one session")
+		return wire.Errorf(wire.ProtocolError, "second login: one connection carries one session, unless its first login has slots")
 	default:
 		return wire.Errorf(wire.ProtocolError, "%s is out of place here", f.Type)
 	}
@@ -233,7 +251,7 @@ func (s *Session) readLogin(f *wire.Frame) *wire.Error {
 	s.upload.shown = f.Progress != 0
 	s.conn.Trust()
 	s.conn.Limit(s.g.cfg.MaxPayload, room)
-	return nil
+	return s.allowSlots(f, room)
 }
 
 // register has the node register the session. It returns nil once welcome is queued.
@@ -290,8 +308,11 @@ func (s *Session) identify(f *wire.Frame) *wire.Error {
 	if why := s.recognise(f); why != nil {
 		return why
 	}
-	if _, inside := s.Program(); inside {
+	_, inside := s.Program()
+	if inside || s.Leased() {
 		s.handover = newHandover(f)
+	}
+	if inside {
 		return nil
 	}
 	if l := s.g.limiter; l != nil && !l.AllowN(s.g.cfg.clock.Now(), 1) {

@@ -38,7 +38,7 @@ var (
 	_ seam.Corked[*own.Cork] = (*Session)(nil)
 )
 
-// Session is one client connection. The Backend knows the session from login on. Several goroutines
+// Session is one client connection, or one slot of it. The Backend knows the session from login on. Several goroutines
 // may call the exported methods. None of them waits for the client.
 type Session struct {
 	// Attachment is for the Backend. Only those of its methods may use it that run on the session's
@@ -57,6 +57,7 @@ type Session struct {
 	id     wire.SessionID
 	tenant *tenant // nil: no limits are set
 
+	carrier  *carrier       // nil unless the connection has slots; also set under mu
 	handover *handoverState // nil unless a program has offered one
 	loginEnd time.Duration  // when the client gives up its login, on the clock of Gateway.now; 0: it has not said so
 
@@ -198,6 +199,12 @@ func (s *Session) Open(epoch wire.Epoch) {
 	if s.handover != nil {
 		f.Handover = handover.Offer
 	}
+	if c := s.carrier; c != nil {
+		f.Slots = 1
+		if c.fenced {
+			f.Fenced = 1
+		}
+	}
 	if s.namedByToken {
 		f.Client = s.client.ID
 	}
@@ -258,7 +265,7 @@ func (s *Session) nextDeadlineLocked() time.Duration {
 	case loggingIn: // the login's context has the deadline
 		return s.g.now() + s.g.cfg.LoginTimeout
 	}
-	at := s.idleAt()
+	at := min(s.idleAt(), s.carrier.lapsesLocked())
 	if s.spoken != nil { // a byte that arrives can end the longer silence of a reader
 		at = min(at, s.g.now()+s.idle()+tick)
 	}
@@ -276,16 +283,22 @@ func (s *Session) nextDeadlineLocked() time.Duration {
 
 // idleAt returns when the session has been silent for too long. heard may be one tick old.
 func (s *Session) idleAt() time.Duration {
+	if s.conn.front == slots { // its connection is heard for it
+		return never
+	}
 	if s.spoken != nil && s.spoken.handling.Load() {
 		return s.g.now() + s.idle() + tick
 	}
 	return s.g.countFrom(time.Duration(s.heard.Load())) + s.silenceLocked() + tick
 }
 
-// rearmLocked sets the timer for the next deadline.
+// rearmLocked sets the timer for the next deadline. A slot gets a timer only when that is near: see carrier.sweep.
 func (s *Session) rearmLocked() {
 	at := s.nextDeadlineLocked()
 	if s.closing || at == s.timerAt {
+		return
+	}
+	if s.conn.front == slots && (s.phase != open || at > s.g.coarseNow()+2*sweepEvery) {
 		return
 	}
 	s.timerAt = at
@@ -318,6 +331,8 @@ func (s *Session) onTimer() {
 		code, text = wire.SlowReader, "nothing was read or heard for "+s.silenceLocked().String()
 	case s.phase == open && now >= s.idleAt():
 		code, text = wire.IdleTimeout, "nothing heard for "+s.idle().String()+": send ping"
+	case s.phase == open && now >= s.carrier.lapsesLocked():
+		code, text = wire.LeaseLost, "the lease of this connection has ended: send ping with sent twice per second"
 	case s.tokenEnds != 0 && now >= s.tokenEnds:
 		code, text = wire.TokenExpired, "log in again with a new token, and renew tokens before they expire"
 	case s.goawayAt != 0 && now >= s.goawayAt:

@@ -97,6 +97,9 @@ func (s *Session) renew(f *wire.Frame) {
 	if former := s.grants.Swap(id.Grants); !reflect.DeepEqual(former, id.Grants) {
 		result.Count = 1
 		s.g.node.Regranted(s)
+		if s.carrier != nil {
+			s.carrier.withdrawIf(func(k *kind) bool { return !s.mayDeclare(k.prefix) })
+		}
 	}
 	s.note("renew", "ok", true)
 	s.answer(result)

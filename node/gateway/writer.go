@@ -19,13 +19,20 @@ import (
 
 // wakeLocked starts a writer if one is needed.
 func (s *Session) wakeLocked() {
-	if s.writing || !s.closing && s.ctl.empty() && !s.deliverableLocked() {
+	if sl := s.slot(); sl != nil {
+		sl.wakeLocked()
+		return
+	}
+	if s.writing || !s.closing && !s.hasAnswersLocked() && !s.deliverableLocked() {
 		return
 	}
 	s.writing = true
 	s.g.wg.Add(1) // safe: the read goroutine still counts, and waits for the last writer
 	go s.writeLoop()
 }
+
+// hasAnswersLocked reports whether the writer has work that does not depend on the session's own messages.
+func (s *Session) hasAnswersLocked() bool { return !s.ctl.empty() || s.carrier.hasFramesLocked() }
 
 func (s *Session) deliverableLocked() bool {
 	return s.phase == open && !s.parked && !s.deaf && (!s.dlv.empty() || s.hasLettersLocked())
@@ -36,7 +43,10 @@ func (s *Session) writeLoop() {
 	growStack()
 	runtime.Gosched() // other goroutines may add frames to the same write
 	for {
-		if s.writeControl(); !s.writeDeliver() {
+		if s.writeControl(); s.carrier != nil {
+			s.carrier.writeBatch()
+		}
+		if !s.writeDeliver() {
 			return
 		}
 	}
@@ -118,7 +128,7 @@ func (s *Session) writeDeliver() bool {
 		s.finish()
 		return false
 	case !s.deliverableLocked():
-		s.writing = !s.ctl.empty()
+		s.writing = s.hasAnswersLocked()
 		goOn := s.writing
 		s.mu.Unlock()
 		return goOn
@@ -177,6 +187,9 @@ func (s *Session) takeLocked(most int) (c *chunk, notes []note) {
 	if c != nil && c.expires != 0 {
 		notes = s.expireChunkLocked(c, s.g.now(), nil)
 	}
+	if sl := s.slot(); c != nil && sl != nil && sl.limited {
+		sl.spendLocked(c)
+	}
 	return c, notes
 }
 
@@ -226,7 +239,7 @@ func (s *Session) park() bool {
 	}
 	s.parked = true
 	s.g.parked.Store(true) // last, so that the next tick finds the session
-	s.writing = !s.ctl.empty()
+	s.writing = s.hasAnswersLocked()
 	return s.writing
 }
 
@@ -275,8 +288,14 @@ func (s *Session) finish() {
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
 	tell(notes)
-	if p, ok := s.conn.Transport.(*program); ok {
-		p.ended()
+	if s.carrier != nil {
+		s.carrier.end()
+	}
+	switch t := s.conn.Transport.(type) {
+	case *program:
+		t.ended()
+	case *slot:
+		t.awaitConfirmation()
 	}
 	close(s.fenced)
 }
@@ -285,6 +304,9 @@ func (s *Session) finish() {
 // fenced, so the read goroutine may write. lastWords reports whether the client can have received
 // the frames.
 func (s *Session) lastWords() bool {
+	if s.slot() != nil { // its Close has them written
+		return false
+	}
 	s.mu.Lock() // late answers still look at the queue
 	left := s.ctl
 	s.ctl = queue{}

@@ -31,11 +31,12 @@ import (
 	"imroute/node/discover"
 	"imroute/node/hold"
 	"imroute/node/internal/base/backoff"
+	"imroute/node/internal/routing/handover"
 	"imroute/node/quorum"
 )
 
 // Lease is how long a guest may hold its ids after a sign of life, as its host counts.
-const Lease = 3 * time.Second
+const Lease = handover.Lease
 
 const (
 	margin = 300 * time.Millisecond // the guest's own count ends this much earlier

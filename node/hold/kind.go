@@ -44,8 +44,7 @@ type Instance interface {
 }
 
 const (
-	defaultIdle  = 5 * time.Minute
-	defaultLimit = 10_000
+	defaultIdle = 5 * time.Minute
 	// moveWait is how long a guest's kind stays announced at a node that stops, if no other node answers.
 	moveWait = 5 * time.Second
 )
@@ -97,7 +96,7 @@ func (p *Program) addKind(declared Kind) (*kind, error) {
 		return nil, wire.Errorf(wire.Refused, "this instance has already declared %q", declared.Pattern)
 	}
 	k := &kind{Kind: declared, program: p, prefix: prefix, moved: make(chan struct{}, 1), held: map[*Held]*time.Timer{}}
-	k.Idle, k.Limit = cmp.Or(k.Idle, defaultIdle), cmp.Or(k.Limit, defaultLimit)
+	k.Idle, k.Limit = cmp.Or(k.Idle, defaultIdle), cmp.Or(k.Limit, ondemand.DefaultLimit)
 	p.kinds[prefix] = k
 	return k, nil
 }

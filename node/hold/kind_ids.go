@@ -14,10 +14,6 @@ import (
 	"imroute/node/internal/routing/ondemand"
 )
 
-// failureTime is how long an id whose start has failed answers its callers with an error. Those that wait
-// at other nodes try again sooner than that.
-const failureTime = 100 * time.Millisecond
-
 // start holds and opens an id.
 func (k *kind) start(id string) ondemand.Reply {
 	if !k.reserve() {
@@ -26,7 +22,7 @@ func (k *kind) start(id string) ondemand.Reply {
 	h, err := k.program.hold(k.program.ctx, id, Handler{}, login{step: handover.Paused, ifFree: true})
 	k.settle(h)
 	if err != nil {
-		return notHeld(wire.ErrorOf(err, wire.NotReady))
+		return ondemand.NotHeld(wire.ErrorOf(err, wire.NotReady))
 	}
 	handler, err := k.open(h)
 	if err != nil {
@@ -36,16 +32,6 @@ func (k *kind) start(id string) ondemand.Reply {
 	h.link.Tell(handover.Ready, wire.None, handler.FinishTimeout)
 	h.leave()
 	return ondemand.Reply{Code: wire.OK, Epoch: h.epoch}
-}
-
-func notHeld(why *wire.Error) ondemand.Reply {
-	switch {
-	case why.Code == wire.AlreadyOnline, why.Code == wire.Overloaded:
-		return ondemand.Reply{Code: why.Code}
-	case why.Code.Class() == wire.Final && why.Code != wire.Replaced: // such as a ban
-		return ondemand.Reply{Code: wire.Unavailable, Text: why.Error()}
-	}
-	return ondemand.Reply{Code: wire.NotReady}
 }
 
 // reserve reports whether there is capacity for another id. If so, settle must follow.
@@ -123,12 +109,12 @@ func (k *kind) failed(h *Held, err error) ondemand.Reply {
 	}
 	k.program.log.Warn("an id could not be opened", "client", h.name, "err", err)
 	h.change(func() { h.stopped = true })
-	h.link.Tell(handover.Failed, wire.None, failureTime)
-	clock.Sleep(h.ctx, failureTime)
+	h.link.Tell(handover.Failed, wire.None, handover.FailureTime)
+	clock.Sleep(h.ctx, handover.FailureTime)
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	_ = h.Close(ctx) // it cuts the connection otherwise
-	return ondemand.Reply{Code: wire.Unavailable, Text: "the id could not be opened: " + err.Error()}
+	return ondemand.NotOpened(err.Error())
 }
 
 func (k *kind) releaseIfIdle(h *Held) {

@@ -46,8 +46,10 @@ func New(p Parts) (*metrics.Metrics, error) {
 func (p *Parts) clients(v *metrics.Values) {
 	metrics.GaugeBy(v, "imroute_build_info", "1 for the version of this program.", "version", map[string]int{p.Build.Version: 1})
 	sessions, table, owner, watch := p.Gateway.Stats(), p.Table.Stats(), p.Owner.Stats(), p.Presence.Stats()
+	transports, holders := p.transports()
 	metrics.Gauge(v, "imroute_sessions", "Open client sessions of this node.", p.Gateway.Count())
-	metrics.GaugeBy(v, "imroute_transport_sessions", "Open client sessions of this node, by transport: tcp, ws, mqtt, mqtt-ws or program.", "transport", p.transports())
+	metrics.GaugeBy(v, "imroute_transport_sessions", "Open client sessions of this node, by transport: tcp, ws, mqtt, mqtt-ws, program or slot.", "transport", transports)
+	metrics.Gauge(v, "imroute_slot_holders", "Connections of this node that have logged in with slots.", holders)
 	metrics.CounterBy(v, "imroute_registrations_total", "Answered registrations of this node, by result.", "result", p.Registrations.Read())
 	metrics.CounterBy(v, "imroute_logins_total", "Logins at this node, by result.", "result", sessions.Logins.Read())
 	metrics.CounterBy(v, "imroute_closes_total", "Sessions of this node that ended, by reason.", "reason", sessions.Closes.Read())
@@ -74,13 +76,16 @@ func (p *Parts) clients(v *metrics.Values) {
 	metrics.Counter(v, "imroute_presence_late_total", "Presence states that had to wait because their watcher did not keep up.", watch.Delayed.Load())
 }
 
-// transports counts the sessions of each transport.
-func (p *Parts) transports() map[string]int {
-	counts := map[string]int{gateway.TransportTCP: 0, gateway.TransportWS: 0}
+// transports counts the sessions of each transport, and the connections with slots.
+func (p *Parts) transports() (counts map[string]int, holders int) {
+	counts = map[string]int{gateway.TransportTCP: 0, gateway.TransportWS: 0}
 	for s := range p.Gateway.Sessions {
 		counts[s.Transport()]++
+		if _, ok := s.Slots(); ok {
+			holders++
+		}
 	}
-	return counts
+	return counts, holders
 }
 
 func (p *Parts) messages(v *metrics.Values) {

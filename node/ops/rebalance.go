@@ -203,7 +203,7 @@ func (m *mover) ask(some int) (told int) {
 	// time, too.
 	settled := clock.Now() + 2*m.o.Timings.Renew + time.Second
 	m.o.Gateway.Sessions(func(s *gateway.Session) bool {
-		if m.asked[s] {
+		if _, holder := s.Slots(); holder || m.asked[s] { // a holder would take all its slots along
 			return true
 		}
 		nodes := places[s.Transport()]

@@ -40,6 +40,13 @@ const NoLimit = time.Hour
 // MaxTimeout is the longest time that a holder may take to finish.
 const MaxTimeout = time.Minute
 
+// FailureTime is how long an id whose start has failed answers its callers with an error. Those that wait
+// at other nodes try again sooner than that.
+const FailureTime = 100 * time.Millisecond
+
+// Lease is how long a guest, or a holder of fenced slots, may hold its ids after a sign of life, as its node counts.
+const Lease = 3 * time.Second
+
 // Link connects a held id with its client.
 type Link struct {
 	// Set by package hold.

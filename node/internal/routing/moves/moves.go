@@ -88,7 +88,7 @@ func (m *Moves) Handle(_ context.Context, _ wire.NodeID, id *wire.ClientID) (*st
 	return &struct{}{}, nil
 }
 
-// Finish lets the node's program and its guests give up their ids in good order. It takes at most limit, and at
+// Finish lets the node's program, its guests and the holders of fenced slots give up their ids in good order. It takes at most limit, and at
 // most half of the time that ctx has left.
 func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	if deadline, ok := ctx.Deadline(); ok {
@@ -97,8 +97,13 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m.closing.Store(true)
+	for s := range m.cfg.Sessions {
+		if s.Leased() {
+			s.Goaway(wire.ShuttingDown, limit)
+		}
+	}
 	m.cfg.Program.Shutdown(ctx)
-	for m.hasSession(isGuest) && clock.Sleep(ctx, 20*time.Millisecond) {
+	for m.hasSession(isRemote) && clock.Sleep(ctx, 20*time.Millisecond) {
 	}
 	if last := time.Duration(m.last.Load()); last != 0 {
 		clock.Sleep(ctx, last+staleRoutes-clock.Now())
@@ -123,6 +128,9 @@ func (m *Moves) hasSession(matches func(*gateway.Session) bool) bool {
 	}
 	return false
 }
+
+// isRemote reports whether another process holds the session's id under a lease.
+func isRemote(s *gateway.Session) bool { return isGuest(s) || s.Leased() }
 
 func isGuest(s *gateway.Session) bool {
 	owner, _ := s.Program()

@@ -19,6 +19,9 @@ const (
 	maxPrefix = 64
 )
 
+// DefaultLimit is how many ids of a kind an instance holds at most, unless it names a number.
+const DefaultLimit = 10_000
+
 // Prefix checks the pattern of a kind, and returns it without its star.
 func Prefix(pattern string) (string, error) {
 	prefix, ok := strings.CutSuffix(pattern, "*")
@@ -60,6 +63,30 @@ type Reply struct {
 	Code  wire.Code  `cbor:"2,keyasint,omitempty"`
 	Text  string     `cbor:"3,keyasint,omitempty"`
 	Epoch wire.Epoch `cbor:"4,keyasint,omitempty"`
+}
+
+// NotHeld is the reply of an instance whose login for the id was refused.
+func NotHeld(why *wire.Error) Reply {
+	switch {
+	case why.Code == wire.AlreadyOnline, why.Code == wire.Overloaded:
+		return Reply{Code: why.Code}
+	case why.Code.Class() == wire.Final && why.Code != wire.Replaced: // such as a ban
+		return Reply{Code: wire.Unavailable, Text: why.Error()}
+	}
+	return Reply{Code: wire.NotReady}
+}
+
+// NotOpened is the reply of an instance whose program has failed to open the id.
+func NotOpened(why string) Reply {
+	return Reply{Code: wire.Unavailable, Text: "the id could not be opened: " + why}
+}
+
+// Instance is a client's connection that has declared a kind. Its node announces it, and answers for it.
+type Instance struct {
+	Prefix    string
+	Rebalance bool
+	Answer    func(Request) Reply // may wait until the id is open
+	Known     func()              // is called when the nodes know the instance
 }
 
 // Serve answers the request on a stream. If that fails, the node asks another instance.

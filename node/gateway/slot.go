@@ -1,0 +1,309 @@
+package gateway
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+)
+
+const (
+	// mostInbox bounds the frames that wait in one slot, in bytes. Each counts as frameCost and its contents.
+	mostInbox = 4 << 20
+	frameCost = 1 << 10
+
+	// ampleLease is the rest of the node's lease with which a message is sure not to wait for it.
+	ampleLease = 500 * time.Millisecond
+)
+
+// slots is the front of all slots. It has no listener: see carrier.
+var slots = &front.Front{Name: transportSlot}
+
+// slot is the transport and the codec of a session that shares its connection. It reads from an inbox, which the
+// connection's reader fills. It writes nothing itself: see batch.go.
+//
+// The role of the session's read goroutine passes on with the field reading. The login has it first. After that,
+// the connection's reader takes it for a frame that cannot wait, and a new goroutine for all others.
+type slot struct {
+	front.Codec // of the connection; only for encoding
+
+	// Fixed after construction.
+	s       *Session
+	c       *carrier
+	number  uint32
+	limited bool // by credit
+
+	counted bool // in Gateway.slots; owned by the read goroutine
+
+	mu      sync.Mutex // a leaf: Close calls Interrupt under Session.mu
+	reading bool
+	inbox   []waitingFrame
+	waiting int   // the cost of inbox
+	end     error // follows inbox; nil: more frames may come
+
+	// Guarded by Session.mu.
+	credit       int64
+	messageBytes int // its part of carrier.messageBytes
+	answerBytes  int // likewise
+	finishing    bool
+
+	// Guarded by the lock of carrier.own.
+	kicked    bool
+	saidBye   bool
+	confirmed chan struct{} // see awaitConfirmation; nil: nobody waits
+	kind      *kind         // that it belongs to, or nil
+	start     *start        // that waits for it to open, or nil
+
+	inFlight inFlight
+}
+
+// waitingFrame is a result of Codec.Next.
+type waitingFrame struct {
+	f    *wire.Frame
+	err  error
+	cost int
+}
+
+func newSlot(c *carrier, login *wire.Frame) *slot {
+	sl := &slot{Codec: c.codec, c: c, number: login.Slot, limited: login.Credit != 0, credit: int64(login.Credit), reading: true}
+	sl.s = newSession(c.own.g, conn{sl, sl, slots})
+	return sl
+}
+
+// slot returns nil for a session with a connection of its own.
+func (s *Session) slot() *slot {
+	sl, _ := s.conn.Transport.(*slot)
+	return sl
+}
+
+// logIn is Session.run for a slot.
+func (sl *slot) logIn() {
+	s := sl.s
+	var f wire.Frame
+	_ = sl.Next(&f) // the login, which carrier.enter has queued
+	why := &wire.Error{Code: s.CloseCode()}
+	if why.Code == wire.None {
+		why = s.identify(&f)
+	}
+	if why != nil {
+		s.noteClaim(&f)
+		s.end(why)
+		return
+	}
+	sl.Trust()
+	if why := s.register(&f); why != nil {
+		s.Close(why.Code, why.Text)
+	}
+	if !sl.park() {
+		s.resumeReader()
+	}
+}
+
+// take is given each frame of the slot, on the connection's reader. It never waits.
+func (sl *slot) take(f *wire.Frame, err error) {
+	s := sl.s
+	switch {
+	case err != nil:
+	case f.Type == wire.TypeBye:
+		sl.hangUp(wire.Bye)
+		return
+	case f.Type == wire.TypeCredit:
+		sl.addCredit(f.Credit)
+		return
+	case f.Type == wire.TypeAck && f.Validate(true) == nil: // its sender must not wait for this slot's backlog
+		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
+		return
+	case sl.isQuick(f) && sl.beginReading():
+		if why := s.serveFrom(f, nil); why != nil {
+			go s.end(why)
+		}
+		return
+	}
+	switch {
+	case sl.enqueue(f, err):
+	case f.Type.GetsResult():
+		s.g.st.drop(DropQueueFull, 1)
+		s.refuse(f, wire.Frame{Code: wire.Overloaded, Text: textInboxFull})
+	default:
+		s.Close(wire.Overloaded, textInboxFull)
+	}
+}
+
+const textInboxFull = "too many frames of this slot or its connection wait in the node"
+
+// isQuick reports whether a frame can be handled without a wait. Most messages can, and so they need no copy and
+// no goroutine. One to a group may have to wait for its list of members.
+func (sl *slot) isQuick(f *wire.Frame) bool {
+	g := sl.s.g
+	return f.Type == wire.TypeSend && f.Kind != wire.ToGroup &&
+		!sl.s.crowded.Load() && !g.gate.Throttling() && g.cfg.Backend.LeaseLeft() > ampleLease
+}
+
+// beginReading reports whether the caller has become the read goroutine.
+func (sl *slot) beginReading() bool {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	idle := !sl.reading
+	sl.reading = true
+	return idle
+}
+
+// enqueue copies a frame into the inbox. It returns false if there is no room. A slot that is ending drops the frame.
+func (sl *slot) enqueue(f *wire.Frame, err error) bool {
+	cost := frameCost + wire.FrameSize(f)
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	if sl.end != nil {
+		return true
+	}
+	if sl.waiting > 0 && sl.waiting+cost > mostInbox || !sl.c.room.Take(cost) {
+		return false
+	}
+	sl.inbox, sl.waiting = append(sl.inbox, waitingFrame{f.Clone(), err, cost}), sl.waiting+cost
+	sl.wakeReaderLocked()
+	return true
+}
+
+func (sl *slot) wakeReaderLocked() {
+	if !sl.reading {
+		sl.reading = true
+		go sl.s.resumeReader()
+	}
+}
+
+// park reports whether the read goroutine has nothing to do, and has given up its role.
+func (sl *slot) park() bool {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	sl.reading = len(sl.inbox) > 0 || sl.end != nil
+	return !sl.reading
+}
+
+// hangUp ends the session after the frames that it has got, with Bye or ConnectionLost. If nothing has followed
+// its login, that is cancelled.
+func (sl *slot) hangUp(code wire.Code) {
+	end := io.EOF
+	if code == wire.Bye {
+		end = front.ErrBye
+	}
+	loggingIn := sl.s.Epoch() == 0
+	if followed := sl.endInput(end); loggingIn && !followed {
+		sl.s.Close(code, "")
+	}
+}
+
+// endInput reports whether frames other than the login still wait. Only the first end counts.
+func (sl *slot) endInput(end error) (waiting bool) {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	if sl.end == nil {
+		sl.end = end
+		sl.wakeReaderLocked()
+	}
+	return len(sl.inbox) > 0 && sl.inbox[len(sl.inbox)-1].f.Type != wire.TypeLogin
+}
+
+// Next never waits, because it is called only after park has returned false.
+func (sl *slot) Next(f *wire.Frame) error {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	if len(sl.inbox) == 0 {
+		return sl.end
+	}
+	next := sl.inbox[0]
+	sl.inbox[0] = waitingFrame{}
+	if sl.inbox = sl.inbox[1:]; len(sl.inbox) == 0 {
+		sl.inbox = nil // an idle slot keeps no array
+	}
+	sl.waiting -= next.cost
+	sl.c.room.Give(next.cost)
+	*f = *next.f
+	return next.err
+}
+
+// Release drops the frames that were not read.
+func (sl *slot) Release() {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	sl.c.room.Give(sl.waiting)
+	sl.inbox, sl.waiting = nil, 0
+}
+
+// Trust counts the slot among the node's sessions, until Close.
+func (sl *slot) Trust() {
+	sl.counted = true
+	sl.s.g.slots.Add(1)
+}
+
+// Close tells the holder why the session has ended, and frees the slot's number.
+func (sl *slot) Close() {
+	if sl.counted {
+		sl.s.g.slots.Add(-1)
+	}
+	sl.kick(false)
+	sl.leaveKind()
+}
+
+// kick queues the remaining answers and the kick, unless that has been done. With confirm, it returns a channel
+// that the holder's bye closes, or does nothing if that has come already.
+//
+// A number becomes free in the same step in which its last frames are queued. So those precede every frame of the
+// number's next session.
+func (sl *slot) kick(confirm bool) (confirmed <-chan struct{}) {
+	s, c := sl.s, sl.c
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.own.mu.Lock()
+	defer c.own.mu.Unlock()
+	if sl.kicked || confirm && sl.saidBye {
+		return nil
+	}
+	sl.kicked = true
+	for answers := s.ctl.take(); answers != nil; answers = s.ctl.take() {
+		if !c.own.closing {
+			c.addLastLocked(sl, answers)
+		}
+		answers.release()
+	}
+	s.ctl.cost = 0
+	sl.countAnswersLocked()
+	c.sayLocked(sl.kickFrame(s.code, s.text))
+	if confirm {
+		sl.confirmed = make(chan struct{})
+	} else {
+		delete(c.slots, sl.number)
+	}
+	return sl.confirmed
+}
+
+func (sl *slot) kickFrame(code wire.Code, text string) *wire.Frame {
+	return &wire.Frame{Type: wire.TypeKick, Slot: sl.number, Code: code, Text: clip(text), RetryMS: sl.s.g.retryAfter(code)}
+}
+
+func (sl *slot) Interrupt() { sl.endInput(net.ErrClosed) }
+
+func (sl *slot) HungUp() bool {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	return sl.end != nil
+}
+
+// Remote also names the holder, so that operators find it wherever they see a session's address.
+func (sl *slot) Remote() string {
+	return fmt.Sprintf("%s, slot %d of %s", sl.c.own.RemoteAddr(), sl.number, sl.c.own.client)
+}
+
+// The connection has the socket, with its deadlines and its progress.
+
+func (*slot) Write([]byte, front.Frames) (int, error) { return 0, errors.ErrUnsupported }
+func (*slot) Writable() bool                          { return false }
+func (*slot) Attach(front.Session)                    {}
+func (*slot) Progress() (taken uint32, waiting int)   { return 0, 0 }
+func (*slot) SetReadDeadline(time.Time)               {}
+func (*slot) SetWriteDeadline(time.Time)              {}
+func (*slot) Linger(wire.Code, time.Duration)         {}

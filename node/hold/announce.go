@@ -1,0 +1,33 @@
+package hold
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"imroute/node/internal/routing/ondemand"
+)
+
+// announceTime limits the login of an announcement.
+const announceTime = 15 * time.Second
+
+// Announce is for the node around the program. It makes an instance of a kind known that a client of the node has
+// declared. It returns when ctx ends or the announcement is lost, and with an error if it was never known.
+func (p *Program) Announce(ctx context.Context, in ondemand.Instance) error {
+	soon, cancel := context.WithTimeout(ctx, announceTime)
+	defer cancel()
+	serve := func(_ context.Context, c net.Conn) { ondemand.Serve(c, in.Answer) }
+	// Without a handover the id stays during a drain, until the client has declared the kind at another node.
+	instance, err := p.hold(soon, ondemand.NewInstanceID(in.Prefix), Handler{Stream: serve}, login{})
+	if err != nil {
+		return err
+	}
+	p.cfg.Declared(ctx, in.Prefix, in.Rebalance)
+	in.Known()
+	select {
+	case <-ctx.Done():
+	case <-instance.Lost():
+	}
+	_ = instance.Release() // it reports only handlers that are still running
+	return nil
+}
