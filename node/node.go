@@ -208,11 +208,6 @@ func (n *Node) Open(ctx context.Context) (err error) {
 		return err
 	}
 	n.attachClock(lastRun)
-	fit, warning := guard.FitClients(n.cfg.MaxSessions)
-	// Otherwise few clients come.
-	if n.cfg.MaxSessions = fit; warning != "" && !n.cfg.Dev && n.cfg.ClientTCP.Bind+n.cfg.ClientWS.Bind != "" {
-		n.log.Warn(warning)
-	}
 	n.audit = audit.New(n.cfg.AuditLog, n.name, n.log)
 	if err := n.files.Add("--audit-log", n.audit.Open); err != nil {
 		return err
