@@ -57,6 +57,20 @@ type link struct {
 	ended        context.Context
 	cut          context.CancelFunc
 	silent       bool // guarded by journal.mu
+
+	// One of these is held from the logging of a frame to its writing, and is taken before journal.mu.
+	// So a frame that a step sends cannot overtake one that an earlier step has awaited.
+	up, down sync.Mutex
+}
+
+// lock takes the lock of the frame's direction.
+func (in passage) lock() (unlock func()) {
+	mu := &in.link.down
+	if in.direction == "up" {
+		mu = &in.link.up
+	}
+	mu.Lock()
+	return mu.Unlock
 }
 
 // passage is a frame on its way.
@@ -180,6 +194,7 @@ func closeFrame(code int) frame {
 }
 
 func (p *proxy) forward(in passage) {
+	defer in.lock()()
 	var out []passage
 	p.journal.update(func() {
 		arrived := []frame{p.translate(in.frame)}
@@ -282,7 +297,11 @@ func write(ctx context.Context, to *websocket.Conn, f frame) {
 func (p *proxy) release() {
 	var held []passage
 	p.journal.update(func() { held, p.held = p.held, nil })
-	p.send(held)
+	for _, out := range held {
+		unlock := out.lock()
+		p.send([]passage{out})
+		unlock()
+	}
 }
 
 // tell sends the client a frame as if its node had sent it. A kick also ends the connection.
