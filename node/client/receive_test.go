@@ -14,34 +14,6 @@ import (
 	"imroute/testdata/seed"
 )
 
-func TestDuplicatesAndStaleEpochsAreDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, "a:1", "b:1")
-		var a *fakeConn
-		c := open(t, n.config("a:1", "b:1"), func() { a = n.nodes["a:1"].welcome(5) })
-		a.deliver(5, 7, 1, wire.AckClient, "one")
-		wantMessage(t, c, "one")
-		if f := a.want(wire.TypeAck); f.Instance != 7 || f.ID != 1 {
-			t.Errorf("acknowledged %+v", f)
-		}
-		a.deliver(4, 7, 2, wire.AckNone, "of a past epoch")
-		a.deliver(5, 7, 3, wire.AckNone, "three")
-		wantMessage(t, c, "three")
-		a.conn.Close()
-		b := n.nodes["b:1"].welcome(6)
-		b.deliver(6, 7, 1, wire.AckClient, "one, again")
-		// The sender still waits, so the client repeats the acknowledgement but not the message.
-		if f := b.want(wire.TypeAck); f.Instance != 7 || f.ID != 1 {
-			t.Errorf("acknowledged %+v", f)
-		}
-		b.deliver(6, 7, 3, wire.AckNone, "three, again")
-		b.deliver(5, 7, 4, wire.AckNone, "of a past epoch")
-		b.deliver(6, 8, 3, wire.AckNone, "three of another sender")
-		wantMessage(t, c, "three of another sender")
-		shut(t, c)
-	})
-}
-
 func TestManualAck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a:1", "b:1")

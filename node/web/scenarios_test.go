@@ -1,106 +1,37 @@
 package web_test
 
-import "strings"
+import (
+	"os/exec"
+	"path/filepath"
+	"testing"
 
-// scenarios is what both SDKs must do alike: see TestBothSDKs.
-var scenarios = []struct {
-	name  string
-	calls []call
-}{
-	{"messages and groups", []call{
-		{Who: "ann", Do: "connect"},
-		{Who: "ann", Do: "send", To: "bob", Text: "anybody?", want: "offline"},
-		{Who: "ann", Do: "request", To: "bob", Text: "anybody?", want: "offline"},
-		{Who: "bob/phone", Do: "connect"},
-		{Who: "bob/phone", Do: "watch", To: "ann", want: "true"},
-		{Who: "ann", Do: "send", To: "bob", Text: "größe", want: "delivered 0"},
-		{Who: "bob/phone", Do: "receive", want: "ann: größe"},
-		{Who: "bob/phone", Do: "join", To: "eu/shop/7"}, // only client ids have rules for "/"
-		{Who: "ann", Do: "send", Kind: "group", To: "eu/shop/7", Text: "all", want: "delivered 0"},
-		{Who: "bob/phone", Do: "receive", want: "ann: all"},
-		{Who: "bob/phone", Do: "leave", To: "eu/shop/7"},
-		{Who: "bob/phone", Do: "leave", To: "never joined"},
-	}},
-	{"a wrong argument costs only its call", []call{
-		{Who: "ann", Do: "connect"},
-		{Who: "ann", Do: "send", To: "", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "mara/", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "/help", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "eu/shop/7", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "a*", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "a\u0085b", want: "bad_request"},
-		{Who: "ann", Do: "send", To: strings.Repeat("ö", 128), want: "bad_request"},
-		{Who: "ann", Do: "send", Kind: "user", To: "mara/phone", want: "bad_request"},
-		{Who: "ann", Do: "send", To: "mara/phone", Keep: true, want: "bad_request"},
-		{Who: "ann", Do: "send", Kind: "prefix", To: "eu", Keep: true, want: "bad_request"},
-		{Who: "ann", Do: "send", To: "mara", Text: strings.Repeat("x", 1<<20+1), want: "too_large"},
-		{Who: "ann", Do: "request", To: "eu/shop/7", want: "bad_request"},
-		{Who: "ann", Do: "watch", To: "eu/shop/7", want: "bad_request"},
-		{Who: "ann", Do: "join", To: "", want: "bad_request"},
-		{Who: "ann", Do: "leave", To: "a*", want: "bad_request"},
-		{Who: "ann", Do: "joinForGood", To: "a\nb", want: "bad_request"},
-		{Who: "ann", Do: "leaveForGood", To: "", want: "bad_request"},
-		{Who: "ann", Do: "history", To: "mara/phone", want: "bad_request"},
-		{Who: "ann", Do: "history", Kind: "prefix", To: "eu", want: "bad_request"},
-		{Who: "ann", Do: "history", To: "mara", Limit: -1, want: "bad_request"},
-		{Who: "ann", Do: "list", Limit: 101, want: "bad_request"},
-		{Who: "ann", Do: "list", Limit: 1 << 30, want: "bad_request"},
-		{Who: "ann", Do: "list", To: "mara/phone", want: "bad_request"},
-		{Who: "ann", Do: "markRead", To: "mara/phone", Seq: 1, want: "bad_request"},
-		{Who: "ann", Do: "markRead", To: "mara", want: "bad_request"},
-		{Who: "ann", Do: "recall", To: "mara", want: "bad_request"},
-		{Who: "ann", Do: "list", Limit: 100},
-		{Who: "ann", Do: "send", To: "ann", Text: "still here", want: "delivered 0"},
-	}},
-	{"a call that cannot do its work fails", []call{
-		{Who: "ann", Do: "connect"},
-		{Who: "bob", Do: "connect"},
-		{Who: "bob", Do: "send", To: "ann", Text: "mine", Keep: true, want: "stored 1"},
-		{Who: "ann", Do: "recall", To: "bob", Seq: 1, want: "forbidden"},
-		{Who: "ann", Do: "recall", To: "bob", Seq: 2, want: "gone"},
-		{Who: "ann", Do: "markRead", To: "nobody", Seq: 1, want: "forbidden"},
-		{Who: "ann", Do: "history", Kind: "group", To: "others", want: "forbidden"},
-		{Who: "ann", Do: "close"},
-		{Who: "ann", Do: "send", To: "bob", want: "bye"},
-		{Who: "ann", Do: "join", To: "lobby", want: "bye"},
-		{Who: "ann", Do: "leave", To: "lobby", want: "bye"},
-		{Who: "ann", Do: "watch", To: "bob", want: "bye"},
-		{Who: "ann", Do: "markRead", To: "bob", Seq: 1, want: "bye"},
-		{Who: "ann", Do: "list", want: "bye"},
-	}},
-	{"the list of conversations", []call{
-		{Who: "ann", Do: "connect"},
-		{Who: "bob", Do: "connect"},
-		{Who: "ann", Do: "list"},
-		{Who: "bob", Do: "send", To: "ann", Text: "one", Keep: true, want: "stored 1"},
-		{Who: "bob", Do: "send", To: "ann", Text: "two", Keep: true, Key: "k", want: "stored 2"},
-		{Who: "bob", Do: "send", To: "ann", Text: "two", Keep: true, Key: "k", want: "stored 2"},
-		{Who: "ann", Do: "joinForGood", To: "club"},
-		{Who: "ann", Do: "send", To: "cat", Text: "three", Keep: true, want: "stored 1"},
-		{Who: "ann", Do: "list", want: "cat (0) ann: three, club (0) -, bob (2) bob: two"},
-		{Who: "bob", Do: "send", Kind: "group", To: "club", Text: "four", Keep: true, want: "stored 1"},
-		{Who: "bob", Do: "recall", To: "ann", Seq: 2},
-		{Who: "ann", Do: "list", Limit: 2, want: "club (1) bob: four, cat (0) ann: three | bob (1) bob recalled"},
-		{Who: "ann", Do: "markRead", To: "bob", Seq: 1},
-		{Who: "ann", Do: "list", To: "bob", want: "bob (0) bob recalled"},
-		{Who: "ann", Do: "history", To: "bob", want: "bob: one, bob recalled"},
-		{Who: "ann", Do: "leaveForGood", To: "club"},
-		{Who: "ann", Do: "list", Kind: "group", To: "club"},
-		{Who: "ann", Do: "block", To: "bob"},
-		{Who: "bob", Do: "send", To: "ann", Text: "five", Keep: true, want: "stored 3"},
-		{Who: "ann", Do: "list", want: "cat (0) ann: three, bob (0) bob recalled"},
-	}},
-	{"replayed messages are marked", []call{
-		{Who: "ann", Do: "connect"},
-		{Who: "ann", Do: "send", To: "bob", Text: "missed", Keep: true, want: "stored 1"},
-		{Who: "bob", Do: "connect", Sync: true},
-		{Who: "bob", Do: "receive", want: "ann replayed: missed"},
-		{Who: "bob", Do: "history", To: "ann", want: "ann: missed"}, // it waits for the end of the sync
-		{Who: "ann", Do: "send", To: "bob", Text: "live", Keep: true, want: "stored 2"},
-		{Who: "bob", Do: "receive", want: "ann: live"},
-		{Who: "bob/new", Do: "connect", Sync: true, FromNow: true},
-		{Who: "bob/new", Do: "list", want: "ann (2) ann: live"},
-		{Who: "ann", Do: "send", To: "bob", Text: "later", Keep: true, want: "stored 3"},
-		{Who: "bob/new", Do: "receive", want: "ann: later"},
-	}},
+	"imroute/node/internal/testkit/scenario"
+)
+
+// Node.js 22 and later have both features without the flags.
+var jsDriver = []string{"node", "--no-warnings", "--experimental-websocket", "--experimental-detect-module", "testdata/driver.mjs"}
+
+func TestScenariosInJavaScript(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.Test(t, jsDriver...)
+}
+
+func TestScenariosFailWithoutTheirRules(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.TestWithout(t, jsDriver...)
+}
+
+// TestScenariosInGo is in this package to share its build of imctl.
+func TestScenariosInGo(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: runs the scenarios for SDKs")
+	}
+	t.Parallel()
+	driver := filepath.Join(t.TempDir(), "godriver")
+	if out, err := exec.Command("go", "build", "-o", driver, "imroute/node/internal/testkit/scenario/godriver").CombinedOutput(); err != nil {
+		t.Fatalf("building the driver: %v\n%s", err, out)
+	}
+	scenario.Test(t, driver)
 }

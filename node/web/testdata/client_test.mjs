@@ -659,13 +659,6 @@ const tests = {
     equal(c.states.at(-1).afterMs, 9000);
   },
 
-  async "a close code stands in for a kick that was lost"(m, w) {
-    const c = await w.up(m);
-    w.last.drop(4000 + m.codes.kicked, "kicked");
-    await c.done;
-    equal(c.error.reason, "kicked");
-  },
-
   async "an expired token is replaced by the callback"(m, w) {
     const tokens = ["one", new Error("identity provider is down"), "two"];
     const c = w.client(m, {

@@ -42,6 +42,7 @@ async function connect(c) {
   const report = (event, fields) => print({ ...fields, who: c.who, event });
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
+  if (c.returnIfFree) config.returnIfFree = true;
   if (c.sync) {
     config.sync = {
       since: c.since,
@@ -151,6 +152,6 @@ async function answer(c) {
   }
 }
 
-print({ offers: ["core", "inbox", "views"] });
+print({ offers: ["core", "inbox", "views", "if-free"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

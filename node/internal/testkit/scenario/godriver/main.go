@@ -23,6 +23,7 @@ type command struct {
 
 	Client        string
 	URLs, Tokens  []string
+	ReturnIfFree  bool
 	Sync, FromNow bool
 	Since         uint64 `json:",string"`
 
@@ -46,7 +47,7 @@ func printLine(line object) {
 }
 
 func main() {
-	printLine(object{"offers": []string{"core", "inbox"}})
+	printLine(object{"offers": []string{"core", "inbox", "if-free"}})
 	users := map[string]*user{}
 	for input := json.NewDecoder(os.Stdin); ; {
 		var c command

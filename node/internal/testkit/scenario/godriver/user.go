@@ -37,7 +37,7 @@ func (u *user) connect(c command) (err error) {
 	defer close(u.dialed)
 	var asked atomic.Int64
 	cfg := client.Config{
-		Addrs: c.URLs, Client: c.Client, Timeout: time.Minute,
+		Addrs: c.URLs, Client: c.Client, Timeout: time.Minute, ReturnIfFree: c.ReturnIfFree,
 		TokenSource: func(context.Context) (string, error) { return c.Tokens[min(int(asked.Add(1)), len(c.Tokens))-1], nil },
 		OnMessage:   func(m client.Message) { u.report("message", describe(&m)) },
 		OnLeft:      func(group string, _ *wire.Error) { u.report("left", object{"group": group}) },
