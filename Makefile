@@ -192,6 +192,7 @@ tools: tools-conda tools-helm tools-s3 tools-python ## install the programs that
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
 	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
+	@command -v mvn >/dev/null || apt-get install -y -q --no-install-recommends maven
 	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
 	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
 	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
@@ -223,7 +224,12 @@ tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 
 tools-react: $(REACT) ## install React, the AI SDK, React Native and Hermes's compiler for the tests of node/web
 
-tools-openapi: $(OPENAPI) ## install the generator of the TypeScript client; the test builds the one for Go
+OPENAPI_JAVA = testdata/openapi/java/target
+tools-openapi: $(OPENAPI) $(OPENAPI_JAVA) ## install the generators of the TypeScript and Java clients; the test builds the one for Go
+
+$(OPENAPI_JAVA): testdata/openapi/java/pom.xml
+	@if command -v mvn >/dev/null; then rm -rf $@ && { mvn -q -B -f $< dependency:copy dependency:copy-dependencies || { rm -rf $@; exit 1; }; }; \
+		else $(call missing,OpenAPI Generator needs Maven); fi
 
 tools-python: ## install Ruff, mypy and the libraries of the Python tests, where there is micromamba
 	@if command -v micromamba && [ -w /opt ] && [ ! -x $(PYTHON_TOOLS)/bin/mypy ]; then \

@@ -233,6 +233,8 @@ components:
           description: with which an exclusive message was won
           type: string
         data:
+          allOf:
+            - {}
           description: 'with end: replaces the message''s data'
         end:
           description: this is the last piece
@@ -412,6 +414,8 @@ components:
           minimum: 0
           type: integer
         data:
+          allOf:
+            - {}
           description: of a room or a message
         from:
           description: 'the client or user that made the change; of a delete: a user of a direct conversation'
@@ -594,11 +598,13 @@ components:
           items:
             type: string
           type: array
+          x-nullable: true
         send:
           description: 'allowed recipients; none: the node decides'
           items:
             type: string
           type: array
+          x-nullable: true
         tenant:
           type: string
         ttl_seconds:
@@ -611,6 +617,7 @@ components:
           items:
             type: string
           type: array
+          x-nullable: true
       required:
         - client
       type: object
@@ -787,6 +794,8 @@ components:
       description: Conversation is the state of a stored conversation for one of its users.
       properties:
         data:
+          allOf:
+            - {}
           description: 'of a group: the application''s, such as a title and a picture'
         deleted:
           description: 'with since: the messages up to this number were deleted meanwhile'
@@ -876,6 +885,8 @@ components:
           description: needed while an exclusive message is open
           type: string
         data:
+          allOf:
+            - {}
           description: any JSON of up to 4096 bytes; null removes it
       required:
         - data
@@ -1344,6 +1355,8 @@ components:
           description: 'true: only the writers and back ends may send'
           type: boolean
         data:
+          allOf:
+            - {}
           description: any JSON value of up to 4 KiB, which replaces the former; null removes it
         history:
           $ref: '#/components/schemas/History'
@@ -1527,6 +1540,8 @@ components:
           description: only the writers and back ends may send
           type: boolean
         data:
+          allOf:
+            - {}
           description: the application's, such as a title and a picture
         group:
           type: string
@@ -1896,11 +1911,13 @@ components:
           items:
             type: string
           type: array
+          x-nullable: true
         send:
           description: what the client may send to
           items:
             type: string
           type: array
+          x-nullable: true
         tenant:
           description: only for a login with a password
           type: string
@@ -1909,6 +1926,7 @@ components:
           items:
             type: string
           type: array
+          x-nullable: true
       type: object
     LoginHookRequest:
       description: LoginHookRequest asks whether a client may log in, and what it may do.
@@ -3531,6 +3549,8 @@ components:
           description: 'Makes an open message exclusive: only calls with this text can add to it. Take a random one for each attempt to write the message, and keep it when you repeat a call.'
           type: string
         data:
+          allOf:
+            - {}
           description: Any JSON of up to 4096 bytes, stored beside the payload. It implies "keep".
         from:
           description: the sender that the recipient sees; default api
@@ -4002,6 +4022,8 @@ components:
           pattern: ^[0-9]+$
           type: string
         data:
+          allOf:
+            - {}
           description: what its author has stored beside the payload
         edited:
           description: when its author last replaced the payload
@@ -9039,6 +9061,8 @@ webhooks:
           description: The node repeats the request, and drops nothing
       security: []
       summary: Events, posted to --webhook
+      tags:
+        - webhooks
   friends:
     post:
       operationId: onFriends
@@ -9072,6 +9096,8 @@ webhooks:
           description: The client has no friends
       security: []
       summary: A request for a client's friends, posted to --friends-webhook
+      tags:
+        - webhooks
   join:
     post:
       operationId: onJoin
@@ -9099,6 +9125,8 @@ webhooks:
           description: Allowed
       security: []
       summary: A join or subscription, posted to --join-webhook
+      tags:
+        - webhooks
   login:
     post:
       operationId: onLogin
@@ -9130,6 +9158,8 @@ webhooks:
           description: Allowed
       security: []
       summary: A login or renewal, posted to --login-webhook
+      tags:
+        - webhooks
   message:
     post:
       operationId: onMessage
@@ -9163,3 +9193,5 @@ webhooks:
           description: Allowed
       security: []
       summary: A message, edit, reaction or piece, posted to --message-webhook
+      tags:
+        - webhooks

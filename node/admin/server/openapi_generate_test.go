@@ -66,6 +66,10 @@ func commentsOf(f *ast.File, out map[string]string) {
 	})
 }
 
+// absentIfUnset marks a list for which [] means something else than no list. Without it, the Java client of
+// OpenAPI Generator sends [] unless the field is set.
+const absentIfUnset = "x-nullable"
+
 var textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
 
 func (g *generator) schema(t reflect.Type, required []string) map[string]any {
@@ -75,7 +79,8 @@ func (g *generator) schema(t reflect.Type, required []string) map[string]any {
 	case t == reflect.TypeFor[[]byte]():
 		return map[string]any{"type": "string", "contentEncoding": "base64"}
 	case t == reflect.TypeFor[admin.JSON]():
-		return map[string]any{} // any value
+		// Any value. For a plain {}, the Java client of OpenAPI Generator sends null unless the field is set.
+		return map[string]any{"allOf": []any{map[string]any{}}}
 	case t.Implements(textMarshaler):
 		return map[string]any{"type": "string"}
 	}
@@ -135,6 +140,9 @@ func (g *generator) object(t reflect.Type, required []string) map[string]any {
 			if t == reflect.TypeFor[admin.AppendRequest]() && name == "offset" {
 				// Release 0.4.0 required it, so programs with a generated Go client expect no pointer.
 				s["x-go-type-skip-optional-pointer"], s["x-omitempty"] = true, false
+			}
+			if f.Type == reflect.TypeFor[*[]string]() {
+				s[absentIfUnset] = true
 			}
 			props[name] = s
 			if f.Type == reflect.TypeFor[wire.Kind]() || f.Type == reflect.TypeFor[admin.Status]() {

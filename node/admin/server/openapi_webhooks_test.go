@@ -137,6 +137,7 @@ func (g *generator) webhooks() map[string]any {
 	}
 	post := func(id, summary string, body any, responses map[string]any) map[string]any {
 		return map[string]any{"post": map[string]any{
+			"tags":        []any{"webhooks"}, // without one, OpenAPI Generator writes these over the calls of the API
 			"operationId": id, "summary": summary, "security": []any{}, "parameters": []any{signature},
 			"requestBody": map[string]any{"required": true, "content": jsonContent(g.schema(reflect.TypeOf(body), nil))},
 			"responses":   responses,

@@ -52,6 +52,9 @@ func editMessage(r *request, m storedMessage, q *admin.EditRequest) (any, error)
 }
 
 func appendPiece(r *request, m storedMessage, q *admin.AppendRequest) (_ any, err error) {
+	if q.Data == admin.Null { // as for the other fields, it stands for none
+		q.Data = ""
+	}
 	if *q == (admin.AppendRequest{End: true}) {
 		return stopStream(r, m)
 	}
