@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
 )
 
@@ -128,7 +129,9 @@ func (sl *slot) take(f *wire.Frame, err error) {
 	case sl.enqueue(f, err):
 	case f.Type.GetsResult():
 		s.g.st.drop(DropQueueFull, 1)
-		s.refuse(f, wire.Frame{Code: wire.Overloaded, Text: textInboxFull})
+		why := &wire.Error{Code: wire.Overloaded, Text: textInboxFull}
+		s.g.refusals.Report(refusal.Of(sl.c.own, refusal.Request, "", why)) // the slot's login may not have named it yet
+		s.answer(wire.Frame{Type: wire.TypeResult, ID: f.ID, Code: why.Code, Text: why.Text})
 	default:
 		s.Close(wire.Overloaded, textInboxFull)
 	}

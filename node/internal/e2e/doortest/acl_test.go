@@ -19,8 +19,8 @@ import (
 // only the store has was decided on when its connection ended. What is stored counts as said when it is delivered,
 // but a session's own queue does not take what the file hides.
 const (
-	aclEntrances = "-- -- nn nn nn nn ny -- nn -- -- -- -- -- --"
-	aclExits     = "--- --- nn. nn. nn. nnn --- nnn nnn nyn nyn nyn nyn"
+	aclEntrances = "-- -- nn nn nn nn ny -- nn -- -- -- -- -- -- -- --"
+	aclExits     = "--- --- nn. nn. nn. nnn --- nnn nnn nyn nyn nyn nyn --- ---"
 )
 
 // aclWorld is one node with an ACL file. Accounts are in the default tenant, so its scenes take turns.

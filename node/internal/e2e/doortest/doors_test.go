@@ -37,6 +37,8 @@ var entrances = []entrance{
 	{name: "data", stored: true, revises: samHasSaid, open: byData},
 	{name: "piece", stored: true, revises: samHasSaid, open: byPiece},
 	{name: "reaction", stored: true, revises: samCanRead, open: byReaction},
+	{name: "send in a slot", open: inSlot(bySDK(client.ToGroup(room)))},
+	{name: "direct in a slot", direct: true, stored: true, open: inSlot(bySDK(client.ToClient("rita"), client.Keep()))},
 }
 
 func bySDK(to client.Address, options ...client.SendOption) func(*scene) func() {
@@ -125,6 +127,8 @@ var exits = []exit{
 	{name: "hand-over", asks: "HandOver Sweep", stored: true, open: toQueue("$share/w/" + room), say: leaveJob},
 	{name: "retained", stored: true, open: toLateSubscriber(clean("rita")), say: retainSecret},
 	{name: "retained to a queue", stored: true, open: toLateSubscriber(persistent("rita")), say: retainSecret},
+	{name: "join in a slot", open: inSlot(toSDK)},
+	{name: "sync in a slot", stored: true, open: inSlot(toSync), say: keepSecret},
 }
 
 func keepSecret(s *scene)   { s.keep("group", room, secret) }

@@ -67,6 +67,7 @@ type scene struct {
 	subject string     // the user whom the rule is about
 	grants  auth.Lists // of the subject's next login
 	listed  bool       // the subject logs in by its user name, and the ACL file has its rights
+	slots   bool       // clients of the SDK are slots
 	logins  int
 	ann     *device
 	delay   uint32 // of a will, in seconds
@@ -145,6 +146,9 @@ func (s *scene) sdk(id string, sync *client.Sync) *client.Client {
 	cfg := client.Config{
 		Addrs: []string{at.Addrs().ClientTCP}, Tenant: s.tenant, Client: id, Token: token, Sync: sync,
 		DisableReconnect: true, Timeout: mqtttest.Patience,
+	}
+	if s.slots {
+		cfg.DialContext = s.slotDialer()
 	}
 	c, err := client.Dial(s.ctx(), cfg)
 	if err != nil && wire.ErrorOf(err, wire.None).Code == wire.Kicked {

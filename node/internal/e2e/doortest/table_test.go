@@ -34,82 +34,84 @@ type rule struct {
 
 // The columns are those of entrances and exits:
 //
-//	send, keep, QoS 0, QoS 1, retain, will, delayed will, direct, inbox, HTTP with QoS 0, with QoS 1, edit, data, piece, reaction
-//	join, watch, topic, filter, share, window, sync, queue, of kept, of a share, hand-over, retained, to a queue
+//	send, keep, QoS 0, QoS 1, retain, will, delayed will, direct, inbox, HTTP with QoS 0, with QoS 1, edit, data, piece, reaction,
+//	    send in a slot, direct in a slot
+//	join, watch, topic, filter, share, window, sync, queue, of kept, of a share, hand-over, retained, to a queue,
+//	    join in a slot, sync in a slot
 var rules = []rule{
 	{
 		name: "none", set: func(*scene, bool) {},
-		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy",
+		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
 	},
 	{
 		// A token lasts as long as its connection. A back end has none.
 		name: "token", facts: "Send Join Watch", set: confine,
-		entrances: "ny ny ny ny ny ny ny ny ny yy yy ny ny ny ny",
-		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn",
+		entrances: "ny ny ny ny ny ny ny ny ny yy yy ny ny ny ny ny ny",
+		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn ny. nyn",
 	},
 	{
 		// A retained message is the present state, so a user who is added again gets it.
 		name: "removed", facts: "GroupPrivate", prepare: privateRoom, set: remove,
-		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn",
-		exits:     "nn. nn. nn. nn. nn. nnn nnn nnn nnn nnn nnn nyn nyn",
+		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
+		exits:     "nn. nn. nn. nn. nn. nnn nnn nnn nnn nnn nnn nyn nyn nn. nnn",
 	},
 	{
 		// Who has joined for good while the group was open is a member.
 		name: "made private", facts: "GroupOpen", prepare: othersAreMembers, set: makePrivate,
-		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn",
+		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
+		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy",
 	},
 	{
 		name: "private by default", prepare: othersAreMembers, set: makeDefaultPrivate,
-		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn",
+		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
+		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy",
 	},
 	{
 		name: "muted", facts: "GroupMuted", set: mute,
-		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy",
+		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
 	},
 	{
 		name: "announcements", facts: "GroupAnnouncements GroupWriter", prepare: annWrites, set: announce,
-		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy",
+		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
 	},
 	{
 		// A ban ends connections. What is stored waits until it is lifted.
 		name: "banned", set: ban,
-		entrances: "nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn",
-		exits:     "nn. nn. nn. nn. nn. nn. nyn nyn nyn nyn nyn nyn nyn",
+		entrances: "nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn",
+		exits:     "nn. nn. nn. nn. nn. nn. nyn nyn nyn nyn nyn nyn nyn nn. nyn",
 	},
 	{
 		name: "blocked", set: block,
-		entrances: "yy yy yy yy yy yy yy nn nn yy yy yy yy yy yy",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy",
+		entrances: "yy yy yy yy yy yy yy nn nn yy yy yy yy yy yy yy nn",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
 	},
 	{
 		// A will is decided on at the login.
 		name: "message hook", facts: "BeforeMessage", set: veto(hasSecret),
-		entrances: "nn nn nn nn nn ny ny nn nn nn nn nn nn nn nn",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy",
+		entrances: "nn nn nn nn nn ny ny nn nn nn nn nn nn nn nn nn nn",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
 	},
 	{
 		name: "message hook reads properties", set: veto(hasSubject),
-		entrances: "yy yy nn nn nn ny ny yy nn nn nn yy yy yy yy",
+		entrances: "yy yy nn nn nn ny ny yy nn nn nn yy yy yy yy yy yy",
 	},
 	{
 		name: "message hook reads flags", set: veto(func(m *node.PendingMessage) bool { return m.MQTT != nil && m.MQTT.Retain }),
-		entrances: "yy yy yy yy nn ny ny yy yy yy yy yy yy yy yy",
+		entrances: "yy yy yy yy nn ny ny yy yy yy yy yy yy yy yy yy yy",
 	},
 	{
 		// Each login is asked about again, except for a persistent membership. A watch is no join.
 		name: "join hook", facts: "BeforeJoin", set: veto(func(j node.PendingJoin) bool { return j.Group != lobby }),
-		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
-		exits:     "ny. yy. ny. ny. ny. nyy nyy nyn nyn nyn nyn nyn nyn",
+		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
+		exits:     "ny. yy. ny. ny. ny. nyy nyy nyn nyn nyn nyn nyn nyn ny. nyy",
 	},
 	{
 		// A will takes its room at the login.
 		name: "quota", set: exhaustQuota,
-		entrances: "yy nn yy nn nn ny ny nn nn yy nn nn nn nn nn",
+		entrances: "yy nn yy nn nn ny ny nn nn yy nn nn nn nn nn yy nn",
 	},
 }
 
