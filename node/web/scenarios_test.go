@@ -23,7 +23,8 @@ func TestScenariosFailWithoutTheirRules(t *testing.T) {
 	scenario.TestWithout(t, jsDriver...)
 }
 
-// TestScenariosInGo is in this package to share its build of imctl.
+// TestScenariosInGo is in this package because CI runs it without the race detector, which would only
+// check the runner.
 func TestScenariosInGo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: runs the scenarios for SDKs")

@@ -1,16 +1,15 @@
 package scenario
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"imroute/node/nodetest"
 )
 
-// Test runs all scenarios that a driver offers, given its command. The package's TestMain should
-// call nodetest.Main, which removes the imctl that Test builds.
+// Test runs all scenarios that a driver offers, given its command. It builds imctl, unless the
+// variable IMCTL names one.
 func Test(t *testing.T, driver ...string) {
 	t.Helper()
 	test(t, Config{Driver: driver})
@@ -32,7 +31,7 @@ func test(t *testing.T, cfg Config) {
 		t.Fatal("go env GOMOD:", err)
 	}
 	cfg.Dir = filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios")
-	cfg.Imctl, cfg.Stderr = nodetest.Binary(t), t.Output()
+	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
 	err = Run(t.Context(), cfg, func(r Result) {
 		if r.Err != nil {
 			t.Error(r)
@@ -43,4 +42,18 @@ func test(t *testing.T, cfg Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func imctl(t *testing.T) string {
+	t.Helper()
+	if path := os.Getenv("IMCTL"); path != "" {
+		return path
+	}
+	path := filepath.Join(t.TempDir(), "imctl")
+	build := exec.Command("go", "build", "-o", path, "imroute/cli/imctl")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building imctl: %v\n%s", err, out)
+	}
+	return path
 }
