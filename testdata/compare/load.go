@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// run is one measurement of NATS. Its loops prepare first, and then start together.
+// run is one measurement of NATS, or of holders. Its loops prepare first, and then start together.
 type run struct {
 	work
 	servers *servers
@@ -60,6 +60,11 @@ func measureNATS(binary string, w work) (result, error) {
 	if err := r.prepare(); err != nil {
 		return result{}, err
 	}
+	return r.measure()
+}
+
+// measure runs the loops.
+func (r *run) measure() (result, error) {
 	r.began = time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), warmUp+*duration)
 	defer cancel()

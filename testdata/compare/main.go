@@ -160,13 +160,16 @@ func (r row) measure() error {
 	}
 	over := func(figure func(ours, peer result) float64) float64 { return median(each(figure)) }
 	p50 := each(func(a, b result) float64 { return a.P50 / b.P50 })
-	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f × | %.2f + %.2f |\n", r.name, r.peerName,
+	cpu := "" // only "imctl bench" measures it
+	if nodes := over(func(a, _ result) float64 { return a.ServerCPU }); nodes > 0 {
+		cpu = fmt.Sprintf("%.2f + %.2f", nodes, over(func(a, _ result) float64 { return a.LoadCPU }))
+	}
+	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f × | %s |\n", r.name, r.peerName,
 		over(func(a, _ result) float64 { return a.Rate }),
 		over(func(a, b result) float64 { return a.Rate / b.Rate }),
 		median(p50), slices.Max(p50),
 		over(func(a, b result) float64 { return a.P99 / b.P99 }),
-		over(func(a, _ result) float64 { return a.ServerCPU }),
-		over(func(a, _ result) float64 { return a.LoadCPU }))
+		cpu)
 	return nil
 }
 

@@ -75,7 +75,7 @@ func natsRows(server string) (rows []row) {
 	for _, w := range works {
 		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }).in(w.set))
 	}
-	rows = append(rows, besideStoreRow(), membersRow(""), membersRow(" --keep"))
+	rows = append(rows, holdersRow(server), besideStoreRow(), membersRow(""), membersRow(" --keep"))
 	return append(rows, mqttRows(server)...)
 }
 
