@@ -1,0 +1,264 @@
+// @ts-check
+// One connection to a node, with its slots and its lease.
+
+/** @import { Frame, Socket } from "./types.js" */
+/** @import { Slot } from "./slot.js" */
+import { randomBytes } from "node:crypto";
+import { ImrouteError, codes } from "../imroute.js";
+import { Lease } from "./lease.js";
+
+const PING_EVERY = 500;
+const MAX_LOGINS = 2_000; // without an answer; further ones wait in the holder
+const PONG = '{"type":"pong"}';
+const BROKEN = "the holder's connection has ended";
+
+/**
+ * What a connection needs of its holder.
+ * @typedef {object} Owner
+ * @property {boolean} fenced
+ * @property {(c: Connection) => void} welcomed
+ * @property {() => void} admit the connection may take further logins
+ * @property {(c: Connection, id: string) => void} start the node asks for an id of a kind
+ * @property {(c: Connection, why: ImrouteError, slots: number) => void} ended
+ * @property {(why: ImrouteError) => void} tooOld
+ */
+
+/**
+ * A Client keeps the holder connected: it chooses nodes, renews the token, and notices silence. To that
+ * client, a Connection is a WebSocket that carries only the frames without a slot. After the client has
+ * moved on to another node, a connection is *retired*: it stays open by itself until its slots have moved.
+ * @implements {Socket}
+ */
+export class Connection {
+  /** @type {Socket["onopen"]} */
+  onopen = null;
+  /** @type {Socket["onmessage"]} */
+  onmessage = null;
+  /** @type {Socket["onerror"]} */
+  onerror = null;
+  /** @type {Socket["onclose"]} */
+  onclose = null;
+
+  #socket;
+  #owner;
+  /** @type {"login" | "open" | "draining" | "retired" | "ended"} */
+  #phase = "login";
+  /** @type {Map<number, Slot>} */
+  #slots = new Map();
+  #lastNumber = 0;
+  /** @type {Set<number>} slots whose login has no answer yet */
+  #logins = new Set();
+  /** @type {Lease | undefined} */
+  #lease;
+  /** @type {NodeJS.Timeout | undefined} */
+  #pings;
+  #pongDue = false; // the client has sent a ping, and has heard nothing since
+  /** @type {ImrouteError | undefined} */
+  #kicked;
+
+  /**
+   * @param {Socket} socket
+   * @param {Owner} owner
+   */
+  constructor(socket, owner) {
+    this.#socket = socket;
+    this.#owner = owner;
+    socket.onopen = () => this.onopen?.();
+    socket.onerror = () => this.onerror?.();
+    socket.onmessage = (e) => this.#receive(e.data);
+    socket.onclose = (e) => {
+      this.onclose?.(e);
+      this.#end(new ImrouteError(codes.connection_lost, BROKEN));
+    };
+  }
+
+  get readyState() {
+    return this.#socket.readyState;
+  }
+
+  get bufferedAmount() {
+    return this.#socket.bufferedAmount;
+  }
+
+  get retired() {
+    return this.#phase === "retired";
+  }
+
+  /** Whether a slot may log in now. */
+  get admits() {
+    return this.#phase === "open" && this.#logins.size < MAX_LOGINS && (this.#lease?.granted ?? true);
+  }
+
+  /**
+   * Takes a frame of the holder's client.
+   * @param {string} text
+   */
+  send(text) {
+    const f = JSON.parse(text);
+    if (f.type === "ping") this.#pongDue = true;
+    if (f.type === "bye") return this.#end(new ImrouteError(codes.bye, "the holder was closed"), true);
+    if (f.type !== "login") return this.write(text);
+    // A second login of one id would end the first connection, whose slots must work during a move.
+    const client = `${f.client}/${randomBytes(8).toString("hex")}`;
+    this.write(JSON.stringify({ ...f, client, progress: undefined, slots: true, fenced: this.#owner.fenced || undefined }));
+  }
+
+  /** The holder's client has given this connection up. */
+  close() {
+    if (!this.retired) this.#end(this.#kicked ?? new ImrouteError(codes.connection_lost, BROKEN));
+  }
+
+  /** @param {string} text */
+  write(text) {
+    if (this.readyState === 1) this.#socket.send(text);
+  }
+
+  /**
+   * Gives a slot its number. Numbers only rise, so no slot gets a frame that was meant for another.
+   * @param {Slot} slot
+   * @returns {number}
+   */
+  add(slot) {
+    this.#slots.set(++this.#lastNumber, slot);
+    this.#logins.add(this.#lastNumber);
+    return this.#lastNumber;
+  }
+
+  /** @param {number} number */
+  remove(number) {
+    this.#slots.delete(number);
+    this.#answered(number);
+    this.#endIfEmpty();
+  }
+
+  /** Reports whether a handler may begin. An expired lease ends the connection, because its timer may be late. */
+  checkLease() {
+    if (this.#lease?.expired) this.#leaseLost();
+    return this.#phase !== "ended";
+  }
+
+  /** Moves the slots to the holder's next connection. */
+  retire() {
+    if (this.#phase === "ended") return;
+    this.#phase = "retired";
+    this.onclose?.({ code: 4000 + codes.superseded, reason: "" });
+    this.#keepPinging();
+    for (const slot of [...this.#slots.values()]) slot.move();
+    this.#endIfEmpty();
+  }
+
+  /** @param {unknown} data */
+  #receive(data) {
+    if (!this.checkLease()) return;
+    const f = parse(data);
+    if (!f) return this.#end(new ImrouteError(codes.protocol_error, "the node sent something that is no frame"));
+    if (!f.slot) return this.#receiveOwn(f, String(data));
+    // The pong may be far behind on a busy line, and any frame shows that the node lives.
+    if (this.#pongDue) this.#forward(PONG);
+    this.#answered(f.slot);
+    this.#slots.get(f.slot)?.receive(f, String(data));
+  }
+
+  /**
+   * @param {Frame} f
+   * @param {string} text
+   */
+  #receiveOwn(f, text) {
+    switch (f.type) {
+      case "welcome":
+        return this.#welcome(f, text);
+      case "start":
+        return this.#owner.start(this, f.to);
+      case "goaway":
+        if (this.#phase === "open") this.#phase = "draining";
+        break;
+      case "pong":
+        this.#lease?.renew(Number(f.sent), Number(f.lease_ms));
+        this.#owner.admit();
+        break;
+      case "kick":
+        this.#kicked = new ImrouteError(f.code, f.text);
+        this.#forward(text);
+        return this.#end(this.#kicked);
+    }
+    this.#forward(text);
+  }
+
+  /**
+   * @param {Frame} f
+   * @param {string} text
+   */
+  #welcome(f, text) {
+    if (!f.slots || (this.#owner.fenced && !f.fenced)) {
+      const why = new ImrouteError(codes.refused, `node ${f.node} is too old to let one connection hold many ids: upgrade the cluster`);
+      this.#owner.tooOld(why);
+      return this.#end(why);
+    }
+    this.#phase = "open";
+    if (this.#owner.fenced) {
+      this.#lease = new Lease(() => this.#leaseLost());
+      this.#keepPinging();
+    }
+    this.#forward(text);
+    if (this.#phase === "open") this.#owner.welcomed(this);
+  }
+
+  /** @param {string} data */
+  #forward(data) {
+    this.#pongDue = false;
+    this.onmessage?.({ data });
+  }
+
+  /** @param {number} number */
+  #answered(number) {
+    if (this.#logins.delete(number)) this.#owner.admit();
+  }
+
+  #keepPinging() {
+    if (this.#pings) return;
+    const ping = () => this.write(JSON.stringify({ type: "ping", sent: this.#lease?.request() }));
+    this.#pings = setInterval(ping, PING_EVERY);
+    ping();
+  }
+
+  #leaseLost() {
+    this.#end(new ImrouteError(codes.lease_lost, "the lease was not renewed in time: the node is out of reach, or this process was paused or blocked"));
+  }
+
+  #endIfEmpty() {
+    if (this.retired && this.#slots.size === 0) this.#end(new ImrouteError(codes.bye), true);
+  }
+
+  /**
+   * @param {ImrouteError} why
+   * @param {boolean} [bye] otherwise only a fenced connection says it, to confirm the loss of its ids
+   */
+  #end(why, bye = this.#owner.fenced) {
+    if (this.#phase === "ended") return;
+    const welcomed = this.#phase !== "login";
+    this.#phase = "ended";
+    clearInterval(this.#pings);
+    this.#lease?.end();
+    const slots = [...this.#slots.values()];
+    this.#slots.clear();
+    this.#owner.ended(this, why, slots.length);
+    for (const slot of slots) slot.disconnected(why);
+    if (bye && welcomed) this.write('{"type":"bye"}');
+    this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
+    this.#socket.close(1000);
+    this.onclose?.({ code: 1006, reason: why.message });
+  }
+}
+
+/**
+ * @param {unknown} data a WebSocket message
+ * @returns {Frame | undefined}
+ */
+function parse(data) {
+  try {
+    const f = typeof data === "string" ? JSON.parse(data) : undefined;
+    return typeof f?.type === "string" ? f : undefined;
+  } catch {
+    return undefined;
+  }
+}

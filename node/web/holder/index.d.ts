@@ -1,0 +1,169 @@
+/**
+ * Holds many ids over one connection, in Node.js: the users of your own WebSocket server, or rooms and
+ * agents that start on demand.
+ *
+ *     import { Holder, signer } from "imroute/holder";
+ *     const holder = new Holder({ addrs: ["n1:7902"], tokenSource: signer({ key }) });
+ *     const bob = holder.hold("bob", { onMessage: (m) => socket.send(m.text) });
+ *     bob.done.then(() => socket.close());
+ *     await bob.send("ann", "hello");
+ *
+ * All times are milliseconds.
+ */
+
+import type { Client, Config, ImrouteError, Message, State } from "../imroute.js";
+
+/** Returns the login token for an id. It is called before each login, and before a token expires. */
+export type TokenSource = (id: string, options: { signal: AbortSignal }) => string | Promise<string>;
+
+export interface SignerOptions {
+  /** A secret in base64, as in the file of `--client-keys` (HS256). Or a private key in PEM: Ed25519, RSA or ECDSA. */
+  key: string;
+  /** Names the key at the nodes. */
+  kid?: string;
+  /** Of each token. Default 15 minutes. */
+  lifetime?: number;
+  /** Further claims, such as `tenant`, `join` or `declare`. They may replace `sub`, which is the id's user. */
+  claims?: object | ((id: string) => object);
+}
+
+/** Returns a token source that signs the tokens itself. Throws if the key cannot be used. */
+export function signer(options: SignerOptions): (id: string) => string;
+
+export interface Log {
+  warn(text: string): unknown;
+  error(text: string, error: unknown): unknown;
+}
+
+/** `timeout`, `maxInFlight` and `queueBytes` apply to each id. */
+export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxInFlight" | "queueBytes"> {
+  /** WebSocket addresses of nodes: `host:port`, `ws://…` or `wss://…`. */
+  addrs: string[];
+  /** The user under which the connection itself logs in, with a random device. Default `holder`. */
+  name?: string;
+  /** Is called with `name` for the connection, and with each id. Nodes in development mode need none. */
+  tokenSource?: TokenSource;
+  /**
+   * Each id learns of its loss before a successor begins, and can finish its work before it moves. In
+   * return, all ids are lost when the connection is, or when this process stalls for over 2 s.
+   */
+  fenced?: boolean;
+  /** For Node.js 20: the class `WebSocket` of the package `ws`. */
+  WebSocket?: new (url: string, protocol: string) => unknown;
+  /** Gets failed and stuck handlers, and lost leases. Default: `console`. */
+  log?: Log;
+}
+
+export interface Handlers {
+  /**
+   * Gets the messages, one at a time and in order: the next one waits for the promise that it returns. Then
+   * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`.
+   *
+   * A request whose caller has given up is not begun. `deadline` is that moment by `performance.now()`,
+   * and `Infinity` for other messages.
+   */
+  onMessage?(message: Message, call: { deadline: number }): unknown;
+  /**
+   * Saves the state before an orderly move: a release, a takeover, a drain or `Holder.close`. By then
+   * `onMessage` has handled all that was delivered, and the id can still send. It is not called after a
+   * kick or a failure. `signal` aborts when the time is over or the id is lost. Needs `fenced`.
+   */
+  onFinish?(options: { signal: AbortSignal }): unknown;
+  /**
+   * Limits such a move. With `onFinish`, messages that have not begun after four fifths of it are dropped.
+   * Default 5000, at most 60000.
+   */
+  finishTimeout?: number;
+}
+
+export interface HoldOptions extends Handlers, Pick<Config, "groups" | "sync" | "manualAck"> {
+  /** Fails with `already_online` instead of taking the id from its present holder. */
+  ifFree?: boolean;
+  /** Limits the wait for the first login. Default 30000. */
+  holdTimeout?: number;
+  /** For this id, in place of the holder's. */
+  tokenSource?: TokenSource;
+}
+
+/** An id that this process holds. It has the calls of a client, in the name of that id. */
+export interface Held extends Omit<Client, "addrs" | "move" | "connect" | "abandon" | "close" | "done" | "error"> {
+  /** Resolves when the id is held, or rejects with `error`. Calls need not wait for it. */
+  readonly ready: Promise<void>;
+  /**
+   * Rises with each login of an id; "0" before the first. A fenced id has only one. Pass it with every
+   * write to your storage, which must refuse an epoch below the highest that it has seen.
+   */
+  readonly epoch: string;
+  /** Aborts when the id is lost or released. With `fenced`, that precedes a successor unless this process is paused. */
+  readonly signal: AbortSignal;
+  /** Resolves after that, when the id's session has ended. */
+  readonly done: Promise<void>;
+  /**
+   * Why the id has ended: `bye` after a release, `replaced` after a takeover, `already_online` if it was taken
+   * during an outage, `internal` after a failed handler, or the code of a refusal or of a lost connection.
+   */
+  readonly error: ImrouteError | null;
+  /** The id has ended with messages that were not handled, or before `onFinish` had succeeded. */
+  readonly unfinished: boolean;
+  /**
+   * Begins to give the id up. A fenced id first finishes its work; another one drops the messages that wait
+   * for `onMessage`. It returns at once, so a handler may call it.
+   */
+  release(): void;
+  /** `release`, and then `done`. A handler of this id that awaited it would wait for itself. */
+  close(): Promise<void>;
+}
+
+export interface KindOptions {
+  /**
+   * Loads the state of an id, which is already held, and returns its handlers. Messages wait for that. If it
+   * throws or takes 29 s, they fail with `unavailable` and the error's text, and the id is free again.
+   */
+  open(held: Held): Handlers | Promise<Handlers>;
+  /** The time without a message or a running handler after which an id is released. Default 5 minutes; may be `Infinity`. */
+  idle?: number;
+  /** The most ids of this kind in this process. Default 10000. */
+  limit?: number;
+  /** The most calls of `open` at a time. Further ids wait. Default: `limit`. */
+  maxOpening?: number;
+  /** Makes the other instances release their ids beyond the average, so that their next calls start them here. */
+  rebalance?: boolean;
+}
+
+/**
+ * One connection to a cluster, which carries up to 100,000 ids. It moves to another node when its node
+ * drains, dies or falls silent. Ids that are not fenced are then held again, unless somebody has taken them.
+ */
+export class Holder {
+  constructor(config: HolderConfig);
+  /** Of the connection. */
+  readonly state: State;
+  /** The number of ids that are held, or about to be. */
+  readonly size: number;
+  /** Resolves when the holder and all its ids have ended. `error` says why. */
+  readonly done: Promise<void>;
+  readonly error: ImrouteError | null;
+
+  on(type: "state", listener: (state: State) => unknown): () => void;
+  /**
+   * Resolves with the first login. Rejects, and ends the holder, when a node refuses permanently or is too old,
+   * or when signal aborts. `hold` and `declare` connect by themselves.
+   */
+  connect(options?: { signal?: AbortSignal }): Promise<void>;
+  /**
+   * Begins to hold an id, and takes it from its present holder. Throws only for wrong arguments: all other
+   * failures end the `Held`.
+   */
+  hold(id: string, options?: HoldOptions): Held;
+  /**
+   * Offers to open the ids that match a pattern such as `room-*`, until the holder closes. A message or
+   * request to such an id that nobody holds then starts it in the instance with the fewest, in Go or in
+   * JavaScript. Needs `fenced`, and the claim `"declare": ["kind:room-*"]` in the token for `name`.
+   */
+  declare(pattern: string, options: KindOptions): Promise<void>;
+  /**
+   * Gives up all ids and ends the holder. Fenced ids may use the whole timeout (10000) to finish, up to a
+   * minute, even if their `finishTimeout` is shorter. Resolves with the ids that are `unfinished`.
+   */
+  close(options?: { timeout?: number }): Promise<{ unfinished: string[] }>;
+}

@@ -1,0 +1,96 @@
+// @ts-check
+// Ids that start on demand.
+
+/** @import { KindOptions } from "./index.js" */
+/** @import { Holding } from "./holding.js" */
+import { checkTime } from "./holding.js";
+
+const IDLE = 300_000;
+const LIMIT = 10_000;
+const OPEN_TIMEOUT = 29_000; // the node waits for 30 s
+
+export class Kind {
+  prefix;
+  /** The frame that declares the kind. */
+  declaration;
+
+  #open;
+  #idle;
+  #freeTurns; // further calls of open that may run
+  /** @type {(() => void)[]} ids that wait for their turn to open */
+  #waiting = [];
+
+  /**
+   * @param {string} pattern
+   * @param {KindOptions} options
+   */
+  constructor(pattern, { open, idle = IDLE, limit = LIMIT, maxOpening = limit, rebalance = false }) {
+    if (typeof pattern !== "string" || !/^[^*/]+\*$/.test(pattern)) throw new TypeError('pattern: want the beginning of an id and a star, as in "room-*"');
+    if (typeof open !== "function") throw new TypeError("open: want a function that returns the handlers of an id");
+    if (idle !== Infinity) checkTime("idle", idle, 2 ** 31 - 1);
+    for (const [name, n] of Object.entries({ limit, maxOpening })) {
+      if (!Number.isInteger(n) || n < 1 || n > 100_000) throw new RangeError(`${name} is ${n}: want 1 to 100000`);
+    }
+    this.prefix = pattern.slice(0, -1);
+    this.declaration = { type: "declare", to: pattern, limit, rebalance };
+    this.#open = open;
+    this.#idle = idle;
+    this.#freeTurns = maxOpening;
+  }
+
+  /**
+   * Opens an id once it is held, and releases it when it is idle.
+   * @param {Holding} holding
+   */
+  async start(holding) {
+    try {
+      await holding.ready;
+    } catch {
+      return; // another instance was faster, or will be asked
+    }
+    const late = setTimeout(() => holding.failed(new Error(`open took longer than ${OPEN_TIMEOUT / 1000} s`)), OPEN_TIMEOUT).unref();
+    await this.#takeTurn();
+    try {
+      if (holding.owns()) await this.#load(holding);
+    } catch (err) {
+      holding.failed(err);
+    }
+    clearTimeout(late);
+    this.#passTurn();
+    if (this.#idle !== Infinity) this.#releaseWhenIdle(holding);
+  }
+
+  /** @param {Holding} holding */
+  async #load(holding) {
+    const held = /** @type {import("./index.js").Held} */ (/** @type {unknown} */ (holding.held));
+    const lost = new Promise((resolve) => holding.signal.addEventListener("abort", resolve));
+    const handlers = await Promise.race([this.#open(held), lost]); // an open that hangs must not keep its turn
+    if (holding.error) return;
+    if (typeof handlers !== "object" || handlers === null) throw new TypeError("open: want it to return the handlers of the id");
+    holding.opened(handlers);
+  }
+
+  async #takeTurn() {
+    if (this.#freeTurns > 0) this.#freeTurns--;
+    else await new Promise((resolve) => this.#waiting.push(() => resolve(undefined)));
+  }
+
+  #passTurn() {
+    const next = this.#waiting.shift();
+    if (next) next();
+    else this.#freeTurns++;
+  }
+
+  /** @param {Holding} holding */
+  #releaseWhenIdle(holding) {
+    /** @type {NodeJS.Timeout | undefined} */
+    let timer;
+    const check = () => {
+      const left = holding.idle ? holding.lastActive + this.#idle - performance.now() : this.#idle;
+      if (left > 0) timer = setTimeout(check, left);
+      else holding.release();
+    };
+    check();
+    holding.done.then(() => clearTimeout(timer));
+  }
+}

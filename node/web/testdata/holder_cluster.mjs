@@ -1,0 +1,77 @@
+// @ts-check
+// Holders at a real node, for holder_test.go. Each line of the input names a story and its arguments.
+
+import assert from "node:assert/strict";
+import { createInterface } from "node:readline";
+import { Holder, signer } from "../holder/index.js";
+import { PATIENCE, until } from "./until.mjs";
+
+const addrs = [process.argv[2]];
+const IDS = 2_100; // more than log in at a time
+
+/** @type {Holder} */
+let holder;
+
+/** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
+const stories = {
+  async signs(key, kid) {
+    const signing = new Holder({ addrs, tokenSource: signer({ key, kid }) });
+    await signing.connect();
+    await signing.hold("bob/phone").ready;
+    await signing.close();
+  },
+
+  async holdsMany(key) {
+    holder = new Holder({ addrs, tokenSource: signer({ key }), timeout: PATIENCE });
+    const ids = Array.from({ length: IDS }, (_, i) => holder.hold(`user${i}`, { onMessage: (m) => m.reply(`user${i}`), holdTimeout: PATIENCE }));
+    await Promise.all(ids.map((id) => id.ready));
+  },
+
+  async reachesAll() {
+    const caller = holder.hold("caller", { holdTimeout: PATIENCE });
+    const reach = async (/** @type {string} */ id) => assert.equal((await until(() => caller.request(id, ""))).text, id);
+    for (let first = 0; first < IDS; first += 100) await Promise.all(Array.from({ length: 100 }, (_, i) => reach(`user${first + i}`)));
+    await caller.close();
+    assert.equal(holder.size, IDS);
+  },
+
+  /** The messages exceed the slot's credit and its backlog, and fit into the node's queue. */
+  async catchesUp() {
+    /** @type {string[]} */
+    const got = [];
+    let wake = () => {};
+    const awake = new Promise((resolve) => (wake = () => resolve(undefined)));
+    const [slow, ann] = [holder.hold("slow", { onMessage: (m) => awake.then(() => got.push(m.text)) }), holder.hold("ann")];
+    await slow.ready;
+    const texts = Array.from({ length: 300 }, (_, i) => String(i).padEnd(500, "."));
+    const sent = Promise.all(texts.map((text) => ann.send("slow", text, { ack: "client" })));
+    assert.equal((await ann.request("user0", "")).text, "user0");
+    wake();
+    await sent;
+    const large = "x".repeat(300_000); // a client of its own would get it in parts
+    await ann.send("slow", large, { ack: "client" });
+    assert.deepEqual(got, [...texts, large]);
+  },
+
+  async renews(key) {
+    const sign = signer({ key });
+    const bob = holder.hold("bob");
+    await bob.ready;
+    await assert.rejects(bob.renew(sign("eve")));
+    await bob.renew(signer({ key, claims: { send: ["client:user0"] } })("bob"));
+    await bob.request("user0", "");
+    await assert.rejects(bob.request("user1", ""), { reason: "forbidden" });
+  },
+
+  async declares() {
+    holder = new Holder({ addrs, fenced: true });
+    await holder.declare("room-*", { open: () => ({ onMessage: (m) => m.reply("JavaScript") }) });
+  },
+
+  closes: () => holder.close(),
+};
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [name, ...args] = JSON.parse(line);
+  console.log(JSON.stringify(await stories[name](...args).then(() => "", (err) => String(err?.stack ?? err))));
+}
