@@ -4,6 +4,7 @@
 /** @import { Config, Conversation, Message, Store, Stream, Summary, Thread } from "../imroute.js" */
 import { createInterface } from "node:readline";
 import { Client, ImrouteError } from "../imroute.js";
+import { HolderDriver } from "./holder_driver.mjs";
 
 /**
  * @typedef {Record<string, any>} Command
@@ -17,6 +18,8 @@ import { Client, ImrouteError } from "../imroute.js";
 
 /** @type {Map<string, User>} */
 const users = new Map();
+/** @type {Map<string, HolderDriver>} */
+const holders = new Map();
 
 /** @param {object} line */
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
@@ -36,10 +39,11 @@ function describe(m) {
 /** @param {Summary} s */
 const summarize = (s) => ({ to: s.with.to, unread: s.unread, last: s.last && describe(s.last) });
 
-/** @param {Command} c */
-async function connect(c) {
-  /** @type {User["report"]} */
-  const report = (event, fields) => print({ ...fields, who: c.who, event });
+/**
+ * @param {Command} c
+ * @param {User["report"]} report
+ */
+async function connect(c, report) {
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
   if (c.returnIfFree) config.returnIfFree = true;
@@ -142,16 +146,26 @@ const views = {
 const handlers = { ...core, ...inbox, ...views };
 
 /** @param {Command} c */
+function carryOut(c) {
+  /** @type {User["report"]} */
+  const report = (event, fields) => print({ ...fields, who: c.who, event });
+  if (c.holder) holders.set(c.who, new HolderDriver(c, report, describe));
+  const holder = holders.get(c.who);
+  if (holder?.commands[c.do]) return holder.commands[c.do](c);
+  const user = holder ? { client: /** @type {any} */ (holder.held(c.as)), report } : users.get(c.who);
+  return user ? handlers[c.do](user, c) : connect(c, report);
+}
+
+/** @param {Command} c */
 async function answer(c) {
   try {
-    const user = users.get(c.who);
-    const found = await (user ? handlers[c.do](user, c) : connect(c));
+    const found = await carryOut(c);
     print({ ...Object(found), id: c.id });
   } catch (err) {
     print({ id: c.id, error: err instanceof ImrouteError ? err.reason : String(err) });
   }
 }
 
-print({ offers: ["core", "inbox", "views", "if-free"] });
+print({ offers: ["core", "inbox", "views", "if-free", "holder", "fenced", "kinds"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

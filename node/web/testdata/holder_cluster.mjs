@@ -75,3 +75,4 @@ for await (const line of createInterface({ input: process.stdin })) {
   const [name, ...args] = JSON.parse(line);
   console.log(JSON.stringify(await stories[name](...args).then(() => "", (err) => String(err?.stack ?? err))));
 }
+process.exit();

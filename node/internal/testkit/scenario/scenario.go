@@ -164,6 +164,9 @@ func (r *runner) run(ctx context.Context, s *script) Result {
 		script: s, tenant: strings.ReplaceAll(s.name, "/", "-"), cluster: c, driver: r.driver,
 		journal: newJournal(), ctx: ctx, clients: map[string]*client{}, vars: fields{},
 	}
+	if slices.Contains(s.needs, "kinds") {
+		e.tenant = "" // only the default tenant has kinds, so these scenarios choose ids of their own
+	}
 	result.Noticed, result.Err = r.runSteps(ctx, e)
 	if result.Err != nil {
 		result.Err = fmt.Errorf("%w\n%s", result.Err, e.journal)

@@ -3,8 +3,10 @@ package scenario
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -144,7 +146,8 @@ func (e *execution) begin(c *client, name string, args fields) (*call, error) {
 	})
 }
 
-// completeConnect adds the id and the address to a connect, and turns lists of claims into tokens.
+// completeConnect adds the id and the address to a connect, and turns lists of claims into tokens. A holder
+// gets the key instead.
 func (e *execution) completeConnect(c *client, command fields) {
 	id := cmp.Or(plain(command["client"]), c.who)
 	command["client"] = id
@@ -160,6 +163,12 @@ func (e *execution) completeConnect(c *client, command fields) {
 		tokens = append(tokens, e.cluster.token(e.tenant, id, more))
 	}
 	command["tokens"] = tokens
+	if command["holder"] == true {
+		claims := fields{"tenant": e.tenant}
+		more, _ := command["claims"].(fields)
+		maps.Copy(claims, more)
+		command["secret"], command["claims"] = base64.StdEncoding.EncodeToString(e.cluster.secret), claims
+	}
 	c.connected = true
 }
 
