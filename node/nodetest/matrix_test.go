@@ -27,7 +27,7 @@ type matrixLine struct {
 }
 
 func matrixFaults() []Fault {
-	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults())
+	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults(), holderFaults())
 }
 
 // TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
