@@ -20,6 +20,18 @@ var npmFiles = map[string]string{
 	"ai/messages.js": "node/web/ai/messages.js",
 	"ai/react.js":    "node/web/ai/react.js",
 	"ai/react.d.ts":  "node/web/ai/react.d.ts",
+
+	"holder/index.js":       "node/web/holder/index.js",
+	"holder/index.d.ts":     "node/web/holder/index.d.ts",
+	"holder/connection.js":  "node/web/holder/connection.js",
+	"holder/environment.js": "node/web/holder/environment.js",
+	"holder/held.js":        "node/web/holder/held.js",
+	"holder/holding.js":     "node/web/holder/holding.js",
+	"holder/kind.js":        "node/web/holder/kind.js",
+	"holder/lease.js":       "node/web/holder/lease.js",
+	"holder/mailbox.js":     "node/web/holder/mailbox.js",
+	"holder/signer.js":      "node/web/holder/signer.js",
+	"holder/slot.js":        "node/web/holder/slot.js",
 }
 
 // writeNPM writes the JavaScript SDK into the folder out, as "npm pack" would, and returns the
@@ -57,6 +69,7 @@ func npmManifest(version string) ([]byte, error) {
 			".":              conditions{"./imroute.d.ts", "./imroute.js"},
 			"./ai":           conditions{"./ai/index.d.ts", "./ai/index.js"},
 			"./ai/react":     conditions{"./ai/react.d.ts", "./ai/react.js"},
+			"./holder":       conditions{"./holder/index.d.ts", "./holder/index.js"},
 			"./package.json": "./package.json",
 		},
 		// Any version: a range would make npm refuse apps that have another one and never import imroute/ai.

@@ -41,6 +41,14 @@ export function dial(environment) {
 }
 `
 
+// npmHolder ends before it dials.
+const npmHolder = `import { Holder } from "imroute/holder";
+const holder = new Holder({ addrs: ["127.0.0.1:1"] });
+await holder.close();
+const bob = holder.hold("bob", { onMessage: (m) => m.reply(m.text) });
+await bob.send("ann", "hello").catch((err) => console.log(err.reason));
+`
+
 // TestNPMPackage installs the package, and uses it as Node.js, esbuild and TypeScript do.
 func TestNPMPackage(t *testing.T) {
 	needs(t, "npm", "node")
@@ -60,6 +68,7 @@ func TestNPMPackage(t *testing.T) {
 		"app.js":       strings.Replace(npmApp, "ADDR", noNode.Listener.Addr().String(), 1),
 		"own.js":       `import { dial } from "./app.js"; dial();`,
 		"ws.js":        `import { dial } from "./app.js"; import ws from "` + tools + `/ws/index.js"; dial({ WebSocket: ws });`,
+		"holder.js":    npmHolder,
 		"none.js":      `import { dial } from "./app.js"; try { dial({ WebSocket: undefined }); } catch (err) { console.log(err.message); }`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
@@ -68,14 +77,18 @@ func TestNPMPackage(t *testing.T) {
 	}
 	must(t, dir, nil, "npm", "install", "--offline", "--no-audit", "--no-fund", "--cache", t.TempDir(), "./"+name)
 	hasFiles(t, filepath.Join(dir, "node_modules", "imroute"), "README.md")
-	must(t, dir, nil, tools+"/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--module", "nodenext", "app.js")
+	must(t, dir, nil, tools+"/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--module", "nodenext", "app.js", "holder.js")
 	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--minify", "--outfile=bundle.js", "own.js")
 	must(t, dir, nil, "node", "--input-type=module", "--eval", `import { ImrouteTransport } from "imroute/ai";`)
 	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--external:react", "--external:ai", "--external:@ai-sdk/react", "imroute/ai/react")
+	if bundle, err := os.ReadFile(filepath.Join(dir, "bundle.js")); err != nil || strings.Contains(string(bundle), "lease_ms") {
+		t.Errorf("an app that imports only the client has the holder in its bundle, or no bundle: %v", err)
+	}
 	const dialed = "ann connection_lost 0"
 	for command, want := range map[string]string{
 		"node --experimental-websocket own.js":    dialed,
 		"node --experimental-websocket bundle.js": dialed,
+		"node --experimental-websocket holder.js": "bye",
 		"node ws.js":   dialed,
 		"node none.js": "start Node.js 20 with --experimental-websocket",
 	} {
