@@ -17,7 +17,7 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
+.PHONY: lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -36,7 +36,7 @@ SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_
 # that none runs alone at the end.
 E2E = ./node/internal/e2e
 STORE = ./node/internal/history
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web $(E2E)/behaviourtest ./node/history \
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... $(E2E)/behaviourtest ./node/history \
 	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
 # These tests push a large volume through one node. The rest of their packages has the race detector.
@@ -58,10 +58,11 @@ test-long: ## all tests, with the race detector and against the programs of "mak
 # These tests run earlier releases. Elsewhere they skip all but the last one.
 RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
 release-check release-race: STRICT = 1
-release-check: ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
+release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
-		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest"
+		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
+		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances) ./node/client/jvm/..."
 	@$(MAKE) --no-print-directory release-race
 
 # The tests in virtual time skip themselves here. The tag also reaches the programs that tests build.
@@ -84,7 +85,7 @@ fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
 lint: ## run the linters of all languages, two at a time
-	@$(MAKE) --no-print-directory -j2 lint-go lint-js lint-python lint-examples lint-shell
+	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-js lint-python lint-examples lint-shell
 
 # With the flags of "make build", the checks share its cache.
 lint-go: export GOFLAGS += -trimpath
@@ -117,6 +118,11 @@ lint-python: ## check the Python package, and the types of the example that uses
 	@if [ -x $(PYTHON_TOOLS)/bin/pytest ]; then $(PYTHON_TOOLS)/bin/mypy --strict --cache-dir /dev/null $(PYTHON_PACKAGE)/imroute testdata/examples/assistant; \
 		else $(call missing,mypy and the libraries are not installed: make tools-python); fi
 
+MAVEN ?= mvn
+JVM = $(MAKE) --no-print-directory -C node/client/jvm MAVEN=$(MAVEN) VERSION=$(VERSION:v%=%)
+lint-jvm: ## build the SDK for the JVM with all its checks and its JUnit tests, unless nothing has changed
+	@if command -v $(MAVEN) >/dev/null; then $(JVM) check; else $(call missing,the SDK for the JVM needs Maven); fi
+
 JS_TOOLS = testdata/jslint/node_modules
 REACT = testdata/react/node_modules
 OPENAPI = testdata/openapi/node_modules
@@ -138,8 +144,14 @@ npm: ## write only the npm package to dist/
 wheel: ## write only the Python package to dist/
 	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -wheel -version "$(VERSION)"
 
+# A strict run builds with all checks, so that "make lint" and the tests need no second build.
+maven: $(if $(filter tools,$(MAKECMDGOALS)),tools-jvm) ## write only the Maven repository to dist/maven
+	@rm -rf dist/maven; if command -v $(MAVEN) >/dev/null && $(JVM) $(if $(STRICT),check,repository); then \
+		mkdir -p dist && cp -R node/client/jvm/target/repository dist/maven && echo dist/maven; \
+		else $(call missing,the Maven repository was not built: it needs Maven and JDK 17); fi
+
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
-dist: ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
+dist: maven ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
 	CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -version "$(VERSION)" $(TARGETS)
 
 cross: dist
@@ -187,15 +199,13 @@ DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium 
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
-tools: tools-conda tools-helm tools-s3 tools-python ## install the programs that the long tests use, as root on Debian
+tools: tools-jvm tools-conda tools-helm tools-s3 tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
 	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
-	@command -v mvn >/dev/null || apt-get install -y -q --no-install-recommends maven
 	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
 	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
-	@command -v javac >/dev/null || apt-get install -y -q --no-install-recommends default-jdk-headless
 	@command -v systemd-analyze >/dev/null || apt-get install -y -q --no-install-recommends systemd
 	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
 		dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x -C /usr/local --strip-components=2 ./usr/bin && rm -r $$dir; }
@@ -221,6 +231,16 @@ tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 		micromamba create -y -q -p /opt/imroute-s3 --override-channels -c conda-forge --no-deps seaweedfs=4.18 && \
 		ln -sf /opt/imroute-s3/bin/weed /usr/local/bin/ || \
 		$(call missing,SeaweedFS could not be installed); fi
+
+tools-jvm: ## install a JDK and Maven, as root on Debian; Maven fetches the rest
+	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && ! { command -v javac && command -v mvn; }; then \
+		apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; fi
+
+tools-gradle: ## install Gradle for "make release-check", where there is micromamba
+	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v gradle; then \
+		micromamba create -y -q -p /opt/imroute-gradle --override-channels -c conda-forge --no-deps gradle=9.3.1 && \
+		ln -sf /opt/imroute-gradle/bin/gradle /usr/local/bin/ || \
+		$(call missing,Gradle could not be installed); fi
 
 tools-react: $(REACT) ## install React, the AI SDK, React Native and Hermes's compiler for the tests of node/web
 

@@ -105,14 +105,15 @@ func origin(t *testing.T) string {
 	return url
 }
 
-// makeDist runs "make dist" for this machine in a clone, and removes all but the result.
+// makeDist runs "make dist" for this machine in a clone, as if there were no Maven,
+// and removes all but the result.
 var makeDist = sync.OnceValues(func() (string, error) {
 	url, _ := publish() // origin has checked the error
 	clone, dist := filepath.Join(scratch, "clone"), filepath.Join(scratch, "dist")
 	if _, err := output(command(scratch, ownGit, "git", "clone", "-q", url, clone)); err != nil {
 		return "", err
 	}
-	if _, err := output(command(clone, []string{"MAKEFLAGS="}, "make", "dist", "TARGETS="+host.os+"/"+host.arch)); err != nil {
+	if _, err := output(command(clone, []string{"MAKEFLAGS="}, "make", "dist", "MAVEN=no-maven", "STRICT=", "TARGETS="+host.os+"/"+host.arch)); err != nil {
 		return "", err
 	}
 	return dist, errors.Join(os.Rename(filepath.Join(clone, "dist"), dist), os.RemoveAll(clone))

@@ -1,0 +1,346 @@
+package imroute.client;
+
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import okhttp3.ConnectionPool;
+import okhttp3.Dispatcher;
+import okhttp3.HttpUrl;
+import okhttp3.OkHttpClient;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps one connection to the cluster logged in.
+ *
+ * <p>At most one link is active, and at most one attempt is under way. An attempt runs while there
+ * is no active link, or while the active one is silent or has been sent away. It takes a token,
+ * dials and logs in. Its welcome makes its link the active one. The former link then stays open
+ * until its node ends it, unless it is silent, because messages may still be on their way there.
+ */
+final class Connector implements Link.Events {
+  /** The client or the holder. The loop calls it. */
+  interface Owner {
+    /** Returns the session that the next link logs in. */
+    Session nextSession();
+
+    /** Adds the owner's fields to a login. */
+    void completeLogin(Frame login);
+
+    void connected(Link link, Frame welcome);
+
+    void received(Link link, Frame frame);
+
+    /** A link has ended, or an attempt has failed. */
+    void lost(Link link, ImrouteException why);
+
+    /** The cluster has ended or refused the login with a final code. */
+    void refused(ImrouteException why);
+  }
+
+  private static final long DIAL_MILLIS = 3000;
+  private static final long LOGIN_MILLIS = 10_000;
+  private static final long STABLE_MILLIS = 10_000;
+
+  private final Shared shared;
+  private final Loop loop;
+  private final Owner owner;
+  private final Addresses addresses;
+  private final OkHttpClient http;
+  private final ExecutorService readers;
+  private final List<Link> links = new ArrayList<>();
+
+  private @Nullable Link active;
+  private @Nullable Attempt attempt;
+  private Loop.Timer retry;
+  private boolean running;
+  private Runnable whenClosed = () -> {};
+  private long activeSince;
+  private long notBefore = Loop.now();
+  private int failures;
+  private int timeouts;
+  private int badTokens;
+
+  /** The name of the node that has sent the client away, until the next welcome. */
+  private @Nullable String leaving;
+
+  private final class Attempt {
+    @Nullable Link link;
+    String token = "";
+    boolean loginSent;
+    long deadlineAt;
+    Loop.Timer deadline = loop.noTimer;
+  }
+
+  Connector(Shared shared, Settings<?> settings, Owner owner) {
+    this.shared = shared;
+    this.loop = shared.loop;
+    this.owner = owner;
+    this.addresses = new Addresses(settings.urls);
+    this.retry = loop.noTimer;
+    this.readers = Executors.newCachedThreadPool(task -> new Thread(task, "imroute-reader"));
+    OkHttpClient base = settings.http == null ? new OkHttpClient() : settings.http;
+    this.http =
+        base.newBuilder()
+            .dispatcher(new Dispatcher(readers))
+            .connectionPool(new ConnectionPool())
+            .socketFactory(new NoDelaySockets(base.socketFactory()))
+            .connectTimeout(0, TimeUnit.SECONDS)
+            .readTimeout(0, TimeUnit.SECONDS)
+            .writeTimeout(0, TimeUnit.SECONDS)
+            .callTimeout(0, TimeUnit.SECONDS)
+            .pingInterval(0, TimeUnit.SECONDS)
+            .minWebSocketMessageToCompress(Long.MAX_VALUE)
+            .build();
+  }
+
+  @Nullable Link active() {
+    return active;
+  }
+
+  void start() {
+    if (!running) {
+      running = true;
+      failures = 0;
+      addresses.restart();
+      schedule(0);
+    }
+  }
+
+  /** Says bye on every link, and makes no attempt until the next start. */
+  void stop() {
+    running = false;
+    retry.cancel();
+    abandonAttempt();
+    active = null;
+    leaving = null;
+    for (Link link : links) {
+      link.bye();
+    }
+  }
+
+  /** Stops permanently, and runs the task when all links have ended. */
+  void close(Runnable then) {
+    stop();
+    whenClosed =
+        () -> {
+          whenClosed = () -> {};
+          http.connectionPool().evictAll();
+          readers.shutdown();
+          then.run();
+        };
+    if (links.isEmpty()) {
+      whenClosed.run();
+    }
+  }
+
+  /** Waits for all threads of a closed client, from a thread of the application. */
+  void join(long millis) {
+    try {
+      loop.join(millis);
+      readers.awaitTermination(1, TimeUnit.SECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  /** The network has changed, so neither the active link nor earlier failures say anything. */
+  void checkNow() {
+    if (!running) {
+      return;
+    }
+    failures = 0;
+    if (active != null) {
+      active.checkNow();
+    }
+    if (attempt != null && attempt.link != null && !attempt.loginSent) {
+      abandonAttempt();
+    } else if (attempt != null && attempt.loginSent) {
+      limit(attempt, Math.min(DIAL_MILLIS, attempt.deadlineAt - Loop.now()));
+    }
+    if (leaving == null) {
+      addresses.restart();
+    }
+    retry.cancel();
+    schedule(0);
+  }
+
+  private boolean needsAttempt() {
+    return running && (active == null || leaving != null || active.isSilent());
+  }
+
+  private void schedule(long pause) {
+    if (attempt == null && !retry.isSet() && needsAttempt()) {
+      retry = loop.after(Math.max(pause, notBefore - Loop.now()), this::begin);
+    }
+  }
+
+  private void begin() {
+    if (!needsAttempt()) {
+      return;
+    }
+    Attempt begun = new Attempt();
+    Session session = owner.nextSession();
+    attempt = begun;
+    shared.fetchToken(session.tokenSource, token -> dial(begun, session, token));
+  }
+
+  private void dial(Attempt begun, Session session, @Nullable String token) {
+    if (attempt != begun) {
+      return;
+    }
+    if (token == null) {
+      attempt = null;
+      schedule(Shared.pause(++failures));
+      return;
+    }
+    begun.token = token;
+    begun.link = new Link(shared, http, addresses.next(), session, this);
+    links.add(begun.link);
+    limit(begun, stretched(DIAL_MILLIS));
+  }
+
+  /** Doubles a time-out each time that all addresses were too slow, as on a bad line. */
+  private long stretched(long millis) {
+    return millis << Math.min(3, timeouts / addresses.count());
+  }
+
+  private void limit(Attempt begun, long millis) {
+    begun.deadline.cancel();
+    begun.deadlineAt = Loop.now() + millis;
+    begun.deadline =
+        loop.after(
+            millis,
+            () -> {
+              timeouts++;
+              if (begun.link != null) {
+                begun.link.end(new ImrouteException(Code.LOGIN_TIMEOUT, "no answer in time"));
+              }
+            });
+  }
+
+  private void abandonAttempt() {
+    Attempt abandoned = attempt;
+    attempt = null;
+    if (abandoned != null && abandoned.link != null) {
+      abandoned.deadline.cancel();
+      abandoned.link.end(new ImrouteException(Code.BYE, ""));
+    }
+  }
+
+  private @Nullable Attempt attemptOf(Link link) {
+    return attempt != null && attempt.link == link ? attempt : null;
+  }
+
+  @Override
+  public void opened(Link link) {
+    Attempt begun = attemptOf(link);
+    if (begun == null || !needsAttempt()) {
+      abandonAttempt(); // the silent node was heard meanwhile
+      return;
+    }
+    Frame login = link.own.session.login(begun.token).put("progress", true);
+    owner.completeLogin(login.put("node", leaving == null ? "" : leaving));
+    link.write(login);
+    begun.loginSent = true;
+    limit(begun, stretched(LOGIN_MILLIS));
+  }
+
+  @Override
+  public void received(Link link, Frame frame) {
+    Attempt begun = attemptOf(link);
+    String type = frame.has("slot") ? "" : frame.type();
+    if (type.equals("kick")) {
+      List<HttpUrl> named = addresses.learn(link.url, frame);
+      link.end(new ImrouteException(frame));
+      if (frame.has("retry_ms")) {
+        addresses.prefer(named);
+      }
+    } else if (begun != null) {
+      if (type.equals("waiting")) {
+        limit(begun, begun.deadlineAt - Loop.now() + frame.getInt("timeout_ms"));
+      } else if (type.equals("welcome")) {
+        welcomed(begun, link, frame);
+      }
+    } else {
+      if (type.equals("goaway") && link == active && leaving == null) {
+        leaving = link.node;
+        addresses.leave(link.url, addresses.learn(link.url, frame));
+        schedule(Shared.pause(0));
+      }
+      owner.received(link, frame);
+    }
+  }
+
+  private void welcomed(Attempt begun, Link link, Frame welcome) {
+    if (link.own.session.isStale(welcome)) {
+      link.end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
+      return;
+    }
+    Link former = active;
+    begun.deadline.cancel();
+    attempt = null;
+    active = link;
+    activeSince = Loop.now();
+    leaving = null;
+    timeouts = 0;
+    badTokens = 0;
+    addresses.welcomed(link.url, welcome);
+    link.welcomed(welcome);
+    if (former != null && former.isSilent()) {
+      former.end(new ImrouteException(Code.CONNECTION_LOST, "the node is silent"));
+    }
+    owner.connected(link, welcome);
+  }
+
+  @Override
+  public void fellSilent(Link link) {
+    if (link == active && attempt == null && !retry.isSet()) {
+      addresses.leave(link.url, Collections.emptyList());
+      schedule(0);
+    }
+  }
+
+  @Override
+  public void ended(Link link, ImrouteException why) {
+    links.remove(link);
+    Attempt begun = attemptOf(link);
+    boolean wasActive = link == active;
+    if (begun != null) {
+      begun.deadline.cancel();
+      attempt = null;
+    }
+    if (wasActive) {
+      active = null;
+      failures = Loop.now() - activeSince >= STABLE_MILLIS ? 0 : failures;
+      if (attempt == null && leaving == null) {
+        boolean stay = why.getRetryClass() == RetryClass.RETRY_HERE;
+        addresses.leave(
+            link.url, stay ? Collections.singletonList(link.url) : Collections.emptyList());
+      }
+    }
+    owner.lost(link, why);
+    if (begun != null || wasActive) {
+      tryAgain(link, why, begun != null);
+    }
+    if (links.isEmpty()) {
+      whenClosed.run();
+    }
+  }
+
+  private void tryAgain(Link link, ImrouteException why, boolean atLogin) {
+    Code code = why.getCode();
+    boolean mayLackKey = atLogin && code == Code.BAD_TOKEN && ++badTokens < addresses.count();
+    boolean isFinal = why.getRetryClass() == RetryClass.FINAL && code != Code.SUPERSEDED;
+    if ((isFinal && !mayLackKey) || link.own.session.renewal.isHopeless(code, atLogin)) {
+      owner.refused(why);
+    }
+    if (why.getRetryAfterMillis() > 0) {
+      notBefore = Loop.now() + why.getRetryAfterMillis() + 1;
+      retry.cancel();
+    }
+    schedule(Shared.pause(failures++));
+  }
+}

@@ -1,0 +1,60 @@
+package imroute.client;
+
+import java.io.File;
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.HashMap;
+import java.util.Map;
+import okio.BufferedSource;
+import okio.FileSystem;
+import okio.Okio;
+import okio.Path;
+
+/** A storage that replaces one file for each key, by renaming a complete copy. */
+final class FolderStorage implements Storage {
+  private static final String COMPLETE = ".imroute";
+
+  private final File folder;
+
+  FolderStorage(File folder) {
+    this.folder = folder;
+  }
+
+  @Override
+  public Map<String, String> load() throws IOException {
+    File[] files = folder.mkdirs() ? new File[0] : folder.listFiles();
+    if (files == null) {
+      throw new IOException("cannot create or read the folder " + folder);
+    }
+    Map<String, String> values = new HashMap<>();
+    for (File file : files) {
+      String name = file.getName();
+      if (name.endsWith(COMPLETE)) {
+        try (BufferedSource in = Okio.buffer(Okio.source(file))) {
+          values.put(name.substring(0, name.length() - COMPLETE.length()), in.readUtf8());
+        }
+      }
+    }
+    return values;
+  }
+
+  @Override
+  public void put(String key, String value) throws IOException {
+    File copy = new File(folder, key + ".new");
+    try (FileOutputStream out = new FileOutputStream(copy)) {
+      out.write(value.getBytes(StandardCharsets.UTF_8));
+      out.getFD().sync();
+    }
+    // File.renameTo replaces no file on Windows, and java.nio.file needs Android API 26.
+    FileSystem.SYSTEM.atomicMove(Path.get(copy), Path.get(new File(folder, key + COMPLETE)));
+  }
+
+  @Override
+  public void remove(String key) throws IOException {
+    File file = new File(folder, key + COMPLETE);
+    if (!file.delete() && file.exists()) {
+      throw new IOException("cannot delete " + file);
+    }
+  }
+}

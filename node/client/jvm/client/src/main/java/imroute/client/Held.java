@@ -1,0 +1,326 @@
+package imroute.client;
+
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * An id that a {@link Holder} holds. It can do all that a client can, and has no connection or
+ * thread of its own. {@link #ended()} tells when it is lost.
+ */
+public final class Held extends Endpoint {
+  // The steps of an orderly move.
+  private static final int OFFER = 1;
+  private static final int PAUSED = 2;
+  private static final int READY = 3;
+  private static final int FAILED = 4;
+  private static final int RELEASE = 5;
+  private static final int MOVE = 6;
+  private static final int FINISHED = 7;
+  private static final int SEALED = 8;
+
+  /** How long a first login may take, and how long the node may take to confirm a release. */
+  private static final long HOLD_MILLIS = 60_000;
+
+  private static final long KICK_MILLIS = 2000;
+
+  /** A kick is confirmed after this time even if the application's reaction blocks. */
+  private static final long CONFIRM_MILLIS = 1000;
+
+  /** The id as the application has named it. */
+  final String name;
+
+  private final Holder holder;
+  private final HoldOptions options;
+  private final @Nullable IdKind kind;
+
+  // Owned by the loop.
+  private Slots.@Nullable Slot login;
+  private Loop.Timer timer;
+  private boolean awaitsToken;
+  private boolean releasing;
+  private int failures;
+
+  private volatile @Nullable Lease lease;
+  private volatile boolean saidBye;
+  private volatile boolean broken;
+  private volatile long activeAt;
+
+  Held(Holder holder, Session session, HoldOptions options, @Nullable IdKind kind) {
+    super(session);
+    this.name = session.id();
+    this.holder = holder;
+    this.options = options;
+    this.kind = kind;
+    this.timer = loop.noTimer;
+    session.receiver.gate = this::admits;
+    session.receiver.onFailure = holder.fenced ? this::listenerFailed : null;
+    session.receiver.answersAreFree = holder.fenced;
+    if (options.sync) {
+      session.sync().position = options.since;
+    }
+  }
+
+  /**
+   * Returns whether the id has been logged in and has not ended. With a fenced holder, true also
+   * means that no successor has begun.
+   */
+  public boolean isHeld() {
+    Lease current = lease;
+    return !broken
+        && session.epoch() != 0
+        && session.endedBy() == null
+        && (current == null || current.holds());
+  }
+
+  /** Gives the id up, after the messages that have arrived for it, and returns {@link #ended()}. */
+  public CompletableFuture<ImrouteException> release() {
+    loop.post(() -> release(false));
+    return ended();
+  }
+
+  /**
+   * A fenced id takes no message once it may be lost. A plain one still takes those that the node
+   * has reported as delivered, but none that it could no longer acknowledge.
+   */
+  private boolean admits(Message message) {
+    if (kind != null) {
+      activeAt = Loop.now();
+    }
+    return holder.fenced ? isHeld() : !(message.wantsAck() && (saidBye || !isHeld()));
+  }
+
+  private void listenerFailed() {
+    broken = true;
+    loop.post(() -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed")));
+  }
+
+  void begin() {
+    timer =
+        loop.after(
+            kind == null ? HOLD_MILLIS : KICK_MILLIS + HOLD_MILLIS / 2,
+            () -> end(new ImrouteException(Code.UNAVAILABLE, "the id was not held in time")));
+    holder.logins.add(this);
+  }
+
+  boolean needsLogin(Slots connection) {
+    Channel channel = session.channel();
+    boolean mayMove = channel == null || (!holder.fenced && channel.link != connection.link);
+    return mayMove && login == null && !awaitsToken && !releasing && session.endedBy() == null;
+  }
+
+  /** Logs in on the holder's present connection. It counts among the logins until the answer. */
+  void logIn() {
+    awaitsToken = true;
+    session.shared.fetchToken(
+        session.tokenSource,
+        token -> {
+          awaitsToken = false;
+          Slots connection = holder.usable();
+          if (token != null && connection != null && needsLogin(connection)) {
+            login = connection.open(this);
+            login.write(loginFrame(token));
+          } else {
+            holder.logins.answered();
+            retry(0);
+          }
+        });
+  }
+
+  private Frame loginFrame(String token) {
+    // A holder that was away must not evict a user who has moved to another server meanwhile.
+    Frame frame = session.login(token).put("if_free", options.ifFree || session.epoch() != 0);
+    if (holder.fenced) {
+      frame.putInt("handover", kind == null ? OFFER : PAUSED);
+      frame.putInt("timeout_ms", options.finishMillis);
+    }
+    return frame.putInt("credit", Channel.CREDIT);
+  }
+
+  private void retry(long atLeastMillis) {
+    if (kind != null) {
+      end(
+          new ImrouteException(
+              Code.UNAVAILABLE, "the id could not be started")); // the node retries
+    } else if (session.endedBy() == null) {
+      loop.after(Math.max(atLeastMillis, Shared.pause(failures++)), () -> holder.logins.add(this));
+    }
+  }
+
+  void receive(Slots.Slot slot, Frame frame) {
+    if (slot == login) {
+      if (frame.type().equals("welcome")) {
+        welcomed(slot, frame);
+      }
+    } else if (frame.type().equals("goaway")) {
+      if (frame.getInt("handover") == SEALED) {
+        finish(slot);
+      }
+    } else {
+      session.receive(slot, frame);
+    }
+  }
+
+  private void welcomed(Slots.Slot slot, Frame welcome) {
+    answered(slot);
+    if (session.endedBy() != null) {
+      return; // its bye is on the way
+    }
+    if (session.isStale(welcome)) {
+      slot.write(new Frame("bye"));
+      end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
+      return;
+    }
+    timer.cancel();
+    failures = 0;
+    lease = slot.connection().lease;
+    session.open(slot, welcome);
+    holder.welcomed(this, options.ifFree);
+    announceConnected();
+    if (kind != null) {
+      open(slot, kind);
+    }
+    holder.logins.add(this); // the holder may have moved on during this login
+  }
+
+  private void answered(Slots.Slot slot) {
+    if (slot == login) {
+      login = null;
+      holder.logins.answered();
+    }
+  }
+
+  private static Frame step(int number) {
+    return new Frame("ping").putInt("handover", number);
+  }
+
+  private void open(Slots.Slot slot, IdKind of) {
+    session.receiver.tell(
+        none -> {
+          Frame outcome = step(FAILED).put("text", "the id could not be opened");
+          try {
+            if (isHeld()) {
+              session.receiver.listener = Objects.requireNonNull(of.opener.open(this), "listener");
+              outcome = step(READY).putInt("timeout_ms", options.finishMillis);
+            }
+          } finally {
+            Frame step = outcome;
+            activeAt = Loop.now();
+            loop.post(() -> slot.write(step));
+          }
+        });
+    releaseIfIdle(of.idleMillis, of.idleMillis);
+  }
+
+  private void releaseIfIdle(long idleMillis, long checkAfter) {
+    timer =
+        loop.after(
+            checkAfter,
+            () -> {
+              long left = activeAt + idleMillis - Loop.now();
+              if (left > 0 || session.receiver.isBusy() || session.calls.isBusy()) {
+                releaseIfIdle(idleMillis, left > 0 ? left : idleMillis);
+              } else {
+                release(false);
+              }
+            });
+  }
+
+  /** The last message has come. Once it is handled, the state is saved and the id passes on. */
+  private void finish(Slots.Slot slot) {
+    session.receiver.tell(
+        listener -> {
+          if (isHeld()) {
+            listener.onFinish();
+          }
+        });
+    session.receiver.afterQueued(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
+  }
+
+  /** Begins a release. With {@code forSuccessor}, messages wait a moment for the next holder. */
+  void release(boolean forSuccessor) {
+    if (releasing || session.endedBy() != null) {
+      return;
+    }
+    releasing = true;
+    Channel channel = session.channel();
+    if (channel == null || login != null) {
+      end(released());
+      return;
+    }
+    timer.cancel();
+    timer = loop.after(options.finishMillis + KICK_MILLIS, () -> end(released()));
+    if (holder.fenced) {
+      channel.write(step(forSuccessor ? MOVE : RELEASE));
+      return;
+    }
+    session.receiver.tell(listener -> saidBye = true);
+    session.receiver.afterQueued(
+        () -> session.calls.whenIdle(() -> channel.write(new Frame("bye"))));
+  }
+
+  private static ImrouteException released() {
+    return new ImrouteException(Code.BYE, "the id was released");
+  }
+
+  /** The node has ended a slot, or has refused its login. */
+  void slotEnded(Slots.Slot slot, ImrouteException why) {
+    boolean wasLogin = slot == login;
+    boolean wasCurrent = slot == session.channel();
+    Code code = why.getCode();
+    answered(slot);
+    session.closed(slot);
+    Runnable confirm = () -> slot.connection().confirm(slot);
+    if (holder.fenced && wasCurrent) {
+      loop.after(CONFIRM_MILLIS, confirm);
+      end(why, () -> loop.post(confirm));
+      return;
+    }
+    confirm.run();
+    boolean isFinal = why.getRetryClass() == RetryClass.FINAL && code != Code.SUPERSEDED;
+    if (isFinal || releasing || session.renewal.isHopeless(code, wasLogin)) {
+      end(why);
+    } else if (wasLogin || wasCurrent) {
+      retry(why.getRetryAfterMillis());
+    }
+  }
+
+  void connectionLost(Slots.Slot slot, ImrouteException why) {
+    boolean wasCurrent = slot == session.channel();
+    answered(slot);
+    session.closed(slot);
+    if (releasing && wasCurrent) {
+      end(released());
+    } else if ((holder.fenced && wasCurrent) || kind != null) {
+      end(why);
+    } else {
+      holder.logins.add(this);
+    }
+  }
+
+  /** Returns whether a later hold of the same id must end this one, which the node may not know. */
+  boolean isBeforeFirstLogin() {
+    return session.epoch() == 0;
+  }
+
+  void end(ImrouteException why) {
+    end(why, () -> {});
+  }
+
+  private void end(ImrouteException why, Runnable whenTold) {
+    if (session.endedBy() != null) {
+      return;
+    }
+    Channel channel = session.channel();
+    timer.cancel();
+    session.end(why);
+    if (channel != null) {
+      channel.write(new Frame("bye"));
+    }
+    if (login != null) {
+      login.write(new Frame("bye"));
+    }
+    announceEnd(why, whenTold);
+    holder.forget(this);
+  }
+}

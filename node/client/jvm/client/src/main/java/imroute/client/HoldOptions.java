@@ -1,0 +1,41 @@
+package imroute.client;
+
+/** How an id is held. Options never change: each method returns new ones. */
+public final class HoldOptions {
+  private static final HoldOptions DEFAULTS = new HoldOptions(false, false, 0, 5000);
+
+  final boolean ifFree;
+  final boolean sync;
+  final long since;
+  final long finishMillis;
+
+  private HoldOptions(boolean ifFree, boolean sync, long since, long finishMillis) {
+    this.ifFree = ifFree;
+    this.sync = sync;
+    this.since = since;
+    this.finishMillis = finishMillis;
+  }
+
+  /** Returns the options that take the id over from whoever has it. */
+  public static HoldOptions defaults() {
+    return DEFAULTS;
+  }
+
+  /** Leaves the id to its present owner, and fails with {@code ALREADY_ONLINE} instead. */
+  public HoldOptions ifFree() {
+    return new HoldOptions(true, sync, since, finishMillis);
+  }
+
+  /** Catches up on stored messages, as {@link Imroute.Builder#syncFrom} does. */
+  public HoldOptions syncFrom(long at) {
+    return new HoldOptions(ifFree, true, at, finishMillis);
+  }
+
+  /** Sets the time to finish before a release or a move: 5 s by default, and at most a minute. */
+  public HoldOptions finishMillis(long millis) {
+    if (millis < 1 || millis > 60_000) {
+      throw new IllegalArgumentException("finishMillis must be 1 to 60,000, and is " + millis);
+    }
+    return new HoldOptions(ifFree, sync, since, millis);
+  }
+}

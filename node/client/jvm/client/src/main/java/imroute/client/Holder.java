@@ -1,0 +1,379 @@
+package imroute.client;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds many ids over one connection, such as the users whose sockets a server has. After a lost
+ * connection it holds them again, except those that somebody else has taken meanwhile.
+ *
+ * <pre>{@code
+ * Holder holder = Holder.builder().url("ws://n1:7902").tokens(TokenSigner.of(keys)).start();
+ * Held bob = holder.hold("bob", message -> socket.write(message.text()));
+ * bob.ended().thenRun(socket::close);
+ * }</pre>
+ */
+public final class Holder implements AutoCloseable {
+  private static final long FORGET_MILLIS = 120_000;
+  private static final long JOIN_MILLIS = 65_000;
+  private static final Listener DEAF = message -> {};
+
+  final boolean fenced;
+  final Logins logins = new Logins(this);
+
+  private final Shared shared;
+  private final Loop loop;
+  private final String name;
+  private final @Nullable IdTokens tokens;
+  private final @Nullable TokenSource ownToken;
+  private final Connector connector;
+  private final Kinds kinds;
+  private final Outcome<@Nullable Void> connected = new Outcome<>();
+  private final Outcome<ImrouteException> ended = new Outcome<>();
+
+  /** The latest hold of each id. Only the loop writes it. */
+  private final Map<String, Held> byId = new ConcurrentHashMap<>();
+
+  private volatile @Nullable Slots current;
+  private volatile @Nullable ImrouteException endedBy;
+  private volatile @Nullable ImrouteException lastError;
+
+  // Owned by the loop.
+  private final Set<Held> all = new HashSet<>();
+  private final Map<Link, Slots> connections = new HashMap<>();
+  private boolean wasConnected;
+
+  private Holder(Builder builder) {
+    // Credit bounds what one slow id can take, so only many of them reach this limit.
+    shared = new Shared(builder, Math.max(64 << 20, Runtime.getRuntime().maxMemory() / 4));
+    loop = shared.loop;
+    fenced = builder.fenced;
+    name = builder.name;
+    tokens = builder.tokens;
+    ownToken = builder.tokenSource == null ? tokenOf(name) : builder.tokenSource;
+    connector = new Connector(shared, builder, new Events());
+    kinds = new Kinds(this, loop);
+  }
+
+  /** Returns a builder, which needs at least a url. */
+  public static Builder builder() {
+    return new Builder();
+  }
+
+  private @Nullable TokenSource tokenOf(String id) {
+    IdTokens source = tokens;
+    return source == null ? null : () -> source.token(id);
+  }
+
+  /** Takes an id over, and returns at once. Its calls wait for {@link Held#connected()}. */
+  public Held hold(String id, Listener listener) {
+    return hold(id, HoldOptions.defaults(), listener);
+  }
+
+  /** Holds an id with options. If that fails, or takes over a minute, the id ends. */
+  public Held hold(String id, HoldOptions options, Listener listener) {
+    Held held = newHeld(id, options, Objects.requireNonNull(listener), null);
+    if (!loop.post(() -> begin(held, options))) {
+      held.end(whyEnded()); // no other thread knows it
+    }
+    return held;
+  }
+
+  private Held newHeld(String id, HoldOptions options, Listener listener, @Nullable IdKind kind) {
+    if (id.isEmpty()) {
+      throw new IllegalArgumentException("the id is empty");
+    }
+    return new Held(this, new Session(shared, id, tokenOf(id), listener), options, kind);
+  }
+
+  private void begin(Held held, HoldOptions options) {
+    if (endedBy != null) {
+      held.end(endedBy);
+      return;
+    }
+    Held former = byId.get(held.name);
+    if (former == null || !options.ifFree) {
+      byId.put(held.name, held);
+    }
+    if (former != null && !options.ifFree && former.isBeforeFirstLogin()) {
+      former.end(new ImrouteException(Code.REPLACED, "the id is held again"));
+    }
+    all.add(held);
+    held.begin();
+  }
+
+  /** Makes an id that was held with {@code ifFree} the latest hold, once it has its welcome. */
+  void welcomed(Held held, boolean ifFree) {
+    if (ifFree) {
+      byId.put(held.name, held);
+    }
+  }
+
+  void forget(Held held) {
+    byId.remove(held.name, held);
+    if (!loop.isStopped() && all.remove(held)) {
+      logins.remove(held);
+      closeIfEmpty();
+    }
+  }
+
+  /** Returns the id if this holder holds it or is about to, or else null. */
+  public @Nullable Held find(String id) {
+    return byId.get(id);
+  }
+
+  /** Returns the number of ids that it holds or is about to. */
+  public int size() {
+    return byId.size();
+  }
+
+  /**
+   * Offers to open the ids of a kind. That needs a {@linkplain Builder#fenced fenced} holder, and
+   * the permission {@code declare}. Closing the subscription leaves open ids as they are.
+   */
+  public CompletableFuture<Subscription> declare(IdKind kind) {
+    if (!fenced) {
+      throw new IllegalStateException("only a fenced holder can declare kinds");
+    }
+    CompletableFuture<Subscription> future = new CompletableFuture<>();
+    Runnable refuse = () -> loop.fail(future, whyEnded());
+    Runnable add = () -> kinds.add(kind, future);
+    if (!loop.post(() -> (endedBy == null ? add : refuse).run())) {
+      refuse.run();
+    }
+    return future;
+  }
+
+  /** Returns a future for the first connection. It fails if the cluster refuses that. */
+  public CompletableFuture<@Nullable Void> connected() {
+    return connected.future();
+  }
+
+  /** Returns a future for the reason why the holder has ended. It never fails. */
+  public CompletableFuture<ImrouteException> ended() {
+    return ended.future();
+  }
+
+  /** Returns the name of the node that the holder is connected to, or null. */
+  public @Nullable String getNode() {
+    Slots connection = current;
+    return connection == null || endedBy != null ? null : connection.link.node;
+  }
+
+  /**
+   * Returns why the holder has ended, or else why it last lost a connection or a login, or null.
+   */
+  public @Nullable ImrouteException getLastError() {
+    return endedBy == null ? lastError : endedBy;
+  }
+
+  private ImrouteException whyEnded() {
+    return Objects.requireNonNull(endedBy);
+  }
+
+  /** Returns the connection for new logins, or null if there is none at the moment. */
+  @Nullable Slots usable() {
+    Slots connection = current;
+    return connection != null && connection.takesLogins() ? connection : null;
+  }
+
+  /** Withdraws the kinds, releases all ids and then disconnects, without blocking. */
+  public void shutdown() {
+    loop.post(() -> end(new ImrouteException(Code.BYE, "the holder is closed")));
+  }
+
+  /**
+   * Does what {@link #shutdown} does, and waits until the holder's threads have ended. A listener
+   * should call {@code shutdown} instead, because the release of its id waits for it.
+   */
+  @Override
+  public void close() {
+    shutdown();
+    connector.join(JOIN_MILLIS);
+  }
+
+  private void end(ImrouteException why) {
+    if (endedBy != null) {
+      return;
+    }
+    kinds.withdrawAll(why);
+    endedBy = why;
+    closeIfEmpty();
+    for (Held held : new ArrayList<>(all)) {
+      if (why.getCode() == Code.BYE) {
+        held.release(true);
+      } else {
+        held.end(why);
+      }
+    }
+  }
+
+  private void closeIfEmpty() {
+    ImrouteException why = endedBy;
+    if (why != null && all.isEmpty()) {
+      connector.close(
+          () -> {
+            connected.fail(loop, why);
+            ended.complete(loop, why);
+            loop.stop();
+          });
+    }
+  }
+
+  /** No sender repeats a message for longer, and many ids with many senders would fill the heap. */
+  private void forgetSilentSenders() {
+    all.forEach(held -> held.session.receiver.repeats.forgetSilent());
+    loop.after(FORGET_MILLIS, this::forgetSilentSenders);
+  }
+
+  private void start(Slots connection, String id) {
+    IdKind kind = kinds.of(id);
+    if (kind == null || connection != usable()) {
+      connection.link.write(
+          new Frame("start").put("to", id).putInt("code", Code.OVERLOADED.getNumber()));
+    } else {
+      begin(newHeld(id, kind.options, DEAF, kind), kind.options);
+    }
+  }
+
+  private final class Events implements Connector.Owner {
+    /** Each connection has an id of its own, because a second login would end the first. */
+    @Override
+    public Session nextSession() {
+      return new Session(shared, name + "/" + Long.toHexString(Shared.random()), ownToken, DEAF);
+    }
+
+    @Override
+    public void completeLogin(Frame login) {
+      login.put("slots", true).put("fenced", fenced);
+    }
+
+    @Override
+    public void connected(Link link, Frame welcome) {
+      if (!welcome.getBoolean("slots") || (fenced && !welcome.getBoolean("fenced"))) {
+        leaveOldNode(link);
+        return;
+      }
+      link.own.session.open(link.own, welcome);
+      Slots former = current;
+      Slots connection = new Slots(link, fenced ? new Lease(loop, link) : null);
+      connections.put(link, connection);
+      current = connection;
+      wasConnected = true;
+      if (connection.lease != null) {
+        connection.lease.renew();
+      }
+      if (former != null) {
+        former.replace();
+      }
+      all.forEach(logins::add);
+      logins.proceed();
+      connected.complete(loop, null);
+    }
+
+    private void leaveOldNode(Link link) {
+      String text = "node " + link.node + " is too old to hold many ids over one connection";
+      if (!wasConnected) {
+        end(new ImrouteException(Code.REFUSED, text));
+      }
+      link.end(new ImrouteException(Code.CONNECTION_LOST, text));
+    }
+
+    @Override
+    public void received(Link link, Frame frame) {
+      Slots connection = connections.get(link);
+      if (connection == null) {
+        return;
+      }
+      if (frame.has("slot")) {
+        connection.receive(frame);
+      } else if (frame.type().equals("goaway")) {
+        connection.retire();
+      } else if (frame.type().equals("start")) {
+        start(connection, frame.getString("to"));
+      } else if (frame.type().equals("pong") && connection.lease != null) {
+        connection.lease.pong(frame);
+        kinds.declareAll();
+        logins.proceed();
+      } else {
+        link.own.session.receive(link.own, frame);
+      }
+    }
+
+    @Override
+    public void lost(Link link, ImrouteException why) {
+      Slots connection = connections.remove(link);
+      lastError = why.getCode() == Code.BYE ? lastError : why;
+      current = connection == current ? null : current;
+      link.own.session.end(why);
+      if (connection != null) {
+        connection.lost(why);
+      }
+    }
+
+    /** A server that has worked keeps trying, because an operator can remove the cause. */
+    @Override
+    public void refused(ImrouteException why) {
+      if (wasConnected) {
+        loop.report(why);
+      } else {
+        end(why);
+      }
+    }
+  }
+
+  /** The settings of a holder. {@code token} is only for the connection's own login. */
+  public static final class Builder extends Settings<Builder> {
+    private String name = "holder";
+    private @Nullable IdTokens tokens;
+    private boolean fenced;
+
+    private Builder() {}
+
+    @Override
+    Builder self() {
+      return this;
+    }
+
+    /** Sets the user under which the connection logs in. The default is {@code holder}. */
+    public Builder name(String user) {
+      if (user.isEmpty() || user.contains("/")) {
+        throw new IllegalArgumentException("name " + user + ": want a user without a device");
+      }
+      name = user;
+      return this;
+    }
+
+    /** Sets who makes the tokens of the ids, and that of the connection unless it has its own. */
+    public Builder tokens(IdTokens tokens) {
+      this.tokens = Objects.requireNonNull(tokens);
+      return this;
+    }
+
+    /**
+     * Lets each id learn of its loss before its successor begins, and finish before it moves. In
+     * return, a lost connection or a pause of about 2 s ends all ids. An id whose listener throws
+     * ends too, without finishing, because its state may be broken.
+     */
+    public Builder fenced() {
+      fenced = true;
+      return this;
+    }
+
+    /** Returns a holder at once, which connects meanwhile. */
+    public Holder start() {
+      Holder holder = new Holder(this);
+      holder.loop.start();
+      holder.loop.post(holder.connector::start);
+      holder.loop.post(holder::forgetSilentSenders);
+      return holder;
+    }
+  }
+}

@@ -1,0 +1,82 @@
+package imroute.client;
+
+import java.util.Objects;
+
+/**
+ * Ids that start on demand: a message to one that nobody holds opens it in one of the holders that
+ * have declared the kind. A kind never changes: each setter returns a new one.
+ */
+public final class IdKind {
+  /** Opens one id. */
+  public interface Opener {
+    /**
+     * Loads the id's state, and returns who gets its messages. The id has its epoch already. After
+     * an exception, or after 30 s, the callers get {@code UNAVAILABLE}.
+     */
+    Listener open(Held id) throws Exception;
+  }
+
+  final String pattern;
+  final Opener opener;
+  final HoldOptions options;
+  final long idleMillis;
+  private final int limit;
+  private final boolean rebalance;
+
+  private IdKind(
+      String pattern,
+      Opener opener,
+      HoldOptions options,
+      long idleMillis,
+      int limit,
+      boolean rebalance) {
+    this.pattern = pattern;
+    this.opener = opener;
+    this.options = options;
+    this.idleMillis = idleMillis;
+    this.limit = limit;
+    this.rebalance = rebalance;
+  }
+
+  /** Returns the kind of all ids that match a pattern such as {@code room-*}. */
+  public static IdKind of(String pattern, Opener opener) {
+    if (pattern.length() < 2 || pattern.indexOf('*') != pattern.length() - 1) {
+      throw new IllegalArgumentException("pattern " + pattern + ": want a prefix and one star");
+    }
+    HoldOptions options = HoldOptions.defaults().ifFree();
+    return new IdKind(pattern, Objects.requireNonNull(opener), options, 300_000, 0, false);
+  }
+
+  /** Sets the time without a message after which an id is released. The default is 5 minutes. */
+  public IdKind idleMillis(long millis) {
+    long idle = Settings.positive("idleMillis", millis);
+    return new IdKind(pattern, opener, options, idle, limit, rebalance);
+  }
+
+  /** Sets the time to finish, as {@link HoldOptions#finishMillis} does. */
+  public IdKind finishMillis(long millis) {
+    return new IdKind(pattern, opener, options.finishMillis(millis), idleMillis, limit, rebalance);
+  }
+
+  /** Sets the most ids of this kind in this holder. The default is 10,000. */
+  public IdKind limit(int ids) {
+    Settings.positive("limit", ids);
+    return new IdKind(pattern, opener, options, idleMillis, ids, rebalance);
+  }
+
+  /** Has the other holders release their ids beyond the average when this one declares the kind. */
+  public IdKind rebalance() {
+    return new IdKind(pattern, opener, options, idleMillis, limit, true);
+  }
+
+  boolean matches(String id) {
+    return id.regionMatches(0, pattern, 0, pattern.length() - 1);
+  }
+
+  Frame declaration(boolean isFirst) {
+    return new Frame("declare")
+        .put("to", pattern)
+        .putInt("limit", limit)
+        .put("rebalance", rebalance && isFirst);
+  }
+}

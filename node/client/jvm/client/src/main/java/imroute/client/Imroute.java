@@ -1,0 +1,366 @@
+package imroute.client;
+
+import java.util.Objects;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A client: one id with a connection of its own. It logs in at once, and again after each lost
+ * connection, until it is closed or the cluster refuses it permanently.
+ *
+ * <pre>{@code
+ * Imroute client = Imroute.builder()
+ *     .url("wss://chat.example.com")
+ *     .client("ann/phone")
+ *     .token(api::loginToken)
+ *     .listener(message -> System.out.println(message.text()))
+ *     .start();
+ * client.send(Recipient.user("bob"), "hello").get();
+ * }</pre>
+ */
+public final class Imroute extends Endpoint implements AutoCloseable {
+  /** Whether a client has a connection. */
+  public enum State {
+    /** It has none, and tries to get one. Calls wait. */
+    CONNECTING,
+    /** It is logged in. */
+    CONNECTED,
+    /** It has closed its connection in the background, and uses no timer and no network. */
+    RESTING,
+    /** It was closed, or refused permanently. Make a new one to log in again. */
+    ENDED
+  }
+
+  private static final long MAX_INCOMING = 16 << 20;
+  private static final long CLOSE_MILLIS = 2000;
+
+  final Outbox outbox;
+
+  private final Connector connector;
+  private final Observers<State> states;
+  private final boolean returnIfFree;
+  private final long restAfterMillis;
+  private volatile State state = State.CONNECTING;
+
+  // Owned by the loop.
+  private @Nullable Views views;
+  private boolean inBackground;
+  private boolean loaded;
+  private Loop.Timer rest;
+
+  private Imroute(Builder builder) {
+    super(
+        new Session(
+            new Shared(builder, MAX_INCOMING), builder.id, builder.tokenSource, builder.listener));
+    returnIfFree = builder.returnIfFree;
+    restAfterMillis = builder.restAfterMillis;
+    rest = loop.noTimer;
+    states = new Observers<>(loop, this::getState);
+    outbox = new Outbox(session, builder.storage);
+    connector = new Connector(session.shared, builder, new Events());
+    if (builder.sync || builder.storage != null || builder.revisions) {
+      Sync sync = session.sync();
+      sync.position = builder.since;
+      sync.fromNow = builder.fromNow;
+      sync.revisions = builder.revisions;
+      sync.storage = builder.storage;
+    }
+  }
+
+  /** Returns a builder, which needs at least a url and an id. */
+  public static Builder builder() {
+    return new Builder();
+  }
+
+  private void begin(long savedPosition) {
+    if (session.hasSync()) {
+      session.sync().position = Unsigned.max(session.sync().position, savedPosition);
+    }
+    loaded = true;
+    if (state == State.CONNECTING) {
+      connector.start();
+    }
+  }
+
+  /** Returns whether the client has a connection. */
+  public State getState() {
+    return state;
+  }
+
+  /** Shows the state now and after each change. A slow observer skips to the latest state. */
+  public Subscription observeState(Executor executor, Consumer<State> observer) {
+    Observers.Observer<State> added = new Observers.Observer<>(loop, executor, observer);
+    if (!loop.post(() -> states.add(added))) {
+      added.show(State.ENDED);
+    }
+    return added.subscription(loop, () -> states.remove(added));
+  }
+
+  private void setState(State next) {
+    if (state != next && state != State.ENDED) {
+      state = next;
+      states.changed();
+    }
+  }
+
+  /** Returns the stored conversations. Observing them turns sync and revisions on. */
+  public Inbox inbox() {
+    return new Inbox(this);
+  }
+
+  Views views() {
+    if (views == null) {
+      boolean hadSync = session.hasSync();
+      views = new Views(session, outbox);
+      outbox.onChange = views::outboxChanged;
+      Sync sync = session.sync();
+      sync.fromNow |= !hadSync;
+      sync.revisions = true;
+      sync.views = views;
+      sync.restore();
+    }
+    return views;
+  }
+
+  /**
+   * Checks the connection at once. Call it when the device's network has changed. Without an answer
+   * in half a second, or without a connection, the client logs in again without a pause.
+   */
+  public void checkNow() {
+    loop.post(
+        () -> {
+          connector.checkNow();
+          if (state == State.RESTING && outbox.hasPending()) {
+            used();
+          }
+        });
+  }
+
+  /**
+   * Reports whether the user sees the app. In the background, the client holds back no push
+   * notification, and {@linkplain Builder#restAfterMillis rests} after a while. Back in the
+   * foreground, it checks its connection at once, and catches up.
+   */
+  public void setInBackground(boolean background) {
+    loop.post(
+        () -> {
+          if (background == inBackground) {
+            return;
+          }
+          inBackground = background;
+          reportVisibility();
+          if (!background) {
+            connector.checkNow();
+          }
+          used();
+        });
+  }
+
+  private void reportVisibility() {
+    Link link = connector.active();
+    if (link != null) {
+      link.ping(new Frame("ping").put(inBackground ? "background" : "foreground", true));
+    }
+  }
+
+  @Override
+  void used() {
+    if (state == State.RESTING) {
+      setState(State.CONNECTING);
+      if (loaded) {
+        connector.start();
+      }
+    }
+    rest.cancel();
+    if (inBackground) {
+      rest = loop.after(restAfterMillis, this::restIfIdle);
+    }
+  }
+
+  private void restIfIdle() {
+    if (session.calls.isBusy()) {
+      rest = loop.after(1000, this::restIfIdle);
+    } else {
+      setState(State.RESTING);
+      connector.stop();
+    }
+  }
+
+  /**
+   * Ends the client without blocking. It waits up to 2 s for the listener and for the results of
+   * calls, and then frees the id. {@link #ended()} completes after that.
+   */
+  public void shutdown() {
+    loop.post(
+        () -> {
+          Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
+          if (session.channel() == null) {
+            end.run();
+          } else {
+            loop.after(CLOSE_MILLIS, end);
+            session.receiver.afterQueued(() -> session.calls.whenIdle(end));
+          }
+        });
+  }
+
+  /**
+   * Does what {@link #shutdown} does, and waits up to 5 s until the client's threads have ended.
+   */
+  @Override
+  public void close() {
+    shutdown();
+    if (!session.receiver.isCurrentThread()) {
+      connector.join(2 * CLOSE_MILLIS);
+    }
+  }
+
+  private void end(ImrouteException why) {
+    if (state == State.ENDED) {
+      return;
+    }
+    session.end(why);
+    setState(State.ENDED);
+    connector.close(
+        () -> {
+          announceEnd(why, () -> {});
+          loop.stop();
+        });
+  }
+
+  private final class Events implements Connector.Owner {
+    @Override
+    public Session nextSession() {
+      return session;
+    }
+
+    @Override
+    public void completeLogin(Frame login) {
+      login.put("if_free", returnIfFree && session.epoch() != 0);
+    }
+
+    @Override
+    public void connected(Link link, Frame welcome) {
+      session.open(link.own, welcome);
+      if (inBackground) {
+        reportVisibility();
+      }
+      outbox.connected();
+      setState(State.CONNECTED);
+      announceConnected();
+    }
+
+    @Override
+    public void received(Link link, Frame frame) {
+      session.receive(link.own, frame);
+    }
+
+    @Override
+    public void lost(Link link, ImrouteException why) {
+      session.closed(link.own);
+      if (state == State.CONNECTED && connector.active() == null) {
+        setState(State.CONNECTING);
+      }
+    }
+
+    @Override
+    public void refused(ImrouteException why) {
+      end(why);
+    }
+  }
+
+  /** The settings of a client. */
+  public static final class Builder extends Settings<Builder> {
+    private String id = "";
+    private Listener listener = message -> {};
+    private @Nullable Storage storage;
+    private boolean sync;
+    private long since;
+    private boolean fromNow = true;
+    private boolean revisions;
+    private boolean returnIfFree;
+    private long restAfterMillis = 30_000;
+
+    private Builder() {}
+
+    @Override
+    Builder self() {
+      return this;
+    }
+
+    /** Sets the id: a user, or {@code USER/DEVICE}. A second login under one id ends the first. */
+    public Builder client(String id) {
+      this.id = Objects.requireNonNull(id);
+      return this;
+    }
+
+    /** Sets who gets messages and events. */
+    public Builder listener(Listener listener) {
+      this.listener = Objects.requireNonNull(listener);
+      return this;
+    }
+
+    /**
+     * Catches up on the stored messages after a position: the {@link Message#getAt} that the app
+     * has handled last. 0 brings the latest messages of every conversation.
+     */
+    public Builder syncFrom(long at) {
+      sync = true;
+      since = at;
+      fromNow = false;
+      return this;
+    }
+
+    /** Catches up after each lost connection, but skips what was stored before the first login. */
+    public Builder syncFromNow() {
+      syncFrom(0).fromNow = true;
+      return this;
+    }
+
+    /**
+     * Keeps the position and the outbox across restarts, and turns sync on. Of the saved position
+     * and that of {@link #syncFrom}, the later one counts.
+     */
+    public Builder storage(Storage storage) {
+      this.storage = Objects.requireNonNull(storage);
+      return this;
+    }
+
+    /**
+     * Turns sync on, and reports edits, reactions and the pieces of streams to the listener.
+     * Without this, a streamed message comes once, when it ends.
+     */
+    public Builder revisions() {
+      revisions = true;
+      return this;
+    }
+
+    /**
+     * After a lost connection, ends with {@code ALREADY_ONLINE} instead of evicting a newer login.
+     */
+    public Builder returnIfFree() {
+      returnIfFree = true;
+      return this;
+    }
+
+    /**
+     * Sets how long the client keeps its connection in the background after its last call. The
+     * default is 30 s, and {@code Long.MAX_VALUE} means always.
+     */
+    public Builder restAfterMillis(long millis) {
+      restAfterMillis = Settings.positive("restAfterMillis", millis);
+      return this;
+    }
+
+    /** Returns a client at once, which logs in meanwhile. Calls wait for that. */
+    public Imroute start() {
+      if (id.isEmpty() && tokenSource == null) {
+        throw new IllegalArgumentException("no client id was given");
+      }
+      Imroute client = new Imroute(this);
+      client.loop.start();
+      client.outbox.load(client::begin, client::end);
+      return client;
+    }
+  }
+}

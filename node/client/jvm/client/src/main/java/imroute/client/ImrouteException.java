@@ -1,0 +1,78 @@
+package imroute.client;
+
+import org.jspecify.annotations.Nullable;
+
+/** A call has failed, or a session has ended. Compare its {@link #getCode()}, never its text. */
+public final class ImrouteException extends RuntimeException {
+  private static final long serialVersionUID = 1;
+
+  private final int number;
+  private final long retryAfterMillis;
+  private int fault;
+
+  ImrouteException(Code code, String text) {
+    this(code, text, null);
+  }
+
+  ImrouteException(Code code, String text, @Nullable Throwable cause) {
+    this(code.getNumber(), code.getReason(), text, 0, cause);
+  }
+
+  /** Takes the error of a result, a kick or a leave. */
+  ImrouteException(Frame frame) {
+    this(
+        frame.getInt("code"),
+        frame.getString("reason"),
+        frame.getString("text"),
+        frame.getInt("retry_ms"),
+        null);
+  }
+
+  private ImrouteException(
+      int number, String reason, String text, long retryAfterMillis, @Nullable Throwable cause) {
+    // The stack would only show the client's own thread.
+    super(text.isEmpty() ? reason : reason + ": " + text, cause, true, false);
+    this.number = number;
+    this.retryAfterMillis = retryAfterMillis;
+  }
+
+  /** Takes the answer to a request that has failed at its recipient. */
+  static ImrouteException ofFault(Frame answer) {
+    ImrouteException error = new ImrouteException(Code.REFUSED, Payload.of(answer).text());
+    error.fault = answer.getInt("fault");
+    return error;
+  }
+
+  /** Returns what went wrong. */
+  public Code getCode() {
+    return Code.of(number);
+  }
+
+  /** Returns the number of the code, also of one that this library does not know. */
+  public int getNumber() {
+    return number;
+  }
+
+  /** Returns whether another attempt makes sense. */
+  public RetryClass getRetryClass() {
+    return getCode().getRetryClass();
+  }
+
+  /** Returns how long the node asks to wait before another attempt, or 0. */
+  public long getRetryAfterMillis() {
+    return retryAfterMillis;
+  }
+
+  /**
+   * Returns the number with which the recipient of a request has answered that it failed, or 0. The
+   * code is then {@link Code#REFUSED}. 1 means that its handler threw, and 4 that it was too slow.
+   */
+  public int getFault() {
+    return fault;
+  }
+
+  /** Returns whether the call may have taken effect although it failed. */
+  public boolean isOutcomeUnknown() {
+    return getCode() == Code.TIMEOUT || getCode() == Code.UNKNOWN;
+  }
+}

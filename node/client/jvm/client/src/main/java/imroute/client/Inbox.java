@@ -1,0 +1,39 @@
+package imroute.client;
+
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
+
+/**
+ * The user's stored conversations, kept current while they are observed. They follow other devices,
+ * recalls and reconnects, so the app needs no counters or database of its own.
+ */
+public final class Inbox {
+  private final Imroute client;
+
+  Inbox(Imroute client) {
+    this.client = client;
+  }
+
+  /** Shows the list now and after each change. A slow observer skips to the latest state. */
+  public Subscription observe(Executor executor, Consumer<InboxState> observer) {
+    Observers.Observer<InboxState> added =
+        new Observers.Observer<>(client.loop, executor, observer);
+    client.loop.post(() -> client.views().observe(added));
+    return added.subscription(client.loop, () -> client.views().forget(added));
+  }
+
+  /** Adds 50 conversations to the list that is observed. */
+  public void loadMore() {
+    client.loop.post(() -> client.views().loadMore());
+  }
+
+  /** Returns the conversation with a user or a group. The object is cheap, and holds no state. */
+  public MessageThread thread(Recipient with) {
+    Recipient conversation = with.asConversation();
+    if (conversation.getKind() != Recipient.Kind.USER
+        && conversation.getKind() != Recipient.Kind.GROUP) {
+      throw new IllegalArgumentException(with + " is neither a user nor a group");
+    }
+    return new MessageThread(client, conversation);
+  }
+}

@@ -1,0 +1,288 @@
+package imroute.client;
+
+import java.io.IOException;
+import java.util.ArrayDeque;
+import okhttp3.HttpUrl;
+import okhttp3.OkHttpClient;
+import okhttp3.Request;
+import okhttp3.Response;
+import okhttp3.WebSocket;
+import okhttp3.WebSocketListener;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One WebSocket to a node. It turns messages into frames, sends pings, and notices silence. The
+ * loop owns it, except for what its reader does.
+ */
+final class Link {
+  /** The loop calls these. Nothing follows {@link #ended}. */
+  interface Events {
+    void opened(Link link);
+
+    void received(Link link, Frame frame);
+
+    /** The node has not answered a ping in time. This repeats while the silence lasts. */
+    void fellSilent(Link link);
+
+    void ended(Link link, ImrouteException why);
+  }
+
+  private static final long TICK_MILLIS = 500;
+  private static final long PONG_MILLIS = 2000;
+  private static final long URGENT_PONG_MILLIS = 500;
+  private static final int MAX_FRAME_CHARS = 64 << 20;
+
+  /** OkHttp closes a WebSocket whose queue would pass 16 MiB, so later frames wait here. */
+  private static final long OKHTTP_QUEUE = 1 << 20;
+
+  private static final long MAX_OVERFLOW = 32 << 20;
+
+  final HttpUrl url;
+
+  /** The connection's own session. */
+  final Channel own;
+
+  /** The number of calls that wait for a result from this node. */
+  int awaited;
+
+  String node = "";
+
+  private final Shared shared;
+  private final Loop loop;
+  private final Events events;
+  private final WebSocket socket;
+  private final ArrayDeque<String> overflow = new ArrayDeque<>();
+  private long overflowChars;
+  private Loop.Timer ticker;
+  private long idleMillis;
+  private long sentAt;
+  private long busyUntil;
+
+  /** The value of {@code messages} when the oldest unanswered ping was sent, or -1. */
+  private long messagesAtPing = -1;
+
+  private long pongDue;
+  private long messagesAtWrite;
+  private long charsSinceHeard;
+
+  // Written by the reader.
+  private volatile long messages;
+  private volatile long heardAt = Loop.now();
+
+  private volatile boolean ended;
+
+  Link(Shared shared, OkHttpClient http, HttpUrl url, Session session, Events events) {
+    this.shared = shared;
+    this.loop = shared.loop;
+    this.url = url;
+    this.events = events;
+    this.ticker = loop.noTimer;
+    this.own = new Channel(this, 0, session);
+    Request request =
+        new Request.Builder().url(url).header("Sec-WebSocket-Protocol", "imroute.v1.json").build();
+    this.socket = http.newWebSocket(request, new Reader());
+  }
+
+  void welcomed(Frame welcome) {
+    node = welcome.getString("node");
+    idleMillis = welcome.has("idle_ms") ? welcome.getInt("idle_ms") : 30_000;
+    ticker = loop.after(0, this::tick);
+  }
+
+  boolean isEnded() {
+    return ended;
+  }
+
+  boolean isCongested() {
+    return overflowChars > MAX_OVERFLOW;
+  }
+
+  long silenceMillis() {
+    return shared.incoming.isFull() ? 0 : Loop.now() - heardAt;
+  }
+
+  /** Returns whether a pong is overdue. While the reader waits for the application, none is. */
+  boolean isSilent() {
+    return messagesAtPing == messages
+        && Loop.now() >= Math.max(pongDue, busyUntil)
+        && !shared.incoming.isFull();
+  }
+
+  void write(Frame frame) {
+    if (ended) {
+      return;
+    }
+    String json = frame.toJson();
+    sentAt = Loop.now();
+    charsSinceHeard = json.length() + (messagesAtWrite == messages ? charsSinceHeard : 0);
+    messagesAtWrite = messages;
+    if (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
+      socket.send(json);
+      return;
+    }
+    overflow.add(json);
+    overflowChars += json.length();
+    if (overflow.size() == 1) {
+      loop.after(2, this::drainOverflow);
+    }
+  }
+
+  /** Polls, because OkHttp does not report when its queue shrinks. */
+  private void drainOverflow() {
+    while (!overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
+      String json = overflow.remove();
+      overflowChars -= json.length();
+      socket.send(json);
+    }
+    if (!overflow.isEmpty()) {
+      loop.after(5, this::drainOverflow);
+    }
+  }
+
+  /** Pings at once, and allows the node only a short time. */
+  void checkNow() {
+    ping(new Frame("ping"), URGENT_PONG_MILLIS);
+    ticker.cancel();
+    ticker = loop.after(URGENT_PONG_MILLIS, this::tick);
+  }
+
+  void ping(Frame ping) {
+    ping(ping, PONG_MILLIS);
+  }
+
+  private void ping(Frame ping, long allowedMillis) {
+    long before = messages;
+    write(ping);
+    long due = Loop.now() + allowedMillis + charsSinceHeard / 32; // a second for 32 KiB
+    pongDue = messagesAtPing == before ? Math.min(pongDue, due) : due;
+    messagesAtPing = before;
+  }
+
+  private void tick() {
+    ticker = loop.after(Math.min(TICK_MILLIS, idleMillis / 6 + 1), this::tick);
+    long silence = silenceMillis();
+    boolean wantsSign = silence >= idleMillis / 3 || (awaited > 0 && silence >= 1000);
+    if (silence > idleMillis * 3 / 2 && isSilent()) {
+      end(new ImrouteException(Code.CONNECTION_LOST, "the node is silent"));
+      return;
+    }
+    if ((wantsSign && messagesAtPing != messages) || Loop.now() - sentAt >= idleMillis / 3) {
+      ping(new Frame("ping"));
+    }
+    if (isSilent()) {
+      events.fellSilent(this);
+    }
+  }
+
+  /** Says bye, and gives the node a second to close. */
+  void bye() {
+    write(new Frame("bye"));
+    loop.after(1000, () -> end(new ImrouteException(Code.BYE, "")));
+  }
+
+  void end(ImrouteException why) {
+    if (ended) {
+      return;
+    }
+    ended = true;
+    ticker.cancel();
+    overflow.clear();
+    socket.cancel();
+    shared.incoming.wake();
+    events.ended(this, why);
+  }
+
+  private void receive(Frame frame) {
+    try {
+      if (ended) {
+        return;
+      }
+      if (frame.type().equals("pong") && !frame.has("slot") && !frame.has("progress")) {
+        busyUntil = Loop.now() + frame.getInt("retry_ms");
+      }
+      events.received(this, frame);
+    } catch (IllegalArgumentException e) {
+      end(new ImrouteException(Code.CONNECTION_LOST, "the node sent a wrong frame", e));
+    } finally {
+      shared.incoming.remove(frame.weight());
+    }
+  }
+
+  /** Runs on OkHttp's thread. */
+  private final class Reader extends WebSocketListener {
+    private final StringBuilder parts = new StringBuilder();
+    private int partsToCome;
+
+    @Override
+    public void onOpen(WebSocket webSocket, Response response) {
+      loop.post(
+          () -> {
+            if (!ended) {
+              events.opened(Link.this);
+            }
+          });
+    }
+
+    @Override
+    public void onMessage(WebSocket webSocket, String text) {
+      heard();
+      try {
+        String json = partsToCome > 0 ? join(text) : text;
+        if (json != null) {
+          take(Frame.parse(json));
+        }
+      } catch (IOException | IllegalArgumentException | InterruptedException e) {
+        fail(new ImrouteException(Code.CONNECTION_LOST, "a frame could not be read", e));
+      }
+    }
+
+    private void heard() {
+      heardAt = Loop.now();
+      messages++;
+    }
+
+    private @Nullable String join(String part) throws IOException {
+      if (parts.append(part).length() > MAX_FRAME_CHARS) {
+        throw new IOException("a frame is too large");
+      }
+      if (--partsToCome > 0) {
+        return null;
+      }
+      String whole = parts.toString();
+      parts.setLength(0);
+      parts.trimToSize();
+      return whole;
+    }
+
+    private void take(Frame frame) throws InterruptedException {
+      if (frame.type().equals("pong") && frame.getBoolean("progress")) {
+        partsToCome = frame.getInt("count");
+      }
+      if (shared.incoming.isFull()) {
+        shared.incoming.awaitCapacity(Link.this);
+        heard();
+      }
+      shared.incoming.add(frame.weight());
+      loop.post(() -> receive(frame));
+    }
+
+    @Override
+    public void onClosing(WebSocket webSocket, int code, String reason) {
+      if (code > 4000 && code < 5000) {
+        String name = Code.of(code - 4000).getReason();
+        fail(new ImrouteException(new Frame().putInt("code", code - 4000).put("reason", name)));
+      } else {
+        fail(new ImrouteException(Code.CONNECTION_LOST, "closed with " + code + " " + reason));
+      }
+    }
+
+    @Override
+    public void onFailure(WebSocket webSocket, Throwable error, @Nullable Response response) {
+      fail(new ImrouteException(Code.CONNECTION_LOST, String.valueOf(error), error));
+    }
+
+    private void fail(ImrouteException why) {
+      loop.post(() -> end(why));
+    }
+  }
+}

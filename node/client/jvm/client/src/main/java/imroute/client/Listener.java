@@ -1,0 +1,38 @@
+package imroute.client;
+
+/**
+ * Receives what happens to an id. The calls come one at a time, in the order of the events. They
+ * may block or throw: an exception goes to {@code onError}, and the connection stays.
+ */
+public interface Listener {
+  /**
+   * Takes a message. A live one is acknowledged when this returns, and not if it throws. A stored
+   * one moves the position in both cases. An id of a fenced holder ends if it throws for a live
+   * one.
+   */
+  void onMessage(Message message) throws Exception;
+
+  /** Takes a change to a stored conversation, such as a read mark or a recall. It needs sync. */
+  default void onChange(Change change) {}
+
+  /** Takes a change to a stored message, such as an edit. It needs {@code revisions()}. */
+  default void onRevision(Revision revision) {}
+
+  /**
+   * The store was wiped or restored. Forget all stored messages that the application has kept: the
+   * latest ones of every conversation follow.
+   */
+  default void onReset() {}
+
+  /** The cluster has ended the membership in a group, or the part in a service. */
+  default void onLeft(Recipient groupOrService) {}
+
+  /**
+   * An id of a fenced holder is about to move, and has handled its last message. Save its state
+   * now. The id can still send. After a crash, a kick or a lost lease, this is not called.
+   */
+  default void onFinish() throws Exception {}
+
+  /** The client has ended, or the id is no longer held. This is the last call. */
+  default void onEnded(ImrouteException reason) {}
+}

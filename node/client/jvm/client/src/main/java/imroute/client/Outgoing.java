@@ -1,0 +1,38 @@
+package imroute.client;
+
+import org.jspecify.annotations.Nullable;
+
+/** A message in the outbox. It never changes. */
+public final class Outgoing {
+  private final String key;
+  private final String text;
+  private final boolean failed;
+  private final @Nullable ImrouteException error;
+
+  Outgoing(String key, String text, boolean failed, @Nullable ImrouteException error) {
+    this.key = key;
+    this.text = text;
+    this.failed = failed;
+    this.error = error;
+  }
+
+  /** Returns the key that keeps it from being stored twice. */
+  public String getKey() {
+    return key;
+  }
+
+  /** Returns the text. */
+  public String getText() {
+    return text;
+  }
+
+  /** Returns whether it was refused permanently. Otherwise the client keeps trying. */
+  public boolean isFailed() {
+    return failed;
+  }
+
+  /** Returns the last obstacle, or null. After {@code UNKNOWN}, it may have been stored. */
+  public @Nullable ImrouteException getError() {
+    return error;
+  }
+}

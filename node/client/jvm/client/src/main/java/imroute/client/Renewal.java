@@ -1,0 +1,88 @@
+package imroute.client;
+
+import org.jspecify.annotations.Nullable;
+
+/** Replaces the token of a session before it expires. */
+final class Renewal {
+  private static final long MAX_MARGIN_MILLIS = 120_000;
+  private static final long MIN_PAUSE_MILLIS = 100;
+
+  /** A source that only returns expired tokens is given up after so many logins in a row. */
+  private static final int MAX_EXPIRED = 10;
+
+  private final Session session;
+  private Loop.Timer timer;
+  private long expiresAt;
+  private int expiredLogins;
+
+  /** Only a hash of the token in force is kept, because a holder has many. */
+  private long tokenHash;
+
+  Renewal(Session session, Loop loop) {
+    this.session = session;
+    this.timer = loop.noTimer;
+  }
+
+  void loggingIn(String token) {
+    long hash = Hashes.ofText(token);
+    expiredLogins = hash == tokenHash ? expiredLogins : 0;
+    tokenHash = hash;
+  }
+
+  /** Counts the logins that failed with one and the same expired token. */
+  boolean isHopeless(Code code, boolean atLogin) {
+    return atLogin && code == Code.TOKEN_EXPIRED && ++expiredLogins >= MAX_EXPIRED;
+  }
+
+  /** Takes the {@code token_ms} of a welcome or of a result. */
+  void accepted(Channel channel, Frame frame) {
+    timer.cancel();
+    long left = frame.getLong("token_ms");
+    expiresAt = Loop.now() + left;
+    if (left > 0 && session.tokenSource != null) {
+      askAfter(channel, left - Math.min(left / 3, MAX_MARGIN_MILLIS));
+    }
+  }
+
+  void stop() {
+    timer.cancel();
+  }
+
+  private void askAfter(Channel channel, long millis) {
+    timer =
+        session.shared.loop.after(
+            Math.max(MIN_PAUSE_MILLIS, millis),
+            () -> session.shared.fetchToken(session.tokenSource, token -> renew(channel, token)));
+  }
+
+  private void askAgain(Channel channel) {
+    long left = expiresAt - Loop.now();
+    if (channel == session.channel() && left > 0) {
+      askAfter(channel, Math.min(left / 4, 15_000));
+    }
+  }
+
+  private void renew(Channel channel, @Nullable String token) {
+    if (channel != session.channel() || token == null || Hashes.ofText(token) == tokenHash) {
+      askAgain(channel);
+      return;
+    }
+    Call call = new Call(new Frame("renew").put("token", token)).forThisLogin();
+    call.onResult =
+        result -> {
+          tokenHash = Hashes.ofText(token);
+          accepted(channel, result);
+          if (result.getInt("count") == 1) {
+            session.permissionsChanged();
+          }
+        };
+    call.onFailure =
+        why -> {
+          if (why.getCode() != Code.CONNECTION_LOST && channel == session.channel()) {
+            session.shared.loop.report(why);
+            askAgain(channel);
+          }
+        };
+    session.calls.start(call);
+  }
+}

@@ -1,0 +1,52 @@
+package imroute.client;
+
+import java.util.List;
+
+/** The outcome of a message that has succeeded. */
+public final class Result {
+  private final Frame frame;
+
+  Result(Frame frame) {
+    this.frame = frame;
+  }
+
+  /** Returns {@code DELIVERED}, {@code STORED}, or {@code OK} for a message without an ack. */
+  public Code getCode() {
+    return frame.code();
+  }
+
+  /** Returns the name of the recipient's node, or an empty text. */
+  public String getNode() {
+    return frame.getString("node");
+  }
+
+  /** Returns how many recipients a message to several has reached. */
+  public int getCount() {
+    return frame.getInt("count");
+  }
+
+  /** Returns how many it has not reached. */
+  public int getMissed() {
+    return frame.getInt("missed");
+  }
+
+  /** Returns the ids of some of those that it has not reached. */
+  public List<String> getMissedIds() {
+    return frame.getStrings("missed_ids");
+  }
+
+  /** Returns the number of a stored message in its conversation. */
+  public long getSeq() {
+    return frame.getLong("seq");
+  }
+
+  /** Returns the position of a stored message among all changes. */
+  public long getAt() {
+    return frame.getLong("at");
+  }
+
+  @Override
+  public String toString() {
+    return getCode().getReason();
+  }
+}

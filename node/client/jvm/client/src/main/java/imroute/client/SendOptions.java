@@ -1,0 +1,82 @@
+package imroute.client;
+
+import java.util.Locale;
+
+/** How a message is sent. Options never change: each method returns new ones. */
+public final class SendOptions {
+  private static final SendOptions LIVE = new SendOptions(new Frame(), 0);
+  private static final SendOptions STORED = new SendOptions(new Frame().put("keep", true), 0);
+
+  private final Frame fields;
+  private final long timeoutMillis;
+
+  private SendOptions(Frame fields, long timeoutMillis) {
+    this.fields = fields;
+    this.timeoutMillis = timeoutMillis;
+  }
+
+  /** Returns the options of a message that reaches only those who are online. */
+  public static SendOptions live() {
+    return LIVE;
+  }
+
+  /** Returns the options of a message that is stored in its conversation. */
+  public static SendOptions stored() {
+    return STORED;
+  }
+
+  /** Chooses what the result of a live message proves. */
+  public SendOptions ack(Ack ack) {
+    return with(fields.copy().put("ack", ack.name().toLowerCase(Locale.ROOT)));
+  }
+
+  /** Sets the time-out, which includes the wait for a connection. */
+  public SendOptions timeoutMillis(long millis) {
+    return new SendOptions(fields, Settings.positive("timeoutMillis", millis));
+  }
+
+  /**
+   * Stores the message once however often this id sends it with this key, also after a restart.
+   * Such a message also comes back to its sender.
+   */
+  public SendOptions key(String key) {
+    return with(fields.copy().put("keep", true).putLong("instance", Hashes.ofKey(key)));
+  }
+
+  /** Stores the message with up to 4 KiB of JSON text beside it. */
+  public SendOptions data(String json) {
+    return with(fields.copy().put("keep", true).put("data", json));
+  }
+
+  /** Passes a W3C trace context on to the recipient. */
+  public SendOptions traceparent(String context) {
+    return with(fields.copy().put("traceparent", context));
+  }
+
+  /** Lets only one author write a stream with this key. See {@link MessageStream#isWon}. */
+  public SendOptions exclusive() {
+    return with(fields.copy().put("exclusive", true));
+  }
+
+  /** Lets this user stop a stream, or every reader with {@code *}. */
+  public SendOptions stoppableBy(String user) {
+    return with(fields.copy().put("stoppable_by", user));
+  }
+
+  SendOptions keep() {
+    return with(fields.copy().put("keep", true));
+  }
+
+  private SendOptions with(Frame changed) {
+    return new SendOptions(changed, timeoutMillis);
+  }
+
+  Call call(Recipient to, Payload payload, Shared shared) {
+    boolean keep = fields.getBoolean("keep");
+    Frame frame = (keep ? to.conversationFrame("send") : to.frame("send")).putAll(fields);
+    String ack = fields.has("ack") ? fields.getString("ack") : shared.ack.name();
+    frame.put("ack", keep || ack.equalsIgnoreCase("none") ? "" : ack.toLowerCase(Locale.ROOT));
+    return new Call(payload.addTo(frame))
+        .within(timeoutMillis == 0 ? shared.timeoutMillis : timeoutMillis);
+  }
+}

@@ -1,0 +1,90 @@
+package imroute.client;
+
+import java.util.ArrayDeque;
+import java.util.concurrent.Executor;
+import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
+
+/** Runs tasks on an executor, one at a time and in their order. It has no thread of its own. */
+final class Serial implements Executor {
+  /** A busy queue gives its thread to others after this time. */
+  private static final long TURN_MILLIS = 4;
+
+  private final Loop loop;
+  private final Executor executor;
+
+  /** Guarded by this. Null while no task waits or runs, which keeps an idle id small. */
+  private @Nullable ArrayDeque<Runnable> tasks;
+
+  /** Only compared with the reading thread, which always sees its own writes. */
+  private @Nullable Thread runner;
+
+  Serial(Loop loop, Executor executor) {
+    this.loop = loop;
+    this.executor = executor;
+  }
+
+  @Override
+  public void execute(Runnable task) {
+    synchronized (this) {
+      if (tasks != null) {
+        tasks.add(task);
+        return;
+      }
+      tasks = new ArrayDeque<>(4);
+      tasks.add(task);
+    }
+    schedule();
+  }
+
+  boolean isCurrentThread() {
+    return runner == Thread.currentThread();
+  }
+
+  synchronized boolean isBusy() {
+    return tasks != null;
+  }
+
+  private void schedule() {
+    // The application's executor may block, or run the task on the thread that hands it over.
+    loop.workers.execute(executor == loop.workers ? this::runTurn : this::handOver);
+  }
+
+  private void handOver() {
+    try {
+      executor.execute(this::runTurn);
+    } catch (RejectedExecutionException e) {
+      loop.report(e);
+      if (!loop.post(() -> loop.after(1000, this::schedule))) {
+        synchronized (this) {
+          tasks = null;
+        }
+      }
+    }
+  }
+
+  private void runTurn() {
+    long end = Loop.now() + TURN_MILLIS;
+    for (Runnable task = next(); task != null; task = next()) {
+      runner = Thread.currentThread();
+      try {
+        task.run();
+      } catch (Throwable e) { // Kotlin throws checked exceptions anywhere
+        loop.report(e);
+      }
+      runner = null;
+      if (Loop.now() > end && !loop.isStopped()) {
+        schedule();
+        return;
+      }
+    }
+  }
+
+  private synchronized @Nullable Runnable next() {
+    Runnable task = tasks == null ? null : tasks.poll();
+    if (task == null) {
+      tasks = null;
+    }
+    return task;
+  }
+}

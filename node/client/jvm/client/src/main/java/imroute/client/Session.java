@@ -1,0 +1,315 @@
+package imroute.client;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The state of one id, which outlasts its logins. A client has one session, and a holder one for
+ * each id. So a session has no thread, and makes its larger parts only when they are needed.
+ *
+ * <p>When the id moves to another node, two logins overlap. New frames go to the new one at once.
+ * But what comes from there is deferred until the former login has ended, because that one still
+ * brings earlier messages.
+ */
+final class Session {
+  private static final long FORMER_SILENCE_MILLIS = 2000;
+
+  final Shared shared;
+  final @Nullable TokenSource tokenSource;
+  final long instance = Shared.random();
+  final Calls calls;
+  final Renewal renewal;
+  final Receiver receiver;
+
+  private volatile String id;
+  private volatile long epoch;
+  private volatile @Nullable ImrouteException endedBy;
+
+  private String tenant;
+  private long attempt;
+  private long publicInstance;
+  private int revision;
+  private int maxPayload;
+
+  /** The epoch of the newest login whose frames are being handled. */
+  private long handledEpoch;
+
+  private @Nullable Channel channel;
+  private @Nullable Channel former;
+  private @Nullable List<Frame> deferred;
+  private @Nullable Memberships memberships;
+  private @Nullable Watches watches;
+  private @Nullable Sync sync;
+  private @Nullable List<MessageStream> streams;
+
+  Session(Shared shared, String id, @Nullable TokenSource tokenSource, Listener listener) {
+    this.shared = shared;
+    this.id = id;
+    this.tokenSource = tokenSource;
+    this.tenant = shared.tenant;
+    this.calls = new Calls(this, shared.loop);
+    this.renewal = new Renewal(this, shared.loop);
+    this.receiver = new Receiver(this, shared, listener);
+  }
+
+  String id() {
+    return id;
+  }
+
+  String user() {
+    return Recipient.userOf(id);
+  }
+
+  long epoch() {
+    return epoch;
+  }
+
+  long publicInstance() {
+    return publicInstance;
+  }
+
+  int revision() {
+    return revision;
+  }
+
+  @Nullable Channel channel() {
+    return channel;
+  }
+
+  @Nullable ImrouteException endedBy() {
+    return endedBy;
+  }
+
+  /** Returns the {@code instance} with which the message that has this key comes back. */
+  long instanceOfKey(String key) {
+    return Hashes.ofSender(Hashes.ofKey(key), tenant, id);
+  }
+
+  boolean isTooLarge(Frame frame) {
+    return maxPayload > 0
+        && frame.weight() > maxPayload / 3
+        && Payload.of(frame).size() > maxPayload;
+  }
+
+  Memberships memberships() {
+    if (memberships == null) {
+      memberships = new Memberships(this);
+    }
+    return memberships;
+  }
+
+  Watches watches() {
+    if (watches == null) {
+      watches = new Watches(this);
+    }
+    return watches;
+  }
+
+  /** Returns the streams that are open, which end with the session. */
+  List<MessageStream> streams() {
+    if (streams == null) {
+      streams = new ArrayList<>();
+    }
+    return streams;
+  }
+
+  boolean hasSync() {
+    return sync != null;
+  }
+
+  /** Turns sync on, if it is off. */
+  Sync sync() {
+    if (sync == null) {
+      sync = new Sync(this);
+    }
+    return sync;
+  }
+
+  Frame login(String token) {
+    renewal.loggingIn(token);
+    return new Frame("login")
+        .putInt("version", 1)
+        .put("client", id)
+        .put("tenant", shared.tenant)
+        .putLong("instance", instance)
+        .putLong("attempt", ++attempt)
+        .put("token", token)
+        .put("keep", sync != null);
+  }
+
+  /** Returns whether a welcome comes from another cluster, or from one that was set back. */
+  boolean isStale(Frame welcome) {
+    return Unsigned.above(epoch, welcome.getLong("epoch"));
+  }
+
+  void open(Channel opened, Frame welcome) {
+    finishFormer();
+    former = channel;
+    channel = null;
+    if (former != null) {
+      calls.withdraw(former);
+      awaitEndOf(former);
+    }
+    id = welcome.has("client") ? welcome.getString("client") : id;
+    tenant = welcome.has("tenant") ? welcome.getString("tenant") : tenant;
+    epoch = welcome.getLong("epoch");
+    handledEpoch = former == null ? epoch : handledEpoch;
+    publicInstance = welcome.getLong("instance");
+    revision = welcome.getInt("revision");
+    maxPayload = welcome.getInt("max_payload");
+    channel = opened;
+    renewal.accepted(opened, welcome);
+    if (memberships != null) {
+      memberships.restore();
+    }
+    if (watches != null) {
+      watches.restore();
+    }
+    if (sync != null) {
+      sync.restore();
+    }
+    calls.flush();
+  }
+
+  private void awaitEndOf(Channel old) {
+    shared.loop.after(
+        FORMER_SILENCE_MILLIS,
+        () -> {
+          if (old != former) {
+            return;
+          }
+          if (old.slot == 0 && old.link.silenceMillis() < FORMER_SILENCE_MILLIS) {
+            awaitEndOf(old);
+          } else if (old.slot == 0) {
+            old.link.end(new ImrouteException(Code.SUPERSEDED, ""));
+          } else {
+            finishFormer();
+          }
+        });
+  }
+
+  private void finishFormer() {
+    Channel old = former;
+    List<Frame> frames = deferred;
+    former = null;
+    deferred = null;
+    handledEpoch = epoch;
+    if (old != null) {
+      calls.closed(old);
+    }
+    for (int i = 0; frames != null && i < frames.size(); i++) {
+      if (channel != null) {
+        handle(channel, frames.get(i));
+      }
+    }
+  }
+
+  /** A login has ended. */
+  void closed(Channel ended) {
+    ended.closed = true;
+    if (ended == former || ended == channel) {
+      finishFormer();
+    }
+    if (ended == channel) {
+      channel = null;
+      renewal.stop();
+      calls.withdraw(ended);
+      calls.closed(ended);
+    }
+  }
+
+  /** Ends the session permanently: its calls fail, and so do later ones. */
+  void end(ImrouteException why) {
+    if (endedBy != null) {
+      return;
+    }
+    finishFormer();
+    endedBy = why;
+    channel = null;
+    renewal.stop();
+    calls.end(why);
+    if (streams != null) {
+      new ArrayList<>(streams).forEach(stream -> stream.finish(why));
+    }
+    if (sync != null) {
+      sync.readAgain();
+    }
+  }
+
+  void receive(Channel from, Frame frame) {
+    if (from == channel && former != null) {
+      if (deferred == null) {
+        deferred = new ArrayList<>();
+      }
+      deferred.add(frame);
+    } else if (from == channel || from == former) {
+      handle(from, frame);
+    }
+  }
+
+  private void handle(Channel from, Frame frame) {
+    switch (frame.type()) {
+      case "result":
+        calls.result(from, frame);
+        break;
+      case "deliver":
+        deliver(from, frame);
+        break;
+      case "entry":
+        calls.part(from, frame.getLong("re"), frame);
+        break;
+      case "roster":
+      case "reactions":
+      case "blocked":
+        calls.part(from, frame.getLong("id"), frame);
+        break;
+      case "presence":
+      case "members":
+        if (watches != null && from == channel) {
+          watches.receive(frame);
+        }
+        break;
+      default:
+        if (frame.type().equals("head") && frame.has("id")) {
+          calls.part(from, frame.getLong("id"), frame);
+        } else if (frame.type().equals("leave") && !frame.getString("kind").equals("group")) {
+          memberships().ended(frame);
+        } else if (sync != null) {
+          sync.receive(frame);
+        }
+    }
+  }
+
+  private void deliver(Channel from, Frame frame) {
+    if (frame.has("epoch") && Unsigned.above(handledEpoch, frame.getLong("epoch"))) {
+      from.returnCredit();
+    } else if (frame.has("re")) {
+      calls.answer(frame);
+      receiver.answered(from, frame);
+    } else if (frame.getString("kind").equals("service")) {
+      memberships().request(frame);
+      from.returnCredit();
+    } else if (frame.has("at") && sync != null) {
+      sync.deliver(from, frame);
+    } else {
+      receiver.deliver(from, frame);
+    }
+  }
+
+  /** The session's own changes do not come back from the node, so their results stand in. */
+  void succeeded(Frame sent, Frame result) {
+    if (sync != null) {
+      sync.succeeded(sent, result);
+    }
+  }
+
+  void permissionsChanged() {
+    if (watches != null) {
+      watches.restore();
+    }
+    if (sync != null) {
+      sync.readAgain();
+    }
+  }
+}

@@ -1,0 +1,184 @@
+package imroute.client;
+
+import java.io.IOException;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Catches up on stored conversations after each login, and keeps the position.
+ *
+ * <p>There are two positions. The loop's is the last change that was read: it drops repeats, and
+ * the next login continues from it. The saved one is the last change that the listener has handled,
+ * and the next start of the app continues from that.
+ */
+final class Sync {
+  static final String POSITION_KEY = "position";
+
+  private final Session session;
+
+  long position;
+  boolean fromNow;
+  boolean revisions;
+  @Nullable Storage storage;
+  @Nullable Views views;
+
+  private @Nullable Channel caughtUpOn;
+
+  Sync(Session session) {
+    this.session = session;
+  }
+
+  /** Returns whether the present login has caught up, so that views may read. */
+  boolean isCurrent() {
+    return caughtUpOn != null && caughtUpOn == session.channel();
+  }
+
+  /** Sends sync, if there is a login. */
+  void restore() {
+    Channel channel = session.channel();
+    Frame frame =
+        new Frame("sync")
+            .put("keep", true)
+            .putLong("first", 1)
+            .putLong("at", position)
+            .put("from_now", fromNow && position == 0)
+            .putInt("revision", revisions ? 3 : 2)
+            .put("end", !revisions)
+            .put("recount", views != null);
+    Call call = new Call(frame).forThisLogin();
+    call.onResult =
+        result -> {
+          long at = result.getLong("at");
+          if (advance(at)) {
+            tell(result, listener -> {});
+          }
+          caughtUp(channel);
+        };
+    call.onFailure =
+        why -> {
+          if (channel != null && channel == session.channel()) {
+            if (why.getCode() != Code.UNAVAILABLE) {
+              session.shared.loop.report(why);
+            }
+            caughtUp(channel);
+          }
+        };
+    caughtUpOn = null;
+    session.calls.start(call);
+  }
+
+  private void caughtUp(@Nullable Channel channel) {
+    caughtUpOn = channel;
+    readAgain();
+  }
+
+  void readAgain() {
+    if (views != null) {
+      views.readAgain();
+    }
+  }
+
+  private boolean advance(long at) {
+    boolean isNew = Unsigned.above(at, position);
+    position = isNew ? at : position;
+    return isNew;
+  }
+
+  void deliver(Channel from, Frame frame) {
+    if (!advance(frame.getLong("at"))) {
+      from.returnCredit();
+      return;
+    }
+    Message message = new Message(frame, session);
+    show(frame);
+    session.receiver.tell(
+        frame.weight(),
+        listener -> {
+          boolean admitted = session.receiver.admits(message);
+          try {
+            if (admitted) {
+              listener.onMessage(message);
+            }
+          } finally {
+            session.receiver.settle(from, frame, false);
+            if (admitted) {
+              save(frame.getLong("at"));
+            }
+          }
+        });
+  }
+
+  void receive(Frame frame) {
+    if (frame.type().equals("reset")) {
+      reset(frame);
+      return;
+    }
+    boolean isRevision = Revision.isOne(frame);
+    if (!isRevision && !Change.isOne(frame)) {
+      return;
+    }
+    if (frame.type().equals("head") || !frame.has("at")) {
+      show(frame);
+      session.receiver.tell(listener -> listener.onChange(new Change(frame)));
+    } else if (advance(frame.getLong("at"))) {
+      show(frame);
+      if (isRevision) {
+        Revision revision = new Revision(frame, session.user());
+        tell(frame, listener -> listener.onRevision(revision));
+      } else {
+        tell(frame, listener -> listener.onChange(new Change(frame)));
+      }
+    }
+  }
+
+  private void reset(Frame frame) {
+    position = frame.getLong("at");
+    fromNow = false;
+    if (views != null) {
+      views.reset();
+    }
+    tell(frame, Listener::onReset);
+  }
+
+  /** Tells the listener, and then saves the frame's position. */
+  private void tell(Frame frame, Receiver.Event event) {
+    session.receiver.tell(
+        frame.weight(),
+        listener -> {
+          try {
+            event.tell(listener);
+          } finally {
+            save(frame.getLong("at"));
+          }
+        });
+  }
+
+  private void save(long at) throws IOException {
+    if (storage != null) {
+      storage.put(POSITION_KEY, Unsigned.format(at));
+    }
+  }
+
+  private void show(Frame change) {
+    if (views != null) {
+      views.apply(change);
+    }
+  }
+
+  /** Shows the views the session's own change, as the frame that other devices get for it. */
+  void succeeded(Frame sent, Frame result) {
+    if (views == null) {
+      return;
+    }
+    String type = sent.type();
+    boolean keep = sent.getBoolean("keep");
+    if (type.equals("mark") || type.equals("recall")) {
+      show(sent.copy().put("client", session.id()));
+    } else if (keep && type.equals("leave")) {
+      show(Recipient.group(sent.getString("to")).frame("leave"));
+    } else if (keep && type.equals("join")) {
+      show(Recipient.group(sent.getString("to")).frame("head"));
+    } else if (keep && type.equals("send")) {
+      show(Recipient.of(sent).frame("head").putLong("seq", result.getLong("seq")).put("own", true));
+    }
+  }
+}

@@ -1,0 +1,10 @@
+package imroute.client;
+
+/** Gets login tokens, usually from the application's back end. */
+public interface TokenSource {
+  /**
+   * Returns a token. The client calls this on a thread of its own before each login, and before a
+   * token expires. It may block. After an exception, the client asks again.
+   */
+  String token() throws Exception;
+}

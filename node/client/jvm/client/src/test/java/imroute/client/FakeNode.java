@@ -1,0 +1,140 @@
+package imroute.client;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.InetAddress;
+import java.util.List;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
+import okhttp3.WebSocket;
+import okhttp3.WebSocketListener;
+import okhttp3.mockwebserver.Dispatcher;
+import okhttp3.mockwebserver.MockResponse;
+import okhttp3.mockwebserver.MockWebServer;
+import okhttp3.mockwebserver.RecordedRequest;
+
+/** A node that answers logins, pings, sync and bye. The test reads and writes all other frames. */
+final class FakeNode implements AutoCloseable {
+  private final MockWebServer server = new MockWebServer();
+  private final BlockingQueue<Peer> loggedIn = new LinkedBlockingQueue<>();
+  private final List<Peer> peers = new CopyOnWriteArrayList<>();
+  private final AtomicLong epochs = new AtomicLong();
+
+  volatile int leaseMillis = 600_000;
+
+  /** One connection. */
+  final class Peer extends WebSocketListener {
+    private final BlockingQueue<Frame> frames = new LinkedBlockingQueue<>();
+    private final CompletableFuture<WebSocket> socket = new CompletableFuture<>();
+    volatile boolean silent;
+
+    @Override
+    public void onMessage(WebSocket from, String text) {
+      socket.complete(from);
+      Frame frame = json(text);
+      if (!silent) {
+        answer(frame);
+      }
+      frames.add(frame);
+      if (frame.type().equals("login") && !frame.has("slot")) {
+        loggedIn.add(this);
+      }
+    }
+
+    private void answer(Frame frame) {
+      Frame answer = new Frame().putInt("slot", frame.getInt("slot"));
+      switch (frame.type()) {
+        case "login" ->
+            write(
+                answer
+                    .put("type", "welcome")
+                    .putLong("epoch", epochs.incrementAndGet())
+                    .putInt("idle_ms", 3_600_000)
+                    .putInt("revision", 5)
+                    .put("slots", frame.getBoolean("slots"))
+                    .put("fenced", frame.getBoolean("fenced")));
+        case "ping" ->
+            write(
+                answer
+                    .put("type", "pong")
+                    .putLong("sent", frame.getLong("sent"))
+                    .putInt("lease_ms", leaseMillis));
+        case "sync" -> write(answer.putAll(result(frame, Code.OK)));
+        case "bye" -> write(answer.put("type", "kick").putInt("code", Code.BYE.getNumber()));
+        default -> {}
+      }
+    }
+
+    void write(Frame frame) {
+      socket.join().send(frame.toJson());
+    }
+
+    void write(String singleQuoted) {
+      write(json(singleQuoted.replace('\'', '"')));
+    }
+
+    /** Returns the next frame of this type, and skips others. */
+    Frame read(String type) throws InterruptedException {
+      return Await.next(frames, frame -> frame.type().equals(type));
+    }
+
+    Frame read(Predicate<Frame> wanted) throws InterruptedException {
+      return Await.next(frames, wanted);
+    }
+
+    void cut() {
+      socket.thenAccept(open -> open.close(1001, null));
+    }
+  }
+
+  FakeNode() throws IOException {
+    server.setDispatcher(
+        new Dispatcher() {
+          @Override
+          public MockResponse dispatch(RecordedRequest request) {
+            Peer peer = new Peer();
+            peers.add(peer);
+            return new MockResponse().withWebSocketUpgrade(peer);
+          }
+        });
+    server.start(InetAddress.getByName("127.0.0.1"), 0);
+  }
+
+  static Frame json(String text) {
+    try {
+      return Frame.parse(text);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  static Frame result(Frame call, Code code) {
+    return new Frame("result")
+        .put("id", call.getString("id"))
+        .putInt("slot", call.getInt("slot"))
+        .putInt("code", code.getNumber());
+  }
+
+  String url() {
+    return "ws://127.0.0.1:" + server.getPort();
+  }
+
+  /** Returns the next connection that logs in. */
+  Peer accept() throws InterruptedException {
+    return Await.next(loggedIn);
+  }
+
+  @Override
+  public void close() {
+    peers.forEach(Peer::cut);
+    try {
+      server.close();
+    } catch (IOException e) {
+      // It gives its threads only a few seconds, which says nothing about the client.
+    }
+  }
+}

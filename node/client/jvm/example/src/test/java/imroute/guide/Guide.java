@@ -1,0 +1,119 @@
+package imroute.guide;
+
+import static java.util.Objects.requireNonNull;
+
+import imroute.client.*;
+import imroute.spring.ImrouteSockets;
+import io.netty.channel.Channel;
+import io.netty.handler.codec.http.websocketx.TextWebSocketFrame;
+import java.security.Principal;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.http.ResponseEntity;
+import org.springframework.stereotype.Component;
+import org.springframework.web.bind.annotation.*;
+import org.springframework.web.socket.*;
+import org.springframework.web.socket.handler.TextWebSocketHandler;
+
+/** The code of docs/build/spring.md. A test checks that the guide's blocks are in this file. */
+final class Guide {
+  private Guide() {}
+
+  @Component
+  static class ChatHandler extends TextWebSocketHandler {
+    @Autowired ImrouteSockets sockets;
+
+    @Override
+    public void afterConnectionEstablished(WebSocketSession ws) {
+      sockets.attach(requireNonNull(ws.getPrincipal()).getName(), ws);
+    }
+
+    @Override
+    protected void handleTextMessage(WebSocketSession ws, TextMessage line) {
+      String[] words = line.getPayload().split(" ", 2);
+      sockets.of(ws).send(Recipient.user(words[0]), words[1]);
+    }
+
+    @Override
+    public void afterConnectionClosed(WebSocketSession ws, CloseStatus status) {
+      sockets.detach(ws);
+    }
+  }
+
+  @RestController
+  static class Api {
+    @Autowired ImrouteSockets sockets;
+    @Autowired TokenSigner signer;
+    @Autowired WebhookVerifier webhooks;
+
+    @PostMapping("/notify/{user}")
+    CompletableFuture<Integer> notify(@PathVariable String user, @RequestBody String text) {
+      return sockets.send(Recipient.user(user), text).thenApply(Result::getCount);
+    }
+
+    @GetMapping("/login-token")
+    String loginToken(Principal user) {
+      return signer.allow("join", List.of("group:room-*")).token(user.getName());
+    }
+
+    @PostMapping("/imroute/events")
+    ResponseEntity<Void> events(
+        @RequestHeader(WebhookVerifier.HEADER) String signature, @RequestBody byte[] body) {
+      if (!webhooks.isValid(signature, body)) {
+        return ResponseEntity.status(401).build();
+      }
+      handleEvents(body);
+      return ResponseEntity.noContent().build();
+    }
+
+    private void handleEvents(byte[] body) {}
+  }
+
+  static void withSender(ImrouteSockets sockets, String user, WebSocketSession ws) {
+    Held tab =
+        sockets.attach(
+            user + "/" + ws.getId(), ws, m -> new TextMessage(m.getUser() + ": " + m.getText()));
+    tab.join("lobby");
+  }
+
+  static void netty(ImrouteSockets sockets, String user, Channel channel) {
+    Held id =
+        sockets.attach(
+            user, m -> channel.writeAndFlush(new TextWebSocketFrame(m.getText())).sync());
+    id.ended().thenRun(channel::close);
+    channel.closeFuture().addListener(closed -> id.release());
+  }
+
+  interface Room {
+    String handle(String request);
+
+    void save(long epoch);
+  }
+
+  interface Rooms {
+    Room load(String id, long epoch);
+  }
+
+  static void rooms(String keys, Rooms rooms) {
+    TokenSigner signer = TokenSigner.of(keys).allow("declare", List.of("kind:room-*"));
+    Holder holder = Holder.builder().url("ws://n1:7902").tokens(signer).fenced().start();
+    holder.declare(
+        IdKind.of(
+            "room-*",
+            id -> {
+              Room room = rooms.load(id.getId(), id.getEpoch());
+              return new Listener() {
+                @Override
+                public void onMessage(Message request) {
+                  request.reply(room.handle(request.getText()));
+                }
+
+                @Override
+                public void onFinish() {
+                  room.save(id.getEpoch());
+                }
+              };
+            }));
+  }
+}

@@ -1,0 +1,85 @@
+//go:build linux
+
+package jvmtest
+
+import (
+	"archive/zip"
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"imroute/node/internal/testkit/scenario"
+	"imroute/node/nodetest"
+)
+
+func TestScenarios(t *testing.T) {
+	needsBuild(t)
+	scenario.Test(t, java("-cp", classPath(t, "client"), "imroute.driver.Driver")...)
+}
+
+func TestJUnitAgainstANode(t *testing.T) {
+	needsBuild(t)
+	cluster, keyFile := startCluster(t, 1, nodetest.PatientTimings())
+	for _, module := range []string{"client", "spring"} {
+		classes := absolute(t, filepath.Join(jvm, module, "target/test-classes"))
+		// Only an app of Spring Boot 4 has that library.
+		libraries := regexp.MustCompile(`[^:]*spring-boot-health[^:]*`).ReplaceAllString(classPath(t, module), classes)
+		t.Log(run(t, ".", java("-Dimroute.urls="+url(cluster.Nodes[0]), "-Dimroute.key-file="+keyFile,
+			"-cp", libraries, "org.junit.platform.console.ConsoleLauncher", "execute", "--scan-classpath", classes,
+			"--include-classname", ".*IT", "--fail-if-no-tests", "--disable-banner", "--disable-ansi-colors")...))
+	}
+}
+
+// published returns the one file of an artifact in the repository that has this ending.
+func published(t *testing.T, artifact, ending string) string {
+	t.Helper()
+	files, err := filepath.Glob(filepath.Join(jvm, "target/repository/imroute", artifact, "*", "*"+ending))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("%s has %v with the ending %s: %v", artifact, files, ending, err)
+	}
+	return files[0]
+}
+
+func TestRepositoryHasSourcesAndJavadoc(t *testing.T) {
+	needsBuild(t)
+	for _, artifact := range []string{"imroute-client", "imroute-spring-boot-starter"} {
+		published(t, artifact, "-sources.jar")
+		published(t, artifact, "-javadoc.jar")
+		if pom := read(t, published(t, artifact, ".pom")); strings.Contains(pom, "${") || strings.Contains(pom, "<parent>") {
+			t.Errorf("the POM of %s is not complete:\n%s", artifact, pom)
+		}
+	}
+}
+
+func TestJarSuitsPhones(t *testing.T) {
+	needsBuild(t)
+	name := strings.TrimSuffix(published(t, "imroute-client", ".pom"), ".pom") + ".jar"
+	if info, err := os.Stat(name); err != nil || info.Size() > 400<<10 {
+		t.Fatalf("want a jar of at most 400 KiB: %v, %v", info, err)
+	}
+	jar, err := zip.OpenReader(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer jar.Close()
+	classes, err := fs.Glob(jar, "imroute/client/*.class")
+	if err != nil || len(classes) == 0 {
+		t.Fatal("no classes:", err)
+	}
+	const java8 = 52
+	for _, class := range classes {
+		code, err := fs.ReadFile(jar, class)
+		if err != nil || code[7] != java8 {
+			t.Fatalf("%s is no class of Java 8: %v", class, err)
+		}
+		for _, reflection := range []string{"java/lang/reflect/", "forName", "ServiceLoader", "com/google/gson/Gson"} {
+			if bytes.Contains(code, []byte(reflection)) {
+				t.Errorf("%s uses %s, which a shrinker can break", class, reflection)
+			}
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package imroute.spring;
+
+import imroute.client.ImrouteException;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import org.springframework.boot.actuate.health.Health;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.context.annotation.Bean;
+
+/**
+ * The health indicator "imroute": up while the app has a connection to a node. Spring Boot 3 and 4
+ * have the same types for it, in different packages.
+ */
+final class ImrouteHealth {
+  private static final String ENABLED = "management.health.imroute.enabled";
+
+  private ImrouteHealth() {}
+
+  private static String status(Map<String, Object> details) {
+    return details.containsKey("node") ? "UP" : "DOWN";
+  }
+
+  private static Map<String, Object> details(ImrouteSockets sockets) {
+    Map<String, Object> details = new LinkedHashMap<>();
+    String node = sockets.holder().getNode();
+    ImrouteException error = sockets.holder().getLastError();
+    if (node != null) {
+      details.put("node", node);
+    } else if (error != null) {
+      details.put("error", String.valueOf(error.getMessage()));
+    }
+    details.put("sockets", sockets.count());
+    return details;
+  }
+
+  @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+  @ConditionalOnProperty(name = ENABLED, matchIfMissing = true)
+  static class ForBoot3 {
+    @Bean
+    HealthIndicator imrouteHealthIndicator(ImrouteSockets sockets) {
+      return () -> {
+        Map<String, Object> details = details(sockets);
+        return Health.status(status(details)).withDetails(details).build();
+      };
+    }
+  }
+
+  @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+  @ConditionalOnProperty(name = ENABLED, matchIfMissing = true)
+  static class ForBoot4 {
+    @Bean
+    org.springframework.boot.health.contributor.HealthIndicator imrouteHealthContributor(
+        ImrouteSockets sockets) {
+      return () -> {
+        Map<String, Object> details = details(sockets);
+        return org.springframework.boot.health.contributor.Health.status(status(details))
+            .withDetails(details)
+            .build();
+      };
+    }
+  }
+}
