@@ -15,6 +15,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/nodetest"
 	"imroute/testdata/testpython"
@@ -231,4 +232,30 @@ func TestBrowserAssistant(t *testing.T) {
 	second.do(chromedp.Reload())
 	second.holds(question, upTo(200), "Go on.", "And then")
 	second.sees(`[data-seq="4"] .mark`, "incomplete")
+	second.sees(`[data-seq="4"] .failure`, "Failed: the message broke off.")
+
+	// A worker gives the reason. On a phone, no number of conversations pushes a field out of view.
+	backend := others[0].Admin()
+	why := admin.JSON(`{"failure":{"reason":"error","message":"The model is busy."}}`)
+	must(t, backend.SetData(t.Context(), admin.ConversationRef{User: "assistant", Kind: wire.ToUser, With: "ann"}, 4, admin.DataRequest{Data: why}))
+	for _, from := range []string{"bartholomew", "cassandra", "dominique"} {
+		hello := admin.SendRequest{From: from, To: "ann", Payload: new("Hello"), Keep: true, TimeoutMS: 60_000}
+		must(t, failure(backend.Send(t.Context(), hello)))
+	}
+	second.sees(`[data-seq="4"] .failure`, "Failed: The model is busy.")
+	second.sees("#conversations", "dominique")
+	second.fitsPhone("-failed-phone", "#whom", "#node", "#text", "#say button", `[data-seq="4"] .failure`)
+}
+
+// fitsPhone gives the tab the size of a small phone, and checks that some elements are on its screen.
+func (p *tab) fitsPhone(screenshot string, selectors ...string) {
+	p.t.Helper()
+	p.do(chromedp.EmulateViewport(360, 640, chromedp.EmulateScale(2), chromedp.EmulateMobile))
+	p.eval(`document.querySelector("#log")?.scrollTo(0, 1e9), ""`)
+	p.gives(`[innerWidth, document.documentElement.scrollWidth, document.documentElement.scrollHeight]`, "360,360,640")
+	p.screenshot(screenshot)
+	const inView = `((b) => b.width > 30 && b.left >= 0 && b.top >= 0 && b.right <= 360 && b.bottom <= 640)`
+	for _, selector := range selectors {
+		p.gives(fmt.Sprintf(`%s(document.querySelector(%q).getBoundingClientRect())`, inView, selector), "true")
+	}
 }

@@ -25,7 +25,14 @@ export function textOf(m) {
 function markOf(m) {
   if (m.recalled) return "";
   if (m.open) return "writing…";
-  return [m.incomplete && "incomplete", m.edited && "edited"].filter(Boolean).join(", ");
+  return [m.stopped && "stopped", m.incomplete && "incomplete", m.edited && "edited"].filter(Boolean).join(", ");
+}
+
+/** @param {Message} m */
+function failureOf(m) {
+  if (!m.incomplete) return "";
+  const why = Object(m.data).failure?.message; // an assistant's worker gives it
+  return typeof why === "string" ? `Failed: ${why}` : "Failed: the message broke off.";
 }
 
 export class Line {
@@ -34,6 +41,7 @@ export class Line {
   #message;
   #bubble;
   #mark = element("span", "mark");
+  #failure = element("p", "failure");
   #actions = element("span", "actions");
   #edit = button("edit", "edit", () => this.edit());
   #reactions;
@@ -56,7 +64,7 @@ export class Line {
     this.#actions.append(this.#reactions.opener);
     if (m.mine) this.#actions.append(this.#edit, button("recall", "recall", () => this.#recall()));
     this.element.querySelector(".head").append(this.#mark, this.#actions);
-    this.#bubble.after(this.#reactions.element);
+    this.#bubble.after(this.#failure, this.#reactions.element);
     this.#draw();
   }
 
@@ -84,6 +92,8 @@ export class Line {
     this.element.ariaBusy = String(m.open); // a screen reader waits for the end
     write(this.#bubble, shortened(textOf(m)));
     write(this.#mark, markOf(m));
+    write(this.#failure, failureOf(m));
+    this.element.hidden = m.imported && !m.recalled && m.text === ""; // such as the long parts of an answer
     this.#actions.hidden = this.#reactions.element.hidden = m.recalled;
     this.#edit.hidden = !this.editable;
     this.#reactions.show(m.reactions);
