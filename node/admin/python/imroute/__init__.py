@@ -1,5 +1,6 @@
 """The imroute client for back ends. Start with Client, AsyncClient or Worker."""
 
+from ._answer import Answer
 from ._blocking import Client, Stream
 from ._client import AsyncClient
 from ._errors import (
@@ -10,7 +11,7 @@ from ._errors import (
     StoppedError,
     UnavailableError,
 )
-from ._question import Answer, Question
+from ._question import Question
 from ._stream import AsyncStream
 from ._types import (
     Change,

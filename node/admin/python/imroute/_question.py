@@ -1,11 +1,11 @@
 """What a worker's handler receives, and the meaning of the messages' data."""
 
-import itertools
-from typing import Any
+from typing import Any, get_args
 
 from ._client import AsyncClient
 from ._errors import Error, UnavailableError
-from ._stream import AsyncStream
+from ._parts import files_of, log_of, parts_of_answer, text_parts
+from ._turns import Format, alternating, in_format, within, without_steps
 from ._types import Change, Conversation, Fields, Message, direct, in_room
 
 _MAX_SKIPPED = 1000  # a prompt gives up its search after this many unusable messages
@@ -52,7 +52,8 @@ def _usable(newest_first: list[Message | Change], assistant: str) -> list[Messag
         seq = _question_of(m) if m.user == assistant else m.seq
         return seq in replaced or seq in unread
 
-    return [m for m in newest_first if m.payload and not (m.open or m.incomplete or is_replaced(m))]
+    whole = [m for m in newest_first if not (m.open or m.incomplete or is_replaced(m))]
+    return [m for m in whole if _has_content(m, assistant)]
 
 
 def _without_failed(
@@ -76,25 +77,17 @@ def _question_of(answer: Message | Change) -> int:
     return seq_field(answer.data, "question")
 
 
-def _within(newest_first: list[Message | Change], max_chars: int) -> list[Message | Change]:
-    """The question stays, however long it is."""
-    totals = itertools.accumulate(len(m.text) for m in newest_first)
-    return newest_first[: max(1, sum(total <= max_chars for total in totals))]
-
-
-def _alternating(messages: list[Fields]) -> list[Fields]:
-    """Begins with the user, and joins neighbours that have the same role."""
-    from_user = itertools.dropwhile(lambda m: m["role"] != "user", messages)
-    return [
-        {"role": role, "content": "\n\n".join(m["content"] for m in neighbours)}
-        for role, neighbours in itertools.groupby(from_user, lambda m: m["role"])
-    ]
+def _has_content(m: Message | Change, assistant: str) -> bool:
+    if m.user != assistant:
+        return bool(m.payload or files_of(m))
+    return bool(m.payload or (log_of(m) and _question_of(m) and not m.stopped))
 
 
 class Question:
     """A message that needs an answer. `room` is None in a direct conversation.
 
     `attempt` is 1, or higher if earlier workers began the answer and did not end it.
+    `files` has a dict for each attached file, with "url", "mediaType" and perhaps "filename".
     """
 
     def __init__(
@@ -103,6 +96,7 @@ class Question:
         self.attempt = attempt
         self.user = change.user
         self.text = change.text
+        self.files = files_of(change)
         self.data = change.data
         self.seq = change.seq
         self.room = change.to if change.kind == "group" else None
@@ -119,6 +113,7 @@ class Question:
         max_chars: int | None = None,
         alternate: bool = False,
         keep_failed: bool = False,
+        format: Format = "openai",
     ) -> list[Any]:
         """Returns `system`, `limit` earlier messages and the question, as {"role", "content"}.
 
@@ -126,19 +121,39 @@ class Question:
         questions of failed answers are left out too, unless `keep_failed` is set. The oldest
         messages are left out until all fit into `max_chars`. With `alternate`, the user begins, and
         neighbours of one role are joined.
+
+        Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
+        "text" has only strings as content, and "parts" has the AI SDK's "parts" in its place.
         """
+        if format not in get_args(Format):
+            raise ValueError(f"format is one of {get_args(Format)}, not {format!r}")
         read = await self._read(limit)
         context = _usable(read, self._assistant)[: limit + 1]
         if not keep_failed:
             context = _without_failed(context, read, self._assistant)
+        turns = await self._turns(context, read)
+        if format == "text":
+            turns = [without_steps(turn) for turn in turns]
         if max_chars is not None:
-            context = _within(context, max_chars - len(system))
-        messages = [
-            {"role": "assistant" if m.user == self._assistant else "user", "content": m.text}
-            for m in reversed(context)
-        ]
+            turns = within(turns, max_chars - len(system))
+        turns = alternating(turns[::-1]) if alternate else turns[::-1]
         instructions = [{"role": "system", "content": system}] if system else []
-        return instructions + (_alternating(messages) if alternate else messages)
+        return instructions + [message for turn in turns for message in in_format(turn, format)]
+
+    async def _turns(
+        self, context: list[Message | Change], read: list[Message | Change]
+    ) -> list[Fields]:
+        """The parts of an earlier answer may continue in messages after the question."""
+        ends = [seq_field(log_of(m), "after") for m in context if m.user == self._assistant]
+        last = max(ends, default=0)
+        later = await self._earlier(last + 1, last - self.seq) if last > self.seq else []
+        by_seq = {str(m.seq): m for m in [*read, *later]}
+        return [
+            {"role": "assistant", "parts": parts_of_answer(m, by_seq)}
+            if m.user == self._assistant
+            else {"role": "user", "parts": files_of(m) + text_parts(m.text)}
+            for m in context
+        ]
 
     async def _read(self, limit: int) -> list[Message | Change]:
         """Returns the question and its history, the newest first, with `limit` usable messages."""
@@ -162,20 +177,3 @@ class Question:
                 if error.reason == "not_found":  # the user is no persistent member
                     return []
                 raise
-
-
-class Answer:
-    """The message that answers a question. The worker ends it when the handler returns."""
-
-    def __init__(self, stream: AsyncStream, question: Question) -> None:
-        self.seq = stream.seq
-        self._stream = stream
-        self._fields = answer_fields(question.seq, question.attempt)
-
-    def write(self, text: str) -> None:
-        """Adds text without waiting for the cluster."""
-        self._stream.write(text)
-
-    async def set_data(self, data: dict[str, Any]) -> None:
-        """Replaces the data, such as sources or tool calls. The workers' own fields stay."""
-        await self._stream.set_data(data | self._fields)

@@ -7,10 +7,11 @@ import signal
 from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 
+from ._answer import Answer
 from ._backlog import Backlog
 from ._client import AsyncClient
 from ._errors import AnswerError, Error, NotAuthorError, StoppedError, UnavailableError
-from ._question import Answer, Question, answer_fields
+from ._question import Question, answer_fields
 from ._queue import Pending, Queue
 from ._stream import AsyncStream
 from ._text import well_formed
@@ -235,8 +236,9 @@ class Worker:
         try:
             if question.attempt > self._attempts:
                 raise AnswerError("The assistant was interrupted too often.", "crashed")
-            async with asyncio.timeout(self._timeout) as deadline:
-                await self._handler(question, Answer(stream, question))
+            answer = Answer(stream, question)
+            async with answer._writer, asyncio.timeout(self._timeout) as deadline:
+                await self._handler(question, answer)
             if deadline.expired():  # the handler has swallowed its cancellation
                 raise TimeoutError
             await stream.end()
