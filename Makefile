@@ -17,7 +17,7 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
+.PHONY: lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -124,7 +124,7 @@ lint-jvm: ## build the SDK for the JVM with all its checks and its JUnit tests, 
 	@if command -v $(MAVEN) >/dev/null; then $(JVM) check; else $(call missing,the SDK for the JVM needs Maven); fi
 
 JS_TOOLS = testdata/jslint/node_modules
-REACT = testdata/react/node_modules
+REACT = testdata/react/node_modules testdata/ai7/node_modules
 OPENAPI = testdata/openapi/node_modules
 $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
 	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
@@ -133,7 +133,7 @@ lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then $(call missing,ESLint and tsc need npm); else set -x; \
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
-		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json; fi
+		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai6.json; fi
 
 sdk: ## join node/web/sdk into node/web/imroute.js
 	$(GO) run ./node/web/internal/bundle
@@ -199,7 +199,7 @@ DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium 
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
-tools: tools-jvm tools-conda tools-helm tools-s3 tools-python ## install the programs that the long tests use, as root on Debian
+tools: tools-jvm tools-conda tools-helm tools-s3 tools-node tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
@@ -242,7 +242,13 @@ tools-gradle: ## install Gradle for "make release-check", where there is microma
 		ln -sf /opt/imroute-gradle/bin/gradle /usr/local/bin/ || \
 		$(call missing,Gradle could not be installed); fi
 
-tools-react: $(REACT) ## install React, the AI SDK, React Native and Hermes's compiler for the tests of node/web
+# The other tests keep the system's Node.js, so this one stays out of the PATH.
+tools-node: ## install Node.js 22 for version 7 of the AI SDK, where there is micromamba
+	@if command -v micromamba && [ -w /opt ] && [ ! -x /opt/imroute-node/bin/node ]; then \
+		micromamba create -y -q -p /opt/imroute-node --override-channels -c conda-forge nodejs=22.22.3 || \
+		$(call missing,Node.js 22 could not be installed); fi
+
+tools-react: $(REACT) ## install React, two versions of the AI SDK, React Native and Hermes's compiler for the tests of node/web
 
 OPENAPI_JAVA = testdata/openapi/java/target
 tools-openapi: $(OPENAPI) $(OPENAPI_JAVA) ## install the generators of the TypeScript and Java clients; the test builds the one for Go

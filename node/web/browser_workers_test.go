@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,24 +22,23 @@ import (
 const assistantExample = "../../testdata/examples/assistant/"
 
 func TestGuideHasTheAssistantExample(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/start/ai-assistant.md")
-	must(t, err)
-	for _, name := range []string{"worker.py", "backend.py", "app.jsx"} {
-		code, err := os.ReadFile(assistantExample + name)
-		must(t, err)
+	const start, parts = "start/ai-assistant.md", "build/message-parts.md"
+	for name, page := range map[string]string{"worker.py": start, "backend.py": start, "app.jsx": start, "agent.py": parts} {
+		guide, err1 := os.ReadFile("../../docs/" + page)
+		code, err2 := os.ReadFile(assistantExample + name)
+		must(t, err1, err2)
 		if !strings.Contains(string(guide), strings.TrimPrefix(string(code), "// @ts-check\n")) {
-			t.Errorf("the guide does not show %s as it is", name)
+			t.Errorf("%s does not show %s as it is", page, name)
 		}
 	}
 }
 
 // buildAssistantApp returns a folder that has the guide's page in static.
-func buildAssistantApp(t *testing.T) string {
+func buildAssistantApp(t *testing.T, sdk aiSDK) string {
 	const esbuild = "../../testdata/jslint/node_modules/.bin/esbuild"
-	packages, err := filepath.Abs(reactScripts + "/node_modules")
-	must(t, err)
-	if failure(os.Stat(esbuild)) != nil || failure(os.Stat(packages+"/ai")) != nil {
-		t.Skip(`esbuild and the AI SDK are not installed: run "make tools"`)
+	packages := sdk.packages(t)
+	if failure(os.Stat(esbuild)) != nil {
+		t.Skip(`esbuild is not installed: run "make tools"`)
 	}
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir+"/static", os.DirFS(assistantExample+"static")))
@@ -118,10 +116,11 @@ func (p *tab) clickButton(label string) {
 	p.gives(`((button) => (button?.click(), !!button))(`+button+`)`, "true")
 }
 
-// showsChat waits until the chat has exactly these lines.
+// showsChat waits until the chat has exactly these messages. Each is its author and the texts of its elements.
 func (p *tab) showsChat(busy bool, lines ...string) {
 	p.t.Helper()
-	js := fmt.Sprintf(`[...document.querySelectorAll("[aria-busy=%t] p")].map((p) => p.textContent).join("|")`, busy)
+	const line = `({children: [author, ...parts]}) => author.textContent + ": " + parts.map((e) => e.textContent).join(" / ")`
+	js := fmt.Sprintf(`[...document.querySelectorAll("[aria-busy=%t] article")].map(%s).join("|")`, busy, line)
 	p.gives(js, strings.Join(lines, "|"))
 }
 
@@ -138,12 +137,26 @@ func (s workerStory) nextCall(prompt string) modelCall {
 	return call
 }
 
-// begin asks in a new conversation, and waits for the beginning of the answer.
-func (s workerStory) begin(question, beginning string) modelCall {
+// startModel returns the URL of a model whose requests nextCall returns.
+func (s workerStory) startModel(t *testing.T) string {
+	return testpython.StartModel(t, func(request *testpython.Completion) {
+		call := modelCall{Completion: request, events: make(chan string, 100)}
+		s.calls <- call
+		call.serve()
+	})
+}
+
+func (s workerStory) newChat() {
 	s.t.Helper()
 	s.eval(`document.querySelector("form")?.classList.add("former") ?? ""`)
 	s.clickButton("New chat")
 	s.sees("form:not(.former)", "Send")
+}
+
+// begin asks in a new conversation, and waits for the beginning of the answer.
+func (s workerStory) begin(question, beginning string) modelCall {
+	s.t.Helper()
+	s.newChat()
 	s.say(question)
 	call := s.nextCall(question)
 	call.say(beginning)
@@ -158,7 +171,7 @@ func (s workerStory) signal(call modelCall, signal syscall.Signal) {
 // TestBrowserWorkers runs the guide's app with the real AI SDK, FastAPI and openai package.
 func TestBrowserWorkers(t *testing.T) {
 	testpython.Interpreter(t)
-	app, browser := buildAssistantApp(t), startBrowser(t)
+	app, browser := buildAssistantApp(t, ai7), startBrowser(t)
 	c := nodetest.Start(t, nodetest.Options{Timings: nodetest.DefaultTimings()})
 	doomed := startStore(t, c)
 	var admins, sockets []string
@@ -166,11 +179,7 @@ func TestBrowserWorkers(t *testing.T) {
 		admins, sockets = append(admins, n.AdminAddr), append(sockets, n.ClientWS)
 	}
 	s := workerStory{calls: make(chan modelCall, 100), workers: map[string]*exec.Cmd{}}
-	model := testpython.StartModel(t, func(request *testpython.Completion) {
-		call := modelCall{Completion: request, events: make(chan string, 100)}
-		s.calls <- call
-		call.serve()
-	})
+	model := s.startModel(t)
 	for _, name := range []string{"w1", "w2", "w3"} {
 		s.workers[name] = testpython.StartWorker(t, "../..", name, model, admins...)
 	}
@@ -194,7 +203,7 @@ func (s workerStory) reloadStopAndRegenerate() {
 	call.say(" 🌍")
 	s.showsChat(true, "ann: A story?", "assistant: Grüße, <b>世界</b> 🌍")
 	s.clickButton("Stop")
-	s.showsChat(false, "ann: A story?", "assistant: Grüße, <b>世界</b> 🌍 (stopped)")
+	s.showsChat(false, "ann: A story?", "assistant: Grüße, <b>世界</b> 🌍 / Stopped")
 	wait.Until(s.t, "the end of the silent model's request", call.hasHungUp)
 
 	s.clickButton("Regenerate")
@@ -210,11 +219,12 @@ func (s workerStory) reloadStopAndRegenerate() {
 
 func (s workerStory) modelFails() {
 	s.begin("How many?", "Take 1").endWith(testpython.Failed)
-	s.showsChat(false, "ann: How many?", "assistant: Take 1 (incomplete)")
-	s.sees("[role=alert]", "incomplete")
+	s.showsChat(false, "ann: How many?", "assistant: Take 1 / The assistant ran into an error.")
 	s.clickButton("Regenerate")
 	s.nextCall("How many?").endWith(testpython.Token("Take 2")) // no error, but no finish either
-	s.showsChat(false, "ann: How many?", "assistant: Take 2 (incomplete)")
+	s.showsChat(false, "ann: How many?", "assistant: Take 2 / The model did not finish its answer.")
+	s.do(chromedp.Reload())
+	s.sees("[role=alert]", "The model did not finish its answer.")
 }
 
 func (s workerStory) handOver(open func(query string) *tab) {

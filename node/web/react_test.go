@@ -3,6 +3,7 @@ package web_test
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -30,13 +31,18 @@ func runReactScript(t *testing.T, name string) {
 	if _, err := os.Stat(filepath.Join(reactScripts, "node_modules")); err != nil {
 		t.Skip(`React is not installed: run "make tools-react"`)
 	}
+	runWithNode(t, "node", filepath.Join(reactScripts, name))
+}
+
+func runWithNode(t *testing.T, node, path string) {
+	t.Helper()
 	timings := nodetest.DefaultTimings()
 	timings.Idle = 10 * time.Minute // no heartbeat finds a dead connection before the script gives up
 	n := nodetest.Start(t, nodetest.Options{Nodes: 1, Timings: timings}).Nodes[0]
 	if _, err := n.Admin().SetGroup(t.Context(), "desk", admin.GroupChange{Access: "members"}); err != nil {
 		t.Fatal(err)
 	}
-	s := startScriptAt(t, filepath.Join(reactScripts, name), n.ClientWS, t.TempDir())
+	s := startScriptWith(t, node, path, n.ClientWS, t.TempDir())
 	for request := s.ask(nil); request != "ok"; request = s.ask("done") {
 		switch request {
 		case "kill":
@@ -48,13 +54,15 @@ func runReactScript(t *testing.T, name string) {
 			if err := n.Admin().AddMember(t.Context(), "desk", wire.ClientID{ID: "ann"}); err != nil {
 				t.Fatal(err)
 			}
+		case "import":
+			var empty admin.ImportRequest
+			for i := range 40 {
+				m := admin.ImportedMessage{Key: strconv.Itoa(i), From: "bot", Kind: wire.ToUser, To: "readsContinuations", Time: time.Unix(1, 0), Payload: new("")}
+				empty.Messages = append(empty.Messages, m)
+			}
+			must(t, failure(n.Admin().Import(t.Context(), empty)))
 		default:
 			t.Fatal(request)
 		}
 	}
-}
-
-// TestAITransport uses the transport without its hook, in the AI SDK's own Chat.
-func TestAITransport(t *testing.T) {
-	runReactScript(t, "ai.cjs")
 }

@@ -1,45 +1,26 @@
 // Uses ImrouteTransport in the AI SDK's Chat. The test itself plays the worker.
 
 const assert = require("node:assert/strict");
-const { address, ask, eventually, run } = require("./driver.cjs");
+const { mock } = require("node:test");
+const { FILE, botSide, connect, shows } = require("./bot.cjs");
+const { ask, eventually, run } = require("./driver.cjs");
 
-const timeout = 60_000;
+/** Returns a value without its undefined fields. */
+const plain = (value) => JSON.parse(JSON.stringify(value));
 
 /** Returns a new user's conversation with the bot. */
 async function conversation(bot, user) {
   const { Chat } = await import("@ai-sdk/react");
   const { ImrouteTransport } = await import("../../node/web/ai/index.js");
   const client = await connect(user);
-  const thread = bot.inbox.thread(user);
-  thread.subscribe(() => {});
-  const stored = (i) => thread.getSnapshot().messages[i] ?? assert.fail(`no message ${i}`);
   return {
-    stored,
+    ...botSide(bot, user),
+    client,
     async openPage() {
       const transport = new ImrouteTransport(client, "bot");
       return new Chat({ transport, messages: await transport.load() });
     },
-    async answer(i, text) {
-      const question = await eventually(() => stored(i).seq);
-      const stream = await bot.stream(user, { data: { question }, stoppableBy: user, timeout });
-      stream.write(text);
-      return stream;
-    },
   };
-}
-
-async function connect(user) {
-  const { Client } = await import("../../node/web/imroute.js");
-  const client = new Client({ addrs: [address], client: user, sync: {} });
-  await client.connect();
-  return client;
-}
-
-function shows(chat, status, ...texts) {
-  return eventually(() => {
-    assert.deepEqual(chat.messages.map((m) => m.parts.map((part) => part.text).join("")), texts);
-    assert.equal(chat.status, status);
-  });
 }
 
 async function resumesTwiceWithoutStopping({ openPage, answer, stored }) {
@@ -92,6 +73,110 @@ async function reportsTextThatIsTakenBack({ openPage, answer }, bot) {
   await shows(reloaded, "ready", "Both?");
 }
 
+async function keepsWhatAQuestionHas({ openPage, answer, stored }) {
+  const attached = { files: [FILE], body: { tone: "dry" }, metadata: { page: "/faq", user: "shadowed" } };
+  const hasAll = (i, changes) => eventually(() => assert.deepEqual(stored(i).data, { ...stored(i).data, ...attached, ...changes }));
+  let chat = await openPage();
+  chat.sendMessage({ text: "Hi", files: [FILE], metadata: attached.metadata }, { body: attached.body });
+  await (await answer(0, "1")).end();
+  await hasAll(0);
+
+  chat = await openPage();
+  assert.deepEqual([chat.messages[0].parts[0], chat.messages[0].metadata.page], [FILE, "/faq"]);
+  chat.regenerate();
+  await answer(2, "2");
+  await hasAll(2);
+  await shows(chat, "streaming", "Hi", "2");
+
+  chat.sendMessage({ text: "Ho", messageId: chat.messages[0].id });
+  await hasAll(4);
+  await eventually(() => assert.ok(stored(3).stopped));
+  await (await answer(4, "3")).end();
+  await shows(chat, "ready", "Ho", "3");
+
+  chat.regenerate({ body: { tone: "warm" } });
+  await hasAll(6, { body: { tone: "warm" } });
+}
+
+async function keepsTheBodyOfAQuestionThatWasNotStored({ openPage, stored, client }) {
+  const chat = await openPage();
+  mock.method(client, "send", () => Promise.reject(new Error("offline")), { times: 1 });
+  await chat.sendMessage({ text: "Hi", metadata: { draft: "x".repeat(5000) } }, { body: { tone: "dry" } });
+  assert.equal(chat.error.message, "offline");
+  chat.regenerate();
+  await eventually(() => assert.deepEqual(stored(0).data, { id: chat.messages[0].id, body: { tone: "dry" } }));
+}
+
+async function streamsParts({ openPage, answer }) {
+  const chat = await openPage();
+  chat.sendMessage({ text: "Hi" });
+  const stream = await answer(0, "");
+  const entries = [];
+  const add = (type, at, content, more) => {
+    entries.push(...(type ? [{ type, at }] : []), typeof content === "string" ? content : JSON.stringify(content));
+    return stream.setData({ question: "1", partsLog: { entries }, ...more });
+  };
+  await add("reasoning", 0, "Hm");
+  await shows(chat, "streaming", "Hi", "Hm");
+  await add(null, 0, "m.");
+  await add("tool-call", 3, { toolCallId: "a", toolName: "search", input: { q: 1 } }); // before its text
+  await shows(chat, "streaming", "Hi", "Hmm.");
+  stream.write("🌍 ");
+  await add("tool-call", 3, { toolCallId: "b", toolName: "fetch", input: null });
+  await eventually(() => assert.equal(chat.messages[1].parts[3].state, "input-available"));
+  const resumed = await openPage();
+  resumed.resumeStream();
+  await shows(resumed, "streaming", "Hi", "Hmm.🌍 ");
+  await add("tool-result", 3, { toolCallId: "b", errorText: "404" });
+  await add("tool-result", 3, { toolCallId: "a", output: [1] });
+  await add("source-url", 3, { url: FILE.url, title: "A" });
+  await add("file", 3, { url: FILE.url, mediaType: FILE.mediaType }, { failure: { reason: "error", message: "Too busy." } });
+  stream.write("So");
+  await stream.fail();
+  await eventually(() => assert.deepEqual([chat.error?.message, resumed.error?.message], ["Too busy.", "Too busy."]));
+
+  const parts = [
+    { type: "reasoning", text: "Hmm.", state: "done" },
+    { type: "text", text: "🌍 ", state: "done" },
+    { type: "tool-search", toolCallId: "a", state: "output-available", input: { q: 1 }, output: [1], providerExecuted: true },
+    { type: "tool-fetch", toolCallId: "b", state: "output-error", input: null, errorText: "404", providerExecuted: true },
+    { type: "source-url", sourceId: "4", url: FILE.url, title: "A" },
+    { type: "file", url: FILE.url, mediaType: FILE.mediaType },
+    { type: "text", text: "So", state: "done" },
+  ];
+  for (const { messages } of [chat, resumed, await openPage()]) {
+    assert.deepEqual(plain(messages[1].parts.map((part) => ({ ...part, id: undefined }))), parts);
+    assert.equal(messages[1].metadata.failure.reason, "error");
+  }
+}
+
+async function readsContinuations({ openPage, answer, client }, bot) {
+  (await openPage()).sendMessage({ text: "Hi" });
+  const stream = await answer(0, "");
+  await ask("import");
+  const logs = Array.from({ length: 41 }, (_, i) => (i ? { after: String(i + 2), entries: ["x"] } : { entries: [{ type: "reasoning", at: 0 }] }));
+  await Promise.all(logs.slice(0, -1).map((partsLog, i) => bot.setData(stream.with, String(i + 3), { partsOf: "2", partsLog })));
+  await stream.setData({ question: "1", partsLog: logs.at(-1) });
+  await stream.end();
+  const { ImrouteTransport } = await import("../../node/web/ai/index.js");
+  const messages = await new ImrouteTransport(await connect(`${client.user}/other`), "bot").load();
+  await shows({ messages, status: "loaded" }, "loaded", "Hi", "x".repeat(40));
+}
+
+async function showsTheTextBesideAnyData() {
+  const { partsOf } = await import("../../node/web/ai/parts.js");
+  let seed = 1;
+  const choose = (values) => values[(seed = (seed * 48271) % 0x7fffffff) % values.length];
+  const header = () => ({ type: choose(["file", "source-url", "tool-call", "tool-result", null]), at: choose([-1, 0, 2, 99, "x"]) });
+  const content = () => choose(["{", "null", '{"toolCallId":"c","toolName":"t","url":1}', '{"toolCallId":[]}', 7, null]);
+  for (let i = 0; i < 1000; i++) {
+    const log = { after: choose(["1", "2", {}]), entries: Array.from({ length: 6 }, () => [header(), content()]).flat() };
+    const data = { partsOf: "1", partsLog: choose([log, log, "x", { entries: 1 }]), files: choose([null, "x", [null, { type: "file" }]]) };
+    const m = { seq: "1", text: "text", data };
+    assert.equal(partsOf(m, [m]).map((part) => part.text).join(""), "text");
+  }
+}
+
 async function refusesFiles({ openPage }) {
   const chat = await openPage();
   await chat.sendMessage({ files: [{ type: "file", mediaType: "text/plain", url: "data:,a" }] });
@@ -119,7 +204,11 @@ async function hidesAReplacedAnswerWhoseQuestionIsNotLoaded() {
 run(async () => {
   await expectsNoAnswerInARoomWithoutData();
   await hidesAReplacedAnswerWhoseQuestionIsNotLoaded();
+  await showsTheTextBesideAnyData();
   const bot = await connect("bot");
-  const stories = [resumesTwiceWithoutStopping, stopsBeforeTheAnswer, editsAQuestion, reportsTextThatIsTakenBack, refusesFiles];
+  const stories = [
+    resumesTwiceWithoutStopping, stopsBeforeTheAnswer, editsAQuestion, reportsTextThatIsTakenBack, refusesFiles,
+    keepsWhatAQuestionHas, keepsTheBodyOfAQuestionThatWasNotStored, streamsParts, readsContinuations,
+  ];
   for (const story of stories) await story(await conversation(bot, story.name), bot);
 });

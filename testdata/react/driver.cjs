@@ -8,8 +8,9 @@ const POLL = 10;
 const [address, scratch] = process.argv.slice(2); // a node's WebSocket port, and a temporary directory
 
 /**
- * Has the Go test kill or start the node, or admit ann to the private group "desk".
- * @param {"kill" | "start" | "admit"} request
+ * Has the Go test kill or start the node, admit ann to the private group "desk", or import 40 empty messages
+ * from the bot to readsContinuations.
+ * @param {"kill" | "start" | "admit" | "import"} request
  */
 async function ask(request) {
   console.log(JSON.stringify(request));

@@ -3,41 +3,77 @@
 
 /** @import { UIMessageChunk } from "ai" */
 /** @import { Message } from "imroute" */
-import { metadataOf } from "./messages.js";
-
-const PART = "text";
+/** @import { Part } from "./parts.js" */
+import { fieldsOf, metadataOf } from "./messages.js";
 
 export class Chunker {
   /** @type {Message | undefined} */
   #shown;
+  /** @type {Part[]} */
+  #parts = [];
 
   /**
-   * Whether the text so far was recalled, or begun again by another worker. No chunk can take text back.
+   * Whether the parts so far were recalled, or begun again by another worker. No chunk can take them back.
    * @param {Message | undefined} answer
+   * @param {Part[]} parts
    */
-  isVoidedBy(answer) {
-    return !!this.#shown && !answer?.text.startsWith(this.#shown.text);
+  isVoidedBy(answer, parts) {
+    if (!this.#shown) return false;
+    if (!answer) return true;
+    const restarted = fieldsOf(answer).attempt !== fieldsOf(this.#shown).attempt;
+    return this.#parts.some((part, i) => !grewInto(part, parts[i]) || (restarted && !("text" in part)));
   }
 
   /**
    * @param {Message} answer
+   * @param {Part[]} parts
    * @returns {Generator<UIMessageChunk>}
    */
-  *chunks(answer) {
-    const former = this.#shown;
+  *chunks(answer, parts) {
+    const [former, formerParts] = [this.#shown, this.#parts];
     const messageMetadata = metadataOf(answer);
     this.#shown = answer;
-    if (!former) {
-      yield { type: "start", messageId: answer.seq, messageMetadata };
-      yield { type: "text-start", id: PART };
-    } else if (former.data !== answer.data || !answer.open) {
-      yield { type: "message-metadata", messageMetadata };
-    }
-    const delta = answer.text.slice(former?.text.length);
-    if (delta) yield { type: "text-delta", id: PART, delta };
+    this.#parts = parts;
+    if (!former) yield { type: "start", messageId: answer.seq, messageMetadata };
+    if (!former || former.data !== answer.data || !answer.open) yield { type: "message-metadata", messageMetadata };
+    for (const [i, part] of parts.entries()) yield* changesOf(String(i), formerParts[i], part);
     if (answer.open) return;
-    yield { type: "text-end", id: PART };
-    if (answer.incomplete) yield { type: "error", errorText: "The answer is incomplete." };
+    if (parts.length === 0) yield* changesOf("0", undefined, { type: "text", text: "", state: "done" });
+    if (answer.incomplete) yield { type: "error", errorText: messageMetadata.failure?.message ?? "The answer is incomplete." };
     else yield { type: "finish", finishReason: answer.stopped ? "other" : "stop" };
+  }
+}
+
+/**
+ * @param {Part} former
+ * @param {Part | undefined} part
+ */
+function grewInto(former, part) {
+  if (part?.type !== former.type) return false;
+  if (!("text" in former && "text" in part)) return true;
+  return former.state === "done" ? part.text === former.text : part.text.startsWith(former.text);
+}
+
+/**
+ * @param {string} id
+ * @param {Part | undefined} former
+ * @param {Part} part
+ * @returns {Generator<UIMessageChunk>}
+ */
+function* changesOf(id, former, part) {
+  const formerState = former && "state" in former ? former.state : undefined;
+  if (part.type === "text" || part.type === "reasoning") {
+    if (!former) yield { type: `${part.type}-start`, id };
+    const delta = part.text.slice(former && "text" in former ? former.text.length : 0);
+    if (delta) yield { type: `${part.type}-delta`, id, delta };
+    if (part.state === "done" && formerState !== "done") yield { type: `${part.type}-end`, id };
+  } else if ("toolCallId" in part) {
+    const call = { toolCallId: part.toolCallId, providerExecuted: true };
+    if (!former) yield { type: "tool-input-available", ...call, toolName: part.type.slice("tool-".length), input: part.input };
+    if (part.state === formerState) return;
+    if (part.state === "output-available") yield { type: "tool-output-available", ...call, output: part.output };
+    if (part.state === "output-error") yield { type: "tool-output-error", ...call, errorText: part.errorText };
+  } else if (!former && (part.type === "file" || part.type === "source-url")) {
+    yield part;
   }
 }

@@ -1,8 +1,15 @@
 import type { ChatTransport, UIMessage } from "ai";
 import type { Client, Conversation, Message, Thread } from "imroute";
 
-/** What the store knows of a message. `user` tells the assistant from a person. */
-export type ChatMetadata = Pick<Message, "seq" | "user" | "stopped" | "incomplete" | "data">;
+/**
+ * What the store knows of a message, and the fields of the `metadata` with which a question was sent.
+ * `user` tells the assistant from a person.
+ */
+export type ChatMetadata = Pick<Message, "seq" | "user" | "stopped" | "incomplete" | "data"> & {
+  /** Why an answer is incomplete, if its worker has reported that. `message` is meant for the user. */
+  failure?: { reason: string; message: string };
+  [field: string]: unknown;
+};
 
 /** The user's own messages have the role `user`, and all others `assistant`. */
 export type ChatMessage = UIMessage<ChatMetadata>;
@@ -16,7 +23,10 @@ export interface TransportOptions {
 
 /**
  * Stores each question in a conversation, and streams the assistant's answer. The `body` of a request reaches
- * the worker as `data.body`.
+ * the worker as `data.body`, and the `metadata` of its question as `data.metadata`.
+ *
+ * An aborted request stops the answer for all readers. Since `ai` 7, `useChat` aborts when its component leaves,
+ * unless you give it a `Chat` of your own.
  *
  * The AI SDK's streams cannot take text back. So when another worker begins an answer again, the request fails
  * with an error named `RestartError`: set the chat's messages from `load`, and call `resumeStream`.
@@ -32,6 +42,8 @@ export class ImrouteTransport implements ChatTransport<ChatMessage> {
   messages(): ChatMessage[];
   /** The `seq` of the user's last question if its answer is due or growing, while `thread` has a subscriber. */
   pendingQuestion(): string | undefined;
+  /** A resumed answer begins with its first part. */
+  readonly resumeStreamIsReplay: boolean;
   sendMessages: ChatTransport<UIMessage>["sendMessages"];
   reconnectToStream: ChatTransport<UIMessage>["reconnectToStream"];
 }

@@ -1,23 +1,29 @@
 // @ts-check
 // A transport for the AI SDK's useChat. index.d.ts documents it.
 
-/** @import { ChatTransport, UIMessage, UIMessageChunk } from "ai" */
-/** @import { Client, Conversation } from "imroute" */
+/** @import { ChatTransport, UIMessageChunk } from "ai" */
+/** @import { Client, Conversation, Message } from "imroute" */
 /** @import { ChatMessage, TransportOptions } from "./index.js" */
+/** @import { RequestOptions } from "./questions.js" */
 import { Chunker } from "./chunks.js";
 import { fieldsOf, idOf, toChatMessage, withoutReplaced } from "./messages.js";
+import { isContinuation, partsOf } from "./parts.js";
+import { attachmentsOf, textOf, withStorableMetadata } from "./questions.js";
 
 const TIMEOUT = 60_000;
+const MIN_LOADED = 6; // messages that are loaded even if continuations fill the latest page
 
 /** @implements {ChatTransport<ChatMessage>} */
 export class ImrouteTransport {
+  resumeStreamIsReplay = true;
   #client;
   #assistant;
   #abortOnRestart;
   #resumes = 0;
+  #replacements = 0;
   /** @type {Set<string>} the questions whose answers this page has stopped */
   #stopped = new Set();
-  /** @type {ChatMessage | undefined} a question that could not be stored */
+  /** @type {{question: ChatMessage, request: RequestOptions} | undefined} a question that could not be stored */
   #unsent;
 
   /**
@@ -33,8 +39,9 @@ export class ImrouteTransport {
   }
 
   messages() {
-    const stored = this.#visible().map(toChatMessage);
-    const unsent = this.#unsent;
+    const loaded = this.thread.getSnapshot().messages;
+    const stored = this.#visible().map((m) => toChatMessage(m, loaded));
+    const unsent = this.#unsent?.question;
     return unsent && !stored.some((m) => m.id === unsent.id) ? [...stored, unsent] : stored;
   }
 
@@ -44,28 +51,20 @@ export class ImrouteTransport {
 
   pendingQuestion() {
     const question = this.#visible().findLast((m) => m.mine);
-    if (!question || this.#stopped.has(question.seq) || this.#failure()) return undefined;
-    const answer = this.#answerTo(question.seq);
-    if (answer) return answer.open ? question.seq : undefined;
-    return !this.#roomUnknown() && this.#expectsAnswer(question.seq) ? question.seq : undefined;
+    return question && !this.#failure() && this.#isPending(question.seq) ? question.seq : undefined;
   }
 
-  /** @param {{messages: ChatMessage[], abortSignal?: AbortSignal, body?: object}} request */
-  async sendMessages({ messages, abortSignal, body }) {
+  /** @param {{messages: ChatMessage[], abortSignal?: AbortSignal} & RequestOptions} request */
+  async sendMessages({ messages, abortSignal, body, metadata, headers }) {
     const question = messages.findLast((m) => m.role === "user");
     if (!question) throw new TypeError("there is no question to send");
     const text = textOf(question);
-    this.#unsent = question;
+    const failed = this.#unsent?.question.id === question.id ? this.#unsent.request : {};
+    const request = { body: body ?? failed.body, metadata: metadata ?? failed.metadata, headers };
+    this.#unsent = { question, request };
     return this.#whileLoaded(async () => {
       abortSignal?.throwIfAborted();
-      const data = {
-        id: question.id,
-        replaces: this.#visible().findLast((m) => m.mine && idOf(m) === question.id)?.seq,
-        answer: this.#handedOver() ? false : undefined,
-        body,
-      };
-      const { seq } = await this.thread.send(text, { data, timeout: TIMEOUT });
-      this.#unsent = undefined;
+      const seq = await this.#store(question, text, request);
       onAbort(abortSignal, () => this.#stop(seq));
       return this.#follow(seq, abortSignal);
     });
@@ -85,12 +84,41 @@ export class ImrouteTransport {
     });
   }
 
+  /**
+   * @param {ChatMessage} question
+   * @param {string} text
+   * @param {RequestOptions} request
+   * @returns {Promise<string>} its seq
+   */
+  async #store(question, text, request) {
+    const own = this.#visible().filter((m) => m.mine);
+    const first = own.findLastIndex((m) => idOf(m) === question.id);
+    const replaced = first < 0 ? [] : own.slice(first);
+    if (replaced.length > 0) this.#replacements++;
+    const data = {
+      id: question.id,
+      replaces: replaced.at(0)?.seq,
+      answer: this.#handedOver() ? false : undefined,
+      ...attachmentsOf(question, request, replaced.at(0)),
+    };
+    const { seq } = await this.thread.send(text, { data: withStorableMetadata(data), timeout: TIMEOUT });
+    this.#unsent = undefined;
+    for (const m of replaced) if (this.#isPending(m.seq)) this.#stop(m.seq);
+    return seq;
+  }
+
+  /** @param {string} seq of a question */
+  #isPending(seq) {
+    if (this.#stopped.has(seq)) return false;
+    return this.#answerTo(seq)?.open ?? (!this.#roomUnknown() && this.#expectsAnswer(seq));
+  }
+
   #inRoom() {
     return this.thread.with.kind === "group";
   }
 
   #visible() {
-    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant).filter((m) => !m.recalled);
+    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant).filter((m) => !m.recalled && !isContinuation(m));
   }
 
   /** The thread retries after any other error. */
@@ -156,6 +184,7 @@ export class ImrouteTransport {
     try {
       await this.#until(() => isLoaded() || this.#failure());
       if (!isLoaded()) throw this.thread.getSnapshot().error ?? new Error("the conversation cannot be loaded");
+      while (lacksMessages(this.thread.getSnapshot())) await this.thread.loadMore();
       return await use();
     } finally {
       unsubscribe();
@@ -195,16 +224,19 @@ export class ImrouteTransport {
    */
   #follow(seq, signal) {
     const chunker = new Chunker();
+    const replacements = this.#replacements;
     let unsubscribe = () => {};
     /** @param {ReadableStreamDefaultController<UIMessageChunk>} out */
     const update = (out) => {
       const answer = this.#answerTo(seq);
-      const error = signal?.reason ?? this.#failure() ?? (chunker.isVoidedBy(answer) && this.#restartError());
+      const parts = answer ? partsOf(answer, this.thread.getSnapshot().messages) : [];
+      const replaced = replacements === this.#replacements ? null : errorNamed("AbortError", "The question was replaced.");
+      const error = signal?.reason ?? replaced ?? this.#failure() ?? (chunker.isVoidedBy(answer, parts) && this.#restartError());
       if (error) {
         out.error(error);
         return unsubscribe();
       }
-      for (const chunk of answer ? chunker.chunks(answer) : []) out.enqueue(chunk);
+      for (const chunk of answer ? chunker.chunks(answer, parts) : []) out.enqueue(chunk);
       if (answer ? answer.open : this.#expectsAnswer(seq)) return;
       out.close();
       unsubscribe();
@@ -220,10 +252,22 @@ export class ImrouteTransport {
   }
 
   #restartError() {
-    const error = new Error("The answer was begun again or recalled: load the messages, and resume the stream.");
-    error.name = this.#abortOnRestart ? "AbortError" : "RestartError";
-    return error;
+    const name = this.#abortOnRestart ? "AbortError" : "RestartError";
+    return errorNamed(name, "The answer was begun again or recalled: load the messages, and resume the stream.");
   }
+}
+
+/**
+ * @param {string} name
+ * @param {string} message
+ */
+function errorNamed(name, message) {
+  return Object.assign(new Error(message), { name });
+}
+
+/** @param {{messages: readonly Message[], more: boolean}} snapshot of a thread */
+function lacksMessages({ messages, more }) {
+  return more && messages.some(isContinuation) && messages.filter((m) => !isContinuation(m)).length < MIN_LOADED;
 }
 
 /**
@@ -233,11 +277,4 @@ export class ImrouteTransport {
 function onAbort(signal, react) {
   if (signal?.aborted) react();
   else signal?.addEventListener("abort", react, { once: true });
-}
-
-/** @param {UIMessage} message */
-function textOf({ parts }) {
-  const texts = parts.filter((part) => part.type === "text");
-  if (texts.length < parts.length) throw new TypeError("a question can only have text: upload a file, and send its URL");
-  return texts.map((part) => part.text).join("\n");
 }

@@ -3,6 +3,7 @@
 
 /** @import { Message } from "imroute" */
 /** @import { ChatMessage, ChatMetadata } from "./index.js" */
+import { partsOf } from "./parts.js";
 
 /**
  * Other clients choose a message's data, so it can be any JSON value.
@@ -11,6 +12,14 @@
  */
 export function fieldsOf({ data }) {
   return Object(data);
+}
+
+/**
+ * @param {unknown} value
+ * @returns {value is Record<string, unknown>}
+ */
+export function isRecord(value) {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 /**
@@ -27,19 +36,27 @@ export function idOf(m) {
  * @returns {ChatMetadata}
  */
 export function metadataOf({ seq, user, stopped, incomplete, data }) {
-  return { seq, user, stopped, incomplete, data };
+  const { metadata, failure } = fieldsOf({ data });
+  /** @type {ChatMetadata} */
+  const fields = { ...(isRecord(metadata) && metadata), seq, user, stopped, incomplete, data };
+  delete fields.failure;
+  const { reason, message } = Object(failure);
+  if (incomplete && typeof reason === "string" && typeof message === "string") fields.failure = { reason, message };
+  return fields;
 }
 
 /**
  * @param {Message} m
+ * @param {readonly Message[]} loaded
  * @returns {ChatMessage}
  */
-export function toChatMessage(m) {
+export function toChatMessage(m, loaded) {
+  const parts = partsOf(m, loaded);
   return {
     id: idOf(m),
     role: m.mine ? "user" : "assistant",
     metadata: metadataOf(m),
-    parts: [{ type: "text", text: m.text, state: m.open ? "streaming" : "done" }],
+    parts: parts.length > 0 ? parts : [{ type: "text", text: m.text, state: m.open ? "streaming" : "done" }],
   };
 }
 

@@ -1,5 +1,5 @@
 import type { UseChatHelpers } from "@ai-sdk/react";
-import type { ChatInit } from "ai";
+import type { ChatInit, UIMessage } from "ai";
 import type { Client, Conversation, Thread } from "imroute";
 import type { ChatMessage, TransportOptions } from "./index.js";
 
@@ -9,10 +9,10 @@ export type ImrouteChatOptions = Pick<TransportOptions, "assistant"> &
 /**
  * The AI SDK's `useChat` with an `ImrouteTransport`. Its messages follow the stored conversation, so it loads the
  * history, shows what other tabs and people write, and resumes an answer after a reload or a change of worker.
- * `thread` has `loadMore` and `markRead`.
+ * Only `stop`, an edit and `regenerate` stop an answer. `thread` has `loadMore` and `markRead`.
  */
 export function useImrouteChat(
   client: Client,
   conversation: string | Conversation,
   options?: ImrouteChatOptions,
-): UseChatHelpers<ChatMessage> & { thread: Thread };
+): UseChatHelpers<ChatMessage> & Pick<UseChatHelpers<UIMessage>, "sendMessage"> & { thread: Thread };

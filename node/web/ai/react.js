@@ -1,31 +1,94 @@
 // @ts-check
 // Keeps the AI SDK's useChat in step with a stored conversation.
 
-import { useChat } from "@ai-sdk/react";
+/** @import { UseChatHelpers } from "@ai-sdk/react" */
+/** @import { ChatInit, UIMessage } from "ai" */
+/** @import { ChatMessage } from "./index.js" */
+import { Chat, useChat } from "@ai-sdk/react";
 import { generateId } from "ai";
-import { useEffect, useMemo, useSyncExternalStore } from "react";
+import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { ImrouteTransport } from "./index.js";
+import { ALL_FILES } from "./questions.js";
 
 /** @type {typeof import("./react.js").useImrouteChat} */
 export const useImrouteChat = (client, conversation, { assistant, ...options } = {}) => {
   const { kind, to } = client.inbox.thread(conversation).with;
-  const binding = useMemo(() => {
+  const latest = useRef(options);
+  latest.current = options;
+  const stored = useMemo(() => {
     const transport = new ImrouteTransport(client, { kind, to }, { assistant, abortOnRestart: true });
-    return { transport, id: generateId() }; // a new id makes useChat start afresh
+    return new StoredChat(transport, latest);
   }, [client, kind, to, assistant]);
-  const chat = useChat({ ...options, ...binding });
-  const { status, setMessages, resumeStream } = chat;
-  const { transport } = binding;
-  const { thread } = transport;
-  const snapshot = useSyncExternalStore(thread.subscribe, thread.getSnapshot, thread.getServerSnapshot);
-
-  // During a request, useChat owns the messages.
-  const idle = status === "ready" || status === "error";
-  useEffect(() => {
-    if (!idle) return;
-    setMessages(transport.messages());
-    if (transport.pendingQuestion()) resumeStream();
-  }, [idle, snapshot, transport, setMessages, resumeStream]);
-
-  return { ...chat, error: chat.error ?? snapshot.error ?? undefined, thread };
+  const { chat, thread, sendMessage, regenerate } = stored;
+  const helpers = useChat({ ...options, chat });
+  const threadError = useSyncExternalStore(thread.subscribe, () => thread.getSnapshot().error, () => null);
+  useEffect(() => stored.follow(), [stored]);
+  return { ...helpers, sendMessage, regenerate, error: helpers.error ?? threadError ?? undefined, thread };
 };
+
+/**
+ * A Chat whose messages are those of the thread, except during a request.
+ *
+ * It lives outside React for three reasons. useChat stops a Chat of its own when the component leaves, which would
+ * stop the answer for all readers. The status that React has rendered may lag behind the Chat's. And React takes
+ * an effect that sets the messages after each message of a burst for an endless loop.
+ */
+class StoredChat {
+  #transport;
+  #following = false;
+
+  /**
+   * @param {ImrouteTransport} transport
+   * @param {{current: ChatInit<ChatMessage>}} options those of the latest render
+   */
+  constructor(transport, options) {
+    this.#transport = transport;
+    this.thread = transport.thread;
+    this.chat = new Chat({
+      ...options.current,
+      id: generateId(),
+      transport,
+      onError: (error) => options.current.onError?.(error),
+      onFinish: (outcome) => {
+        // The request ends when this returns. Resuming it after an error could repeat that error endlessly.
+        Promise.resolve().then(() => this.#update({ resume: !outcome.isError }));
+        options.current.onFinish?.(outcome);
+      },
+    });
+  }
+
+  /** @returns {() => void} ends it */
+  follow() {
+    this.#following = true;
+    const unsubscribe = this.thread.subscribe(() => this.#update());
+    this.#update();
+    return () => {
+      this.#following = false;
+      unsubscribe();
+    };
+  }
+
+  /** @type {UseChatHelpers<UIMessage>["sendMessage"]} */
+  sendMessage = async (message, options) => {
+    const send = /** @type {UseChatHelpers<UIMessage>["sendMessage"]} */ (this.chat.sendMessage);
+    if (!message?.messageId) return send(message, options);
+    if (this.#busy()) await this.chat.stop();
+    return send(message, message.files || message.parts ? { ...options, headers: { [ALL_FILES]: "true" } } : options);
+  };
+
+  /** @type {UseChatHelpers<UIMessage>["regenerate"]} */
+  regenerate = async (options) => {
+    if (this.#busy()) await this.chat.stop();
+    return this.chat.regenerate(options);
+  };
+
+  #busy() {
+    return this.chat.status === "submitted" || this.chat.status === "streaming";
+  }
+
+  #update({ resume = true } = {}) {
+    if (!this.#following || this.#busy()) return;
+    this.chat.messages = this.#transport.messages();
+    if (resume && this.#transport.pendingQuestion()) this.chat.resumeStream();
+  }
+}

@@ -1,38 +1,100 @@
 // @ts-check
+import { getToolName, isToolUIPart } from "ai";
 import { Client } from "imroute";
 import { useImrouteChat } from "imroute/ai/react";
-import { useSyncExternalStore } from "react";
+import { useState, useSyncExternalStore } from "react";
 import { createRoot } from "react-dom/client";
 
-const { user = "ann", room } = Object.fromEntries(new URLSearchParams(location.search));
+const { user = "ann", room: firstRoom = "" } = Object.fromEntries(new URLSearchParams(location.search));
 const query = (more = {}) => `?${new URLSearchParams({ user, ...more })}`;
-const post = async (path = "") => (await fetch(`/api/${path}${query()}`, { method: "POST" })).json();
+
+async function post(path = "", text = "") {
+  const request = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(text) };
+  const response = await fetch(`/api/${path}${query()}`, request);
+  if (!response.ok) throw new Error(`The server answered with status ${response.status}.`);
+  return response.json();
+}
+
 const tokenSource = async () => (await post("login")).token;
 const client = new Client({ addrs: (await post("login")).addrs, client: user, autoDevice: true, tokenSource });
 client.connect().catch(console.error);
 
-function Chat() {
-  const { messages, status, error, sendMessage, stop, regenerate } = useImrouteChat(client, { kind: "group", to: room });
+/** @param {{part: import("ai").UIMessage["parts"][number]}} props */
+function Part({ part }) {
+  if (part.type === "text") return <p>{part.text}</p>;
+  if (part.type === "reasoning") return <details><summary>Reasoning</summary><pre>{part.text}</pre></details>;
+  if (part.type === "file") return <a href={part.url}>{part.filename ?? "File"}</a>;
+  if (part.type === "source-url") return <a href={part.url}>{part.title ?? part.url}</a>;
+  return isToolUIPart(part) && <details>
+    <summary>Tool: {getToolName(part)}</summary>
+    <pre>{JSON.stringify(part.input)}</pre>
+    <pre>{part.errorText ?? JSON.stringify(part.output)}</pre>
+  </details>;
+}
+
+function Chat({ room = "" }) {
+  const { messages, status, error, sendMessage, stop, regenerate, thread } = useImrouteChat(client, { kind: "group", to: room });
+  const [files, setFiles] = useState(/** @type {import("ai").FileUIPart[]} */ ([]));
   const busy = status === "submitted" || status === "streaming";
-  return <form aria-busy={busy} action={(form) => void sendMessage({ text: String(form.get("text")) })}>
-    {messages.map(({ id, parts, metadata }) => <p key={id}>
-      <b>{metadata?.user ?? user}:</b> {parts.map((part) => part.type === "text" && part.text)}
-      {metadata?.stopped && " (stopped)"}{metadata?.incomplete && " (incomplete)"}
-    </p>)}
-    <div role="alert">{error?.message}</div>
-    <input id="text" name="text" aria-label="Message" required /> <button disabled={busy}>Send</button>
-    <button type="button" disabled={!busy} onClick={stop}>Stop</button>
-    <button type="button" disabled={busy || !messages.length} onClick={() => regenerate()}>Regenerate</button>
-    <button type="button" onClick={() => post(`chats/${encodeURIComponent(room)}/handover`)}>Ask a person</button>
-  </form>;
+  const failed = messages.at(-1)?.metadata?.incomplete; // then the message itself says why
+
+  /** @param {File} file */
+  async function attach(file) {
+    const url = new URL(await post("files", await file.text()), location.href).href;
+    setFiles([{ type: "file", url, mediaType: "text/plain", filename: file.name }]);
+  }
+
+  function send(text = "") {
+    if (messages.length === 0) thread.setOwnData(text.slice(0, 60)).catch(console.error); // the title
+    sendMessage({ text, files });
+    setFiles([]);
+  }
+
+  return <>
+    <main aria-busy={busy}><div>
+      {messages.map(({ id, role, parts, metadata }) => <article key={id} className={role}>
+        <b>{metadata?.user ?? user}</b>
+        {parts.map((part, i) => <Part key={i} part={part} />)}
+        {metadata?.stopped && <small>Stopped</small>}
+        {metadata?.incomplete && <small role="alert">{metadata.failure?.message ?? "The answer broke off."}</small>}
+      </article>)}
+      {error && !failed && <small role="alert">{error.message}</small>}
+    </div></main>
+    <form action={(form) => send(String(form.get("text")))}>
+      <nav>
+        <label>
+          {files[0]?.filename ?? "Attach"}
+          <input type="file" accept="text/*" onChange={({ target }) => target.files?.[0] && attach(target.files[0]).catch(alert)} />
+        </label>
+        <button type="button" disabled={busy || !messages.length} onClick={() => regenerate()}>Regenerate</button>
+        <button type="button" onClick={() => post(`chats/${encodeURIComponent(room)}/handover`).catch(alert)}>Ask a person</button>
+      </nav>
+      <input id="text" name="text" aria-label="Message" placeholder="Ask anything" autoComplete="off" required />
+      <button disabled={busy} hidden={busy}>Send</button>
+      <button type="button" disabled={!busy} hidden={!busy} onClick={stop}>Stop</button>
+    </form>
+  </>;
 }
 
-function Chats() {
+function App() {
   const { conversations } = useSyncExternalStore(client.inbox.subscribe, client.inbox.getSnapshot);
-  return <menu>
-    <li><button onClick={async () => location.assign(query({ room: await post("chats") }))}>New chat</button></li>
-    {conversations.map((c) => <li key={c.key}><a href={query({ room: c.with.to })}>{c.last?.text.slice(0, 40) || "…"}</a></li>)}
-  </menu>;
+  const [room, setRoom] = useState(firstRoom);
+
+  function open(room = "") {
+    history.replaceState(null, "", query({ room }));
+    setRoom(room);
+  }
+
+  return <>
+    <header>
+      <select aria-label="Conversation" value={room} onChange={({ target }) => open(target.value)}>
+        <option value="" hidden>Your chats</option>
+        {conversations.map((c) => <option key={c.key} value={c.with.to}>{c.ownData || c.last?.text.slice(0, 60) || "Untitled"}</option>)}
+      </select>
+      <button onClick={() => post("chats").then(open, alert)}>New chat</button>
+    </header>
+    {room ? <Chat key={room} room={room} /> : <h1>Start a new chat, and ask anything.</h1>}
+  </>;
 }
 
-createRoot(document.body).render(<><Chats />{room && <Chat />}</>);
+createRoot(document.body).render(<App />);

@@ -1,8 +1,10 @@
 import os
 import uuid
+from pathlib import Path
+from typing import Annotated
 
 import imroute
-from fastapi import FastAPI, HTTPException
+from fastapi import Body, FastAPI, HTTPException
 from fastapi.staticfiles import StaticFiles
 
 client = imroute.Client(os.environ["IMROUTE_NODES"], os.getenv("IMROUTE_KEY"))
@@ -30,6 +32,13 @@ def hand_over(user: str, room: str) -> None:
     client.set_room(room, data={"assistant": None})
     client.add_member(room, "ivo")
     client.send(imroute.in_room("assistant", room), "Ivo takes over.", key=f"handover-{room}")
+
+
+@app.post("/api/files")
+def upload(text: Annotated[str, Body(max_length=50_000)]) -> str:  # use your own file storage
+    name = f"{uuid.uuid4().hex}.txt"
+    Path("static", name).write_text(text, "utf-8")
+    return f"/{name}"
 
 
 app.mount("/", StaticFiles(directory="static", html=True))
