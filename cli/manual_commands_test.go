@@ -23,6 +23,7 @@ var (
 // foreignSpans look like parts of imctl's command line, but are not.
 var foreignSpans = []string{
 	"--experimental-websocket", // of Node.js
+	"--preload",                // of Gunicorn
 	"imctl runs a node of an imroute cluster and operates the cluster.",
 }
 
