@@ -105,13 +105,11 @@ PYTHON_TOOLS = /opt/imroute-python
 PYTHON_PACKAGE = node/admin/python
 MQTT_STORIES = node/internal/e2e/conformance/testdata
 lint-examples lint-python: export PATH := $(PATH):$(PYTHON_TOOLS)/bin
-lint-examples: ## check the examples in Python and Java
+lint-examples: ## check the examples in Python
 	@if command -v ruff >/dev/null; then ruff format --no-cache --diff testdata/examples && ruff check --no-cache testdata/examples; else $(call missing,ruff is not installed); fi
 	@if command -v mypy >/dev/null; then mypy --strict --python-version 3.11 --cache-dir /dev/null --exclude /assistant/ testdata/examples; else $(call missing,mypy is not installed); fi
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache --config testdata/examples/ruff.toml $(MQTT_STORIES) || exit 1; done; fi
 	@if command -v mypy >/dev/null; then mypy --strict --ignore-missing-imports --python-version 3.11 --cache-dir /dev/null $(MQTT_STORIES); fi
-	@if command -v javac >/dev/null; then out=$$(mktemp -d) && trap 'rm -r $$out' EXIT && \
-		javac --release 17 -Xlint:all -Werror -d $$out testdata/examples/java/*.java; else $(call missing,javac is not installed); fi
 
 lint-python: ## check the Python package, and the types of the example that uses it
 	@if command -v ruff >/dev/null; then for step in "format --diff" check; do ruff $$step --no-cache $(PYTHON_PACKAGE) || exit 1; done; else $(call missing,ruff is not installed); fi

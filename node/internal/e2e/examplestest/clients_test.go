@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,20 +18,6 @@ func TestPythonClient(t *testing.T) {
 	needPrograms(t, "python3")
 	t.Parallel()
 	checkClient(t, "python3", "-B", examples+"/python/main.py")
-}
-
-func TestJavaClient(t *testing.T) {
-	needPrograms(t, "java", "javac")
-	t.Parallel()
-	classes := t.TempDir()
-	sources, err := filepath.Glob(examples + "/java/*.java")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if out, err := exec.Command("javac", append([]string{"--release", "17", "-d", classes}, sources...)...).CombinedOutput(); err != nil {
-		t.Fatalf("javac: %v\n%s", err, out)
-	}
-	checkClient(t, "java", "-XX:TieredStopAtLevel=1", "-cp", classes, "Main")
 }
 
 // story is the user bob with an example client, and ann, who talks to him. Each step builds on

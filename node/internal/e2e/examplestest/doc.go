@@ -1,3 +1,3 @@
 // Package examplestest runs the examples of testdata/examples that are not written in Go: the
-// clients in Python and Java, and the app of the tutorial. They talk to real nodes with tokens.
+// client in Python, and the app of the tutorial. They talk to real nodes with tokens.
 package examplestest
