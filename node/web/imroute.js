@@ -812,6 +812,13 @@ function badName(s) {
 const MAX_MESSAGE_DATA = 4 << 10; // bytes
 
 /**
+ * Replaces the halves of surrogate pairs, for which a node would refuse the whole message. JSON.stringify
+ * escapes those, and no whole pair.
+ * @param {string} json
+ */
+const withoutHalves = (json) => json.replace(/\\(?:ud[89a-f]..|.)/g, (escape) => (escape.length > 2 ? "\ufffd" : escape));
+
+/**
  * @param {unknown} value
  * @returns {string} empty for undefined and null
  */
@@ -824,6 +831,7 @@ function encodeData(value) {
     cause = err;
   }
   if (json === undefined) throw new ImrouteError(codes.bad_request, "data: want a value that JSON can hold", { cause });
+  json = withoutHalves(json);
   const size = encoder.encode(json).length;
   if (size > MAX_MESSAGE_DATA) throw new ImrouteError(codes.too_large, `data of ${size} bytes: at most ${MAX_MESSAGE_DATA}`);
   return json;

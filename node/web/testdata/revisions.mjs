@@ -136,8 +136,8 @@ async function streamsThatFail() {
 
 async function answersWithAnAuthor() {
   const [one, two, fay] = [await openTab("ai", 1, "fay"), await openTab("ai", 2, "fay"), await openTab("fay", 1, "ai")];
-  await fay.client.send("ai", "why?", { data: { topic: "é" } });
-  await until(() => assert.deepEqual(one.last()?.data, { topic: "é" }));
+  await fay.client.send("ai", "why?", { data: { topic: "é", cut: "😀\ud83d \\ud83d" } });
+  await until(() => assert.deepEqual(one.last()?.data, { topic: "é", cut: "😀\ufffd \\ud83d" }));
   await assert.rejects(fay.thread.send("", { data: "x".repeat(5000) }), { reason: "too_large" });
 
   const options = { key: "answer", exclusive: true, stoppableBy: "fay" };
