@@ -59,8 +59,8 @@ export interface Handlers {
    * Gets the messages, one at a time and in order: the next one waits for the promise that it returns. Then
    * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`.
    *
-   * A request whose caller has given up is not begun. `deadline` is that moment by `performance.now()`,
-   * and `Infinity` for other messages.
+   * `deadline` is the end of the message's `timeout_ms` by `performance.now()`, after which it is not begun.
+   * Today's nodes name none, so it is `Infinity`.
    */
   onMessage?(message: Message, call: { deadline: number }): unknown;
   /**
