@@ -76,9 +76,14 @@ func (all Corrections) Deadline(start, end int64) int64 {
 
 // merge adds the corrections that another node knows. Nodes notice one jump at different moments, so the
 // earliest of several that overlap stands for all. A correction to a time that is still to come has been
-// taken back.
+// taken back. If it is one of this node's own, the part up to now stays, because the time was still skipped.
 func (all Corrections) merge(more Corrections, now time.Time) (merged Corrections) {
 	sorted := slices.Concat(all, more)
+	for i, c := range all {
+		if c.To > now.Add(tolerance).UnixMilli() && now.UnixMilli()-c.From > reportedSkew.Milliseconds() {
+			sorted[i].To = now.UnixMilli()
+		}
+	}
 	slices.SortFunc(sorted, func(a, b Correction) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.From, b.From)) })
 	for _, c := range sorted {
 		if merged.Latest() <= c.From && c.From < c.To && c.To <= now.Add(tolerance).UnixMilli() {

@@ -111,3 +111,14 @@ func FuzzCorrections(f *testing.F) {
 		}
 	})
 }
+
+func TestSmallStepBackKeepsTheRestOfAJump(t *testing.T) {
+	jump := Corrections{{From: hour, To: 1000 * hour}}
+	now := time.UnixMilli(999 * hour)
+	if got := jump.merge(jump, now); len(got) != 1 || got[0] != (Correction{From: hour, To: 999 * hour}) {
+		t.Errorf("the node's own jump: %v", got)
+	}
+	if got := Corrections(nil).merge(jump, now); len(got) != 0 {
+		t.Errorf("a jump that the node has not made: %v", got)
+	}
+}
