@@ -28,7 +28,7 @@ func (o *startOptions) reopen(ctx context.Context, n server, why error, log *slo
 	closing, cancel := context.WithTimeout(o.Forced, CloseTimeout)
 	defer cancel()
 	hung := n.Close(closing) != nil // it may still have the folder's lock
-	for {
+	for last := ""; ; {
 		if err := kit.Pause(ctx, probeEvery); err != nil {
 			return nil, err
 		}
@@ -41,6 +41,10 @@ func (o *startOptions) reopen(ctx context.Context, n server, why error, log *slo
 		}
 		if !datadir.IsDiskFault(err) && !(hung && errors.Is(err, datadir.ErrInUse)) {
 			return n, err
+		}
+		if err.Error() != last {
+			last = err.Error()
+			log.Warn("this node cannot open yet; trying again", "err", err)
 		}
 	}
 }

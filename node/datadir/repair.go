@@ -93,6 +93,9 @@ func (d *Dir) restoreLocked(accepted func(Secret, []byte) bool) {
 	for s, want := range d.protected.of {
 		path := d.SecretPath(s)
 		found, err := os.ReadFile(path)
+		if errors.Is(err, os.ErrPermission) { // an operator may have replaced it as another user
+			continue
+		}
 		if err != nil {
 			found = nil
 		}

@@ -46,6 +46,8 @@ func (s *Self) restoreSecrets() {
 		case datadir.Discovery:
 			_, err := discover.ParseKey(content)
 			return content == nil || err == nil
+		case datadir.Guests, datadir.History: // without them, the node would skip a wait or a check
+			return len(content) > 0
 		case datadir.JoinedCA, datadir.Timings: // they never change
 			return false
 		}
