@@ -3250,7 +3250,7 @@ components:
         tenant:
           type: string
         transport:
-          description: 'of a confirmed client: tcp, ws, mqtt, mqtt-ws or program. A value of SessionTransport, or one that a later release adds.'
+          description: 'of a confirmed client: tcp, ws, mqtt, mqtt-ws, program or slot. A value of SessionTransport, or one that a later release adds.'
           type: string
           x-extensible-enum:
             - tcp
@@ -3258,6 +3258,7 @@ components:
             - mqtt
             - mqtt-ws
             - program
+            - slot
       required:
         - client
         - consistency
@@ -3760,6 +3761,7 @@ components:
         - mqtt
         - mqtt-ws
         - program
+        - slot
       type: string
     Settings:
       description: Settings are agreed by the cluster and hold for all nodes.

@@ -42,7 +42,7 @@ type Route struct {
 	Nodes   []RouteView `json:"nodes,omitempty"`   // with all_nodes
 	Devices []RouteRow  `json:"devices,omitempty"` // of the user with this id
 
-	// of a confirmed client: tcp, ws, mqtt, mqtt-ws or program
+	// of a confirmed client: tcp, ws, mqtt, mqtt-ws, program or slot
 	Transport string `json:"transport,omitempty"`
 	// the groups and filters of a confirmed client, the first 20 by name
 	Subscriptions []string `json:"subscriptions,omitempty"`

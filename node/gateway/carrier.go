@@ -19,6 +19,8 @@ const (
 	mostWaitingBytes  = 64 << 20  // of frames that its slots have not handled yet
 	mostMessageBytes  = 128 << 20 // of messages in their queues
 	mostAnswerBytes   = 32 << 20  // of their answers; beyond that, the connection is not read
+	leastAnswerBytes  = 2 << 20   // the same without any slot
+	answerBytesOfSlot = 256 << 10 // what each slot adds to that
 	shortMessageQueue = 16 << 10  // only such a queue may use the second half of mostMessageBytes
 )
 
@@ -128,17 +130,29 @@ func (c *carrier) take(f *wire.Frame, err error) {
 // awaitRoom is Session.awaitRoom for the answers of all slots. A write that makes no progress ends the wait with
 // the connection.
 func (c *carrier) awaitRoom() {
-	if c.answerBytes.Load() <= mostAnswerBytes {
+	if c.hasRoomForAnswers() {
 		return
 	}
 	c.own.g.st.HeldUp.Add(1)
-	for c.answerBytes.Load() > mostAnswerBytes {
+	for !c.hasRoomForAnswers() {
 		select {
 		case <-c.wrote:
 		case <-c.own.fenced:
 			return
 		}
 	}
+}
+
+// hasRoomForAnswers gives a connection with few slots little more room than an ordinary one, because any client
+// may ask for slots.
+func (c *carrier) hasRoomForAnswers() bool {
+	used := c.answerBytes.Load()
+	if used <= leastAnswerBytes {
+		return true
+	}
+	c.own.mu.Lock()
+	defer c.own.mu.Unlock()
+	return used <= min(leastAnswerBytes+int64(len(c.slots))*answerBytesOfSlot, mostAnswerBytes)
 }
 
 // refuse answers a frame that belongs to no open slot.
@@ -275,7 +289,7 @@ func (c *carrier) leave(code wire.Code, after time.Duration) time.Duration {
 	if end == 0 {
 		return after
 	}
-	return max(end-own.g.now(), time.Millisecond)
+	return min(after, max(end-own.g.now(), time.Millisecond))
 }
 
 // end follows the last write of the connection, and ends all slots for the same reason.

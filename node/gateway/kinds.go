@@ -60,7 +60,9 @@ func (s *Session) declare(f *wire.Frame) {
 	case !s.mayDeclare(prefix):
 		why = wire.Errorf(wire.Forbidden, `the token does not allow this kind: it needs the claim "declare":["kind:%s"]`, f.To)
 	default:
-		why = cmp.Or(s.g.refusal(), c.addKind(prefix, f))
+		if why = s.g.refusal(); why == nil {
+			why = c.addKind(prefix, f)
+		}
 	}
 	if why != nil {
 		s.Result(f.ID, why.Code, "", why.Text)

@@ -55,7 +55,7 @@ func enums(t *testing.T) []enum {
 		{"RouteEventKind", "What happened in the routing table", beside("types_routes.go", "EventSet"), "RouteEvent.event"},
 		{"Scope", "What an API key may do", scopeNames(), "APIKeyRequest.scopes APIKey.scopes APIKeyInfo.scopes Caller.scopes"},
 		{"Secret", "A secret that the nodes can replace", admin.Secrets, "RotateRequest.secret"},
-		{"SessionTransport", "What a client is connected with", strings.Fields("tcp ws mqtt mqtt-ws program"), "Route.transport"},
+		{"SessionTransport", "What a client is connected with", strings.Fields("tcp ws mqtt mqtt-ws program slot"), "Route.transport"},
 		{"TraceEvent", "What happened to a message or a session", steps, "TraceStep.event"},
 		{"WebhookEventKind", "What a webhook reports", beside("../webhook/event.go", "Connected"), "WebhookEvent.event"},
 		{"WebhookKind", "What a node calls a back end for", strings.Fields("events login friends message join"), "Webhook.kind"},
