@@ -20,7 +20,7 @@ export class Chunker {
   isVoidedBy(answer, parts) {
     if (!this.#shown) return false;
     if (!answer) return true;
-    const restarted = fieldsOf(answer).attempt !== fieldsOf(this.#shown).attempt;
+    const restarted = fieldsOf(answer).workerAttempt !== fieldsOf(this.#shown).workerAttempt;
     return this.#parts.some((part, i) => !grewInto(part, parts[i]) || (restarted && !("text" in part)));
   }
 

@@ -232,7 +232,7 @@ class Backlog:
         begins = change.type == "restart" or (change.type == "message" and change.open)
         if not begins and change.type not in ("stalled", "end"):
             return
-        pending.attempts = max(pending.attempts, seq_field(change.data, "attempt"), 1)
+        pending.attempts = max(pending.attempts, seq_field(change.data, "workerAttempt"), 1)
         if begins:
             self._queue.postpone(pending, self._recheck)
         elif change.type == "end" and not change.incomplete:

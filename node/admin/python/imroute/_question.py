@@ -24,7 +24,7 @@ def seq_field(data: Any, name: str) -> int:
 
 def answer_fields(question: int, attempt: int) -> Fields:
     """Returns what workers read in the data of an answer."""
-    return {"question": str(question)} | ({"attempt": attempt} if attempt > 1 else {})
+    return {"question": str(question)} | ({"workerAttempt": attempt} if attempt > 1 else {})
 
 
 def answer_conversation(assistant: str, question: Change) -> Conversation:

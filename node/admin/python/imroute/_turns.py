@@ -10,6 +10,7 @@ from ._types import Fields
 Format = Literal["openai", "text", "parts"]
 
 _NO_RESULT = "The call was interrupted."
+_NO_TEXT = "(no text)"  # some models refuse an empty answer, in all later prompts
 
 
 def _text(value: Any) -> str:
@@ -60,7 +61,8 @@ def in_format(turn: Fields, form: Format) -> list[Fields]:
     if form == "parts":
         return [turn]
     if form == "text":
-        return [{"role": role, "content": _with_references(_joined(parts, "text"), parts)}]
+        text = _with_references(_joined(parts, "text"), parts)
+        return [{"role": role, "content": text or (_NO_TEXT if role == "assistant" else "")}]
     return _openai_answer(parts) if role == "assistant" else [_openai_question(parts)]
 
 
@@ -94,7 +96,7 @@ def _openai_answer(parts: list[Fields]) -> list[Fields]:
         else:
             said = list(run)
     last = _said(said)
-    return [*messages, last | {"content": _with_references(last["content"], parts)}]
+    return [*messages, last | {"content": _with_references(last["content"], parts) or _NO_TEXT}]
 
 
 def _said(parts: list[Fields]) -> Fields:

@@ -175,7 +175,8 @@ async def test_bad_parts_are_refused_at_once_and_harm_nothing(aclient):
 
     assert not (await answered(aclient, reply)).incomplete
     prompt = await (await next_question(aclient)).prompt()
-    assert [m["content"] for m in prompt][1:-1] == ["", "short", "The call was interrupted.", ""]
+    contents = [m["content"] for m in prompt][1:-1]
+    assert contents == ["", "short", "The call was interrupted.", "(no text)"]
 
 
 async def test_parts_that_continue_after_the_next_question(aclient):

@@ -191,7 +191,8 @@ async def test_three_workers_share_a_backlog(aclient, nodes, tenant, monkeypatch
         for worker in workers:
             worker.stop()
     assert sorted(answered) == sorted(rooms)
-    assert len(requests) <= 6 * len(rooms), Counter(requests)
+    by_time = ("changes", "cursors")  # a slow machine reads the feed more often
+    assert sum(path not in by_time for path in requests) <= 5 * len(rooms), Counter(requests)
     assert "groups" not in requests  # the feed has their data
 
 
