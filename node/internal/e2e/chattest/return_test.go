@@ -93,7 +93,7 @@ func TestReturnIfFree(t *testing.T) {
 	_, err := newer.Conversations(w.ctx(), client.ListPage{})
 	w.check(err)
 
-	older, way = dial("bob", false)
+	_, way = dial("bob", false)
 	way.change("")
 	newer, _ = dial("bob", false)
 	way.change(there)
