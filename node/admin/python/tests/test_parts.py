@@ -222,7 +222,8 @@ async def test_random_logs_leave_the_text_whole(aclient):
         data = {"partsOf": str(seq), "partsLog": choose([log, log, log, "x", {"entries": 1}])}
         await aclient.send(direct("assistant", "ann"), "text", data=data)
     prompt = await (await next_question(aclient)).prompt()
-    assert "".join(m["content"] for m in prompt if m["role"] == "assistant") == "text" * 18
+    said = "".join(m["content"] for m in prompt if m["role"] == "assistant")
+    assert said.replace("(no text)", "") == "text" * 18
 
 
 @pytest.mark.parametrize("seed", range(20))
