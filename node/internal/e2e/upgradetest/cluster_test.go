@@ -94,7 +94,7 @@ func (c *cluster) works(level uint32) {
 	status := c.new.awaitNodes(uint32(len(c.nodes)))
 	same(c.t, "feature level", status.FeatureLevel, level)
 	same(c.t, "settings", status.Settings, c.settings)
-	c.new.run("raft", "verify")
+	c.new.verify()
 	for _, n := range c.nodes {
 		c.old.run("node", "list", "--addr", n.admin, "--token", c.adminToken)
 		c.new.run("node", "list", "--addr", n.admin, "--token", c.apiKey)

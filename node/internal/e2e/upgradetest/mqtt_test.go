@@ -43,7 +43,7 @@ func (c *cluster) servesMQTT(level uint32) {
 	ann := mqtttest.Connect(c.t, c.nodes[0].mqtt, c.hello("ann"))
 	ann.Publish("news/today", "upgraded", 1)
 	bob.Take("news/today", "upgraded")
-	c.new.run("raft", "verify")
+	c.new.verify()
 	ann.Disconnect()
 	bob.Disconnect()
 }

@@ -60,6 +60,19 @@ func (c imctl) run(args ...string) string {
 	return out
 }
 
+// verify compares the tables of all nodes. Just after a start, two nodes may replace their connection, and one
+// of them then gives no answer. Tables that differ fail at once.
+func (c imctl) verify() {
+	c.t.Helper()
+	wait.For(c.t, "the answers of all nodes", func() error {
+		_, err := c.try("raft", "verify", "--timeout", "1m")
+		if err != nil && !strings.Contains(err.Error(), "the tables of the others are the same") {
+			c.t.Fatal(err)
+		}
+		return err
+	})
+}
+
 // awaitNodes waits until that many nodes are up, and three of them vote.
 func (c imctl) awaitNodes(up uint32) (status admin.ClusterStatus) {
 	c.t.Helper()
