@@ -48,7 +48,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/topic":    parts("clock"),
 		"imroute/node/presence": parts("clock"),
 		"imroute/node/hold":     parts("client", "quorum", "clock", "internal/routing/handover", "internal/routing/ondemand"),
-		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin", "internal/routing/handover"),
+		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin", "internal/routing/handover", "internal/routing/ondemand"),
 		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
 		"imroute/node/history": {
 			"imroute/node/internal/history", "imroute/node/internal/history/embedded",

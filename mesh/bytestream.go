@@ -17,11 +17,25 @@ import (
 // The net.Conn also has CloseWrite, and Abort, which tells the peer that the end came too early.
 // Errors are those of Call.
 func (m *Mesh) OpenStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error) {
+	return m.openBytes(ctx, to, req, false)
+}
+
+// OpenOwnStream is OpenStream for the node's own short exchanges. They have a connection to themselves, so
+// the streams of programs can use up neither their number nor their flow control.
+func (m *Mesh) OpenOwnStream(ctx context.Context, to wire.NodeID, req []byte) (net.Conn, error) {
+	return m.openBytes(ctx, to, req, true)
+}
+
+func (m *Mesh) openBytes(ctx context.Context, to wire.NodeID, req []byte, own bool) (net.Conn, error) {
 	p, err := m.memberOrErr(to)
 	if err != nil {
 		return nil, err
 	}
-	_, st, err := p.openStream(ctx, kindBytes)
+	d := &p.onDemand[kindBytes-kinds]
+	if own {
+		d = &p.ownBytes
+	}
+	_, st, err := p.openOnDemand(ctx, d, kindBytes)
 	if errors.Is(err, errNoStream) {
 		return nil, err
 	}
@@ -61,9 +75,17 @@ type onDemand struct {
 	link *link
 }
 
-// dialOnDemand returns this node's connection of a kind to a peer. It dials if there is none.
-func (p *peer) dialOnDemand(ctx context.Context, kind connKind) (*link, error) {
-	d := &p.onDemand[kind-kinds]
+func (p *peer) openOnDemand(ctx context.Context, d *onDemand, kind connKind) (*link, *quic.Stream, error) {
+	l, err := p.dialOnDemand(ctx, d, kind)
+	if err != nil {
+		return nil, nil, err
+	}
+	st, err := openSoon(ctx, l.conn)
+	return l, st, err
+}
+
+// dialOnDemand returns the connection of d to a peer. It dials one of the kind if there is none.
+func (p *peer) dialOnDemand(ctx context.Context, d *onDemand, kind connKind) (*link, error) {
 	select {
 	case d.lock <- struct{}{}:
 		defer func() { <-d.lock }()

@@ -100,12 +100,7 @@ func (m *Mesh) callFailed(ctx context.Context, to wire.NodeID, sent bool, err er
 // openStream opens a stream on the peer's connection of a kind.
 func (p *peer) openStream(ctx context.Context, kind connKind) (*link, *quic.Stream, error) {
 	if kind >= kinds {
-		l, err := p.dialOnDemand(ctx, kind)
-		if err != nil {
-			return nil, nil, err
-		}
-		st, err := openSoon(ctx, l.conn)
-		return l, st, err
+		return p.openOnDemand(ctx, &p.onDemand[kind-kinds], kind)
 	}
 	for {
 		l, err := p.slots[kind].get(ctx)

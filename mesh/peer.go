@@ -29,6 +29,7 @@ type peer struct {
 	lanes [MaxLanes]atomic.Pointer[lane.Session] // set under mu
 
 	onDemand [kindsOnDemand]onDemand
+	ownBytes onDemand // a second one of kindBytes: see Mesh.OpenOwnStream
 
 	traffic traffic
 
@@ -45,6 +46,7 @@ func newPeer(m *Mesh, id wire.NodeID) *peer {
 	for k := range p.onDemand {
 		p.onDemand[k].lock = make(chan struct{}, 1)
 	}
+	p.ownBytes.lock = make(chan struct{}, 1)
 	return p
 }
 

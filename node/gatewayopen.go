@@ -28,6 +28,7 @@ func (n *Node) newGateway() (err error) {
 	}
 	// These parts are made later.
 	cfg.Overdue = func() bool { return n.own.Overdue() }
+	cfg.Stuck = n.stuck.Report
 	cfg.Moving = func(id wire.ClientID) { n.moves.Announce(id) }
 	cfg.Streaming = func(id wire.ClientID) bool { return n.program.Streaming(id) }
 	cfg.NoteFenced = func() error { return n.noteGuests() }

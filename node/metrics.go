@@ -22,7 +22,7 @@ type nodeMetrics struct {
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = observe.New(observe.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
-		Upkeep: n.upkeep,
+		Upkeep: n.upkeep, Kinds: n.Kinds,
 		AdminRefused: func() uint64 {
 			if n.admin == nil {
 				return 0

@@ -38,6 +38,7 @@ import (
 	"imroute/node/internal/routing/census"
 	"imroute/node/internal/routing/moves"
 	"imroute/node/internal/routing/ondemand"
+	"imroute/node/internal/routing/stuck"
 	"imroute/node/internal/routing/succession"
 	"imroute/node/internal/session"
 	"imroute/node/keep"
@@ -88,6 +89,7 @@ type Node struct {
 	member   *member.Member
 	journal  *own.Journal // nil: none is kept
 	program  *hold.Program
+	stuck    stuck.IDs
 	moves    *moves.Moves
 	starter  *ondemand.Starter
 	keep     *keep.Keeper
@@ -409,8 +411,13 @@ func (n *Node) Wait() error {
 }
 
 // StepDown moves leadership and clients to other nodes. Call it before Close, so that no client is
-// away for long. It ends with ctx, or after 16 seconds at the latest.
-func (n *Node) StepDown(ctx context.Context) { n.member.StepDown(ctx) }
+// away for long. It ends with ctx, or after 16 seconds at the latest. If ctx has a deadline, it also waits for
+// the program's ids whose Handler.FinishTimeout is longer.
+func (n *Node) StepDown(ctx context.Context) {
+	finished := n.program.StepDown(ctx)
+	n.member.StepDown(ctx)
+	finished()
+}
 
 var errClosed = errors.New("the node was closed")
 

@@ -16,6 +16,13 @@ var _ hold.Instance = (*Node)(nil)
 // Declare starts ids of a kind on demand: see hold.Instance.
 func (n *Node) Declare(ctx context.Context, k Kind) error { return n.program.Declare(ctx, k) }
 
+// Kinds describes the kinds that this instance has declared, by their patterns. Metrics has the same values.
+func (n *Node) Kinds() map[string]hold.KindStats { return n.program.Kinds() }
+
+// Unfinished returns the ids that this instance held when StepDown, Leave or Close began, and whose
+// Handler.Finish has not returned in time. Call it after Close.
+func (n *Node) Unfinished() []string { return n.program.Unfinished() }
+
 func (n *Node) newStarter() *ondemand.Starter {
 	return ondemand.New(n.ctx, ondemand.Config{
 		Devices: n.fsm.Devices,
@@ -23,6 +30,9 @@ func (n *Node) newStarter() *ondemand.Starter {
 			req, err := wire.Marshal(hold.Opening{To: at.Client, Epoch: at.Epoch})
 			if err != nil {
 				return nil, err
+			}
+			if at.Node != n.id {
+				return n.mesh.OpenOwnStream(ctx, at.Node, req)
 			}
 			return n.program.DialAt(ctx, at.Node, req)
 		},

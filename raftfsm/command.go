@@ -174,6 +174,9 @@ const (
 	// ClockFeatureLevel keeps a correction of the cluster's time from ending bans and what MQTT stores.
 	ClockFeatureLevel uint32 = 13
 
+	// RequestFeatureLevel lets a message between nodes say that it is a request.
+	RequestFeatureLevel uint32 = 13
+
 	MaxFeatureLevel uint32 = 13 // the highest this program can read
 )
 

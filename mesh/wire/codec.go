@@ -102,7 +102,7 @@ func AppendFrame(dst []byte, f *Frame) []byte {
 	}
 	h.to, h.from, h.kind, h.ack, h.epoch, h.timeoutMS = f.To, f.From, f.Kind, f.Ack, uint64(f.Epoch), f.TimeoutMS
 	h.re, h.reInstance, h.fault, h.keep, h.code = f.Re, f.ReInstance, f.Fault, f.Keep != 0, f.Code
-	h.more = f.hasStored()
+	h.more, h.once, h.request = f.hasStored(), f.Once != 0, f.Request != 0
 	if dst = h.append(dst); h.more {
 		dst = appendFields(dst, f.stored())
 	}
@@ -192,6 +192,12 @@ func decodeFrame(body []byte, f *Frame) error {
 	if h.keep {
 		f.Keep = 1
 	}
+	if h.once {
+		f.Once = 1
+	}
+	if h.request {
+		f.Request = 1
+	}
 	f.ID = h.id
 	f.Ack, f.Kind, f.TimeoutMS, f.Fault, f.Instance, f.Epoch = h.ack, h.kind, h.timeoutMS, h.fault, h.instance, Epoch(h.epoch)
 	f.Re, f.ReInstance, f.To, f.From, f.Payload, f.Code = h.re, h.reInstance, h.to, h.from, payload, h.code
@@ -221,7 +227,7 @@ func DeliverFrame(m *Forward, epoch Epoch) Frame {
 	if m.Kind != ToClient {
 		f.Kind, f.To = m.Kind, m.To
 	}
-	if m.Kind == ToService {
+	if m.Kind == ToService || m.Request {
 		f.TimeoutMS = m.LeftMS
 	}
 	return f
@@ -236,7 +242,7 @@ func AppendDeliver(dst []byte, m *Forward, epoch Epoch) []byte {
 	if m.Kind != ToClient {
 		h.kind, h.to = m.Kind, m.To
 	}
-	if m.Kind == ToService {
+	if m.Kind == ToService || m.Request {
 		h.timeoutMS = m.LeftMS
 	}
 	start := len(dst)

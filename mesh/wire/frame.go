@@ -119,6 +119,8 @@ const (
 	HeartbeatRevision = 4
 	// RecountRevision adds no type either, but the fields recount, and tenant in a welcome.
 	RecountRevision = 5
+	// RequestRevision has the fields request and once in a send.
+	RequestRevision = 5
 )
 
 // ProtocolVersion is the version that a login must name.
@@ -221,6 +223,10 @@ type Frame struct {
 
 	// Recount in a sync asks for a head with the new unread count after each recall. That head has it too.
 	Recount Flag `cbor:"112,keyasint,omitempty"`
+
+	// Of a live message to a client.
+	Request Flag `cbor:"-"` // send: the sender waits for an answer, so the deliver has its time-out
+	Once    Flag `cbor:"-"` // send: if its outcome is open, the result is Unknown instead of another attempt
 
 	// A ping with one of these says whether the user sees the application from now on. A session
 	// begins in the foreground.

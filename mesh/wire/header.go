@@ -13,8 +13,8 @@ import (
 //
 //	offset 0   type, one byte
 //	       1   flags: which numbers follow the id
-//	       2   ack mode, plus 64 if the message is to be stored, plus 128 if a CBOR map with other
-//	           fields stands in front of the payload
+//	       2   ack mode, plus 16 for once, plus 32 for a request, plus 64 if the message is to be
+//	           stored, plus 128 if a CBOR map with other fields stands in front of the payload
 //	       3   kind of recipient
 //	       4   length of to, length of from, length of tenant: one byte each
 //	       7   id, eight bytes
@@ -39,8 +39,10 @@ const (
 	maxNumbers  = 8 + 8 + 4 + 2 + 20 + 8 + 8
 	maxName     = 255
 
-	ackKeep = 64
-	ackMore = 128
+	ackOnce    = 16
+	ackRequest = 32
+	ackKeep    = 64
+	ackMore    = 128
 )
 
 // numbersSize is the size of all numbers that a set of flags announces.
@@ -70,6 +72,7 @@ type header struct {
 	kind             Kind
 	again            bool
 	keep, more       bool
+	once, request    bool
 	code             Code
 	timeoutMS, fault uint32
 
@@ -85,6 +88,12 @@ func (h *header) append(dst []byte) []byte {
 	dst = slices.Grow(dst, fixedHeader+maxNumbers)
 	b := dst[start : start+fixedHeader+maxNumbers]
 	b[0], b[2], b[3] = byte(h.typ), byte(h.ack), byte(h.kind)
+	if h.once {
+		b[2] |= ackOnce
+	}
+	if h.request {
+		b[2] |= ackRequest
+	}
 	if h.keep {
 		b[2] |= ackKeep
 	}
@@ -157,8 +166,9 @@ func (h *header) parse(b []byte) (payload []byte, err error) {
 	if len(numbers) < int(numbersSize[flags])+to+from+tenant {
 		return nil, errTruncated
 	}
-	h.typ, h.ack, h.kind, h.again = Type(b[0]), AckMode(b[2]&^(ackKeep|ackMore)), Kind(b[3]), flags&flagAgain != 0
+	h.typ, h.ack, h.kind, h.again = Type(b[0]), AckMode(b[2]%ackOnce), Kind(b[3]), flags&flagAgain != 0
 	h.keep, h.more = b[2]&ackKeep != 0, b[2]&ackMore != 0
+	h.once, h.request = b[2]&ackOnce != 0, b[2]&ackRequest != 0
 	h.id = binary.BigEndian.Uint64(b[7:])
 	if flags&flagInstance != 0 {
 		h.instance, numbers = binary.BigEndian.Uint64(numbers), numbers[8:]

@@ -81,6 +81,8 @@ var jsonFields = [...]struct {
 	{"revision", func(f *Frame) any { return &f.Revision }},
 	{"replayed", func(f *Frame) any { return &f.Replayed }},
 	{"from_now", func(f *Frame) any { return &f.FromNow }},
+	{"request", func(f *Frame) any { return &f.Request }},
+	{"once", func(f *Frame) any { return &f.Once }},
 	{"recount", func(f *Frame) any { return &f.Recount }},
 	{"background", func(f *Frame) any { return &f.Background }},
 	{"foreground", func(f *Frame) any { return &f.Foreground }},

@@ -215,6 +215,10 @@ func (f *Frame) fields() error {
 		return fmt.Errorf("ack is %d: want 0 (none), 1 (owner) or 2 (client)", uint8(f.Ack))
 	case f.Keep > 1:
 		return fmt.Errorf("keep is %d: want 0 or 1", uint8(f.Keep))
+	case f.Request|f.Once != 0 && (f.Type != TypeSend || f.Kind != ToClient || f.Keep != 0):
+		return errors.New("request and once are allowed only in live messages to a client")
+	case f.Request != 0 && (f.Ack != AckOwner || f.Re != 0):
+		return errors.New("a request has the ack owner, and is no answer")
 	case f.Online > 1:
 		return fmt.Errorf("online is %d: want 0 or 1", uint8(f.Online))
 	case len(f.Payload) > 0 && !f.Type.has(withPayload):

@@ -237,7 +237,7 @@ func (c *Client) retire(s *session) {
 	c.freedLocked()
 	c.mu.Unlock()
 	for _, p := range lost {
-		c.finish(p, Result{Code: wire.Unknown, Text: "the connection ended before it was known whether an instance got the request"})
+		c.finish(p, Result{Code: wire.Unknown, Text: "the connection ended before it was known whether the recipient got the message"})
 	}
 }
 

@@ -28,8 +28,9 @@ func (c *Client) handlerContext() context.Context {
 }
 
 func (c *Client) attachHolder() {
-	c.in.transient = true
+	c.in.transient, c.inFlight.byRecipient = true, map[string]int{}
 	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
+	c.cfg.Holder.Waiting = func() int { return int(c.in.waiting.Load()) }
 }
 
 func (c *Client) mayBegin() bool { return c.cfg.Holder == nil || c.cfg.Holder.MayBegin() }

@@ -25,6 +25,8 @@ type inFlight struct {
 	kind     wire.Kind
 	ack      wire.AckMode
 	keep     bool
+	once     bool   // only one session may take it
+	to       string // only for inFlightList.byRecipient
 	frame    []byte // in its TCP form
 	cost     int
 	start    int64
@@ -43,7 +45,10 @@ func cost(f *wire.Frame) int { return len(f.Payload) + len(f.Data) + len(f.To) +
 func (c *Client) trackLocked(f *wire.Frame, id wire.MessageID, left int64, done func(Result)) *inFlight {
 	p := inFlightPool.Get().(*inFlight)
 	p.id, p.kind, p.ack, p.cost, p.done = id, f.Kind, f.Ack, cost(f), done
-	p.keep = f.Keep != 0
+	p.keep, p.once = f.Keep != 0, f.Kind == wire.ToService || f.Once != 0
+	if c.inFlight.byRecipient != nil {
+		p.to = strings.Clone(f.To)
+	}
 	if f.Ack == wire.AckNone {
 		p.done = c.refused
 	}
@@ -64,6 +69,8 @@ type inFlightList struct {
 	asked   int // those with ack
 	bytes   int
 	soonest int64 // no deadline is earlier
+
+	byRecipient map[string]int // bytes; nil unless the Client holds an id: see Client.hasRoomLocked
 }
 
 func (l *inFlightList) push(p *inFlight) {
@@ -80,6 +87,11 @@ func (l *inFlightList) count(p *inFlight, n int) {
 	l.bytes += n * p.cost
 	if p.ack != wire.AckNone {
 		l.asked += n
+	}
+	if l.byRecipient != nil {
+		if l.byRecipient[p.to] += n * p.cost; l.byRecipient[p.to] == 0 {
+			delete(l.byRecipient, p.to)
+		}
 	}
 }
 
@@ -110,7 +122,7 @@ func (c *Client) refused(r Result) {
 // settle handles a result frame.
 func (c *Client) settle(s *session, f *wire.Frame) {
 	c.mu.Lock()
-	if p := c.inFlight.byID[f.ID]; c.cur != s && f.Code != wire.Delivered && f.Code != wire.Stored && (p == nil || p.over != s || p.kind != wire.ToService) {
+	if p := c.inFlight.byID[f.ID]; c.cur != s && f.Code != wire.Delivered && f.Code != wire.Stored && (p == nil || p.over != s || !p.once) {
 		c.mu.Unlock() // s was superseded, and the message is repeated over the new session
 		return
 	}
@@ -218,7 +230,7 @@ func (c *Client) resendLocked(s *session) (tooLarge []*inFlight) {
 		_ = wire.DecodeFrame(p.frame[wire.LengthBytes:], &f) // our own frames can be decoded
 		switch {
 		case p.deadline <= now: // expire ends it next
-		case p.kind == wire.ToService && p.tries > 0: // never repeated: see lostWith
+		case p.once && p.tries > 0: // never repeated: see lostWith
 		case ignoredAt(s, &f) != nil: // it waits for a newer node
 		case len(f.Payload) > s.maxPayload:
 			c.inFlight.unlink(p)

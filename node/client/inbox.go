@@ -23,6 +23,7 @@ type inbox struct {
 
 	// transient makes each return when the inbox is empty. claim says when to call it again.
 	transient bool
+	waiting   atomic.Int32 // messages that the application has not taken, if the inbox is transient
 
 	mu          sync.Mutex
 	claimed     bool   // each runs
@@ -99,6 +100,9 @@ func (q *inbox) put(m *Message) (room bool) {
 	}
 	b.m[b.to] = *m
 	b.to++
+	if q.transient {
+		q.waiting.Add(1)
+	}
 	room = q.bytes.Add(m.cost()) < q.limit
 	q.mu.Unlock()
 	if empty {
@@ -189,6 +193,9 @@ func (q *inbox) claim() bool {
 
 // taken gives the room of a message back.
 func (q *inbox) taken(m *Message) {
+	if q.transient {
+		q.waiting.Add(-1)
+	}
 	cost := m.cost()
 	left := q.bytes.Add(-cost)
 	if left < q.limit && left+cost >= q.limit {

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -385,7 +387,11 @@ func (c *Client) report(st State) {
 	c.mu.Lock()
 	c.state = st
 	c.mu.Unlock()
-	c.log.Info(fmt.Sprint(st.Kind), "state", st)
+	level := slog.LevelInfo
+	if c.cfg.Holder != nil && st.Kind == Closed && st.Code.Class() != wire.Final { // all ids of the program end alike
+		level = slog.LevelDebug
+	}
+	c.log.Log(context.Background(), level, fmt.Sprint(st.Kind), "state", st)
 	if c.cfg.OnState != nil {
 		c.cfg.OnState(st)
 	}

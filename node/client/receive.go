@@ -45,6 +45,8 @@ type Message struct {
 
 	c   *Client // set if the sender wants an acknowledgement
 	via *Client // for Reply
+
+	deadline int64 // of a request, as a time of Client.now; 0: none is known
 }
 
 // Ack tells the sender that the message was handled. Only Config.ManualAck needs it. Ack does not
@@ -85,10 +87,11 @@ func (c *Client) Receive(ctx context.Context) (Message, error) {
 // dispatch calls OnMessage until the inbox has ended and is empty, or Close is called.
 func (c *Client) dispatch() {
 	c.in.each(c.closing, func(m *Message) {
-		if !c.mayBegin() {
+		if c.cfg.Holder == nil {
+			c.cfg.OnMessage(*m)
+		} else if !c.handleHeld(m) {
 			return
 		}
-		c.cfg.OnMessage(*m)
 		c.changes.wasHandled(m)
 		if m.c != nil && !c.cfg.ManualAck {
 			c.acknowledge(m.ID)

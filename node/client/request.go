@@ -38,10 +38,10 @@ func ToService(name string) Address { return Address{kind: wire.ToService, to: n
 // The error holds one of these:
 //   - a *Fault: the handler failed.
 //   - a *wire.Error with Offline (no instance, or the client is away), Overloaded (every instance
-//     is busy) or Unavailable: nobody got the request. Try again.
+//     is busy) or Unavailable: nobody has begun the request. Try again.
 //   - a *wire.Error with Timeout or Unknown: the request may have been handled, or still may be. A
 //     request to a service is never handled twice, so only the application knows whether to repeat
-//     it.
+//     it. AtMostOnce gives a request to a client the same property.
 //
 // If ctx ends first, the error also holds its cause: with Unknown after a cancellation, and with
 // Timeout after a deadline.
@@ -56,12 +56,19 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		opt(&o)
 	}
 	o.timeout = cmp.Or(o.timeout, c.cfg.Timeout)
+	if deadline, ok := ctx.Deadline(); ok && to.kind == wire.ToClient {
+		// The recipient learns of that deadline, and ctx still ends before the node gives up.
+		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace)
+	}
 	start := c.now()
 	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, errNoAnswer)
 	defer cancel()
 	a := &asking{to: to, done: make(chan struct{})}
 	result := make(chan Result, 1)
 	f := wire.Frame{Kind: to.kind, To: to.to, Ack: wire.AckOwner, Payload: payload}
+	if to.kind == wire.ToClient {
+		f.Request, f.Once = 1, o.once
+	}
 	id, err := c.enqueueWhenRoom(ctx, &f, o.timeout, func(r Result) { result <- r }, a)
 	if err != nil {
 		return Reply{}, err
@@ -126,17 +133,21 @@ func (c *Client) replied(s *session, f *wire.Frame) {
 		a.reply.From, a.reply.Payload = s.name(f.From), slices.Clone(f.Payload)
 	case FaultTimeout:
 		a.err = &wire.Error{Code: wire.Timeout, Text: "the handler did not end within the time-out"}
+	case wire.FaultDropped:
+		a.err = &wire.Error{Code: wire.Unavailable, Text: string(f.Payload)}
+	case wire.FaultLost:
+		a.err = &wire.Error{Code: wire.Unknown, Text: string(f.Payload)}
 	default:
 		a.err = &Fault{f.Fault, string(f.Payload)}
 	}
 	close(a.done)
 }
 
-// lostWith removes the requests to services that a session took and that have no result when it
-// ends. They must not be repeated, and nobody will report them any more.
+// lostWith removes the messages that must not be repeated, if a session took them and they have no
+// result when it ends. Nobody will report them any more.
 func (l *inFlightList) lostWith(s *session) (lost []*inFlight) {
 	for _, p := range l.byID {
-		if p.kind == wire.ToService && p.tries > 0 && p.over == s {
+		if p.once && p.tries > 0 && p.over == s {
 			l.unlink(p)
 			lost = append(lost, p)
 		}

@@ -51,7 +51,8 @@ type sendOptions struct {
 	timeout time.Duration
 	keep    wire.Flag
 	open    wire.Flag // see Client.Stream
-	key     uint64    // see KeepOnce; 0: none
+	once    wire.Flag
+	key     uint64 // see KeepOnce; 0: none
 	refs    []Ref
 	trace   string
 	terms   wire.Terms
@@ -78,6 +79,9 @@ func (c *Client) message(f *wire.Frame, to Address, payload []byte, o *sendOptio
 	f.Type, f.Kind, f.To, f.Payload = wire.TypeSend, to.kind, to.to, payload
 	f.Ack, f.Trace, f.Keep, f.Open, f.Instance, f.Refs = o.ack, o.trace, o.keep, o.open, o.key, o.refs
 	f.Data, f.Author, f.StoppableBy = o.terms.Data, o.terms.Author, o.terms.StoppableBy
+	if o.keep == 0 && to.kind == wire.ToClient { // other messages never arrive twice
+		f.Once = o.once
+	}
 	if o.terms.Exclusive {
 		f.Exclusive = 1
 	}
@@ -96,6 +100,18 @@ func WithAck(m wire.AckMode) SendOption { return func(o *sendOptions) { o.ack = 
 
 // WithTimeout sets how long Send waits. Default Config.Timeout.
 func WithTimeout(d time.Duration) SendOption { return func(o *sendOptions) { o.timeout = d } }
+
+// TimeoutOf returns the time that WithTimeout has set among opts, or 0.
+func TimeoutOf(opts ...SendOption) time.Duration {
+	if len(opts) == 0 {
+		return 0
+	}
+	return sendOptions{}.with(opts).timeout
+}
+
+// AtMostOnce keeps a message or a request to a client from being repeated. If a failure leaves its outcome open,
+// the result is Unknown. Without it, the next holder of the id may get the message too, with the same Message.ID.
+func AtMostOnce() SendOption { return func(o *sendOptions) { o.once = 1 } }
 
 // WithTrace passes the sender's trace context on: a W3C traceparent of at most wire.MaxTrace bytes.
 // The recipient finds it in Message.Trace. Nodes that export OpenTelemetry add their spans.
@@ -255,22 +271,47 @@ func (c *Client) checkSendLocked(f *wire.Frame) error {
 	if err := ignoredAt(c.cur, f); err != nil {
 		return err
 	}
-	if held := c.heldLocked(); held > 0 && held+cost(f) > c.cfg.QueueBytes || f.Ack != wire.AckNone && c.inFlight.asked >= c.cfg.MaxInFlight {
+	if !c.hasRoomLocked(f) {
 		return ErrOverloaded
 	}
 	return nil
 }
 
+// All calls of a program share one Client. So a held id has a reserve beyond its limits, which is only for
+// recipients with few open messages. A slow one then holds up nobody else.
+const (
+	reserveTimes   = 3       // of Config.QueueBytes
+	reserveForEach = 1 << 20 // bytes
+)
+
+func (c *Client) hasRoomLocked(f *wire.Frame) bool {
+	held, n := c.heldLocked(), cost(f)
+	if (held == 0 || held+n <= c.cfg.QueueBytes) && (f.Ack == wire.AckNone || c.inFlight.asked < c.cfg.MaxInFlight) {
+		return true
+	}
+	if c.inFlight.byRecipient == nil {
+		return false
+	}
+	open, unwritten := c.inFlight.byRecipient[f.To], held-c.inFlight.bytes
+	return (open == 0 || open+n <= reserveForEach) && unwritten+n <= c.cfg.QueueBytes && held+n <= (1+reserveTimes)*c.cfg.QueueBytes
+}
+
 // appendSendLocked writes a message to s. left is the time until its deadline.
 func (c *Client) appendSendLocked(s *session, f *wire.Frame, left int64) {
 	// The node gives up a little sooner, so that its result arrives in time.
-	left -= min(left/8, int64(250*time.Millisecond))
+	left -= min(left/8, int64(answerGrace))
 	f.TimeoutMS = uint32((left + 1e6 - 1) / 1e6)
 	// A deadline lets the node see how long the message was on its way.
 	if node, known := s.clock.Now(c.now() / 1e6); known {
 		f.TimeoutMS = wire.Deadline(f.TimeoutMS, node)
 	}
-	s.out.append(f)
+	if f.Request == 0 || s.revision >= wire.RequestRevision {
+		s.out.append(f)
+		return
+	}
+	plain := *f
+	plain.Request = 0
+	s.out.append(&plain)
 }
 
 // awaitRoom returns nil when room was freed.

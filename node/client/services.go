@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -255,7 +256,7 @@ func (c *Client) given(on *session, f *wire.Frame) {
 func (s *Service) handle(ctx context.Context, r Request) (payload []byte, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			s.c.log.Error("a request's handler panicked", "service", s.name, "panic", p)
+			s.c.log.Error("a request's handler panicked", "service", s.name, "panic", fmt.Sprintf("%v\n%s", p, debug.Stack()))
 			err = &Fault{FaultInternal, "the handler failed"}
 		}
 	}()

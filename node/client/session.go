@@ -380,6 +380,9 @@ func (s *session) deliver(f *wire.Frame) *ending {
 		return nil
 	}
 	m := s.message(f)
+	if f.TimeoutMS != 0 {
+		m.deadline = s.c.now() + int64(f.TimeoutMS)*1e6
+	}
 	if f.Ack == wire.AckClient {
 		m.c = s.c
 	}

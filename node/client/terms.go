@@ -31,6 +31,9 @@ func (c *Client) Stop(ctx context.Context, with Address, seq uint64) error {
 
 // ignoredAt returns an error if the node of a session would overlook a field of the frame.
 func ignoredAt(s *session, f *wire.Frame) error {
+	if f.Once != 0 && s != nil && s.revision < wire.RequestRevision {
+		return wire.Errorf(wire.Refused, "node %s is too old for AtMostOnce: upgrade the cluster", s.node)
+	}
 	if s == nil || s.revision >= wire.StreamRevision || f.Exclusive|f.Incomplete == 0 && f.Data == "" && f.StoppableBy == "" {
 		return nil
 	}

@@ -57,6 +57,8 @@ type Config struct {
 	// Moving is called before a program gives up an id that is likely to get a successor. It may wait briefly,
 	// and may be nil.
 	Moving func(wire.ClientID)
+	// Stuck is called when a holder reports a handler that does not return. It may be nil.
+	Stuck func(wire.ClientID)
 	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
 	Streaming func(wire.ClientID) bool
 

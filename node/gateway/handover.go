@@ -227,6 +227,10 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 		s.handover.timeout = finishTimeout(f, s.handover.timeout)
 		s.mu.Unlock()
 		s.seal(cmp.Or(f.Code, wire.Bye), handover.MaxTimeout, f.Handover == handover.Move)
+	case handover.Stuck:
+		if s.g.cfg.Stuck != nil {
+			s.g.cfg.Stuck(s.client)
+		}
 	case handover.Resumed:
 		s.resume()
 	case handover.Finished:
@@ -239,6 +243,10 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 // the node does both for a slot.
 func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 	sl := s.slot()
+	if sl != nil && refusal != wire.None && sl.leaveToOthers(step.Text) {
+		s.Close(refusal, "")
+		return
+	}
 	s.mu.Lock()
 	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
 	if sl != nil && refusal != wire.None {

@@ -29,11 +29,13 @@ type kind struct {
 	ids      map[*slot]struct{}
 }
 
-// start is a request to open an id. slot is guarded by the lock of carrier.own.
+// start is a request to open an id. slot and failure are guarded by the lock of carrier.own.
 type start struct {
-	kind  *kind
-	slot  *slot               // nil before its login
-	reply chan ondemand.Reply // capacity 1; the first one counts
+	kind    *kind
+	others  bool                // see ondemand.Request
+	reply   chan ondemand.Reply // capacity 1; the first one counts
+	slot    *slot               // nil before its login
+	failure *ondemand.Reply     // see slot.leaveToOthers
 }
 
 func (st *start) end(reply ondemand.Reply) {
@@ -147,7 +149,7 @@ func (c *carrier) withdrawLocked(k *kind) {
 func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 	switch {
 	case q.Start != "":
-		reply = c.start(k, q.Start)
+		reply = c.start(k, q.Start, q.Others)
 	case q.ShedTo > 0:
 		c.shed(k, q.ShedTo)
 	}
@@ -158,8 +160,8 @@ func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 }
 
 // start asks the holder to open an id, and waits for the outcome.
-func (c *carrier) start(k *kind, id string) ondemand.Reply {
-	st := &start{kind: k, reply: make(chan ondemand.Reply, 1)}
+func (c *carrier) start(k *kind, id string, others bool) ondemand.Reply {
+	st := &start{kind: k, others: others, reply: make(chan ondemand.Reply, 1)}
 	if refusal := c.beginStart(st, id); refusal != wire.None {
 		return ondemand.Reply{Code: refusal}
 	}
@@ -258,9 +260,21 @@ func (sl *slot) opened(reply ondemand.Reply) {
 	sl.c.own.mu.Lock()
 	defer sl.c.own.mu.Unlock()
 	if sl.start != nil {
-		sl.start.end(reply)
+		sl.start.end(*cmp.Or(sl.start.failure, &reply))
 		sl.start = nil
 	}
+}
+
+// leaveToOthers reports whether another instance will try the id that the holder could not open. The start then
+// fails with the end of the session, and the id's callers go on waiting.
+func (sl *slot) leaveToOthers(why string) bool {
+	sl.c.own.mu.Lock()
+	defer sl.c.own.mu.Unlock()
+	if sl.start == nil || !sl.start.others {
+		return false
+	}
+	sl.start.failure = new(ondemand.NotOpened(why))
+	return true
 }
 
 // leaveKind follows the end of the slot's session.

@@ -177,6 +177,13 @@ func (g *Guest) Close() {
 	g.group.Wait()
 }
 
+// Unfinished returns the ids that the guest held when Close began, and whose Handler.Finish has not returned in
+// time. Call it after Close.
+func (g *Guest) Unfinished() []string { return g.program.Unfinished() }
+
+// Kinds describes the kinds that the guest has declared, by their patterns.
+func (g *Guest) Kinds() map[string]hold.KindStats { return g.program.Kinds() }
+
 // run keeps this guest connected to one node, until Close. refused gets the error if a node refuses
 // the guest, for example because it has another secret.
 func (g *Guest) run(refused chan<- error) {

@@ -14,6 +14,7 @@ import (
 	"imroute/node/admin"
 	"imroute/node/clock"
 	"imroute/node/hold"
+	"imroute/node/internal/routing/ondemand"
 	"imroute/node/internal/seam"
 )
 
@@ -168,7 +169,8 @@ func (v *Visitor) Open(q hold.Opening) (serve func(net.Conn), err error) {
 	}
 	ctx, cancel := context.WithTimeout(v.conn.Context(), answer)
 	defer cancel()
-	return spliced(v.conn.OpenStream(ctx, req, true))
+	bulk := !ondemand.IsInstance(q.To) // the streams of programs must not hold up a start
+	return spliced(v.conn.OpenStream(ctx, req, bulk))
 }
 
 // spliced joins the caller's stream with there, the stream to the holder. If the holder cannot be

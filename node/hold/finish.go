@@ -29,11 +29,16 @@ type move struct {
 // letGo begins an orderly move at the program's wish, unless one has begun, and returns its deadline. step is
 // handover.Release or Move, and the session ends with code.
 func (h *Held) letGo(step uint32, code wire.Code) time.Time {
+	return h.letGoWithin(stopTimeout, step, code)
+}
+
+// letGoWithin is letGo with the time that a node which drains or stops allows.
+func (h *Held) letGoWithin(allowed time.Duration, step uint32, code wire.Code) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	limit := h.handler.FinishTimeout
 	if code != wire.Bye && !h.sender {
-		limit = min(limit, stopTimeout)
+		limit = min(limit, allowed)
 	}
 	if h.move == nil {
 		go h.giveUp(h.beginMoveLocked(limit, 0), step, code)
@@ -146,7 +151,7 @@ func (h *Held) save(ctx context.Context) bool {
 	if !h.await(ctx, h.idleLocked) { // a stored message may have begun after the seal
 		return false
 	}
-	if h.handler.Finish == nil {
+	if h.handler.Finish == nil || h.hasPanicked() {
 		return true
 	}
 	deadline, _ := ctx.Deadline()
@@ -154,9 +159,15 @@ func (h *Held) save(ctx context.Context) bool {
 	defer cancel()
 	h.endStreams(soon)
 	h.goHandlers(func() {
-		if h.owns() {
-			h.handler.Finish(ctx)
+		if h.owns() && !h.hasPanicked() && h.contain("Finish", func() { h.handler.Finish(ctx) }) {
+			h.change(func() { h.saved = ctx.Err() == nil && !h.panicked })
 		}
 	})
 	return h.await(ctx, h.idleLocked)
+}
+
+func (h *Held) hasPanicked() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.panicked
 }

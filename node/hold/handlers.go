@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"imroute/node/client"
+	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
 )
 
@@ -134,7 +135,19 @@ func (h *Held) owns() bool {
 }
 
 func (h *Held) onMessage(m client.Message) {
-	if h.handler.Message != nil {
-		h.handler.Message(m)
+	if h.handler.Message == nil {
+		return
+	}
+	began := clock.Now()
+	h.began.Store(int64(began))
+	defer h.endMessage(began)
+	h.handler.Message(m)
+}
+
+func (h *Held) endMessage(began time.Duration) {
+	h.began.Store(0)
+	if h.kind != nil {
+		h.kind.counts.handled.Add(1)
+		h.kind.counts.handlerTime.Add(int64(clock.Now() - began))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -12,11 +13,13 @@ import (
 	"imroute/node/internal/routing/handover"
 )
 
-// Handler is what a program does for an id that it holds.
+// Handler is what a program does for an id that it holds. A panic in one of its functions is logged, and
+// costs that call and the id, which is given up without Finish.
 type Handler struct {
 	// Message gets the messages, one at a time and in order. Message.Reply answers a request. Nil
 	// drops them, so that a request waits until its time-out. No call begins after Held.Lost, and
-	// Message.Context ends with the id.
+	// Message.Context ends with the id. A request is not begun after its caller's time-out: see
+	// Message.Deadline.
 	Message func(client.Message)
 	// Stream gets the streams that Dial opens, each on a goroutine of its own. The stream ends when
 	// Stream returns, or when the id is lost. ctx ends with the id. Nil refuses streams.
@@ -31,8 +34,9 @@ type Handler struct {
 	Finish func(ctx context.Context)
 	// FinishTimeout limits such a move. Messages that have not begun after four fifths of it are dropped.
 	// With Finish, the contexts of handlers that are still running end then.
-	// Default 5 s, at most a minute. A node that drains or stops allows 10 s at most. Without Finish, the move
-	// also ends in time for the context of a Hold that takes the id over.
+	// Default 5 s, at most a minute. A node that drains or stops allows 10 s, unless the context of its StepDown
+	// or Close has a later deadline. Without Finish, the move also ends in time for the context of a Hold
+	// that takes the id over.
 	FinishTimeout time.Duration
 }
 
@@ -63,7 +67,11 @@ type state struct {
 	link    handover.Link
 	sender  bool // it is the program's own id
 
+	began    atomic.Int64 // when the running call of Handler.Message did, by package clock; 0: none runs
+	reported atomic.Int64 // the last value of began that the log has named
+
 	mu      sync.Mutex
+	kind    *kind         // nil: it was not started on demand. Fixed once opening is false
 	handler Handler       // fixed once opening is false
 	changed chan struct{} // closed at the next change; nil: nobody waits
 	opening bool          // Kind.Open has not succeeded yet
@@ -81,6 +89,9 @@ type state struct {
 	move    *move // the orderly move; nil: none is under way
 	stopped bool  // no more handlers begin
 	overdue bool  // the move has left work undone
+
+	panicked bool // a handler has
+	saved    bool // Handler.Finish has returned in time
 
 	wanted    time.Time     // when a move must end for its taker; zero: no taker has said so
 	waited    time.Duration // for the present handlers, by takers that have given up
@@ -120,7 +131,11 @@ func (h *Held) Release() error {
 	err := h.Close(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.overdue && h.handler.Finish != nil {
+	switch {
+	case h.handler.Finish == nil:
+	case h.panicked:
+		return errPanicked
+	case h.overdue:
 		return errOverdue
 	}
 	return err

@@ -92,6 +92,8 @@ type Program struct {
 	kinds  map[string]*kind // by prefix
 	closed bool             // no further task begins
 
+	atStop map[wire.ClientID]*Held // see noteStop; nil: the program has not begun to stop
+
 	self ownID
 
 	leaseless backoff.Crowd // see Held.owns
@@ -170,15 +172,21 @@ func check(id string) error {
 // more.
 func (p *Program) Run(ctx context.Context) {
 	defer p.end()
-	for {
+	p.goTask(p.watchHandlers)
+	for leased := false; ; {
 		left := p.cfg.LeaseLeft()
 		if left <= 0 {
 			p.mu.Lock()
-			holds := len(p.held) > 0
+			ids := len(p.held)
 			p.mu.Unlock()
-			if holds {
+			if ids > 0 {
 				p.cfg.CloseAll()
 			}
+			if ids > 0 && leased {
+				p.log.Warn("the lease has ended, and this program has lost its ids", "clients", ids)
+			}
+		}
+		if leased = left > 0; !leased {
 			left = poll
 		}
 		if !clock.Sleep(ctx, left) {
@@ -200,6 +208,10 @@ func (p *Program) end() {
 	p.closed = true
 	p.mu.Unlock()
 	p.tasks.Wait()
+	if ids := p.Unfinished(); len(ids) > 0 {
+		p.log.Warn("the program has stopped before some ids had finished", "clients", len(ids), "client", ids[0],
+			"hint", "raise Handler.FinishTimeout, and give the stop a context with as much time")
+	}
 }
 
 // goTask runs f on a goroutine that Run waits for. It returns false if the program has ended.

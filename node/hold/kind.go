@@ -21,7 +21,8 @@ type Kind struct {
 	Pattern string
 	// Open loads the state of an id, which the program already holds, and returns its handler. Messages and
 	// streams wait for that. After an error or a panic they fail with wire.Unavailable, and the id is free
-	// again. Callers may see the error's text. ctx counts for the opening only, and ends after 30 s.
+	// again, unless one of two further instances can open it. Callers may see the error's text. ctx counts for
+	// the opening only, and ends after 30 s.
 	Open func(ctx context.Context, id *Held) (Handler, error)
 	// Idle is the time without a message, a running handler or an open stream after which an id is released.
 	// Default 5 minutes; negative: never.
@@ -29,8 +30,12 @@ type Kind struct {
 	// Limit is the number of such ids that this instance holds at most. If all instances are at their limits,
 	// calls to further ids fail with wire.Overloaded. Default 10,000; a guest holds 1,000 ids of all kinds.
 	Limit int
+	// MaxOpening limits the calls of Open that run at once in this instance. Further ids wait, or go to other
+	// instances. Default: no limit.
+	MaxOpening int
 	// Rebalance makes the other instances release their ids beyond the average when this one declares the kind,
-	// so that their next calls start them here. Ids with open streams stay.
+	// so that their next calls start them here. Ids with open streams stay. One id moves first and is opened at
+	// once: if this instance fails at that, no others follow.
 	Rebalance bool
 }
 
@@ -55,6 +60,8 @@ type kind struct {
 	program *Program
 	prefix  string
 	moved   chan struct{} // capacity 1: see Program.Move
+	opening chan struct{} // one place for each running start; nil: there is no limit
+	counts  kindCounts
 
 	mu       sync.Mutex
 	starting int // logins
@@ -92,11 +99,16 @@ func (p *Program) addKind(declared Kind) (*kind, error) {
 		return nil, wire.Errorf(wire.BadRequest, "kind %q has no Open", declared.Pattern)
 	case declared.Limit < 0:
 		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative Limit", declared.Pattern)
+	case declared.MaxOpening < 0:
+		return nil, wire.Errorf(wire.BadRequest, "kind %q has a negative MaxOpening", declared.Pattern)
 	case p.kinds[prefix] != nil:
 		return nil, wire.Errorf(wire.Refused, "this instance has already declared %q", declared.Pattern)
 	}
 	k := &kind{Kind: declared, program: p, prefix: prefix, moved: make(chan struct{}, 1), held: map[*Held]*time.Timer{}}
 	k.Idle, k.Limit = cmp.Or(k.Idle, defaultIdle), cmp.Or(k.Limit, ondemand.DefaultLimit)
+	if k.MaxOpening > 0 {
+		k.opening = make(chan struct{}, k.MaxOpening)
+	}
 	p.kinds[prefix] = k
 	return k, nil
 }
@@ -144,7 +156,9 @@ func (k *kind) serve(_ context.Context, c net.Conn) {
 	ondemand.Serve(c, func(q ondemand.Request) (reply ondemand.Reply) {
 		switch {
 		case q.Start != "":
-			reply = k.start(q.Start)
+			reply = k.start(q.Start, q.Others)
+		case q.Trial:
+			reply.Released = k.releaseOne()
 		case q.ShedTo > 0:
 			k.shed(q.ShedTo)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -14,8 +15,22 @@ import (
 	"imroute/node/internal/routing/ondemand"
 )
 
-// start holds and opens an id.
-func (k *kind) start(id string) ondemand.Reply {
+// turnWait is how long a start waits for Kind.MaxOpening, before its node looks for another instance.
+const turnWait = time.Second
+
+// start holds and opens an id. others is ondemand.Request.Others.
+func (k *kind) start(id string, others bool) ondemand.Reply {
+	if k.program.isStopping() {
+		return ondemand.Reply{Code: wire.NotReady}
+	}
+	if k.opening != nil {
+		select {
+		case k.opening <- struct{}{}:
+			defer func() { <-k.opening }()
+		case <-time.After(turnWait):
+			return ondemand.Reply{Code: wire.Busy}
+		}
+	}
 	if !k.reserve() {
 		return ondemand.Reply{Code: wire.Overloaded}
 	}
@@ -26,9 +41,10 @@ func (k *kind) start(id string) ondemand.Reply {
 	}
 	handler, err := k.open(h)
 	if err != nil {
-		return k.failed(h, err)
+		return k.failed(h, err, others)
 	}
-	h.change(func() { h.handler, h.opening = handler, false })
+	k.counts.starts.Add(1)
+	h.change(func() { h.kind, h.handler, h.opening = k, handler, false })
 	h.link.Tell(handover.Ready, wire.None, handler.FinishTimeout)
 	h.leave()
 	return ondemand.Reply{Code: wire.OK, Epoch: h.epoch}
@@ -80,6 +96,7 @@ func (k *kind) open(h *Held) (Handler, error) {
 		err := errors.New("its program panicked")
 		defer func() {
 			if p := recover(); p != nil {
+				k.counts.panics.Add(1)
 				k.program.log.Error("opening an id panicked", "client", h.name, "panic", fmt.Sprintf("%v\n%s", p, debug.Stack()))
 			}
 			done <- err
@@ -100,8 +117,8 @@ func (k *kind) open(h *Held) (Handler, error) {
 	}
 }
 
-// failed frees an id that could not be opened.
-func (k *kind) failed(h *Held, err error) ondemand.Reply {
+// failed frees an id that could not be opened. Its callers go on waiting if others will try.
+func (k *kind) failed(h *Held, err error, others bool) ondemand.Reply {
 	defer k.forget(h)
 	defer h.leave()
 	if h.ctx.Err() != nil { // the next instance may succeed
@@ -109,8 +126,11 @@ func (k *kind) failed(h *Held, err error) ondemand.Reply {
 	}
 	k.program.log.Warn("an id could not be opened", "client", h.name, "err", err)
 	h.change(func() { h.stopped = true })
-	h.link.Tell(handover.Failed, wire.None, handover.FailureTime)
-	clock.Sleep(h.ctx, handover.FailureTime)
+	k.counts.failedStarts.Add(1)
+	if !others {
+		h.link.Tell(handover.Failed, wire.None, handover.FailureTime)
+		clock.Sleep(h.ctx, handover.FailureTime)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
 	defer cancel()
 	_ = h.Close(ctx) // it cuts the connection otherwise
@@ -137,21 +157,47 @@ func (k *kind) releaseIfIdle(h *Held) {
 
 // shed releases ids without streams until keep are left.
 func (k *kind) shed(keep int) {
+	movable, staying := k.movable()
+	for i := max(keep-staying, 0); i < len(movable); i++ {
+		movable[i].letGo(handover.Move, wire.Bye)
+	}
+}
+
+// releaseOne returns the id that it has released, or "". It prefers one that no caller is about to start again.
+func (k *kind) releaseOne() string {
+	movable, _ := k.movable()
+	if len(movable) == 0 {
+		return ""
+	}
+	h := slices.MinFunc(movable, func(a, b *Held) int { return a.lastActive().Compare(b.lastActive()) })
+	h.letGo(handover.Move, wire.Bye)
+	<-h.Lost()
+	return h.name
+}
+
+// movable returns the ids that a rebalance may release, and counts those that stay.
+func (k *kind) movable() (movable []*Held, staying int) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var movable []*Held
 	for h := range k.held {
 		h.mu.Lock()
 		switch {
 		case h.move != nil: // it is leaving already
 		case h.streams > 0 || h.opening:
-			keep--
+			staying++
 		default:
 			movable = append(movable, h)
 		}
 		h.mu.Unlock()
 	}
-	for i := max(keep, 0); i < len(movable); i++ {
-		movable[i].letGo(handover.Move, wire.Bye)
+	return movable, staying
+}
+
+func (h *Held) lastActive() time.Time {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.busy > 0 {
+		return time.Now()
 	}
+	return h.active
 }

@@ -82,6 +82,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 		Login: how.step, Timeout: handler.FinishTimeout,
 		Context: h.handlerContext, Go: h.goHandlers, MayBegin: h.mayBegin,
 		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
+		Panicked: func(value any) { h.onPanic("Message", value) },
 	}
 	return h
 }

@@ -1,8 +1,11 @@
 package hold
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -31,6 +34,15 @@ func (o *ownID) lock(ctx context.Context) bool {
 	}
 }
 
+func (o *ownID) tryLock() bool {
+	select {
+	case o.turn <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 func (o *ownID) unlock() { <-o.turn }
 
 // retireLocked gives the current id up when its calls have ended.
@@ -42,7 +54,7 @@ func (o *ownID) retireLocked() (former *Held) {
 }
 
 func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...client.SendOption) (client.Result, error) {
-	self, err := p.itself(ctx)
+	self, opts, err := p.itselfFor(ctx, opts)
 	if err != nil {
 		return client.Result{Code: wire.ErrorOf(err, wire.Unavailable).Code}, err
 	}
@@ -51,7 +63,7 @@ func (p *Program) Send(ctx context.Context, to string, payload []byte, opts ...c
 }
 
 func (p *Program) Request(ctx context.Context, to client.Address, payload []byte, opts ...client.SendOption) (client.Reply, error) {
-	self, err := p.itself(ctx)
+	self, opts, err := p.itselfFor(ctx, opts)
 	if err != nil {
 		return client.Reply{}, err
 	}
@@ -59,21 +71,80 @@ func (p *Program) Request(ctx context.Context, to client.Address, payload []byte
 	return self.Request(ctx, to, payload, opts...)
 }
 
+// callTimeout is that of a call without client.WithTimeout.
+const callTimeout = 5 * time.Second
+
+var errNoLogin = wire.Errorf(wire.Unavailable, "this program could not log in within the time-out: its node may have no quorum")
+
+// itselfFor is itself within the time-out of a call. It returns the call's options, with the time that is left.
+func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Held, []client.SendOption, error) {
+	if p.self.tryLock() {
+		self := p.self.enterLocked()
+		p.self.unlock()
+		if self != nil {
+			return self, opts, nil
+		}
+	}
+	timeout := client.TimeoutOf(opts...)
+	if timeout < 0 {
+		return nil, nil, wire.Errorf(wire.BadRequest, "time-out is %s: must be above 0", timeout)
+	}
+	end := time.Now().Add(cmp.Or(timeout, callTimeout))
+	ctx, cancel := context.WithDeadlineCause(ctx, end, errNoLogin)
+	defer cancel()
+	self, err := p.itself(ctx)
+	return self, append(slices.Clip(opts), client.WithTimeout(max(time.Until(end), time.Millisecond))), err
+}
+
 // itself returns the program's own id for one call, which ends with leave. The first call logs it in.
 func (p *Program) itself(ctx context.Context) (*Held, error) {
 	o := &p.self
-	if !o.lock(ctx) {
-		return nil, context.Cause(ctx)
-	}
-	defer o.unlock()
-	nameFree := o.named == nil || o.named.ctx.Err() != nil
-	if o.current == nil || o.current.ctx.Err() != nil || nameFree {
-		if err := p.logInLocked(ctx, nameFree); err != nil {
-			return nil, fmt.Errorf("sending in the name of this program: %w", err)
+	for o.lock(ctx) {
+		if self := o.enterLocked(); self != nil {
+			o.unlock()
+			return self, nil
+		}
+		select {
+		case err := <-p.logInAndUnlock():
+			if err != nil {
+				return nil, fmt.Errorf("sending in the name of this program: %w", err)
+			}
+		case <-ctx.Done():
 		}
 	}
+	return nil, context.Cause(ctx)
+}
+
+// enterLocked begins a call of the current id. It returns nil if a login must come first.
+func (o *ownID) enterLocked() *Held {
+	if o.current == nil || o.current.ctx.Err() != nil || o.nameFreeLocked() {
+		return nil
+	}
 	o.current.enter()
-	return o.current, nil
+	return o.current
+}
+
+func (o *ownID) nameFreeLocked() bool { return o.named == nil || o.named.ctx.Err() != nil }
+
+// logInAndUnlock makes one attempt, which outlasts its caller. Otherwise calls with short time-outs would never
+// get a login. An attempt that has run out of time is no error, because callers with more time try again.
+func (p *Program) logInAndUnlock() <-chan error {
+	result := make(chan error, 1)
+	began := p.goTask(func() {
+		defer p.self.unlock()
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+		defer cancel()
+		err := p.logInLocked(ctx, p.self.nameFreeLocked())
+		if ctx.Err() != nil {
+			err = nil
+		}
+		result <- err
+	})
+	if !began {
+		p.self.unlock()
+		result <- errEnded
+	}
+	return result
 }
 
 func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {

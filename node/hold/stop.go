@@ -2,6 +2,7 @@ package hold
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -13,31 +14,86 @@ import (
 // stopTimeout is the time that a node which drains or stops gives a holder.
 const stopTimeout = 10 * time.Second
 
+// allowedBy returns that time, or more if the program has given its stop a later deadline.
+func allowedBy(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return max(time.Until(deadline), stopTimeout)
+	}
+	return stopTimeout
+}
+
 // ReleaseAll gives up all ids.
 func (p *Program) ReleaseAll() {
-	awaitLost(context.Background(), p.letGoOf(wire.Bye, func(*Held) bool { return true }))
+	awaitLost(context.Background(), p.letGoOf(stopTimeout, wire.Bye, func(*Held) bool { return true }))
+}
+
+// StepDown is for a node that is about to drain itself. The drain would cut short the ids whose Finish needs
+// longer than it allows, so they begin their moves here, with the time that ctx gives. wait returns when they
+// are lost, or ctx ends.
+func (p *Program) StepDown(ctx context.Context) (wait func()) {
+	p.noteStop()
+	allowed := allowedBy(ctx)
+	slow := p.letGoOf(allowed, wire.Draining, func(h *Held) bool {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.handler.Finish != nil && min(h.handler.FinishTimeout, allowed) > stopTimeout
+	})
+	return func() { awaitLost(ctx, slow) }
+}
+
+// noteStop remembers the ids that are held at a step of the program's stop, for Unfinished.
+func (p *Program) noteStop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.atStop == nil {
+		p.atStop = map[wire.ClientID]*Held{}
+	}
+	maps.Copy(p.atStop, p.held)
+}
+
+func (p *Program) isStopping() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.atStop != nil
+}
+
+// Unfinished returns the sorted ids that were held when the program began to stop, and whose Handler.Finish has
+// not returned in time.
+func (p *Program) Unfinished() (ids []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, h := range p.atStop {
+		h.mu.Lock()
+		if h.handler.Finish != nil && !h.saved {
+			ids = append(ids, h.name)
+		}
+		h.mu.Unlock()
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // Shutdown is for a node or guest that closes. It takes no more ids, gives up the present ones in good order,
 // and waits for the program's running calls, all until ctx ends.
 func (p *Program) Shutdown(ctx context.Context) {
 	p.stopAccepting()
+	p.noteStop()
 	code := wire.ShuttingDown
 	if p.isGuest() {
 		code = wire.Bye
 	}
-	awaitLost(ctx, p.letGoOf(code, func(h *Held) bool { return !h.sender }))
+	awaitLost(ctx, p.letGoOf(allowedBy(ctx), code, func(h *Held) bool { return !h.sender }))
 	ctx, cancel := context.WithTimeout(ctx, defaultFinishTimeout)
 	defer cancel()
 	p.closeOwnID(ctx)
-	awaitLost(ctx, p.letGoOf(code, func(*Held) bool { return true }))
+	awaitLost(ctx, p.letGoOf(stopTimeout, code, func(*Held) bool { return true }))
 }
 
 // Move is for a guest whose node is about to stop, once Config.Connect leads there no more. It begins to give
 // up everything at that node in good order, and does not wait.
 func (p *Program) Move() {
 	p.moves.Add(1)
-	moving := p.letGoOf(wire.Draining, func(h *Held) bool { return h.link.Login != 0 })
+	moving := p.letGoOf(stopTimeout, wire.Draining, func(h *Held) bool { return h.link.Login != 0 })
 	p.mu.Lock()
 	for _, k := range p.kinds {
 		work.Wake(k.moved)
@@ -55,16 +111,23 @@ func (p *Program) Move() {
 func (p *Program) isGuest() bool { return p.cfg.Self == 0 }
 
 // letGoOf begins the orderly move of some ids, and returns them.
-func (p *Program) letGoOf(code wire.Code, chosen func(*Held) bool) (moving []*Held) {
+func (p *Program) letGoOf(allowed time.Duration, code wire.Code, chosen func(*Held) bool) []*Held {
+	moving := p.heldIf(chosen)
+	for _, h := range moving {
+		h.letGoWithin(allowed, handover.Move, code)
+	}
+	return moving
+}
+
+func (p *Program) heldIf(chosen func(*Held) bool) (some []*Held) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, h := range p.held {
 		if chosen(h) {
-			h.letGo(handover.Move, code)
-			moving = append(moving, h)
+			some = append(some, h)
 		}
 	}
-	return moving
+	return some
 }
 
 // awaitLost waits for the loss of ids, except for one whose handler is the caller. Handlers that end

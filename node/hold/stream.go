@@ -127,9 +127,15 @@ func (h *Held) serveStream(c net.Conn) {
 	case !h.mayBegin():
 		seam.Abort(c)
 	case h.handler.Finish == nil: // a release does not wait for this handler
-		h.handler.Stream(ctx, c)
+		h.handleStream(ctx, c)
 	default:
-		h.asWorker(func() { h.handler.Stream(ctx, c) })
+		h.asWorker(func() { h.handleStream(ctx, c) })
+	}
+}
+
+func (h *Held) handleStream(ctx context.Context, c net.Conn) {
+	if !h.contain("Stream", func() { h.handler.Stream(ctx, c) }) {
+		seam.Abort(c) // the other end must not take this for a regular end
 	}
 }
 

@@ -269,10 +269,12 @@ func TestExampleDocuments(t *testing.T) {
 		if i == 20 {
 			all[holder].kill()
 		}
-		edit := fmt.Sprintf("edit %d", i)
+		edit := fmt.Sprintf("#bob-%d edit", i)
 		err := errors.New("not connected")
-		if bob.conn != nil {
-			err = bob.conn.Write(ctx, websocket.MessageText, []byte(edit))
+		for range 2 { // as after a lost acknowledgement
+			if bob.conn != nil {
+				err = bob.conn.Write(ctx, websocket.MessageText, []byte(edit))
+			}
 		}
 		if err == nil {
 			err = bob.hears(ctx, edit)
@@ -294,13 +296,7 @@ func TestExampleDocuments(t *testing.T) {
 	if err := eve.hears(ctx, acknowledged[len(acknowledged)-1]); err != nil {
 		t.Fatal(err)
 	}
-	var order []string
-	for _, e := range eve.heard { // an edit whose acknowledgement was lost comes twice
-		if !slices.Contains(order, e) {
-			order = append(order, e)
-		}
-	}
-	if !slices.Equal(order, acknowledged) {
-		t.Errorf("the document has %q, acknowledged were %q", order, acknowledged)
+	if !slices.Equal(eve.heard, acknowledged) {
+		t.Errorf("the document has %q, acknowledged were %q", eve.heard, acknowledged)
 	}
 }

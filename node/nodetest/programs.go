@@ -47,6 +47,16 @@ type programs struct {
 	begun map[string]wire.Epoch // the highest epoch under which a handler of each id has begun
 	holds int
 	wrong []Violation
+
+	counters *increments // nil: there are no programs
+}
+
+// violations follows the end of the workload.
+func (p *programs) violations(o LoadOptions) []Violation {
+	if p.counters == nil {
+		return nil
+	}
+	return append(p.counters.violations(!o.buggy), p.wrong...)
 }
 
 // runPrograms starts n programs that end with the workload.
@@ -65,6 +75,9 @@ func (w *Workload) runPrograms(t testing.TB, n int) {
 		if err == nil {
 			err = g.Declare(ctx, hold.Kind{Pattern: "started*", Open: w.programs.open, Idle: 50 * time.Millisecond})
 		}
+		if err == nil {
+			err = w.runCounters(ctx, g, i)
+		}
 		cancel()
 		if err != nil {
 			t.Fatal(err)
@@ -77,6 +90,23 @@ func (w *Workload) runPrograms(t testing.TB, n int) {
 			}
 		})
 	}
+}
+
+// runCounters gives the i-th program its part in the counters. ctx counts for the declaration only.
+func (w *Workload) runCounters(ctx context.Context, g *guest.Guest, i int) error {
+	if i == 0 {
+		w.programs.counters = newIncrements()
+	}
+	counters := w.programs.counters
+	if w.o.buggy && i == w.o.Programs-1 {
+		w.wg.Go(func() { counters.trouble(w.ctx, g) })
+		return g.Declare(ctx, counters.brokenKind())
+	}
+	err := g.Declare(ctx, counters.kind())
+	if i < 2 {
+		w.wg.Go(func() { counters.increment(w.ctx, g, fmt.Sprint("p", i)) })
+	}
+	return err
 }
 
 // holdOne takes an id, keeps it for a moment, and writes to another one.
@@ -154,6 +184,11 @@ func programFaults() (all []Fault) {
 		diskFull("a follower's disk is full", (*Cluster).Follower, served),
 		network("a follower cut off", 1.5, func(t testing.TB, c *Cluster) { c.Net.Isolate(c.Follower(t).Index) }),
 		network("the leader cut off", 1.5, func(t testing.TB, c *Cluster) { c.Net.Isolate(c.Leader(t).Index) }),
+		network("a follower cannot send", 1.5, func(t testing.TB, c *Cluster) { c.Net.Mute(c.Follower(t).Index) }),
+		{Name: "a poison message, a broken deploy and a hot id", Load: LoadOptions{buggy: true}, Do: func(_ testing.TB, c *Cluster) time.Duration {
+			c.Wait(2 * c.Timings.Lease)
+			return Now()
+		}},
 	} {
 		f.Name = "programs hold ids: " + f.Name
 		f.Options.BySecret, f.Load.Programs = true, 6

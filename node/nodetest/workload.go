@@ -30,6 +30,7 @@ type LoadOptions struct {
 	Burst     int           // maximum number of messages in a row; default 4
 	AckDelay  time.Duration // time before a client acknowledges a message; default 0
 	Programs  int           // programs that hold ids; needs Options.BySecret; default none
+	buggy     bool          // with Programs: they have faults of their own, and the cluster has none
 	Writers   int           // clients that send stored messages; default none
 	Quotas    bool          // with Writers: tenants reach their quotas. The store itself must have room
 	MQTT      bool          // MQTT clients work too; needs Options.MQTT
@@ -184,7 +185,7 @@ func (w *Workload) Judge(t testing.TB) Outcome {
 		}
 	}
 	o.Errands = errands(&e)
-	o.Violations = slices.Concat(Check(&e), w.programs.wrong, lost, broken)
+	o.Violations = slices.Concat(Check(&e), w.programs.violations(w.o), lost, broken)
 	o.Operations += w.programs.holds + stored + published
 	if len(o.Violations) > 0 {
 		w.c.keep(t, &e)

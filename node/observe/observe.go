@@ -8,13 +8,14 @@ import (
 	"imroute/node/backend"
 	"imroute/node/clock"
 	"imroute/node/gateway"
+	"imroute/node/hold"
 	"imroute/node/internal/access/hook"
 	"imroute/node/lead"
 	"imroute/node/ops"
 	"imroute/node/presence"
 )
 
-// Parts are what is observed. Every field but Hooks and Upkeep is required.
+// Parts are what is observed. Every field but Hooks, Upkeep and Kinds is required.
 type Parts struct {
 	*ops.Ops
 	Presence *presence.Presence
@@ -25,6 +26,7 @@ type Parts struct {
 	Registrations *wire.CodeCounts
 	AdminRefused  func() uint64 // calls of the admin API
 	Upkeep        func() Upkeep
+	Kinds         func() map[string]hold.KindStats
 }
 
 // New makes the values of a node readable for Prometheus.
@@ -33,6 +35,7 @@ func New(p Parts) (*metrics.Metrics, error) {
 		p.clients(v)
 		p.refusals(v)
 		p.messages(v)
+		p.kinds(v)
 		p.hooks(v)
 		p.cluster(v)
 		p.quorum(v)

@@ -13,7 +13,7 @@ import (
 
 // deliver gives m, from a sender here or on another node, to the session that holds the recipient's
 // id. It returns None if the session took m. The lease, the incarnation and the epoch must hold.
-func (r *Router) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.Code {
+func (r *Router) deliver(m *wire.Forward, to receipts, cork *own.Cork) wire.Code {
 	l := r.Life()
 	if l == nil || l.Incarnation() != m.Incarnation {
 		return wire.NotOwner
@@ -23,6 +23,9 @@ func (r *Router) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.C
 	}
 	if r.blocked(m) { // the table of the sender's node is behind
 		return wire.NotOwner
+	}
+	if m.Re != 0 {
+		r.unanswered.settle(wire.MessageID{Instance: m.ReInstance, Counter: m.Re}, false)
 	}
 	if isAhead(m) {
 		return r.deliverAhead(l, m, to, cork)
@@ -40,6 +43,9 @@ func (r *Router) deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.C
 		if m.Memo != nil {
 			m.Memo.V = h
 		}
+	}
+	if m.Request && r.HandsOver != nil && r.HandsOver(h) {
+		to = programReceipts{to}
 	}
 	code := h.Deliver(m, to, cork)
 	if code == wire.NotOwner && m.Memo != nil {

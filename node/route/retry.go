@@ -319,6 +319,9 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	f.out = true
 	q.out++
 	q.mu.Unlock()
+	if f.m.Request {
+		r.expectAnswer(f, at.Route.Epoch)
+	}
 	m := f.m
 	if m.Again = 0; first {
 		m.Again = 1

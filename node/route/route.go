@@ -109,17 +109,18 @@ type Router struct {
 	ctx       context.Context
 	replyHere func(wire.Status) // answers a message to many from this node
 
-	inFlight  *inFlightTable
-	retries   retryQueues
-	overtaken overtaken
-	returning returning
-	expired   expired
-	groups    groupQueues
-	fanout    fanout
-	services  services
-	shares    shares
-	searches  atomic.Int64 // running searches for devices that the table lacks
-	tasks     work.Group   // see start
+	inFlight   *inFlightTable
+	retries    retryQueues
+	overtaken  overtaken
+	returning  returning
+	unanswered unanswered
+	expired    expired
+	groups     groupQueues
+	fanout     fanout
+	services   services
+	shares     shares
+	searches   atomic.Int64 // running searches for devices that the table lacks
+	tasks      work.Group   // see start
 
 	deadlines atomic.Bool // the cluster has agreed on deadlines in lanes
 	stamps    atomic.Bool // and on incarnations in publishes
@@ -137,6 +138,7 @@ func New(ctx context.Context, cfg Config) *Router {
 		r.Members = func(wire.Topic, wire.NodeID, wire.Incarnation) int { return 1 }
 	}
 	r.retries.by = map[pair]*retryQueue{}
+	r.unanswered.by, r.unanswered.instance = map[wire.MessageID]awaitedAnswer{}, wire.NewID()
 	r.groups.by = map[uint64][]*groupMessage{}
 	r.replyHere = func(st wire.Status) { r.answered(r.Self, st) }
 	r.fanout.open(r)

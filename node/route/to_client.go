@@ -41,6 +41,9 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 			if !r.inFlight.sending(f, route.Node, route.Incarnation) {
 				return // the time-out ended the message first
 			}
+			if m.Request {
+				r.expectAnswer(f, route.Epoch)
+			}
 			rec.follow(f)
 			m.Ref = f.ref
 		}

@@ -84,6 +84,8 @@ func TestKindInGoAndJavaScript(t *testing.T) {
 	})
 	s.story(t, "closes")
 	wait.Until(t, "the room's move to Go", func() bool { return languageOf(rooms["JavaScript"]) == "Go" })
+	s.story(t, "failsToOpen")
+	s.story(t, "containsFaults")
 }
 
 // story runs one story of holder_cluster.mjs.

@@ -568,6 +568,11 @@ export interface SendOptions {
   data?: unknown;
   /** The trace context of the caller, as W3C defines it. The recipient gets it, too, unless it is invalid. */
   traceparent?: string;
+  /**
+   * Never repeats a message to a client. If a failure leaves its outcome open, the error is `unknown`.
+   * Without it, the next holder of the id may get the message too.
+   */
+  once?: boolean;
   timeout?: number;
   /** Stops waiting. The message may still arrive. */
   signal?: AbortSignal;
@@ -632,6 +637,8 @@ export type Payload = string | Uint8Array | ArrayBuffer;
 export interface RequestOptions {
   /** What `to` names. Default `client`. */
   kind?: "client" | "service";
+  /** As for `send`. A request to a service is never repeated anyway. */
+  once?: boolean;
   /** How long to wait for the answer. Default: the client's `timeout`. */
   timeout?: number;
   /** Stops waiting. The request may still be handled. */
@@ -863,9 +870,9 @@ export class Client {
    * Sends a request and resolves with the answer. The request goes to a client, which answers with
    * `Message.reply`, or to one instance of a service. Nobody else can answer. Rejects with
    *   - a Fault: the handler failed;
-   *   - an ImrouteError `offline`, `overloaded` or `unavailable`: nobody got the request;
+   *   - an ImrouteError `offline`, `overloaded` or `unavailable`: nobody has begun the request;
    *   - `timeout` or `unknown`: the request may have been handled, or still may be. A request to a
-   *     service is never handled twice.
+   *     service is never handled twice, nor is one with `once`.
    */
   request(to: string, payload: Payload, options?: RequestOptions): Promise<Reply>;
   /**

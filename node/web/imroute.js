@@ -348,6 +348,18 @@ class Fault extends Error {
 /** Codes of faults that this client answers with. */
 const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
 
+/**
+ * Returns the error for an answer with a fault. Two faults answer in place of a handler.
+ * @param {number} fault
+ * @param {string} text
+ * @returns {Error}
+ */
+function errorOfFault(fault, text) {
+  if (fault === 90) return new ImrouteError(codes.unavailable, text);
+  if (fault === 91) return new ImrouteError(codes.unknown, text);
+  return new Fault(fault, text);
+}
+
 const FAILED = Symbol("a listener threw");
 
 /** Shows an exception of the application, which does not end the client. */
@@ -380,6 +392,7 @@ const CHAT_REVISION = 2;
 const STREAM_REVISION = 3;
 const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
+const REQUEST_REVISION = 5;
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
@@ -397,6 +410,7 @@ const LATER_CALLS = {
   unread: [CHAT_REVISION, "count all unread messages"],
   data: [STREAM_REVISION, "keep the data of messages"],
   stop: [STREAM_REVISION, "stop streams or give them an author"],
+  once: [REQUEST_REVISION, "send at most once"],
   if_version: [STREAM_REVISION, "check the version of an edit"],
 };
 
@@ -418,6 +432,7 @@ function tooOldFor(frame, session) {
  * @returns {string}
  */
 function callOf(frame) {
+  if (frame.once) return "once";
   if (frame.if_version) return "if_version";
   if (frame.data) return "data";
   if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
@@ -680,10 +695,10 @@ function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
-  request: ["kind", "timeout", "signal"],
+  request: ["kind", "once", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;
 /** @type {Set<string>} */
@@ -3962,6 +3977,7 @@ class Client {
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
         more.data = data;
@@ -3993,7 +4009,7 @@ class Client {
     if (more) Object.assign(frame, more);
     frame[field] = value;
     const now = this.#env.now();
-    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service", over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
+    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
     if (signal && ack !== "none") {
       p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
       signal.addEventListener("abort", p.onAbort, { once: true });
@@ -4031,7 +4047,8 @@ class Client {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
+      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), more, ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
     });
   }
 
@@ -4823,7 +4840,7 @@ class Client {
     const now = this.#env.now();
     if (s === this.#next) this.#next = null;
     for (const p of [...this.#pending.values()]) {
-      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether an instance got the request" });
+      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether the recipient got the message" });
     }
     if (was) {
       this.#cur = null;
@@ -5194,7 +5211,7 @@ class Client {
     if (ask.kind === "service" ? instance !== serviceInstance(this.#instance, ask.to) : instance !== this.#sender || !standsFor(f.from, ask.to)) return;
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#env.now() - ask.start }));
     const fault = number(f.fault);
-    this.#answerWith(ask, fault ? new Fault(fault, reply.text) : reply);
+    this.#answerWith(ask, fault ? errorOfFault(fault, reply.text) : reply);
   }
 
   // ---- receiving --------------------------------------------------------------------------------

@@ -2,7 +2,7 @@
 // The life of one held id: its logins, its handlers, its orderly move and its loss.
 
 /** @import { Config, Message } from "../imroute.js" */
-/** @import { Handlers, HoldOptions } from "./index.js" */
+/** @import { Handlers, HoldOptions, KindStats } from "./index.js" */
 /** @import { Call } from "./mailbox.js" */
 /** @import { Context, Frame } from "./types.js" */
 import { Client, ImrouteError, codes, faults } from "../imroute.js";
@@ -38,6 +38,8 @@ export class Holding {
   lastActive = performance.now();
   /** @type {Frame | undefined} the deliver that the id's client is reading */
   arriving;
+  /** @type {Pick<KindStats, "failedStarts" | "failures" | "handled" | "handlerTime"> | undefined} of its kind */
+  counts;
   /** @type {Promise<void>} */
   ready;
   /** @type {Promise<void>} */
@@ -140,6 +142,10 @@ export class Holding {
     return !this.#opening && this.#mailbox.idle;
   }
 
+  get waiting() {
+    return this.#mailbox.length;
+  }
+
   /** The check that precedes each call of the application's code. */
   owns() {
     if (this.fenced) this.#slot?.checkLease();
@@ -219,6 +225,13 @@ export class Holding {
     }
   }
 
+  /** @param {number} ms that a call of handle has taken */
+  handled(ms) {
+    if (!this.counts) return;
+    this.counts.handled++;
+    this.counts.handlerTime += ms;
+  }
+
   /**
    * Tells the log once, and the cluster's health for as long as the handler runs.
    * @param {boolean} first
@@ -237,25 +250,27 @@ export class Holding {
   }
 
   /**
-   * The state of the id is in doubt, so the id ends without onFinish. A room acknowledges the message,
-   * which would otherwise go to its successor and end that too. A user's next socket should get it.
+   * The state of the id is in doubt, so the id ends without onFinish. A live message stays unacknowledged, so
+   * its sender gets unknown. A room acknowledges a stored one, which would otherwise end its successor too.
+   * A user's next socket should get it.
    * @param {Message} m
    * @param {unknown} err
    */
   #handlerFailed(m, err) {
     if (this.error) return; // the loss is the likely cause
     this.#context.log.error(`imroute: ${this.held.id} is released without saving, because its handler failed:`, err);
+    if (this.counts) this.counts.failures++;
     if (this.fenced) {
       // The request of an older SDK looks like any live message, and SDKs drop an answer that nobody waits for.
       if (m.kind === "client" && !m.at) m.replyFault(faults.internal, "the handler failed");
-      m.ack();
+      if (m.at) m.ack();
       this.#dropWaiting();
     }
     this.unfinished = true;
     this.#close(new ImrouteError(codes.internal, "a handler failed", { cause: err }));
   }
 
-  /** Tells the callers of requests that will never begin. Messages without their acknowledgement go to the successor. */
+  /** Tells the callers of requests that will never begin. */
   #dropWaiting() {
     for (const { message, deadline } of this.#mailbox.clear()) {
       if (deadline !== Infinity) message.replyFault(NOT_BEGUN, "the id has ended before it could begin this request");
@@ -286,6 +301,7 @@ export class Holding {
   failed(err) {
     if (this.error) return;
     this.#context.log.error(`imroute: ${this.held.id} could not be opened:`, err);
+    if (this.counts) this.counts.failedStarts++;
     const text = String(err instanceof Error ? err.message : err).slice(0, 200);
     this.#lose(new ImrouteError(codes.unavailable, `the id could not be opened: ${text}`, { cause: err }));
     this.#step(STEP.failed, { text });
@@ -361,6 +377,7 @@ export class Holding {
       } catch (err) {
         if (late.signal.aborted) return;
         this.#context.log.error(`imroute: onFinish of ${this.held.id} failed:`, err);
+        if (this.counts) this.counts.failures++;
         this.#close(new ImrouteError(codes.internal, "onFinish failed", { cause: err }));
       }
     })();

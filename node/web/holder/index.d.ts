@@ -59,8 +59,8 @@ export interface Handlers {
    * Gets the messages, one at a time and in order: the next one waits for the promise that it returns. Then
    * the message is acknowledged. If it throws or rejects, the id is lost without `onFinish`.
    *
-   * `deadline` is the end of the message's `timeout_ms` by `performance.now()`, after which it is not begun.
-   * Today's nodes name none, so it is `Infinity`.
+   * A request whose caller has given up is not begun. `deadline` is that moment by `performance.now()`,
+   * and `Infinity` for other messages.
    */
   onMessage?(message: Message, call: { deadline: number }): unknown;
   /**
@@ -117,7 +117,8 @@ export interface Held extends Omit<Client, "addrs" | "move" | "connect" | "aband
 export interface KindOptions {
   /**
    * Loads the state of an id, which is already held, and returns its handlers. Messages wait for that. If it
-   * throws or takes 29 s, they fail with `unavailable` and the error's text, and the id is free again.
+   * throws or takes 29 s, up to two other instances try the id. If they fail too, the messages fail with
+   * `unavailable` and the error's text, and the id is free again.
    */
   open(held: Held): Handlers | Promise<Handlers>;
   /** The time without a message or a running handler after which an id is released. Default 5 minutes; may be `Infinity`. */
@@ -130,6 +131,23 @@ export interface KindOptions {
   rebalance?: boolean;
 }
 
+/** A kind in this process. The counts begin with its declaration. */
+export interface KindStats {
+  /** That are open or opening. */
+  ids: number;
+  /** Messages that those ids have received and not begun. */
+  waiting: number;
+  /** Calls of `open` that have succeeded. */
+  starts: number;
+  failedStarts: number;
+  /** Calls of `onMessage` and `onFinish` that have thrown. */
+  failures: number;
+  /** Calls of `onMessage` that have ended. */
+  handled: number;
+  /** Of all those calls. */
+  handlerTime: number;
+}
+
 /**
  * One connection to a cluster, which carries up to 100,000 ids. It moves to another node when its node
  * drains, dies or falls silent. Ids that are not fenced are then held again, unless somebody has taken them.
@@ -140,6 +158,8 @@ export class Holder {
   readonly state: State;
   /** The number of ids that are held, or about to be. */
   readonly size: number;
+  /** The declared kinds by their patterns, for your metrics. */
+  readonly kinds: Record<string, KindStats>;
   /** Resolves when the holder and all its ids have ended. `error` says why. */
   readonly done: Promise<void>;
   readonly error: ImrouteError | null;

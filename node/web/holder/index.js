@@ -65,6 +65,10 @@ export class Holder {
     return this.#holdings.size;
   }
 
+  get kinds() {
+    return Object.fromEntries([...this.#kinds.values()].map((kind) => [kind.declaration.to, kind.stats]));
+  }
+
   get done() {
     return this.#done;
   }

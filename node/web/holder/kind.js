@@ -1,7 +1,7 @@
 // @ts-check
 // Ids that start on demand.
 
-/** @import { KindOptions } from "./index.js" */
+/** @import { KindOptions, KindStats } from "./index.js" */
 /** @import { Holding } from "./holding.js" */
 import { checkTime } from "./holding.js";
 
@@ -19,6 +19,9 @@ export class Kind {
   #freeTurns; // further calls of open that may run
   /** @type {(() => void)[]} ids that wait for their turn to open */
   #waiting = [];
+  /** @type {Set<Holding>} */
+  #ids = new Set();
+  #counts = { starts: 0, failedStarts: 0, failures: 0, handled: 0, handlerTime: 0 };
 
   /**
    * @param {string} pattern
@@ -38,6 +41,12 @@ export class Kind {
     this.#freeTurns = maxOpening;
   }
 
+  /** @returns {KindStats} */
+  get stats() {
+    const waiting = [...this.#ids].reduce((sum, holding) => sum + holding.waiting, 0);
+    return { ids: this.#ids.size, waiting, ...this.#counts };
+  }
+
   /**
    * Opens an id once it is held, and releases it when it is idle.
    * @param {Holding} holding
@@ -48,6 +57,9 @@ export class Kind {
     } catch {
       return; // another instance was faster, or will be asked
     }
+    holding.counts = this.#counts;
+    this.#ids.add(holding);
+    holding.done.then(() => this.#ids.delete(holding));
     const late = setTimeout(() => holding.failed(new Error(`open took longer than ${OPEN_TIMEOUT / 1000} s`)), OPEN_TIMEOUT).unref();
     await this.#takeTurn();
     try {
@@ -68,6 +80,7 @@ export class Kind {
     if (holding.error) return;
     if (typeof handlers !== "object" || handlers === null) throw new TypeError("open: want it to return the handlers of the id");
     holding.opened(handlers);
+    this.#counts.starts++;
   }
 
   async #takeTurn() {

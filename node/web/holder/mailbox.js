@@ -16,6 +16,7 @@ const GRACE = 250; // ms after a request's deadline in which it still begins
  * @typedef {object} Recipient
  * @property {() => boolean} mayBegin
  * @property {(call: Call) => unknown} handle throws no error, and returns a promise if it is not done yet
+ * @property {(ms: number) => void} handled
  * @property {() => void} progressed
  */
 
@@ -35,6 +36,10 @@ export class Mailbox {
   /** Of the messages that have not begun. */
   get bytes() {
     return this.#bytes;
+  }
+
+  get length() {
+    return this.#waiting.length;
   }
 
   get running() {
@@ -64,11 +69,12 @@ export class Mailbox {
     while (this.#waiting.length > 0 && this.#recipient.mayBegin()) {
       const call = /** @type {Call} */ (this.#waiting.shift());
       this.#bytes -= costOf(call);
-      if (call.deadline + GRACE < performance.now()) continue; // its caller has left
+      const began = performance.now();
+      if (call.deadline + GRACE < began) continue; // its caller has left
       const handling = this.#recipient.handle(call);
-      if (!handling) continue;
-      await handling;
-      this.#recipient.progressed();
+      if (handling) await handling;
+      this.#recipient.handled(performance.now() - began);
+      if (handling) this.#recipient.progressed();
     }
     this.#running = false;
     this.#recipient.progressed();

@@ -12,6 +12,7 @@ export const CHAT_REVISION = 2;
 export const STREAM_REVISION = 3;
 export const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 export const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
+const REQUEST_REVISION = 5;
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
@@ -29,6 +30,7 @@ const LATER_CALLS = {
   unread: [CHAT_REVISION, "count all unread messages"],
   data: [STREAM_REVISION, "keep the data of messages"],
   stop: [STREAM_REVISION, "stop streams or give them an author"],
+  once: [REQUEST_REVISION, "send at most once"],
   if_version: [STREAM_REVISION, "check the version of an edit"],
 };
 
@@ -50,6 +52,7 @@ export function tooOldFor(frame, session) {
  * @returns {string}
  */
 function callOf(frame) {
+  if (frame.once) return "once";
   if (frame.if_version) return "if_version";
   if (frame.data) return "data";
   if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";

@@ -41,10 +41,10 @@ export function checkConversation(said) {
 }
 
 const KNOWN_OPTIONS = {
-  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "timeout", "signal"],
+  send: ["kind", "ack", "keep", "key", "data", "refs", "traceparent", "once", "timeout", "signal"],
   enqueue: ["key", "data", "refs", "traceparent"],
   stream: ["key", "data", "exclusive", "stoppableBy", "refs", "traceparent", "timeout", "signal"],
-  request: ["kind", "timeout", "signal"],
+  request: ["kind", "once", "timeout", "signal"],
 };
 const MAX_WARNINGS = 100;
 /** @type {Set<string>} */

@@ -7,7 +7,7 @@ import { SENT, codeClass, codeName, codes, hidesFirstAttempt, inDoubt } from "./
 import { encodeData } from "./data.js";
 import { deviceName } from "./device.js";
 import { NO_WEBSOCKET, browser, withResolvers } from "./environment.js";
-import { FAILED, Fault, ImrouteError, complain, faults, isPromise, tell } from "./errors.js";
+import { FAILED, Fault, ImrouteError, complain, errorOfFault, faults, isPromise, tell } from "./errors.js";
 import { Malformed, encodePayload, loginGroups, number, numeral, text, texts, u64, userOf } from "./frames.js";
 import { Recent, SEEN_IDS, SEEN_SENDERS, randomID, serviceInstance, standsFor } from "./ids.js";
 import { InboxView } from "./inbox.js";
@@ -241,6 +241,7 @@ export class Client {
       if (keep) checkConversation({ kind, to });
       const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
       const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
       if (data) {
         if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
         more.data = data;
@@ -272,7 +273,7 @@ export class Client {
     if (more) Object.assign(frame, more);
     frame[field] = value;
     const now = this.#env.now();
-    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service", over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
+    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
     if (signal && ack !== "none") {
       p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
       signal.addEventListener("abort", p.onAbort, { once: true });
@@ -310,7 +311,8 @@ export class Client {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
+      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), more, ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
     });
   }
 
@@ -1102,7 +1104,7 @@ export class Client {
     const now = this.#env.now();
     if (s === this.#next) this.#next = null;
     for (const p of [...this.#pending.values()]) {
-      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether an instance got the request" });
+      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether the recipient got the message" });
     }
     if (was) {
       this.#cur = null;
@@ -1473,7 +1475,7 @@ export class Client {
     if (ask.kind === "service" ? instance !== serviceInstance(this.#instance, ask.to) : instance !== this.#sender || !standsFor(f.from, ask.to)) return;
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#env.now() - ask.start }));
     const fault = number(f.fault);
-    this.#answerWith(ask, fault ? new Fault(fault, reply.text) : reply);
+    this.#answerWith(ask, fault ? errorOfFault(fault, reply.text) : reply);
   }
 
   // ---- receiving --------------------------------------------------------------------------------

@@ -31,6 +31,18 @@ export class Fault extends Error {
 /** Codes of faults that this client answers with. */
 export const faults = Object.freeze({ internal: 1, busy: 2, gone: 3 });
 
+/**
+ * Returns the error for an answer with a fault. Two faults answer in place of a handler.
+ * @param {number} fault
+ * @param {string} text
+ * @returns {Error}
+ */
+export function errorOfFault(fault, text) {
+  if (fault === 90) return new ImrouteError(codes.unavailable, text);
+  if (fault === 91) return new ImrouteError(codes.unknown, text);
+  return new Fault(fault, text);
+}
+
 export const FAILED = Symbol("a listener threw");
 
 /** Shows an exception of the application, which does not end the client. */

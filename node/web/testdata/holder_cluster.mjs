@@ -3,6 +3,8 @@
 
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
+import { Client, faults } from "../imroute.js";
 import { Holder, signer } from "../holder/index.js";
 import { PATIENCE, until } from "./until.mjs";
 
@@ -11,6 +13,20 @@ const IDS = 2_100; // more than log in at a time
 
 /** @type {Holder} */
 let holder;
+
+const quiet = { warn() {}, error() {} };
+
+function newGate() {
+  let open = () => {};
+  const opened = new Promise((resolve) => (open = () => resolve(undefined)));
+  return { open, opened };
+}
+
+async function newCaller() {
+  const caller = new Client({ client: "caller", addrs, timeout: 60_000 });
+  await caller.connect();
+  return caller;
+}
 
 /** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
 const stories = {
@@ -66,6 +82,61 @@ const stories = {
   async declares() {
     holder = new Holder({ addrs, fenced: true });
     await holder.declare("room-*", { open: () => ({ onMessage: (m) => m.reply("JavaScript") }) });
+  },
+
+  /** The Go instance can open every room, and has some already. */
+  async failsToOpen() {
+    const broken = new Holder({ addrs, fenced: true, log: quiet });
+    await broken.declare("room-*", { open: () => Promise.reject(new Error("no database")) });
+    const caller = await newCaller();
+    for (let i = 0; broken.kinds["room-*"].failedStarts === 0; i++) assert.equal((await caller.request(`room-new-${i}`, "")).text, "Go");
+    await Promise.all([caller.close(), broken.close()]);
+  },
+
+  async containsFaults() {
+    const rooms = new Holder({ addrs, fenced: true, log: quiet });
+    /** @type {string[]} */
+    const begun = [];
+    let gate = newGate();
+    await rooms.declare("cell-*", {
+      open: () => ({
+        async onMessage(m, { deadline }) {
+          begun.push(m.text);
+          if (m.text.startsWith("slow")) await gate.opened;
+          if (m.text.endsWith("poison")) throw new Error("a bug");
+          m.reply(String(deadline < Infinity));
+        },
+      }),
+    });
+    const caller = await newCaller();
+    const hasWaiting = (/** @type {number} */ n) => until(() => assert.equal(rooms.kinds["cell-*"].waiting, n));
+
+    const poisoned = assert.rejects(caller.request("cell-1", "slow poison"), { code: faults.internal });
+    const dropped = assert.rejects(caller.request("cell-1", "dropped"), { reason: "unavailable" });
+    await hasWaiting(1);
+    gate.open();
+    await Promise.all([poisoned, dropped]);
+    await assert.rejects(caller.send("cell-2", "poison", { ack: "client" }), { reason: "unknown" });
+
+    gate = newGate();
+    await caller.send("cell-3", "slow");
+    const timeout = 500;
+    await assert.rejects(caller.request("cell-3", "expired", { timeout }));
+    await caller.send("cell-3", "message");
+    await until(() => assert.ok(rooms.kinds["cell-*"].waiting > 0));
+    await pause(timeout + 250); // the most that the request can have left
+    gate.open();
+    assert.equal((await caller.request("cell-3", "request")).text, "true");
+    assert.deepEqual(begun, ["slow poison", "poison", "slow", "message", "request"]);
+    const { starts, failures, handled } = rooms.kinds["cell-*"];
+    assert.deepEqual({ starts, failures, handled }, { starts: 3, failures: 2, handled: 5 });
+
+    gate = newGate();
+    const orphaned = assert.rejects(caller.request("cell-3", "slow"), { reason: "unknown" });
+    await until(() => assert.equal(begun.length, 6));
+    assert.deepEqual(await rooms.close({ timeout: 1 }), { unfinished: ["cell-3"] });
+    await orphaned;
+    await caller.close();
   },
 
   closes: () => holder.close(),

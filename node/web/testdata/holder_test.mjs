@@ -274,7 +274,7 @@ for (const fenced of [true, false]) {
     line.deliver(1, "next", REQUEST);
     await settle();
     assert.deepEqual(line.take("send").map((f) => f.fault), fenced ? [faults.internal, NOT_BEGUN] : []);
-    assert.equal(line.take("ack").length, fenced ? 1 : 0);
+    assert.equal(line.take("ack").length, 0);
     assert.deepEqual(line.take("bye"), [{ type: "bye", slot: 1 }]);
     assert.deepEqual([onMessage.mock.callCount(), onFinish?.mock.callCount() ?? 0, logged.length], [1, 0, 1]);
     assert.deepEqual([bad.error?.reason, good.error], ["internal", null]);

@@ -1,6 +1,8 @@
 // Documents lets people edit documents together, in any number of instances. Each document is open
 // in one instance, on demand, and all forward to it. An editor is a WebSocket at /NAME: it
-// gets every edit of the document, and an edit that it sends counts once it comes back.
+// gets every edit of the document, and an edit that it sends counts once it comes back. An editor that
+// repeats an edit after a lost connection begins it with a key, as in "#ann-17 text", so that it counts once.
+// Programs send edits as messages, whose ids are their keys.
 package main
 
 import (
@@ -17,6 +19,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -26,6 +29,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/client"
 	"imroute/node/hold"
 )
 
@@ -72,13 +76,13 @@ func main() {
 func open(_ context.Context, h *node.Held) (_ node.Handler, err error) {
 	d := &document{held: h, path: filepath.Join(*store, h.ID().ID), editors: map[*websocket.Conn]bool{}}
 	// From this first write on, no former holder can add anything.
-	if d.edits, err = d.write(""); err != nil {
+	if d.edits, err = d.write("", ""); err != nil {
 		return node.Handler{}, err
 	}
 	editors := hold.NewListener(h.ID().ID)
 	context.AfterFunc(h.Context(), func() { editors.Close() })
 	go http.Serve(editors, http.HandlerFunc(d.serve))
-	return node.Handler{Stream: editors.Serve}, nil
+	return node.Handler{Stream: editors.Serve, Message: d.handle}, nil
 }
 
 type document struct {
@@ -92,12 +96,13 @@ type document struct {
 
 type edit struct {
 	Epoch wire.Epoch // of the holder that wrote it
+	Key   string     // empty: the edit has none
 	Text  string
 }
 
 // write adds an edit to the stored document and returns all of them. It fails if a later holder has
 // written already: this instance lost the document and may not know it yet.
-func (d *document) write(text string) (edits []edit, err error) {
+func (d *document) write(key, text string) (edits []edit, err error) {
 	f, err := os.OpenFile(d.path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
@@ -106,7 +111,7 @@ func (d *document) write(text string) (edits []edit, err error) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err != nil {
 		return nil, err
 	}
-	next := edit{d.held.Epoch(), text}
+	next := edit{d.held.Epoch(), key, text}
 	lines := bufio.NewScanner(f)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
@@ -143,24 +148,53 @@ func (d *document) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	d.editors[c] = true
 	d.mu.Unlock()
-	for {
-		_, text, err := c.Read(ctx)
+	defer func() {
 		d.mu.Lock()
-		var edits []edit
-		if err == nil {
-			edits, err = d.write(string(text))
-		}
+		defer d.mu.Unlock()
+		delete(d.editors, c)
+	}()
+	for {
+		_, b, err := c.Read(ctx)
 		if err != nil {
-			delete(d.editors, c)
-			d.mu.Unlock()
 			return
 		}
-		d.edits = edits
-		for editor := range d.editors {
-			tell(ctx, editor, d.edits[len(d.edits)-1])
+		text, key := string(b), ""
+		if strings.HasPrefix(text, "#") {
+			key, _, _ = strings.Cut(text, " ")
 		}
-		d.mu.Unlock()
+		if d.apply(key, text) != nil {
+			return
+		}
 	}
+}
+
+// handle takes an edit from a program. After a failure, the former holder may have had the same message.
+func (d *document) handle(m node.Message) {
+	if err := d.apply(m.ID.String(), string(m.Payload)); err != nil {
+		m.ReplyFault(&client.Fault{Code: http.StatusConflict, Text: err.Error()})
+		return
+	}
+	m.Reply(nil)
+}
+
+// apply stores an edit and tells all editors, unless the document has its key. Each editor has then got that edit
+// before, at the latest when it connected.
+func (d *document) apply(key, text string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if key != "" && slices.ContainsFunc(d.edits, func(e edit) bool { return e.Key == key }) {
+		return nil
+	}
+	edits, err := d.write(key, text)
+	if err != nil {
+		go d.held.Release() // the edit may be in the file, which the next holder reads
+		return err
+	}
+	d.edits = edits
+	for editor := range d.editors {
+		tell(d.held.Context(), editor, edits[len(edits)-1])
+	}
+	return nil
 }
 
 func tell(ctx context.Context, c *websocket.Conn, e edit) {

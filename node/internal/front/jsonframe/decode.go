@@ -156,6 +156,8 @@ func (s *scanner) field(name string, f *wire.Frame) {
 		f.Clock = uint32(s.number(math.MaxUint32))
 	case "keep":
 		f.Keep = s.yes()
+	case "request":
+		f.Request = s.yes()
 	case "replayed":
 		f.Replayed = s.yes()
 	case "seq":

@@ -32,6 +32,15 @@ const (
 
 	// In a ping, as the answer to Withdrawn.
 	Resumed uint32 = 11 // the holder has called off its move, and takes messages again
+
+	// In a ping, every StuckEvery.
+	Stuck uint32 = 12 // a handler has been running for StuckAfter
+)
+
+// When and how often a holder reports Stuck.
+const (
+	StuckAfter = 30 * time.Second
+	StuckEvery = 10 * time.Second
 )
 
 // NoLimit stands for the time of a taker that has named none. It exceeds the time of any move.
@@ -59,6 +68,7 @@ type Link struct {
 	TakenOver func(left time.Duration) // in place of Sealed, if a takeover has sealed the session
 	Wanted    func(left time.Duration)
 	Withdrawn func()
+	Panicked  func(value any) // is called by a deferred function of the handler of messages
 
 	// Set by client.Dial, before it connects.
 
@@ -66,4 +76,6 @@ type Link struct {
 	Tell func(step uint32, code wire.Code, timeout time.Duration) bool
 	// Flush waits for the results of the messages sent so far, and for the answers to requests.
 	Flush func(context.Context)
+	// Waiting counts the messages that have arrived and not begun.
+	Waiting func() int
 }

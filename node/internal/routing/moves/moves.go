@@ -88,13 +88,18 @@ func (m *Moves) Handle(_ context.Context, _ wire.NodeID, id *wire.ClientID) (*st
 	return &struct{}{}, nil
 }
 
-// Finish lets the node's program, its guests and the holders of fenced slots give up their ids in good order. It takes at most limit, and at
-// most half of the time that ctx has left.
+// Finish lets the node's program, its guests and the holders of fenced slots give up their ids in good order. It
+// takes at most half of the time that ctx has left. Other processes get no more than limit, and so does the node's
+// program if ctx has no deadline.
 func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
+	given := limit
 	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/2)
+		given = time.Until(deadline) / 2
+		limit = min(limit, given)
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, given)
+	defer cancel()
+	remote, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	m.closing.Store(true)
 	for s := range m.cfg.Sessions {
@@ -103,7 +108,7 @@ func (m *Moves) Finish(ctx context.Context, limit time.Duration) {
 		}
 	}
 	m.cfg.Program.Shutdown(ctx)
-	for m.hasSession(isRemote) && clock.Sleep(ctx, 20*time.Millisecond) {
+	for m.hasSession(isRemote) && clock.Sleep(remote, 20*time.Millisecond) {
 	}
 	if last := time.Duration(m.last.Load()); last != 0 {
 		clock.Sleep(ctx, last+staleRoutes-clock.Now())

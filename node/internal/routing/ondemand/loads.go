@@ -3,7 +3,6 @@ package ondemand
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -24,20 +23,27 @@ type load struct {
 	takes    bool // its last reply was no refusal
 	until    time.Duration
 	probe    chan struct{} // closed when the running probe has ended; nil: none runs
+
+	avoidUntil time.Duration // see Starter.avoid
 }
 
-func (l *load) better(than *load) bool {
+func (l *load) avoided(now time.Duration) bool { return now < l.avoidUntil }
+
+func (l *load) better(than *load, now time.Duration) bool {
+	if l.avoided(now) != than.avoided(now) {
+		return than.avoided(now)
+	}
 	if l.takes != than.takes {
 		return l.takes
 	}
 	return l.ids < than.ids
 }
 
-func (s *Starter) loadLocked(instance raftfsm.Device) *load {
-	l, known := s.loads.Get(instance.Epoch)
+func (s *Starter) loadLocked(instance wire.Epoch) *load {
+	l, known := s.loads.Get(instance)
 	if !known {
 		l = new(load)
-		s.loads.Put(instance.Epoch, l)
+		s.loads.Put(instance, l)
 	}
 	return l
 }
@@ -49,7 +55,7 @@ func (s *Starter) refresh(ctx context.Context, all []raftfsm.Device) {
 	s.mu.Lock()
 	now := clock.Now()
 	for _, instance := range all {
-		l := s.loadLocked(instance)
+		l := s.loadLocked(instance.Epoch)
 		if now < l.until || len(probes) == maxProbes {
 			continue
 		}
@@ -80,8 +86,9 @@ func (s *Starter) probe(ctx context.Context, at raftfsm.Route, l *load) {
 func (s *Starter) reserve(all []raftfsm.Device) (index int, best *load) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	now := clock.Now()
 	for i, instance := range all {
-		if l := s.loadLocked(instance); best == nil || l.better(best) {
+		if l := s.loadLocked(instance.Epoch); best == nil || l.better(best, now) {
 			index, best = i, l
 		}
 	}
@@ -99,29 +106,4 @@ func (s *Starter) settle(l *load, reply Reply) {
 	if l.requests == 0 || reply.Load > l.ids { // otherwise the reply may lack starts that are on their way
 		l.ids = reply.Load
 	}
-}
-
-// Rebalance has the instances of a kind release their ids beyond the average.
-func (s *Starter) Rebalance(ctx context.Context, prefix string) {
-	all := s.cfg.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
-	ids, instances := 0, 0
-	for _, reply := range s.askAll(ctx, all, Request{}) {
-		if reply.Code == wire.None {
-			ids += reply.Load
-			instances++
-		}
-	}
-	if ids > 0 {
-		s.askAll(ctx, all, Request{ShedTo: (ids + instances - 1) / instances})
-	}
-}
-
-func (s *Starter) askAll(ctx context.Context, all []raftfsm.Device, q Request) []Reply {
-	replies := make([]Reply, len(all))
-	var asks sync.WaitGroup
-	for i, instance := range all {
-		asks.Go(func() { replies[i] = s.ask(ctx, instance.Route, q) })
-	}
-	asks.Wait()
-	return replies
 }

@@ -43,10 +43,15 @@ func NewInstanceID(prefix string) string {
 	return fmt.Sprintf("%s%s/%016x", kindUser, prefix, wire.NewID())
 }
 
+// IsInstance reports whether an id has the form of NewInstanceID.
+func IsInstance(id wire.ClientID) bool { return strings.HasPrefix(id.ID, kindUser) }
+
 // Request is what a node sends on a stream to an instance. An empty one asks for the load.
 type Request struct {
 	Start  string `cbor:"1,keyasint,omitempty"` // the id to open
 	ShedTo int    `cbor:"2,keyasint,omitempty"` // release the ids beyond this number
+	Others bool   `cbor:"3,keyasint,omitempty"` // with Start: after a failure, another instance is asked
+	Trial  bool   `cbor:"4,keyasint,omitempty"` // release one id, and name it
 }
 
 // Reply is the instance's answer.
@@ -58,11 +63,14 @@ type Reply struct {
 	//	OK             the id is open under Epoch
 	//	AlreadyOnline  somebody else was faster
 	//	Overloaded     the instance is at its limit
+	//	Busy           it is opening as many ids as it may
 	//	NotReady       it cannot hold ids at the moment
 	//	Unavailable    the start has failed, as Text says
 	Code  wire.Code  `cbor:"2,keyasint,omitempty"`
 	Text  string     `cbor:"3,keyasint,omitempty"`
 	Epoch wire.Epoch `cbor:"4,keyasint,omitempty"`
+
+	Released string `cbor:"5,keyasint,omitempty"` // for a Trial; older instances release none
 }
 
 // NotHeld is the reply of an instance whose login for the id was refused.

@@ -1,6 +1,7 @@
 package ondemand
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"net"
@@ -37,6 +38,7 @@ type Starter struct {
 	mu     sync.Mutex
 	starts map[string]*start
 	loads  recent.Map[wire.Epoch, *load] // by the epoch of the instance's own id
+	failed recent.Map[string, failures]  // by id
 }
 
 // start is shared by all who call an id at the same time.
@@ -49,7 +51,7 @@ type start struct {
 // New returns a Starter that works until ctx ends. The caller must also call Run.
 func New(ctx context.Context, cfg Config) *Starter {
 	s := &Starter{cfg: cfg, ctx: ctx, starts: map[string]*start{}}
-	s.loads.Limit = 4 * raftfsm.MaxDevices
+	s.loads.Limit, s.failed.Limit = 4*raftfsm.MaxDevices, maxStarts
 	return s
 }
 
@@ -141,19 +143,30 @@ func (s *Starter) run(id wire.ClientID, st *start) {
 // place offers an id to the instances of a kind, the emptiest first.
 func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Device) (raftfsm.Route, *wire.Error) {
 	s.refresh(ctx, all)
-	why := errNoKind
+	failed := s.takeFailures(id.ID)
+	all = failed.untried(all)
+	why, busy := errNoKind, false
 	for len(all) > 0 {
 		i, l := s.reserve(all)
 		at := all[i].Route
-		reply := s.ask(ctx, at, Request{Start: id.ID})
+		all = slices.Delete(all, i, i+1)
+		others := len(all) > 0 && len(failed.at) < maxFailures-1
+		reply := s.ask(ctx, at, Request{Start: id.ID, Others: others || busy})
 		s.settle(l, reply)
 		switch reply.Code {
 		case wire.OK:
+			s.avoid(failed, at.Epoch)
 			return raftfsm.Route{Client: id, Node: at.Node, Incarnation: at.Incarnation, Epoch: reply.Epoch}, nil
 		case wire.AlreadyOnline:
+			s.keepFailures(id.ID, failed)
 			return raftfsm.Route{}, errAgain
 		case wire.Unavailable:
-			return raftfsm.Route{}, &wire.Error{Code: reply.Code, Text: reply.Text}
+			failed.at, failed.why = append(failed.at, at.Epoch), &wire.Error{Code: reply.Code, Text: reply.Text}
+			if len(failed.at) >= maxFailures {
+				return raftfsm.Route{}, failed.why
+			}
+		case wire.Busy: // it is better to wait for this one than to ask those that are known to fail
+			busy, all = true, s.withoutAvoided(all)
 		case wire.Forbidden:
 		case wire.Overloaded:
 			if why == errNoKind {
@@ -162,9 +175,12 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 		default:
 			why = errAgain
 		}
-		all = slices.Delete(all, i, i+1)
 	}
-	return raftfsm.Route{}, why
+	if busy {
+		s.keepFailures(id.ID, failed)
+		return raftfsm.Route{}, errAgain
+	}
+	return raftfsm.Route{}, cmp.Or(failed.why, why)
 }
 
 // ask returns an instance's reply. Without one the code is NotReady, or Forbidden for a client that only has

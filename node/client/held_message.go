@@ -1,0 +1,44 @@
+package client
+
+import (
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// answerGrace is the most by which a caller's time-out outlasts the deadline that it names: see appendSendLocked.
+const answerGrace = 250 * time.Millisecond
+
+// Deadline returns the time by which the answer to a request should be on its way. ok is false for other
+// messages, and for requests through nodes or SDKs up to 0.5.0.
+func (m Message) Deadline() (deadline time.Time, ok bool) {
+	if m.deadline == 0 {
+		return time.Time{}, false
+	}
+	return m.via.base.Add(time.Duration(m.deadline)), true
+}
+
+// handleHeld calls OnMessage for an id of package hold, and reports whether it has returned.
+func (c *Client) handleHeld(m *Message) (handled bool) {
+	if !c.cfg.Holder.MayBegin() {
+		if m.deadline != 0 {
+			m.ReplyFault(&Fault{wire.FaultDropped, "the id has moved or failed before it began this request"})
+		}
+		return false
+	}
+	if m.deadline != 0 && c.now() > m.deadline+int64(answerGrace) { // its caller has left
+		return false
+	}
+	defer func() {
+		if handled {
+			return
+		}
+		value := recover()
+		if m.Kind == wire.ToClient && m.At == 0 && m.c == nil { // older callers do not mark their requests
+			m.ReplyFault(&Fault{FaultInternal, "the handler failed"})
+		}
+		c.cfg.Holder.Panicked(value)
+	}()
+	c.cfg.OnMessage(*m)
+	return true
+}

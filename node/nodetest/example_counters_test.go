@@ -1,0 +1,55 @@
+package nodetest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"imroute/node/internal/testkit/pgrig"
+	"imroute/testdata/ports"
+)
+
+func TestExampleCounters(t *testing.T) {
+	source, err := os.ReadFile("../../testdata/examples/counters/main.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if guide, err := os.ReadFile("../../docs/build/go-programs.md"); !strings.Contains(string(guide), string(source)) {
+		t.Errorf("the guide does not show the example as it is: %v", err)
+	}
+	db := pgrig.Start(t)
+	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(string(source), -1)...)
+	addr := ports.Free(t)
+	instances(t, "counters", 1, func(int) []string { return []string{"-listen", addr, "-database", db.URL("imroute")} })
+	for _, want := range []string{"1\n", "2\n"} {
+		var got []byte
+		if err := awaitErr(startWait, func(context.Context) error {
+			r, err := http.Post("http://"+addr+"/visits", "", nil)
+			if err == nil {
+				defer r.Body.Close()
+				got, err = io.ReadAll(r.Body)
+			}
+			return err
+		}); err != nil || string(got) != want {
+			t.Fatalf("the count is %q, want %q: %v", got, want, err)
+		}
+	}
+
+	increment := regexp.MustCompile("increment = `([^`]*)`").FindStringSubmatch(string(source))[1]
+	epoch := db.Value("select epoch::text from counters")
+	for _, write := range []struct{ what, epoch, message, want string }{
+		{"a former holder", epoch + " - 1", "'a'", "2"},
+		{"its successor", epoch, "'a'", "3"},
+		{"a repeat", epoch, "'a'", "3"},
+	} {
+		db.Exec(strings.NewReplacer("$1", "'counter-visits'", "$2", fmt.Sprint("(", write.epoch, ")"), "$3", write.message).Replace(increment))
+		if got := db.Value("select n::text from counters"); got != write.want {
+			t.Errorf("after %s the count is %s, want %s", write.what, got, write.want)
+		}
+	}
+}
