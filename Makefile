@@ -144,7 +144,7 @@ wheel: ## write only the Python package to dist/
 
 # A strict run builds with all checks, so that "make lint" and the tests need no second build.
 maven: $(if $(filter tools,$(MAKECMDGOALS)),tools-jvm) ## write only the Maven repository to dist/maven
-	@rm -rf dist/maven; if command -v $(MAVEN) >/dev/null && $(JVM) $(if $(STRICT),check,repository); then \
+	@rm -rf dist/maven; if command -v $(MAVEN) >/dev/null && $(JVM) $(if $(STRICT),checked-repository,repository); then \
 		mkdir -p dist && cp -R node/client/jvm/target/repository dist/maven && echo dist/maven; \
 		else $(call missing,the Maven repository was not built: it needs Maven and JDK 17); fi
 
