@@ -105,6 +105,7 @@ type crowd struct {
 	users     sync.WaitGroup
 	dials     chan struct{} // limits the handshakes at once
 	connected atomic.Int64
+	sending   sync.RWMutex // senders share it, and the test takes it to pause them
 
 	mu           sync.Mutex
 	instances    []*instance
@@ -150,10 +151,18 @@ func (c *crowd) listen(conn *websocket.Conn) {
 	}
 }
 
+func (c *crowd) withoutSenders(do func()) {
+	c.sending.Lock()
+	defer c.sending.Unlock()
+	do()
+}
+
 var lastText atomic.Int64
 
 // send reports whether a new message to that user was acknowledged.
 func (c *crowd) send(conn *websocket.Conn, user int) (bool, error) {
+	c.sending.RLock()
+	defer c.sending.RUnlock()
 	text := fmt.Sprintf("m%d-to-u%d", lastText.Add(1), user)
 	if err := conn.Write(c.ctx, websocket.MessageText, fmt.Appendf(nil, "u%d %s", user, text)); err != nil {
 		return false, err
@@ -194,6 +203,7 @@ func TestThreeInstances(t *testing.T) {
 	if os.Getenv("IMROUTE_RELEASE_CHECK") != "" {
 		users = 3 * 2000
 	}
+	began := time.Now()
 	timings := nodetest.DefaultTimings()
 	timings.Quiet = time.Minute
 	cluster, keyFile := startCluster(t, 3, timings)
@@ -225,6 +235,7 @@ func TestThreeInstances(t *testing.T) {
 			}
 			return nil
 		})
+		t.Logf("all users were reached %s, after %v", when, time.Since(began).Round(time.Second))
 	}
 	for i := range users {
 		c.users.Go(func() { c.stay(fmt.Sprint("u", i), i, c.listen) })
@@ -239,12 +250,16 @@ func TestThreeInstances(t *testing.T) {
 	nodes[0].Kill(t)
 	reachAll("after the death of a node")
 
-	deployed := startInstance(t, jar, keyFile, nodes[1:]...)
 	c.serveBy(apps[0], apps[2])
 	apps[1].stop(t, syscall.SIGKILL)
 	reachAll("after the death of an instance")
 
-	deployed.awaitHealth(t)
+	var deployed *instance
+	c.withoutSenders(func() { // they would take most of the processor time that its start needs
+		deployed = startInstance(t, jar, keyFile, nodes[1:]...)
+		deployed.awaitHealth(t)
+	})
+	reachAll("before a deployment")
 	c.serveBy(deployed)
 	apps[2].stop(t, syscall.SIGTERM)
 	reachAll("after a deployment")
