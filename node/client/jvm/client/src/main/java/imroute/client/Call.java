@@ -12,7 +12,7 @@ final class Call {
   enum Kind {
     /** A live message. It is repeated only in a new session. */
     LIVE,
-    /** A request to a service, which is never repeated. */
+    /** A live message that is never repeated, such as a request to a service. */
     ONCE,
     /** A change to the store, which takes effect once however often it is repeated. */
     CHANGE,
@@ -68,7 +68,7 @@ final class Call {
         if (frame.getBoolean("keep")) {
           return Kind.CHANGE;
         }
-        return frame.getString("kind").equals("service") ? Kind.ONCE : Kind.LIVE;
+        return frame.has("once") || isForService(frame) ? Kind.ONCE : Kind.LIVE;
       case "join":
       case "leave":
         return frame.getBoolean("keep") ? Kind.CHANGE : Kind.PLAIN;
@@ -90,10 +90,17 @@ final class Call {
     }
   }
 
+  static boolean isForService(Frame frame) {
+    return frame.getString("kind").equals("service");
+  }
+
   /** Returns the revision of the protocol that a node must have for this frame. */
   int revision() {
     if (kind == Kind.LIVE) {
       return 0;
+    }
+    if (frame.has("once")) {
+      return 5;
     }
     if (frame.has("author") || frame.has("data") || frame.has("if_version")) {
       return 3;
@@ -136,12 +143,16 @@ final class Call {
   }
 
   boolean wantsResult() {
-    return kind != Kind.LIVE || frame.has("ack");
+    return !isLive() || frame.has("ack") || isForService(frame);
+  }
+
+  boolean isLive() {
+    return kind == Kind.LIVE || kind == Kind.ONCE;
   }
 
   /** Returns whether the frame is sent again after this result, without asking the application. */
   boolean repeatsAfter(Code code) {
-    if (kind == Kind.LIVE || kind == Kind.ONCE) {
+    if (isLive()) {
       return false;
     }
     if (frame.type().equals("sync") && code == Code.UNAVAILABLE) {

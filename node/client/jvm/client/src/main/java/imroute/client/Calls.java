@@ -24,6 +24,7 @@ final class Calls {
   private final Map<Long, Call> pending = new LinkedHashMap<>(2);
   private long lastId;
   private long lastIdWithoutAck;
+  private int requests;
   private @Nullable Call query;
   private Loop.Timer pause;
   private @Nullable Runnable whenIdle;
@@ -51,8 +52,16 @@ final class Calls {
         call.timer = loop.after(call.timeoutMillis, () -> expire(call, true));
       }
       pending.put(call.id, call);
+      requests += call.wantsAnswer ? 1 : 0;
       send(call);
+      if (call.wantsAnswer && channel != null) {
+        channel.grantCredit();
+      }
     }
+  }
+
+  boolean awaitsAnswer() {
+    return requests > 0;
   }
 
   /** Returns whether a call of the application waits. */
@@ -122,7 +131,7 @@ final class Calls {
   }
 
   private boolean mustWait(Call call) {
-    if (call.kind == Call.Kind.LIVE || call.kind == Call.Kind.ONCE) {
+    if (call.isLive()) {
       return false;
     }
     return pause.isSet() || (call.kind == Call.Kind.QUERY && query != null);
@@ -155,7 +164,7 @@ final class Calls {
     }
   }
 
-  /** Fails the requests to services, whose result can no longer come. */
+  /** Fails the calls that are never repeated, and whose result can no longer come. */
   void closed(Channel channel) {
     for (Call call : new ArrayList<>(pending.values())) {
       if (call.channel == channel) {
@@ -167,9 +176,8 @@ final class Calls {
   void end(ImrouteException why) {
     pause.cancel();
     for (Call call : new ArrayList<>(pending.values())) {
-      boolean mayHaveEffect = call.sends > 0 && call.future != null && why.getCode() != Code.BYE;
-      fail(
-          call, mayHaveEffect ? new ImrouteException(Code.UNKNOWN, "the session ended", why) : why);
+      boolean mayHaveEffect = call.sends > 0 && call.future != null;
+      fail(call, mayHaveEffect ? ImrouteException.ofSentCall(why) : why);
     }
   }
 
@@ -221,14 +229,14 @@ final class Calls {
     }
     String to = call.frame.getString("to");
     String from = answer.getString("from");
-    boolean isService = call.kind == Call.Kind.ONCE;
+    boolean isService = Call.isForService(call.frame);
     long expected = isService ? Hashes.forService(session.instance, to) : session.publicInstance();
     if (answer.getLong("re_instance") != expected
         || !(isService || from.equals(to) || Recipient.userOf(from).equals(to))) {
       return;
     }
     if (answer.has("fault")) {
-      fail(call, ImrouteException.ofFault(answer));
+      fail(call, ImrouteException.ofFault(answer, call.sends > 1));
     } else {
       succeed(call, answer);
     }
@@ -269,6 +277,7 @@ final class Calls {
     if (pending.remove(call.id) == null) {
       return;
     }
+    requests -= call.wantsAnswer ? 1 : 0;
     boolean wasQuery = query == call;
     moveTo(call, null);
     if (call.timer != null) {

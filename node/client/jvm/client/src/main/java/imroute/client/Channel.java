@@ -5,6 +5,14 @@ class Channel {
   /** How many messages the node may send to a slot before its listener has taken them. */
   static final int CREDIT = 64;
 
+  /**
+   * The same while the id waits for an answer. Unless the connection is fenced, an answer does not
+   * overtake the messages that wait in the node, and the listener may be waiting for it.
+   */
+  private static final int CREDIT_FOR_ANSWERS = 4096;
+
+  private static final int PORTION = CREDIT / 2;
+
   final Link link;
   final int slot;
   final Session session;
@@ -12,7 +20,10 @@ class Channel {
   /** Whether the node, or the end of the link, has ended this login. */
   boolean closed;
 
-  private int creditOwed;
+  /** The credit that the node has left, and the messages that the listener has not taken. */
+  private int credit = CREDIT;
+
+  private int untaken;
 
   Channel(Link link, int slot, Session session) {
     this.link = link;
@@ -26,11 +37,24 @@ class Channel {
     }
   }
 
-  /** Returns the credit that one {@code deliver} took. */
+  /** Counts a {@code deliver}, until {@link #returnCredit}. */
+  void takeCredit() {
+    credit--;
+    untaken++;
+    grantCredit();
+  }
+
   void returnCredit() {
-    if (slot != 0 && ++creditOwed == CREDIT / 2) {
-      write(new Frame("credit").putInt("credit", creditOwed));
-      creditOwed = 0;
+    untaken--;
+    grantCredit();
+  }
+
+  void grantCredit() {
+    boolean needsAnswer = session.calls.awaitsAnswer() && !session.receiver.answersAreFree;
+    int limit = needsAnswer ? CREDIT_FOR_ANSWERS : CREDIT;
+    while (slot != 0 && credit <= PORTION && untaken + credit + PORTION <= limit) {
+      credit += PORTION;
+      write(new Frame("credit").putInt("credit", PORTION));
     }
   }
 }

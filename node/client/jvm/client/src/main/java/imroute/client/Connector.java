@@ -42,6 +42,7 @@ final class Connector implements Link.Events {
 
   private static final long DIAL_MILLIS = 3000;
   private static final long LOGIN_MILLIS = 10_000;
+  private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
 
   private final Shared shared;
@@ -86,7 +87,6 @@ final class Connector implements Link.Events {
         base.newBuilder()
             .dispatcher(new Dispatcher(readers))
             .connectionPool(new ConnectionPool())
-            .socketFactory(new NoDelaySockets(base.socketFactory()))
             .connectTimeout(0, TimeUnit.SECONDS)
             .readTimeout(0, TimeUnit.SECONDS)
             .writeTimeout(0, TimeUnit.SECONDS)
@@ -127,6 +127,7 @@ final class Connector implements Link.Events {
     whenClosed =
         () -> {
           whenClosed = () -> {};
+          shared.stopFetching();
           http.connectionPool().evictAll();
           readers.shutdown();
           then.run();
@@ -155,16 +156,27 @@ final class Connector implements Link.Events {
     if (active != null) {
       active.checkNow();
     }
-    if (attempt != null && attempt.link != null && !attempt.loginSent) {
+    Attempt begun = attempt;
+    if (begun != null && begun.link == null) {
+      loop.after(URGENT_TOKEN_MILLIS, () -> abandonIfWithoutToken(begun));
+    } else if (begun != null && !begun.loginSent) {
       abandonAttempt();
-    } else if (attempt != null && attempt.loginSent) {
-      limit(attempt, Math.min(DIAL_MILLIS, attempt.deadlineAt - Loop.now()));
+    } else if (begun != null) {
+      limit(begun, Math.min(DIAL_MILLIS, begun.deadlineAt - Loop.now()));
     }
     if (leaving == null) {
       addresses.restart();
     }
     retry.cancel();
     schedule(0);
+  }
+
+  /** The request for the token may hang in the former network. */
+  private void abandonIfWithoutToken(Attempt begun) {
+    if (attempt == begun && begun.link == null) {
+      abandonAttempt();
+      schedule(0);
+    }
   }
 
   private boolean needsAttempt() {

@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -83,14 +84,18 @@ public abstract class Endpoint {
     return request(to, Payload.of(text), SendOptions.live());
   }
 
-  /** Asks with bytes, and with the time-out of these options. */
+  /** Asks with the options of a live message, such as a time-out or {@link SendOptions#once}. */
+  public CompletableFuture<Message> request(Recipient to, String text, SendOptions options) {
+    return request(to, Payload.of(text), options);
+  }
+
+  /** Asks with bytes. */
   public CompletableFuture<Message> request(Recipient to, byte[] bytes, SendOptions options) {
     return request(to, Payload.of(bytes), options);
   }
 
   private CompletableFuture<Message> request(Recipient to, Payload payload, SendOptions options) {
-    Call call = options.ack(Ack.OWNER).call(to, payload, session.shared);
-    call.wantsAnswer = true;
+    Call call = options.request(to, payload, session.shared);
     return call(call, (parts, answer) -> new Message(answer, session));
   }
 
@@ -102,12 +107,14 @@ public abstract class Endpoint {
   /** Becomes an instance of a service, which takes up to {@code concurrency} requests at once. */
   public CompletableFuture<Subscription> serve(String name, int concurrency, Service service) {
     Settings.positive("concurrency", concurrency);
+    Objects.requireNonNull(service, "service");
+    Frame join = Memberships.joinService(name, concurrency);
     return subscribe(
         () -> {
           if (!session.memberships().serve(name, concurrency, service)) {
             throw new ImrouteException(Code.BAD_REQUEST, "this id serves " + name + " already");
           }
-          return listOf(Memberships.joinService(name, concurrency));
+          return listOf(join);
         },
         () -> {
           if (session.memberships().stopServing(name, service)) {
@@ -150,6 +157,7 @@ public abstract class Endpoint {
 
   /** Reports all users who are online in a group, now and after every change. */
   public CompletableFuture<Subscription> watchGroup(String group, Consumer<Set<String>> each) {
+    Objects.requireNonNull(group, "group");
     Watches.Watcher<Set<String>> watcher = new Watches.Watcher<>(each);
     return subscribe(
         () -> listOf(session.watches().add(group, watcher)),
@@ -392,7 +400,7 @@ public abstract class Endpoint {
   /** Runs a task of the application in the loop, or fails its future if the loop has ended. */
   boolean post(CompletableFuture<?> future, Runnable task) {
     boolean posted =
-        loop.post(
+        loop.dispatch(
             () -> {
               used();
               task.run();
@@ -418,7 +426,7 @@ public abstract class Endpoint {
   /** Tells the application of the end. The futures are done before {@code then} runs. */
   void announceEnd(ImrouteException why, Runnable then) {
     connected.fail(loop, why);
-    session.receiver.tell(listener -> listener.onEnded(why));
+    session.receiver.tellEnd(why);
     ended.complete(loop, why, then);
   }
 }

@@ -18,6 +18,7 @@ public final class Held extends Endpoint {
   private static final int MOVE = 6;
   private static final int FINISHED = 7;
   private static final int SEALED = 8;
+  private static final int STUCK = 12;
 
   /** How long a first login may take, and how long the node may take to confirm a release. */
   private static final long HOLD_MILLIS = 60_000;
@@ -38,11 +39,13 @@ public final class Held extends Endpoint {
   private Slots.@Nullable Slot login;
   private Loop.Timer timer;
   private boolean awaitsToken;
+  private boolean leaving;
   private boolean releasing;
+  private boolean reportedStuck;
   private int failures;
 
   private volatile @Nullable Lease lease;
-  private volatile boolean saidBye;
+  private volatile boolean closing;
   private volatile boolean broken;
   private volatile long activeAt;
 
@@ -73,7 +76,9 @@ public final class Held extends Endpoint {
         && (current == null || current.holds());
   }
 
-  /** Gives the id up, after the messages that have arrived for it, and returns {@link #ended()}. */
+  /**
+   * Gives the id up, after its calls and the messages that have arrived. Returns {@link #ended}.
+   */
   public CompletableFuture<ImrouteException> release() {
     loop.post(() -> release(false));
     return ended();
@@ -81,18 +86,35 @@ public final class Held extends Endpoint {
 
   /**
    * A fenced id takes no message once it may be lost. A plain one still takes those that the node
-   * has reported as delivered, but none that it could no longer acknowledge.
+   * has reported as delivered, but none that it could no longer acknowledge. Neither begins a
+   * request whose caller has given up.
    */
   private boolean admits(Message message) {
     if (kind != null) {
       activeAt = Loop.now();
     }
-    return holder.fenced ? isHeld() : !(message.wantsAck() && (saidBye || !isHeld()));
+    boolean isOpen = !closing && isHeld();
+    return !message.isExpired() && (isOpen || !(holder.fenced || message.wantsAck()));
   }
 
+  /** The id ends after its queue, so that the callers of waiting requests get their answers. */
   private void listenerFailed() {
     broken = true;
-    loop.post(() -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed")));
+    session.receiver.afterQueued(
+        () -> end(new ImrouteException(Code.INTERNAL, "the id's listener has failed")));
+  }
+
+  /** Reports a listener that does not return: to the application once, to the node each time. */
+  void checkStuck(long afterMillis) {
+    Channel channel = session.channel();
+    boolean isStuck = channel != null && session.receiver.handlingMillis() >= afterMillis;
+    if (isStuck && !reportedStuck) {
+      loop.report(new ImrouteException(Code.TIMEOUT, "the listener of " + name + " is stuck"));
+    }
+    if (channel != null && isStuck) {
+      channel.write(step(STUCK));
+    }
+    reportedStuck = isStuck;
   }
 
   void begin() {
@@ -121,7 +143,7 @@ public final class Held extends Endpoint {
             login = connection.open(this);
             login.write(loginFrame(token));
           } else {
-            holder.logins.answered();
+            holder.logins.answered(this);
             retry(0);
           }
         });
@@ -129,7 +151,8 @@ public final class Held extends Endpoint {
 
   private Frame loginFrame(String token) {
     // A holder that was away must not evict a user who has moved to another server meanwhile.
-    Frame frame = session.login(token).put("if_free", options.ifFree || session.epoch() != 0);
+    boolean mayHaveMoved = session.epoch() != 0 || leaving;
+    Frame frame = session.login(token).put("if_free", options.ifFree || mayHaveMoved);
     if (holder.fenced) {
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);
@@ -154,7 +177,7 @@ public final class Held extends Endpoint {
       }
     } else if (frame.type().equals("goaway")) {
       if (frame.getInt("handover") == SEALED) {
-        finish(slot);
+        finish(slot, frame.getInt("timeout_ms"));
       }
     } else {
       session.receive(slot, frame);
@@ -186,7 +209,7 @@ public final class Held extends Endpoint {
   private void answered(Slots.Slot slot) {
     if (slot == login) {
       login = null;
-      holder.logins.answered();
+      holder.logins.answered(this);
     }
   }
 
@@ -226,8 +249,12 @@ public final class Held extends Endpoint {
             });
   }
 
-  /** The last message has come. Once it is handled, the state is saved and the id passes on. */
-  private void finish(Slots.Slot slot) {
+  /**
+   * The last message has come. Once it is handled, the state is saved and the id passes on. A
+   * backlog gets only four fifths of the time, because it must not cost the state.
+   */
+  private void finish(Slots.Slot slot, long millis) {
+    loop.after(millis - millis / 5, () -> closing = true);
     session.receiver.tell(
         listener -> {
           if (isHeld()) {
@@ -237,8 +264,24 @@ public final class Held extends Endpoint {
     session.receiver.afterQueued(() -> session.calls.whenIdle(() -> slot.write(step(FINISHED))));
   }
 
-  /** Begins a release. With {@code forSuccessor}, messages wait a moment for the next holder. */
+  /**
+   * Begins a release. With {@code forSuccessor}, messages wait a moment for the next holder.
+   *
+   * <p>A plain id first works on until its calls have their results. Otherwise a user who writes
+   * and leaves before the welcome would lose the message, and two ids that leave at once would wait
+   * for each other's acknowledgements.
+   */
   void release(boolean forSuccessor) {
+    if (holder.fenced || !session.calls.isBusy()) {
+      giveUp(forSuccessor);
+    } else if (!leaving) {
+      leaving = true;
+      loop.after(options.finishMillis, () -> giveUp(forSuccessor));
+      session.calls.whenIdle(() -> giveUp(forSuccessor));
+    }
+  }
+
+  private void giveUp(boolean forSuccessor) {
     if (releasing || session.endedBy() != null) {
       return;
     }
@@ -254,7 +297,7 @@ public final class Held extends Endpoint {
       channel.write(step(forSuccessor ? MOVE : RELEASE));
       return;
     }
-    session.receiver.tell(listener -> saidBye = true);
+    session.receiver.tell(listener -> closing = true);
     session.receiver.afterQueued(
         () -> session.calls.whenIdle(() -> channel.write(new Frame("bye"))));
   }
@@ -298,9 +341,9 @@ public final class Held extends Endpoint {
     }
   }
 
-  /** Returns whether a later hold of the same id must end this one, which the node may not know. */
-  boolean isBeforeFirstLogin() {
-    return session.epoch() == 0;
+  /** Returns whether a later hold of the same id must end this one, which could else replace it. */
+  boolean mayTakeOver() {
+    return session.epoch() == 0 && !leaving;
   }
 
   void end(ImrouteException why) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <pre>{@code
  * Holder holder = Holder.builder().url("ws://n1:7902").tokens(TokenSigner.of(keys)).start();
- * Held bob = holder.hold("bob", message -> socket.write(message.text()));
+ * Held bob = holder.hold("bob", message -> socket.write(message.getText()));
  * bob.ended().thenRun(socket::close);
  * }</pre>
  */
@@ -31,6 +31,7 @@ public final class Holder implements AutoCloseable {
   private final Shared shared;
   private final Loop loop;
   private final String name;
+  private final long stuckMillis;
   private final @Nullable IdTokens tokens;
   private final @Nullable TokenSource ownToken;
   private final Connector connector;
@@ -56,6 +57,7 @@ public final class Holder implements AutoCloseable {
     loop = shared.loop;
     fenced = builder.fenced;
     name = builder.name;
+    stuckMillis = builder.stuckMillis;
     tokens = builder.tokens;
     ownToken = builder.tokenSource == null ? tokenOf(name) : builder.tokenSource;
     connector = new Connector(shared, builder, new Events());
@@ -102,7 +104,7 @@ public final class Holder implements AutoCloseable {
     if (former == null || !options.ifFree) {
       byId.put(held.name, held);
     }
-    if (former != null && !options.ifFree && former.isBeforeFirstLogin()) {
+    if (former != null && !options.ifFree && former.mayTakeOver()) {
       former.end(new ImrouteException(Code.REPLACED, "the id is held again"));
     }
     all.add(held);
@@ -233,6 +235,11 @@ public final class Holder implements AutoCloseable {
     loop.after(FORGET_MILLIS, this::forgetSilentSenders);
   }
 
+  private void checkStuck() {
+    all.forEach(held -> held.checkStuck(stuckMillis));
+    loop.after(stuckMillis / 3, this::checkStuck);
+  }
+
   private void start(Slots connection, String id) {
     IdKind kind = kinds.of(id);
     if (kind == null || connection != usable()) {
@@ -335,6 +342,9 @@ public final class Holder implements AutoCloseable {
     private @Nullable IdTokens tokens;
     private boolean fenced;
 
+    /** A listener that has had one message for so long is stuck. */
+    long stuckMillis = 30_000;
+
     private Builder() {}
 
     @Override
@@ -373,6 +383,9 @@ public final class Holder implements AutoCloseable {
       holder.loop.start();
       holder.loop.post(holder.connector::start);
       holder.loop.post(holder::forgetSilentSenders);
+      if (fenced) {
+        holder.loop.post(holder::checkStuck);
+      }
       return holder;
     }
   }

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *     .url("wss://chat.example.com")
  *     .client("ann/phone")
  *     .token(api::loginToken)
- *     .listener(message -> System.out.println(message.text()))
+ *     .listener(message -> System.out.println(message.getText()))
  *     .start();
  * client.send(Recipient.user("bob"), "hello").get();
  * }</pre>
@@ -189,18 +189,15 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
   /**
    * Ends the client without blocking. It waits up to 2 s for the listener and for the results of
-   * calls, and then frees the id. {@link #ended()} completes after that.
+   * calls, and then frees the id. {@link #ended()} completes after that, and the listener gets no
+   * further message.
    */
   public void shutdown() {
     loop.post(
         () -> {
           Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
-          if (session.channel() == null) {
-            end.run();
-          } else {
-            loop.after(CLOSE_MILLIS, end);
-            session.receiver.afterQueued(() -> session.calls.whenIdle(end));
-          }
+          loop.after(CLOSE_MILLIS, end);
+          session.receiver.afterQueued(() -> session.calls.whenIdle(end));
         });
   }
 
@@ -219,6 +216,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     if (state == State.ENDED) {
       return;
     }
+    // A backlog must not go on and move the saved position, which the next client has read by then.
+    session.receiver.closed = why.getCode() == Code.BYE;
     session.end(why);
     setState(State.ENDED);
     connector.close(

@@ -9,6 +9,7 @@ public final class ImrouteException extends RuntimeException {
   private final int number;
   private final long retryAfterMillis;
   private int fault;
+  private boolean wasSent;
 
   ImrouteException(Code code, String text) {
     this(code, text, null);
@@ -37,9 +38,19 @@ public final class ImrouteException extends RuntimeException {
   }
 
   /** Takes the answer to a request that has failed at its recipient. */
-  static ImrouteException ofFault(Frame answer) {
-    ImrouteException error = new ImrouteException(Code.REFUSED, Payload.of(answer).text());
-    error.fault = answer.getInt("fault");
+  static ImrouteException ofFault(Frame answer, boolean wasRepeated) {
+    int fault = answer.getInt("fault");
+    ImrouteException error =
+        new ImrouteException(Faults.codeOf(fault, wasRepeated), Payload.of(answer).text());
+    error.fault = fault;
+    return error;
+  }
+
+  /** Returns the error of a call that was sent, and whose session has ended before its result. */
+  static ImrouteException ofSentCall(ImrouteException end) {
+    Code code = end.getCode() == Code.BYE ? Code.BYE : Code.UNKNOWN;
+    ImrouteException error = new ImrouteException(code, "the session ended before the result", end);
+    error.wasSent = true;
     return error;
   }
 
@@ -64,8 +75,9 @@ public final class ImrouteException extends RuntimeException {
   }
 
   /**
-   * Returns the number with which the recipient of a request has answered that it failed, or 0. The
-   * code is then {@link Code#REFUSED}. 1 means that its handler threw, and 4 that it was too slow.
+   * Returns the number with which the recipient of a request has answered that it failed, or 0. 1
+   * means that its handler threw. That and the application's own faults have the code {@link
+   * Code#REFUSED}.
    */
   public int getFault() {
     return fault;
@@ -73,6 +85,6 @@ public final class ImrouteException extends RuntimeException {
 
   /** Returns whether the call may have taken effect although it failed. */
   public boolean isOutcomeUnknown() {
-    return getCode() == Code.TIMEOUT || getCode() == Code.UNKNOWN;
+    return wasSent || getCode() == Code.TIMEOUT || getCode() == Code.UNKNOWN;
   }
 }

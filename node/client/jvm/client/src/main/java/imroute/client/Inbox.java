@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.util.Collections;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
@@ -18,7 +19,9 @@ public final class Inbox {
   public Subscription observe(Executor executor, Consumer<InboxState> observer) {
     Observers.Observer<InboxState> added =
         new Observers.Observer<>(client.loop, executor, observer);
-    client.loop.post(() -> client.views().observe(added));
+    if (!client.loop.post(() -> client.views().observe(added))) {
+      added.show(new InboxState(Collections.emptyList(), 0, false, false, client.whyEnded()));
+    }
     return added.subscription(client.loop, () -> client.views().forget(added));
   }
 

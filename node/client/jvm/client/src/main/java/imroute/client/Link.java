@@ -50,6 +50,7 @@ final class Link {
   private final Shared shared;
   private final Loop loop;
   private final Events events;
+  private final LinkSockets sockets;
   private final WebSocket socket;
   private final ArrayDeque<String> overflow = new ArrayDeque<>();
   private long overflowChars;
@@ -80,7 +81,9 @@ final class Link {
     this.own = new Channel(this, 0, session);
     Request request =
         new Request.Builder().url(url).header("Sec-WebSocket-Protocol", "imroute.v1.json").build();
-    this.socket = http.newWebSocket(request, new Reader());
+    this.sockets = new LinkSockets(http.socketFactory());
+    this.socket =
+        http.newBuilder().socketFactory(sockets).build().newWebSocket(request, new Reader());
   }
 
   void welcomed(Frame welcome) {
@@ -117,7 +120,7 @@ final class Link {
     charsSinceHeard = json.length() + (messagesAtWrite == messages ? charsSinceHeard : 0);
     messagesAtWrite = messages;
     if (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
-      socket.send(json);
+      sockets.send(socket, json);
       return;
     }
     overflow.add(json);
@@ -132,7 +135,7 @@ final class Link {
     while (!overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
       String json = overflow.remove();
       overflowChars -= json.length();
-      socket.send(json);
+      sockets.send(socket, json);
     }
     if (!overflow.isEmpty()) {
       loop.after(5, this::drainOverflow);
@@ -263,7 +266,7 @@ final class Link {
         heard();
       }
       shared.incoming.add(frame.weight());
-      loop.post(() -> receive(frame));
+      loop.dispatch(() -> receive(frame));
     }
 
     @Override

@@ -1,16 +1,25 @@
 package imroute.client;
 
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
-/** The ids of a holder that wait for their login. Only so many are under way at once. */
+/**
+ * The ids of a holder that wait for their login. Only so many are under way at once, and only one
+ * for each id: the node keeps no order between slots, so an earlier hold could replace a later one.
+ */
 final class Logins {
   private static final int MAX_UNDER_WAY = 1000;
 
   private final Holder holder;
   private final Set<Held> waiting = new LinkedHashSet<>();
-  private int underWay;
+
+  /** For each id whose login is under way, the later holds that wait for its answer. */
+  private final Map<String, List<Held>> underWay = new HashMap<>();
 
   Logins(Holder holder) {
     this.holder = holder;
@@ -29,21 +38,32 @@ final class Logins {
     waiting.remove(held);
   }
 
-  void answered() {
-    underWay--;
+  void answered(Held held) {
+    List<Held> later = underWay.remove(held.name);
+    if (later != null) {
+      waiting.addAll(later);
+    }
     proceed();
   }
 
   void proceed() {
     Slots connection = holder.usable();
-    while (connection != null && underWay < MAX_UNDER_WAY && !waiting.isEmpty()) {
+    while (connection != null && underWay.size() < MAX_UNDER_WAY && !waiting.isEmpty()) {
       Iterator<Held> first = waiting.iterator();
       Held held = first.next();
       first.remove();
       if (held.needsLogin(connection)) {
-        underWay++;
-        held.logIn();
+        begin(held);
       }
+    }
+  }
+
+  private void begin(Held held) {
+    List<Held> later = underWay.putIfAbsent(held.name, new ArrayList<>());
+    if (later == null) {
+      held.logIn();
+    } else {
+      later.add(held);
     }
   }
 }

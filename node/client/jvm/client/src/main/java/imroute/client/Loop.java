@@ -7,16 +7,23 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * The one thread that owns the state of a client and of all ids that it holds. It runs no code of
- * the application and never blocks: callbacks and the completion of futures go to the workers.
+ * Owns the state of a client and of all ids that it holds, by running its tasks one at a time and
+ * in their order. They run no code of the application and never block: callbacks and the completion
+ * of futures go to the workers.
+ *
+ * <p>Waking a thread costs more than handling a frame. So {@link #dispatch} runs a task on the
+ * calling thread if nothing else runs, waits or is due. The loop's own thread runs all other tasks,
+ * and the timers. Whoever has set {@code busy} is "the loop" for the rest of this package.
  */
 final class Loop {
+  private static final long NEVER = Long.MAX_VALUE / 2;
+
   final Workers workers;
 
   private final Thread thread;
   private final Consumer<Throwable> onError;
 
-  // Owned by the thread.
+  // Owned by the loop.
   private final TreeSet<Timer> timers = new TreeSet<>();
   private long timersMade;
 
@@ -26,6 +33,10 @@ final class Loop {
   // Guarded by this.
   private List<Runnable> tasks = new ArrayList<>();
   private boolean stopped;
+  private boolean busy;
+
+  /** No timer is due before this time. */
+  private long wakeAt = NEVER;
 
   Loop(Consumer<Throwable> onError) {
     this.onError = onError;
@@ -48,10 +59,37 @@ final class Loop {
       return false;
     }
     tasks.add(task);
-    if (tasks.size() == 1) {
+    if (tasks.size() == 1 && !busy) {
       notifyAll();
     }
     return true;
+  }
+
+  /** Like {@link #post}, but the task may have run when this returns. */
+  boolean dispatch(Runnable task) {
+    synchronized (this) {
+      if (busy || hasWork()) {
+        return post(task);
+      }
+      busy = true;
+    }
+    runSafely(task);
+    synchronized (this) {
+      busy = false;
+      if (nextDue() < wakeAt || hasWork()) {
+        wakeAt = Math.min(wakeAt, nextDue());
+        notifyAll();
+      }
+    }
+    return true;
+  }
+
+  private boolean hasWork() {
+    return stopped || !tasks.isEmpty() || wakeAt <= now();
+  }
+
+  private long nextDue() {
+    return timers.isEmpty() ? NEVER : timers.first().due;
   }
 
   /** Ends the thread and the workers after the tasks that were posted. Timers are dropped. */
@@ -71,7 +109,7 @@ final class Loop {
     workers.join(deadline);
   }
 
-  /** Runs a task later. Only the loop's thread may set and cancel timers. */
+  /** Runs a task later. Only the loop may set and cancel timers. */
   Timer after(long millis, Runnable task) {
     Timer timer = new Timer(now() + Math.min(millis, Long.MAX_VALUE / 4), task);
     timers.add(timer);
@@ -97,6 +135,7 @@ final class Loop {
       List<Runnable> batch;
       synchronized (this) {
         awaitWork();
+        busy = true;
         batch = tasks;
         tasks = new ArrayList<>();
         last = stopped;
@@ -110,20 +149,20 @@ final class Loop {
         timer.cancel();
         runSafely(timer.task);
       }
+      synchronized (this) {
+        busy = false;
+        wakeAt = nextDue();
+      }
     }
     workers.stop();
   }
 
   private synchronized void awaitWork() {
-    while (tasks.isEmpty() && !stopped) {
-      long millis = timers.isEmpty() ? Long.MAX_VALUE : timers.first().due - now();
-      if (millis <= 0) {
-        return;
-      }
+    while (busy || !hasWork()) {
       try {
-        wait(millis);
+        wait(hasWork() ? 0 : Math.max(1, wakeAt - now()));
       } catch (InterruptedException e) {
-        return; // only stop ends this thread, because futures would stay open otherwise
+        // Only stop ends this thread, because futures would stay open otherwise.
       }
     }
   }
@@ -131,7 +170,7 @@ final class Loop {
   private void runSafely(Runnable task) {
     try {
       task.run();
-    } catch (RuntimeException e) {
+    } catch (Throwable e) {
       report(e);
     }
   }

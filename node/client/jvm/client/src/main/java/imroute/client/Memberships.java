@@ -9,10 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 /** The groups and services of a session, which each login joins again. */
 final class Memberships {
-  private static final int HANDLER_FAILED = 1;
-  private static final int NOT_SERVING = 3;
-  private static final int TOO_SLOW = 4;
-
   private final Session session;
   final Set<String> groups = new LinkedHashSet<>(2);
   private @Nullable Map<String, Served> services;
@@ -94,26 +90,29 @@ final class Memberships {
     Message request = new Message(frame, session);
     Served served = services().get(frame.getString("to"));
     if (served == null) {
-      request.fail(NOT_SERVING, "the instance no longer serves");
+      request.fail(Faults.NOT_SERVING, "the instance no longer serves");
       return;
     }
     Shared shared = session.shared;
-    long millis = frame.has("timeout_ms") ? frame.getInt("timeout_ms") : 60_000;
+    long millis = Math.min(request.getMillisLeft(), 60_000);
     request.expectAnswer(
-        shared.loop.after(millis, () -> request.fail(TOO_SLOW, "the handler was too slow")));
+        shared.loop.after(millis, () -> request.fail(Faults.TOO_SLOW, "the handler was too slow")));
     // A queue of its own lets requests run beside each other.
     new Serial(shared.loop, shared.callbacks).execute(() -> run(served.service, request));
   }
 
   private void run(Service service, Message request) {
+    if (request.isExpired()) {
+      return; // its timer answers
+    }
     if (!session.receiver.admits(request)) {
-      request.fail(NOT_SERVING, "the id is no longer held");
+      request.fail(Faults.NOT_SERVING, "the id is no longer held");
       return;
     }
     try {
       service.handle(request);
-    } catch (Exception e) {
-      request.fail(HANDLER_FAILED, "the handler failed");
+    } catch (Throwable e) {
+      request.fail(Faults.HANDLER_FAILED, "the handler failed");
       session.shared.loop.report(e);
     }
   }

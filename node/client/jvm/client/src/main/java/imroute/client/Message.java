@@ -11,10 +11,16 @@ import org.jspecify.annotations.Nullable;
 
 /** A live or stored message. It never changes: {@link #apply} returns a new one. */
 public final class Message {
+  /** The most by which a caller waits longer than its request says. */
+  private static final long GRACE_MILLIS = 250;
+
   private final Frame frame;
   private final Payload payload;
   private final Session session;
   private final long seq;
+
+  /** When the caller of a request gives up, on the loop's clock. */
+  private final long deadline;
 
   // Owned by the loop.
   private Loop.@Nullable Timer answerDue;
@@ -29,6 +35,7 @@ public final class Message {
     this.payload = payload;
     this.session = session;
     this.seq = frame.getLong("seq");
+    this.deadline = isRequest() ? Loop.now() + frame.getInt("timeout_ms") : 0;
   }
 
   /** Returns the sender's id, which may name a device. */
@@ -91,6 +98,24 @@ public final class Message {
   /** Returns whether the sender waits for the listener to return. */
   public boolean wantsAck() {
     return !frame.has("at") && frame.getString("ack").equals("client");
+  }
+
+  /** Returns whether the sender waits for {@link #reply}. SDKs up to 0.5.0 do not say that. */
+  public boolean isRequest() {
+    return frame.has("timeout_ms");
+  }
+
+  /**
+   * Returns how long the caller of a request still waits, or 0 if it has given up. For other
+   * messages, it returns {@code Long.MAX_VALUE}.
+   */
+  public long getMillisLeft() {
+    return isRequest() ? Math.max(0, deadline - Loop.now()) : Long.MAX_VALUE;
+  }
+
+  /** Returns whether the caller has certainly given up, so that no handler should begin. */
+  boolean isExpired() {
+    return isRequest() && Loop.now() > deadline + GRACE_MILLIS;
   }
 
   /** Returns the sender's W3C trace context, or null. */
@@ -181,9 +206,12 @@ public final class Message {
     answer(Payload.of(bytes), 0);
   }
 
-  /** Answers that a request has failed. The caller gets the fault, which is above 0, and text. */
+  /**
+   * Answers that a request has failed. The caller gets the fault and the text. The faults below 100
+   * belong to the SDKs.
+   */
   public void fail(int fault, String text) {
-    answer(Payload.of(text), Math.max(1, fault));
+    answer(Payload.of(text), Math.max(Faults.HANDLER_FAILED, fault));
   }
 
   void expectAnswer(Loop.Timer due) {
@@ -198,7 +226,7 @@ public final class Message {
             .put("re", frame.getString("id"))
             .put("re_instance", frame.getString("instance"))
             .putInt("fault", fault);
-    session.shared.loop.post(() -> sendOnce(answer));
+    session.shared.loop.dispatch(() -> sendOnce(answer));
   }
 
   private void sendOnce(Frame answer) {
@@ -214,9 +242,10 @@ public final class Message {
         why -> {
           if (why.getCode() == Code.TOO_LARGE && !answer.has("fault")) {
             answered = false;
-            fail(1, "the answer is too large");
+            fail(Faults.HANDLER_FAILED, "the answer is too large");
           }
-          if (why.getRetryClass() == RetryClass.FINAL && why.getCode() != Code.OFFLINE) {
+          boolean isExpected = why.getCode() == Code.OFFLINE || session.endedBy() != null;
+          if (why.getRetryClass() == RetryClass.FINAL && !isExpected) {
             session.shared.loop.report(why);
           }
         };

@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import okio.Buffer;
 import okio.ByteString;
@@ -69,6 +70,7 @@ public final class MessageStream {
 
   /** Adds text, without waiting. It has no effect once the stream is {@link #done}. */
   public void write(String text) {
+    Objects.requireNonNull(text, "text");
     loop.post(
         () -> {
           String whole = halfCharacter + text;

@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -29,7 +30,12 @@ public final class MessageThread {
   public Subscription observe(Executor executor, Consumer<ThreadState> observer) {
     Observers.Observer<ThreadState> added =
         new Observers.Observer<>(client.loop, executor, observer);
-    client.loop.post(() -> client.views().observe(with, added));
+    if (!client.loop.post(() -> client.views().observe(with, added))) {
+      ImrouteException why = client.whyEnded();
+      added.show(
+          new ThreadState(
+              Collections.emptyList(), Collections.emptyList(), null, false, false, why));
+    }
     return added.subscription(client.loop, () -> client.views().forget(with, added));
   }
 

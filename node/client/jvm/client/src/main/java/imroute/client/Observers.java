@@ -2,6 +2,7 @@ package imroute.client;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -22,8 +23,8 @@ final class Observers<T> {
     private volatile boolean closed;
 
     Observer(Loop loop, Executor executor, Consumer<T> callback) {
-      this.queue = new Serial(loop, executor);
-      this.callback = callback;
+      this.queue = new Serial(loop, Objects.requireNonNull(executor, "executor"));
+      this.callback = Objects.requireNonNull(callback, "observer");
     }
 
     void show(T state) {

@@ -92,13 +92,13 @@ final class Outbox {
                   saved.forEach(this::add);
                   onLoaded.accept(at);
                 });
-          } catch (Exception e) {
+          } catch (Throwable e) {
             loop.post(() -> onFailure.accept(storageFailed(e)));
           }
         });
   }
 
-  private static ImrouteException storageFailed(Exception cause) {
+  private static ImrouteException storageFailed(Throwable cause) {
     return new ImrouteException(Code.INTERNAL, "the storage failed: " + cause, cause);
   }
 
@@ -189,7 +189,7 @@ final class Outbox {
     }
     try {
       save(entry, null);
-    } catch (Exception e) {
+    } catch (Throwable e) {
       return storageFailed(e);
     }
     weight.addAndGet(entry.weight());

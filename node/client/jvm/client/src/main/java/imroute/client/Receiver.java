@@ -16,6 +16,7 @@ final class Receiver {
   }
 
   private static final int EVENT_WEIGHT = 256;
+  private static final long IDLE = Long.MAX_VALUE;
 
   final Repeats repeats = new Repeats();
 
@@ -29,6 +30,11 @@ final class Receiver {
 
   /** Whether answers take no credit, as on a fenced connection. */
   boolean answersAreFree;
+
+  /** Set when the application has closed its client. What still waits is then dropped. */
+  volatile boolean closed;
+
+  private volatile long handlingSince = IDLE;
 
   private final Session session;
   private final Shared shared;
@@ -50,13 +56,19 @@ final class Receiver {
     queue.execute(
         () -> {
           try {
-            event.tell(listener);
+            if (!closed) {
+              event.tell(listener);
+            }
           } catch (Exception e) {
             shared.loop.report(e);
           } finally {
             shared.incoming.remove(weight);
           }
         });
+  }
+
+  void tellEnd(ImrouteException why) {
+    queue.execute(() -> listener.onEnded(why));
   }
 
   /** Runs a task in the loop, once the listener has handled everything before it. */
@@ -88,28 +100,54 @@ final class Receiver {
         frame.weight(),
         listener -> {
           boolean handled = repeats.contains(sender, id);
-          boolean admitted = !handled && admits(message);
           try {
-            if (admitted) {
-              listener.onMessage(message);
+            if (!handled && admits(message)) {
+              handle(message);
               repeats.add(sender, id);
               handled = true;
+            } else if (!handled && message.isRequest() && !message.isExpired()) {
+              message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
             }
           } finally {
-            // A message that ends its id is acknowledged, or it would end each successor too.
-            Runnable endId = admitted && !handled ? onFailure : null;
-            settle(from, frame, (handled || endId != null) && message.wantsAck());
-            if (endId != null) {
-              endId.run();
-            }
+            settle(from, frame, handled && message.wantsAck());
           }
         });
+  }
+
+  private void handle(Message message) throws Exception {
+    boolean returned = false;
+    handlingSince = Loop.now();
+    try {
+      listener.onMessage(message);
+      returned = true;
+    } finally {
+      handlingSince = IDLE;
+      if (!returned) {
+        failed(message);
+      }
+    }
+  }
+
+  private void failed(Message message) {
+    if (message.isRequest()) {
+      message.fail(Faults.HANDLER_FAILED, "the handler failed");
+    }
+    Runnable endId = onFailure;
+    if (endId != null) {
+      endId.run();
+    }
+  }
+
+  /** Returns how long the listener has had its present live message, or 0. */
+  long handlingMillis() {
+    long since = handlingSince;
+    return since == IDLE ? 0 : Loop.now() - since;
   }
 
   /** Returns the credit of a message that the listener is done with, and acknowledges it. */
   void settle(Channel from, Frame frame, boolean acknowledge) {
     if (acknowledge || from.slot != 0) {
-      shared.loop.post(
+      shared.loop.dispatch(
           () -> {
             if (acknowledge) {
               from.write(ack(frame));
@@ -122,9 +160,6 @@ final class Receiver {
   void answered(Channel from, Frame answer) {
     if (answer.getString("ack").equals("client")) {
       from.write(ack(answer));
-    }
-    if (!answersAreFree) {
-      from.returnCredit();
     }
   }
 

@@ -36,10 +36,22 @@ public final class SendOptions {
   }
 
   /**
+   * Never repeats a live message or a request. If a failure leaves its outcome open, the call fails
+   * with {@code UNKNOWN}. Otherwise the next holder of the id may get it too, with the same {@link
+   * Message#getId}.
+   */
+  public SendOptions once() {
+    return with(fields.copy().put("once", true));
+  }
+
+  /**
    * Stores the message once however often this id sends it with this key, also after a restart.
    * Such a message also comes back to its sender.
    */
   public SendOptions key(String key) {
+    if (key.isEmpty()) { // all such messages would count as one
+      throw new IllegalArgumentException("the key is empty");
+    }
     return with(fields.copy().put("keep", true).putLong("instance", Hashes.ofKey(key)));
   }
 
@@ -76,7 +88,20 @@ public final class SendOptions {
     Frame frame = (keep ? to.conversationFrame("send") : to.frame("send")).putAll(fields);
     String ack = fields.has("ack") ? fields.getString("ack") : shared.ack.name();
     frame.put("ack", keep || ack.equalsIgnoreCase("none") ? "" : ack.toLowerCase(Locale.ROOT));
-    return new Call(payload.addTo(frame))
-        .within(timeoutMillis == 0 ? shared.timeoutMillis : timeoutMillis);
+    Call call = new Call(payload.addTo(frame));
+    if (keep || to.getKind() != Recipient.Kind.CLIENT) {
+      frame.put("once", false); // nodes repeat only live messages to a client
+    }
+    return call.within(timeoutMillis == 0 ? shared.timeoutMillis : timeoutMillis);
+  }
+
+  Call request(Recipient to, Payload payload, Shared shared) {
+    if (fields.getBoolean("keep")) {
+      throw new IllegalArgumentException("a request cannot be stored");
+    }
+    Call call = ack(Ack.OWNER).call(to, payload, shared);
+    call.frame.put("request", to.getKind() == Recipient.Kind.CLIENT);
+    call.wantsAnswer = true;
+    return call;
   }
 }

@@ -2,7 +2,6 @@ package imroute.client;
 
 import java.util.ArrayDeque;
 import java.util.concurrent.Executor;
-import java.util.concurrent.RejectedExecutionException;
 import org.jspecify.annotations.Nullable;
 
 /** Runs tasks on an executor, one at a time and in their order. It has no thread of its own. */
@@ -53,7 +52,7 @@ final class Serial implements Executor {
   private void handOver() {
     try {
       executor.execute(this::runTurn);
-    } catch (RejectedExecutionException e) {
+    } catch (RuntimeException e) {
       loop.report(e);
       if (!loop.post(() -> loop.after(1000, this::schedule))) {
         synchronized (this) {

@@ -282,11 +282,19 @@ final class Session {
   }
 
   private void deliver(Channel from, Frame frame) {
-    if (frame.has("epoch") && Unsigned.above(handledEpoch, frame.getLong("epoch"))) {
-      from.returnCredit();
-    } else if (frame.has("re")) {
-      calls.answer(frame);
-      receiver.answered(from, frame);
+    boolean takesCredit = !(frame.has("re") && receiver.answersAreFree);
+    if (takesCredit) {
+      from.takeCredit();
+    }
+    boolean isStale = frame.has("epoch") && Unsigned.above(handledEpoch, frame.getLong("epoch"));
+    if (isStale || frame.has("re")) {
+      if (!isStale) {
+        calls.answer(frame);
+        receiver.answered(from, frame);
+      }
+      if (takesCredit) {
+        from.returnCredit();
+      }
     } else if (frame.getString("kind").equals("service")) {
       memberships().request(frame);
       from.returnCredit();

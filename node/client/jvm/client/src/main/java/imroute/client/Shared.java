@@ -1,7 +1,10 @@
 package imroute.client;
 
 import java.security.SecureRandom;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
@@ -23,6 +26,9 @@ final class Shared {
   final Backlog incoming;
 
   private final AtomicLong outgoing = new AtomicLong();
+
+  /** Owned by the loop. */
+  private final Set<TokenFetch> fetches = new HashSet<>();
 
   Shared(Settings<?> settings, long maxIncoming) {
     if (settings.urls.isEmpty()) {
@@ -66,32 +72,55 @@ final class Shared {
       loop.post(() -> then.accept(""));
       return;
     }
-    Loop.Timer deadline =
-        loop.after(
-            TOKEN_MILLIS,
-            () -> {
-              loop.report(new ImrouteException(Code.TIMEOUT, "the token source does not return"));
-              then.accept(null);
-            });
-    loop.workers.execute(
-        () -> {
-          String token = tokenOf(source);
-          loop.post(
-              () -> {
-                if (deadline.isSet()) {
-                  deadline.cancel();
-                  then.accept(token);
-                }
-              });
-        });
+    TokenFetch fetch = new TokenFetch(source, then);
+    fetches.add(fetch);
+    loop.workers.execute(fetch.task);
   }
 
-  private @Nullable String tokenOf(TokenSource source) {
-    try {
-      return source.token().trim();
-    } catch (Exception e) {
-      loop.report(new ImrouteException(Code.UNAVAILABLE, "the token source failed", e));
-      return null;
+  /**
+   * Interrupts the token sources that still run, so that they keep no thread of a closed client.
+   */
+  void stopFetching() {
+    fetches.forEach(fetch -> fetch.task.cancel(true));
+    fetches.clear();
+  }
+
+  private final class TokenFetch {
+    final FutureTask<Boolean> task;
+
+    private final Consumer<@Nullable String> then;
+    private final Loop.Timer deadline;
+
+    TokenFetch(TokenSource source, Consumer<@Nullable String> then) {
+      this.then = then;
+      this.task = new FutureTask<>(() -> ask(source), true);
+      this.deadline = loop.after(TOKEN_MILLIS, this::giveUp);
+    }
+
+    private void ask(TokenSource source) {
+      try {
+        String token = source.token().trim();
+        loop.post(() -> finish(token, null));
+      } catch (Throwable e) {
+        loop.post(
+            () ->
+                finish(null, new ImrouteException(Code.UNAVAILABLE, "the token source failed", e)));
+      }
+    }
+
+    private void giveUp() {
+      task.cancel(true);
+      finish(null, new ImrouteException(Code.TIMEOUT, "the token source does not return"));
+    }
+
+    private void finish(@Nullable String token, @Nullable ImrouteException error) {
+      if (fetches.remove(this)) {
+        deadline.cancel();
+        if (error != null) {
+          loop.report(error);
+        }
+        then.accept(token);
+      }
     }
   }
 }

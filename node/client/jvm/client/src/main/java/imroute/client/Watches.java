@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -26,7 +27,7 @@ final class Watches {
     volatile boolean closed;
 
     Watcher(Consumer<T> callback) {
-      this.callback = callback;
+      this.callback = Objects.requireNonNull(callback, "callback");
     }
   }
 

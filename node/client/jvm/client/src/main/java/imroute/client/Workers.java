@@ -7,6 +7,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 
@@ -20,20 +21,26 @@ final class Workers implements Executor {
   private static final int MIN_THREADS = 2;
   private static final int MAX_THREADS = 1024;
   private static final long BLOCKED_MILLIS = 25;
+  private static final long SHRINK_MILLIS = 1000;
   private static final long IDLE = Long.MAX_VALUE;
 
   private final Loop loop;
   private final Set<Worker> threads = ConcurrentHashMap.newKeySet();
   private final AtomicBoolean watched = new AtomicBoolean();
+  private final AtomicInteger unfinished = new AtomicInteger();
   private final ThreadPoolExecutor pool;
+
+  /** Owned by the loop. It is set while the pool is larger than usual. */
+  private Loop.Timer shrink;
 
   Workers(Loop loop) {
     this.loop = loop;
+    this.shrink = loop.noTimer;
     // After the stop, the few tasks that remain run on the thread that has them.
     pool =
         new ThreadPoolExecutor(
             MIN_THREADS,
-            MAX_THREADS,
+            MIN_THREADS,
             5,
             TimeUnit.SECONDS,
             new LinkedBlockingQueue<>(),
@@ -44,13 +51,14 @@ final class Workers implements Executor {
 
   @Override
   public void execute(Runnable task) {
+    boolean isAlone = unfinished.getAndIncrement() == 0;
     pool.execute(() -> run(task));
-    if (!watched.get() && watched.compareAndSet(false, true)) {
-      loop.post(() -> loop.after(BLOCKED_MILLIS, this::resize));
+    if (!isAlone && !watched.get() && watched.compareAndSet(false, true)) {
+      loop.post(() -> loop.after(BLOCKED_MILLIS, this::watch));
     }
   }
 
-  private static void run(Runnable task) {
+  private void run(Runnable task) {
     Thread thread = Thread.currentThread();
     Worker worker = thread instanceof Worker ? (Worker) thread : null;
     if (worker != null) {
@@ -58,12 +66,21 @@ final class Workers implements Executor {
     }
     try {
       task.run();
-    } catch (RuntimeException | Error e) { // on Android, an uncaught one ends the app
+    } catch (Throwable e) { // on Android, an uncaught one ends the app
       Logger.getLogger("imroute").log(Level.WARNING, "a callback failed", e);
     } finally {
+      unfinished.decrementAndGet();
       if (worker != null) {
         worker.busySince = IDLE;
       }
+    }
+  }
+
+  private void watch() {
+    resize();
+    watched.set(false);
+    if (!pool.getQueue().isEmpty() && watched.compareAndSet(false, true)) {
+      loop.after(BLOCKED_MILLIS, this::watch);
     }
   }
 
@@ -75,19 +92,27 @@ final class Workers implements Executor {
         blocked++;
       }
     }
-    int size = Math.min(MAX_THREADS, MIN_THREADS + 2 * blocked);
-    if (size != pool.getCorePoolSize()) {
-      pool.setCorePoolSize(size);
+    setSize(MIN_THREADS + 2 * blocked);
+    if (blocked > 0 && !shrink.isSet()) {
+      shrink = loop.after(SHRINK_MILLIS, this::resize);
     }
-    watched.set(false);
-    if (!pool.getQueue().isEmpty() && watched.compareAndSet(false, true)) {
-      loop.after(BLOCKED_MILLIS, this::resize);
+  }
+
+  /** Lowers the maximum too. Threads take turns, so under steady load none would end as idle. */
+  private void setSize(int wanted) {
+    int size = Math.min(wanted, MAX_THREADS);
+    if (size > pool.getCorePoolSize()) {
+      pool.setMaximumPoolSize(size);
+      pool.setCorePoolSize(size);
+    } else if (size < pool.getCorePoolSize()) {
+      pool.setCorePoolSize(size);
+      pool.setMaximumPoolSize(size);
     }
   }
 
   /** Ends the threads after their tasks. Nobody watches the pool from now on. */
   void stop() {
-    pool.setCorePoolSize(Math.min(MAX_THREADS, threads.size() + MIN_THREADS));
+    setSize(threads.size() + MIN_THREADS);
     pool.shutdown();
   }
 

@@ -25,6 +25,7 @@ final class FakeNode implements AutoCloseable {
   private final AtomicLong epochs = new AtomicLong();
 
   volatile int leaseMillis = 600_000;
+  volatile boolean welcomesSlots = true;
 
   /** One connection. */
   final class Peer extends WebSocketListener {
@@ -36,7 +37,7 @@ final class FakeNode implements AutoCloseable {
     public void onMessage(WebSocket from, String text) {
       socket.complete(from);
       Frame frame = json(text);
-      if (!silent) {
+      if (!silent && (welcomesSlots || !frame.has("slot"))) {
         answer(frame);
       }
       frames.add(frame);
@@ -45,7 +46,7 @@ final class FakeNode implements AutoCloseable {
       }
     }
 
-    private void answer(Frame frame) {
+    void answer(Frame frame) {
       Frame answer = new Frame().putInt("slot", frame.getInt("slot"));
       switch (frame.type()) {
         case "login" ->

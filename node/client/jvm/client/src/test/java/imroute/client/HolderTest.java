@@ -16,6 +16,8 @@ import org.junit.jupiter.api.Test;
 
 /** The rules of a holder that need a node which the test controls. */
 final class HolderTest {
+  private static final HoldOptions PATIENT = HoldOptions.defaults().finishMillis(60_000);
+
   private final FakeNode node = new FakeNode();
 
   HolderTest() throws IOException {}
@@ -119,6 +121,181 @@ final class HolderTest {
       assertSame(second, holder.find("bob"));
       Await.result(second.release());
       Await.until("the id to be forgotten", () -> holder.size() == 0);
+    }
+  }
+
+  @Test
+  void theLoginsOfOneIdDoNotOverlap() throws Exception {
+    node.welcomesSlots = false;
+    try (Holder holder = builder().start()) {
+      holder.hold("bob", message -> {});
+      FakeNode.Peer peer = node.accept();
+      int first = slotOf(peer);
+      holder.hold("bob", message -> {});
+      holder.hold("carol", message -> {});
+      assertEquals("carol", peer.read("login").getString("client"));
+      peer.write(new Frame("kick").putInt("slot", first).putInt("code", Code.BYE.getNumber()));
+      assertEquals("bob", peer.read("login").getString("client"));
+    }
+  }
+
+  @Test
+  void aUserWhoLeavesBeforeTheWelcomeStillSends() throws Exception {
+    CompletableFuture<String> token = new CompletableFuture<>();
+    try (Holder holder = builder().token(token::get).start()) {
+      Held bob = holder.hold("bob", PATIENT, message -> {});
+      CompletableFuture<Result> sent = bob.send("ann", "last words");
+      bob.release();
+      token.complete("eyJ");
+      FakeNode.Peer peer = node.accept();
+      assertTrue(peer.read(frame -> frame.has("slot")).getBoolean("if_free"));
+      Frame send = peer.read("send");
+      peer.write(deliver(send.getInt("slot"), 1));
+      peer.read("ack"); // its sender may be leaving too, and wait for this
+      peer.write(FakeNode.result(send, Code.DELIVERED));
+      Await.result(sent);
+      assertEquals(Code.BYE, Await.result(bob.ended()).getCode());
+    }
+  }
+
+  @Test
+  void aBacklogDelaysNoAnswer() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    try (Holder holder = builder().start()) {
+      Held bob = holder.hold("bob", message -> stuck.await());
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      for (int id = 1; id <= Channel.CREDIT; id++) {
+        peer.write(deliver(slot, id));
+      }
+      CompletableFuture<Message> answer = bob.request(Recipient.client("ann"), "now?");
+      peer.read("credit");
+      answer.cancel(false);
+      stuck.countDown();
+      peer.write(new Frame("kick").putInt("slot", slot).putInt("code", Code.KICKED.getNumber()));
+    }
+  }
+
+  private static Frame request(long slot, long id, int millis) {
+    return deliver(slot, id).put("ack", "owner").putInt("timeout_ms", millis);
+  }
+
+  /** Answers the holder's next answer, so that no call waits, and returns its request and fault. */
+  private static String answerOf(FakeNode.Peer peer) throws InterruptedException {
+    Frame answer = peer.read("send");
+    peer.write(FakeNode.result(answer, Code.DELIVERED));
+    return answer.getString("re") + ": " + answer.getInt("fault");
+  }
+
+  /** Returns when the holder has read all that the node has written. */
+  private static void flush(FakeNode.Peer peer) throws InterruptedException {
+    peer.write(new Frame("start").put("to", "of no kind"));
+    peer.read("start");
+  }
+
+  @Test
+  void anExpiredRequestIsNotBegun() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    BlockingQueue<Message> begun = new LinkedBlockingQueue<>();
+    try (Holder holder = builder().start()) {
+      holder.hold("room", waitsFor(stuck, begun));
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(deliver(slot, 1));
+      peer.write(request(slot, 2, 1));
+      peer.write(request(slot, 3, 3_600_000));
+      flush(peer);
+      long read = Loop.now();
+      Await.until("the end of the second one's grace", () -> Loop.now() > read + 252);
+      stuck.countDown();
+      assertEquals(Long.MAX_VALUE, Await.next(begun).getMillisLeft());
+      Message third = Await.next(begun);
+      assertEquals("7-3", third.getId());
+      assertTrue(third.getMillisLeft() > 0 && third.getMillisLeft() < 3_600_000 - 250);
+    }
+  }
+
+  private static Listener waitsFor(CountDownLatch latch, BlockingQueue<Message> begun) {
+    return message -> {
+      begun.add(message);
+      latch.await();
+    };
+  }
+
+  @Test
+  void aFailedIdAnswersItsRequests() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    Listener fails =
+        message -> {
+          stuck.await();
+          throw new AssertionError("poison");
+        };
+    try (Holder holder = builder().fenced().onError(error -> {}).start()) {
+      Held room = holder.hold("room", fails);
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(request(slot, 1, 3_600_000));
+      peer.write(request(slot, 2, 3_600_000));
+      flush(peer);
+      stuck.countDown();
+      assertEquals("1: 1", answerOf(peer));
+      assertEquals("2: 90", answerOf(peer));
+      assertEquals(slot, peer.read("bye").getInt("slot"));
+      assertEquals(Code.INTERNAL, Await.result(room.ended()).getCode());
+    }
+  }
+
+  @Test
+  void aBacklogDoesNotCostTheState() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    CompletableFuture<Boolean> saved = new CompletableFuture<>();
+    Listener room =
+        new Listener() {
+          @Override
+          public void onMessage(Message message) throws InterruptedException {
+            stuck.await();
+          }
+
+          @Override
+          public void onFinish() {
+            saved.complete(true);
+          }
+        };
+    try (Holder holder = builder().fenced().start()) {
+      holder.hold("room", room);
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(deliver(slot, 1));
+      peer.write(request(slot, 2, 3_600_000));
+      peer.write(new Frame("goaway").putInt("slot", slot).putInt("handover", 8)); // no time is left
+      flush(peer);
+      flush(peer); // timers run between two batches of frames
+      stuck.countDown();
+      assertEquals("2: 90", answerOf(peer));
+      peer.read(frame -> frame.getInt("handover") == 7);
+      assertTrue(saved.isDone());
+      peer.cut();
+    }
+  }
+
+  @Test
+  void aStuckListenerIsReported() throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    BlockingQueue<Throwable> errors = new LinkedBlockingQueue<>();
+    Holder.Builder builder = builder().fenced().onError(errors::add);
+    builder.stuckMillis = 30;
+    try (Holder holder = builder.start()) {
+      holder.hold("room", message -> stuck.await());
+      FakeNode.Peer peer = node.accept();
+      int slot = slotOf(peer);
+      peer.write(deliver(slot, 1));
+      for (int i = 0; i < 3; i++) {
+        assertEquals(slot, peer.read(frame -> frame.getInt("handover") == 12).getInt("slot"));
+      }
+      assertEquals("timeout: the listener of room is stuck", Await.next(errors).getMessage());
+      assertNull(errors.poll());
+      stuck.countDown();
+      peer.cut();
     }
   }
 

@@ -4,6 +4,7 @@ import static imroute.client.Recipient.user;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -124,6 +125,75 @@ final class PhoneTest {
     assertEquals("18446744073709551610", node.accept().read("sync").getString("at"));
     never.countDown();
     killed.close();
+  }
+
+  @Test
+  void aBacklogEndsWithClose(@TempDir File folder) throws Exception {
+    CountDownLatch stuck = new CountDownLatch(1);
+    BlockingQueue<Long> seen = new LinkedBlockingQueue<>();
+    Listener slow =
+        new Listener() {
+          @Override
+          public void onMessage(Message message) throws InterruptedException {
+            seen.add(message.getAt());
+            stuck.await();
+          }
+
+          @Override
+          public void onEnded(ImrouteException reason) {
+            seen.add(0L);
+          }
+        };
+    Storage storage = Storage.inFolder(folder);
+    Imroute client = start(ann().storage(storage).listener(slow));
+    FakeNode.Peer peer = node.accept();
+    peer.read("sync");
+    peer.write("{'type':'deliver','from':'bob','seq':'1','at':'11'}");
+    peer.write("{'type':'deliver','from':'bob','seq':'2','at':'12'}");
+    assertEquals(11, Await.next(seen));
+    client.shutdown();
+    Await.result(client.ended());
+    stuck.countDown();
+    assertEquals(0, Await.next(seen));
+    assertEquals("11", storage.load().get(Sync.POSITION_KEY));
+  }
+
+  @Test
+  void anObserverOfAClosedClientLearnsThat() throws Exception {
+    Imroute client = start(ann());
+    client.close();
+    BlockingQueue<ThreadState> thread = new LinkedBlockingQueue<>();
+    BlockingQueue<InboxState> list = new LinkedBlockingQueue<>();
+    client.inbox().thread(user("bob")).observe(Runnable::run, thread::add);
+    client.inbox().observe(Runnable::run, list::add);
+    assertNotNull(Await.next(thread).getError());
+    assertNotNull(Await.next(list).getError());
+  }
+
+  @Test
+  void aTokenSourceThatHangsIsReplacedAndInterrupted() throws Exception {
+    CountDownLatch asked = new CountDownLatch(1);
+    CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
+    TokenSource hangsOnce =
+        () -> {
+          if (asked.getCount() > 0) {
+            asked.countDown();
+            try {
+              new CountDownLatch(1).await();
+            } catch (InterruptedException e) {
+              interrupted.complete(true);
+            }
+          }
+          return "eyJ";
+        };
+    Imroute client = start(ann().token(hangsOnce));
+    asked.await();
+    client.checkNow();
+    node.accept();
+    assertTrue(errors.isEmpty(), "the client has waited for the source's time-out");
+    client.close();
+    assertTrue(Await.result(interrupted));
+    assertTrue(errors.isEmpty());
   }
 
   @Test

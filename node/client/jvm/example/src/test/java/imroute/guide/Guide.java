@@ -32,7 +32,14 @@ final class Guide {
     @Override
     protected void handleTextMessage(WebSocketSession ws, TextMessage line) {
       String[] words = line.getPayload().split(" ", 2);
-      sockets.of(ws).send(Recipient.user(words[0]), words[1]);
+      Held me = sockets.of(ws);
+      me.send(Recipient.user(words[0]), me.getId() + ": " + words[1])
+          .whenComplete(
+              (result, error) -> {
+                if (error != null) {
+                  sockets.write(ws, new TextMessage(error.getMessage()));
+                }
+              });
     }
 
     @Override

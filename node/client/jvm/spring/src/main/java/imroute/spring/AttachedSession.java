@@ -24,11 +24,11 @@ final class AttachedSession implements UserSocket {
 
   @Override
   public void write(Message message) throws IOException {
-    write(format.apply(message));
+    write(session, format.apply(message));
   }
 
   /** A session takes one write at a time. Its own monitor is the lock that apps commonly use. */
-  void write(WebSocketMessage<?> message) throws IOException {
+  static void write(WebSocketSession session, WebSocketMessage<?> message) throws IOException {
     try {
       synchronized (session) {
         session.sendMessage(message);

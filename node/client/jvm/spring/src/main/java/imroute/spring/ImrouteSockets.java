@@ -1,5 +1,6 @@
 package imroute.spring;
 
+import imroute.client.Code;
 import imroute.client.Endpoint;
 import imroute.client.Held;
 import imroute.client.HoldOptions;
@@ -41,6 +42,9 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
   /** Between the web server's graceful shutdown and its stop. */
   private static final int PHASE = SmartLifecycle.DEFAULT_PHASE - 1536;
+
+  private static final String REFUSED =
+      "the imroute cluster refuses this app; check imroute.key-file and imroute.urls";
 
   private static final long STOP_SECONDS = 15;
 
@@ -96,6 +100,13 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
     this.name = properties.name();
     this.timeoutMillis = properties.timeout().toMillis();
     this.server = holdServer(holder, name);
+  }
+
+  /** The app has started without a cluster, so it can no longer fail its start. */
+  private static void logRefusal(ImrouteException why) {
+    if (why.getCode() != Code.BYE) {
+      LOG.error(REFUSED + ", and restart the app", why);
+    }
   }
 
   private static Server holdServer(Holder holder, String name) {
@@ -170,30 +181,26 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
    * @throws IllegalStateException if the socket was never attached
    */
   public Held of(WebSocketSession session) {
-    return attached(session).held();
+    if (session.getAttributes().get(ATTRIBUTE) instanceof Attached attached) {
+      return attached.held();
+    }
+    throw new IllegalStateException("the socket " + session.getId() + " is not attached");
   }
 
   /**
-   * Writes to an attached socket of this instance, in turn with the messages from the cluster. A
-   * socket that fails is closed.
+   * Writes to a socket of this instance, in turn with the messages from the cluster. A socket that
+   * fails is closed.
    *
    * @return whether the message was written
    */
   public boolean write(WebSocketSession session, WebSocketMessage<?> message) {
     try {
-      attached(session).socket().write(message);
+      AttachedSession.write(session, message);
       return true;
     } catch (IOException e) {
       LOG.debug("cannot write to a socket", e);
       return false;
     }
-  }
-
-  private static Attached attached(WebSocketSession session) {
-    if (session.getAttributes().get(ATTRIBUTE) instanceof Attached attached) {
-      return attached;
-    }
-    throw new IllegalStateException("the socket " + session.getId() + " is not attached");
   }
 
   /** Returns an id that is attached in this instance, or null. */
@@ -233,11 +240,10 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
       holder.connected().get(timeoutMillis, TimeUnit.MILLISECONDS);
       LOG.info("connected to the imroute node " + holder.getNode());
     } catch (ExecutionException e) {
-      throw new IllegalStateException(
-          "the imroute cluster refuses this app; check imroute.key-file and imroute.urls",
-          e.getCause());
+      throw new IllegalStateException(REFUSED, e.getCause());
     } catch (TimeoutException e) {
       LOG.warn("no imroute node answers at imroute.urls yet: " + holder.getLastError());
+      holder.ended().thenAccept(ImrouteSockets::logRefusal);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

@@ -1,0 +1,116 @@
+package imroute.client;
+
+import java.io.BufferedOutputStream;
+import java.io.IOException;
+import java.io.OutputStream;
+import java.net.InetAddress;
+import java.net.Socket;
+import javax.net.SocketFactory;
+import okhttp3.WebSocket;
+import okio.Utf8;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the socket of one link, and decides when its bytes leave.
+ *
+ * <p>Nagle's algorithm is turned off, because a message that follows an ack would wait up to 40 ms
+ * for the node's delayed TCP acknowledgement. But OkHttp writes each message by itself, and under
+ * load those system calls cost more than all else. So bytes stay in a buffer while another write is
+ * certain to follow. That is the case while OkHttp's queue is larger than the last message that was
+ * put into it. The write of that last message empties the buffer.
+ */
+final class LinkSockets extends SocketFactory {
+  private static final int BUFFER_BYTES = 16 << 10;
+
+  private final SocketFactory sockets;
+  private volatile @Nullable WebSocket webSocket;
+  private volatile long lastSize;
+
+  LinkSockets(SocketFactory sockets) {
+    this.sockets = sockets;
+  }
+
+  /** Only one thread at a time may send. */
+  void send(WebSocket over, String text) {
+    lastSize = Utf8.size(text);
+    webSocket = over;
+    over.send(text);
+  }
+
+  /** The queue is read first, so the size is that of its last message or of a later one. */
+  private boolean isMoreToCome() {
+    WebSocket over = webSocket;
+    return over != null && over.queueSize() > lastSize;
+  }
+
+  private final class BatchingSocket extends Socket {
+    private @Nullable OutputStream out;
+
+    @Override
+    public synchronized OutputStream getOutputStream() throws IOException {
+      if (out == null) {
+        out = new Batches(super.getOutputStream());
+      }
+      return out;
+    }
+  }
+
+  private final class Batches extends BufferedOutputStream {
+    Batches(OutputStream socket) {
+      super(socket, BUFFER_BYTES);
+    }
+
+    @Override
+    public void write(int b) throws IOException {
+      super.write(b);
+      flush();
+    }
+
+    @Override
+    public void write(byte[] bytes, int offset, int length) throws IOException {
+      super.write(bytes, offset, length);
+      flush();
+    }
+
+    @Override
+    public void flush() throws IOException {
+      if (!isMoreToCome()) {
+        super.flush();
+      }
+    }
+  }
+
+  private static Socket noDelay(Socket socket) throws IOException {
+    socket.setTcpNoDelay(true);
+    return socket;
+  }
+
+  /** OkHttp uses only this one. The sockets of an application's own factory are left unbuffered. */
+  @Override
+  public Socket createSocket() throws IOException {
+    boolean isPlain = sockets == SocketFactory.getDefault();
+    return noDelay(isPlain ? new BatchingSocket() : sockets.createSocket());
+  }
+
+  @Override
+  public Socket createSocket(String host, int port) throws IOException {
+    return noDelay(sockets.createSocket(host, port));
+  }
+
+  @Override
+  public Socket createSocket(InetAddress host, int port) throws IOException {
+    return noDelay(sockets.createSocket(host, port));
+  }
+
+  @Override
+  public Socket createSocket(String host, int port, InetAddress local, int localPort)
+      throws IOException {
+    return noDelay(sockets.createSocket(host, port, local, localPort));
+  }
+
+  @Override
+  public Socket createSocket(InetAddress host, int port, InetAddress local, int localPort)
+      throws IOException {
+    return noDelay(sockets.createSocket(host, port, local, localPort));
+  }
+}
