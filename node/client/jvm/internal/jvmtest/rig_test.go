@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { os.Exit(nodetest.Main(m)) }
 
 // build does nothing after "make lint", which is how CI needs only one run of Maven.
 var build = sync.OnceValues(func() ([]byte, error) {
-	cmd := exec.Command("make", "-C", root, "lint-jvm")
+	cmd := exec.Command("flock", jvm, "make", "-C", root, "lint-jvm") // other packages may build it too
 	cmd.Env = append(os.Environ(), "MAKEFLAGS=")
 	return cmd.CombinedOutput()
 })
@@ -34,7 +34,7 @@ func needsBuild(t testing.TB) {
 	if testing.Short() {
 		t.Skip("long: builds the SDK for the JVM")
 	}
-	for _, program := range []string{"make", "mvn", "javac"} {
+	for _, program := range []string{"flock", "make", "mvn", "javac"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skipf("%s is not installed: see make tools", program)
 		}
