@@ -17,7 +17,7 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
+.PHONY: lint-dart tools-dart lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
@@ -36,7 +36,7 @@ SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_
 # that none runs alone at the end.
 E2E = ./node/internal/e2e
 STORE = ./node/internal/history
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... $(E2E)/behaviourtest ./node/history \
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./node/client/dart/... $(E2E)/behaviourtest ./node/history \
 	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
 # These tests push a large volume through one node. The rest of their packages has the race detector.
@@ -85,7 +85,7 @@ fmt:
 	$(GOFUMPT) -l -w $(FORMATTED)
 
 lint: ## run the linters of all languages, two at a time
-	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-js lint-python lint-examples lint-shell
+	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-dart lint-js lint-python lint-examples lint-shell
 
 # With the flags of "make build", the checks share its cache.
 lint-go: export GOFLAGS += -trimpath
@@ -120,6 +120,11 @@ MAVEN ?= mvn
 JVM = $(MAKE) --no-print-directory -C node/client/jvm MAVEN=$(MAVEN) VERSION=$(VERSION:v%=%)
 lint-jvm: ## build the SDK for the JVM with all its checks and its JUnit tests, unless nothing has changed
 	@if command -v $(MAVEN) >/dev/null; then $(JVM) check; else $(call missing,the SDK for the JVM needs Maven); fi
+
+lint-dart: export DASH__SUPPRESS_ANALYTICS = true
+lint-dart: ## check the formatting and the types of the SDK for Dart
+	@if command -v dart >/dev/null; then cd node/client/dart && dart pub get --offline >/dev/null && \
+		dart format --output=none --set-exit-if-changed . && dart analyze --fatal-infos; else $(call missing,the SDK for Dart needs make tools-dart); fi
 
 JS_TOOLS = testdata/jslint/node_modules
 REACT = testdata/react/node_modules testdata/ai7/node_modules
@@ -197,7 +202,7 @@ DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium 
 	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
 MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
 # Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
-tools: tools-jvm tools-conda tools-helm tools-s3 tools-node tools-python ## install the programs that the long tests use, as root on Debian
+tools: tools-jvm tools-dart tools-conda tools-helm tools-s3 tools-node tools-python ## install the programs that the long tests use, as root on Debian
 	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
 	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
 	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
@@ -233,6 +238,14 @@ tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
 tools-jvm: ## install a JDK and Maven, as root on Debian; Maven fetches the rest
 	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && ! { command -v javac && command -v mvn; }; then \
 		apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; fi
+
+# The package lacks the file "version", without which the analyzer does not start.
+DART_VERSION = 3.12.1
+tools-dart: ## install Dart, where there is micromamba
+	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v dart; then \
+		micromamba create -y -q -p /opt/imroute-dart --override-channels -c conda-forge --no-deps dart-sdk=$(DART_VERSION) && \
+		echo $(DART_VERSION) > /opt/imroute-dart/version && ln -sf /opt/imroute-dart/bin/dart /usr/local/bin/ || \
+		$(call missing,Dart could not be installed); fi
 
 tools-gradle: ## install Gradle for "make release-check", where there is micromamba
 	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v gradle; then \

@@ -1,5 +1,5 @@
 // Command dist builds what a release consists of: an archive for each target, a .deb and an .rpm
-// for each Linux target, the npm and Python packages, the Helm chart, and their checksums.
+// for each Linux target, the npm, Python and Dart packages, the Helm chart, and their checksums.
 // "make dist" runs it in the root of the module.
 package main
 
@@ -96,7 +96,7 @@ func run(version, out string, only []sdkWriter, names []string) (err error) {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
 		}
 	}
-	sdks, err := writeSDKs(version, r.out, writeNPM, writeWheel, writeChart)
+	sdks, err := writeSDKs(version, r.out, writeNPM, writeWheel, writeDart, writeChart)
 	if err != nil {
 		return err
 	}

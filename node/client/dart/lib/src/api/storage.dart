@@ -1,0 +1,19 @@
+import '../platform/platform.dart';
+
+/// Keeps a client's outbox and position while the app is not running.
+///
+/// A client makes one call at a time. Keys have only letters, digits and hyphens. Clients with
+/// different ids use different keys, so they may share a storage.
+abstract interface class Storage {
+  /// Files in the folder [place]. In a browser, entries of `localStorage` with that prefix.
+  factory Storage.at(String place) = PlatformStorage;
+
+  /// Returns all entries.
+  Future<Map<String, String>> readAll();
+
+  /// Sets an entry. If the app is killed meanwhile, the entry has its old or its new value.
+  Future<void> write(String key, String value);
+
+  /// Removes an entry, if it exists.
+  Future<void> delete(String key);
+}

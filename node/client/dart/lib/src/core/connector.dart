@@ -1,0 +1,268 @@
+import 'dart:async';
+import 'dart:math';
+
+import '../api/errors.dart';
+import '../platform/platform.dart';
+import 'addresses.dart';
+import 'frame.dart';
+import 'link.dart';
+import 'timing.dart';
+
+abstract interface class ConnectorListener {
+  /// The next token. Throws an [ImrouteException] if there is none.
+  Future<String> nextToken();
+
+  /// The `login` to send now.
+  Fields login(String token);
+
+  /// From now on, frames are sent over [link].
+  void onWelcome(Link link, Frame welcome);
+
+  /// All frames of earlier sessions were handled, and those of the session [epoch] follow.
+  void onEpoch(BigInt epoch);
+
+  void onFrame(Link link, Frame frame);
+
+  /// A link that had a session has ended.
+  void onLinkEnded(Link link);
+
+  /// There is no session, and the next login follows.
+  void onOffline(ImrouteException error);
+
+  /// The cluster has refused the client permanently.
+  void onRefused(ImrouteException error);
+}
+
+/// Keeps one link logged in.
+///
+/// Up to three links exist. `_current` has the session. `_candidate` logs in, because there is no
+/// session or its node is silent or draining. When the candidate becomes current, a former link that
+/// still works is `_previous`. It is read to its end while the frames of the new one wait in
+/// `_held`, so the listener gets the frames of all sessions in their order.
+final class Connector implements LinkListener {
+  Connector(this._dialer, this._addresses, this._listener);
+
+  static const _dialMillis = 3000;
+  static const _loginMillis = 10000;
+  static const _stableMillis = 10000; // a session that lasts so long resets the pauses
+  static const _drainMillis = 2000;
+  static const _checkMillis = 1000;
+  static const _maxHeld = 10000;
+
+  final Dialer _dialer;
+  final Addresses _addresses;
+  final ConnectorListener _listener;
+
+  bool _isRunning = false;
+  Link? _current;
+  String _node = '';
+  int _welcomedAt = 0;
+  BigInt _epoch = BigInt.zero;
+  String? _drainingNode;
+
+  Object? _attempt; // identifies the attempt in progress, from its pause on
+  Timer? _attemptTimer; // its pause, and then its deadline
+  Link? _candidate;
+  String _token = '';
+  bool _hasSentLogin = false;
+  int _failures = 0;
+  int _timeouts = 0;
+  int _notBefore = 0;
+  int? _triesAfterBadToken;
+
+  Link? _previous;
+  Timer? _drainTimer;
+  final _held = <Frame>[];
+
+  bool get _needsLogin => _isRunning && ((_current?.isSilent ?? true) || _drainingNode != null);
+
+  void start() {
+    _isRunning = true;
+    _failures = 0;
+    _plan(0);
+  }
+
+  /// Ends the session, and makes no attempt until [start]. The listener gets no further frames.
+  Future<void> stop() async {
+    final links = [_previous, _current].nonNulls.toList();
+    final current = _current;
+    _isRunning = false;
+    _cancelAttempt();
+    _drainTimer?.cancel();
+    _held.clear();
+    _previous?.close();
+    _previous = _current = _drainingNode = null;
+    links.forEach(_listener.onLinkEnded);
+    current?.send({'type': 'bye'});
+    await current?.closed.timeout(const Duration(seconds: 1), onTimeout: current.close);
+  }
+
+  /// Tests the session, and replaces an attempt that may hang in a former network.
+  void checkNow() {
+    _current?.ping(patience: _checkMillis);
+    if (_hasSentLogin && _current != null) return; // that login may already have ended the session
+    _cancelAttempt();
+    _failures = 0;
+    _plan(0);
+  }
+
+  /// Replaces the session with a new one.
+  void restart() => _current?.fail(const ImrouteException(Code.overloaded, 'catching up again'));
+
+  void _plan(int pause) {
+    if (!_needsLogin || _attempt != null) return;
+    final attempt = _attempt = Object();
+    _attemptTimer = after(max(pause, _notBefore - now), () => _dial(attempt));
+  }
+
+  void _cancelAttempt() {
+    _attemptTimer?.cancel();
+    _candidate?.close();
+    _attempt = _candidate = null;
+    _hasSentLogin = false;
+  }
+
+  Future<void> _dial(Object attempt) async {
+    try {
+      final token = await _listener.nextToken();
+      if (attempt != _attempt) return;
+      if (!_needsLogin) return _cancelAttempt();
+      _token = token;
+      _candidate = Link(_dialer, _addresses.next(), this);
+      _allow(_dialMillis << _timeouts);
+    } on ImrouteException catch (error) {
+      if (attempt != _attempt) return;
+      _cancelAttempt();
+      _retry(error);
+    }
+  }
+
+  /// Gives the candidate so many milliseconds. Each time-out doubles the next, for slow lines.
+  void _allow(int millis) {
+    _attemptTimer?.cancel();
+    _attemptTimer = after(millis, () {
+      _timeouts = min(_timeouts + 1, 2);
+      _candidate?.fail(const ImrouteException(Code.loginTimeout, 'the node did not answer'));
+    });
+  }
+
+  void _retry(ImrouteException error) {
+    _notBefore = max(_notBefore, now + error.retryAfter.inMilliseconds);
+    if (_current == null) _listener.onOffline(error);
+    _plan(backoff(_failures++));
+  }
+
+  @override
+  void onOpen(Link link) {
+    if (!_needsLogin) return _cancelAttempt(); // the silent node was heard again
+    _hasSentLogin = true;
+    link.send({..._listener.login(_token), 'node': _drainingNode});
+    _allow(_loginMillis << _timeouts);
+  }
+
+  @override
+  void onFrame(Link link, Frame frame) {
+    if (link == _candidate) {
+      if (frame.type == 'waiting') _allow(_loginMillis + frame.integer('timeout_ms'));
+      if (frame.type == 'welcome') _adopt(link, frame);
+    } else if (link == _previous) {
+      _awaitPrevious();
+      _listener.onFrame(link, frame);
+    } else if (link != _current) {
+      return;
+    } else if (frame.type == 'goaway') {
+      _drainingNode = _node;
+      _addresses.leave(link.url, frame.list('addrs'));
+      _plan(backoff(_failures));
+    } else if (_previous != null) {
+      _held.add(frame);
+      if (_held.length >= _maxHeld) _endPrevious();
+    } else {
+      _listener.onFrame(link, frame);
+    }
+  }
+
+  void _adopt(Link link, Frame welcome) {
+    if (welcome.big('epoch') < _epoch) {
+      return link.fail(const ImrouteException(Code.connectionLost, 'the node has an older epoch'));
+    }
+    _candidate = null;
+    _cancelAttempt();
+    _endPrevious();
+    _previous = _current;
+    _current = link;
+    _epoch = welcome.big('epoch');
+    _node = welcome.text('node');
+    _welcomedAt = now;
+    _timeouts = 0;
+    _drainingNode = _triesAfterBadToken = null;
+    _addresses.onWelcome(link.url, welcome);
+    _listener.onWelcome(link, welcome);
+    switch (_previous) {
+      case null:
+        _listener.onEpoch(_epoch);
+      case Link(isSilent: true):
+        _endPrevious();
+      case Link():
+        _awaitPrevious();
+    }
+  }
+
+  void _awaitPrevious() {
+    _drainTimer?.cancel();
+    _drainTimer = after(_drainMillis, _endPrevious);
+  }
+
+  void _endPrevious() {
+    final (previous, current) = (_previous, _current);
+    if (previous == null || current == null) return;
+    _previous = null;
+    _drainTimer?.cancel();
+    previous.close();
+    _listener
+      ..onLinkEnded(previous)
+      ..onEpoch(_epoch);
+    for (final frame in _held) {
+      _listener.onFrame(current, frame);
+    }
+    _held.clear();
+  }
+
+  @override
+  void onSilent(Link link) {
+    if (link != _current) return;
+    _addresses.leave(link.url, const []);
+    _plan(0);
+  }
+
+  @override
+  void onClose(Link link, ImrouteException error, List<String> addrs) {
+    if (link == _previous) return _endPrevious();
+    if (link == _current) {
+      _endPrevious();
+      _current = null;
+      if (now - _welcomedAt >= _stableMillis) _failures = 0;
+      _listener.onLinkEnded(link);
+    } else if (link == _candidate) {
+      _cancelAttempt();
+    } else {
+      return;
+    }
+    if (_isFinal(error)) return _listener.onRefused(error);
+    if (error.code.retryClass == RetryClass.retryHere && addrs.isEmpty) {
+      _addresses.stay(link.url);
+    } else {
+      _addresses.leave(link.url, addrs);
+    }
+    // The draining node may come back under its name, and be the only one.
+    if (_current == null && _attempt == null) _drainingNode = null;
+    _retry(error);
+  }
+
+  bool _isFinal(ImrouteException error) {
+    if (_triesAfterBadToken case final tries?) _triesAfterBadToken = tries + 1;
+    if (error.code != Code.badToken) return error.isPermanent && error.code != Code.superseded;
+    // One node may lack the key.
+    return (_triesAfterBadToken ??= 1) >= _addresses.length;
+  }
+}

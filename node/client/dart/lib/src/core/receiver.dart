@@ -1,0 +1,72 @@
+import '../api/errors.dart';
+import '../api/events.dart';
+import '../api/message.dart';
+import 'frame.dart';
+import 'link.dart';
+import 'session.dart';
+
+/// Takes each `deliver`: drops repeats, passes the rest on, and acknowledges what was handled.
+final class Receiver {
+  Receiver(this._session);
+
+  static const _remembered = 1024; // instances, and ids of each
+
+  final Session _session;
+
+  /// By instance and id: the link that waits for the acknowledgement, or null after that.
+  final _seen = <String, Map<String, Link?>>{};
+  bool _isDropping = false;
+
+  /// Of the newest session whose frames are being handled.
+  BigInt epoch = BigInt.zero;
+
+  void onDeliver(Link link, Frame deliver) {
+    if (deliver.big('epoch') < epoch) return;
+    final at = deliver.optional('at');
+    if (at != null && _session.sync.isWanted) return _session.sync.onChange(deliver);
+    final ids = _idsOf(at == null ? deliver.text('instance') : 'stored');
+    final id = at ?? deliver.text('id');
+    final wantsAck = at == null && deliver.text('ack') == 'client';
+    void acknowledge() {
+      final link = ids[id];
+      if (link == null) return;
+      ids[id] = null;
+      link.send({'type': 'ack', 'id': id, 'instance': deliver.text('instance')});
+    }
+
+    if (ids.containsKey(id)) {
+      final wasHandled = ids[id] == null;
+      if (wantsAck) ids[id] = link;
+      if (wasHandled) acknowledge();
+      return;
+    }
+    final isAnswer = deliver.optional('re') != null;
+    final isRequest = deliver.text('kind') == 'service';
+    if (!isAnswer && !isRequest && !_hasCapacity()) return;
+    ids[id] = wantsAck ? link : null;
+    if (ids.length > _remembered) ids.remove(ids.keys.first);
+    if (isAnswer || isRequest) {
+      isAnswer ? _session.calls.onAnswer(deliver) : _session.services.onRequest(deliver);
+      acknowledge();
+    } else {
+      final event = MessageReceived(messageOf(deliver, _session.user));
+      _session.events.add(event, size: deliver.payload.size, onHandled: acknowledge);
+    }
+  }
+
+  Map<String, Link?> _idsOf(String instance) {
+    final ids = _seen[instance] = _seen.remove(instance) ?? {};
+    if (_seen.length > _remembered) _seen.remove(_seen.keys.first);
+    return ids;
+  }
+
+  bool _hasCapacity() {
+    final events = _session.events;
+    if (events.isFull && !_isDropping) {
+      const error = ImrouteException(Code.overloaded, 'live messages were dropped unread');
+      events.add(const BackgroundError(error));
+    }
+    _isDropping = events.isFull;
+    return events.isWanted && !events.isFull;
+  }
+}

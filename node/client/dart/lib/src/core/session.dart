@@ -1,0 +1,314 @@
+import 'dart:async';
+import 'dart:math';
+
+import '../api/errors.dart';
+import '../api/message.dart';
+import '../api/options.dart';
+import '../api/recipient.dart';
+import '../api/results.dart';
+import '../api/storage.dart';
+import '../platform/platform.dart';
+import 'addresses.dart';
+import 'calls.dart';
+import 'connector.dart';
+import 'event_queue.dart';
+import 'frame.dart';
+import 'hash.dart';
+import 'link.dart';
+import 'live.dart';
+import 'memberships.dart';
+import 'receiver.dart';
+import 'renewal.dart';
+import 'rest.dart';
+import 'saved.dart';
+import 'services.dart';
+import 'sync.dart';
+import 'timing.dart';
+import 'watches.dart';
+
+/// The arguments of a client, as its constructor documents them.
+typedef Options =
+    ({
+      List<String> urls,
+      String id,
+      TokenSource? token,
+      String? tenant,
+      CatchUp? catchUp,
+      Storage? storage,
+      String? authorities,
+      bool returnIfFree,
+      Duration timeout,
+      Duration restAfter,
+    });
+
+/// The state of one client across its logins. It gives each frame to the part that handles it.
+final class Session implements ConnectorListener {
+  Session(this._options)
+    : calls = Calls(_options.timeout),
+      events = EventQueue(_options.catchUp != null),
+      saved = Saved(_options.storage, _options.id) {
+    _connector = Connector(Dialer(_options.authorities), Addresses(_options.urls), this);
+    _welcomed.future.ignore(); // the app need not wait for it
+  }
+
+  static const _tokenTimeout = Duration(seconds: 30);
+
+  final Options _options;
+  final Calls calls;
+  final EventQueue events;
+  final Saved saved;
+  final instance = randomNumber();
+  late final Connector _connector;
+  late final sync = Sync(this, _options.catchUp);
+  late final memberships = Memberships(this);
+  late final services = Services(this);
+  late final watches = Watches(this);
+  late final _receiver = Receiver(this);
+  late final rest = Rest(_options.restAfter, onRest: _rest, onWake: _wake);
+  late final state = Live<ClientState>(() => _state);
+
+  final _welcomed = Completer<void>();
+  final _done = Completer<ImrouteException>();
+  final _pauses = <Completer<void>>{};
+  Completer<void> _ready = Completer();
+  ClientState _state = const Connecting();
+  bool _isLoaded = false;
+  Link? _link;
+  int _attempt = 0;
+  String _token = '';
+  Renewal? _renewal;
+
+  /// The last one, or an empty frame.
+  Frame welcome = Frame(const {});
+  ImrouteException? ended;
+
+  String get id => welcome.optional('client') ?? _options.id;
+
+  String get user => userOf(id);
+
+  /// A node below revision 5 does not name it.
+  String get tenant => welcome.optional('tenant') ?? _options.tenant ?? '';
+
+  bool get isOnline => _link != null;
+
+  Future<void> get welcomed => _welcomed.future;
+
+  Future<ImrouteException> get done => _done.future;
+
+  /// Reads the storage, and then connects. Completes with the entries of the storage.
+  Future<Map<String, Frame>> start() async {
+    try {
+      final entries = await saved.load(events.report);
+      sync.restore(entries['position']);
+      _isLoaded = true;
+      if (ended == null && !rest.isResting) _connector.start();
+      return entries;
+    } on ImrouteException catch (error) {
+      onRefused(error);
+      return const {};
+    }
+  }
+
+  /// Makes a call for the app, which wakes a resting client.
+  Future<Frame> call(Call call) => rest.during(calls.add(call));
+
+  /// Reports the failure of work that no call of the app waits for.
+  void inBackground(Future<void> work) =>
+      unawaited(work.onError<ImrouteException>((error, _) => events.report(error)));
+
+  /// Completes with true once there is a session that has caught up, and with false at the end.
+  Future<bool> whenReady() async {
+    while (ended == null && (!isOnline || sync.isRunning)) {
+      await _ready.future;
+    }
+    return ended == null;
+  }
+
+  /// Waits [millis], or until [wake] completes, a session begins, or the client rests or ends.
+  Future<void> pause(int millis, [Completer<void>? wake]) async {
+    if (ended != null) return;
+    final pause = wake ?? Completer();
+    final timer = after(millis, pause.completeOnce);
+    _pauses.add(pause);
+    await pause.future;
+    _pauses.remove(pause);
+    timer.cancel();
+  }
+
+  Future<void> pauseAfter(ImrouteException error, int failures) =>
+      pause(max(backoff(failures + 1), error.retryAfter.inMilliseconds));
+
+  /// Sends a `join`, `watch` or `sync` of this session until it succeeds or is refused.
+  Future<void> establish(
+    Fields fields, {
+    required void Function(ImrouteException) onRefused,
+    void Function(Frame result)? onSuccess,
+    bool Function()? isWanted,
+  }) async {
+    final link = _link;
+    bool applies() => _link == link && (isWanted?.call() ?? true);
+    for (var failures = 0; applies(); failures++) {
+      try {
+        await calls.add(Call(fields, onLoss: OnLoss.cancel, onSuccess: onSuccess));
+        return;
+      } on ImrouteException catch (error) {
+        if (!applies()) return;
+        final goesOnAtNode = fields['type'] == 'sync' && error.code == Code.unavailable;
+        if (error.isPermanent || goesOnAtNode) return onRefused(error);
+        await pauseAfter(error, failures);
+      }
+    }
+  }
+
+  void checkNow() => _connector.checkNow();
+
+  void restart() => _connector.restart();
+
+  void setInBackground(bool value) {
+    if (value == rest.isInBackground) return;
+    _link?.ping(fields: {value ? 'background' : 'foreground': true});
+    rest.isInBackground = value;
+    if (!value) checkNow();
+  }
+
+  void _rest() {
+    unawaited(_connector.stop());
+    _interruptPauses();
+    _enter(const Resting());
+  }
+
+  void _wake() {
+    _enter(const Connecting());
+    if (_isLoaded) _connector.start();
+  }
+
+  Future<void> close() async {
+    events.close(discard: true);
+    _end(const ImrouteException(Code.bye, 'the client is closed'));
+    await done;
+  }
+
+  void _end(ImrouteException reason) {
+    if (ended != null) return;
+    ended = reason;
+    calls.end(reason);
+    rest.end();
+    watches.end();
+    events.close(discard: false);
+    _enter(Ended(reason));
+    state.close();
+    _interruptPauses();
+    onSynced();
+    if (!_welcomed.isCompleted) _welcomed.completeError(reason);
+    _done.complete(_connector.stop().then((_) => saved.idle).then((_) => reason));
+  }
+
+  void _enter(ClientState next) {
+    _state = next;
+    state.invalidate();
+  }
+
+  void _interruptPauses() {
+    for (final pause in _pauses) {
+      pause.completeOnce();
+    }
+  }
+
+  void onSynced() {
+    _ready.complete();
+    _ready = Completer();
+  }
+
+  void onPermissionsChanged() {
+    if (!isOnline) return;
+    watches.restore();
+    sync.reloadViews();
+  }
+
+  @override
+  Future<String> nextToken() async {
+    try {
+      return await Future<String>.sync(_options.token ?? () => '').timeout(_tokenTimeout);
+    } on Object catch (error) {
+      throw ImrouteException(Code.internal, 'the source of tokens: $error');
+    }
+  }
+
+  @override
+  Fields login(String token) => {
+    'type': 'login',
+    'version': 1,
+    'client': _options.id,
+    'instance': instance,
+    'attempt': '${++_attempt}',
+    'token': _token = token,
+    'tenant': _options.tenant,
+    'if_free': _options.returnIfFree && _welcomed.isCompleted,
+    'progress': true,
+    'keep': sync.isWanted,
+  };
+
+  @override
+  void onWelcome(Link link, Frame welcome) {
+    _link = link;
+    this.welcome = welcome;
+    _renewal?.cancel();
+    _renewal = Renewal(this, _token, welcome.integer('token_ms'));
+    if (rest.isInBackground) link.ping(fields: {'background': true});
+    calls.resume(link, welcome, () {
+      memberships.restore();
+      watches.restore();
+      sync.start();
+    });
+    _enter(Connected(welcome.text('node')));
+    _welcomed.completeOnce();
+    _interruptPauses();
+    onSynced();
+  }
+
+  @override
+  void onEpoch(BigInt epoch) {
+    _receiver.epoch = epoch;
+    sync.onEpoch();
+  }
+
+  @override
+  void onFrame(Link link, Frame frame) {
+    switch (frame.type) {
+      case 'deliver':
+        _receiver.onDeliver(link, frame);
+      case 'result':
+        calls.onResult(link, frame);
+      case 'entry':
+        calls.onPart(link, frame.text('re'), frame);
+      case 'head' || 'roster' || 'reactions' || 'blocked' when frame.optional('id') != null:
+        calls.onPart(link, frame.text('id'), frame);
+      case 'presence':
+        watches.onPresence(frame);
+      case 'members':
+        watches.onMembers(frame);
+      case 'leave' when frame.text('kind') != 'group':
+        memberships.onLeave(frame);
+      case 'reset':
+        sync.onReset(frame);
+      case 'head' || 'mark' || 'recall' || 'leave' || 'room' || 'prefer':
+      case _ when revisionTypes.contains(frame.type):
+        sync.onChange(frame);
+    }
+  }
+
+  @override
+  void onLinkEnded(Link link) {
+    if (link == _link) {
+      _link = null;
+      _renewal?.cancel();
+    }
+    calls.onLinkEnded(link);
+  }
+
+  @override
+  void onOffline(ImrouteException error) => _enter(Connecting(error));
+
+  @override
+  void onRefused(ImrouteException error) => _end(error);
+}

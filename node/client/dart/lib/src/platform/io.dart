@@ -1,0 +1,107 @@
+import 'dart:async';
+import 'dart:convert';
+import 'dart:io' hide Socket;
+
+import '../api/storage.dart';
+import 'socket.dart';
+
+/// Opens WebSockets with `dart:io`.
+final class Dialer {
+  Dialer(String? authorities) {
+    if (authorities == null) return;
+    try {
+      _context = SecurityContext()..setTrustedCertificatesBytes(utf8.encode(authorities));
+    } on TlsException catch (error) {
+      throw ArgumentError('authorities: want certificates in PEM: $error');
+    }
+  }
+
+  SecurityContext? _context;
+
+  Socket open(Uri url, SocketListener listener) =>
+      _IoSocket(HttpClient(context: _context), listener).._connect(url);
+}
+
+final class _IoSocket implements Socket {
+  _IoSocket(this._http, this._listener);
+
+  final HttpClient _http;
+  SocketListener? _listener;
+  WebSocket? _socket;
+
+  Future<void> _connect(Uri url) async {
+    final WebSocket socket;
+    try {
+      socket =
+          _socket = await WebSocket.connect(
+            '$url',
+            protocols: [subprotocol],
+            compression: CompressionOptions.compressionOff,
+            customClient: _http,
+          );
+    } on Object catch (error) {
+      // Not only exceptions: a port that is out of range gives an ArgumentError.
+      return _end(0, '$error');
+    }
+    socket.done.ignore();
+    socket.listen(
+      (message) => message is String ? _listener?.onMessage(message) : _end(0, 'a binary message'),
+      onError: (Object error) => _end(0, '$error'),
+      onDone: () => _end(socket.closeCode ?? 0, socket.closeReason ?? ''),
+    );
+    _listener == null ? close() : _listener?.onOpen();
+  }
+
+  void _end(int code, String reason) {
+    final listener = _listener;
+    close();
+    listener?.onClose(code, reason);
+  }
+
+  @override
+  void send(String text) {
+    if (_socket case final socket? when socket.readyState == WebSocket.open) socket.add(text);
+  }
+
+  @override
+  void close() {
+    _listener = null;
+    _http.close(force: true);
+    _socket?.close(WebSocketStatus.normalClosure).ignore();
+  }
+}
+
+/// One file for each entry.
+final class PlatformStorage implements Storage {
+  PlatformStorage(String place) : _folder = Directory(place);
+
+  static const _suffix = '.imroute';
+
+  final Directory _folder;
+
+  File _file(String key) => File('${_folder.path}/$key$_suffix');
+
+  @override
+  Future<Map<String, String>> readAll() async {
+    await _folder.create(recursive: true);
+    final entries = <String, String>{};
+    await for (final file in _folder.list()) {
+      if (file is! File || !file.path.endsWith(_suffix)) continue;
+      final name = file.uri.pathSegments.last;
+      final key = name.substring(0, name.length - _suffix.length);
+      entries[key] = utf8.decode(await file.readAsBytes(), allowMalformed: true);
+    }
+    return entries;
+  }
+
+  @override
+  Future<void> write(String key, String value) async {
+    final draft = await File('${_file(key).path}.new').writeAsString(value, flush: true);
+    await draft.rename(_file(key).path);
+  }
+
+  @override
+  Future<void> delete(String key) async {
+    if (await _file(key).exists()) await _file(key).delete();
+  }
+}

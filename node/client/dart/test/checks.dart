@@ -1,0 +1,272 @@
+/// What the scenarios do not show. The arguments are the URL of a node in development mode, its URL
+/// behind TLS, the certificate for that, an empty folder, and that of the samples. The program
+/// exits only if the SDK leaves no timer or socket behind.
+library;
+
+import 'dart:async';
+import 'dart:convert';
+import 'dart:math';
+
+import 'package:imroute/imroute.dart';
+import 'package:imroute/src/api/conversation.dart';
+import 'package:imroute/src/api/message.dart';
+import 'package:imroute/src/core/frame.dart';
+import 'package:imroute/src/core/hash.dart';
+
+import 'fake_node.dart';
+
+const patience = Duration(minutes: 2);
+late final String url, tlsUrl, authority, folder, samples;
+final clients = <Imroute>[];
+
+Future<void> main(List<String> args) async {
+  url = args[0];
+  tlsUrl = args[1];
+  authority = args[2];
+  folder = args[3];
+  samples = args[4];
+  for (final MapEntry(key: name, value: check) in checks.entries) {
+    print(name);
+    await Future.sync(check).timeout(patience);
+    await clients.map((client) => client.close()).wait;
+    clients.clear();
+  }
+}
+
+final checks = <String, FutureOr<void> Function()>{
+  'hashes are those of the protocol': hashes,
+  'wrong frames are refused or harmless': fuzzFrames,
+  'a private authority can be trusted': privateAuthority,
+  'checkNow replaces a dead connection': checkNow,
+  'a client rests in the background, and catches up': rest,
+  'the position waits for the listener, and survives a restart': position,
+  'a slow listener loses no stored message': slowListener,
+  'a storage of version 1 opens': savedSample,
+  'requests have faults, and a message with once is not repeated': requests,
+  'the list and a thread have pages': pages,
+  'groups have members, and users can be blocked': groups,
+};
+
+Imroute connect(String id, {String? at, CatchUp? catchUp, Storage? storage, String? authorities}) {
+  final client = Imroute(
+    urls: [at ?? url],
+    id: id,
+    catchUp: catchUp,
+    storage: storage,
+    authorities: authorities,
+    timeout: patience,
+    restAfter: Duration.zero,
+  );
+  clients.add(client);
+  return client;
+}
+
+void expect(Object? got, Object? want) {
+  if ('$got' != '$want') throw StateError('got $got, want $want');
+}
+
+Future<ImrouteException> errorOf(Future<void> call) => call
+    .then<ImrouteException>((_) => throw StateError('the call succeeded'))
+    .onError<ImrouteException>((error, _) => error);
+
+Stream<Message> messagesOf(Imroute client) =>
+    client.events.expand((event) => [if (event is MessageReceived) event.message]);
+
+Future<void> store(Imroute client, String to, String text) async =>
+    expect(await client.store(Recipient.user(to), text) is Stored, true);
+
+void hashes() {
+  expect(keyNumber('order-17'), '8262151088296910289');
+  expect(serviceInstance(BigInt.parse('81985529216486895'), 'clock'), '3333851014564556559');
+  expect(visibleInstance(BigInt.from(901), '', 'alice/phone'), '17990959458044552859');
+  const twoBlocks = 'abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq'; // of FIPS 180-4
+  expect(sha256(ascii.encode(twoBlocks)).take(4).toList(), [0x24, 0x8d, 0x6a, 0x61]);
+}
+
+void fuzzFrames() {
+  final random = Random(1);
+  T any<T>(List<T> values) => values[random.nextInt(values.length)];
+  final types = ['head', 'entry', 'recall', ...revisionTypes];
+  const names = ['seq', 'at', 'time', 'edited', 'offset', 'end', 'open', 'payload', 'payload_b64'];
+  final values = jsonDecode('[null,true,-1,3,1e99,"","7","/w==","${'9' * 18}",[1,{"key":2}],{}]');
+  var parsed = 0;
+  for (var i = 0; i < 5000; i++) {
+    final text = jsonEncode({
+      'type': any(types),
+      for (final name in [...names, 'reactions', 'count'])
+        if (random.nextBool()) name: any(values as List<Object?>),
+    });
+    final Frame frame;
+    try {
+      frame = Frame.parse(i % 10 == 0 ? text.substring(random.nextInt(text.length)) : text);
+    } on FormatException {
+      continue;
+    }
+    final message = messageOf(frame, 'ann').apply(frame);
+    expect(message.text.length <= message.bytes.length, true);
+    expect(pageOf([frame], frame, 'ann').conversations.length, frame.type == 'head' ? 1 : 0);
+    parsed++;
+  }
+  expect(parsed > 2500, true);
+}
+
+Future<void> privateAuthority() async {
+  await connect('trusting', at: tlsUrl, authorities: authority).connected;
+  final other = connect('doubting', at: tlsUrl);
+  await other.states.firstWhere((s) => s is Connecting && '${s.error}'.contains('CERTIFICATE'));
+}
+
+Future<void> checkNow() async {
+  final node = await FakeNode.start();
+  final client = connect('moved', at: node.url);
+  final first = await node.next('login');
+  await client.connected;
+  node.answersPings = false;
+  client.checkNow();
+  await node.next('ping');
+  expect((await node.next('login'))['instance'], first['instance']);
+  client.setInBackground(true);
+  await client.states.firstWhere((state) => state is Resting);
+  await node.close();
+}
+
+Future<void> rest() async {
+  final (phone, friend) = (connect('resting/phone'), connect('friend'));
+  final thread = phone.inbox.thread(const Recipient.user('friend'));
+  final shown = thread.snapshots.firstWhere((s) => s.messages.length == 2);
+  await phone.connected;
+  phone.setInBackground(true);
+  await friend.watch('resting').firstWhere((presence) => !presence.isOnline);
+  await store(friend, 'resting', 'one');
+  phone.checkNow();
+  expect(phone.state is Resting, true);
+  expect(await phone.unread(), 1);
+  await phone.states.firstWhere((state) => state is Resting);
+  await store(friend, 'resting', 'two');
+  phone.setInBackground(false);
+  expect((await shown).messages, '[friend: one, friend: two]');
+}
+
+Future<void> position() async {
+  final writer = connect('writer');
+  await store(writer, 'restarted', 'handled');
+  await store(writer, 'restarted', 'interrupted');
+  Imroute start() => connect('restarted', catchUp: const CatchUp(), storage: Storage.at(folder));
+  final first = start();
+  await for (final event in first.events) {
+    if (event case MessageReceived(message: Message(text: 'interrupted'))) {
+      await Future<void>.value();
+      await first.close();
+    }
+  }
+  expect((await messagesOf(start()).first).text, 'interrupted');
+}
+
+Future<void> slowListener() async {
+  const count = 20; // megabytes, which is more than the queue takes
+  final node = await FakeNode.start();
+  final client = connect('slow', at: node.url, catchUp: const CatchUp());
+  Future<void> replay() async {
+    final sync = await node.next('sync');
+    for (var at = int.parse('${sync['at'] ?? 0}') + 1; at <= count; at++) {
+      node.send({'type': 'deliver', 'epoch': '1', 'at': '$at', 'payload': 'x' * (1 << 20)});
+    }
+    node.send({'type': 'result', 'id': sync['id'], 'code': 200, 'at': '$count'});
+  }
+
+  await replay();
+  client.unread().ignore();
+  await node.next('unread'); // it follows the result, so all messages have arrived
+  final received = messagesOf(client).take(count).map((message) => message.at).toList();
+  await replay();
+  expect(await received, [for (var at = 1; at <= count; at++) at]);
+  await node.close();
+}
+
+Future<void> savedSample() async {
+  final storage = Storage.at('$folder/sample');
+  await storage.readAll();
+  for (final entry in (await Storage.at('$samples/storage-1').readAll()).entries) {
+    await storage.write(entry.key, entry.value);
+  }
+  final node = await FakeNode.start();
+  final positioned = connect(
+    'saved/phone',
+    at: node.url,
+    catchUp: const CatchUp(),
+    storage: storage,
+  );
+  expect((await node.next('sync'))['at'], '18446744073709551613');
+  await positioned.close();
+  await node.close();
+
+  final client = connect('saved/phone', storage: storage);
+  final thread = client.inbox.thread(const Recipient.user('reader'));
+  final sent = await thread.snapshots.firstWhere((s) => s.messages.length == 2 && s.outbox.isEmpty);
+  expect(sent.messages.map((m) => (m.text, m.data)).toList(), [('first', null), ('größe', '[1]')]);
+  final closed = client.inbox.thread(const Recipient.group('closed'));
+  expect(closed.snapshot.outbox.single.error, 'forbidden: no');
+  closed.discard(closed.snapshot.outbox.single);
+  await client.close();
+  expect((await storage.readAll()).length, 1);
+}
+
+Future<void> requests() async {
+  final (caller, callee) = (connect('caller'), connect('callee'));
+  messagesOf(callee).listen((m) => callee.reply(m, 'why', fault: int.parse(m.text)).ignore());
+  await callee.connected;
+  const to = Recipient.client('callee');
+  expect((await caller.request(to, '0')).text, 'why');
+  for (final (fault, code) in [(90, Code.unavailable), (91, Code.unknown), (7, Code.refused)]) {
+    final error = await errorOf(caller.request(to, '$fault'));
+    expect((error.code, error.fault), (code, fault));
+  }
+
+  final node = await FakeNode.start();
+  final client = connect('once', at: node.url);
+  final asked = errorOf(client.request(to, 'pay', once: true));
+  final frame = await node.next('send');
+  expect((frame['once'], frame['request']), (true, true));
+  node.send({'type': 'kick', 'code': 111});
+  expect((await asked).code, Code.unknown);
+  await node.close();
+}
+
+Future<void> pages() async {
+  final (many, few) = (connect('many'), connect('few'));
+  await [for (var i = 0; i < 40; i++) store(few, 'many', '$i')].wait;
+  await [for (var i = 0; i < 60; i++) store(many, 'user$i', 'hello')].wait;
+  final inbox = many.inbox;
+  final first = await inbox.snapshots.firstWhere((s) => !s.isLoading);
+  expect((first.conversations.length, first.hasMore, first.unread), (50, true, 40));
+
+  final thread = inbox.thread(const Recipient.user('few'));
+  thread.snapshots.listen(null);
+  final end = await thread.snapshots.firstWhere((s) => !s.isLoading && s.conversation != null);
+  expect((end.messages.length, end.hasMore), (30, true));
+  thread.loadMore();
+  await thread.snapshots.firstWhere((s) => s.messages.length == 40 && !s.hasMore);
+  thread.markRead();
+  await inbox.snapshots.firstWhere((s) => s.unread == 0);
+  inbox.loadMore();
+  await inbox.snapshots.firstWhere((s) => s.conversations.length == 61 && !s.hasMore);
+  await many.setMuted(thread.peer, true);
+  await many.setOwnData(thread.peer, 'pinned');
+  await thread.snapshots.firstWhere((s) => s.conversation!.ownData == 'pinned');
+  expect(thread.snapshot.conversation!.isMuted, true);
+}
+
+Future<void> groups() async {
+  final client = connect('member');
+  await client.joinPersistently('club');
+  expect((await client.members('club')).single.user, 'member');
+  await client.join('lobby');
+  await client.watchGroup('lobby').firstWhere((users) => users.contains('member'));
+  final bytes = messagesOf(connect('binary', catchUp: const CatchUp())).first;
+  await client.storeBytes(const Recipient.user('binary'), [0, 255]);
+  expect((await bytes).bytes, [0, 255]);
+  await client.block('mallory');
+  expect(await client.blocked(), ['mallory']);
+  await client.unblock('mallory');
+  expect(await client.blocked(), <String>[]);
+}

@@ -1,0 +1,219 @@
+/// The driver of the scenarios, without its input and output: see docs/develop/scenarios.md.
+library;
+
+import 'dart:async';
+import 'dart:convert';
+
+import 'package:imroute/imroute.dart';
+
+typedef Json = Map<String, Object?>;
+
+extension type Command(Json _fields) {
+  String? text(String name) => _fields[name] as String?;
+  String need(String name) => text(name) ?? '';
+  bool flag(String name) => _fields[name] == true;
+  int? integer(String name) => int.tryParse(need(name));
+  BigInt? big(String name) => BigInt.tryParse(need(name));
+  List<String> list(String name) => [...(_fields[name] as List<Object?>).cast()];
+  Recipient get to => Recipient(RecipientKind.values.byName(text('kind') ?? 'client'), need('to'));
+  BigInt get seq => big('seq') ?? BigInt.zero;
+}
+
+final class Driver {
+  Driver(this._writeLine, {this.storageFor}) {
+    _print({
+      'offers': ['core', 'inbox', 'views', 'if-free'],
+    });
+  }
+
+  final void Function(String) _writeLine;
+  final Storage Function(String who)? storageFor;
+  final _users = <String, User>{};
+
+  void _print(Json line) => _writeLine(jsonEncode(line, toEncodable: (number) => '$number'));
+
+  Future<void> carryOut(String line) async {
+    final fields = jsonDecode(line) as Json;
+    final c = Command(fields);
+    final who = c.need('who');
+    void report(String event, Json fields) => _print({...fields, 'who': who, 'event': event});
+    try {
+      final user = _users[who] ??= User(c, report, storageFor?.call(who));
+      _print({...await user.run(c), 'id': fields['id']});
+    } on Object catch (error) {
+      _print({'id': fields['id'], 'error': error is ImrouteException ? error.code.name : '$error'});
+    }
+  }
+}
+
+Json describe(Message m) => {
+  'from': m.from,
+  'text': m.text,
+  if (m.peer.kind == RecipientKind.group) 'group': m.peer.name,
+  'seq': m.seq,
+  'at': m.at,
+  'replayed': m.isReplayed,
+  'recalled': m.isRecalled,
+  'edited': m.editedAt != null,
+  'open': m.isOpen,
+  'incomplete': m.isIncomplete,
+  'reactions': [
+    for (final r in m.reactions) {'key': r.key, 'count': r.count, 'own': r.isOwn},
+  ],
+};
+
+Json summarize(Conversation c) => {
+  'to': c.peer.name,
+  'unread': c.unread,
+  if (c.lastMessage case final last?) 'last': describe(last),
+};
+
+final class User {
+  User(Command c, this._report, Storage? storage) {
+    final tokens = c.list('tokens');
+    _client = Imroute(
+      urls: c.list('urls'),
+      id: c.need('client'),
+      token: () => tokens.length > 1 ? tokens.removeAt(0) : tokens.first,
+      catchUp: c.flag('sync') ? CatchUp(since: c.big('since'), fromNow: c.flag('fromNow')) : null,
+      storage: storage,
+      returnIfFree: c.flag('returnIfFree'),
+      timeout: const Duration(minutes: 1),
+    );
+    _client.events.listen(_onEvent);
+    if (c.flag('views')) _client.inbox; // its first use starts it
+  }
+
+  final void Function(String event, Json fields) _report;
+  late final Imroute _client;
+  late MessageWriter _writer;
+  late Thread _thread;
+
+  void _onEvent(ClientEvent event) => switch (event) {
+    MessageReceived(:final message) => _report('message', describe(message)),
+    MessagesRead(:final from, :final seq) || MessageRecalled(:final from, :final seq) => _report(
+      'change',
+      {'kind': event is MessagesRead ? 'read' : 'recalled', 'from': from, 'seq': seq},
+    ),
+    MessageRevised(:final kind, :final seq, :final text, :final key, :final count) => _report(
+      'revision',
+      {'kind': kind.name, 'seq': seq, 'text': text, 'key': key, 'count': count},
+    ),
+    MembershipEnded(:final of) => _report('left', {'group': of.name}),
+    PositionReset() => _report('reset', {}),
+    BackgroundError(:final error) => _report('error', {'text': '$error'}),
+    MessagesDeleted() || ConversationChanged() => null,
+  };
+
+  Future<Json> run(Command c) async {
+    final (to, text) = (c.need('to'), c.need('text'));
+    switch (c.need('do')) {
+      case 'connect':
+        await _client.connected;
+        unawaited(_client.done.then((error) => _report('ended', {'reason': error.code.name})));
+      case 'close':
+        await _client.close();
+      case 'send':
+        return _send(c);
+      case 'request':
+        return {'text': (await _client.request(c.to, text)).text};
+      case 'serve':
+        await _client.serve(to, (request) {
+          _report('request', {'text': request.text});
+          return 're: ${request.text}';
+        });
+      case 'join':
+        await (c.flag('keep') ? _client.joinPersistently(to) : _client.join(to));
+      case 'leave':
+        await (c.flag('keep') ? _client.leavePersistently(to) : _client.leave(to));
+      case 'watch':
+        final states = _client.watch(to);
+        states
+            .forEach((p) => _report('presence', {'client': p.id, 'online': p.isOnline}))
+            .ignore(); // the next line has the error
+        await states.first;
+      case 'history':
+        final page = await _client.history(
+          c.to,
+          before: c.big('before'),
+          limit: c.integer('limit'),
+        );
+        return {'messages': page.map(describe).toList()};
+      case 'list':
+        return {'conversations': (await _list(c)).map(summarize).toList()};
+      case 'unread':
+        return {'count': await _client.unread()};
+      case 'markRead':
+        await _client.markRead(c.to, c.seq);
+      case 'recall':
+        await _client.recall(c.to, c.seq);
+      case 'edit':
+        await _client.edit(c.to, c.seq, text);
+      case 'react':
+        await _client.react(c.to, c.seq, c.need('key'));
+      case 'unreact':
+        await _client.unreact(c.to, c.seq, c.need('key'));
+      case 'block':
+        await _client.block(to);
+      case 'stream':
+        _writer = await _client.openMessage(c.to);
+        return {'seq': _writer.seq};
+      case 'write':
+        _writer.write(text);
+      case 'end':
+        await _writer.close();
+      case 'inbox':
+        _client.inbox.snapshots.listen(_showInbox);
+      case 'thread':
+        _thread = _client.inbox.thread(c.to)..snapshots.listen(_showThread);
+      case 'enqueue':
+        await _thread.enqueue(text);
+      case final other:
+        throw ArgumentError('no command $other');
+    }
+    return {};
+  }
+
+  Future<Json> _send(Command c) async {
+    final millis = c.integer('timeoutMs');
+    final timeout = millis == null ? null : Duration(milliseconds: millis);
+    final ack = Ack.values.byName(c.text('ack') ?? 'owner');
+    return switch (await (c.flag('keep')
+        ? _client.store(c.to, c.need('text'), key: c.text('key'), timeout: timeout)
+        : _client.send(c.to, c.need('text'), ack: ack, timeout: timeout))) {
+      Written() => {},
+      Delivered() => {'reason': 'delivered'},
+      Stored(:final seq) => {'reason': 'stored', 'seq': seq},
+      NotSent(:final error) || Uncertain(:final error) => throw error,
+    };
+  }
+
+  Future<List<Conversation>> _list(Command c) async {
+    if (c.text('to') != null) return [await _client.conversation(c.to)].nonNulls.toList();
+    final all = <Conversation>[];
+    BigInt? next;
+    do {
+      final page = await _client.conversations(before: next, limit: c.integer('limit'));
+      all.addAll(page.conversations);
+      next = page.next;
+    } while (next != null);
+    return all;
+  }
+
+  void _showInbox(InboxSnapshot inbox) => _report('inbox', {
+    'loading': inbox.isLoading,
+    'conversations': inbox.conversations.map(summarize).toList(),
+    'unread': inbox.unread,
+  });
+
+  void _showThread(ThreadSnapshot thread) => _report('thread', {
+    'loading': thread.isLoading,
+    'messages': thread.messages.map(describe).toList(),
+    'outbox': [
+      for (final m in thread.outbox)
+        {'text': m.text, 'status': m.error == null ? 'pending' : 'failed'},
+    ],
+    'unread': thread.conversation?.unread ?? 0,
+    'seen': thread.conversation?.seen ?? 0,
+  });
+}

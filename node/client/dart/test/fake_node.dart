@@ -1,0 +1,48 @@
+import 'dart:async';
+import 'dart:convert';
+import 'dart:io';
+
+typedef Json = Map<String, Object?>;
+
+/// A server that welcomes each login and answers pings. Otherwise it sends only what a check tells it to.
+final class FakeNode {
+  FakeNode._(this._server) {
+    _server.transform(WebSocketTransformer()).listen((socket) {
+      _socket = socket..done.ignore();
+      socket.listen((Object? text) {
+        final frame = jsonDecode('$text') as Json;
+        if (frame['type'] == 'ping' && answersPings) send({'type': 'pong'});
+        _frames.add(frame);
+      });
+    });
+  }
+
+  static Future<FakeNode> start() async =>
+      FakeNode._(await HttpServer.bind(InternetAddress.loopbackIPv4, 0));
+
+  final HttpServer _server;
+  final _frames = StreamController<Json>();
+  late final _received = StreamIterator(_frames.stream);
+  late WebSocket _socket;
+  bool answersPings = true;
+
+  String get url => 'ws://127.0.0.1:${_server.port}';
+
+  /// Skips to the next frame of this type.
+  Future<Json> next(String type) async {
+    while (await _received.moveNext()) {
+      if (_received.current['type'] == 'login') {
+        // No ping or time-out follows from such an idle time.
+        send({'type': 'welcome', 'epoch': '1', 'idle_ms': 36000000, 'revision': 5});
+      }
+      if (_received.current['type'] == type) break;
+    }
+    return _received.current;
+  }
+
+  void send(Json frame) {
+    if (_socket.readyState == WebSocket.open) _socket.add(jsonEncode(frame));
+  }
+
+  Future<void> close() => _server.close(force: true);
+}
