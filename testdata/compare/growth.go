@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,11 +31,15 @@ type scene struct {
 }
 
 func growthScenes() []scene {
-	return []scene{
+	scenes := []scene{
 		filtersScene(), retainedScene(), stormScene(), roundTripScene(), conversationsScene(), watchersScene(),
 		broadcastScene(builtIn), broadcastScene(postgreSQL), roomJobsScene(builtIn), roomJobsScene(postgreSQL),
 		pushScene(builtIn), pushScene(postgreSQL), listsScene(builtIn), listsScene(postgreSQL), storedRateScene(),
 	}
+	if runtime.GOOS == "linux" { // which has the counters of processor time
+		scenes = append(scenes, holdingScene())
+	}
+	return scenes
 }
 
 // measureScenes prints the table of a set, if any of its rows is wanted.

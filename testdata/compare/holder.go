@@ -15,9 +15,10 @@ import (
 
 // These are the parts of the binary form that a holder needs. docs/reference/protocol.md and slots.md have all.
 const (
-	typeLogin, typeWelcome, typeSend, typeDeliver, typeAck, typeResult, typeSlot = 1, 2, 4, 5, 6, 7, 45
+	typeLogin, typeWelcome, typeSend, typeDeliver, typeAck, typeResult = 1, 2, 4, 5, 6, 7
+	typeWaiting, typeSlot                                              = 3, 45
 
-	keyClient, keyInstance, keyAttempt, keyVersion, keySlots = 1, 5, 6, 18, 120
+	keyClient, keyInstance, keyAttempt, keyVersion, keyIfFree, keySlots = 1, 5, 6, 18, 32, 120
 
 	flagInstance, flagCode = 1, 8
 	ackClient              = 2
@@ -27,12 +28,63 @@ const (
 	loginWindow = 5_000
 )
 
+// client is a connection in the binary form.
+type client struct {
+	conn  net.Conn
+	in    *bufio.Reader
+	frame []byte // the reader's buffer
+}
+
+// dialClient returns once the node has welcomed the client. The connection has a deadline.
+func dialClient(addr string, l login, readBuffer int) (*client, error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	c := &client{conn: conn, in: bufio.NewReaderSize(conn, readBuffer)}
+	_ = conn.SetDeadline(time.Now().Add(patience)) // a failure shows in the next read
+	if _, err = conn.Write(appendFrame(nil, 0, l.frame())); err == nil {
+		err = c.readWelcomes(1)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// login has the fields of that frame. id has fewer than 24 bytes, and attempt is below 24.
+type login struct {
+	id       string
+	instance uint64
+	attempt  byte
+	flag     byte // the key of a field that is true, or 0
+}
+
+// frame writes a CBOR map.
+func (l login) frame() []byte {
+	const mapOf, textOf, byteFollows, eightBytesFollow = 0xa0, 0x60, 0x18, 0x1b
+	f := append([]byte{typeLogin, mapOf + 4, keyClient, textOf + byte(len(l.id))}, l.id...)
+	f = binary.BigEndian.AppendUint64(append(f, keyInstance, eightBytesFollow), l.instance|1<<63)
+	f = append(f, keyAttempt, l.attempt, keyVersion, 1)
+	if l.flag != 0 {
+		f[1]++
+		f = append(f, byteFollows, l.flag, 1)
+	}
+	return f
+}
+
+// holding describes the ids of a server.
+type holding struct {
+	server, count int
+	instances     uint64 // that of the first id; the others follow
+	attempt       byte   // 1, and one more for each reconnect
+}
+
 // holder is a connection with a slot for each id of one server. It acknowledges every message. Like the client of
 // NATS, it has one reader, and one writer that takes all frames that have gathered.
 type holder struct {
-	conn    net.Conn
-	in      *bufio.Reader
-	frame   []byte        // the reader's buffer
+	*client
 	wake    chan struct{} // of the writer; capacity 1
 	broken  context.Context
 	fail    context.CancelCauseFunc
@@ -44,19 +96,19 @@ type holder struct {
 	results map[uint64]chan uint16 // by message id
 }
 
-func dialHolder(addr string, server int) (*holder, error) {
-	conn, err := net.Dial("tcp", addr)
+func dialHolder(addr string, ids holding) (*holder, error) {
+	c, err := dialClient(addr, login{id: fresh(), instance: rand.Uint64(), attempt: 1, flag: keySlots}, 64<<10)
 	if err != nil {
 		return nil, err
 	}
-	h := &holder{conn: conn, in: bufio.NewReaderSize(conn, 64<<10), wake: make(chan struct{}, 1), results: map[uint64]chan uint16{}}
+	h := &holder{client: c, wake: make(chan struct{}, 1), results: map[uint64]chan uint16{}}
 	h.broken, h.fail = context.WithCancelCause(context.Background())
 	h.running.Go(func() { h.fail(h.writeAll()) })
-	_ = conn.SetDeadline(time.Now().Add(2*time.Minute + *duration)) // a failure shows in the next read
-	if err := h.holdAll(server); err != nil {
+	if err := h.holdAll(ids); err != nil {
 		h.close()
 		return nil, err
 	}
+	_ = h.conn.SetDeadline(time.Time{}) // messages have their own
 	h.running.Go(func() { h.fail(h.readAll()) })
 	return h, nil
 }
@@ -67,43 +119,31 @@ func (h *holder) close() {
 	h.running.Wait()
 }
 
-func (h *holder) holdAll(server int) error {
-	h.login(0, fmt.Sprint("server", server))
-	if err := h.readWelcomes(1); err != nil {
-		return err
-	}
-	for first := 0; first < *heldIDs; first += loginWindow {
-		count := min(loginWindow, *heldIDs-first)
-		for i := first; i < first+count; i++ {
-			h.login(uint32(i+1), heldID(server, i))
+func (h *holder) holdAll(ids holding) error {
+	for i := range ids.count {
+		l := login{id: heldID(ids.server, i), instance: ids.instances + uint64(i), attempt: ids.attempt}
+		if ids.attempt > 1 {
+			l.flag = keyIfFree
 		}
-		if err := h.readWelcomes(count); err != nil {
+		h.write(uint32(i+1), l.frame())
+		if i < loginWindow {
+			continue
+		}
+		if err := h.readWelcomes(1); err != nil {
 			return err
 		}
 	}
-	return nil
+	return h.readWelcomes(min(ids.count, loginWindow))
 }
 
-// login writes a CBOR map. id has fewer than 24 bytes.
-func (h *holder) login(slot uint32, id string) {
-	const mapOf, textOf, byteFollows, eightBytesFollow = 0xa0, 0x60, 0x18, 0x1b
-	f := append([]byte{typeLogin, mapOf + 4, keyClient, textOf + byte(len(id))}, id...)
-	f = binary.BigEndian.AppendUint64(append(f, keyInstance, eightBytesFollow), rand.Uint64()|1<<63)
-	f = append(f, keyAttempt, 1, keyVersion, 1)
-	if slot == 0 {
-		f[1]++
-		f = append(f, byteFollows, keySlots, 1)
-	}
-	h.write(slot, f)
-}
-
-func (h *holder) readWelcomes(count int) error {
-	for range count {
-		_, f, err := h.read()
-		if err != nil {
+func (c *client) readWelcomes(count int) error {
+	for count > 0 {
+		switch _, f, err := c.read(); {
+		case err != nil:
 			return err
-		}
-		if f[0] != typeWelcome {
+		case f[0] == typeWelcome:
+			count--
+		case f[0] != typeWaiting:
 			return fmt.Errorf("a login was answered with %q", f)
 		}
 	}
@@ -161,9 +201,9 @@ func (h *holder) settle(id uint64, code uint16) {
 }
 
 // read returns a frame that is not empty. It is valid until the next call.
-func (h *holder) read() (slot uint32, f []byte, err error) {
+func (c *client) read() (slot uint32, f []byte, err error) {
 	const longest = 64 << 10
-	head, err := h.in.Peek(4)
+	head, err := c.in.Peek(4)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -171,11 +211,11 @@ func (h *holder) read() (slot uint32, f []byte, err error) {
 	if length == 0 || length > longest {
 		return 0, nil, errors.New("a frame has an impossible length")
 	}
-	h.frame = append(h.frame[:0], make([]byte, 4+length)...)
-	if _, err := io.ReadFull(h.in, h.frame); err != nil {
+	c.frame = append(c.frame[:0], make([]byte, 4+length)...)
+	if _, err := io.ReadFull(c.in, c.frame); err != nil {
 		return 0, nil, err
 	}
-	if f = h.frame[4:]; f[0] == typeSlot && len(f) > 5 {
+	if f = c.frame[4:]; f[0] == typeSlot && len(f) > 5 {
 		return binary.BigEndian.Uint32(f[1:]), f[5:], nil
 	}
 	return 0, f, nil
@@ -187,14 +227,16 @@ func (h *holder) write(slot uint32, f []byte) {
 	h.writeLocked(slot, f)
 }
 
-func (h *holder) writeLocked(slot uint32, f []byte) {
+func appendFrame(out []byte, slot uint32, f []byte) []byte {
 	if slot == 0 {
-		h.out = binary.BigEndian.AppendUint32(h.out, uint32(len(f)))
-	} else {
-		h.out = binary.BigEndian.AppendUint32(h.out, uint32(5+len(f)))
-		h.out = binary.BigEndian.AppendUint32(append(h.out, typeSlot), slot)
+		return append(binary.BigEndian.AppendUint32(out, uint32(len(f))), f...)
 	}
-	h.out = append(h.out, f...)
+	out = binary.BigEndian.AppendUint32(out, uint32(5+len(f)))
+	return append(binary.BigEndian.AppendUint32(append(out, typeSlot), slot), f...)
+}
+
+func (h *holder) writeLocked(slot uint32, f []byte) {
+	h.out = appendFrame(h.out, slot, f)
 	select {
 	case h.wake <- struct{}{}:
 	default:

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-var heldIDs = flag.Int("held", 10_000, "ids of each server in the row on holders")
+var heldIDs = flag.Int("held", 10_000, "ids of each server in the rows on holders")
 
 const (
 	holdersWindow = 1000 // messages in flight, half of them in each direction
@@ -52,7 +52,7 @@ func measureHolders() (result, error) {
 	}
 	r := &run{work: work{size: holdersSize}}
 	for server := range 2 {
-		h, err := dialHolder(nodes[server].tcp, server)
+		h, err := dialHolder(nodes[server].tcp, holding{server: server, count: *heldIDs, instances: rand.Uint64(), attempt: 1})
 		if err != nil {
 			return result{}, err
 		}

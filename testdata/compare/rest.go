@@ -28,7 +28,7 @@ func restScenes() []scene {
 	if runtime.GOOS != "linux" {
 		return nil
 	}
-	return []scene{noClientScene(), idleClientsScene()}
+	return []scene{noClientScene(), idleClientsScene(), idleIDsScene()}
 }
 
 // noClientScene watches both clusters at the same time, since neither keeps the other from running.

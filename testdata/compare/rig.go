@@ -61,8 +61,8 @@ func freeAddr() (addr string) {
 	return addr
 }
 
-// node has the addresses of a node in development mode.
-type node struct{ name, mesh, tcp, ws, mqtt, admin string }
+// node has the addresses and the process of a node in development mode.
+type node struct{ name, mesh, tcp, ws, mqtt, admin, pid string }
 
 // ask runs a command of imctl against the node, and decodes its output.
 func (n node) ask(command string, answer any) error {
@@ -117,5 +117,6 @@ func (r *rig) node(name string, roundTrip time.Duration, flags []string) (node, 
 	if err := r.run(cmd, os.Kill); err != nil {
 		return n, err
 	}
+	n.pid = fmt.Sprint(cmd.Process.Pid)
 	return n, eventually(func() error { return tryMQTT(n.mqtt) })
 }
