@@ -77,6 +77,12 @@ func printRoute(a *kit.App, r admin.Route) {
 		if r.Transport != "" {
 			t.Field("transport", r.Transport)
 		}
+		if r.Slot != 0 {
+			t.Field("holder", fmt.Sprintf("%s, slot %d", holderName(r.Holder), r.Slot))
+		}
+		if r.Slots != 0 {
+			t.Field("slots", r.Slots)
+		}
 		if r.MQTT != nil {
 			addConnection(&t, r.MQTT)
 		}
@@ -151,12 +157,22 @@ func incidentText(in *admin.Incident) string {
 	}
 	text += fmt.Sprintf(": %s on %s, %s", in.At.Local().Format(time.RFC3339), in.Node, in.Client)
 	if in.Addr != "" {
-		text += " from " + in.Addr
+		text += " from " + in.Addr + inSlotOf(in.Holder)
 	}
 	if in.To != "" {
 		text += fmt.Sprintf(" to %q", in.To)
 	}
 	return text + " (" + why(&admin.TraceStep{Reason: in.Reason, Text: in.Text}) + ")"
+}
+
+func holderName(h admin.Holder) string { return wire.ClientID{Tenant: h.Tenant, ID: h.Client}.String() }
+
+// inSlotOf follows the address of a client. It is empty unless that client is a slot.
+func inSlotOf(h admin.Holder) string {
+	if h.Client == "" {
+		return ""
+	}
+	return " in a slot of " + holderName(h)
 }
 
 // howKnown explains how reliable an answer is.

@@ -31,7 +31,8 @@ the counters themselves.
 
 LEASE is how long the node may still deliver if it hears no leader. FSYNC is the 99th percentile
 of durable writes. The second table has the round trip from each node to each other one, and the
-share of packets that were lost within the last minute.`,
+share of packets that were lost within the last minute. A last table lists the connections that
+carry the most slots, if there are any. Slots also count as CLIENTS.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.AsJSON() {
 				return kit.Show(cmd.Context(), a, (*admin.Client).Overview, nil)
@@ -123,7 +124,7 @@ func wrap(text string, width int) string {
 // text describes the cluster. Problems are wrapped at width; 0: not at all.
 func (t *top) text(width int) string {
 	now, old := t.seen[len(t.seen)-1], t.seen[max(0, len(t.seen)-2)]
-	clients, total := 0, 0.0
+	clients, slots, total := 0, 0, 0.0
 	nodes := kit.NewTable("NODE", "STATE", "ROLE", "CLIENTS", "MESSAGES/S", "LEASE", "FREE DISK", "FSYNC", "UP", "VERSION")
 	for _, n := range now.Nodes {
 		clients += int(n.Clients)
@@ -136,6 +137,7 @@ func (t *top) text(width int) string {
 			nodes.Row(n.Name, state, n.Role, n.Clients, "", "", "", "", "", n.Version)
 			continue
 		}
+		slots += int(d.Slots)
 		rate := ""
 		if before := detailOf(old, n.Name); before != nil && before.Boot == d.Boot && now.At.After(old.At) {
 			r := float64(d.Sends-before.Sends) / now.At.Sub(old.At).Seconds()
@@ -149,16 +151,34 @@ func (t *top) text(width int) string {
 		nodes.Row(n.Name, n.State, n.Role, n.Clients, rate, lease, bytesText(d.FreeDiskBytes),
 			kit.Short(time.Duration(d.FsyncP99US)*time.Microsecond), time.Duration(d.UptimeSeconds)*time.Second, n.Version)
 	}
-	c := now.Cluster
+	c, sessions := now.Cluster, kit.Plural(clients, "client", "clients")
+	if slots > 0 {
+		sessions += "  " + kit.Plural(slots, "slot", "slots")
+	}
 	out := fmt.Sprintf("%s  %s  %d of %d nodes up, %d more may fail  leader %s  %s  %.0f messages/s\n\n",
-		now.At.Local().Format(time.TimeOnly), c.Health, c.NodesUp, c.NodesUp+c.NodesDown, c.MayFail, kit.Printable(orNone(c.Leader)), kit.Plural(clients, "client", "clients"), total)
+		now.At.Local().Format(time.TimeOnly), c.Health, c.NodesUp, c.NodesUp+c.NodesDown, c.MayFail, kit.Printable(orNone(c.Leader)), sessions, total)
 	for _, p := range c.Problems {
 		out += wrap("problem: "+p, width)
 	}
 	if len(c.Problems) > 0 {
 		out += "\n"
 	}
-	return out + nodes.String() + t.links(now)
+	return out + nodes.String() + t.links(now) + holders(now)
+}
+
+// holders shows the connections that carry slots. Each node reports its largest ones.
+func holders(now admin.Overview) string {
+	table, found := kit.NewTable("HOLDER", "NODE", "SLOTS", "ADDRESS"), false
+	for _, n := range now.Nodes {
+		for _, h := range cmp.Or(n.Detail, &admin.Detail{}).Holders {
+			table.Row(holderName(h.Holder), n.Name, h.Slots, h.Addr)
+			found = true
+		}
+	}
+	if !found {
+		return ""
+	}
+	return "\n" + table.String()
 }
 
 // links shows the round trips from the nodes in the rows to those in the columns.

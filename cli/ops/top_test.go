@@ -27,6 +27,7 @@ func busyCluster(t *testing.T) *httptest.Server {
 			Nodes: []admin.NodeDetail{
 				{Node: admin.Node{Name: "n1", ID: 1, State: admin.StateUp, Role: admin.RoleLeader, Clients: 7}, Reachable: true, Detail: &admin.Detail{
 					Sends: 1000 + 512*n, LeaseLeftMS: 3400, Links: []admin.Link{{To: "n2", RTTUS: 1500, Sent: 100 * n, Lost: 10 + 5*n}},
+					Slots: 6, Holders: []admin.HolderSlots{{Holder: admin.Holder{Client: "server/1", Tenant: "acme"}, Addr: "10.0.0.7:51200", Slots: 6}},
 				}},
 				{Node: admin.Node{Name: "n2", ID: 2, State: admin.StateUp, Role: admin.RoleVoter}},
 			},
@@ -47,6 +48,10 @@ func TestTopOnce(t *testing.T) {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in:\n%s", want, out)
 		}
+	}
+	if words := strings.Join(strings.Fields(out), " "); !strings.Contains(words, "7 clients 6 slots") ||
+		!strings.HasSuffix(words, "HOLDER NODE SLOTS ADDRESS acme:server/1 n1 6 10.0.0.7:51200") {
+		t.Errorf("no slots or no holder in:\n%s", out)
 	}
 	if strings.Contains(out, "\x1b") {
 		t.Errorf("the output steers a terminal: %q", out)

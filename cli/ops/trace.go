@@ -98,9 +98,9 @@ func sessionText(s *admin.TraceStep) string {
 	case s.Event == trace.Dropped:
 		return "messages dropped (" + why(s) + ")"
 	case s.Reason != "":
-		return "login refused (" + why(s) + ")"
+		return "login" + inSlotOf(s.Holder) + " refused (" + why(s) + ")"
 	}
-	return fmt.Sprintf("logged in from %s, epoch %d", s.Text, s.Epoch)
+	return fmt.Sprintf("logged in from %s%s, epoch %d", s.Text, inSlotOf(s.Holder), s.Epoch)
 }
 
 func stepText(s *admin.TraceStep) string {

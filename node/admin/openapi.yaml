@@ -929,6 +929,11 @@ components:
           items:
             type: string
           type: array
+        holders:
+          description: the 20 connections with the most slots, in that order
+          items:
+            $ref: '#/components/schemas/HolderSlots'
+          type: array
         last_log_index:
           pattern: ^[0-9]+$
           type: string
@@ -977,6 +982,11 @@ components:
         sends:
           pattern: ^[0-9]+$
           type: string
+        slots:
+          description: that its connections carry, including those that log in or end
+          format: int64
+          minimum: 0
+          type: integer
         snapshot_index:
           pattern: ^[0-9]+$
           type: string
@@ -1592,6 +1602,33 @@ components:
         - joined
         - all
       type: string
+    Holder:
+      description: Holder names a connection that carries slots.
+      properties:
+        client:
+          type: string
+        tenant:
+          type: string
+      required:
+        - client
+        - tenant
+      type: object
+    HolderSlots:
+      description: HolderSlots is a connection that carries slots, and their number.
+      properties:
+        addr:
+          type: string
+        holder:
+          $ref: '#/components/schemas/Holder'
+        slots:
+          format: int64
+          minimum: 0
+          type: integer
+      required:
+        - addr
+        - holder
+        - slots
+      type: object
     HookRefusal:
       description: HookRefusal says why the back end refuses.
       properties:
@@ -1681,6 +1718,9 @@ components:
         code:
           minimum: 0
           type: integer
+        holder:
+          $ref: '#/components/schemas/Holder'
+          description: of a slot, for a session or a login
         node:
           type: string
         reason:
@@ -3176,6 +3216,9 @@ components:
           type: string
         found:
           type: boolean
+        holder:
+          $ref: '#/components/schemas/Holder'
+          description: of a confirmed slot
         incarnation:
           pattern: ^[0-9]+$
           type: string
@@ -3229,6 +3272,16 @@ components:
         since:
           description: start of a confirmed session
           type: string
+        slot:
+          description: its number there
+          format: int64
+          minimum: 0
+          type: integer
+        slots:
+          description: that the connection of a confirmed client carries
+          format: int64
+          minimum: 0
+          type: integer
         stored:
           $ref: '#/components/schemas/StoredSession'
           description: in a linearizable answer, also while the client is away
@@ -4206,6 +4259,9 @@ components:
         from:
           description: the sender
           type: string
+        holder:
+          $ref: '#/components/schemas/Holder'
+          description: of a slot that has logged in or ended
         id:
           description: of the message
           type: string

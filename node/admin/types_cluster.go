@@ -97,6 +97,16 @@ type Detail struct {
 	RefusesAudiences bool `json:"refuses_audiences,omitempty"`
 	// UnsetFlags names the protective flags that are off by default and that the node lacks, such as backup-to.
 	UnsetFlags []string `json:"unset_flags,omitempty"`
+
+	Slots   uint32        `json:"slots,omitempty"`   // that its connections carry, including those that log in or end
+	Holders []HolderSlots `json:"holders,omitempty"` // the 20 connections with the most slots, in that order
+}
+
+// HolderSlots is a connection that carries slots, and their number.
+type HolderSlots struct {
+	Holder Holder `json:"holder"`
+	Addr   string `json:"addr"`
+	Slots  uint32 `json:"slots"`
 }
 
 // Link is the connection of a node to another one, as the first one sees it.

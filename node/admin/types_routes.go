@@ -55,6 +55,16 @@ type Route struct {
 	MQTT *MQTTConnection `json:"mqtt,omitzero"`
 	// while the client is away: at most 20 subscriptions of its persistent session
 	StoredSubscriptions []string `json:"stored_subscriptions,omitempty"`
+
+	Holder Holder `json:"holder,omitzero"` // of a confirmed slot
+	Slot   uint32 `json:"slot,omitempty"`  // its number there
+	Slots  uint32 `json:"slots,omitempty"` // that the connection of a confirmed client carries
+}
+
+// Holder names a connection that carries slots.
+type Holder struct {
+	Client string `json:"client"`
+	Tenant string `json:"tenant"`
 }
 
 // Incident is the end of a client's session, or something that a node has refused the client.
@@ -70,6 +80,8 @@ type Incident struct {
 	Code   wire.Code `json:"code"`
 	Reason string    `json:"reason"`         // the name of the code
 	Text   string    `json:"text,omitempty"` // explanation for people
+
+	Holder Holder `json:"holder,omitzero"` // of a slot, for a session or a login
 }
 
 // Received is a message to a client.

@@ -57,4 +57,5 @@ type TraceStep struct {
 	Count uint32 `json:"count,omitzero"`
 	// at the end: the same as the reason of an error
 	Status Status `json:"status,omitzero"`
+	Holder Holder `json:"holder,omitzero"` // of a slot that has logged in or ended
 }

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -59,11 +60,60 @@ func (s *Session) mayTry() *wire.Error {
 func (s *Session) checkSessions() *wire.Error {
 	g := s.g
 	conns := g.conns.Trusted()
-	if conns+int(g.slots.Load()) < g.cfg.MaxSessions && (conns < g.cfg.MaxConnections || s.slot() != nil) {
+	if sl := s.slot(); sl != nil {
+		if sl.count(g.cfg.MaxSessions - conns) {
+			return nil
+		}
+	} else if all, holders := g.slots.read(); conns+all-holders < g.cfg.MaxSessions && conns < g.cfg.MaxConnections {
 		return nil
 	}
 	g.st.drop(DropMaxSessions, 1)
 	return &wire.Error{Code: wire.Busy, Text: textFull}
+}
+
+// slotCount has the slots that count towards MaxSessions, which those of programs do not. A connection's first slot
+// takes the place of the connection itself, so that one connection can carry MaxSessions of them.
+type slotCount struct {
+	mu      sync.Mutex // a leaf
+	all     int
+	holders int // the connections that carry them
+}
+
+func (n *slotCount) read() (all, holders int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.all, n.holders
+}
+
+// count reports whether the slot has got a place, which it keeps until uncount. places is how many the connections
+// leave to slots.
+func (sl *slot) count(places int) bool {
+	n := &sl.s.g.slots
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	switch {
+	case sl.c.counted == 0:
+		n.holders++
+	case n.all-n.holders >= places:
+		return false
+	}
+	n.all++
+	sl.c.counted++
+	sl.counted = true
+	return true
+}
+
+func (sl *slot) uncount() {
+	if !sl.counted {
+		return
+	}
+	n := &sl.s.g.slots
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.all--
+	if sl.c.counted--; sl.c.counted == 0 {
+		n.holders--
+	}
 }
 
 func (g *Gateway) isOverRate() bool {

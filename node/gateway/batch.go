@@ -81,9 +81,10 @@ func (c *carrier) writeBatch() {
 	if last != nil {
 		c.last.cost -= last.cost()
 		c.answerBytes.Add(-int64(last.cost()))
+		c.lastTaken++
 	}
-	if len(c.turn) == 0 && c.last.empty() {
-		c.turn, c.ready = c.ready, nil
+	if len(c.turn) == 0 {
+		c.beginRoundLocked()
 	}
 	deaf := own.deaf
 	own.mu.Unlock()
@@ -93,7 +94,7 @@ func (c *carrier) writeBatch() {
 		batch.buf, batch.items = append(batch.buf, last.buf...), append(batch.items, last.items...)
 		last.release()
 	}
-	for len(c.turn) > 0 && len(batch.buf) < largeChunk/2 {
+	for full := len(batch.buf) + largeChunk/2; len(c.turn) > 0 && len(batch.buf) < full; {
 		c.turn[0].addTo(batch, done, deaf)
 		c.turn[0], c.turn = nil, c.turn[1:]
 	}
@@ -107,6 +108,20 @@ func (c *carrier) writeBatch() {
 	batch.release()
 	work.Wake(c.wrote)
 	own.writeFailed(err)
+}
+
+// beginRoundLocked gives the slots that are ready their turn. One that is newer than some frame in last waits for
+// that frame, which may be for the former slot with its number. So a flood of errors holds up only new slots.
+func (c *carrier) beginRoundLocked() {
+	ready := c.ready
+	c.turn, c.ready = ready[:0], nil
+	for _, sl := range ready {
+		if sl.follows <= c.lastTaken {
+			c.turn = append(c.turn, sl)
+		} else {
+			c.ready = append(c.ready, sl)
+		}
+	}
 }
 
 func (c *carrier) write(batch *chunk) (touched int, err error) {

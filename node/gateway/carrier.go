@@ -43,6 +43,8 @@ type carrier struct {
 	answerBytes  atomic.Int64
 	lastShared   atomic.Pointer[wire.Shared] // the one that messageBytes has counted last
 
+	counted int // its part of Gateway.slots, under that lock
+
 	// Owned by the writer.
 	turn    []*slot // those of ready that it has taken, and not served yet
 	inBatch []*slot // whose messages it is writing
@@ -51,6 +53,7 @@ type carrier struct {
 	slots     map[uint32]*slot
 	ready     []*slot // that have something to write, in order
 	last      queue   // the last frames of slots, and errors; they precede all frames of later slots
+	lastTaken int     // the chunks that the writer has taken from last
 	logins    []*slot // that wait for the gate
 	admitting bool    // a goroutine works through logins
 	leaving   bool    // the connection has been sent a goaway
@@ -75,6 +78,11 @@ func (s *Session) allowSlots(login *wire.Frame, room *wire.Room) *wire.Error {
 		if err := note(); err != nil {
 			return wire.Errorf(wire.Busy, "this node cannot give leases: %v", err)
 		}
+	}
+	if _, inside := s.Program(); !inside {
+		s.g.mu.Lock()
+		s.g.holders[s] = struct{}{}
+		s.g.mu.Unlock()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -168,7 +176,7 @@ func (c *carrier) refuse(f *wire.Frame, why *wire.Error) {
 	c.sayLocked(&result)
 }
 
-// sayLocked queues a frame with its slot's number, ahead of all frames that wait in slots.
+// sayLocked queues a frame with its slot's number, ahead of all frames of later slots.
 func (c *carrier) sayLocked(f *wire.Frame) {
 	if c.own.closing {
 		return
@@ -215,9 +223,11 @@ func (c *carrier) enter(sl *slot, login *wire.Frame, err error) *wire.Error {
 	closed := g.closed
 	g.mu.Unlock()
 
+	opened := c.opens(login)
 	c.own.mu.Lock()
 	c.slots[sl.number], c.logins = sl, append(c.logins, sl)
-	c.matchKindLocked(sl, login)
+	sl.follows = c.lastTaken + len(c.last.chunks)
+	c.matchKindLocked(sl, opened)
 	closed = closed || c.own.closing
 	if !c.admitting {
 		c.admitting = true

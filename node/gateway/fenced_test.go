@@ -23,7 +23,8 @@ type fencedRig struct {
 func newFencedRig(t *testing.T) *fencedRig {
 	r := &fencedRig{clock: newManualClock(), instances: make(chan ondemand.Instance, 1)}
 	r.rig = newRig(t, func(c *Config, _ *fakeNode) {
-		c.clock, c.Idle = r.clock, time.Hour
+		checksTokens(t, c)
+		c.clock, c.Idle, c.DevMode = r.clock, time.Hour, true
 		c.Announce = func(ctx context.Context, in ondemand.Instance) error {
 			r.instances <- in
 			in.Known()
@@ -244,4 +245,67 @@ func TestKindOfAHolder(t *testing.T) {
 	expect(t, r.c, wire.TypeGoaway)
 	declare(wire.Frame{To: "room-*", End: 1}, wire.OK)
 	want(in.Answer(ondemand.Request{Start: "room-3"}), wire.NotReady, 2)
+}
+
+// declared returns the instance of the kind "room-*".
+func (r *fencedRig) declared() ondemand.Instance {
+	r.t.Helper()
+	r.c.send(&wire.Frame{Type: wire.TypeDeclare, To: "room-*", ID: 1})
+	expectIn(r.t, r.c, 0, wire.TypeResult, wire.OK)
+	return <-r.instances
+}
+
+func TestKindCountsOnlyItsOwnIDs(t *testing.T) {
+	r := newFencedRig(t)
+	in := r.declared()
+	byField, byToken, device, own := roomLogin(1, handover.Paused), roomLogin(2, handover.Paused),
+		roomLogin(3, handover.Paused), roomLogin(4, handover.Paused)
+	byField.Tenant, byField.Client = "acme", "room-4"
+	byToken.Client, byToken.Token = "room-4", token(t, wire.ClientID{Tenant: "other", ID: "room-4"}, r.clock.Now(), time.Hour)
+	device.Client = "room-4/tv"
+	own.Client, own.Token = "", token(t, wire.ClientID{ID: "room-4"}, r.clock.Now(), time.Hour)
+	var epoch wire.Epoch
+	reply := r.ask(in, "room-4", func() {
+		for _, login := range []*wire.Frame{byField, byToken, device, own} {
+			r.c.send(login)
+			epoch = expectIn(t, r.c, login.Slot, wire.TypeWelcome, wire.None).Epoch
+			r.step(login.Slot, handover.Ready)
+			roundTrip(t, r.c, login.Slot)
+		}
+	})
+	if reply.Code != wire.OK || reply.Epoch != epoch || reply.Load != 1 {
+		t.Errorf("%+v, want epoch %d and a load of 1", reply, epoch)
+	}
+}
+
+func TestTrialReleasesTheQuietestID(t *testing.T) {
+	r := newFencedRig(t)
+	in := r.declared()
+	if reply := in.Answer(ondemand.Request{Trial: true}); reply.Released != "" {
+		t.Fatalf("an empty instance has released %q", reply.Released)
+	}
+	r.hold(r.c, roomLogin(1, handover.Paused)) // it is still opening
+	rooms := map[uint32]*Session{}
+	for _, n := range []uint32{3, 2, 4} {
+		rooms[n] = r.hold(r.c, roomLogin(n, handover.Paused))
+		r.step(n, handover.Ready)
+		roundTrip(t, r.c, n)
+		r.clock.advance(tick)
+		accept(t, rooms[n], message(1, wire.AckNone, "x"), nil)
+		expectIn(t, r.c, n, wire.TypeDeliver, wire.None)
+	}
+	reply := make(chan ondemand.Reply, 1)
+	go func() { reply <- in.Answer(ondemand.Request{Trial: true}) }()
+	expectIn(t, r.c, 3, wire.TypeGoaway, wire.Bye)
+	r.step(3, handover.Finished)
+	expectIn(t, r.c, 3, wire.TypeKick, wire.Bye)
+	if len(reply) > 0 {
+		t.Fatal("the id counts as released before the confirmation")
+	}
+	r.c.send(&wire.Frame{Type: wire.TypeBye, Slot: 3})
+	if got := <-reply; got.Released != "room-3" {
+		t.Errorf("%+v", got)
+	}
+	roundTrip(t, r.c, 2)
+	roundTrip(t, r.c, 4)
 }

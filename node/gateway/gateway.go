@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,10 +49,10 @@ type Gateway struct {
 	st            Stats
 	leaseless     backoff.Crowd // unfinished writes
 	directWrites  direct.Budget
-	coarse        atomic.Int64  // now() at the last tick
-	resumed       atomic.Int64  // see resumedAt
-	slowLogins    atomic.Int64  // see watchLogin
-	slots         atomic.Int64  // that have shown who they are
+	coarse        atomic.Int64 // now() at the last tick
+	resumed       atomic.Int64 // see resumedAt
+	slowLogins    atomic.Int64 // see watchLogin
+	slots         slotCount
 	parked        atomic.Bool   // deliver frames of some session wait for the lease
 	cutOff        atomic.Bool   // see noteCutOff
 	refusing      atomic.Uint32 // why logins are refused; 0: they are not
@@ -64,6 +66,7 @@ type Gateway struct {
 
 	mu        sync.Mutex
 	all       map[*Session]struct{}
+	holders   map[*Session]struct{} // the clients that have asked for slots
 	opened    bool
 	closed    bool
 	listeners map[string]net.Listener // by front; all WebSocket fronts share that of TransportWS
@@ -98,7 +101,7 @@ func New(cfg Config) (*Gateway, error) {
 		cfg: cfg, log: cfg.Logger, start: cfg.clock.Now(), node: seam.BackendOf[*Session](cfg.Backend),
 		conns: guard.NewConns(places, places/4), summary: guard.NewLog(cfg.Logger),
 		origins: origins, stop: make(chan struct{}), pongs: make(chan *Session, maxPongs),
-		all: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),
+		all: make(map[*Session]struct{}), holders: make(map[*Session]struct{}), reserve: wire.NewRoom(cfg.queueReserve),
 	}
 	g.cfg.handshakeTimeout = cmp.Or(cfg.TimeToLogIn, cfg.handshakeTimeout)
 	if g.refusals = cfg.Refusals; g.refusals == nil {
@@ -218,7 +221,16 @@ func (g *Gateway) Count() int { return int(g.st.sessions.Load()) }
 
 // Capacity returns how many sessions the gateway can have, with its present slots.
 func (g *Gateway) Capacity() int {
-	return min(g.cfg.MaxSessions, g.cfg.MaxConnections+int(g.slots.Load()))
+	slots, holders := g.slots.read()
+	return min(g.cfg.MaxSessions+holders, g.cfg.MaxConnections+slots)
+}
+
+// Holders returns the clients that have logged in with slots.
+func (g *Gateway) Holders() []*Session {
+	g.mu.Lock()
+	all := slices.Collect(maps.Keys(g.holders))
+	g.mu.Unlock()
+	return slices.DeleteFunc(all, func(s *Session) bool { return s.Epoch() == 0 || s.CloseCode() != wire.None })
 }
 
 // Stats returns the counters, which go on counting.
@@ -355,6 +367,7 @@ func (g *Gateway) admit(c conn) bool {
 func (g *Gateway) remove(s *Session) {
 	g.mu.Lock()
 	delete(g.all, s)
+	delete(g.holders, s)
 	g.mu.Unlock()
 	if s.slot() == nil {
 		g.st.Connections.Add(-1)

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"imroute/mesh/wire"
@@ -150,6 +151,8 @@ func (c *carrier) answer(k *kind, q ondemand.Request) (reply ondemand.Reply) {
 	switch {
 	case q.Start != "":
 		reply = c.start(k, q.Start, q.Others)
+	case q.Trial:
+		reply.Released = c.releaseOne(k)
 	case q.ShedTo > 0:
 		c.shed(k, q.ShedTo)
 	}
@@ -222,17 +225,27 @@ func (c *carrier) slotOf(st *start) *slot {
 	return st.slot
 }
 
-// matchKindLocked counts a paused login for its kind, even if it is too late for its start.
-func (c *carrier) matchKindLocked(sl *slot, login *wire.Frame) {
-	if login.Handover != handover.Paused {
-		return
+// opens returns the id that a login may have been started for, or "". The token is not checked yet, because the
+// start must not expire while the login waits at the gate. A login with a wrong token fails that start.
+func (c *carrier) opens(login *wire.Frame) string {
+	if !c.fenced || login.Handover != handover.Paused {
+		return ""
 	}
-	if st := c.starts[login.Client]; st != nil && st.slot == nil {
+	id := c.own.claimedBy(login)
+	if id.Tenant != "" || id.User() != id.ID {
+		return ""
+	}
+	return id.ID
+}
+
+// matchKindLocked counts a slot for the kind of the id that it opens, even if it is too late for its start.
+func (c *carrier) matchKindLocked(sl *slot, id string) {
+	if st := c.starts[id]; st != nil && st.slot == nil {
 		st.slot, sl.start, sl.kind = sl, st, st.kind
 		st.kind.starting--
 	}
-	for n := len(login.Client); n > 0 && sl.kind == nil; n-- {
-		sl.kind = c.kinds[login.Client[:n]]
+	for n := len(id); n > 0 && sl.kind == nil; n-- {
+		sl.kind = c.kinds[id[:n]]
 	}
 	if sl.kind != nil {
 		sl.kind.ids[sl] = struct{}{}
@@ -254,9 +267,6 @@ func (c *carrier) decline(f *wire.Frame) {
 
 // opened ends the start that the slot has answered, if there is one.
 func (sl *slot) opened(reply ondemand.Reply) {
-	if sl.s.client.Tenant != "" && reply.Code == wire.OK {
-		reply = ondemand.Reply{Code: wire.Unavailable, Text: "the holder has opened the id in another tenant"}
-	}
 	sl.c.own.mu.Lock()
 	defer sl.c.own.mu.Unlock()
 	if sl.start != nil {
@@ -289,7 +299,28 @@ func (sl *slot) leaveKind() {
 
 // shed moves ids of a kind away in good order, until keep are left.
 func (c *carrier) shed(k *kind, keep int) {
-	var all, movable []*Session
+	movable, opening := c.movable(k)
+	for i := max(keep-opening, 0); i < len(movable); i++ {
+		movable[i].seal(wire.Bye, handover.MaxTimeout, true)
+	}
+}
+
+// releaseOne moves an id away, and returns it once it is fenced, or "". It prefers one that no caller is about to
+// start again.
+func (c *carrier) releaseOne(k *kind) string {
+	movable, _ := c.movable(k)
+	if len(movable) == 0 {
+		return ""
+	}
+	s := slices.MinFunc(movable, func(a, b *Session) int { return cmp.Compare(a.lastMessageAt(), b.lastMessageAt()) })
+	s.seal(wire.Bye, handover.MaxTimeout, true)
+	<-s.fenced // its timer ends a sealed session
+	return s.client.ID
+}
+
+// movable returns the ids that a rebalance may release, and counts those that stay because they are opening.
+func (c *carrier) movable(k *kind) (movable []*Session, opening int) {
+	var all []*Session
 	c.own.mu.Lock()
 	for sl := range k.ids {
 		all = append(all, sl.s)
@@ -298,14 +329,12 @@ func (c *carrier) shed(k *kind, keep int) {
 	for _, s := range all {
 		s.mu.Lock()
 		switch {
-		case s.phase != open || s.handover.refusal != wire.None: // it is opening
-			keep--
+		case s.phase != open || s.handover.refusal != wire.None:
+			opening++
 		case !s.closing && s.handover.finished == nil:
 			movable = append(movable, s)
 		}
 		s.mu.Unlock()
 	}
-	for i := max(keep, 0); i < len(movable); i++ {
-		movable[i].seal(wire.Bye, handover.MaxTimeout, true)
-	}
+	return movable, opening
 }

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -26,12 +25,17 @@ func (l *latest) add(from string, size int, at time.Duration) {
 	l.n++
 }
 
+// lastMessageAt is on the coarse clock, and 0 if the client has got no message.
+func (s *Session) lastMessageAt() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := &s.latest
+	return l.ring[(l.n-1)%uint(len(l.ring))].at
+}
+
 // Describe says where the client connects from, and what was sent to it last.
 func (s *Session) Describe(to *wire.ProbeReply) {
 	to.Addr = s.RemoteAddr()
-	if n, ok := s.Slots(); ok {
-		to.Addr += fmt.Sprintf(", slots: %d", n)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := &s.latest

@@ -26,14 +26,20 @@ func (s *Session) HidesRefusal(ack wire.AckMode) bool {
 func (s *Session) noteClaim(f *wire.Frame) {
 	claimed := s.client
 	if s.spoken == nil {
-		named := s.namedBy(f.Token)
-		claimed = wire.ClientID{Tenant: cmp.Or(claimed.Tenant, f.Tenant, named.Tenant), ID: cmp.Or(claimed.ID, f.Client, named.ID)}
+		named := s.claimedBy(f)
+		claimed = wire.ClientID{Tenant: cmp.Or(claimed.Tenant, named.Tenant), ID: cmp.Or(claimed.ID, named.ID)}
 	} else if claimed.ID == "" {
 		claimed = seam.Claimed(s.spoken.Protocol, s.namedBy)
 	}
 	if claimed != s.client && claimed.Validate() == nil {
 		s.client = claimed
 	}
+}
+
+// claimedBy returns whom a login names, in its fields or in its token, which may not be valid.
+func (s *Session) claimedBy(login *wire.Frame) wire.ClientID {
+	named := s.namedBy(login.Token)
+	return wire.ClientID{Tenant: cmp.Or(login.Tenant, named.Tenant), ID: cmp.Or(login.Client, named.ID)}
 }
 
 // namedBy returns whom a token names, even if it is not valid. One that the node ignores names nobody.
@@ -50,6 +56,7 @@ func (s *Session) noteEnd() {
 	why, was := &wire.Error{Code: s.code, Text: s.text}, s.phase
 	s.mu.Unlock()
 	e := refusal.Of(s, refusal.Session, "", why)
+	e.Holder, _ = s.Holder()
 	e.Lasted = s.g.cfg.clock.Now().Sub(s.since)
 	switch {
 	case was == open:
@@ -100,7 +107,9 @@ func (g *Gateway) refuseConnection(remote string, code wire.Code, text string) {
 func (s *Session) noteLogin(epoch wire.Epoch) {
 	s.g.st.Logins.Add(wire.OK)
 	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
-		steps.Add(trace.Step{Event: trace.Login, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: epoch, Text: s.RemoteAddr()})
+		step := trace.Step{Event: trace.Login, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: epoch, Text: s.RemoteAddr()}
+		step.Holder, _ = s.Holder()
+		steps.Add(step)
 	}
 	s.note("login", "ok", true)
 }

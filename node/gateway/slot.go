@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -39,7 +38,7 @@ type slot struct {
 	number  uint32
 	limited bool // by credit
 
-	counted bool // in Gateway.slots; owned by the read goroutine
+	counted bool // by Gateway.slots; owned by the read goroutine
 
 	mu      sync.Mutex // a leaf: Close calls Interrupt under Session.mu
 	reading bool
@@ -54,6 +53,7 @@ type slot struct {
 	finishing    bool
 
 	// Guarded by the lock of carrier.own.
+	follows   int // the chunks of carrier.last that precede its frames, counted like carrier.lastTaken
 	kicked    bool
 	saidBye   bool
 	confirmed chan struct{} // see awaitConfirmation; nil: nobody waits
@@ -82,6 +82,15 @@ func (s *Session) slot() *slot {
 	return sl
 }
 
+// Holder returns the id of the connection that carries a slot, and the slot's number. Both are zero for a session
+// with a connection of its own.
+func (s *Session) Holder() (holder wire.ClientID, number uint32) {
+	if sl := s.slot(); s.Transport() == transportSlot {
+		return sl.c.own.client, sl.number
+	}
+	return wire.ClientID{}, 0
+}
+
 // logIn is Session.run for a slot.
 func (sl *slot) logIn() {
 	s := sl.s
@@ -96,7 +105,6 @@ func (sl *slot) logIn() {
 		s.end(why)
 		return
 	}
-	sl.Trust()
 	if why := s.register(&f); why != nil {
 		s.Close(why.Code, why.Text)
 	}
@@ -237,17 +245,9 @@ func (sl *slot) Release() {
 	sl.inbox, sl.waiting = nil, 0
 }
 
-// Trust counts the slot among the node's sessions, until Close.
-func (sl *slot) Trust() {
-	sl.counted = true
-	sl.s.g.slots.Add(1)
-}
-
 // Close tells the holder why the session has ended, and frees the slot's number.
 func (sl *slot) Close() {
-	if sl.counted {
-		sl.s.g.slots.Add(-1)
-	}
+	sl.uncount()
 	sl.kick(false)
 	sl.leaveKind()
 }
@@ -296,14 +296,12 @@ func (sl *slot) HungUp() bool {
 	return sl.end != nil
 }
 
-// Remote also names the holder, so that operators find it wherever they see a session's address.
-func (sl *slot) Remote() string {
-	return fmt.Sprintf("%s, slot %d of %s", sl.c.own.RemoteAddr(), sl.number, sl.c.own.client)
-}
+func (sl *slot) Remote() string { return sl.c.own.RemoteAddr() }
 
 // The connection has the socket, with its deadlines and its progress.
 
 func (*slot) Write([]byte, front.Frames) (int, error) { return 0, errors.ErrUnsupported }
+func (*slot) Trust()                                  {}
 func (*slot) Writable() bool                          { return false }
 func (*slot) Attach(front.Session)                    {}
 func (*slot) Progress() (taken uint32, waiting int)   { return 0, 0 }

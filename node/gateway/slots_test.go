@@ -89,8 +89,9 @@ func TestSlotsAreSessions(t *testing.T) {
 		if n, _ := holder.Slots(); n != 2 || r.Count() != 3 || r.Stats().Connections.Load() != 1 {
 			t.Errorf("%d slots, %d sessions, %d connections", n, r.Count(), r.Stats().Connections.Load())
 		}
-		if got := bob.RemoteAddr(); bob.Transport() != "slot" || !strings.HasSuffix(got, ", slot 1 of holder") {
-			t.Errorf("bob comes by %s from %s", bob.Transport(), got)
+		by, number := bob.Holder()
+		if bob.Transport() != "slot" || bob.RemoteAddr() != holder.RemoteAddr() || by != holder.Client() || number != 1 {
+			t.Errorf("bob comes by %s from %s, in slot %d of %v", bob.Transport(), bob.RemoteAddr(), number, by)
 		}
 		for _, kind := range []wire.Kind{wire.ToClient, wire.ToGroup} { // on the connection's reader, and not
 			c.send(&wire.Frame{Type: wire.TypeSend, Slot: 1, Kind: kind, To: "x", ID: 5, Ack: wire.AckOwner})
@@ -133,7 +134,7 @@ func TestSlotsAreSessions(t *testing.T) {
 }
 
 func TestMistakesHarmNoOtherSlot(t *testing.T) {
-	both(t, func(c *Config, _ *fakeNode) { c.MaxSessions, c.MaxConnections = 3, 1 }, func(t *testing.T, r *rig, dial func() client) {
+	both(t, func(c *Config, _ *fakeNode) { c.MaxSessions, c.MaxConnections = 2, 1 }, func(t *testing.T, r *rig, dial func() client) {
 		c := dial()
 		r.loginHolder(c, 0)
 		r.hold(c, slotLogin(1, "bob"))
@@ -429,6 +430,71 @@ func TestProgramHasSlotsWithoutTokens(t *testing.T) {
 		}
 		roundTrip(t, c, n)
 	}
+	r.login(r.dial(), "bob") // they have taken no client's place
+}
+
+func TestHolderCountsAsItsSlots(t *testing.T) {
+	const most = 20
+	r := newRig(t, func(c *Config, _ *fakeNode) { c.MaxSessions = most })
+	c := r.dial()
+	r.loginHolder(c, 0)
+	for n := uint32(1); n <= 3*most; n++ {
+		c.send(slotLogin(n, fmt.Sprint("user", n)))
+	}
+	var held []uint32
+	for range 3 * most {
+		var f wire.Frame
+		if err := c.recv(&f); err != nil || f.Type != wire.TypeWelcome && f.Code != wire.Busy {
+			t.Fatalf("%v %v: %v", f.Type, f.Code, err)
+		}
+		if f.Type == wire.TypeWelcome {
+			held = append(held, f.Slot)
+		}
+	}
+	if len(held) != most || r.Count() != r.Capacity() {
+		t.Fatalf("%d slots; %d of %d sessions", len(held), r.Count(), r.Capacity())
+	}
+	late := r.dial()
+	late.send(loginFrame("late"))
+	expectKick(t, late, wire.Busy)
+	c.send(&wire.Frame{Type: wire.TypeBye, Slot: held[0]})
+	expectIn(t, c, held[0], wire.TypeKick, wire.Bye)
+	r.login(r.dial(), "late")
+}
+
+func TestErrorsHoldUpOnlyNewSlots(t *testing.T) {
+	const errors = 20_000
+	r := newRig(t, nil)
+	c := r.dial()
+	holder := r.loginHolder(c, 0)
+	bob := r.hold(c, slotLogin(1, "bob"))
+	wait.Until(t, "the writer to end", func() bool { // and the test takes its place
+		holder.mu.Lock()
+		defer holder.mu.Unlock()
+		idle := !holder.writing
+		holder.writing = true
+		return idle
+	})
+	for range errors {
+		c.send(&wire.Frame{Type: wire.TypeAck, Slot: 2, Instance: 1, ID: 1})
+	}
+	c.send(slotLogin(2, "carol"))
+	wait.Until(t, "carol's login", func() bool { return r.Count() == 3 })
+	accept(t, bob, message(1, wire.AckNone, "x"), nil)
+	holder.mu.Lock()
+	holder.writing = false
+	holder.wakeLocked()
+	holder.mu.Unlock()
+
+	at := map[wire.Type]int{}
+	for i := range errors + 2 {
+		var f wire.Frame
+		_ = c.recv(&f) // an error has no id, and a missing frame shows below
+		at[f.Type] = i
+	}
+	if len(at) != 3 || at[wire.TypeDeliver] > errors/2 || at[wire.TypeWelcome] != errors+1 {
+		t.Errorf("the last frame of each type came at %v", at)
+	}
 }
 
 // FuzzSlotFrames sends any sequence of frames to a few slots. The connection must survive it, end each slot with
@@ -461,7 +527,8 @@ func FuzzSlotFrames(f *testing.F) {
 		}
 		wait.Until(t, "all slots to end", func() bool {
 			n, _ := holder.Slots()
-			return n == 0 && r.slots.Load() == 0 && holder.carrier.answerBytes.Load() == 0 &&
+			counted, holders := r.slots.read()
+			return n+counted+holders == 0 && holder.carrier.answerBytes.Load() == 0 &&
 				holder.carrier.room.Free() == mostWaitingBytes
 		})
 		c.hangUp()

@@ -36,6 +36,10 @@ type probeReply struct {
 
 	Last  []refusal.Record `cbor:"8,keyasint,omitempty"`
 	Terms *seam.Terms      `cbor:"9,keyasint,omitempty"` // of an MQTT client; nodes of 0.3.0 send none
+
+	Holder wire.ClientID `cbor:"10,keyasint,omitzero"`
+	Slot   uint32        `cbor:"11,keyasint,omitempty"`
+	Slots  int           `cbor:"12,keyasint,omitempty"`
 }
 
 // maxSubscriptions limits the names in a probeReply.
@@ -69,6 +73,8 @@ func (o *Ops) describeSubscriber(h own.Holder, r *probeReply) {
 	r.Subscriptions = names[:min(len(names), maxSubscriptions)]
 	if s, ok := h.(*gateway.Session); ok {
 		r.Terms = seam.TermsOf(s.Protocol())
+		r.Holder, r.Slot = s.Holder()
+		r.Slots, _ = s.Slots()
 	}
 }
 

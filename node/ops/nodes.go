@@ -359,6 +359,7 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
 	}
 	d.UnsetFlags = o.UnsetFlags
+	d.Slots, d.Holders = o.holders()
 	d.RefusesAudiences = o.RefusesAudiences != nil && o.RefusesAudiences()
 	if o.Hints != nil {
 		d.Hints = o.Hints()

@@ -42,7 +42,7 @@ func (o *Ops) incidentsOf(node string, records []refusal.Record) (out []admin.In
 	for _, r := range records {
 		out = append(out, admin.Incident{
 			What: r.What, At: now.Add(-r.Age).UTC().Truncate(time.Millisecond), Node: node, Client: r.Client,
-			Addr: r.Remote, To: r.Target, Code: r.Code, Reason: r.Code.String(), Text: r.Text,
+			Addr: r.Remote, To: r.Target, Code: r.Code, Reason: r.Code.String(), Text: r.Text, Holder: holderOf(r.Holder),
 		})
 	}
 	return out

@@ -106,6 +106,7 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Ro
 	out.OwnerCheck, out.Addr = admin.OwnerConfirmed, reply.Addr
 	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
 	out.MQTT = connectionOf(reply.Terms)
+	out.Holder, out.Slot, out.Slots = holderOf(reply.Holder), reply.Slot, uint32(reply.Slots)
 	out.Incidents = latest(o.incidentsOf(out.Node, reply.Last))
 	ago := func(ms uint64) time.Time {
 		return o.now().Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)

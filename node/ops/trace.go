@@ -166,7 +166,7 @@ func (o *Ops) traceStep(p *placed) admin.TraceStep {
 	at := o.now().Add(p.At - clock.Now()).UTC()
 	s := admin.TraceStep{
 		Event: p.Event, At: &at, Node: o.Table.NameOf(p.node), Tenant: p.Tenant, From: p.From, To: p.To, Client: p.Client, Size: int32(p.Size),
-		Epoch: p.Epoch, Code: p.Code, Text: p.Text, Seq: p.Seq, Count: p.Count,
+		Epoch: p.Epoch, Code: p.Code, Text: p.Text, Seq: p.Seq, Count: p.Count, Holder: holderOf(p.Holder),
 	}
 	if p.ID.Counter != 0 {
 		s.ID, s.Kind, s.Ack = p.ID.String(), p.Kind.String(), p.Ack.String()

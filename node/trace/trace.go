@@ -36,6 +36,8 @@ type Step struct {
 	Text  string      `cbor:"14,keyasint,omitempty"`
 	Seq   uint64      `cbor:"15,keyasint,omitempty"` // of a stored message
 	Count uint32      `cbor:"16,keyasint,omitempty"` // of a message to many: recipients reached
+	// Holder carries the slot that has logged in or ended.
+	Holder wire.ClientID `cbor:"17,keyasint,omitzero"`
 
 	Parent string `cbor:"-"` // trace context of the message
 }

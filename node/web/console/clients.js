@@ -1,7 +1,7 @@
 // The clients view, which follows who logs in, moves and leaves; and the page of one client.
 
 import { askBan } from "./access.js";
-import { $, Refusal, address, ask, bytes, call, cells, change, clock, element, facts, listen, moment, query, say, show, span, write } from "./page.js";
+import { $, Refusal, address, ask, bytes, call, cells, change, clock, element, facts, listen, moment, number, query, say, show, span, write } from "./page.js";
 
 // ---- who is online ------------------------------------------------------------------------------
 
@@ -126,6 +126,8 @@ export async function refreshOne(who, may) {
     ["Since", found.since && `${moment(found.since)}, for ${span((Date.now() - new Date(found.since)) / 1000)}`],
     ["Address", found.addr],
     ["Transport", found.transport],
+    ["Holder", found.holder && `${found.holder.client}, slot ${found.slot}`],
+    ["Slots", found.slots && number(found.slots)],
     ...(found.mqtt ? connectionFacts(found.mqtt) : []),
     ["Subscribed to", subscriptionsOf(found)],
     ["Persistent session", found.stored && `${found.stored.queued} waiting, ${bytes(found.stored.bytes)}, ${found.stored.dropped} dropped`],
@@ -198,8 +200,9 @@ export function endTrace() {
   write($("trace-note"), "");
 }
 
-const step = ({ at, event, node, peer, reason, text }, began) =>
-  [`+${Math.max(0, new Date(at) - new Date(began))} ms`, node, event, peer && `to ${peer}`, (reason || text) && `(${[reason, text].filter(Boolean).join(": ")})`].filter(Boolean).join(" ");
+const step = ({ at, event, node, peer, holder, reason, text }, began) =>
+  [`+${Math.max(0, new Date(at) - new Date(began))} ms`, node, event, peer && `to ${peer}`, holder && `in a slot of ${holder.client}`,
+    (reason || text) && `(${[reason, text].filter(Boolean).join(": ")})`].filter(Boolean).join(" ");
 
 /** Shows one row for each message, the latest one first, with all that happened to it. */
 async function trace({ client, tenant }, signal) {

@@ -1,6 +1,6 @@
 // The cluster at a glance: figures, problems, nodes and the links between them.
 
-import { $, ask, bytes, call, cells, change, clock, element, facts, number, show, span, withCode, write } from "./page.js";
+import { $, address, ask, bytes, call, cells, change, clock, element, facts, number, rowLink, show, span, withCode, write } from "./page.js";
 
 const kept = 30; // overviews to compare with: about a minute
 const most = 12; // nodes in the table of links
@@ -47,6 +47,7 @@ function draw(mayDrain) {
   facts($("figures"), [
     ["Health", words[c.health] ?? c.health, c.health],
     ["Clients", number(sum((n) => n.clients))],
+    ["Slots", nodes.some((n) => n.detail?.slots) ? number(sum((n) => n.detail?.slots)) : ""],
     ["Messages/s", seen.length > 1 ? number(sum((n) => rates.get(n.id))) : "…"],
     ["Nodes up", `${c.nodes_up} of ${nodes.length || c.nodes_up + c.nodes_down}`],
     ["Can survive losing", `${c.may_fail} ${c.may_fail === 1 ? "node" : "nodes"}`],
@@ -79,6 +80,16 @@ function draw(mayDrain) {
     }
   });
   drawLinks(nodes);
+  drawHolders(nodes);
+}
+
+/** @param {{name: string, detail?: {holders?: {holder: {client: string, tenant: string}, addr: string, slots: number}[]}}[]} nodes */
+function drawHolders(nodes) {
+  const all = nodes.flatMap((n) => (n.detail?.holders ?? []).map((h) => ({ ...h, node: n.name })));
+  $("holders").hidden = all.length === 0;
+  show($("holder-rows"), "tr", all, (h) => `${h.node} ${address(h.holder)}`, (tr, h) => {
+    cells(tr, [rowLink(tr, h.holder.client, address(h.holder)), h.node, number(h.slots), h.addr]);
+  });
 }
 
 function drainCell(id) {

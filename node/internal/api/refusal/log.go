@@ -99,6 +99,9 @@ func (e *Event) line() (msg string, line []any) {
 	} else if e.Remote != "" {
 		line = append(line, "remote", e.Remote)
 	}
+	if e.Holder.ID != "" {
+		line = append(line, "via", e.Holder.String())
+	}
 	if e.Target != "" {
 		line = append(line, "to", e.Target)
 	}

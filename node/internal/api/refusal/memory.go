@@ -23,6 +23,7 @@ type Record struct {
 	Text   string        `cbor:"5,keyasint,omitempty"`
 	Target string        `cbor:"6,keyasint,omitempty"`
 	Remote string        `cbor:"7,keyasint,omitempty"` // only of a session or a login
+	Holder wire.ClientID `cbor:"8,keyasint,omitzero"`  // likewise, in a slot
 
 	at time.Time
 }
@@ -46,7 +47,7 @@ func (m *memory) put(e *Event, now time.Time) {
 	if e.Client.ID == "" {
 		return
 	}
-	r := &Record{What: e.What.String(), Client: e.Client.ID, Code: e.Code, Text: e.Text, Target: e.Target, at: now}
+	r := &Record{What: e.What.String(), Client: e.Client.ID, Code: e.Code, Text: e.Text, Target: e.Target, Holder: e.Holder, at: now}
 	class := &m.refusals
 	switch e.What {
 	case Session:

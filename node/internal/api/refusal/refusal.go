@@ -51,6 +51,7 @@ type Event struct {
 
 	Conn   Conn          // nil: the client is not connected here
 	Remote string        // the client's address, if there is no Conn
+	Holder wire.ClientID // of a session or a login in a slot
 	Lasted time.Duration // of a session or a login
 	Traced bool          // the trace has this already, as the outcome of a message
 }
@@ -110,7 +111,7 @@ func (b *Book) trace(e *Event) {
 	if e.Traced || !b.steps.Follows(e.Client.Tenant, e.Client.ID, e.Target, "") {
 		return
 	}
-	step := trace.Step{Tenant: e.Client.Tenant, Client: e.Client.ID, To: e.Target, Code: e.Code, Text: e.Text}
+	step := trace.Step{Tenant: e.Client.Tenant, Client: e.Client.ID, To: e.Target, Code: e.Code, Text: e.Text, Holder: e.Holder}
 	switch e.What {
 	case Login:
 		step.Event = trace.Login

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"imroute/mesh/wire"
-	"imroute/node"
 	"imroute/testdata/testcluster"
 )
 
@@ -23,7 +22,7 @@ func memory() float64 {
 // the node keeps for an id. That includes the id's route and its entries in Raft's cache.
 func BenchmarkIdleSlot(b *testing.B) {
 	const unanswered = 5000
-	n := testcluster.Start(b, 1, func(cfg *node.Config) { cfg.MaxSessions = 200_000 }).Nodes[0]
+	n := testcluster.Start(b, 1).Nodes[0]
 	h := connect(b, n, login(0, "server"))
 	bytes, goroutines := memory(), runtime.NumGoroutine()
 	b.ResetTimer()

@@ -1,6 +1,7 @@
 package slotstest
 
 import (
+	"context"
 	"net"
 	"sync"
 	"testing"
@@ -17,6 +18,8 @@ type holder struct {
 	t    testing.TB
 	conn net.Conn
 	in   *wire.FrameReader
+
+	fallSilent func() // ends its pings
 }
 
 func login(slot uint32, id string) *wire.Frame {
@@ -36,15 +39,20 @@ func connect(t testing.TB, n *node.Node, own *wire.Frame) *holder {
 	h.send(own)
 	h.expect(0, wire.TypeWelcome, wire.None)
 	var pings sync.WaitGroup
+	pinging, stop := context.WithCancel(t.Context())
+	h.fallSilent = func() {
+		stop()
+		pings.Wait()
+	}
 	if own.Fenced != 0 {
 		pings.Go(func() {
-			for every := time.Tick(handover.Lease / 30); t.Context().Err() == nil; <-every {
+			for every := time.Tick(handover.Lease / 30); pinging.Err() == nil; <-every {
 				h.send(&wire.Frame{Type: wire.TypePing, Sent: 1})
 			}
 		})
 	}
 	t.Cleanup(func() {
-		pings.Wait()
+		h.fallSilent()
 		h.send(&wire.Frame{Type: wire.TypeBye})
 		for f := new(wire.Frame); h.in.Next(f) == nil; { // closing with unread bytes could lose the bye
 		}

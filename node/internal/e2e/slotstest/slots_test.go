@@ -2,12 +2,16 @@ package slotstest
 
 import (
 	"context"
-	"strings"
+	"errors"
+	"fmt"
+	"slices"
 	"testing"
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/node/internal/routing/handover"
+	"imroute/node/trace"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -29,13 +33,60 @@ func TestHoldingAgainEvictsNobodyElse(t *testing.T) {
 		t.Errorf("epoch %d follows %d", next, epoch)
 	}
 	first.expect(1, wire.TypeKick, wire.Superseded)
+}
 
-	wait.For(t, "the route to name the holder", func() error {
-		route, err := nodes[0].Where(t.Context(), "bob")
-		if err == nil && (route.Transport != "slot" || !strings.HasSuffix(route.Addr, "slot 1 of server/2")) {
-			return wire.Errorf(wire.Internal, "%+v", route)
+func TestOperatorsSeeSlotsAndTheirHolders(t *testing.T) {
+	c := testcluster.Start(t, 2)
+	h := connect(t, c.Nodes[1], login(0, "server/1"))
+	name, addr := admin.Holder{Client: "server/1"}, h.conn.LocalAddr().String()
+	errSeen := errors.New("seen")
+	err := c.Admin.Trace(t.Context(), admin.TraceQuery{Client: wire.ClientID{ID: "bob"}, For: wait.Patience}, func(step admin.TraceStep) error {
+		switch step.Event {
+		case admin.TraceBegan:
+			h.hold(login(7, "bob"))
+		case trace.Login:
+			if step.Holder != name || step.Text != addr {
+				t.Errorf("the trace has %+v", step)
+			}
+			return errSeen
 		}
-		return err
+		return nil
+	})
+	if !errors.Is(err, errSeen) {
+		t.Fatal(err)
+	}
+	h.hold(login(8, "carol"))
+	h.hold(login(9, "dave"))
+	h.send(&wire.Frame{Type: wire.TypeBye, Slot: 9})
+	h.expect(9, wire.TypeKick, wire.Bye)
+
+	for id, right := range map[string]func(admin.Route) bool{
+		"bob": func(r admin.Route) bool {
+			return r.Transport == "slot" && r.Addr == addr && r.Holder == name && r.Slot == 7
+		},
+		"server/1": func(r admin.Route) bool { return r.Transport == "tcp" && r.Addr == addr && r.Slot == 0 && r.Slots == 2 },
+		"dave": func(r admin.Route) bool {
+			return len(r.Incidents) == 1 && r.Incidents[0].Addr == addr && r.Incidents[0].Holder == name
+		},
+	} {
+		wait.For(t, "the route of "+id, func() error {
+			route, err := c.Nodes[0].Where(t.Context(), id)
+			if err == nil && !right(route) {
+				return fmt.Errorf("%+v", route)
+			}
+			return err
+		})
+	}
+	wait.For(t, "the overview to list the holder", func() error {
+		all, err := c.Admin.Overview(t.Context())
+		if err != nil {
+			return err
+		}
+		want := []admin.HolderSlots{{Holder: name, Addr: addr, Slots: 2}}
+		if d := all.Nodes[1].Detail; d == nil || d.Slots != 2 || !slices.Equal(d.Holders, want) {
+			return fmt.Errorf("%+v", d)
+		}
+		return nil
 	})
 }
 
