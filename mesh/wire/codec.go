@@ -227,7 +227,7 @@ func DeliverFrame(m *Forward, epoch Epoch) Frame {
 	if m.Kind != ToClient {
 		f.Kind, f.To = m.Kind, m.To
 	}
-	if m.Kind == ToService || m.Request {
+	if m.Kind == ToService || m.IsRequest() {
 		f.TimeoutMS = m.LeftMS
 	}
 	return f
@@ -242,7 +242,7 @@ func AppendDeliver(dst []byte, m *Forward, epoch Epoch) []byte {
 	if m.Kind != ToClient {
 		h.kind, h.to = m.Kind, m.To
 	}
-	if m.Kind == ToService || m.Request {
+	if m.Kind == ToService || m.IsRequest() {
 		h.timeoutMS = m.LeftMS
 	}
 	start := len(dst)

@@ -44,7 +44,7 @@ func sampleFrames() []Frame {
 func sampleForward() Forward {
 	return Forward{
 		Tenant: "acme", To: "bob", Incarnation: 12, Epoch: MakeEpoch(1, 1<<40), From: "alice", Instance: 1 << 60, Counter: 256, Ack: AckOwner,
-		Ref: 65536, LeftMS: 4999, Kind: ToGroup, Re: 1 << 50, ReInstance: 1 << 51, Fault: 70001, Again: 1, Request: true, Payload: []byte{0, 1, 2}, Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
+		Ref: 65536, LeftMS: 4999, Kind: ToGroup, Re: 1 << 50, ReInstance: 1 << 51, Fault: 70001, Again: 1, Payload: []byte{0, 1, 2}, Trace: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
 	}
 }
 
@@ -136,7 +136,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		checkFrame(t, &frame)
 		checkForward(t, &Forward{
 			tenant, to, Incarnation(epoch), Epoch(id), from, instance, id, AckMode(ack), re, ms, Kind(kind), re,
-			re >> 1, ms >> 3, ack & 1, false, false, payload, nil, "", "", false, false, nil, nil,
+			re >> 1, ms >> 3, ack & 1, payload, nil, "", "", false, false, nil, nil,
 		})
 	})
 }

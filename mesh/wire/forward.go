@@ -40,9 +40,6 @@ type Forward struct {
 	// taken back every message of this sender to this recipient that could still have been refused.
 	Again uint8
 
-	// Request and Once are those of the Frame. Only nodes of feature level 13 can read Request. Once never travels.
-	Request, Once bool
-
 	Payload []byte
 
 	// Props has what the sender's protocol knows beyond these fields, in that protocol's encoding.
@@ -59,7 +56,7 @@ type Forward struct {
 
 	// Open says that a message to be stored will grow. It never travels either.
 	Open bool
-	// Terms of a message to be stored may be nil, and do not travel.
+	// Terms may be nil. Only their Request travels.
 	Terms *Terms
 
 	// Memo belongs to the receiving node. All messages that a lane receives under one context share
@@ -72,7 +69,10 @@ type Forward struct {
 // device if From is a user. Without WholeSender only the session of Instance is excluded.
 const WholeSender Epoch = 1
 
-// Faults that answer only a Request, in place of its handler.
+// IsRequest reports whether the sender of a message to a client waits for an answer.
+func (m *Forward) IsRequest() bool { return m.Terms != nil && m.Terms.Request }
+
+// Faults that answer only such a request, in place of its handler.
 const (
 	FaultDropped uint32 = 90 // the holder has not begun the request, and never will
 	FaultLost    uint32 = 91 // the holder has ended without an answer
@@ -119,7 +119,7 @@ func AppendForward(dst []byte, m *Forward) []byte {
 		typ: typeForward, ack: m.Ack, kind: m.Kind, again: m.Again != 0, timeoutMS: m.LeftMS, fault: m.Fault, id: m.Counter,
 		instance: m.Instance, epoch: uint64(m.Epoch), re: m.Re, reInstance: m.ReInstance,
 		incarnation: uint64(m.Incarnation), ref: m.Ref, to: m.To, from: m.From, tenant: m.Tenant,
-		more: m.Trace != "", keep: m.Extended(), request: m.Request,
+		more: m.Trace != "", keep: m.Extended(), request: m.IsRequest(),
 	}
 	if dst = h.append(dst); h.more {
 		trace := name(m.Trace)
@@ -166,7 +166,10 @@ func DecodeForward(body []byte, m *Forward) error {
 	m.Tenant, m.To, m.From, m.Payload = h.tenant, h.to, h.from, payload
 	m.Incarnation, m.Epoch, m.Instance, m.Counter = Incarnation(h.incarnation), Epoch(h.epoch), h.instance, h.id
 	m.Ack, m.Ref, m.LeftMS, m.Kind = h.ack, h.ref, h.timeoutMS, h.kind
-	m.Re, m.ReInstance, m.Fault, m.Request = h.re, h.reInstance, h.fault, h.request
+	m.Re, m.ReInstance, m.Fault = h.re, h.reInstance, h.fault
+	if m.Terms = nil; h.request {
+		m.Terms = &Terms{Request: true}
+	}
 	if h.again {
 		m.Again = 1
 	}

@@ -14,6 +14,9 @@ type Terms struct {
 	Author      uint64 // names one attempt to write the text, and stays the same in its repeats
 	Exclusive   bool   // only Author may add to the text, until a successor replaces it
 	StoppableBy string // the reader who may stop it, or AnyReader
+
+	// A live message has only these: see Frame. Nodes below feature level 13 cannot read Request.
+	Request, Once bool
 }
 
 // AnyReader lets every reader of an open message stop it.

@@ -122,7 +122,7 @@ func (h *Held) serveStream(c net.Conn) {
 		h.streams--
 		h.active = time.Now()
 	})
-	defer context.AfterFunc(ctx, func() { seam.Abort(c) })()
+	defer context.AfterFunc(ctx, func() { h.abortStream(c) })()
 	switch {
 	case !h.mayBegin():
 		seam.Abort(c)
@@ -135,8 +135,19 @@ func (h *Held) serveStream(c net.Conn) {
 
 func (h *Held) handleStream(ctx context.Context, c net.Conn) {
 	if !h.contain("Stream", func() { h.handler.Stream(ctx, c) }) {
-		seam.Abort(c) // the other end must not take this for a regular end
+		h.abortStream(c) // the other end must not take this for a regular end
 	}
+}
+
+// acceptTime lets a caller learn that its stream was accepted. An abort can overtake that answer, and Dial would
+// then offer the stream to the successor.
+const acceptTime = 500 * time.Millisecond
+
+func (h *Held) abortStream(c net.Conn) {
+	if h.hasPanicked() {
+		clock.Sleep(h.program.ctx, acceptTime)
+	}
+	seam.Abort(c)
 }
 
 func (h *Held) beginStream() context.Context {

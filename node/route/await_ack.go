@@ -86,7 +86,7 @@ func (r *Router) answered(node wire.NodeID, st wire.Status) {
 	case f == nil:
 	case f.part:
 		r.finish(st.Ref, node, wire.Outcome{Code: st.Code})
-	case f.m.Once && r.inFlight.inDoubt(f):
+	case f.m.Terms != nil && f.m.Terms.Once && r.inFlight.inDoubt(f):
 		r.finish(st.Ref, 0, wire.Outcome{Code: wire.Unknown, Text: textDoubt})
 	default:
 		r.retries.add(r, f, st.Index, f.behind())
@@ -109,7 +109,7 @@ func (r *Router) ended(f *inFlight, node wire.NodeID, o wire.Outcome) {
 		f.sender.Ended(f.m.Counter, o)
 		return
 	}
-	if f.m.Request {
+	if f.m.IsRequest() {
 		r.unanswered.settle(wire.MessageID{Instance: f.m.Instance, Counter: f.m.Counter}, o.Code == wire.Delivered && o.Count == takenByProgram)
 	}
 	if f.doubt && o.Code == wire.Offline { // also if an MQTT client is back, but has not subscribed yet

@@ -44,7 +44,7 @@ func (r *Router) deliver(m *wire.Forward, to receipts, cork *own.Cork) wire.Code
 			m.Memo.V = h
 		}
 	}
-	if m.Request && r.HandsOver != nil && r.HandsOver(h) {
+	if m.IsRequest() && r.HandsOver != nil && r.HandsOver(h) {
 		to = programReceipts{to}
 	}
 	code := h.Deliver(m, to, cork)

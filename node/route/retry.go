@@ -319,7 +319,7 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	f.out = true
 	q.out++
 	q.mu.Unlock()
-	if f.m.Request {
+	if f.m.IsRequest() {
 		r.expectAnswer(f, at.Route.Epoch)
 	}
 	m := f.m

@@ -41,7 +41,7 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 			if !r.inFlight.sending(f, route.Node, route.Incarnation) {
 				return // the time-out ended the message first
 			}
-			if m.Request {
+			if m.IsRequest() {
 				r.expectAnswer(f, route.Epoch)
 			}
 			rec.follow(f)

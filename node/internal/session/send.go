@@ -23,7 +23,9 @@ func (c *Clients) Send(s *gateway.Session, f *wire.Frame) {
 	*a.m = wire.Forward{
 		Tenant: s.Client().Tenant, To: f.To, From: s.Client().ID, Instance: a.sender, Counter: f.ID, Ack: f.Ack, Payload: f.Payload, Kind: f.Kind,
 		Re: f.Re, ReInstance: f.ReInstance, Fault: f.Fault, Trace: f.Trace, Props: f.Props, Open: f.Open != 0,
-		Once: f.Once != 0, Request: f.Request != 0 && c.Table.FeatureLevel() >= raftfsm.RequestFeatureLevel,
+	}
+	if f.Request|f.Once != 0 {
+		a.m.Terms = &wire.Terms{Once: f.Once != 0, Request: f.Request != 0 && c.Table.FeatureLevel() >= raftfsm.RequestFeatureLevel}
 	}
 	c.send(s, a, f)
 	*a.m = wire.Forward{} // frees the memory that it shared with f
