@@ -223,6 +223,7 @@ func (s workerStory) modelFails() {
 	s.clickButton("Regenerate")
 	s.nextCall("How many?").endWith(testpython.Token("Take 2")) // no error, but no finish either
 	s.showsChat(false, "ann: How many?", "assistant: Take 2 / The model did not finish its answer.")
+	s.sees("main > div > [role=alert]", "")
 	s.do(chromedp.Reload())
 	s.sees("[role=alert]", "The model did not finish its answer.")
 }

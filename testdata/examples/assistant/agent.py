@@ -29,7 +29,9 @@ def run_tool(answer: imroute.Answer, call: ParsedFunctionToolCall) -> str:
 
 
 async def reply(question: imroute.Question, answer: imroute.Answer) -> None:
-    messages = await question.prompt(system="Be brief.", max_chars=30_000, alternate=True)
+    messages = await question.prompt(
+        system="Be brief.", max_chars=30_000, alternate=True, keep_failed=False
+    )
     for _ in range(10):
         request = model.chat.completions.stream(model=MODEL, messages=messages, tools=TOOLS)
         async with request as events:

@@ -32,11 +32,14 @@ function Part({ part }) {
   </details>;
 }
 
+/** @param {{incomplete?: boolean, failure?: {message: string}}} [metadata] */
+const failureOf = (metadata) => metadata?.incomplete && (metadata.failure?.message ?? "The answer is incomplete.");
+
 function Chat({ room = "" }) {
   const { messages, status, error, sendMessage, stop, regenerate, thread } = useImrouteChat(client, { kind: "group", to: room });
   const [files, setFiles] = useState(/** @type {import("ai").FileUIPart[]} */ ([]));
   const busy = status === "submitted" || status === "streaming";
-  const failed = messages.at(-1)?.metadata?.incomplete; // then the message itself says why
+  const isNewError = error && error.message !== failureOf(messages.at(-1)?.metadata); // a failed answer shows its own
 
   /** @param {File} file */
   async function attach(file) {
@@ -56,9 +59,9 @@ function Chat({ room = "" }) {
         <b>{metadata?.user ?? user}</b>
         {parts.map((part, i) => <Part key={i} part={part} />)}
         {metadata?.stopped && <small>Stopped</small>}
-        {metadata?.incomplete && <small role="alert">{metadata.failure?.message ?? "The answer broke off."}</small>}
+        {metadata?.incomplete && <small role="alert">{failureOf(metadata)}</small>}
       </article>)}
-      {error && !failed && <small role="alert">{error.message}</small>}
+      {isNewError && <small role="alert">{error.message}</small>}
     </div></main>
     <form action={(form) => send(String(form.get("text")))}>
       <nav>

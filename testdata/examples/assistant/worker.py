@@ -9,7 +9,9 @@ MODEL = os.environ["MODEL"]
 
 
 async def reply(question: imroute.Question, answer: imroute.Answer) -> None:
-    messages = await question.prompt(system="Be brief.", max_chars=30_000, alternate=True)
+    messages = await question.prompt(
+        system="Be brief.", max_chars=30_000, alternate=True, keep_failed=False
+    )
     try:
         chunks = await model.chat.completions.create(model=MODEL, messages=messages, stream=True)
     except openai.RateLimitError as error:

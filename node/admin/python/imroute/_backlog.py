@@ -28,6 +28,7 @@ _MAX_KEPT = 10_000  # questions whose text stays in memory
 _MAX_KEPT_BYTES = 4 << 10  # of one text
 _MAX_ROOMS = 100_000
 _FRESH = 0.5  # seconds for which the feed need not be read again
+_WARNING_INTERVAL = 10.0  # seconds, while a worker is behind the feed
 _READ_INTERVAL = 0.05  # lets the changes of a busy feed share a request
 
 
@@ -44,6 +45,7 @@ class Backlog:
         self._skipped_after: int | None = None  # the position before the first skipped question
         self._read_to_end: float | None = None  # when; None while the feed has more
         self._catching_up = asyncio.Lock()
+        self._warn_at = 0.0
         self._pending: dict[Pending, None] = {}  # the oldest first
         self._by_conversation: dict[Conversation, dict[int, Pending]] = {}
         self._rooms: dict[str, bool] = {}  # whether the assistant answers there
@@ -60,6 +62,7 @@ class Backlog:
         """Returns once all changes are known that are older than _FRESH."""
         needed = time.monotonic() - _FRESH
         async with self._catching_up:
+            self._warn_at = time.monotonic() + _WARNING_INTERVAL
             while self._read_to_end is None or self._read_to_end < needed:
                 await self._read(wait=0)
 
@@ -153,7 +156,17 @@ class Backlog:
             if change.time >= cutoff:
                 break
             position = change.at
+            self._warn_if_slow(change)
         return position
+
+    def _warn_if_slow(self, reached: Change) -> None:
+        if self._catching_up.locked() and time.monotonic() >= self._warn_at:
+            self._warn_at = time.monotonic() + _WARNING_INTERVAL
+            _log.warning(
+                "%s begins no answer until it has read the feed, and has reached the changes of %s",
+                self._assistant,
+                reached.time.isoformat(timespec="seconds"),
+            )
 
     async def _read_page(self, since: int, wait: float) -> None:
         asked = time.monotonic()
@@ -167,6 +180,7 @@ class Backlog:
             else:
                 self._note(change)
             since = change.at
+            self._warn_if_slow(change)
         self._position = page.next
         self._read_to_end = None if page.more else time.monotonic() if wait else asked
         has_space = len(self._pending) <= _MAX_PENDING // 2

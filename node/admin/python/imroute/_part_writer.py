@@ -105,6 +105,10 @@ class PartWriter:
         self._log: Fields = {"entries": []}
         self._stored = 0  # a value of _bytes
 
+    @property
+    def is_empty(self) -> bool:
+        return not (self._position or self._bytes)
+
     def write(self, text: str) -> None:
         self._raise_error()
         decoded = text if isinstance(text, str) else str(text, errors="ignore")

@@ -104,6 +104,8 @@ class Question:
         self._client = client
         self._assistant = assistant
         self._change = change
+        self._keeps_failed = True  # the default of keep_failed, until the handler has failed
+        self._had_failed_turn = False  # in a prompt, because of that default
 
     async def prompt(
         self,
@@ -112,15 +114,17 @@ class Question:
         limit: int = 20,
         max_chars: int | None = None,
         alternate: bool = False,
-        keep_failed: bool = False,
+        keep_failed: bool | None = None,
         format: Format = "openai",
     ) -> list[Any]:
         """Returns `system`, `limit` earlier messages and the question, as {"role", "content"}.
 
         It has only what the asking user may read, and no failed, open or replaced answers. The
-        questions of failed answers are left out too, unless `keep_failed` is set. The oldest
-        messages are left out until all fit into `max_chars`. With `alternate`, the user begins, and
-        neighbours of one role are joined.
+        oldest messages are left out until all fit into `max_chars`. With `alternate`, the user
+        begins, and neighbours of one role are joined.
+
+        `keep_failed` decides on earlier questions whose answer failed. By default they stay. If the
+        handler then raises before it has written anything, it is called once more without them.
 
         Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
         "text" has only strings as content, and "parts" has the AI SDK's "parts" in its place.
@@ -129,9 +133,11 @@ class Question:
             raise ValueError(f"format is one of {get_args(Format)}, not {format!r}")
         read = await self._read(limit)
         context = _usable(read, self._assistant)[: limit + 1]
-        if not keep_failed:
-            context = _without_failed(context, read, self._assistant)
-        turns = await self._turns(context, read)
+        answered = _without_failed(context, read, self._assistant)
+        if keep_failed is None:
+            keep_failed = self._keeps_failed
+            self._had_failed_turn |= len(answered) < len(context)
+        turns = await self._turns(context if keep_failed else answered, read)
         if format == "text":
             turns = [without_steps(turn) for turn in turns]
         if max_chars is not None:

@@ -238,7 +238,7 @@ class Worker:
                 raise AnswerError("The assistant was interrupted too often.", "crashed")
             answer = Answer(stream, question)
             async with answer._writer, asyncio.timeout(self._timeout) as deadline:
-                await self._handler(question, answer)
+                await self._call_handler(question, answer, stream)
             if deadline.expired():  # the handler has swallowed its cancellation
                 raise TimeoutError
             await stream.end()
@@ -248,3 +248,26 @@ class Worker:
                 await _fail(stream, _for_readers(error))
         finally:
             await stream.fail()
+
+    async def _call_handler(self, question: Question, answer: Answer, stream: AsyncStream) -> None:
+        """A prompt keeps a question whose answer failed, because the user may say "try again".
+
+        That question may also make the model refuse every later prompt: by its length or content,
+        or because two turns of the user follow each other. Only the model can tell these cases
+        apart, so the question is left out after a refusal.
+        """
+        try:
+            await self._handler(question, answer)
+        except Exception as error:
+            task = asyncio.current_task()
+            is_over = stream.error or (task and task.cancelling())
+            if is_over or not (question._had_failed_turn and answer._writer.is_empty):
+                raise
+            _log.warning(
+                "answer %d of %s is tried again without earlier failed questions, after %r",
+                stream.seq,
+                question.conversation,
+                error,
+            )
+            question._keeps_failed = False
+            await self._handler(question, answer)

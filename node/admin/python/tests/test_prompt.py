@@ -32,16 +32,16 @@ async def ask(client, text):
 
 
 @pytest.mark.parametrize(("text", "ending"), [("", "fail"), ("HALF", "fail"), ("", "stop")])
-async def test_failed_turn_is_left_out(aclient, text, ending):
+async def test_failed_turn_can_be_left_out(aclient, text, ending):
     await turn(aclient, "a", "A")
     await turn(aclient, "b", "B")
     await turn(aclient, "bad", text, ending)
     await turn(aclient, "c", "C")
     prompt = await ask(aclient, "x")
-    assert await prompt() == "a|A|b|B|c|C|x"
-    assert await prompt(keep_failed=True) == "a|A|b|B|bad|c|C|x"
-    assert await prompt(limit=6) == "b|B|c|C|x"
-    assert await prompt(limit=4) == "c|C|x"
+    assert await prompt() == await prompt(keep_failed=True) == "a|A|b|B|bad|c|C|x"
+    assert await prompt(keep_failed=False) == "a|A|b|B|c|C|x"
+    assert await prompt(keep_failed=False, limit=6) == "b|B|c|C|x"
+    assert await prompt(keep_failed=False, limit=4) == "c|C|x"
 
 
 async def test_failures_shorten_a_history_that_is_too_long(aclient):
@@ -49,7 +49,7 @@ async def test_failures_shorten_a_history_that_is_too_long(aclient):
     await turn(aclient, "b", "B")
     await turn(aclient, "c", "", "fail")
     prompt = await ask(aclient, "x")
-    assert await prompt(limit=4) == "b|B|x"
+    assert await prompt(keep_failed=False, limit=4) == "b|B|x"
 
 
 async def test_alternating_roles_are_optional(aclient):

@@ -84,7 +84,9 @@ async def test_each_waiting_question_gets_one_answer(aclient, pool, monkeypatch)
         pool.start(concurrency=3)
     answers = await pool.settled()
     assert sorted((a.to, a.text) for a in answers) == [(q[0], f"re {q}") for q in questions]
-    assert sorted(pool.calls) == questions
+    # A machine that stalls for 7 s makes an author silent, so a successor may begin again.
+    assert sorted(set(pool.calls)) == questions
+    assert len(pool.calls) <= sum(a.data.get("workerAttempt", 1) for a in answers)
 
 
 async def test_what_is_no_question(aclient, pool):
@@ -255,9 +257,40 @@ async def test_prompt_has_no_failed_or_replaced_answers(pool):
     await pool.ask("fail")
     typo = await pool.ask("tow")
     await pool.ask("two", data={"replaces": str(typo)})
-    assert pool.prompts["two"] == ["one", "re one", "two"]
+    assert pool.prompts["two"] == ["one", "re one", "fail", "two"]
     assert [a.incomplete for a in await pool.answers()] == [False, True, False, False]
     assert pool.calls == ["one", "fail", "tow", "two"]
+
+
+@pytest.mark.parametrize(
+    ("refusal", "keep_failed", "prompts", "incomplete"),
+    [
+        (None, None, ["bad|next"], False),
+        ("at once", None, ["bad|next", "next"], False),
+        ("always", None, ["bad|next", "next"], True),
+        ("after text", None, ["bad|next"], True),
+        ("after a part", None, ["bad|next"], True),
+        ("at once", True, ["bad|next"], True),
+        ("always", False, ["next"], True),
+    ],
+)
+async def test_refusal_of_a_failed_question(pool, refusal, keep_failed, prompts, incomplete):
+    async def reply(question, answer):
+        prompt = "|".join(m["content"] for m in await question.prompt(keep_failed=keep_failed))
+        pool.calls.append(prompt)
+        if refusal == "after text":
+            answer.write("So far")
+        if refusal == "after a part":
+            answer.add_tool_call("pay", {})
+        if prompt == "bad" or refusal == "always" or (refusal and "bad" in prompt):
+            raise RuntimeError("400")
+
+    pool.reply = reply
+    pool.start()
+    await pool.ask("bad")
+    await pool.ask("next")
+    assert pool.calls == ["bad", *prompts]
+    assert [a.incomplete for a in await pool.answers()] == [True, incomplete]
 
 
 async def test_replaced_messages_do_not_use_up_the_prompt(aclient):
@@ -315,6 +348,16 @@ async def test_only_the_first_start_skips_old_questions(aclient, pool, monkeypat
     pool.start()
     await pool.settled()
     assert pool.calls == ["while all were down"]
+
+
+@pytest.mark.parametrize("first_start", [timedelta(days=-1), timedelta(days=1)])
+async def test_worker_warns_while_it_is_behind(aclient, pool, monkeypatch, caplog, first_start):
+    monkeypatch.setattr("imroute._backlog._FIRST_START", first_start)
+    monkeypatch.setattr("imroute._backlog._WARNING_INTERVAL", 0)
+    await aclient.send(direct("ann", "bob"), "hello")
+    pool.start()
+    await pool.settled()
+    assert "assistant begins no answer until it has read the feed" in caplog.text
 
 
 async def test_void_cursor(aclient, pool):
