@@ -251,8 +251,8 @@ func TestBrowserAssistant(t *testing.T) {
 func (p *tab) fitsPhone(screenshot string, selectors ...string) {
 	p.t.Helper()
 	p.do(chromedp.EmulateViewport(360, 640, chromedp.EmulateScale(2), chromedp.EmulateMobile))
-	p.eval(`document.querySelector("#log")?.scrollTo(0, 1e9), ""`)
 	p.gives(`[innerWidth, document.documentElement.scrollWidth, document.documentElement.scrollHeight]`, "360,360,640")
+	p.eval(`document.querySelector("#log")?.scrollTo(0, 1e9), ""`)
 	p.screenshot(screenshot)
 	const inView = `((b) => b.width > 30 && b.left >= 0 && b.top >= 0 && b.right <= 360 && b.bottom <= 640)`
 	for _, selector := range selectors {

@@ -84,7 +84,7 @@ func (s workerStory) summarizeFile(version string) {
 	s.newChat()
 	s.attach("notes.txt", notes)
 	s.say(question)
-	s.showsChat(true, asked)
+	s.sees("article a", "notes.txt") // the empty answer may have appeared already
 	url := s.eval(`document.querySelector("article a").href`)
 	prompt := fmt.Sprintf("%s\n[File: notes.txt, %s]", question, url)
 	withResult := prompt + "|assistant: |tool: " + notes

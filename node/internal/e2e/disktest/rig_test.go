@@ -16,6 +16,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/member"
+	"imroute/testdata/ports"
 	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
@@ -77,13 +78,16 @@ func (m *machine) add(name string) *machine {
 
 func (m *machine) open() error {
 	m.cfg.StoreLog = 1 << 20
+	if strings.HasSuffix(m.cfg.Mesh.Bind, ":0") { // another test could get such a port while the node is stopped
+		m.cfg.Mesh.Bind = ports.Free(m.t)
+	}
 	n, err := node.New(m.cfg, slog.New(slog.NewTextHandler(m.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})))
 	must(m.t, err)
 	if err := n.Open(m.t.Context()); err != nil {
 		return err
 	}
 	m.t.Cleanup(func() { _ = n.Close(context.Background()) })
-	m.node, m.cfg.Mesh.Bind = n, n.Bound().Mesh
+	m.node = n
 	m.api, err = admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Timeout: wait.Patience})
 	must(m.t, err)
 	m.t.Cleanup(m.api.Close)

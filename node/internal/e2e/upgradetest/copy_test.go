@@ -36,7 +36,7 @@ func TestCopiesBetweenReleases(t *testing.T) {
 	copyTo := func(receiver imctl) {
 		const installed = "got the stored conversations from another member"
 		stop(late.process)
-		store(200) // the log keeps at least 128 entries
+		store(300) // the log keeps at least 128 entries, and the snapshots that drop the others lag behind
 		late.start(receiver)
 		store(20)
 		late.prints(installed)

@@ -85,7 +85,10 @@ func TestAbsentMemberNeedsNoCopy(t *testing.T) {
 	r.storeUpTo(testStore * 3 / 2)
 	r.snapshot()
 	former := r.writer()
-	wait.For(t, "another writer", func() error { return former.TransferLeadership(t.Context(), 0) })
+	wait.Until(t, "another writer", func() bool {
+		_ = former.TransferLeadership(t.Context(), 0) // one that times out may still succeed
+		return r.writer() != former
+	})
 	r.storeUpTo(r.storedBytes() + 4*testLog)
 	r.snapshot()
 	r.start(3)
@@ -116,6 +119,7 @@ func TestLogForAbsentMemberIsBounded(t *testing.T) {
 			r.stop(3)
 			installs := r.installs.Load()
 			r.storeUpTo(testStore * 3 / 2)
+			wait.Until(t, "a snapshot that shortens the log", func() bool { return r.writer().Stats().StoreBytes <= testStore })
 			r.expect("bytes of the log", r.writer().Stats().StoreBytes, testStore/2, testStore)
 			exceed(r)
 			r.awaitShortLogs()
