@@ -37,6 +37,8 @@ type runOptions struct {
 	nodes     int
 	portBase  int
 	transport string
+	onlyJSON  bool
+	profiles  string // a folder
 	pids      []int
 	tokens    bool
 	tls       bool
@@ -68,10 +70,19 @@ func (o *runOptions) tlsFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&o.tls, "tls", false, "clients of its own cluster connect with TLS; with --addr, write tls:// or wss:// instead")
 }
 
+// jsonFlag adds --only-json, for the runs in which the form of frames matters.
+func (o *runOptions) jsonFlag(c *cobra.Command) {
+	c.Flags().BoolVar(&o.onlyJSON, "only-json", false, "with --transport ws: send frames as JSON text instead of the binary form")
+}
+
 func (o *runOptions) check(least int) error {
 	switch {
 	case o.transport != "tcp" && o.transport != "ws":
 		return kit.Usage("", "--transport %q: want tcp or ws", o.transport)
+	case o.onlyJSON && o.transport != "ws":
+		return kit.Usage("", "--only-json needs --transport ws")
+	case len(o.Addrs) > 0 && o.profiles != "":
+		return kit.Usage("", "--profiles is for its own cluster: other nodes serve /debug/pprof/profile at their admin address")
 	case o.duration <= 0 || o.duration > time.Hour:
 		return kit.Usage("", "--duration must be more than 0 and at most 1h")
 	case o.warm < 0 || o.warm > time.Hour:
@@ -102,7 +113,7 @@ func (o *runOptions) drive(ctx context.Context, least int, run runFunc) (err err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, o.warm+o.duration+runMost, fmt.Errorf("not done within %s", o.warm+o.duration+runMost))
 	defer cancel()
-	t := Target{Transport: o.transport, Phase: o.phase, Cluster: "given"}
+	t := Target{Transport: o.transport, Phase: o.phase, Cluster: "given", onlyJSON: o.onlyJSON}
 	var own *dev.Cluster
 	if len(o.Addrs) > 0 {
 		if err := o.given(ctx, &t); err != nil {
@@ -131,6 +142,9 @@ func (o *runOptions) drive(ctx context.Context, least int, run runFunc) (err err
 		for _, n := range own.Nodes() {
 			t.Addrs, t.PIDs = append(t.Addrs, o.addressOf(n)), append(t.PIDs, n.PID)
 		}
+	}
+	if o.profiles != "" {
+		run = o.profiled(run)
 	}
 	r, err := run(ctx, t, own)
 	return o.report(r, err)

@@ -18,6 +18,8 @@ func TestBenchUsage(t *testing.T) {
 		"bench send --size 3":                                        "size is 3",
 		"bench send --ack maybe":                                     "--ack",
 		"bench send --transport smoke":                               "--transport",
+		"bench send --only-json":                                     "--transport ws",
+		"bench send --profiles p --addr 127.0.0.1:1":                 "--profiles",
 		"bench send --nodes 1":                                       "at least 2",
 		"bench send --local --mix":                                   "local mix",
 		"bench send --duration 0s":                                   "--duration",

@@ -28,6 +28,8 @@ type Target struct {
 	Configure func(*client.Config) error
 	// Phase is called when a part of the run begins.
 	Phase func(name string)
+
+	onlyJSON bool
 }
 
 // wait lets a part of the run take d.
@@ -76,6 +78,7 @@ func (f *fleet) dial(ctx context.Context, t *Target, configure func(i int, cfg *
 
 // login logs in one client, within most.
 func login(ctx context.Context, t *Target, cfg client.Config, most time.Duration) (*client.Client, error) {
+	cfg.OnlyJSON = t.onlyJSON
 	if t.Configure != nil {
 		if err := t.Configure(&cfg); err != nil {
 			return nil, err

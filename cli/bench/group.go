@@ -50,6 +50,8 @@ to a group for members only. In both cases a cluster at --addr retains the group
 	}
 	o.flags(c)
 	o.tlsFlag(c)
+	o.profilesFlag(c)
+	o.jsonFlag(c)
 	f := c.Flags()
 	f.IntVar(&o.members, "members", 1000, "number of clients in the group")
 	f.IntVar(&o.size, "size", 128, "payload size in bytes")

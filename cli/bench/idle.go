@@ -33,6 +33,8 @@ last login and the measurement.`,
 	}
 	o.flags(c)
 	o.tlsFlag(c)
+	o.profilesFlag(c)
+	o.jsonFlag(c)
 	c.Flags().IntVar(&clients, "clients", 10_000, "number of connections")
 	return c
 }

@@ -31,6 +31,8 @@ logins per second and the time of each login. Each client disconnects at once.`,
 		},
 	}
 	o.flags(c)
+	o.tlsFlag(c)
+	o.profilesFlag(c)
 	c.Flags().IntVar(&concurrency, "concurrency", 256, "logins under way at once")
 	return c
 }

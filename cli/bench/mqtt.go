@@ -63,6 +63,7 @@ the run.`,
 	}
 	o.flags(c)
 	o.tlsFlag(c)
+	o.profilesFlag(c)
 	f := c.Flags()
 	flagkind.Text(f, &o.pattern, "pattern", patternPairs, "who sends to whom: pairs, fan-out, shared or idle")
 	f.IntVar(&o.clients, "clients", 1000, "number of pairs, subscribers, publishers or connections, as the pattern says")

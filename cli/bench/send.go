@@ -39,6 +39,8 @@ second, latency and CPU time.
 	}
 	o.flags(c)
 	o.tlsFlag(c)
+	o.profilesFlag(c)
+	o.jsonFlag(c)
 	f := c.Flags()
 	f.IntVar(&o.load.Pairs, "pairs", 100, "number of senders, and of recipients")
 	f.IntVar(&o.load.Size, "size", 128, "payload size in bytes")

@@ -52,6 +52,9 @@ type Config struct {
 	TLS *tls.Config
 	// DialContext opens network connections. Default: a net.Dialer.
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
+	// OnlyJSON makes ws:// and wss:// carry frames as JSON text, for a proxy that reads them. Default: the
+	// faster binary form, where the node has it.
+	OnlyJSON bool
 
 	// OnMessage gets the messages, one at a time and in order, on a goroutine of its own. Receive
 	// cannot be used then. OnMessage may send, and must not call Close.

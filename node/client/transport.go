@@ -83,7 +83,7 @@ func handshake(under *heardConn, cfg *Config, a address) (transport, error) {
 		s.from = lazyConn{under, lazy}
 	}
 	if a.webSocket() {
-		return openWebSocket(s, a)
+		return openWebSocket(s, a, cfg.OnlyJSON)
 	}
 	return &tcpTransport{socket: s.socket, conn: s.conn, frames: wire.NewFrameReader(s.from, maxReceive)}, nil
 }

@@ -15,7 +15,10 @@ import (
 	"imroute/node/internal/front/wsconn"
 )
 
-const subprotocol = "imroute.v1.json"
+const (
+	subprotocol       = "imroute.v1.json"
+	binarySubprotocol = "imroute.v1.binary"
+)
 
 // closeCodeBase plus the code of its kick is the close code with which a node ends a WebSocket.
 const closeCodeBase = 4000
@@ -36,15 +39,24 @@ type wsTransport struct {
 }
 
 // openWebSocket does the handshake on a stream to a.
-func openWebSocket(s stream, a address) (transport, error) {
-	early, err := wsconn.Request(s.conn, "http"+strings.TrimPrefix(a.String(), "ws"), subprotocol)
+func openWebSocket(s stream, a address, onlyJSON bool) (transport, error) {
+	// JSON comes first for proxies that take the first offer. A node prefers the binary form in any position.
+	offers := []string{subprotocol, binarySubprotocol}
+	if onlyJSON {
+		offers = offers[:1]
+	}
+	chosen, early, err := wsconn.Request(s.conn, "http"+strings.TrimPrefix(a.String(), "ws"), offers...)
 	if refused, ok := errors.AsType[*wsconn.RefusedError](err); ok {
 		return nil, refusal(a, refused)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &wsTransport{socket: s.socket, conn: wsconn.NewClient(s.from, s.conn, early)}, nil
+	conn := wsconn.NewClient(s.from, s.conn, early)
+	if chosen == binarySubprotocol {
+		return newBinaryWebSocket(s.socket, conn), nil
+	}
+	return &wsTransport{socket: s.socket, conn: conn}, nil
 }
 
 // refusal explains an HTTP answer that opened no WebSocket.
@@ -68,9 +80,7 @@ func (t *wsTransport) read() (*wire.Frame, error) {
 	if err == nil {
 		err = t.decode(text)
 	}
-	if closed, ok := errors.AsType[*wsconn.CloseError](err); ok && closed.Code > closeCodeBase {
-		// The kick before it was lost.
-		t.frame = wire.Frame{Type: wire.TypeKick, Code: wire.Code(closed.Code - closeCodeBase), Text: closed.Reason}
+	if err != nil && lostKick(err, &t.frame) {
 		return &t.frame, nil
 	}
 	if err != nil || t.frame.Type != wire.TypePong || t.frame.Progress == 0 {
@@ -82,6 +92,16 @@ func (t *wsTransport) read() (*wire.Frame, error) {
 		return nil, err
 	}
 	return &t.frame, t.decode(text)
+}
+
+// lostKick reports whether err is the close frame that follows a kick, and then puts that kick into f.
+func lostKick(err error, f *wire.Frame) bool {
+	closed, ok := errors.AsType[*wsconn.CloseError](err)
+	if !ok || closed.Code <= closeCodeBase {
+		return false
+	}
+	*f = wire.Frame{Type: wire.TypeKick, Code: wire.Code(closed.Code - closeCodeBase), Text: closed.Reason}
+	return true
 }
 
 // decode gives a frame of a later version a type that the session ignores, as in the binary form.

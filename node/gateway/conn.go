@@ -21,7 +21,10 @@ type conn struct {
 func (c *Config) fronts() []*front.Front {
 	return append([]*front.Front{
 		{Name: TransportTCP, Title: "TCP", OverStream: front.NewBinary, Addr: c.TCP},
-		{Name: TransportWS, Title: "WebSocket", OverWebSocket: front.NewJSON, Path: PathWS, Subprotocol: Subprotocol},
+		{
+			Name: TransportWS, Title: "WebSocket", OverWebSocket: front.NewWebSocketCodec, Path: PathWS,
+			Subprotocol: Subprotocol, Preferred: front.BinarySubprotocol,
+		},
 	}, c.Fronts...)
 }
 

@@ -24,39 +24,59 @@ func FuzzFirstFrameWS(f *testing.F) {
 	f.Add([]byte("\x88\x80\x00\x00\x00\x00"), true)                  // close
 	f.Add([]byte("\x01\x81\x00\x00\x00\x00{\x89\x80\x00\x00"), true) // fragment, then half a ping
 	f.Add([]byte("\xc1\xff\xff\xff\xff\xff\xff\xff\xff\xff"), true)
-	f.Fuzz(func(t *testing.T, b []byte, raw bool) {
-		in, out := net.Pipe()
-		req := httptest.NewRequest(http.MethodGet, PathWS, nil)
-		for k, v := range map[string]string{
-			"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
-			"Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Protocol": Subprotocol,
-		} {
-			req.Header.Set(k, v)
-		}
-		w := &pipeWriter{ResponseRecorder: httptest.NewRecorder(), c: front.NewHTTPConn(front.NewStream(out, nil), time.Minute, func(*wire.Error) {})}
-		ws, err := front.Upgrade(w, req, Subprotocol)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !raw {
-			head := make([]byte, 14) // text, final, masked with zeros, 64-bit length
-			head[0], head[1] = 0x81, 0xff
-			binary.BigEndian.PutUint64(head[2:], uint64(len(b)))
-			b = append(head, b...)
-		}
-		done := make(chan struct{})
-		fuzzSession(t, newWSConn(ws), func() {
-			_ = in.SetDeadline(time.Now().Add(patience))
-			go func() {
-				defer close(done)
-				_, _ = in.Write(b)
-				_ = in.SetReadDeadline(time.Now().Add(5 * time.Millisecond))
-				_, _ = io.Copy(io.Discard, in)
-				_ = in.Close()
-			}()
-		})
-		<-done
+	f.Fuzz(func(t *testing.T, b []byte, raw bool) { fuzzWebSocket(t, Subprotocol, finalText, b, raw) })
+}
+
+// FuzzFirstFrameBinaryWS is the same for the binary form.
+func FuzzFirstFrameBinaryWS(f *testing.F) {
+	login := wire.AppendFrame(nil, &wire.Frame{Type: wire.TypeLogin, Client: "bob", Instance: 1, Attempt: 1})
+	f.Add(login, false)
+	f.Add(login[:9], false)
+	f.Add(wire.AppendFrame(login, &wire.Frame{Type: wire.TypeSend, To: "x", ID: 1, Payload: []byte{0}}), false)
+	f.Add([]byte("\xff\xff\xff\xff"), false)
+	f.Add([]byte("\x81\x82\x00\x00\x00\x00{}"), true)                            // text
+	f.Add([]byte("\x82\x81\x00\x00\x00\x00\x00\x81\x81\x00\x00\x00\x00{"), true) // text inside a frame
+	f.Fuzz(func(t *testing.T, b []byte, raw bool) { fuzzWebSocket(t, front.BinarySubprotocol, finalBinary, b, raw) })
+}
+
+// The first byte of a WebSocket message in one frame.
+const (
+	finalText   = 0x81
+	finalBinary = 0x82
+)
+
+func fuzzWebSocket(t *testing.T, subprotocol string, first byte, b []byte, raw bool) {
+	in, out := net.Pipe()
+	req := httptest.NewRequest(http.MethodGet, PathWS, nil)
+	for k, v := range map[string]string{
+		"Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
+		"Sec-WebSocket-Key": "AAAAAAAAAAAAAAAAAAAAAA==", "Sec-WebSocket-Protocol": subprotocol,
+	} {
+		req.Header.Set(k, v)
+	}
+	w := &pipeWriter{ResponseRecorder: httptest.NewRecorder(), c: front.NewHTTPConn(front.NewStream(out, nil), time.Minute, func(*wire.Error) {})}
+	ws, err := front.Upgrade(w, req, subprotocol)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !raw {
+		head := make([]byte, 14) // masked with zeros, 64-bit length
+		head[0], head[1] = first, 0xff
+		binary.BigEndian.PutUint64(head[2:], uint64(len(b)))
+		b = append(head, b...)
+	}
+	done := make(chan struct{})
+	fuzzSession(t, newWSConn(ws), func() {
+		_ = in.SetDeadline(time.Now().Add(patience))
+		go func() {
+			defer close(done)
+			_, _ = in.Write(b)
+			_ = in.SetReadDeadline(time.Now().Add(5 * time.Millisecond))
+			_, _ = io.Copy(io.Discard, in)
+			_ = in.Close()
+		}()
 	})
+	<-done
 }
 
 // pipeWriter is an HTTP response that supports hijacking.

@@ -480,6 +480,10 @@ func both(t *testing.T, change func(c *Config, n *fakeNode), run func(t *testing
 		r := newRig(t, change)
 		run(t, r, func() client { return r.dialWS() })
 	})
+	t.Run("binary ws", func(t *testing.T) {
+		r := newRig(t, change)
+		run(t, r, func() client { return r.dialBinaryWS() })
+	})
 }
 
 // message makes a Forward of one sender instance.

@@ -15,6 +15,7 @@ import (
 	"github.com/coder/websocket"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front"
 )
 
 // These tests put a client behind a slow line, in virtual time and with the default settings.
@@ -82,7 +83,7 @@ type slowClient struct {
 
 func onEachSlowLine(t *testing.T, test func(*testing.T, *slowClient)) {
 	cert := selfSigned(t)
-	for _, transport := range []string{"tcp", "tls", "ws", "wss"} {
+	for _, transport := range []string{"tcp", "tls", "ws", "wss", "ws-binary"} {
 		t.Run(transport, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, newSlowClient(t, transport, cert)) })
 		})
@@ -118,17 +119,19 @@ func newSlowClient(t *testing.T, transport string, cert tls.Certificate) *slowCl
 		nc = encrypted
 	}
 	c.client = &tcpClient{t, nc}
-	if web {
-		c.client = openWebSocketOver(t, nc)
+	if transport == "ws-binary" {
+		c.client = binaryClientOf(t, openWebSocketOver(t, nc, front.BinarySubprotocol).ws)
+	} else if web {
+		c.client = openWebSocketOver(t, nc, Subprotocol)
 	}
 	c.session = r.login(c.client, "bob")
 	synctest.Wait()
 	return c
 }
 
-func openWebSocketOver(t *testing.T, nc net.Conn) *wsClient {
+func openWebSocketOver(t *testing.T, nc net.Conn, subprotocol string) *wsClient {
 	over := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nc, nil }}
-	options := &websocket.DialOptions{Subprotocols: []string{Subprotocol}, HTTPClient: &http.Client{Transport: over}}
+	options := &websocket.DialOptions{Subprotocols: []string{subprotocol}, HTTPClient: &http.Client{Transport: over}}
 	ws, _, err := websocket.Dial(t.Context(), "ws://127.0.0.1:1"+PathWS, options)
 	if err != nil {
 		t.Fatal(err)

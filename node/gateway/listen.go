@@ -192,6 +192,9 @@ func (g *Gateway) serveWS(f *front.Front, w http.ResponseWriter, r *http.Request
 
 // agreed returns the best name for a front's subprotocol that the client offers, or "".
 func agreed(r *http.Request, f *front.Front) string {
+	if f.Preferred != "" && offers(r, f.Preferred) {
+		return f.Preferred
+	}
 	if offers(r, f.Subprotocol) {
 		return f.Subprotocol
 	}

@@ -10,7 +10,7 @@ import (
 	"imroute/mesh/wire"
 )
 
-var update = flag.Bool("update", false, "write the table of codes into the JavaScript client and its types")
+var update = flag.Bool("update", false, "write the tables of codes and fields into the JavaScript client and its types")
 
 // TestCodes compares the JavaScript client's table of codes with the one of mesh/wire.
 func TestCodes(t *testing.T) {

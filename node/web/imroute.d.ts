@@ -99,6 +99,12 @@ export interface Config {
    * this order, later logins in random order. Default: the host of the page.
    */
   addrs?: string[];
+  /**
+   * Asks for the binary form of the protocol, in which bytes need no base64. Set it if most payloads are
+   * bytes. With a node that lacks the form, the client speaks JSON. A class in `environment.WebSocket`
+   * then gets an array of subprotocols, and needs `protocol` and `binaryType`.
+   */
+  binary?: boolean;
   /** Counts in development mode only. Otherwise the token names the tenant. */
   tenant?: string;
   /** Sent with every login, until `renew` replaces it. */

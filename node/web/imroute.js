@@ -5,6 +5,7 @@
 
 const PROTOCOL_VERSION = 1;
 const SUBPROTOCOL = "imroute.v1.json";
+const BINARY_SUBPROTOCOL = "imroute.v1.binary";
 const PATH = "/v1/ws";
 
 const NEVER = Infinity;
@@ -39,7 +40,7 @@ const MAX_LATE = 1024;
 const MAX_TIMEOUT = 2 ** 32 - 1;
 const MAX_PAYLOAD = 1 << 20;
 const MAX_HEADER = 8 << 10;
-const MAX_FRAME = 256 << 20; // characters of a frame that comes in parts
+const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
 const COST = 64; // what a message counts for besides its payload and recipient
 const MAX_GROUPS = 1000;
 const LOGIN_GROUPS = 64;
@@ -583,7 +584,20 @@ function fromBase64(s) {
   } catch {
     throw new Malformed("payload_b64: not base64");
   }
-  return Uint8Array.from(raw, (c) => c.charCodeAt(0));
+  const bytes = new Uint8Array(raw.length);
+  for (let i = 0; i < raw.length; i++) bytes[i] = raw.charCodeAt(i);
+  return bytes;
+}
+
+/** A value of payload_b64 that becomes base64 only in the JSON form. */
+class RawPayload {
+  /** @param {Uint8Array} bytes are copied */
+  constructor(bytes) {
+    this.bytes = bytes.slice();
+  }
+  toJSON() {
+    return toBase64(this.bytes);
+  }
 }
 
 /**
@@ -596,10 +610,10 @@ function encodePayload(payload) {
     // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
     const escaped = size + JSON.stringify(value).length - 2 - value.length;
     if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value };
-    return { size, field: "payload_b64", value: toBase64(encoder.encode(value)) };
+    return { size, field: "payload_b64", value: new RawPayload(encoder.encode(value)) };
   }
   const bytes = payloadBytes(payload);
-  return { size: bytes.length, field: "payload_b64", value: toBase64(bytes) };
+  return { size: bytes.length, field: "payload_b64", value: new RawPayload(bytes) };
 }
 
 /**
@@ -819,6 +833,399 @@ function badName(s) {
   if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
   if (wellFormed(s) !== s) return "a surrogate without its other half is no text";
   return "";
+}
+
+// ---- cbor.js ----
+// The part of CBOR that frames use: numbers, texts, lists and maps with numbers as keys.
+
+/** @typedef {number | bigint | boolean | string | null | CborList | CborMap} CborValue */
+/** @typedef {CborValue[]} CborList */
+/** @typedef {Map<CborValue, CborValue>} CborMap */
+
+const MAJOR = { number: 0, bytes: 2, text: 3, list: 4, map: 5, tag: 6, simple: 7 };
+const FOLLOWS = 24; // from this argument on, the real one follows in 1, 2, 4 or 8 bytes
+const CBOR_TRUE = 21;
+
+/**
+ * Appends a big-endian integer.
+ * @param {number[]} out
+ * @param {number | bigint} n
+ * @param {number} size in bytes
+ */
+function putInteger(out, n, size) {
+  if (size === 8) {
+    putInteger(out, BigInt(n) >> 32n, 4);
+    putInteger(out, BigInt(n) & 0xffffffffn, 4);
+    return;
+  }
+  const bits = Number(n);
+  for (let shift = 8 * size - 8; shift >= 0; shift -= 8) out.push((bits >>> shift) & 0xff);
+}
+
+/** @type {(out: number[], major: number, n: number | bigint) => void} */
+function putHead(out, major, n) {
+  if (n < FOLLOWS) return void out.push((major << 5) | Number(n));
+  const doublings = [2 ** 8, 2 ** 16, 2 ** 32, Infinity].findIndex((limit) => n < limit);
+  out.push((major << 5) | (FOLLOWS + doublings));
+  putInteger(out, n, 1 << doublings);
+}
+
+/** @type {(out: number[], value: CborValue) => void} */
+function putCbor(out, value) {
+  if (typeof value === "string") {
+    const bytes = encoder.encode(value);
+    putHead(out, MAJOR.text, bytes.length);
+    for (const byte of bytes) out.push(byte);
+  } else if (Array.isArray(value)) {
+    putHead(out, MAJOR.list, value.length);
+    for (const item of value) putCbor(out, item);
+  } else if (value instanceof Map) {
+    putHead(out, MAJOR.map, value.size);
+    for (const pair of value) for (const item of pair) putCbor(out, item);
+  } else if (typeof value === "number" || typeof value === "bigint") {
+    putHead(out, MAJOR.number, value);
+  } else {
+    putHead(out, MAJOR.simple, value ? CBOR_TRUE : CBOR_TRUE - 1);
+  }
+}
+
+/** Reads the bytes of one frame in order. Throws Malformed at their end. */
+class Cursor {
+  #bytes;
+  #at = 0;
+
+  /** @param {Uint8Array} bytes */
+  constructor(bytes) {
+    this.#bytes = bytes;
+  }
+
+  get left() {
+    return this.#bytes.length - this.#at;
+  }
+
+  /** @param {number} size */
+  #pass(size) {
+    if (size > this.left) throw new Malformed("a binary frame ends inside its fields");
+    return (this.#at += size) - size;
+  }
+
+  /** @param {number} size */
+  take(size) {
+    return this.#bytes.subarray(this.#pass(size), this.#at);
+  }
+
+  /** @param {number} size in bytes */
+  text(size) {
+    return size ? decodeText(this.take(size)) : "";
+  }
+
+  /** @param {number} size at most 4 bytes */
+  integer(size) {
+    let n = 0;
+    for (let i = this.#pass(size); i < this.#at; i++) n = n * 256 + this.#bytes[i];
+    return n;
+  }
+
+  /** Reads 8 bytes. The result is a bigint only if a number would round it. */
+  long() {
+    const [high, low] = [this.integer(4), this.integer(4)];
+    return high < 2 ** 21 ? high * 2 ** 32 + low : (BigInt(high) << 32n) | BigInt(low);
+  }
+
+  /**
+   * Reads a value. Those of other types, which a later field may have, are null.
+   * @returns {CborValue}
+   */
+  cbor(depth = 0) {
+    const first = this.integer(1);
+    const [major, argument] = [first >> 5, first & 31];
+    if (argument > FOLLOWS + 3 || major === MAJOR.tag || depth > 8) throw new Malformed("CBOR that no frame may have");
+    const n = argument < FOLLOWS ? argument : argument === FOLLOWS + 3 ? this.long() : this.integer(1 << (argument - FOLLOWS));
+    if (major === MAJOR.number) return n;
+    if (major === MAJOR.text) return this.text(Number(n));
+    if (major === MAJOR.simple) return argument === CBOR_TRUE;
+    if (major === MAJOR.bytes) this.take(Number(n));
+    if (major !== MAJOR.list && major !== MAJOR.map) return null;
+    /** @type {[CborValue, CborValue][]} */
+    const pairs = [];
+    for (let i = 0; i < n; i++) pairs.push([major === MAJOR.map ? this.cbor(depth + 1) : i, this.cbor(depth + 1)]);
+    return major === MAJOR.map ? new Map(pairs) : pairs.map(([, item]) => item);
+  }
+}
+
+// ---- layout.js ----
+// The numbers of types and fields in the binary form. TestLayout writes this file from mesh/wire.
+
+/** @type {Record<string, number>} */
+const FRAME_TYPES = {
+  login: 1, welcome: 2, waiting: 3, send: 4, deliver: 5, ack: 6, result: 7, ping: 8,
+  pong: 9, kick: 10, goaway: 11, bye: 12, join: 13, leave: 14, watch: 15, unwatch: 16,
+  presence: 17, sync: 18, head: 19, fetch: 20, entry: 21, mark: 22, recall: 23, members: 24,
+  renew: 25, reset: 26, block: 27, unblock: 28, blocked: 29, list: 30, edit: 31, append: 32,
+  react: 33, unreact: 34, reactions: 35, room: 36, roster: 37, prefer: 40, unread: 41, data: 42,
+  stop: 43, restart: 44, credit: 46, declare: 47, start: 48,
+};
+
+/** @type {Record<string, number>} */
+const TEXT_KEYS = {
+  client: 1, to: 2, node: 11, token: 12, addrs: 14, text: 16, tenant: 19, groups: 21,
+  ids: 26, missed_ids: 30, left: 45, traceparent: 46, addr: 48, key: 73, data: 79, own_data: 88,
+  stoppable_by: 103, claim: 104,
+};
+
+/** @type {Record<string, number>} */
+const NUMBER_KEYS = {
+  lease_ms: 123, credit: 124, timeout_ms: 8, code: 9, idle_ms: 13, retry_ms: 15, max_payload: 17, version: 18,
+  count: 22, missed: 29, clock: 31, limit: 41, token_ms: 47, revision: 55, handover: 110, wait_ms: 111,
+  offset: 74,
+};
+
+/** @type {Record<string, number>} */
+const NUMERAL_KEYS = {
+  sent: 122, id: 4, instance: 5, attempt: 6, epoch: 10, since: 28, seq: 34, at: 35,
+  time: 36, refs_of: 38, before: 39, after: 40, read: 42, seen: 43, first: 44, revised: 71,
+  edited: 72, order: 115, if_version: 116, room_at: 81, own_at: 89, last_seen: 92, author: 102,
+};
+
+/** @type {Record<string, number>} */
+const FLAG_KEYS = {
+  slots: 120, fenced: 121, rebalance: 125, online: 27, if_free: 32, keep: 33, replayed: 60, from_now: 61,
+  recount: 112, background: 65, foreground: 66, progress: 70, open: 75, end: 76, incomplete: 77, all_history: 80,
+  muted: 87, set_muted: 90, set_own_data: 91, imported: 93, exclusive: 100, stopped: 101,
+};
+
+// ---- binary.js ----
+// The binary form of frames. The other modules see the objects of the JSON form, with a RawPayload in payload_b64.
+
+/**
+ * How the value of a field is converted. write returns undefined for a value that is left out.
+ * @typedef {{read(value: CborValue): unknown, write(value: any, name: string): CborValue | undefined}} Form
+ * @typedef {{byKey: Map<CborValue, [name: string, form: Form]>, byName: Map<string, [key: number, form: Form]>}} Schema
+ */
+
+/** @type {Form["write"]} */
+const writeNumber = (value, name) => u64({ [name]: value }, name) || undefined;
+
+/** @type {(names: string[]) => Form} */
+const oneOf = (names) => ({
+  read: (n) => names[Number(n)] ?? String(n),
+  write(value, name) {
+    if (!names.includes(value)) throw new Malformed(`${name}: want ${names.join(", ")}`);
+    return names.indexOf(value) || undefined;
+  },
+});
+
+/** @type {Record<string, Form>} */
+const FORMS = {
+  number: { read: Number, write: writeNumber },
+  numeral: { read: String, write: writeNumber },
+  flag: { read: Boolean, write: (value) => (value ? 1 : undefined) },
+  text: { read: (value) => value, write: (value) => (value.length > 0 ? value : undefined) }, // or a list of texts
+  kind: oneOf([...KINDS]),
+  ack: oneOf([...ACKS]),
+};
+
+/** @type {(...groups: [form: Form, keys: Record<string, number>][]) => Schema} */
+function schemaOf(...groups) {
+  /** @type {Schema} */
+  const schema = { byKey: new Map(), byName: new Map() };
+  for (const [form, keys] of groups) {
+    for (const [name, key] of Object.entries(keys)) {
+      schema.byKey.set(key, [name, form]);
+      schema.byName.set(name, [key, form]);
+    }
+  }
+  return schema;
+}
+
+/** @type {(schema: Schema, map: CborValue, into: Record<string, unknown>) => Record<string, unknown>} */
+function readFields(schema, map, into) {
+  if (!(map instanceof Map)) throw new Malformed("the fields of a binary frame are no map");
+  for (const [key, value] of map) {
+    const field = schema.byKey.get(key);
+    if (field) into[field[0]] = field[1].read(value);
+  }
+  return into;
+}
+
+/** @type {(schema: Schema, fields: object) => CborMap} */
+function writeFields(schema, fields) {
+  /** @type {[number, CborValue][]} */
+  const pairs = [];
+  for (const [name, value] of Object.entries(fields)) {
+    const field = schema.byName.get(name);
+    const written = value === undefined || value === null ? undefined : field?.[1].write(value, name);
+    if (field && written !== undefined) pairs.push([field[0], written]);
+  }
+  return new Map(pairs.sort(([a], [b]) => a - b));
+}
+
+/** @type {(schema: Schema) => Form} */
+const listOf = (schema) => ({
+  read: (list) => (Array.isArray(list) ? list.map((map) => readFields(schema, map, {})) : []),
+  write: (/** @type {object[]} */ list) => (list.length > 0 ? list.map((fields) => writeFields(schema, fields)) : undefined),
+});
+
+const FRAME_SCHEMA = schemaOf(
+  [FORMS.text, TEXT_KEYS],
+  [FORMS.number, NUMBER_KEYS],
+  [FORMS.numeral, NUMERAL_KEYS],
+  [FORMS.flag, FLAG_KEYS],
+  [FORMS.ack, { ack: 7 }],
+  [FORMS.kind, { kind: 20 }],
+  [listOf(schemaOf([FORMS.kind, { kind: 1 }], [FORMS.text, { to: 2 }], [FORMS.numeral, { seq: 3 }])), { refs: 37 }],
+  [listOf(schemaOf([FORMS.text, { key: 1 }], [FORMS.number, { count: 2 }], [FORMS.flag, { own: 3 }])), { reactions: 78 }],
+);
+
+const TYPE_NAMES = new Map(Object.entries(FRAME_TYPES).map(([name, type]) => [type, name]));
+const WITH_HEADER = new Set(["send", "deliver", "ack", "result", "entry", "edit", "append", "react", "unreact", "data", "stop", "restart"]);
+
+/** @type {[flag: number, name: string, size: number][]} the numbers that may follow the id of a fixed header */
+const HEADER_NUMBERS = [[1, "instance", 8], [2, "epoch", 8], [4, "timeout_ms", 4], [8, "code", 2], [16, "re", 8], [16, "re_instance", 8], [16, "fault", 4]];
+/** @type {[bit: number, name: string][]} in the byte of the ack mode */
+const HEADER_FLAGS = [[16, "once"], [32, "request"], [64, "keep"]];
+const MAP_FOLLOWS = 128;
+const IN_HEADER = new Set(["id", "ack", "kind", "to", "keep", "instance", "epoch", "timeout_ms", "code"]);
+const LENGTH_BYTES = 4;
+
+/** @type {(f: Frame) => Uint8Array} */
+function bytesOfPayload({ payload, payload_b64: raw }) {
+  if (raw) return raw instanceof RawPayload ? raw.bytes : fromBase64(raw);
+  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload ?? undefined));
+}
+
+/** @type {(out: number[], f: Frame) => void} appends what follows the type in a frame with a fixed header */
+function putHeader(out, f) {
+  const to = encoder.encode(text(f.to));
+  if (to.length > 255) throw new Malformed("to: want at most 255 bytes");
+  const more = writeFields(FRAME_SCHEMA, Object.fromEntries(Object.entries(f).filter(([name]) => !IN_HEADER.has(name))));
+  let flags = 0;
+  for (const [flag, name] of HEADER_NUMBERS) if (f[name]) flags |= flag;
+  let mode = Number(FORMS.ack.write(f.ack ?? "none", "ack") ?? 0) | (more.size > 0 ? MAP_FOLLOWS : 0);
+  for (const [bit, name] of HEADER_FLAGS) if (f[name]) mode |= bit;
+  out.push(flags, mode, Number(FORMS.kind.write(f.kind ?? "client", "kind") ?? 0), to.length, 0, 0);
+  putInteger(out, u64(f, "id"), 8);
+  for (const [flag, name, size] of HEADER_NUMBERS) if (flags & flag) putInteger(out, u64(f, name), size);
+  out.push(...to);
+  if (more.size > 0) putCbor(out, more);
+}
+
+/**
+ * Encodes a frame of a client, with its length. Throws Malformed if the binary form cannot express the frame.
+ * @param {Frame} f
+ * @returns {Uint8Array}
+ */
+function encodeFrame(f) {
+  if (!Object.hasOwn(FRAME_TYPES, f.type)) throw new Malformed(`type: the binary form has no ${JSON.stringify(f.type)}`);
+  const head = [FRAME_TYPES[f.type]];
+  const fixed = WITH_HEADER.has(f.type);
+  if (fixed) putHeader(head, f);
+  else putCbor(head, writeFields(FRAME_SCHEMA, f));
+  const payload = fixed ? bytesOfPayload(f) : [];
+  /** @type {number[]} */
+  const length = [];
+  putInteger(length, head.length + payload.length, LENGTH_BYTES);
+  const bytes = new Uint8Array(LENGTH_BYTES + head.length + payload.length);
+  bytes.set(length);
+  bytes.set(head, LENGTH_BYTES);
+  bytes.set(payload, LENGTH_BYTES + head.length);
+  return bytes;
+}
+
+/**
+ * Throws if the binary form cannot express a frame that the application has made.
+ * @param {Frame} f
+ */
+function checkBinary(f) {
+  try {
+    encodeFrame(f);
+  } catch (err) {
+    throw new ImrouteError(codes.bad_request, /** @type {Error} */ (err).message);
+  }
+}
+
+/** @type {(body: Cursor, f: Frame) => void} reads what follows the type in a frame with a fixed header */
+function readHeader(body, f) {
+  const [flags, mode, kind, to, from, tenant] = body.take(6);
+  const id = body.long();
+  if (id) f.id = String(id);
+  if (mode % 16) f.ack = FORMS.ack.read(mode % 16);
+  if (kind) f.kind = FORMS.kind.read(kind);
+  for (const [bit, name] of HEADER_FLAGS) if (mode & bit) f[name] = true;
+  for (const [flag, name, size] of HEADER_NUMBERS) {
+    const n = flags & flag && (size === 8 ? body.long() : body.integer(size));
+    if (n) f[name] = size === 8 ? String(n) : n;
+  }
+  const isResult = f.type === "result";
+  if (to) f.to = body.text(to);
+  if (from) f[isResult ? "node" : "from"] = body.text(from);
+  body.take(tenant);
+  if (isResult ? body.left > 0 : mode & MAP_FOLLOWS) readFields(FRAME_SCHEMA, body.cbor(), f);
+  if (body.left > 0) f.payload_b64 = new RawPayload(body.take(body.left));
+}
+
+/** Finds the frames of a node in binary messages, whose boundaries mean nothing. */
+class FrameStream {
+  /** @type {Uint8Array[]} */
+  #chunks = [];
+  /** Bytes that have arrived, and have not been read. */
+  waiting = 0;
+
+  /** @param {Uint8Array} bytes */
+  add(bytes) {
+    this.#chunks.push(bytes);
+    this.waiting += bytes.length;
+  }
+
+  /**
+   * Returns the first bytes, which must have arrived. It joins the chunks only if the first one is too short.
+   * @param {number} size
+   */
+  #peek(size) {
+    if (this.#chunks[0].length < size) {
+      const joined = new Uint8Array(this.waiting);
+      let at = 0;
+      for (const chunk of this.#chunks) {
+        joined.set(chunk, at);
+        at += chunk.length;
+      }
+      this.#chunks = [joined];
+    }
+    return this.#chunks[0].subarray(0, size);
+  }
+
+  /**
+   * Removes the first bytes, and returns them.
+   * @param {number} size at least 1, and at most waiting
+   */
+  take(size) {
+    const bytes = this.#peek(size);
+    this.waiting -= size;
+    if (size < this.#chunks[0].length) this.#chunks[0] = this.#chunks[0].subarray(size);
+    else this.#chunks.shift();
+    return bytes;
+  }
+
+  /**
+   * Returns the next frame if all of it has arrived. It skips frames of unknown types.
+   * @returns {Frame | undefined}
+   */
+  next() {
+    while (this.waiting >= LENGTH_BYTES) {
+      const size = LENGTH_BYTES + new Cursor(this.#peek(LENGTH_BYTES)).integer(LENGTH_BYTES);
+      if (size > MAX_FRAME) throw new Malformed(`a frame of ${size} bytes`);
+      if (size > this.waiting) break;
+      const body = new Cursor(this.take(size));
+      body.take(LENGTH_BYTES);
+      const type = TYPE_NAMES.get(body.integer(1));
+      if (!type) continue;
+      const f = { type };
+      if (WITH_HEADER.has(type)) readHeader(body, f);
+      else readFields(FRAME_SCHEMA, body.cbor(), f);
+      return f;
+    }
+    return undefined;
+  }
 }
 
 // ---- data.js ----
@@ -1219,7 +1626,8 @@ class Content {
   #bytes;
   constructor(f, fields) {
     Object.assign(this, fields);
-    if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
+    else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
   }
   get text() {
@@ -2591,6 +2999,8 @@ class Session {
   ended = null;
   ws = null;
   opened = false;
+  /** @type {FrameStream | null} null: the connection has the JSON form */
+  stream = null;
   up = false;
   began = 0;
   avoid = ""; // name of a node that must refuse this login, because it asked the client to go
@@ -2645,12 +3055,53 @@ class Session {
   get buffered() {
     return this.ws?.bufferedAmount ?? 0;
   }
+  /** Whether only a part of a frame has arrived. */
+  get insideFrame() {
+    return this.partsDue > 0 || this.stream?.waiting > 0;
+  }
+  /** Notes that the WebSocket has opened, and which form the node has chosen. */
+  begin() {
+    this.opened = true;
+    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
+    this.ws.binaryType = "arraybuffer";
+    this.stream = new FrameStream();
+  }
   /**
-   * Takes a WebSocket message, and returns the frame that it completes, if any.
+   * @param {import("./types.js").Frame} frame
+   * @returns {string | Uint8Array} a WebSocket message
+   */
+  encode(frame) {
+    return this.stream ? encodeFrame(frame) : JSON.stringify(frame);
+  }
+  /**
+   * Keeps a WebSocket message until the phase arriving has ended.
+   * @param {any} data
+   */
+  hold(data) {
+    this.held.push(data);
+    this.heldSize += data.length ?? data.byteLength ?? 0;
+  }
+  /**
+   * Returns a further frame of the last message. Those that have come together with welcome may have to wait.
+   * @returns {import("./types.js").Frame | undefined}
+   */
+  nextFrame() {
+    if (!this.stream?.waiting || this.ended) return undefined;
+    if (this.phase !== "arriving") return this.stream.next();
+    this.hold(this.stream.take(this.stream.waiting));
+    return undefined;
+  }
+  /**
+   * Takes a WebSocket message, and returns the first frame that it completes, if any.
    * @param {unknown} data
    * @returns {{type: string, [field: string]: any} | undefined}
    */
   frameOf(data) {
+    if (this.stream) {
+      if (typeof data === "string") throw new Malformed("a text message");
+      this.stream.add(new Uint8Array(data));
+      return this.stream.next();
+    }
     if (typeof data !== "string") throw new Malformed("a binary message");
     let whole = data;
     if (this.partsDue > 0) {
@@ -4222,6 +4673,7 @@ class Client {
       checkTimeout(timeout);
       this.#checkAlive();
       if (!this.#cur) throw new ImrouteError(codes.connection_lost, "no session at the moment");
+      if (this.#cur.stream) checkBinary(frame);
       this.#cur.exchanged = true;
       const t = this.#env.setTimeout(() => {
         this.#asked.set(id, () => {}); // a late answer is ignored
@@ -4433,7 +4885,7 @@ class Client {
     const way = (s.ahead + s.coming) / SLOWEST_WAY;
     let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
     let look = NEVER;
-    const mayLook = s.open && !s.suspect && s.partsDue === 0 && !this.#pending.has(s.large);
+    const mayLook = s.open && !s.suspect && !s.insideFrame && !this.#pending.has(s.large);
     if (mayLook && this.#inFlight > 0) {
       const ask = Math.max(this.#askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
       if (s.asked === NEVER) ping = Math.min(ping, ask);
@@ -4567,7 +5019,8 @@ class Client {
     if (s.ended) return;
     let ws;
     try {
-      ws = new this.#env.WebSocket(s.addr, SUBPROTOCOL);
+      // JSON comes first for proxies that take the first offer.
+      ws = new this.#env.WebSocket(s.addr, this.#cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
     } catch (err) {
       return this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
     }
@@ -4577,7 +5030,7 @@ class Client {
     let silence = unanswered(this.#env.origin);
     ws.onopen = () => {
       if (s.ended) return;
-      s.opened = true;
+      s.begin();
       this.#probes.opened(s.addr, s.cancel.signal);
       silence = unanswered();
       s.deadline = this.#env.now() + s.patience;
@@ -4607,10 +5060,10 @@ class Client {
   #write(s, frame) {
     if (!s.open) return;
     try {
-      const text = JSON.stringify(frame);
-      s.ws.send(text);
+      const message = s.encode(frame);
+      s.ws.send(message);
       s.wrote = this.#env.now();
-      s.unheard += text.length;
+      s.unheard += message.length;
     } catch (err) {
       this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
     }
@@ -4627,8 +5080,7 @@ class Client {
     if (s.ended) return;
     if (s.phase === "superseded") s.deadline = s.heard + DRAIN_OLD;
     if (s.phase === "arriving") {
-      s.held.push(data);
-      s.heldSize += data.length ?? 0;
+      s.hold(data);
       if (s.heldSize > MAX_HELD) for (const o of [...this.#live]) if (o.phase === "superseded") this.#end(o, ending(codes.superseded, "the new session has too much to say"));
     } else {
       this.#read(s, data);
@@ -4639,10 +5091,10 @@ class Client {
   #read(s, data) {
     s.coming = 0;
     try {
-      const f = s.frameOf(data);
-      if (!f) return;
-      if (s.up) this.#handle(s, f);
-      else this.#answerToLogin(s, f);
+      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
+        if (s.up) this.#handle(s, f);
+        else this.#answerToLogin(s, f);
+      }
     } catch (err) {
       if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;
       this.#end(s, ending(codes.protocol_error, err.message));

@@ -3,6 +3,7 @@ package web_test
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"imroute/node/internal/testkit/scenario"
@@ -15,6 +16,12 @@ func TestScenariosInJavaScript(t *testing.T) {
 	needsNode(t)
 	t.Parallel()
 	scenario.Test(t, jsDriver...)
+}
+
+func TestScenariosInJavaScriptWithTheBinaryForm(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.Test(t, append(slices.Clone(jsDriver), "--binary")...)
 }
 
 func TestScenariosFailWithoutTheirRules(t *testing.T) {

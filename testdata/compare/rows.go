@@ -11,14 +11,17 @@ import (
 type work struct {
 	ack                                string // none; client: NATS requests; stored: puts into JetStream
 	transport                          string
+	onlyJSON                           bool
 	pairs, members, size, window, rate int
 	set                                string // see row
 }
 
 var works = []work{
 	{ack: "none", transport: "ws", pairs: 100, size: 128, window: 327, set: setLone},
+	{ack: "none", transport: "ws", onlyJSON: true, pairs: 100, size: 128, window: 327},
 	{ack: "client", transport: "ws", pairs: 100, size: 128, window: 1},
 	{ack: "none", transport: "ws", members: 1000, size: 128, window: 32, set: setLone},
+	{ack: "none", transport: "ws", onlyJSON: true, members: 1000, size: 128, window: 32},
 	{ack: "none", transport: "tcp", pairs: 100, size: 128, window: 327},
 	{ack: "client", transport: "tcp", pairs: 100, size: 128, window: 1, set: setLone},
 	{ack: "client", transport: "tcp", pairs: 1, size: 128, window: 1, set: setLone},
@@ -28,6 +31,8 @@ var works = []work{
 	{ack: "stored", transport: "tcp", pairs: 256, size: 700, window: 1, set: setLone},
 }
 
+const onlyJSONFlag = " --only-json"
+
 // args returns the arguments of "imctl bench".
 func (w work) args() string {
 	args := fmt.Sprintf("send --ack %s --pairs %d", w.ack, w.pairs)
@@ -35,6 +40,9 @@ func (w work) args() string {
 		args = fmt.Sprint("group --members ", w.members)
 	}
 	args += fmt.Sprintf(" --transport %s --size %d --window %d", w.transport, w.size, w.window)
+	if w.onlyJSON {
+		args += onlyJSONFlag
+	}
 	if w.rate > 0 {
 		args += fmt.Sprint(" --rate ", w.rate)
 	}
@@ -86,11 +94,19 @@ func membersRow(flags string) row {
 	return benchRow(args(10_000), "1,000 members", benchSide(*imctl, args(1000)))
 }
 
-// releaseRows have the loads of natsRows whose flags the release knows.
+// releaseRows have the loads of natsRows whose flags the release knows. A release without --only-json speaks
+// nothing else.
 func releaseRows() (rows []row) {
+	knows := func(args string) bool {
+		return args != "" && exec.Command(*release, strings.Fields("bench "+args+" --help")...).Run() == nil
+	}
 	for _, r := range natsRows("") {
-		if r.args != "" && exec.Command(*release, strings.Fields("bench "+r.args+" --help")...).Run() == nil {
-			rows = append(rows, benchRow(r.args, "the release", benchSide(*release, r.args)).in(r.set))
+		args := r.args
+		if !knows(args) {
+			args = strings.Replace(args, onlyJSONFlag, "", 1)
+		}
+		if knows(args) {
+			rows = append(rows, benchRow(r.args, "the release", benchSide(*release, args)).in(r.set))
 		}
 	}
 	return rows

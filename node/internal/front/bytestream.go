@@ -3,12 +3,12 @@ package front
 import (
 	"crypto/x509"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/wsconn"
 	"imroute/node/internal/seam"
 )
 
@@ -80,78 +80,35 @@ func (s *Stream) outlastTalk(pause time.Duration) {
 // Bytes makes t a ByteStream: it writes binary messages, and reads across their boundaries.
 func (t *WebSocket) Bytes() ByteStream {
 	t.binary = true
-	return &webSocketBytes{WebSocket: t}
+	return t.newBytes()
 }
 
+func (t *WebSocket) newBytes() *webSocketBytes { return &webSocketBytes{t, t.ws.Stream()} }
+
+// webSocketBytes reports the errors of a wsconn.Stream as a codec does.
 type webSocketBytes struct {
 	*WebSocket
-	whole []byte // what is left of a message that came in one piece
-	large bool   // a message is being read from t.ws
-}
-
-func (t *webSocketBytes) Reader() io.Reader { return t }
-
-var errTextMessage = fmt.Errorf("%w: a WebSocket text message, where binary ones are required", wire.ErrMalformed)
-
-// await waits until a message has begun.
-func (t *webSocketBytes) await() error {
-	for len(t.whole) == 0 && !t.large {
-		t.whole = nil // an idle connection must not keep the buffer alive
-		m, err := t.ws.Next()
-		if err != nil {
-			return t.readFailed(err)
-		}
-		if m.Text {
-			return errTextMessage
-		}
-		t.whole, t.large = m.Whole, m.Whole == nil
-	}
-	return nil
-}
-
-// read returns no bytes and no error at the end of a large message.
-func (t *webSocketBytes) read(b []byte) (int, error) {
-	if !t.large {
-		n := copy(b, t.whole)
-		t.whole = t.whole[n:]
-		return n, nil
-	}
-	n, err := t.ws.Read(b)
-	if errors.Is(err, io.EOF) {
-		t.large = false
-		return n, nil
-	}
-	if err != nil {
-		return n, t.readFailed(err)
-	}
-	return n, nil
-}
-
-func (t *webSocketBytes) Read(b []byte) (n int, err error) {
-	for n == 0 && err == nil && len(b) > 0 {
-		if err = t.await(); err == nil {
-			n, err = t.read(b)
-		}
-	}
-	return n, err
+	in wsconn.Stream
 }
 
 var _ wire.LazyReader = (*webSocketBytes)(nil)
 
+func (t *webSocketBytes) Reader() io.Reader { return t }
+
+func (t *webSocketBytes) Read(b []byte) (int, error) {
+	n, err := t.in.Read(b)
+	return n, t.checked(err)
+}
+
 // ReadLazily implements wire.LazyReader.
 func (t *webSocketBytes) ReadLazily(size int) (*wire.Buffer, int, error) {
-	for {
-		if err := t.await(); err != nil {
-			return nil, 0, err
-		}
-		buf := wire.GetBuffer(size)
-		n, err := t.read(buf.B)
-		if n > 0 {
-			return buf, n, nil
-		}
-		buf.Release()
-		if err != nil {
-			return nil, 0, err
-		}
+	buf, n, err := t.in.ReadLazily(size)
+	return buf, n, t.checked(err)
+}
+
+func (t *webSocketBytes) checked(err error) error {
+	if err == nil || errors.Is(err, wsconn.ErrTextMessage) { // the client can still be told
+		return err
 	}
+	return t.readFailed(err)
 }

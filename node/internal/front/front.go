@@ -28,11 +28,12 @@ type Front struct {
 	Network    string // of Addr; empty: tcp
 
 	// OverWebSocket makes the codec for a WebSocket at Path of the gateway's HTTP port. Clients
-	// must offer Subprotocol, or one of its Aliases.
+	// must offer Subprotocol, or one of its Aliases. A client that offers Preferred gets that instead.
 	OverWebSocket func(*WebSocket) Codec
 	Path          string
 	Subprotocol   string
 	Aliases       []string
+	Preferred     string
 
 	// Speak makes the protocol for a connection to Addr, or to Path if the front has one. With both, Addr
 	// is an HTTP port of the front's own, which takes its WebSockets at every path.

@@ -3,6 +3,7 @@ package front
 import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/front/jsonframe"
+	"imroute/node/internal/front/wsconn"
 )
 
 // JSON is the Codec of the JSON form: one text message for each frame.
@@ -18,7 +19,9 @@ type JSON struct {
 }
 
 // NewJSON returns the codec for a new connection.
-func NewJSON(ws *WebSocket) Codec {
+func NewJSON(ws *WebSocket) Codec { return newJSON(ws) }
+
+func newJSON(ws *WebSocket) *JSON {
 	ws.announce = announce
 	return &JSON{ws: ws, limit: wire.MaxLoginHeader}
 }
@@ -30,9 +33,18 @@ func announce(size int) []byte {
 }
 
 func (c *JSON) Login(f *wire.Frame) (Codec, error) {
-	err := c.Next(f)
+	m, err := c.ws.ws.Next()
+	if err != nil {
+		return c, c.ws.readFailed(err)
+	}
+	return c, c.loginFrom(m, f)
+}
+
+// loginFrom is Login for a first message that has begun.
+func (c *JSON) loginFrom(m wsconn.Message, f *wire.Frame) error {
+	err := c.take(m, f)
 	c.ws.inParts = err == nil && f.Progress != 0
-	return c, err
+	return err
 }
 
 // Limit makes room for a payload however it is escaped.

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/wsconn"
 )
 
 const (
@@ -35,8 +36,16 @@ func (m *message) bytes() []byte { return m.buf.B[:m.size] }
 func (c *JSON) Next(f *wire.Frame) error {
 	c.Release()
 	m, err := c.ws.ws.Next()
+	if err != nil {
+		return c.ws.readFailed(err)
+	}
+	return c.take(m, f)
+}
+
+// take reads the frame of a message that has begun.
+func (c *JSON) take(m wsconn.Message, f *wire.Frame) (err error) {
 	text, whole := m.Whole, true
-	if err == nil && text == nil {
+	if text == nil {
 		c.large = message{buf: wire.GetBuffer(1 << 10)}
 		whole, err = c.read(c.ws.ws, &c.large)
 		text = c.large.bytes()

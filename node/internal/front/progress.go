@@ -4,13 +4,14 @@ import (
 	"unicode/utf8"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/wsconn"
 )
 
 // A browser shows its page a WebSocket message only when all of it has arrived. On a slow line, that
 // looks like a dead node. So a client can ask in its login to get large frames in parts.
 
-// PartSize is the most bytes in one message to such a client. They take 1 s at 64 kbit/s.
-const PartSize = 8 << 10
+// PartSize is the most bytes in one message to such a client.
+const PartSize = wsconn.PartSize
 
 // addParts adds a frame to the batch as several messages, behind a pong that counts them.
 func (t *WebSocket) addParts(frame []byte) {

@@ -12,12 +12,13 @@ import (
 	"imroute/node/internal/front/wsconn"
 )
 
-// WebSocket is the Transport that carries each frame in a message of its own.
+// WebSocket is the Transport that carries each frame in a message of its own, or all as one stream.
 type WebSocket struct {
 	*Stream
 	ws       *wsconn.Conn
 	announce func(size int) []byte // makes the message that precedes a large frame; nil: none does
 	binary   bool                  // messages are binary, and not text
+	stream   bool                  // see BinarySubprotocol; fixed after the login
 	ended    atomic.Bool           // the client sent a close frame, or WebSocket itself failed
 	inParts  bool                  // see PartSize; fixed after the login
 	batch    wsconn.Batch          // owned by the writer
@@ -35,7 +36,7 @@ func Upgrade(w http.ResponseWriter, r *http.Request, subprotocol string) (*WebSo
 		_ = nc.Close()
 		return nil, fmt.Errorf("connection is a %T: not from this listener", nc)
 	}
-	t := &WebSocket{Stream: conn.stream}
+	t := &WebSocket{Stream: conn.stream, stream: subprotocol == BinarySubprotocol}
 	t.ws = wsconn.NewServer(t.Reader(), t.top(), early)
 	return t, nil
 }
@@ -62,6 +63,9 @@ const announcementSize = 64
 // Write writes all WebSocket messages with one system call, unless the last one has a tail.
 func (t *WebSocket) Write(buf []byte, frames Frames) (n int, err error) {
 	tail, count := frames.Tail(), frames.Len()
+	if t.stream {
+		return t.writeStream(buf, tail)
+	}
 	if tail == nil {
 		return t.writeWhole(buf, frames, count)
 	}
@@ -77,6 +81,31 @@ func (t *WebSocket) Write(buf []byte, frames Frames) (n int, err error) {
 		t.raw.torn = true
 	}
 	return len(buf) + len(tail), err
+}
+
+// writeStream writes frames without their boundaries. A tail is copied a few messages at a time. After an error,
+// the count includes the headers of messages, so it may be a few bytes too high.
+func (t *WebSocket) writeStream(buf, tail []byte) (int, error) {
+	const tailAtOnce = sealedAtOnce / PartSize * PartSize
+	written := 0
+	for {
+		t.batch.Begin(t.ws, wsconn.StreamSize(len(buf)))
+		t.batch.AddStream(buf)
+		n, err := t.ws.Send(&t.batch)
+		written += min(n, len(buf))
+		if err == nil && len(tail) > 0 {
+			err = t.raw.resume()
+		}
+		if err != nil {
+			t.writeFailed(written, err)
+			return written, err
+		}
+		if len(tail) == 0 {
+			return written, nil
+		}
+		size := min(len(tail), tailAtOnce)
+		buf, tail = tail[:size], tail[size:]
+	}
 }
 
 // writeWhole writes the first count frames, which fill buf.

@@ -3,6 +3,7 @@
 import { AddressBook, parseAddress, secure } from "./addresses.js";
 import { tooOldFor } from "./calls.js";
 import { badClient, checkConfig, checkConversation, checkFrame, checkRefs, checkSignal, checkTimeout, checkTo, positive, warnOfUnknownOptions } from "./checks.js";
+import { checkBinary } from "./binary.js";
 import { SENT, codeClass, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
 import { encodeData } from "./data.js";
 import { deviceName } from "./device.js";
@@ -13,7 +14,7 @@ import { Recent, SEEN_IDS, SEEN_SENDERS, randomID, serviceInstance, standsFor } 
 import { InboxView } from "./inbox.js";
 import { keyNumber } from "./keys.js";
 import {
-  ACKS, ANSWER_WITHIN, ASK_AFTER, CLOCK_AGE, COST, DEFAULT_IDLE, DRAIN_OLD, DRAIN_POLL, GRACE, HIGH_WATER, IDLE_SPREAD, LARGE_UPLOAD,
+  ACKS, ANSWER_WITHIN, ASK_AFTER, BINARY_SUBPROTOCOL, CLOCK_AGE, COST, DEFAULT_IDLE, DRAIN_OLD, DRAIN_POLL, GRACE, HIGH_WATER, IDLE_SPREAD, LARGE_UPLOAD,
   LINGER_BYE, MAX_AFTER, MAX_GROUPS, MAX_HEADER, MAX_HELD, MAX_HERE, MAX_LAG, MAX_LATE, MAX_MOVE_PAUSE, MAX_PAYLOAD,
   MAX_SERVICE_LOAD, MAX_TIMEOUT, MAX_TOKEN, MAX_TRACE, MIN_IDLE, NEVER, PROTOCOL_VERSION, SERVICE_LOAD, SLOWEST_WAY,
   STABLE_AFTER, SUBPROTOCOL,
@@ -486,6 +487,7 @@ export class Client {
       checkTimeout(timeout);
       this.#checkAlive();
       if (!this.#cur) throw new ImrouteError(codes.connection_lost, "no session at the moment");
+      if (this.#cur.stream) checkBinary(frame);
       this.#cur.exchanged = true;
       const t = this.#env.setTimeout(() => {
         this.#asked.set(id, () => {}); // a late answer is ignored
@@ -697,7 +699,7 @@ export class Client {
     const way = (s.ahead + s.coming) / SLOWEST_WAY;
     let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
     let look = NEVER;
-    const mayLook = s.open && !s.suspect && s.partsDue === 0 && !this.#pending.has(s.large);
+    const mayLook = s.open && !s.suspect && !s.insideFrame && !this.#pending.has(s.large);
     if (mayLook && this.#inFlight > 0) {
       const ask = Math.max(this.#askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
       if (s.asked === NEVER) ping = Math.min(ping, ask);
@@ -831,7 +833,8 @@ export class Client {
     if (s.ended) return;
     let ws;
     try {
-      ws = new this.#env.WebSocket(s.addr, SUBPROTOCOL);
+      // JSON comes first for proxies that take the first offer.
+      ws = new this.#env.WebSocket(s.addr, this.#cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
     } catch (err) {
       return this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
     }
@@ -841,7 +844,7 @@ export class Client {
     let silence = unanswered(this.#env.origin);
     ws.onopen = () => {
       if (s.ended) return;
-      s.opened = true;
+      s.begin();
       this.#probes.opened(s.addr, s.cancel.signal);
       silence = unanswered();
       s.deadline = this.#env.now() + s.patience;
@@ -871,10 +874,10 @@ export class Client {
   #write(s, frame) {
     if (!s.open) return;
     try {
-      const text = JSON.stringify(frame);
-      s.ws.send(text);
+      const message = s.encode(frame);
+      s.ws.send(message);
       s.wrote = this.#env.now();
-      s.unheard += text.length;
+      s.unheard += message.length;
     } catch (err) {
       this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
     }
@@ -891,8 +894,7 @@ export class Client {
     if (s.ended) return;
     if (s.phase === "superseded") s.deadline = s.heard + DRAIN_OLD;
     if (s.phase === "arriving") {
-      s.held.push(data);
-      s.heldSize += data.length ?? 0;
+      s.hold(data);
       if (s.heldSize > MAX_HELD) for (const o of [...this.#live]) if (o.phase === "superseded") this.#end(o, ending(codes.superseded, "the new session has too much to say"));
     } else {
       this.#read(s, data);
@@ -903,10 +905,10 @@ export class Client {
   #read(s, data) {
     s.coming = 0;
     try {
-      const f = s.frameOf(data);
-      if (!f) return;
-      if (s.up) this.#handle(s, f);
-      else this.#answerToLogin(s, f);
+      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
+        if (s.up) this.#handle(s, f);
+        else this.#answerToLogin(s, f);
+      }
     } catch (err) {
       if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;
       this.#end(s, ending(codes.protocol_error, err.message));

@@ -43,7 +43,20 @@ export function fromBase64(s) {
   } catch {
     throw new Malformed("payload_b64: not base64");
   }
-  return Uint8Array.from(raw, (c) => c.charCodeAt(0));
+  const bytes = new Uint8Array(raw.length);
+  for (let i = 0; i < raw.length; i++) bytes[i] = raw.charCodeAt(i);
+  return bytes;
+}
+
+/** A value of payload_b64 that becomes base64 only in the JSON form. */
+export class RawPayload {
+  /** @param {Uint8Array} bytes are copied */
+  constructor(bytes) {
+    this.bytes = bytes.slice();
+  }
+  toJSON() {
+    return toBase64(this.bytes);
+  }
 }
 
 /**
@@ -56,10 +69,10 @@ export function encodePayload(payload) {
     // A node reads at most twice the limit. Text with many escapes therefore travels as base64.
     const escaped = size + JSON.stringify(value).length - 2 - value.length;
     if (escaped <= Math.ceil(size / 3) * 4) return { size, field: "payload", value };
-    return { size, field: "payload_b64", value: toBase64(encoder.encode(value)) };
+    return { size, field: "payload_b64", value: new RawPayload(encoder.encode(value)) };
   }
   const bytes = payloadBytes(payload);
-  return { size: bytes.length, field: "payload_b64", value: toBase64(bytes) };
+  return { size: bytes.length, field: "payload_b64", value: new RawPayload(bytes) };
 }
 
 /**

@@ -2,6 +2,7 @@
 
 export const PROTOCOL_VERSION = 1;
 export const SUBPROTOCOL = "imroute.v1.json";
+export const BINARY_SUBPROTOCOL = "imroute.v1.binary";
 export const PATH = "/v1/ws";
 
 export const NEVER = Infinity;
@@ -36,7 +37,7 @@ export const MAX_LATE = 1024;
 export const MAX_TIMEOUT = 2 ** 32 - 1;
 export const MAX_PAYLOAD = 1 << 20;
 export const MAX_HEADER = 8 << 10;
-export const MAX_FRAME = 256 << 20; // characters of a frame that comes in parts
+export const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
 export const COST = 64; // what a message counts for besides its payload and recipient
 export const MAX_GROUPS = 1000;
 export const LOGIN_GROUPS = 64;

@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { decodeData } from "./data.js";
 import { Fault } from "./errors.js";
-import { conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, u64, userOf } from "./frames.js";
+import { RawPayload, conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, u64, userOf } from "./frames.js";
 import { Growing } from "./growing.js";
 import { reactionsOf, withReaction } from "./reactions.js";
 import { decodeText, encoder } from "./utf8.js";
@@ -14,7 +14,8 @@ export class Content {
   #bytes;
   constructor(f, fields) {
     Object.assign(this, fields);
-    if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
+    if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
+    else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
   }
   get text() {

@@ -1,7 +1,8 @@
 // The state of one connection.
 
+import { FrameStream, encodeFrame } from "./binary.js";
 import { Malformed, number, text, texts } from "./frames.js";
-import { DEFAULT_IDLE, MAX_FRAME, MAX_PAYLOAD, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
+import { BINARY_SUBPROTOCOL, DEFAULT_IDLE, MAX_FRAME, MAX_PAYLOAD, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
 
 /** Why a session ended. told: by the node. final, here: decided by this client. */
 export const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
@@ -30,6 +31,8 @@ export class Session {
   ended = null;
   ws = null;
   opened = false;
+  /** @type {FrameStream | null} null: the connection has the JSON form */
+  stream = null;
   up = false;
   began = 0;
   avoid = ""; // name of a node that must refuse this login, because it asked the client to go
@@ -84,12 +87,53 @@ export class Session {
   get buffered() {
     return this.ws?.bufferedAmount ?? 0;
   }
+  /** Whether only a part of a frame has arrived. */
+  get insideFrame() {
+    return this.partsDue > 0 || this.stream?.waiting > 0;
+  }
+  /** Notes that the WebSocket has opened, and which form the node has chosen. */
+  begin() {
+    this.opened = true;
+    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
+    this.ws.binaryType = "arraybuffer";
+    this.stream = new FrameStream();
+  }
   /**
-   * Takes a WebSocket message, and returns the frame that it completes, if any.
+   * @param {import("./types.js").Frame} frame
+   * @returns {string | Uint8Array} a WebSocket message
+   */
+  encode(frame) {
+    return this.stream ? encodeFrame(frame) : JSON.stringify(frame);
+  }
+  /**
+   * Keeps a WebSocket message until the phase arriving has ended.
+   * @param {any} data
+   */
+  hold(data) {
+    this.held.push(data);
+    this.heldSize += data.length ?? data.byteLength ?? 0;
+  }
+  /**
+   * Returns a further frame of the last message. Those that have come together with welcome may have to wait.
+   * @returns {import("./types.js").Frame | undefined}
+   */
+  nextFrame() {
+    if (!this.stream?.waiting || this.ended) return undefined;
+    if (this.phase !== "arriving") return this.stream.next();
+    this.hold(this.stream.take(this.stream.waiting));
+    return undefined;
+  }
+  /**
+   * Takes a WebSocket message, and returns the first frame that it completes, if any.
    * @param {unknown} data
    * @returns {{type: string, [field: string]: any} | undefined}
    */
   frameOf(data) {
+    if (this.stream) {
+      if (typeof data === "string") throw new Malformed("a text message");
+      this.stream.add(new Uint8Array(data));
+      return this.stream.next();
+    }
     if (typeof data !== "string") throw new Malformed("a binary message");
     let whole = data;
     if (this.partsDue > 0) {

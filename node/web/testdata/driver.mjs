@@ -1,5 +1,6 @@
 // @ts-check
-// The driver of the JavaScript SDK for the scenarios: see docs/develop/scenarios.md.
+// The driver of the JavaScript SDK for the scenarios: see docs/develop/scenarios.md. With --binary, all its
+// clients ask for the binary form.
 
 /** @import { Config, Conversation, Message, Store, Stream, Summary, Thread } from "../imroute.js" */
 import { createInterface } from "node:readline";
@@ -46,6 +47,7 @@ const summarize = (s) => ({ to: s.with.to, unread: s.unread, last: s.last && des
 async function connect(c, report) {
   /** @type {Config} */
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
+  if (c.binary || process.argv.includes("--binary")) config.binary = true;
   if (c.returnIfFree) config.returnIfFree = true;
   if (c.sync) {
     config.sync = {
@@ -166,6 +168,6 @@ async function answer(c) {
   }
 }
 
-print({ offers: ["core", "inbox", "views", "if-free", "holder", "fenced", "kinds"] });
+print({ offers: ["core", "inbox", "views", "if-free", "binary", "holder", "fenced", "kinds"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

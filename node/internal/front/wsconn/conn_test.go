@@ -155,7 +155,7 @@ func TestClientAgainstAnotherLibrary(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	early, err := Request(conn, server.URL, "echo")
+	_, early, err := Request(conn, server.URL, "echo")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
@@ -104,17 +105,17 @@ func validKey(key string) bool {
 type RefusedError struct {
 	StatusCode    int
 	Status        string // such as "404 Not Found"
-	OtherProtocol bool   // a WebSocket was opened, but without the subprotocol
+	OtherProtocol bool   // a WebSocket was opened, but without any of the subprotocols
 }
 
 func (e *RefusedError) Error() string { return "WebSocket handshake answered with " + e.Status }
 
 // Request does a client's handshake over conn. url begins with http:// or https://. Request returns
-// the bytes that it has read ahead.
-func Request(conn io.ReadWriter, url, subprotocol string) (early []byte, err error) {
+// the offered subprotocol that the server has chosen, and the bytes that it has read ahead.
+func Request(conn io.ReadWriter, url string, offers ...string) (chosen string, early []byte, err error) {
 	r, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	random := make([]byte, keyBytes)
 	_, _ = rand.Read(random) // never fails
@@ -122,22 +123,23 @@ func Request(conn io.ReadWriter, url, subprotocol string) (early []byte, err err
 	setUpgrade(r.Header)
 	r.Header.Set("Sec-WebSocket-Version", version)
 	r.Header.Set("Sec-WebSocket-Key", key)
-	r.Header.Set("Sec-WebSocket-Protocol", subprotocol)
+	r.Header.Set("Sec-WebSocket-Protocol", strings.Join(offers, ", "))
 	if err := r.Write(conn); err != nil {
-		return nil, err
+		return "", nil, err
 	}
 	in := bufio.NewReader(io.LimitReader(conn, maxResponse))
 	answer, err := finalResponse(in, r)
 	if err != nil {
-		return nil, fmt.Errorf("WebSocket handshake: %w", err)
+		return "", nil, fmt.Errorf("WebSocket handshake: %w", err)
 	}
 	h := answer.Header
 	opened := answer.StatusCode == http.StatusSwitchingProtocols && upgrades(h) &&
 		h.Get("Sec-WebSocket-Accept") == proof(key) && h.Get("Sec-WebSocket-Extensions") == ""
-	if !opened || h.Get("Sec-WebSocket-Protocol") != subprotocol {
-		return nil, &RefusedError{StatusCode: answer.StatusCode, Status: answer.Status, OtherProtocol: opened}
+	if chosen = h.Get("Sec-WebSocket-Protocol"); !opened || !slices.Contains(offers, chosen) {
+		return "", nil, &RefusedError{StatusCode: answer.StatusCode, Status: answer.Status, OtherProtocol: opened}
 	}
-	return in.Peek(in.Buffered())
+	early, err = in.Peek(in.Buffered())
+	return chosen, early, err
 }
 
 // finalResponse skips interim responses, such as the 103 of a CDN.

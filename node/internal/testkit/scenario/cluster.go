@@ -153,7 +153,7 @@ func (c *cluster) retry(ctx context.Context, attempt func() error) error {
 
 // probe succeeds if the node admits a client, names all other nodes to it, and stores its message.
 func (c *cluster) probe(ctx context.Context, n *node) error {
-	conn, err := dialNode(ctx, n)
+	conn, err := dialNode(ctx, n, subprotocol)
 	if err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// frame is one WebSocket message. Two types are not of the protocol: "close" is the end of a
-// connection, with its close code if it has one, and "part" is a message that is no JSON object.
+// frame is one frame, with the fields of the JSON form. Two types are not of the protocol: "close" is the end of a
+// connection, with its close code if it has one, and "part" is a message that is no frame.
 type frame struct {
 	fields fields
 	raw    []byte // as it was received; nil once the fields have changed

@@ -83,7 +83,8 @@ func parse(path, text string) (*script, error) {
 
 func parseStep(t *tokens) step {
 	var s step
-	s.verb = t.take("at", "without", "await", "never", "tell", "cut", "silence", "offline", "online", "release", "kill", "drain", "backup", "restore")
+	s.verb = t.take("at", "without", "await", "never", "tell", "cut", "silence", "offline", "online", "release", "only-json",
+		"kill", "drain", "backup", "restore")
 	switch s.verb {
 	case "":
 		parseClientStep(t, &s)
@@ -96,7 +97,7 @@ func parseStep(t *tokens) step {
 		s.who, s.name, s.fields = t.word("a client"), t.word("the type of a frame"), t.fields(0)
 	case "kill", "drain":
 		s.who = t.need(nodeNames...)
-	case "cut", "silence", "offline", "online", "release":
+	case "cut", "silence", "offline", "online", "release", "only-json":
 		s.who = t.word("a client")
 	}
 	return s

@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+	"golang.org/x/net/http/httpguts"
 )
 
 const (
-	subprotocol  = "imroute.v1.json"
-	maxMessage   = 64 << 20
-	writeTimeout = time.Minute
+	subprotocol       = "imroute.v1.json"
+	binarySubprotocol = "imroute.v1.binary"
+	maxMessage        = 64 << 20
+	writeTimeout      = time.Minute
 )
 
 // proxy stands between one client and the nodes, with a port for each node.
@@ -39,14 +41,15 @@ type proxy struct {
 	running sync.WaitGroup
 
 	// Guarded by journal.mu.
-	network []*fault
-	without []*fault
-	log     []logged
-	links   []*link
-	current *link // the last one with a welcome
-	held    []passage
-	offline bool
-	cutAt   int // length of log when the scenario last cut or silenced the client
+	network  []*fault
+	without  []*fault
+	log      []logged
+	links    []*link
+	current  *link // the last one with a welcome
+	held     []passage
+	offline  bool
+	onlyJSON bool // new connections cannot have the binary form
+	cutAt    int  // length of log when the scenario last cut or silenced the client
 }
 
 // link is one connection of the client, and its continuation to a node.
@@ -118,17 +121,21 @@ func (p *proxy) close() {
 
 func webSocketURL(addr string) string { return "ws://" + addr + "/v1/ws" }
 
-func dialNode(ctx context.Context, n *node) (*websocket.Conn, error) {
+func dialNode(ctx context.Context, n *node, protocol string) (*websocket.Conn, error) {
 	direct := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // without a proxy from the environment
-	conn, _, err := websocket.Dial(ctx, webSocketURL(n.ws), &websocket.DialOptions{HTTPClient: direct, Subprotocols: []string{subprotocol}})
+	conn, _, err := websocket.Dial(ctx, webSocketURL(n.ws), &websocket.DialOptions{HTTPClient: direct, Subprotocols: []string{protocol}})
 	return conn, err
 }
 
 func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
+	protocol := subprotocol
 	// A client that is offline waits, so that its pauses between logins do not grow.
 	err := p.journal.until(p.ctx, func() bool {
 		if p.offline || p.ctx.Err() != nil {
 			return false
+		}
+		if !p.onlyJSON && httpguts.HeaderValuesContainsToken(r.Header.Values("Sec-WebSocket-Protocol"), binarySubprotocol) {
+			protocol = binarySubprotocol
 		}
 		p.running.Add(1)
 		return true
@@ -141,7 +148,7 @@ func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
 	l := &link{via: n.name}
 	l.ended, l.cut = context.WithCancel(p.ctx)
 	defer l.cut()
-	if l.node, err = dialNode(l.ended, n); err != nil {
+	if l.node, err = dialNode(l.ended, n, protocol); err != nil {
 		http.Error(w, err.Error(), http.StatusBadGateway)
 		return
 	}
@@ -151,7 +158,7 @@ func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}
-	if l.client, err = websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{subprotocol}, InsecureSkipVerify: true}); err != nil {
+	if l.client, err = websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{protocol}, InsecureSkipVerify: true}); err != nil {
 		return // Accept has answered
 	}
 	defer l.client.CloseNow()
@@ -171,10 +178,19 @@ func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
 // pump forwards the frames of one direction. The end of the connection is its last frame.
 func (p *proxy) pump(l *link, direction string, from *websocket.Conn) {
 	from.SetReadLimit(maxMessage)
+	var unread []byte // of the binary form
 	for {
-		_, message, err := from.Read(l.ended)
+		kind, message, err := from.Read(l.ended)
 		if err == nil {
-			p.forward(passage{readFrame(message), l, direction})
+			var frames []frame
+			if kind == websocket.MessageBinary && isBinary(from) {
+				frames, unread = readBinary(append(unread, message...))
+			} else {
+				frames = []frame{readFrame(message)}
+			}
+			for _, f := range frames {
+				p.forward(passage{f, l, direction})
+			}
 			continue
 		}
 		if l.ended.Err() == nil {
@@ -285,7 +301,11 @@ func write(ctx context.Context, to *websocket.Conn, f frame) {
 	case !f.is("close"):
 		ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 		defer cancel()
-		_ = to.Write(ctx, websocket.MessageText, f.bytes())
+		if isBinary(to) {
+			writeBinary(ctx, to, f)
+		} else {
+			_ = to.Write(ctx, websocket.MessageText, f.bytes())
+		}
 	case f.fields["code"] == nil:
 		_ = to.CloseNow()
 	default:
@@ -319,10 +339,14 @@ func (p *proxy) tell(f frame) error {
 }
 
 // find returns the index of the first frame from log[from] on that matches s, or -1. A pattern may
-// name the node in "via". The caller holds journal.mu.
+// name the node in "via", and the connection's "form". The caller holds journal.mu.
 func (p *proxy) find(from int, s step, vars fields) int {
 	i := slices.IndexFunc(p.log[from:], func(e logged) bool {
-		return e.direction == s.direction && e.is(s.name) && matches(s.fields, e.with(fields{"via": e.link.via}).fields, vars)
+		about := fields{"via": e.link.via, "form": "json"}
+		if isBinary(e.link.client) {
+			about["form"] = "binary"
+		}
+		return e.direction == s.direction && e.is(s.name) && matches(s.fields, e.with(about).fields, vars)
 	})
 	if i < 0 {
 		return -1

@@ -97,6 +97,8 @@ func (e *execution) do(ctx context.Context, s step) error {
 		})
 	case "online":
 		e.journal.update(func() { c.offline = false })
+	case "only-json":
+		e.journal.update(func() { c.onlyJSON = true })
 	case "release":
 		c.release()
 	case "tell":

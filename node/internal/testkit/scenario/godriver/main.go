@@ -47,7 +47,7 @@ func printLine(line object) {
 }
 
 func main() {
-	printLine(object{"offers": []string{"core", "inbox", "if-free"}})
+	printLine(object{"offers": []string{"core", "inbox", "if-free", "binary"}})
 	users := map[string]*user{}
 	for input := json.NewDecoder(os.Stdin); ; {
 		var c command
