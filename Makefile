@@ -10,21 +10,25 @@ COMMIT_TIME = $(shell TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --forma
 COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
+# Whether "make build" uses cli/imctl/default.pgo: auto or off. With it, Go compiles all packages a second time.
+PGO ?= auto
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython ./testdata/testall
+TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo
 
 # With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: lint-dart tools-dart lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release
+.PHONY: lint-dart tools-dart lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release pgo
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
+	CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PGO) -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
 
-# Tests and the programs that they start are built like "make build", and share its cache. Their
+# Tests and the programs that they start are built like "make build PGO=off", and share its cache. Their
 # seeds are fixed: see testdata/seed.
 test test-long release-check release-race race sim faults combinations mutations: export GOFLAGS += -trimpath -ldflags=-w
+test test-long release-check release-race race sim faults combinations mutations lint-go fuzz bench: export GOFLAGS += -pgo=off
+scenarios pgo: PGO = off
 test test-long release-race race: export RAPID_SEED ?= 1
 
 # Most tests wait for clusters, so more packages run at once than there are cores. The longest begin
@@ -87,7 +91,7 @@ fmt:
 lint: ## run the linters of all languages, two at a time
 	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-dart lint-js lint-python lint-examples lint-shell
 
-# With the flags of "make build", the checks share its cache.
+# With the flags of "make build PGO=off", the checks share its cache.
 lint-go: export GOFLAGS += -trimpath
 lint-go: export CGO_ENABLED = 0
 lint-go: ## check formatting, and run vet and staticcheck
@@ -292,6 +296,9 @@ module: ## rename the Go module before publishing: make module MODULE=example.or
 
 compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
+
+pgo: build ## renew cli/imctl/default.pgo from a mix of work, on an idle machine; about two minutes
+	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/pgo $(ARGS) ./imctl cli/imctl/default.pgo
 
 RELEASE ?= 77d2bdaa
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it

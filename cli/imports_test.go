@@ -12,7 +12,7 @@ import (
 
 // TestImportRules checks the allowed imports between packages.
 func TestImportRules(t *testing.T) {
-	out, err := exec.Command("go", "list", "-json=ImportPath,Imports,TestImports,XTestImports", "imroute/...").Output()
+	out, err := exec.Command("go", "list", "-pgo=off", "-json=ImportPath,Imports,TestImports,XTestImports", "imroute/...").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

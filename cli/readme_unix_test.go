@@ -130,7 +130,8 @@ func open(ctx context.Context, t *testing.T, dir, line string) *terminal {
 	term := &terminal{cmd: exec.CommandContext(ctx, "sh", "-c", "exec "+line), line: line, done: make(chan struct{}), lines: make(chan string, 1000)}
 	term.cmd.Dir = dir
 	// With these flags, "go run" and "make build" compile the copy only once.
-	term.cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(dir, "context.json"), "GOFLAGS=-buildvcs=false -trimpath", "CGO_ENABLED=0")
+	term.cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(dir, "context.json"),
+		"GOFLAGS=-buildvcs=false -trimpath -pgo=off", "PGO=off", "CGO_ENABLED=0")
 	term.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches `go run` and what it runs
 	out, in := io.Pipe()
 	term.cmd.Stdout, term.cmd.Stderr = in, in

@@ -189,7 +189,7 @@ func TestImage(t *testing.T) {
 	if err := exec.Command("docker", "info").Run(); err != nil {
 		t.Skip("no container engine runs here")
 	}
-	build := exec.Command("go", "build", "-o", filepath.Join(dir, "imctl"), "imroute/cli/imctl")
+	build := exec.Command("go", "build", "-pgo=off", "-o", filepath.Join(dir, "imctl"), "imroute/cli/imctl")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

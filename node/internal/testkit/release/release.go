@@ -38,7 +38,7 @@ func Binary(t testing.TB, commit string) string {
 	dir := Source(t, commit)
 	path := filepath.Join(dir, "imctl-"+commit)
 	// With -trimpath the build cache serves the next test, although its folder is another one.
-	run(t, dir, "go", "build", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
+	run(t, dir, "go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
 	return path
 }
 

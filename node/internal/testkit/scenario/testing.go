@@ -50,7 +50,7 @@ func imctl(t *testing.T) string {
 		return path
 	}
 	path := filepath.Join(t.TempDir(), "imctl")
-	build := exec.Command("go", "build", "-o", path, "imroute/cli/imctl")
+	build := exec.Command("go", "build", "-pgo=off", "-o", path, "imroute/cli/imctl")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building imctl: %v\n%s", err, out)
