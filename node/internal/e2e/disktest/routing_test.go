@@ -92,6 +92,7 @@ func TestRunningNodeRestoresItsSmallFiles(t *testing.T) {
 func TestStoppedNodeRestoresItsSmallFiles(t *testing.T) {
 	long(t)
 	m := found(t, 1)[0]
+	wait.For(t, "the last change of node.json", func() error { return mentions(string(m.read("node.json")), `"version":3`) })
 	m.stop()
 	m.recoverAlone() // for recovered.json
 	flip := func(file string) {
