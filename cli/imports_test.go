@@ -48,8 +48,11 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/topic":    parts("clock"),
 		"imroute/node/presence": parts("clock"),
 		"imroute/node/hold":     parts("client", "quorum", "clock", "internal/routing/handover", "internal/routing/ondemand"),
-		"imroute/node/guest":    parts("hold", "own", "quorum", "clock", "discover", "admin", "internal/routing/handover", "internal/routing/ondemand"),
-		"imroute/node/local":    {"imroute/node", "imroute/node/guest"},
+		"imroute/node/guest": parts(
+			"hold", "own", "quorum", "clock", "discover", "admin",
+			"internal/routing/handover", "internal/routing/ondemand", "internal/front/slotmux",
+		),
+		"imroute/node/local": {"imroute/node", "imroute/node/guest"},
 		"imroute/node/history": {
 			"imroute/node/internal/history", "imroute/node/internal/history/embedded",
 			"imroute/node/internal/history/postgres", "imroute/raftfsm/store", "imroute/node/internal/history/ledger",
@@ -68,7 +71,7 @@ func TestImportRules(t *testing.T) {
 			"imroute/node/recent", "imroute/node/guard", "imroute/node/internal", "imroute/node/reload",
 		},
 		"imroute/node/client": {
-			"imroute/node/internal/routing/handover", "imroute/node/internal/base/pipe",
+			"imroute/node/internal/routing/handover", "imroute/node/internal/front/slotmux",
 			"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn",
 			"imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work",
 		},
@@ -101,7 +104,7 @@ func TestImportRules(t *testing.T) {
 
 		"imroute/node/internal/front/overlapped": {},
 		"imroute/node/internal/routing/handover": {},
-		"imroute/node/internal/base/pipe":        {},
+		"imroute/node/internal/front/slotmux":    {"imroute/node/work"},
 
 		"imroute/node/internal/front": {
 			"imroute/node/internal/front/direct", "imroute/node/internal/front/gate",

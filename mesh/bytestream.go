@@ -55,7 +55,7 @@ func (m *Mesh) openBytes(ctx context.Context, to wire.NodeID, req []byte, own bo
 const streamWait = 2 * time.Second
 
 var errNoStream = wire.Errorf(wire.Overloaded,
-	"all streams of this connection are in use: a guest may hold 1,000 ids, and a guest or a pair of nodes may have 1,000 streams")
+	"all streams of this connection are in use: a guest or a pair of nodes may have 1,000, and with 0.5.0 each id of a guest takes one")
 
 // openSoon opens a stream on a connection whose streams may stay open for long. Without a limit on
 // the wait, one stream too many would hang.

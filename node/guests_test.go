@@ -252,7 +252,7 @@ func TestManyGuests(t *testing.T) {
 	if n := len(nodes[0].fsm.Nodes()); n != len(nodes) {
 		t.Errorf("%d members", n)
 	}
-	each(func(i int) { // one of them holds 1,000 ids, as docs/reference/limits.md says
+	each(func(i int) { // one of them holds 1,000 ids
 		for k := range 49 + min(i, 1) { // it holds one already
 			if _, err := guests[0].Hold(c.ctx, fmt.Sprint("more-", i, "-", k), hold.Handler{}); err != nil {
 				t.Error(err)

@@ -286,7 +286,7 @@ func (n *Node) makeParts(ctx context.Context) (err error) {
 	n.backups = n.newBackups()
 	n.trackCertificates()
 	n.program = hold.New(hold.Config{
-		Name: "node:" + n.name, Log: n.log, Connect: n.gateway.Connect, CloseAll: n.gateway.ClosePrograms,
+		Name: "node:" + n.name, Log: n.log, Connect: n.gateway.ConnectSlot, CloseAll: n.gateway.ClosePrograms,
 		LeaseLeft: n.sessions.LeaseLeft, Start: n.startID, Declared: n.declared,
 		Self: n.id, Locate: n.quorum.Locate, OpenStream: n.mesh.OpenStream, Other: n.otherHolder,
 	})

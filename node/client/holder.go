@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/pipe"
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/internal/routing/handover"
 )
 
@@ -77,7 +77,7 @@ func (c *Client) dialWaitMS() uint32 {
 // heardStep forwards a step of the node to the holder.
 func (s *session) heardStep(f *wire.Frame) {
 	s.c.mu.Lock()
-	node, _ := s.clock.Now(s.c.now() / 1e6)
+	node, _ := s.nodeClockLocked()
 	s.c.mu.Unlock()
 	left, _ := wire.TimeLeft(f.TimeoutMS, node)
 	switch holder := s.c.cfg.Holder; f.Handover {
@@ -126,15 +126,26 @@ func (c *Client) awaitsLocked(last uint64) bool {
 	return false
 }
 
-// parkReader reports whether the goroutine of an idle session inside a node must return. Another one then
-// takes its place when the next frame comes.
+// findSlot notes whether the session is a slot. Then its reader never waits for the application: the node holds
+// messages back while the inbox is full, and lets answers pass. And the program's lease replaces the pings.
+func (s *session) findSlot() {
+	if t, ok := s.t.(*tcpTransport); ok && s.c.cfg.Holder != nil {
+		s.slot, _ = t.raw.(*slotmux.Conn)
+	}
+	if s.slot != nil {
+		s.slot.Throttle(s.c.in.hasRoom)
+		s.c.in.slot.Store(s.slot)
+	}
+}
+
+// parkReader reports whether the goroutine of an idle slot must return. Another one then takes its place when the
+// next frame comes.
 func (s *session) parkReader() bool {
-	t, ok := s.t.(*tcpTransport)
-	if !ok || t.frames.Buffered() > 0 {
+	t := s.t.(*tcpTransport)
+	if t.frames.Buffered() > 0 {
 		return false
 	}
 	t.frame = wire.Frame{} // it shares the buffer
 	t.frames.Close()
-	conn, ok := t.raw.(*pipe.Conn)
-	return ok && conn.Park(func() { s.end(s.read()) })
+	return s.slot.Park(func() { s.end(s.read()) })
 }

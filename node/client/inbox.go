@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/work"
 )
 
@@ -24,6 +25,8 @@ type inbox struct {
 	// transient makes each return when the inbox is empty. claim says when to call it again.
 	transient bool
 	waiting   atomic.Int32 // messages that the application has not taken, if the inbox is transient
+
+	slot atomic.Pointer[slotmux.Conn] // that fills it, or nil
 
 	mu          sync.Mutex
 	claimed     bool   // each runs
@@ -111,9 +114,11 @@ func (q *inbox) put(m *Message) (room bool) {
 	return room
 }
 
+func (q *inbox) hasRoom() bool { return q.bytes.Load() < q.limit }
+
 // wait returns once there is room or stop is closed.
 func (q *inbox) wait(stop <-chan struct{}) {
-	for q.bytes.Load() >= q.limit {
+	for !q.hasRoom() {
 		select {
 		case <-q.room:
 		case <-stop:
@@ -200,6 +205,9 @@ func (q *inbox) taken(m *Message) {
 	left := q.bytes.Add(-cost)
 	if left < q.limit && left+cost >= q.limit {
 		work.Wake(q.room)
+		if slot := q.slot.Load(); slot != nil {
+			slot.Grant()
+		}
 	}
 }
 

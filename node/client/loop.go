@@ -149,7 +149,7 @@ func (c *Client) nextWake() int64 {
 //
 // The node is suspected as soon as a pong is overdue, unless a slow transfer was under way.
 func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
-	if s.ctx.Err() != nil {
+	if s.ctx.Err() != nil || s.slot != nil {
 		return never, never, never
 	}
 	third := int64(s.idle / 3)

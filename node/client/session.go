@@ -12,6 +12,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front/direct"
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/internal/routing/handover"
 )
 
@@ -38,6 +39,7 @@ type session struct {
 	maxPayload int
 	groups     []string // that the login named
 	t          transport
+	slot       *slotmux.Conn // below t; nil: the session has a connection of its own
 
 	dialTimeout time.Duration // fixed before run
 
@@ -151,6 +153,7 @@ func (s *session) serve() *ending {
 		return dialEnding(s.addr, err)
 	}
 	s.t = t
+	s.findSlot()
 	s.writers.Add(1)
 	context.AfterFunc(s.ctx, func() {
 		defer s.writers.Done()
@@ -201,7 +204,7 @@ func (s *session) serve() *ending {
 
 // read is serve after the welcome.
 func (s *session) read() *ending {
-	for s.c.cfg.Holder == nil || !s.parkReader() {
+	for s.slot == nil || !s.parkReader() {
 		f, err := s.t.read()
 		if err != nil {
 			return lost(err)
@@ -340,6 +343,14 @@ func (s *session) hearClock(f *wire.Frame) {
 	s.clock.Heard(int64(f.Clock), s.c.now()/1e6)
 }
 
+// nodeClockLocked returns the node's time in milliseconds.
+func (s *session) nodeClockLocked() (ms int64, known bool) {
+	if s.slot != nil {
+		return s.slot.NodeClock()
+	}
+	return s.clock.Now(s.c.now() / 1e6)
+}
+
 func kicked(f *wire.Frame) *ending {
 	if f.Code == wire.None {
 		return protocolError("kick without a code")
@@ -362,11 +373,14 @@ func (s *session) deliver(f *wire.Frame) *ending {
 		return nil
 	}
 	id := wire.MessageID{Instance: f.Instance, Counter: f.ID}
-	if fresh, acked := s.c.in.admit(f); !fresh {
-		if acked { // the sender still waits
-			s.c.writeAck(id)
+	// An answer may have overtaken messages of its sender, which would then count as repeats. replied drops a second one.
+	if overtook := s.slot != nil && f.Re != 0; !overtook {
+		if fresh, acked := s.c.in.admit(f); !fresh {
+			if acked { // the sender still waits
+				s.c.writeAck(id)
+			}
+			return nil
 		}
-		return nil
 	}
 	if f.Re != 0 || f.Kind == wire.ToService { // not behind messages that the application has not taken
 		if f.Ack == wire.AckClient {
@@ -392,7 +406,7 @@ func (s *session) deliver(f *wire.Frame) *ending {
 		s.c.callbacks.Add(1)
 		s.c.goHandlers(s.c.dispatch)
 	}
-	if !fits {
+	if !fits && s.slot == nil {
 		s.paused.Store(true)
 		s.c.in.wait(s.ctx.Done())
 		s.resumed()

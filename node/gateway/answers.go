@@ -196,10 +196,10 @@ func (s *Session) waiting(left time.Duration) {
 }
 
 // Goaway asks the client to finish and to connect elsewhere. After `after` the session is closed
-// with code, unless after is 0. For a slot, that concerns its whole connection.
+// with code, unless after is 0. For a holder's slot, that concerns its whole connection.
 func (s *Session) Goaway(code wire.Code, after time.Duration) {
 	c := s.carrier
-	if sl := s.slot(); sl != nil {
+	if sl := s.slot(); sl != nil && sl.c.program == nil {
 		c = sl.c
 	}
 	if c != nil {

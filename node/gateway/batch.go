@@ -149,6 +149,7 @@ func (sl *slot) addTo(batch *chunk, done <-chan struct{}, deaf bool) {
 	s, flight := sl.s, &sl.inFlight
 	flight.mu.Lock()
 	defer flight.mu.Unlock()
+	start := len(batch.buf)
 	if c := s.takeAnswers(math.MaxInt); c != nil {
 		sl.copy(c, batch)
 		s.answered(c, len(c.items), nil)
@@ -171,6 +172,9 @@ func (sl *slot) addTo(batch *chunk, done <-chan struct{}, deaf bool) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if sl.c.program != nil {
+		sl.credit -= int64(len(batch.buf) - start)
+	}
 	s.writing = false
 	sl.wakeLocked()
 }
@@ -218,7 +222,7 @@ func (sl *slot) countAnswersLocked() {
 func (sl *slot) hasRoomLocked(o *offer) bool {
 	used, queued := sl.c.messageBytes.Load(), sl.s.dlv.cost
 	switch {
-	case used < mostMessageBytes/2, used < mostMessageBytes && queued < shortMessageQueue:
+	case sl.c.program != nil, used < mostMessageBytes/2, used < mostMessageBytes && queued < shortMessageQueue:
 		return true
 	case o.stored && queued > 0:
 		o.size = sl.s.g.cfg.queueBytes // so that Drained waits for an empty queue

@@ -37,7 +37,9 @@ type carrier struct {
 	codec  front.SlotCodec
 	room   *wire.Room // for frames that wait in slots
 	fenced bool
-	wrote  chan struct{} // capacity 1: a batch has been written
+	wrote  chan struct{} // capacity 1: a batch has been written, or a program's slot has room in its inbox
+
+	program *program // nil: the connection is a holder's, with a login of its own
 
 	messageBytes atomic.Int64
 	answerBytes  atomic.Int64
@@ -69,11 +71,8 @@ func (s *Session) allowSlots(login *wire.Frame, room *wire.Room) *wire.Error {
 	if !able || login.Slots == 0 && login.Fenced == 0 {
 		return nil
 	}
-	c := &carrier{
-		own: s, codec: codec, room: room.Part(mostWaitingBytes), fenced: login.Fenced != 0, wrote: make(chan struct{}, 1),
-		slots: map[uint32]*slot{}, kinds: map[string]*kind{}, starts: map[string]*start{},
-		lease: holderLease{released: make(chan struct{})},
-	}
+	c := newCarrier(s, codec, room.Part(mostWaitingBytes))
+	c.fenced = login.Fenced != 0
 	if note := s.g.cfg.NoteFenced; c.fenced && note != nil {
 		if err := note(); err != nil {
 			return wire.Errorf(wire.Busy, "this node cannot give leases: %v", err)
@@ -86,10 +85,22 @@ func (s *Session) allowSlots(login *wire.Frame, room *wire.Room) *wire.Error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.setCarrierLocked(c)
+	return nil
+}
+
+func newCarrier(own *Session, codec front.SlotCodec, room *wire.Room) *carrier {
+	return &carrier{
+		own: own, codec: codec, room: room, wrote: make(chan struct{}, 1),
+		slots: map[uint32]*slot{}, kinds: map[string]*kind{}, starts: map[string]*start{},
+		lease: holderLease{released: make(chan struct{})},
+	}
+}
+
+func (s *Session) setCarrierLocked(c *carrier) {
 	if !s.closing {
 		s.carrier, c.sweeper = c, s.g.cfg.clock.AfterFunc(sweepEvery, c.sweep)
 	}
-	return nil
 }
 
 // Slots returns how many slots the session's connection carries. ok is false if it has not asked for slots.
@@ -104,7 +115,10 @@ func (s *Session) Slots() (n int, ok bool) {
 
 // meantForSlot reports whether the result of a read belongs to a slot. So does a frame whose number is missing or
 // wrong, if it would otherwise end the connection.
-func meantForSlot(f *wire.Frame, err error) bool {
+func (c *carrier) meantForSlot(f *wire.Frame, err error) bool {
+	if c.program != nil && f.Type != wire.TypePing {
+		return true
+	}
 	return f.Slot != 0 || f.Type == wire.TypeLogin || f.Type == wire.TypeCredit || err != nil && !f.Type.GetsResult()
 }
 
@@ -130,7 +144,7 @@ func (c *carrier) take(f *wire.Frame, err error) {
 		c.add(f, err)
 	case !ended:
 		sl.take(f, err)
-	case f.Type != wire.TypeBye: // which may have crossed the kick
+	case f.Type != wire.TypeBye && c.program == nil: // these may have crossed the kick
 		c.refuse(f, wire.Errorf(wire.BadRequest, "%s: slot %d is unknown or has ended", f.Type, f.Slot))
 	}
 }
@@ -210,7 +224,7 @@ func (c *carrier) enter(sl *slot, login *wire.Frame, err error) *wire.Error {
 		return &wire.Error{Code: wire.Busy, Text: textLoginRate}
 	case err != nil:
 		return wire.Errorf(wire.ProtocolError, "%v", err)
-	case n >= maxSlots:
+	case n >= maxSlots && c.program == nil:
 		g.st.drop(DropMaxSessions, 1)
 		return wire.Errorf(wire.Busy, "a connection has at most %d slots: open another one", maxSlots)
 	case !sl.enqueue(login, nil):

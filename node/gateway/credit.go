@@ -7,6 +7,7 @@ import (
 )
 
 // A holder limits the messages of a slot by credit: the number of deliver frames that the node may still write.
+// The credit of a Go program counts the bytes of all frames instead, and lets a whole chunk pass while any is left.
 
 // mostCredit keeps the sum from overflowing.
 const mostCredit = 1 << 62
@@ -21,7 +22,9 @@ func (sl *slot) addCredit(n uint32) {
 
 // overtakes reports whether m is an answer that must not wait for credit. The holder returns none while the
 // handler that has asked is waiting.
-func (sl *slot) overtakes(m *wire.Forward) bool { return m.Re != 0 && sl.limited && sl.c.fenced }
+func (sl *slot) overtakes(m *wire.Forward) bool {
+	return m.Re != 0 && sl.limited && (sl.c.fenced || sl.c.program != nil)
+}
 
 // hasCreditLocked reports whether the next frame in the queue of messages may be written. There must be a chunk.
 func (sl *slot) hasCreditLocked() bool {
@@ -30,9 +33,10 @@ func (sl *slot) hasCreditLocked() bool {
 }
 
 // maySpendLocked lets a sealed slot overdraw its credit, because the holder learns of the move after the last message.
+// What a program has no room for stays in the node, where its successor can still get it.
 func (sl *slot) maySpendLocked() bool {
 	h := sl.s.handover
-	return sl.credit > 0 || h != nil && h.finished != nil
+	return sl.credit > 0 || sl.c.fenced && h != nil && h.finished != nil
 }
 
 func (sl *slot) needsCredit(c *chunk, i int) bool {
@@ -57,6 +61,9 @@ func (sl *slot) spendLocked(c *chunk) {
 			q := &sl.s.dlv
 			q.chunks = slices.Insert(q.chunks, 0, c.cut(i))
 			return
+		}
+		if sl.c.program != nil {
+			return // see slot.addTo
 		}
 		sl.credit--
 	}

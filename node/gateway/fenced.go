@@ -78,6 +78,9 @@ func (c *carrier) endLeaseLocked() {
 // awaitConfirmation precedes the fence. It returns when the holder begins no more work for the slot.
 func (sl *slot) awaitConfirmation() {
 	c := sl.c
+	if c.program != nil {
+		c.program.lost(sl.number)
+	}
 	if !c.fenced || sl.s.Epoch() == 0 {
 		return
 	}

@@ -24,6 +24,7 @@ import (
 	"imroute/node/internal/front/direct"
 	"imroute/node/internal/front/gate"
 	"imroute/node/internal/front/origin"
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/internal/seam"
 )
 
@@ -45,6 +46,7 @@ type Gateway struct {
 	origins  origin.List
 	stop     chan struct{} // closed when Close begins
 	pongs    chan *Session // see writePongs
+	ownSlots *slotmux.Mux  // see ConnectSlot
 
 	st            Stats
 	leaseless     backoff.Crowd // unfinished writes
@@ -107,7 +109,7 @@ func New(cfg Config) (*Gateway, error) {
 	if g.refusals = cfg.Refusals; g.refusals == nil {
 		g.refusals = refusal.NewBook(cfg.Logger, cfg.Trace)
 	}
-	g.gate = g.newGate()
+	g.gate, g.ownSlots = g.newGate(), slotmux.New(g.connectOwnSlots)
 	if cfg.SetBlocked == nil {
 		g.cfg.SetBlocked, g.cfg.Blocked = g.setBlockedInBackend, seam.BlockerOf(cfg.Backend).Blocked
 	}
@@ -166,6 +168,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 		defer close(ended)
 		g.wg.Wait()
 		g.loops.Wait()
+		g.ownSlots.Close()
 		g.tickMu.Lock()
 		defer g.tickMu.Unlock()
 		if g.ticker != nil {

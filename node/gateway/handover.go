@@ -115,9 +115,9 @@ func (s *Session) Wanted(wait time.Duration) {
 	}
 }
 
-// deadlineField gives a slot the time itself, so that its holder need not follow the node's clock.
+// deadlineField gives a fenced slot the time itself, so that its holder need not follow the node's clock.
 func (s *Session) deadlineField(left time.Duration) uint32 {
-	if s.slot() != nil {
+	if s.Leased() {
 		return uint32(max(left.Milliseconds(), 1))
 	}
 	return wire.Deadline(uint32(left.Milliseconds()), nodeclock.Now().Milliseconds())
@@ -240,7 +240,7 @@ func (s *Session) handoverStep(f *wire.Frame) *wire.Error {
 }
 
 // unpause takes the step Ready or Failed. A Go program answers the start and ends a failed id by itself, and
-// the node does both for a slot.
+// the node does both for a fenced slot.
 func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 	sl := s.slot()
 	if sl != nil && refusal != wire.None && sl.leaveToOthers(step.Text) {
@@ -249,13 +249,13 @@ func (s *Session) unpause(refusal wire.Code, step *wire.Frame) {
 	}
 	s.mu.Lock()
 	s.handover.refusal, s.handover.timeout = refusal, finishTimeout(step, s.handover.timeout)
-	if sl != nil && refusal != wire.None {
+	if s.Leased() && refusal != wire.None {
 		s.goawayAt, s.goawayCode = s.g.now()+handover.FailureTime, refusal
 		s.rearmLocked()
 	}
 	s.mu.Unlock()
 	switch {
-	case sl == nil:
+	case !s.Leased():
 	case refusal == wire.None:
 		sl.opened(ondemand.Reply{Code: wire.OK, Epoch: s.Epoch()})
 	default:
@@ -283,7 +283,7 @@ func (s *Session) handedOver() *wire.Error {
 	if expected && s.g.cfg.Moving != nil {
 		s.g.cfg.Moving(s.client)
 	}
-	if code == wire.Bye && s.slot() == nil {
+	if code == wire.Bye && !s.Leased() {
 		return nil
 	}
 	return &wire.Error{Code: code}

@@ -6,7 +6,6 @@ import (
 	"net"
 
 	"imroute/mesh/wire"
-	"imroute/node/internal/base/pipe"
 	"imroute/node/internal/front"
 )
 
@@ -16,7 +15,7 @@ type program struct {
 	*front.Stream
 	owner any // nil: the program around this node
 	ended func()
-	pipe  *pipe.Conn // nil for a guest
+	lost  func(slot uint32) // nil unless it only carries slots
 }
 
 // programs is the front of programs. It has no listener: see Connect and Take.
@@ -32,22 +31,68 @@ func (p *program) Remote() string {
 	return "a guest"
 }
 
-// Connect opens a connection for the program around this node. ended is called once, before the
+// Connect opens a connection for one login of the program around this node. ended is called once, before the
 // session is fenced. After Close, the connection has ended already.
 func (g *Gateway) Connect(_ context.Context, ended func()) (net.Conn, error) {
-	ours, theirs := pipe.New()
+	ours, theirs := net.Pipe()
 	g.Take(ours, nil, ended)
 	return theirs, nil
 }
 
-// Take serves the connection of a program elsewhere. Session.Program returns the owner. ended may
-// take seconds.
+// ConnectSlot is Connect for package hold, whose logins are slots of one connection. ended may be called again.
+func (g *Gateway) ConnectSlot(ctx context.Context, ended func()) (net.Conn, error) {
+	conn, err := g.ownSlots.Open(ctx, ended)
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+func (g *Gateway) connectOwnSlots(context.Context) (net.Conn, error) {
+	ours, theirs := net.Pipe()
+	g.TakeSlots(ours, nil, g.ownSlots.Lose)
+	return theirs, nil
+}
+
+// Take serves one login of a program elsewhere. Session.Program returns the owner. ended may take seconds.
 func (g *Gateway) Take(nc net.Conn, owner any, ended func()) {
-	p := &program{Stream: front.NewStream(nc, nil), owner: owner, ended: ended}
-	p.pipe, _ = nc.(*pipe.Conn)
-	if !g.admit(conn{p, programs.OverStream(p.Stream), programs}) {
+	if !g.admitProgram(&program{Stream: front.NewStream(nc, nil), owner: owner, ended: ended}) {
 		ended()
 	}
+}
+
+// TakeSlots is Take for a connection that only carries slots: see package slotmux. lost precedes the fence of each.
+func (g *Gateway) TakeSlots(nc net.Conn, owner any, lost func(slot uint32)) {
+	g.admitProgram(&program{Stream: front.NewStream(nc, nil), owner: owner, ended: func() {}, lost: lost})
+}
+
+func (g *Gateway) admitProgram(p *program) bool {
+	return g.admit(conn{p, programs.OverStream(p.Stream), programs})
+}
+
+// carry is the read goroutine of a connection from TakeSlots. It has no login, and so the Backend never sees it.
+func (s *Session) carry(p *program) {
+	s.conn.Trust()
+	s.conn.Limit(s.g.cfg.MaxPayload, s.g.reserve)
+	c := newCarrier(s, s.conn.Codec.(front.SlotCodec), wire.NewRoom(mostWaitingBytes+s.g.cfg.MaxPayload))
+	c.program = p
+	s.mu.Lock()
+	s.phase = carrying
+	s.setCarrierLocked(c)
+	s.mu.Unlock()
+	if s.carrier == nil {
+		s.end(&wire.Error{Code: s.CloseCode()})
+		return
+	}
+	s.resumeReader()
+}
+
+// ofProgram returns the program's connection if the session is one of its slots, or nil.
+func (s *Session) ofProgram() *program {
+	if sl := s.slot(); sl != nil {
+		return sl.c.program
+	}
+	return nil
 }
 
 // Program tells whether the session belongs to a program. owner is nil for the program around this
@@ -69,21 +114,6 @@ func (g *Gateway) ClosePrograms() {
 			s.Close(wire.LeaseLost, "")
 		}
 	}
-}
-
-// parkReader reports whether the read goroutine of an idle program or slot must return. Another one then takes
-// its place when the next frame comes.
-func (s *Session) parkReader() bool {
-	if sl := s.slot(); sl != nil {
-		return sl.park()
-	}
-	p := s.conn.Transport.(*program)
-	codec, ok := s.conn.Codec.(*front.Binary)
-	if p.pipe == nil || !ok || codec.Buffered() > 0 {
-		return false
-	}
-	codec.Release()
-	return p.pipe.Park(s.resumeReader)
 }
 
 func (s *Session) resumeReader() {

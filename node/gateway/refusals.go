@@ -62,6 +62,8 @@ func (s *Session) noteEnd() {
 	case was == open:
 		s.g.st.Closes.Add(why.Code)
 		s.g.st.sessions.Add(-1)
+	case was == carrying:
+		return // each slot reports its own end
 	case s.client.ID == "" && why.Code == wire.ConnectionLost:
 		return // a probe or a scan: no client named itself
 	default:

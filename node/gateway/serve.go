@@ -16,6 +16,10 @@ import (
 // login leaves a large stack behind, and an idle session needs a small one. The reader starts
 // before the registration, which may take seconds, so that it notices a client that leaves.
 func (s *Session) run() {
+	if p, ok := s.conn.Transport.(*program); ok && p.lost != nil {
+		s.carry(p)
+		return
+	}
 	s.mu.Lock()
 	s.rearmLocked()
 	s.mu.Unlock()
@@ -47,7 +51,7 @@ func (s *Session) end(why *wire.Error) {
 	if s.spoken != nil {
 		s.spoken.End(s.spoken.unwritten)
 	}
-	if s.phase != handshaking {
+	if s.phase == loggingIn || s.phase == open {
 		s.g.cfg.Backend.Closed(s)
 	}
 	s.hangUp()
@@ -78,14 +82,14 @@ func (s *Session) serve() {
 }
 
 // serveFrom handles the result of a read, and reads on until the session ends. It returns why, or nil after
-// parkReader.
+// slot.park.
 func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 	for ; ; err = s.conn.Next(f) {
 		if err != nil && !errors.Is(err, wire.ErrReadPast) {
 			return readEnd(err)
 		}
 		s.hear()
-		if s.carrier != nil && !s.muted.Load() && meantForSlot(f, err) {
+		if s.carrier != nil && !s.muted.Load() && s.carrier.meantForSlot(f, err) {
 			s.carrier.take(f, err)
 			continue
 		}
@@ -116,7 +120,7 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 		if why != nil {
 			return why
 		}
-		if (s.conn.front == programs || s.conn.front == slots) && s.parkReader() {
+		if s.conn.front == slots && s.slot().park() {
 			return nil
 		}
 	}

@@ -29,6 +29,7 @@ const (
 	handshaking phase = iota // waits for the login frame
 	loggingIn                // Backend.Login runs
 	open                     // welcome is queued
+	carrying                 // a program's slots, without a login of its own
 )
 
 var (
@@ -142,7 +143,12 @@ func (s *Session) Client() wire.ClientID { return s.client }
 func (s *Session) ID() wire.SessionID { return s.id }
 
 // Transport names the front that the client came through, such as TransportTCP.
-func (s *Session) Transport() string { return s.conn.front.Name }
+func (s *Session) Transport() string {
+	if s.ofProgram() != nil {
+		return TransportProgram
+	}
+	return s.conn.front.Name
+}
 
 // RemoteAddr is the client's address as the connection shows it.
 func (s *Session) RemoteAddr() string { return s.conn.Remote() }
@@ -264,6 +270,8 @@ func (s *Session) nextDeadlineLocked() time.Duration {
 		return s.since.Sub(s.g.start) + s.g.cfg.handshakeTimeout
 	case loggingIn: // the login's context has the deadline
 		return s.g.now() + s.g.cfg.LoginTimeout
+	case carrying:
+		return never
 	}
 	at := min(s.idleAt(), s.carrier.lapsesLocked())
 	if s.spoken != nil { // a byte that arrives can end the longer silence of a reader

@@ -10,6 +10,8 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/internal/api/refusal"
 	"imroute/node/internal/front"
+	"imroute/node/internal/front/slotmux"
+	"imroute/node/work"
 )
 
 const (
@@ -72,6 +74,9 @@ type waitingFrame struct {
 
 func newSlot(c *carrier, login *wire.Frame) *slot {
 	sl := &slot{Codec: c.codec, c: c, number: login.Slot, limited: login.Credit != 0, credit: int64(login.Credit), reading: true}
+	if c.program != nil {
+		sl.limited, sl.credit = true, slotmux.Window
+	}
 	sl.s = newSession(c.own.g, conn{sl, sl, slots})
 	return sl
 }
@@ -113,7 +118,7 @@ func (sl *slot) logIn() {
 	}
 }
 
-// take is given each frame of the slot, on the connection's reader. It never waits.
+// take is given each frame of the slot, on the connection's reader. It waits only for a program: see awaitInbox.
 func (sl *slot) take(f *wire.Frame, err error) {
 	s := sl.s
 	switch {
@@ -135,6 +140,8 @@ func (sl *slot) take(f *wire.Frame, err error) {
 	}
 	switch {
 	case sl.enqueue(f, err):
+	case sl.c.program != nil:
+		sl.awaitInbox(f, err)
 	case f.Type.GetsResult():
 		s.g.st.drop(DropQueueFull, 1)
 		why := &wire.Error{Code: wire.Overloaded, Text: textInboxFull}
@@ -143,6 +150,25 @@ func (sl *slot) take(f *wire.Frame, err error) {
 	default:
 		s.Close(wire.Overloaded, textInboxFull)
 	}
+}
+
+// awaitInbox slows a program down that sends faster than the node works, because its calls wait and do not fail.
+// The other slots wait meanwhile, but only until this one has handled a frame.
+func (sl *slot) awaitInbox(f *wire.Frame, err error) {
+	for !sl.enqueue(f, err) {
+		select {
+		case <-sl.c.wrote:
+		case <-sl.c.own.fenced:
+			return
+		}
+	}
+}
+
+// freeLocked gives the room of frames back that have left the inbox.
+func (sl *slot) freeLocked(cost int) {
+	sl.waiting -= cost
+	sl.c.room.Give(cost)
+	work.Wake(sl.c.wrote)
 }
 
 const textInboxFull = "too many frames of this slot or its connection wait in the node"
@@ -215,6 +241,7 @@ func (sl *slot) endInput(end error) (waiting bool) {
 	if sl.end == nil {
 		sl.end = end
 		sl.wakeReaderLocked()
+		work.Wake(sl.c.wrote) // see awaitInbox
 	}
 	return len(sl.inbox) > 0 && sl.inbox[len(sl.inbox)-1].f.Type != wire.TypeLogin
 }
@@ -231,8 +258,7 @@ func (sl *slot) Next(f *wire.Frame) error {
 	if sl.inbox = sl.inbox[1:]; len(sl.inbox) == 0 {
 		sl.inbox = nil // an idle slot keeps no array
 	}
-	sl.waiting -= next.cost
-	sl.c.room.Give(next.cost)
+	sl.freeLocked(next.cost)
 	*f = *next.f
 	return next.err
 }
@@ -241,8 +267,8 @@ func (sl *slot) Next(f *wire.Frame) error {
 func (sl *slot) Release() {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()
-	sl.c.room.Give(sl.waiting)
-	sl.inbox, sl.waiting = nil, 0
+	sl.inbox = nil
+	sl.freeLocked(sl.waiting)
 }
 
 // Close tells the holder why the session has ended, and frees the slot's number.

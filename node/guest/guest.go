@@ -20,6 +20,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,7 +45,7 @@ const (
 	repeat = 100 * time.Millisecond // time until an unanswered signal is sent again
 	answer = 5 * time.Second        // time limit for the answer to a request
 
-	maxIDs = 1000 // each takes a stream of the connection
+	maxIDs = 1000 // at a host without slots, where each takes a stream of the connection
 
 	pauseMin, pauseMax = 50 * time.Millisecond, 2 * time.Second // before the next host is tried
 )
@@ -55,7 +56,7 @@ type signal struct {
 	Sent int64 `cbor:"1,keyasint,omitempty"`
 	// LeftMS is in the host's answer: what is left of its own lease. 0: choose another host.
 	LeftMS uint32 `cbor:"2,keyasint,omitempty"`
-	// Lost is a login whose id is lost. The guest returns it as a confirmation.
+	// Lost is a slot or a login whose id is lost. The guest returns it as a confirmation.
 	Lost uint64 `cbor:"3,keyasint,omitempty"`
 	// Moves is in a sign of life: the guest understands Leave.
 	Moves bool `cbor:"4,keyasint,omitempty"`
@@ -78,10 +79,12 @@ type request struct {
 	At     wire.NodeID    `cbor:"4,keyasint,omitempty"` // a stream to a holder there: see hold.Program.DialAt
 	Open   []byte         `cbor:"5,keyasint,omitempty"`
 
-	Process   string `cbor:"6,keyasint,omitempty"` // with Login: who the guest is, for people
+	Process   string `cbor:"6,keyasint,omitempty"` // with Login or Slots: who the guest is, for people
 	Start     string `cbor:"7,keyasint,omitempty"` // see hold.Config.Start
 	Declared  string `cbor:"8,keyasint,omitempty"` // see hold.Config.Declared
 	Rebalance bool   `cbor:"9,keyasint,omitempty"` // with Declared
+
+	Slots bool `cbor:"10,keyasint,omitempty"` // like Login, for all ids: see package slotmux. Nodes up to 0.5.0 refuse it
 }
 
 // Config says which cluster a guest belongs to.
@@ -137,11 +140,12 @@ func Start(ctx context.Context, cfg Config, log *slog.Logger) (*Guest, error) {
 	if cfg.Name != "" {
 		g.process += fmt.Sprintf(" (%.100s)", cfg.Name)
 	}
+	g.process = strings.ToValidUTF8(g.process, "?")
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	g.program = hold.New(hold.Config{
 		Name: fmt.Sprintf("guest:%s-%08x", cmp.Or(cfg.Name, machine), rand.Uint32()), Log: g.log,
 		Connect: g.connect, CloseAll: g.endExpired, LeaseLeft: g.leaseLeft,
-		Start: g.start, Declared: g.declared, MaxIDs: maxIDs,
+		Start: g.start, Declared: g.declared,
 		Locate: g.locate, OpenStream: g.openAt,
 		Other: func(hold.Opening) (func(net.Conn), error) {
 			return nil, wire.Errorf(wire.NotOwner, "this program does not hold the id any more")

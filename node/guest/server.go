@@ -28,6 +28,8 @@ type Host struct {
 	// Note writes down that this node has guests. Only the first call may take long.
 	Note func() error
 
+	Slots func(conn net.Conn, owner *Visitor, lost func(slot uint32)) // see gateway.Gateway.TakeSlots
+
 	// See hold.Config.
 	Start    func(ctx context.Context, id string) error
 	Declared func(ctx context.Context, prefix string, rebalance bool)
@@ -39,14 +41,18 @@ type Visitor struct {
 	conn    *mesh.Guest
 	heard   atomic.Int64           // the last sign of life, on the clock of package clock
 	process atomic.Pointer[string] // as the guest describes itself; older ones do not
+	telling chan struct{}          // one place for each loss that awaits its confirmation
 
 	mu    sync.Mutex
 	waits map[uint64]chan struct{} // closed when the guest confirms that it lost the login's id
 }
 
+// lossesAtOnce keeps the signals of many losses within the queues of the connection, which renewals share.
+const lossesAtOnce = 64
+
 // Admit serves a guest at a node. See mesh.Config.Guest.
 func Admit(conn *mesh.Guest, host Host) mesh.GuestAnswers {
-	v := &Visitor{host: host, conn: conn, waits: map[uint64]chan struct{}{}}
+	v := &Visitor{host: host, conn: conn, telling: make(chan struct{}, lossesAtOnce), waits: map[uint64]chan struct{}{}}
 	return mesh.GuestAnswers{Take: v.take, Signal: v.signal}
 }
 
@@ -86,6 +92,8 @@ func (v *Visitor) signal(b []byte) {
 // lost tells the guest that a login has ended. It returns after the guest's answer, or once the
 // guest's lease has run out.
 func (v *Visitor) lost(login uint64) {
+	v.telling <- struct{}{}
+	defer func() { <-v.telling }()
 	done, began := make(chan struct{}), clock.Now()
 	v.mu.Lock()
 	v.waits[login] = done
@@ -121,11 +129,13 @@ func (v *Visitor) take(req []byte) (func(net.Conn), error) {
 	ctx, cancel := context.WithTimeout(v.conn.Context(), answer)
 	defer cancel()
 	program := v.host.Program
+	if q.Process != "" {
+		v.process.Store(&q.Process)
+	}
 	switch {
+	case q.Slots && v.host.Slots != nil:
+		return func(c net.Conn) { v.host.Slots(c, v, func(slot uint32) { v.lost(uint64(slot)) }) }, nil
 	case q.Login != 0:
-		if q.Process != "" {
-			v.process.Store(&q.Process)
-		}
 		return func(c net.Conn) { v.host.Login(c, v, func() { v.lost(q.Login) }) }, nil
 	case q.Locate != nil:
 		at, err := program.Locate(ctx, *q.Locate)

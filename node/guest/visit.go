@@ -6,13 +6,14 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/work"
@@ -29,6 +30,9 @@ type visit struct {
 	renewed chan struct{} // capacity 1
 	leaving chan struct{} // closed when the guest has begun to move away
 
+	slots    *slotmux.Mux
+	byStream atomic.Bool // the host has no slots, so each login takes a stream
+
 	// Guarded by Guest.mu.
 	served bool // the host has given a lease
 	logins map[uint64]login
@@ -37,7 +41,7 @@ type visit struct {
 
 // login is the host's session for a held id.
 type login struct {
-	conn  net.Conn // nil while it is opened
+	conn  net.Conn // its stream; nil for a slot, and while it is opened
 	ended func()
 }
 
@@ -49,6 +53,7 @@ func (g *Guest) newVisit(ctx context.Context, addr string) (*visit, error) {
 		g: g, addr: addr, lease: own.NewLease(Lease, margin), logins: map[uint64]login{},
 		renewed: make(chan struct{}, 1), leaving: make(chan struct{}),
 	}
+	v.slots = slotmux.New(v.connectSlots)
 	v.ctx, v.end = context.WithCancelCause(g.ctx)
 	_, err := mesh.DialGuest(ctx, addr, g.key, g.cfg.ListenPacket, func(conn *mesh.Guest) mesh.GuestAnswers {
 		v.conn = conn
@@ -79,6 +84,7 @@ func (v *visit) run() {
 	}
 	v.loseAll()
 	v.conn.Close() // says that this guest has given up its ids
+	v.slots.Close()
 	renewals.Wait()
 }
 
@@ -103,8 +109,11 @@ func (v *visit) signal(b []byte) {
 		v.leave()
 	}
 	switch {
-	case s.Lost != 0:
+	case s.Lost != 0 && v.byStream.Load():
 		v.lose(s.Lost)
+		send(v.conn, s)
+	case s.Lost != 0:
+		v.slots.Lose(uint32(s.Lost))
 		send(v.conn, s)
 	case s.LeftMS == 0:
 		v.end(errors.New("the node has no quorum, or leaves the cluster"))
@@ -179,6 +188,7 @@ func (v *visit) ask(ctx context.Context, q request, reply any) error {
 	return wire.Unmarshal(b, reply)
 }
 
+// connect opens a session at the host's gateway.
 func (v *visit) connect(ctx context.Context, ended func()) (net.Conn, error) {
 	g := v.g
 	g.mu.Lock()
@@ -186,19 +196,48 @@ func (v *visit) connect(ctx context.Context, ended func()) (net.Conn, error) {
 	n := v.last
 	v.logins[n] = login{ended: ended}
 	g.mu.Unlock()
-	conn, err := v.open(ctx, request{Login: n, Process: strings.ToValidUTF8(g.process, "?")}, false)
+	conn, err := v.openLogin(ctx, n)
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	if _, ok := v.logins[n]; ok && err == nil && v.ctx.Err() == nil {
-		v.logins[n] = login{conn, ended}
+	l, wanted := v.logins[n]
+	if wanted = wanted && err == nil && v.ctx.Err() == nil; !wanted {
+		delete(v.logins, n)
+	} else if v.byStream.Load() {
+		v.logins[n] = login{conn, l.ended}
+	}
+	g.mu.Unlock()
+	if wanted {
 		return conn, nil
 	}
-	delete(v.logins, n)
 	if err == nil {
 		_ = conn.Close()
 		err = errors.New("the node closed the login at once")
 	}
 	return nil, err
+}
+
+func (v *visit) openLogin(ctx context.Context, n uint64) (net.Conn, error) {
+	if !v.byStream.Load() {
+		slot, err := v.slots.Open(ctx, func() { v.lose(n) })
+		if err == nil {
+			return slot, nil
+		}
+		if !v.byStream.Load() {
+			return nil, err
+		}
+	}
+	return v.open(ctx, request{Login: n, Process: v.g.process}, false)
+}
+
+// connectSlots opens the stream that carries all slots, or finds that the host is too old for that.
+func (v *visit) connectSlots(ctx context.Context) (net.Conn, error) {
+	conn, err := v.open(ctx, request{Slots: true, Process: v.g.process}, false)
+	if err == nil {
+		v.g.program.SetMaxIDs(0)
+	} else if wire.ErrorOf(err, wire.None).Code == wire.BadRequest {
+		v.g.program.SetMaxIDs(maxIDs)
+		v.byStream.Store(true)
+	}
+	return conn, err
 }
 
 // lose ends a login whose id this program does not hold any more.

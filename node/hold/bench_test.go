@@ -48,7 +48,7 @@ func BenchmarkIdleID(b *testing.B) {
 			if holder == "node" {
 				declareRooms(b, n)
 			}
-			for i := 0; holder == "guest" && i <= b.N/900; i++ {
+			if holder == "guest" {
 				declareRooms(b, local.Join(b, n))
 			}
 			call(b, n, "room-first")

@@ -28,7 +28,7 @@ type Kind struct {
 	// Default 5 minutes; negative: never.
 	Idle time.Duration
 	// Limit is the number of such ids that this instance holds at most. If all instances are at their limits,
-	// calls to further ids fail with wire.Overloaded. Default 10,000; a guest holds 1,000 ids of all kinds.
+	// calls to further ids fail with wire.Overloaded. Default 10,000.
 	Limit int
 	// MaxOpening limits the calls of Open that run at once in this instance. Further ids wait, or go to other
 	// instances. Default: no limit.

@@ -54,11 +54,11 @@ func (k *kind) start(id string, others bool) ondemand.Reply {
 func (k *kind) reserve() bool {
 	p := k.program
 	p.mu.Lock()
-	ofProgram := len(p.held)
+	ofProgram, most := len(p.held), int(p.maxIDs.Load())
 	p.mu.Unlock()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.starting+len(k.held) >= k.Limit || p.cfg.MaxIDs > 0 && k.starting+ofProgram >= p.cfg.MaxIDs {
+	if k.starting+len(k.held) >= k.Limit || most > 0 && k.starting+ofProgram >= most {
 		return false
 	}
 	k.starting++

@@ -27,7 +27,7 @@ var clientTrials = map[string]trial{
 	"ids that a session watches":                     tryWatches,
 	"requests that a service instance takes at once": tryConcurrency,
 	"unread messages that are counted":               tryUnread,
-	"ids of a guest":                                 tryGuest,
+	"streams of a guest":                             tryGuest,
 }
 
 // dial connects a client until the test ends.
@@ -177,20 +177,14 @@ func tryGuest(t *testing.T, r *rig) {
 	if _, err := r.Hold(t.Context(), "callee", hold.Handler{Stream: func(ctx context.Context, _ net.Conn) { <-ctx.Done() }}); err != nil {
 		t.Fatal(err)
 	}
-	dial := func(ctx context.Context, _ int) error {
+	dial := attempt(func(ctx context.Context, _ int) error {
 		_, err := g.Dial(ctx, "callee")
 		return err
+	})
+	limit := r.stated[0]
+	fill(t, limit, dial)
+	for next := limit; next <= limit+spare && dial.run(t, next) == nil; {
+		next++
 	}
-	holdID := func(ctx context.Context, i int) error {
-		_, err := g.Hold(ctx, name(i), hold.Handler{})
-		return err
-	}
-	for _, add := range []attempt{dial, holdID} {
-		limit := r.stated[0]
-		fill(t, limit, add)
-		for next := limit; next <= limit+spare && add.run(t, next) == nil; {
-			next++
-		}
-		add.refused(t, 2*limit)
-	}
+	dial.refused(t, 2*limit)
 }

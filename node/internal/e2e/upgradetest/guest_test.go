@@ -1,0 +1,37 @@
+package upgradetest
+
+import (
+	"context"
+	"testing"
+
+	"imroute/node/client"
+	"imroute/node/guest"
+	"imroute/node/hold"
+	"imroute/node/internal/testkit/release"
+	"imroute/testdata/wait"
+)
+
+// That node has no slots, so each id takes a stream.
+func TestGuestAtANodeOfFormat5(t *testing.T) {
+	const secret = "a secret of enough length, for sure"
+	old := imctl{&machine{t: t, dir: t.TempDir()}, release.Binary(t, release.Format5)}
+	n1 := newMember(t, "n1", "--bootstrap", "--cluster", "rooms", "--secret", secret, "--discover", "off")
+	n1.start(old).prints("is ready")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	g, err := guest.Start(ctx, guest.Config{Join: []string{n1.mesh}, Cluster: "rooms", Secret: secret}, nil)
+	check(t, err)
+	defer g.Close()
+
+	echo := hold.Handler{Message: func(m client.Message) { m.Reply(m.Payload) }}
+	var first *hold.Held
+	wait.For(t, "an answer", func() (err error) { // on a busy machine, the guest may lose its lease
+		if first, err = g.Hold(ctx, "room", echo); err == nil {
+			_, err = g.Request(ctx, client.ToClient("room"), []byte("hello"))
+		}
+		return err
+	})
+	_, err = g.Hold(ctx, "room", echo)
+	check(t, err)
+	same(t, "the first holder has lost the id", first.Context().Err() != nil, true)
+}
