@@ -14,6 +14,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"imroute/node/admin"
 	"imroute/node/nodetest"
 	"imroute/testdata/testpython"
 	"imroute/testdata/wait"
@@ -188,6 +189,7 @@ func TestBrowserWorkers(t *testing.T) {
 
 	s.reloadStopAndRegenerate()
 	s.modelFails()
+	s.regeneratingIsRefused(doomed.Admin())
 	s.handOver(func(query string) *tab { return openTab(t, browser, "ivo", url+query) })
 	s.workersFail()
 	c.AwaitVoters(t, 3)
@@ -226,6 +228,15 @@ func (s workerStory) modelFails() {
 	s.sees("main > div > [role=alert]", "")
 	s.do(chromedp.Reload())
 	s.sees("[role=alert]", "The model did not finish its answer.")
+}
+
+// regeneratingIsRefused follows a failed answer, which must not hide the new error.
+func (s workerStory) regeneratingIsRefused(api *admin.Client) {
+	room := s.eval(`new URLSearchParams(location.search).get("room")`)
+	wait.For(s.t, "a muted user", func() error { return api.SetMuted(s.t.Context(), "", room, "ann", true) })
+	s.clickButton("Regenerate")
+	s.sees("main > div > [role=alert]", "forbidden")
+	s.sees("article [role=alert]", "The model did not finish its answer.")
 }
 
 func (s workerStory) handOver(open func(query string) *tab) {
