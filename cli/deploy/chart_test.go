@@ -62,7 +62,8 @@ func TestChartEqualsDeploy(t *testing.T) {
 
 		"--backup-to /mnt/b/ --backup-every 6h --backup-keep 3 --restore-from /mnt/b": "backups: {to: /mnt/b/, every: 6h, keep: 3}, restore: {from: /mnt/b}",
 
-		"--backup-to s3://acme/chat --backup-keep-all --backup-encrypt-to " + public: "backups: {to: s3://acme/chat, keepAll: true, encryptTo: [" + public + "]}",
+		"--backup-to s3://acme/chat --backup-keep-all --backup-encrypt-to " + public: "backups: " +
+			"{to: s3://acme/chat, keepAll: true, encryptTo: [" + public + "]}",
 
 		"--backup-to s3://acme --backup-s3-endpoint s3.example --backup-s3-addressing host --backup-s3-encryption aws:kms": "backups: " +
 			"{to: s3://acme, s3: {endpoint: s3.example, addressing: host, encryption: aws:kms}}",

@@ -30,7 +30,8 @@ func (d *doctor) advise(ctx context.Context, c *admin.Client, nodes []admin.Node
 		}
 	}
 	if members > 0 && len(lacking["backup-to"]) == members { // one node with a place is enough
-		d.say("backups", advice, "the cluster makes none, so the loss of its disks is final: give the nodes --backup-to, unless you run \"%s cluster backup\" regularly", d.Program())
+		d.say("backups", advice, "the cluster makes none, so the loss of its disks is final: "+
+			"give the nodes --backup-to, unless you run \"%s cluster backup\" regularly", d.Program())
 	}
 	for _, a := range flagAdvice {
 		if names := lacking[a.flag]; len(names) > 0 {

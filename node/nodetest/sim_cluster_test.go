@@ -115,7 +115,8 @@ func (n *simNode) config() node.Config {
 	return node.Config{
 		Name: n.name, Data: filepath.Join(n.s.c.dir, n.label()), Dev: true, Mesh: b(7900), ClientTCP: b(7901), ClientWS: b(7902), Admin: b(7903),
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
-		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1, Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.net.host(n.i)),
+		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1,
+		Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.net.host(n.i)),
 		Discover: n.s.discover,
 		StoreLog: n.s.storeLog(), Webhook: n.webhook(), MQTT: node.Bind{Bind: n.s.c.Nodes[n.i].MQTT},
 	}

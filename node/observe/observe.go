@@ -51,7 +51,8 @@ func (p *Parts) clients(v *metrics.Values) {
 	sessions, table, owner, watch := p.Gateway.Stats(), p.Table.Stats(), p.Owner.Stats(), p.Presence.Stats()
 	transports, holders := p.transports()
 	metrics.Gauge(v, "imroute_sessions", "Open client sessions of this node.", p.Gateway.Count())
-	metrics.GaugeBy(v, "imroute_transport_sessions", "Open client sessions of this node, by transport: tcp, ws, mqtt, mqtt-ws, program or slot.", "transport", transports)
+	metrics.GaugeBy(v, "imroute_transport_sessions",
+		"Open client sessions of this node, by transport: tcp, ws, mqtt, mqtt-ws, program or slot.", "transport", transports)
 	metrics.Gauge(v, "imroute_slot_holders", "Connections of this node that have logged in with slots.", holders)
 	metrics.CounterBy(v, "imroute_registrations_total", "Answered registrations of this node, by result.", "result", p.Registrations.Read())
 	metrics.CounterBy(v, "imroute_logins_total", "Logins at this node, by result.", "result", sessions.Logins.Read())

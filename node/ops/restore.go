@@ -206,7 +206,8 @@ func (o *Ops) mayRestore(ctx context.Context, h *backupHead, saved access.SavedR
 		return nil
 	}
 	return admin.Errorf(admin.StatusConflict, "this cluster is not empty: it has %s", strings.Join(has, " and ")).
-		WithHint("restore into a new cluster, whose nodes start with empty data folders. To replace what this one has, or to repeat an interrupted restore, add --replace")
+		WithHint("restore into a new cluster, whose nodes start with empty data folders. " +
+			"To replace what this one has, or to repeat an interrupted restore, add --replace")
 }
 
 // hasOwnRules reports whether somebody has set rules for groups in this cluster. It leaves out those that came

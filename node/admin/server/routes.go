@@ -79,10 +79,22 @@ func table() []route {
 		{method: get, path: "/v1/groups/{group}", query: "tenant", scope: groups, handle: noBody(showGroup)},
 		{method: put, path: "/v1/groups/{group}", scope: history, action: "group.set", handle: body(setGroup)},
 		{method: del, path: "/v1/groups/{group}", query: "tenant", scope: history, action: "group.delete", handle: noBody(deleteGroup)},
-		{method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.mute", handle: setListed(chat.Changes.SetMuted, true)},
-		{method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history, action: "group.unmute", handle: setListed(chat.Changes.SetMuted, false)},
-		{method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.add-writer", handle: setListed(chat.Changes.SetWriter, true)},
-		{method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history, action: "group.remove-writer", handle: setListed(chat.Changes.SetWriter, false)},
+		{
+			method: put, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
+			action: "group.mute", handle: setListed(chat.Changes.SetMuted, true),
+		},
+		{
+			method: del, path: "/v1/groups/{group}/muted/{user}", query: "tenant", scope: history,
+			action: "group.unmute", handle: setListed(chat.Changes.SetMuted, false),
+		},
+		{
+			method: put, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
+			action: "group.add-writer", handle: setListed(chat.Changes.SetWriter, true),
+		},
+		{
+			method: del, path: "/v1/groups/{group}/writers/{user}", query: "tenant", scope: history,
+			action: "group.remove-writer", handle: setListed(chat.Changes.SetWriter, false),
+		},
 		{method: get, path: "/v1/group-defaults", handle: noBody(groupDefaults)},
 		{method: put, path: "/v1/group-defaults", action: "group.default", handle: body(setGroupDefault)},
 		{method: get, path: "/v1/services", query: pageQuery, scope: groups, handle: askPage(Backend.Services)},
