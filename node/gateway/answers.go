@@ -67,6 +67,10 @@ var frames = sync.Pool{New: func() any { return new(wire.Frame) }}
 const (
 	openMost = 16 << 20
 	openCost = 256 // bytes that a message takes in addition to its payload
+
+	// All calls of a Go program share one session. Its SDK gives what is beyond openMost only to recipients with
+	// few open messages, so that a slow one holds up nobody else.
+	openTimesForProgram = 4
 )
 
 // underWay are the messages with one id that wait for their outcome. Usually there is one.
@@ -90,6 +94,9 @@ func (s *Session) mayWait(f *wire.Frame) bool {
 		return true
 	}
 	most := int64(max(openMost, 2*s.g.cfg.MaxPayload)) // the largest message must not need an idle client
+	if _, program := s.Program(); program {
+		most *= openTimesForProgram
+	}
 	may := s.openBytes.Load()+int64(size) <= most && (s.tenant == nil || s.tenant.open.Load() <= 2*most)
 	if may {
 		if s.open == nil {

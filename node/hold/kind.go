@@ -35,7 +35,7 @@ type Kind struct {
 	MaxOpening int
 	// Rebalance makes the other instances release their ids beyond the average when this one declares the kind,
 	// so that their next calls start them here. Ids with open streams stay. One id moves first and is opened at
-	// once: if this instance fails at that, no others follow.
+	// once: if this instance fails at that, no ids are released for it.
 	Rebalance bool
 }
 

@@ -112,7 +112,8 @@ func TestFailingInstanceIsAvoided(t *testing.T) {
 			}
 		}
 		callAll(0, 20)
-		if a, b := r.node(0).Kinds()["room-*"].IDs, r.node(1).Kinds()["room-*"].IDs; a+b != 20 || min(a, b) < 5 {
+		a, b := r.node(0).Kinds()["room-*"].IDs, r.node(1).Kinds()["room-*"].IDs
+		if a+b != 20 || min(a, b) < 5 {
 			t.Errorf("after an id that opens nowhere, the instances have %d and %d", a, b)
 		}
 		r.ok(r.guest(2).Declare(r.ctx, hold.Kind{Pattern: "room-*", Rebalance: true, Open: func(context.Context, *hold.Held) (hold.Handler, error) {
@@ -121,7 +122,8 @@ func TestFailingInstanceIsAvoided(t *testing.T) {
 		}}))
 		time.Sleep(2 * time.Second)
 		callAll(0, 60)
-		if finished.Load() != 1 || failed.Load() > 10 {
+		// The trial moves one id, and then the two healthy instances even out.
+		if most := 2 + max(a, b) - 10; int(finished.Load()) > most || failed.Load() > 10 {
 			t.Errorf("%d ids were released for the failing instance, and it was asked %d times", finished.Load(), failed.Load())
 		}
 	})
