@@ -227,7 +227,7 @@ func (c *carrier) enter(sl *slot, login *wire.Frame, err error) *wire.Error {
 	case n >= maxSlots && c.program == nil:
 		g.st.drop(DropMaxSessions, 1)
 		return wire.Errorf(wire.Busy, "a connection has at most %d slots: open another one", maxSlots)
-	case !sl.enqueue(login, nil):
+	case !sl.awaitInbox(login, nil):
 		g.st.drop(DropAdmission, 1)
 		return &wire.Error{Code: wire.Busy, Text: textLoginRate}
 	}

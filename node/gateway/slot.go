@@ -129,7 +129,7 @@ func (sl *slot) take(f *wire.Frame, err error) {
 	case f.Type == wire.TypeCredit:
 		sl.addCredit(f.Credit)
 		return
-	case f.Type == wire.TypeAck && f.Validate(true) == nil: // its sender must not wait for this slot's backlog
+	case f.Type == wire.TypeAck && sl.c.program == nil && f.Validate(true) == nil: // its sender must not wait for this slot's backlog
 		s.onAck(wire.MessageID{Instance: f.Instance, Counter: f.ID})
 		return
 	case sl.isQuick(f) && sl.beginReading():
@@ -139,9 +139,7 @@ func (sl *slot) take(f *wire.Frame, err error) {
 		return
 	}
 	switch {
-	case sl.enqueue(f, err):
-	case sl.c.program != nil:
-		sl.awaitInbox(f, err)
+	case sl.awaitInbox(f, err):
 	case f.Type.GetsResult():
 		s.g.st.drop(DropQueueFull, 1)
 		why := &wire.Error{Code: wire.Overloaded, Text: textInboxFull}
@@ -152,16 +150,20 @@ func (sl *slot) take(f *wire.Frame, err error) {
 	}
 }
 
-// awaitInbox slows a program down that sends faster than the node works, because its calls wait and do not fail.
-// The other slots wait meanwhile, but only until this one has handled a frame.
-func (sl *slot) awaitInbox(f *wire.Frame, err error) {
+// awaitInbox is enqueue, but slows a program down that sends faster than the node works, because its calls wait
+// and do not fail. The other slots wait meanwhile, but only until a frame has been handled.
+func (sl *slot) awaitInbox(f *wire.Frame, err error) bool {
 	for !sl.enqueue(f, err) {
+		if sl.c.program == nil {
+			return false
+		}
 		select {
 		case <-sl.c.wrote:
 		case <-sl.c.own.fenced:
-			return
+			return false
 		}
 	}
+	return true
 }
 
 // freeLocked gives the room of frames back that have left the inbox.
@@ -176,6 +178,9 @@ const textInboxFull = "too many frames of this slot or its connection wait in th
 // isQuick reports whether a frame can be handled without a wait. Most messages can, and so they need no copy and
 // no goroutine. One to a group may have to wait for its list of members.
 func (sl *slot) isQuick(f *wire.Frame) bool {
+	if f.Type == wire.TypeAck && sl.c.program != nil { // it keeps its place behind what the handler has sent
+		return true
+	}
 	g := sl.s.g
 	return f.Type == wire.TypeSend && f.Kind != wire.ToGroup &&
 		!sl.s.crowded.Load() && !g.gate.Throttling() && g.cfg.Backend.LeaseLeft() > ampleLease

@@ -26,10 +26,11 @@ const (
 	prefixBytes = 1 + 4 // wire.SlotPrefix and the number
 )
 
-// carrier is one connection to the node. Its reader never waits for a slot, so no slot delays another.
+// carrier is one connection to the node. Its reader waits for no handler, so no slot delays another.
 type carrier struct {
-	mux  *Mux
-	conn net.Conn
+	mux      *Mux
+	conn     net.Conn
+	progress chan struct{} // capacity 1: a slot with too many unread frames has been read, or has ended
 
 	// Guarded by Mux.mu.
 	out     []byte        // frames for the writer

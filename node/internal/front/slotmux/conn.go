@@ -16,8 +16,10 @@ const (
 	// leastGrant spares most messages a frame with credit.
 	leastGrant = Window / 4
 
-	// mostUnread bounds the frames that need no credit, in case the slot's reader is stuck.
+	// mostUnread bounds the frames that need no credit. Beyond it, the connection waits for the slot's reader, and
+	// ends the slot if that is stuck for readerWait.
 	mostUnread = 32 << 20
+	readerWait = 10 * time.Second
 )
 
 var errUnread = errors.New("the frames of this id were not read in time")
@@ -52,11 +54,7 @@ var _ net.Conn = (*Conn)(nil)
 func (c *Conn) receive(body []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case c.err != nil:
-	case c.unread != nil && c.unread.Len() > mostUnread:
-		c.err = errUnread
-	default:
+	if c.awaitReaderLocked(); c.err == nil {
 		if c.unread == nil {
 			c.unread = buffers.Get().(*bytes.Buffer)
 		}
@@ -67,6 +65,18 @@ func (c *Conn) receive(body []byte) {
 	}
 }
 
+func (c *Conn) awaitReaderLocked() {
+	for c.err == nil && c.unread != nil && c.unread.Len() > mostUnread {
+		c.mu.Unlock()
+		select {
+		case <-c.carrier.progress:
+		case <-time.After(readerWait):
+			c.endInput(errUnread)
+		}
+		c.mu.Lock()
+	}
+}
+
 // endInput makes Read return err after the frames that have arrived. Only the first call counts.
 func (c *Conn) endInput(err error) {
 	c.mu.Lock()
@@ -74,6 +84,7 @@ func (c *Conn) endInput(err error) {
 	if c.err == nil {
 		c.err = err
 		c.wakeReaderLocked()
+		work.Wake(c.carrier.progress)
 	}
 }
 
@@ -108,6 +119,9 @@ func (c *Conn) Read(b []byte) (int, error) {
 		c.mu.Unlock()
 		<-c.changed
 		c.mu.Lock()
+	}
+	if c.unread.Len() > mostUnread {
+		work.Wake(c.carrier.progress)
 	}
 	n, _ := c.unread.Read(b)
 	if c.unread.Len() == 0 {

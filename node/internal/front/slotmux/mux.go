@@ -73,7 +73,7 @@ func (m *Mux) startLocked(conn net.Conn) {
 		_ = conn.Close()
 		return
 	}
-	c := &carrier{mux: m, conn: conn}
+	c := &carrier{mux: m, conn: conn, progress: make(chan struct{}, 1)}
 	m.current = c
 	c.pinger = time.AfterFunc(pingEvery, c.ping)
 	c.sendLocked(&wire.Frame{Type: wire.TypePing}) // so the node's clock is known before the first welcome

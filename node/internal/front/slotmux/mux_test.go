@@ -127,6 +127,18 @@ func TestCreditWaitsForRoom(t *testing.T) {
 	})
 }
 
+func TestSlowReaderGetsABurstThatNeedsNoCredit(t *testing.T) {
+	withRig(t, func(r *rig) {
+		c, _ := r.open()
+		answer := wire.Frame{Type: wire.TypeDeliver, Slot: c.number, Payload: make([]byte, mostUnread)}
+		r.say(answer)
+		r.say(wire.Frame{Type: wire.TypeKick, Slot: c.number, Code: wire.Bye})
+		if n, err := io.Copy(io.Discard, c); err != nil || n <= mostUnread {
+			t.Errorf("%d bytes, %v", n, err)
+		}
+	})
+}
+
 func TestNumbersWrapAround(t *testing.T) {
 	withRig(t, func(r *rig) {
 		r.open()
