@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -130,7 +131,9 @@ func (l *Leader) HandleRead(ctx context.Context, from wire.NodeID, q *wire.ReadR
 		if r, ok := table.Lookup(c); ok {
 			reply.Owners[i] = wire.Owner{Node: r.Node, Incarnation: r.Incarnation, Epoch: r.Epoch, Session: r.Session}
 		} else if strings.IndexByte(c.ID, '/') < 0 && c.ID != "" {
-			reply.Owners[i].Devices = uint32(len(table.Devices(c, nil)))
+			// The id itself may have registered since the look-up, and is no device of its own.
+			devices := slices.DeleteFunc(table.Devices(c, nil), func(d raftfsm.Device) bool { return d.Client == c })
+			reply.Owners[i].Devices = uint32(len(devices))
 		}
 	}
 	return reply, nil
