@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -26,26 +27,34 @@ func TestExampleCounters(t *testing.T) {
 	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(string(source), -1)...)
 	addr := ports.Free(t)
 	instances(t, "counters", 1, func(int) []string { return []string{"-listen", addr, "-database", db.URL("imroute")} })
-	for _, want := range []string{"1\n", "2\n"} {
+	count := 0 // a request that has failed may have counted too
+	for range 2 {
 		var got []byte
 		if err := awaitErr(startWait, func(context.Context) error {
 			r, err := http.Post("http://"+addr+"/visits", "", nil)
 			if err == nil {
 				defer r.Body.Close()
-				got, err = io.ReadAll(r.Body)
+				if got, err = io.ReadAll(r.Body); err == nil && r.StatusCode != http.StatusOK {
+					err = fmt.Errorf("%s: %s", r.Status, got)
+				}
 			}
 			return err
-		}); err != nil || string(got) != want {
-			t.Fatalf("the count is %q, want %q: %v", got, want, err)
+		}); err != nil {
+			t.Fatal(err)
 		}
+		n, _ := strconv.Atoi(strings.TrimSpace(string(got)))
+		if n <= count || db.Value("select n::text from counters") != strconv.Itoa(n) {
+			t.Fatalf("the answer after %d is %q", count, got)
+		}
+		count = n
 	}
 
 	increment := regexp.MustCompile("increment = `([^`]*)`").FindStringSubmatch(string(source))[1]
 	epoch := db.Value("select epoch::text from counters")
 	for _, write := range []struct{ what, epoch, message, want string }{
-		{"a former holder", epoch + " - 1", "'a'", "2"},
-		{"its successor", epoch, "'a'", "3"},
-		{"a repeat", epoch, "'a'", "3"},
+		{"a former holder", epoch + " - 1", "'a'", strconv.Itoa(count)},
+		{"its successor", epoch, "'a'", strconv.Itoa(count + 1)},
+		{"a repeat", epoch, "'a'", strconv.Itoa(count + 1)},
 	} {
 		db.Exec(strings.NewReplacer("$1", "'counter-visits'", "$2", fmt.Sprint("(", write.epoch, ")"), "$3", write.message).Replace(increment))
 		if got := db.Value("select n::text from counters"); got != write.want {

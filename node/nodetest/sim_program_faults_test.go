@@ -122,9 +122,23 @@ func TestFailingInstanceIsAvoided(t *testing.T) {
 		}}))
 		time.Sleep(2 * time.Second)
 		callAll(0, 60)
-		// The trial moves one id, and then the two healthy instances even out.
-		if most := 2 + max(a, b) - 10; int(finished.Load()) > most || failed.Load() > 10 {
+		if finished.Load() != 1 || failed.Load() > 10 {
 			t.Errorf("%d ids were released for the failing instance, and it was asked %d times", finished.Load(), failed.Load())
+		}
+	})
+}
+
+func TestSeveralFailingInstancesTakeNotAllTries(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		r.ok(r.node(0).Declare(r.ctx, simpleKind(hold.Handler{Message: replyAtOnce})))
+		r.call(r.node(0), "room-0", wire.OK)
+		for range 4 {
+			r.ok(r.guest(1).Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(context.Context, *hold.Held) (hold.Handler, error) {
+				return hold.Handler{}, errors.New("no database")
+			}}))
+		}
+		for room := 1; room < 5; room++ {
+			r.call(r.node(0), fmt.Sprint("room-", room), wire.OK)
 		}
 	})
 }

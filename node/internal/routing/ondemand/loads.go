@@ -29,12 +29,17 @@ type load struct {
 
 func (l *load) avoided(now time.Duration) bool { return now < l.avoidUntil }
 
-func (l *load) better(than *load, now time.Duration) bool {
+// better prefers the emptier instance. The last try of an id prefers the fuller one, which has shown that it can
+// open ids: several broken instances would otherwise take all tries.
+func (l *load) better(than *load, now time.Duration, lastTry bool) bool {
 	if l.avoided(now) != than.avoided(now) {
 		return than.avoided(now)
 	}
 	if l.takes != than.takes {
 		return l.takes
+	}
+	if lastTry {
+		return l.ids > than.ids
 	}
 	return l.ids < than.ids
 }
@@ -83,12 +88,12 @@ func (s *Starter) probe(ctx context.Context, at raftfsm.Route, l *load) {
 }
 
 // reserve counts a start at the best instance, and returns its index. settle must follow.
-func (s *Starter) reserve(all []raftfsm.Device) (index int, best *load) {
+func (s *Starter) reserve(all []raftfsm.Device, lastTry bool) (index int, best *load) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := clock.Now()
 	for i, instance := range all {
-		if l := s.loadLocked(instance.Epoch); best == nil || l.better(best, now) {
+		if l := s.loadLocked(instance.Epoch); best == nil || l.better(best, now, lastTry) {
 			index, best = i, l
 		}
 	}

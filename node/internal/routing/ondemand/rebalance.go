@@ -19,8 +19,8 @@ const (
 
 // Rebalance has the instances of a kind release their ids beyond the average. That goes on if ctx ends first.
 //
-// One id moves before the others, and is started at once. If the emptiest instance cannot open it, that one does
-// not count for the average.
+// One id moves before the others, and is started at once. If the emptiest instance cannot open it, no others
+// follow.
 func (s *Starter) Rebalance(ctx context.Context, prefix string) {
 	done := make(chan struct{})
 	began := s.tasks.Go(func() {
@@ -39,40 +39,56 @@ func (s *Starter) Rebalance(ctx context.Context, prefix string) {
 
 func (s *Starter) rebalance(ctx context.Context, prefix string) {
 	all := s.cfg.Devices(wire.ClientID{ID: kindUser + prefix}, nil)
-	average, fullest := s.survey(ctx, all)
+	average, emptiest, fullest := s.survey(ctx, all)
 	if fullest == nil {
 		return
 	}
-	if id := s.ask(ctx, fullest.Route, Request{Trial: true}).Released; id != "" {
+	if id := s.ask(ctx, fullest.Route, Request{Trial: true}).Released; id != "" && s.failsAt(ctx, emptiest.Route, id) {
 		s.startReleased(ctx, wire.ClientID{ID: id})
-		all = s.withoutAvoided(all)
-		if average, fullest = s.survey(ctx, all); fullest == nil {
-			return
-		}
+		return
 	}
 	s.askAll(ctx, all, Request{ShedTo: average})
 }
 
-// survey returns the average number of ids, rounded up, and the fullest instance if it has more.
-func (s *Starter) survey(ctx context.Context, all []raftfsm.Device) (average int, fullest *raftfsm.Device) {
-	ids, instances, most := 0, 0, 0
+// survey returns the average number of ids, rounded up, the newest of the emptiest instances, and the fullest one
+// if it has more than the average.
+func (s *Starter) survey(ctx context.Context, all []raftfsm.Device) (average int, emptiest, fullest *raftfsm.Device) {
+	ids, instances, least, most := 0, 0, 0, 0
 	for i, reply := range s.askAll(ctx, all, Request{}) {
 		if reply.Code != wire.None {
 			continue
 		}
 		ids += reply.Load
 		instances++
+		if emptiest == nil || reply.Load < least || reply.Load == least && all[i].Epoch > emptiest.Epoch {
+			least, emptiest = reply.Load, &all[i]
+		}
 		if reply.Load > most {
 			most, fullest = reply.Load, &all[i]
 		}
 	}
 	if ids == 0 {
-		return 0, nil
+		return 0, nil, nil
 	}
 	if average = (ids + instances - 1) / instances; most <= average {
-		return average, nil
+		return average, nil, nil
 	}
-	return average, fullest
+	return average, emptiest, fullest
+}
+
+// failsAt has an instance open an id that has just been released, and reports whether its Open has failed.
+func (s *Starter) failsAt(ctx context.Context, at raftfsm.Route, id string) bool {
+	for range trialTries {
+		reply := s.ask(ctx, at, Request{Start: id, Others: true})
+		if reply.Code == wire.Unavailable {
+			s.keepFailures(id, failures{at: []wire.Epoch{at.Epoch}, why: &wire.Error{Code: reply.Code, Text: reply.Text}})
+			return true
+		}
+		if reply.Code == wire.OK || !clock.Sleep(ctx, trialPause) {
+			break
+		}
+	}
+	return false
 }
 
 func (s *Starter) startReleased(ctx context.Context, id wire.ClientID) {

@@ -147,7 +147,7 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 	all = failed.untried(all)
 	why, busy := errNoKind, false
 	for len(all) > 0 {
-		i, l := s.reserve(all)
+		i, l := s.reserve(all, len(failed.at) == maxFailures-1)
 		at := all[i].Route
 		all = slices.Delete(all, i, i+1)
 		others := len(all) > 0 && len(failed.at) < maxFailures-1
