@@ -4498,7 +4498,8 @@ class Client {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      const oldNode = this.#cur !== null && this.#cur.revision < REQUEST_REVISION;
+      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
       this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), more, ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
     });
   }

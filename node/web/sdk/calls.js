@@ -12,7 +12,7 @@ export const CHAT_REVISION = 2;
 export const STREAM_REVISION = 3;
 export const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 export const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
-const REQUEST_REVISION = 5;
+export const REQUEST_REVISION = 5;
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {

@@ -1,7 +1,7 @@
 // The client: logins, reconnects, and all that survives them.
 
 import { AddressBook, parseAddress, secure } from "./addresses.js";
-import { tooOldFor } from "./calls.js";
+import { REQUEST_REVISION, tooOldFor } from "./calls.js";
 import { badClient, checkConfig, checkConversation, checkFrame, checkRefs, checkSignal, checkTimeout, checkTo, positive, warnOfUnknownOptions } from "./checks.js";
 import { checkBinary } from "./binary.js";
 import { SENT, codeClass, codeName, codes, hidesFirstAttempt, inDoubt } from "./codes.js";
@@ -312,7 +312,8 @@ export class Client {
         ask.onAbort = () => give("aborted", signal.reason);
         signal.addEventListener("abort", ask.onAbort, { once: true });
       };
-      const more = kind === "client" ? { request: true, ...(options.once && { once: true }) } : undefined;
+      const oldNode = this.#cur !== null && this.#cur.revision < REQUEST_REVISION;
+      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
       this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), more, ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
     });
   }

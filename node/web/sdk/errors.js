@@ -1,6 +1,6 @@
 // The errors of this SDK, and how exceptions of the application are shown.
 
-import { codeClass, codeName } from "./codes.js";
+import { codeClass, codeName, codes } from "./codes.js";
 
 export class ImrouteError extends Error {
   constructor(code, text = "", options) {
