@@ -77,7 +77,7 @@ func (c *Client) dialWaitMS() uint32 {
 // heardStep forwards a step of the node to the holder.
 func (s *session) heardStep(f *wire.Frame) {
 	s.c.mu.Lock()
-	node, _ := s.nodeClockLocked()
+	node, _ := s.c.nodeClockLocked(s)
 	s.c.mu.Unlock()
 	left, _ := wire.TimeLeft(f.TimeoutMS, node)
 	switch holder := s.c.cfg.Holder; f.Handover {

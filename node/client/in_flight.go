@@ -251,7 +251,7 @@ func (c *Client) resendLocked(s *session) (tooLarge []*inFlight) {
 // recoverLocked takes back the messages without ack that a session certainly did not write. They
 // wait for the next session. Messages with ack are in flight anyway.
 func (c *Client) recoverLocked(s *session) {
-	node, _ := s.nodeClockLocked()
+	node, _ := c.nodeClockLocked(s)
 	var f wire.Frame
 	take := func(body []byte) error {
 		if err := wire.DecodeFrame(body, &f); err != nil || f.Type != wire.TypeSend {

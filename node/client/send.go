@@ -302,7 +302,7 @@ func (c *Client) appendSendLocked(s *session, f *wire.Frame, left int64) {
 	left -= min(left/8, int64(answerGrace))
 	f.TimeoutMS = uint32((left + 1e6 - 1) / 1e6)
 	// A deadline lets the node see how long the message was on its way.
-	if node, known := s.nodeClockLocked(); known {
+	if node, known := c.nodeClockLocked(s); known {
 		f.TimeoutMS = wire.Deadline(f.TimeoutMS, node)
 	}
 	if f.Request == 0 || s.revision >= wire.RequestRevision {

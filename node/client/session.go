@@ -343,12 +343,12 @@ func (s *session) hearClock(f *wire.Frame) {
 	s.clock.Heard(int64(f.Clock), s.c.now()/1e6)
 }
 
-// nodeClockLocked returns the node's time in milliseconds.
-func (s *session) nodeClockLocked() (ms int64, known bool) {
+// nodeClockLocked returns the time at the node of a session, in milliseconds.
+func (c *Client) nodeClockLocked(s *session) (ms int64, known bool) {
 	if s.slot != nil {
 		return s.slot.NodeClock()
 	}
-	return s.clock.Now(s.c.now() / 1e6)
+	return s.clock.Now(c.now() / 1e6)
 }
 
 func kicked(f *wire.Frame) *ending {
