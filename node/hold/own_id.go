@@ -112,7 +112,10 @@ func (p *Program) itself(ctx context.Context) (*Held, error) {
 		case <-ctx.Done():
 		}
 	}
-	return nil, context.Cause(ctx)
+	if cause := context.Cause(ctx); cause != errNoLogin {
+		return nil, fmt.Errorf("%w: %w", cause, errNoLogin)
+	}
+	return nil, errNoLogin
 }
 
 // enterLocked begins a call of the current id. It returns nil if a login must come first.

@@ -25,10 +25,10 @@ func TestExampleCounters(t *testing.T) {
 	}
 	db := pgrig.Start(t)
 	db.Exec(regexp.MustCompile(`create table .*;`).FindAllString(string(source), -1)...)
-	addr := ports.Free(t)
-	instances(t, "counters", 1, func(int) []string { return []string{"-listen", addr, "-database", db.URL("imroute")} })
+	addrs := []string{ports.Free(t), ports.Free(t), ports.Free(t)}
+	instances(t, "counters", len(addrs), func(i int) []string { return []string{"-listen", addrs[i], "-database", db.URL("imroute")} })
 	count := 0 // a request that has failed may have counted too
-	for range 2 {
+	for _, addr := range addrs {
 		var got []byte
 		if err := awaitErr(startWait, func(context.Context) error {
 			r, err := http.Post("http://"+addr+"/visits", "", nil)

@@ -81,7 +81,7 @@ func TestNPMPackage(t *testing.T) {
 	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--minify", "--outfile=bundle.js", "own.js")
 	must(t, dir, nil, "node", "--input-type=module", "--eval", `import { ImrouteTransport } from "imroute/ai";`)
 	must(t, dir, nil, tools+"/.bin/esbuild", "--bundle", "--external:react", "--external:ai", "--external:@ai-sdk/react", "imroute/ai/react")
-	if bundle, err := os.ReadFile(filepath.Join(dir, "bundle.js")); err != nil || strings.Contains(string(bundle), "lease_ms") {
+	if bundle, err := os.ReadFile(filepath.Join(dir, "bundle.js")); err != nil || strings.Contains(string(bundle), "finishTimeout") {
 		t.Errorf("an app that imports only the client has the holder in its bundle, or no bundle: %v", err)
 	}
 	const dialed = "ann connection_lost 0"

@@ -15,7 +15,8 @@ import (
 func TestGuestAtANodeOfFormat5(t *testing.T) {
 	const secret = "a secret of enough length, for sure"
 	old := imctl{&machine{t: t, dir: t.TempDir()}, release.Binary(t, release.Format5)}
-	n1 := newMember(t, "n1", "--bootstrap", "--cluster", "rooms", "--secret", secret, "--discover", "off")
+	n1 := newMember(t, "n1", "--cluster", "rooms", "--secret", secret, "--bootstrap-expect", "1")
+	n1.flags = append(n1.flags, "--join", n1.mesh)
 	n1.start(old).prints("is ready")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
