@@ -170,17 +170,14 @@ func (s *survey) storeFault(id wire.NodeID) string {
 }
 
 // copyFault returns why a node's copy does not count, or "". One that is being filled counts for a node that
-// leaves, because that node keeps its own copy until then. Where most copies are full, nothing is stored
-// anyway, and restarts with a higher limit must be possible.
+// leaves, because that node keeps its own copy until then. A full copy has a Problem if the others store
+// without it. Otherwise it counts: nothing is stored anyway, and restarts with a higher limit must be possible.
 func (s *survey) copyFault(id wire.NodeID, l loss) string {
-	c, holders := s.copyOf(id), s.holders()
-	roomy := slices.DeleteFunc(slices.Clone(holders), func(id wire.NodeID) bool { return s.copyOf(id).Full })
+	c := s.copyOf(id)
 	_, listed := s.store[id]
 	switch why := s.storeFault(id); {
 	case why != "":
 		return why
-	case c.Full && len(roomy) > len(holders)/2:
-		return "it has no free space for the store"
 	case c.Votes && (listed || s.store == nil):
 		return s.storeLag(id)
 	case l == leaves:

@@ -40,6 +40,8 @@ type source struct {
 	load  func(ctx context.Context) error
 	cert  atomic.Pointer[tls.Certificate] // if it is one
 
+	isAddress bool // a start does not wait for it
+
 	err error // of the last load; guarded by Files.mu
 }
 
@@ -86,7 +88,8 @@ func (f *Files) Follow(flag, url string, load func([]byte) error) (more func() b
 	var asked atomic.Int64
 	origin := time.Now().Add(-pollEvery - freshFor) // of both times, which must not follow a clock that is set
 	since := func(t *atomic.Int64) time.Duration { return time.Since(origin) - time.Duration(t.Load()) }
-	f.add(&source{flags: flag, from: []string{url}, due: func() bool { return since(&asked) >= pollEvery }, load: func(ctx context.Context) error {
+	due := func() bool { return since(&asked) >= pollEvery }
+	f.add(&source{flags: flag, from: []string{url}, isAddress: true, due: due, load: func(ctx context.Context) error {
 		asked.Store(int64(time.Since(origin)))
 		b, err := get(ctx, url)
 		if err == nil {
@@ -236,7 +239,7 @@ func (f *Files) Err() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range f.all {
-		if s.err != nil {
+		if s.err != nil && !s.isAddress {
 			return fmt.Errorf("%s is wrong: %w", s.flags, s.err)
 		}
 	}

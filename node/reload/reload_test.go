@@ -95,6 +95,15 @@ func TestChanges(t *testing.T) {
 }
 
 // A certificate that ends while the node runs is a problem, although its files have not changed.
+func TestAddressKeepsNoNodeFromStarting(t *testing.T) {
+	f := New(slog.New(slog.DiscardHandler))
+	f.Follow("--keys", "no address", func([]byte) error { return nil })
+	f.read(t.Context(), true)
+	if problems, err := f.Problems(), f.Err(); len(problems) != 1 || err != nil {
+		t.Errorf("want one problem that fails no start: %q, %v", problems, err)
+	}
+}
+
 func TestCertificateEnds(t *testing.T) {
 	cert, key := filepath.Join(t.TempDir(), "cert"), filepath.Join(t.TempDir(), "key")
 	synctest.Test(t, func(t *testing.T) {
