@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"encoding/json"
 	"net/http"
 	"regexp"
 	"slices"
@@ -27,6 +28,12 @@ func TestAdviceChangesNoExitCode(t *testing.T) {
 		}
 		for _, m := range regexp.MustCompile(`(?m)^(.+?) +advice `).FindAllStringSubmatch(out, -1) {
 			checks = append(checks, m[1])
+		}
+		_, out, _ = newWorld(t).Run("doctor", "--clients", "1", "--data", t.TempDir(), "--addr", api.Addr(), "--output", "json")
+		var report struct{ Findings, Advice []finding }
+		err := json.Unmarshal([]byte(out), &report)
+		if err != nil || len(report.Advice) != len(checks) || slices.ContainsFunc(report.Findings, func(f finding) bool { return f.State == advice }) {
+			t.Errorf("want the advice on %q apart from the findings: %v\n%s", checks, err, out)
 		}
 		return checks
 	}
