@@ -148,7 +148,12 @@ func (s *session) serve() *ending {
 		return sourceEnding(err)
 	}
 	s.token = token
-	t, err := dial(s.ctx, &s.c.cfg, s.addr, s.dialTimeout, &s.heard, s.c.now)
+	cfg := &s.c.cfg
+	if s.c.triesJSON.Load() {
+		cfg = new(*cfg)
+		cfg.OnlyJSON = true
+	}
+	t, err := dial(s.ctx, cfg, s.addr, s.dialTimeout, &s.heard, s.c.now)
 	if err != nil {
 		return dialEnding(s.addr, err)
 	}
@@ -225,6 +230,9 @@ func (s *session) login() (*wire.Frame, *ending) {
 		f, err := s.t.read()
 		if err != nil {
 			if first {
+				if _, isBinary := s.t.(*binaryWebSocket); isBinary {
+					s.c.triesJSON.Store(true)
+				}
 				return nil, unanswered(s.addr, err)
 			}
 			return nil, lost(err)
@@ -240,6 +248,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 			if f.Epoch == 0 {
 				return nil, protocolError("welcome without an epoch")
 			}
+			s.c.triesJSON.Store(false)
 			s.hearClock(f)
 			s.epoch, s.node = f.Epoch, strings.Clone(f.Node)
 			s.own, s.renews = strings.Clone(f.Addr), f.TokenMS != 0

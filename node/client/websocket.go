@@ -94,13 +94,18 @@ func (t *wsTransport) read() (*wire.Frame, error) {
 	return &t.frame, t.decode(text)
 }
 
-// lostKick reports whether err is the close frame that follows a kick, and then puts that kick into f.
+// lostKick reports whether err is the close frame that follows a kick, and then puts that kick into f. It takes only
+// the reasons for ending a session, because proxies have close codes of their own, such as 4001.
 func lostKick(err error, f *wire.Frame) bool {
 	closed, ok := errors.AsType[*wsconn.CloseError](err)
-	if !ok || closed.Code <= closeCodeBase {
+	if !ok || closed.Code < closeCodeBase {
 		return false
 	}
-	*f = wire.Frame{Type: wire.TypeKick, Code: wire.Code(closed.Code - closeCodeBase), Text: closed.Reason}
+	code := wire.Code(closed.Code - closeCodeBase)
+	if code < wire.Bye || code >= wire.OK {
+		return false
+	}
+	*f = wire.Frame{Type: wire.TypeKick, Code: code, Text: closed.Reason}
 	return true
 }
 

@@ -14,6 +14,36 @@ import (
 	"imroute/node/internal/front/wsconn"
 )
 
+func TestProxiesThatKnowOnlyJSON(t *testing.T) {
+	for name, code := range map[string]websocket.StatusCode{
+		"it refuses binary messages":     websocket.StatusUnsupportedData,
+		"it has a close code of its own": closeCodeBase + websocket.StatusCode(wire.Delivered),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var e echo
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.Header.Get("Sec-WebSocket-Protocol") == subprotocol {
+					e.ServeHTTP(w, r)
+				} else if conn, err := websocket.Accept(w, r, &websocket.AcceptOptions{Subprotocols: []string{binarySubprotocol}}); err == nil {
+					_, _, _ = conn.Read(r.Context())
+					_ = conn.Close(code, "")
+				}
+			}))
+			defer server.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			c, err := Dial(ctx, Config{Addrs: []string{"ws://" + server.Listener.Addr().String()}, Client: "alice"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close(ctx)
+			if _, err := c.Send(ctx, "alice", nil, WithTimeout(patience)); err != nil {
+				t.Fatal(err)
+			}
+		})
+	}
+}
+
 // TestFormsOverWebSocket runs an echo that prefers the binary form, as a node does. It takes no larger binary
 // messages than a node sends, and ends with a close code in place of a kick.
 func TestFormsOverWebSocket(t *testing.T) {
@@ -39,7 +69,10 @@ func TestFormsOverWebSocket(t *testing.T) {
 			defer server.Close()
 			ctx, cancel := context.WithTimeout(t.Context(), patience)
 			defer cancel()
-			c, err := Dial(ctx, Config{Addrs: []string{"ws://" + server.Listener.Addr().String()}, Client: "alice", OnlyJSON: onlyJSON})
+			c, err := Dial(ctx, Config{
+				Addrs: []string{"ws://" + server.Listener.Addr().String()}, Client: "alice", OnlyJSON: onlyJSON,
+				DialTimeout: patience, LoginTimeout: patience, // the server takes only one connection
+			})
 			if err != nil {
 				t.Fatal(err)
 			}

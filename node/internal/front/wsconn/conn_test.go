@@ -213,3 +213,21 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestRepeatedOffersMeanTheFirst(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		setUpgrade(w.Header())
+		w.Header().Set("Sec-WebSocket-Accept", proof(r.Header.Get("Sec-WebSocket-Key")))
+		w.Header().Set("Sec-WebSocket-Protocol", r.Header.Get("Sec-WebSocket-Protocol"))
+		w.WriteHeader(http.StatusSwitchingProtocols)
+	}))
+	defer server.Close()
+	conn, err := net.Dial("tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if chosen, _, err := Request(conn, server.URL, "first", "second"); chosen != "first" || err != nil {
+		t.Errorf("got %q, %v", chosen, err)
+	}
+}

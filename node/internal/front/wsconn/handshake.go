@@ -135,7 +135,10 @@ func Request(conn io.ReadWriter, url string, offers ...string) (chosen string, e
 	h := answer.Header
 	opened := answer.StatusCode == http.StatusSwitchingProtocols && upgrades(h) &&
 		h.Get("Sec-WebSocket-Accept") == proof(key) && h.Get("Sec-WebSocket-Extensions") == ""
-	if chosen = h.Get("Sec-WebSocket-Protocol"); !opened || !slices.Contains(offers, chosen) {
+	if chosen = h.Get("Sec-WebSocket-Protocol"); len(offers) > 1 && chosen == r.Header.Get("Sec-WebSocket-Protocol") {
+		chosen = offers[0] // some proxies repeat the header
+	}
+	if !opened || !slices.Contains(offers, chosen) {
 		return "", nil, &RefusedError{StatusCode: answer.StatusCode, Status: answer.Status, OtherProtocol: opened}
 	}
 	early, err = in.Peek(in.Buffered())
