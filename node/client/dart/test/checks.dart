@@ -41,6 +41,7 @@ final checks = <String, FutureOr<void> Function()>{
   'a client rests in the background, and catches up': rest,
   'the position waits for the listener, and survives a restart': position,
   'a slow listener loses no stored message': slowListener,
+  'repeated messages keep their order': orderOfRepeats,
   'a storage of version 1 opens': savedSample,
   'requests have faults, and a message with once is not repeated': requests,
   'the list and a thread have pages': pages,
@@ -180,6 +181,22 @@ Future<void> slowListener() async {
   final received = messagesOf(client).take(count).map((message) => message.at).toList();
   await replay();
   expect(await received, [for (var at = 1; at <= count; at++) at]);
+  await node.close();
+}
+
+Future<void> orderOfRepeats() async {
+  const count = 10;
+  final node = await FakeNode.start();
+  final client = connect('ordered', at: node.url);
+  final stored = [for (var i = 0; i < count; i++) store(client, 'bob', '$i')].wait;
+  for (final code in [Code.unavailable.number, 14]) {
+    for (var i = 0; i < count; i++) {
+      final send = await node.next('send');
+      expect(send['payload'], i);
+      node.send({'type': 'result', 'id': send['id'], 'code': code});
+    }
+  }
+  await stored;
   await node.close();
 }
 

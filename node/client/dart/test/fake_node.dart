@@ -8,9 +8,10 @@ typedef Json = Map<String, Object?>;
 final class FakeNode {
   FakeNode._(this._server) {
     _server.transform(WebSocketTransformer()).listen((socket) {
-      _socket = socket..done.ignore();
+      socket.done.ignore();
       socket.listen((Object? text) {
         final frame = jsonDecode('$text') as Json;
+        if (frame['type'] == 'login') _socket = socket; // a client may dial, and then stay
         if (frame['type'] == 'ping' && answersPings) send({'type': 'pong'});
         _frames.add(frame);
       });

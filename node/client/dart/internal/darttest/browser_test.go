@@ -75,7 +75,8 @@ func runBridge(browser, profile, script string) {
 	if err != nil {
 		log.Fatal(err)
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.UserDataDir(profile))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU, chromedp.UserDataDir(profile),
+		chromedp.WSURLReadTimeout(wait.Patience))
 	if os.Getuid() == 0 { // the sandbox does not run as root
 		options = append(options, chromedp.NoSandbox)
 	}

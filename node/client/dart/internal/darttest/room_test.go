@@ -167,7 +167,9 @@ func (d *device) do(call func() mqtt.Token) error {
 func TestFiveClientsInOneRoom(t *testing.T) {
 	needs(t, "node", "make", "flock", "mvn", "javac")
 	members := startMembers(t)
-	cluster := nodetest.Start(t, nodetest.Options{Timings: nodetest.CalmTimings(), MQTT: true})
+	timings := nodetest.CalmTimings()
+	timings.Idle = nodetest.DefaultTimings().Idle // only the kill may end a connection
+	cluster := nodetest.Start(t, nodetest.Options{Timings: timings, MQTT: true})
 	doomed := cluster.Nodes[0]
 	awaitAddresses(t, doomed)
 	device := connectDevice(t, cluster.Nodes)

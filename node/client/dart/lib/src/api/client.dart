@@ -143,10 +143,11 @@ final class Imroute {
   }) => _send(to, Payload.bytes(Uint8List.fromList(bytes)), ack, once, timeout);
 
   Future<SendResult> _send(Recipient to, Payload payload, Ack ack, bool once, Duration? timeout) {
+    final tellsNode = once && to.kind == RecipientKind.client; // it refuses other kinds
     final call = Call(
-      {'type': 'send', ...to.fields, 'ack': ack.name, 'once': once, 'payload': payload},
+      {'type': 'send', ...to.fields, 'ack': ack.name, 'once': tellsNode, 'payload': payload},
       timeout: timeout,
-      revision: once ? 5 : 0,
+      revision: tellsNode ? 5 : 0,
       onLoss: once || to.kind == RecipientKind.service ? OnLoss.giveUp : OnLoss.repeat,
     );
     SendResult delivered(Frame result) =>

@@ -100,7 +100,9 @@ final class _Changes implements ChangeListener {
 
 /// One conversation with its outbox. It has messages only while [snapshots] has a listener.
 final class Thread {
-  Thread._(this._inbox, this.peer);
+  Thread._(this._inbox, this.peer) {
+    if (_session.ended != null) _live.close();
+  }
 
   final Inbox _inbox;
   late final Timeline _timeline = Timeline(_session, _onChanged, peer);

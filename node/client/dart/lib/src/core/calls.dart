@@ -59,7 +59,6 @@ final class Call {
   Link? _link; // that owes the result
   bool _hasArrived = false; // a request that waits only for its answer
   Timer? _timer;
-  Timer? _pause; // before a repeat in the same session
 
   late final _type = fields['type'];
   late final _keeps = fields['keep'] == true && !_isQuery;
@@ -85,6 +84,7 @@ final class Calls {
   Link? _link;
   Frame _welcome = Frame(const {});
   Call? _query; // the one that the node is running
+  Timer? _pause; // before repeats; all changes to the store wait, so that they keep their order
   ImrouteException? _ended;
 
   /// Completes with the result, or with the answer to a request.
@@ -103,6 +103,7 @@ final class Calls {
   }
 
   ImrouteException? _check(Call call) {
+    if (call._type == 'renew') return null; // a token may be longer than other fields
     final length = call.fields.values.whereType<String>().fold(0, (sum, text) => sum + text.length);
     if (length > _maxFields) return const ImrouteException(Code.badRequest, 'a field is too long');
     if (call._size > _maxBytes) return const ImrouteException(Code.tooLarge, '');
@@ -129,7 +130,8 @@ final class Calls {
   }
 
   void _suspend() {
-    _link = _query = null;
+    _pause?.cancel();
+    _link = _query = _pause = null;
     for (final call in _waiting.values.where((call) => call.onLoss == OnLoss.cancel).toList()) {
       _fail(call, const ImrouteException(Code.connectionLost, ''));
     }
@@ -148,6 +150,7 @@ final class Calls {
   /// Fails all calls, also later ones.
   void end(ImrouteException reason) {
     _ended = reason;
+    _pause?.cancel();
     _link = null;
     for (final call in _waiting.values.toList()) {
       final isUncertain = call._attempts > 0 && (call._type == 'send' || call._changesStore);
@@ -159,6 +162,7 @@ final class Calls {
     final link = _link;
     if (link == null || call._link == link || call._hasArrived || call._done.isCompleted) return;
     if (call._isQuery && _query != null) return;
+    if (call._changesStore && _pause != null) return;
     if (_refusalByNode(call) case final error?) return _refuse(call, error);
     _release(call);
     if (call._isQuery) _query = call;
@@ -216,8 +220,9 @@ final class Calls {
     final fault = deliver.integer('fault');
     if (fault == 0) return _finish(call)._done.complete(deliver);
     final code = switch (fault) {
-      90 => Code.unavailable,
-      91 => Code.unknown,
+      4 => Code.timeout,
+      90 when call._attempts == 1 => Code.unavailable,
+      90 || 91 => Code.unknown,
       _ => Code.refused,
     };
     _fail(call, ImrouteException(code, deliver.payload.text, fault: fault));
@@ -231,7 +236,7 @@ final class Calls {
         call._type == 'append' && !error.isPermanent;
     if (call._changesStore && isTransient && now + pause < call._deadline) {
       _release(call);
-      call._pause = after(pause, () => _send(call));
+      _pause ??= after(pause, _endPause);
     } else if (call._keeps && error.code == Code.outOfOrder) {
       // A later message was stored first, and this one was not.
       _release(call);
@@ -243,6 +248,11 @@ final class Calls {
       call._attempts -= 1;
       _refuse(call, error);
     }
+  }
+
+  void _endPause() {
+    _pause = null;
+    _waiting.values.where((call) => call._changesStore).toList().forEach(_send);
   }
 
   /// Fails a call whose latest attempt had no effect. `_attempts` counts the earlier ones.
@@ -285,7 +295,6 @@ final class Calls {
   void _release(Call call) {
     call
       .._link?.awaited.remove(call._id)
-      .._link = null
-      .._pause?.cancel();
+      .._link = null;
   }
 }

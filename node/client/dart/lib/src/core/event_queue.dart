@@ -76,7 +76,9 @@ final class EventQueue {
       _handling = null;
       if (_entries.isEmpty) break;
       if (_waitsForListener && _listeners.isEmpty && _entries.first.event != null) return;
-      final entry = _handling = _entries.removeFirst();
+      final entry = _entries.removeFirst();
+      // An event whose listeners have left is dropped, and must not be acknowledged.
+      if (entry.event == null || _listeners.isNotEmpty) _handling = entry;
       _bytes -= entry.size;
       if (entry.event case final event?) {
         for (final listener in _listeners.toList()) {

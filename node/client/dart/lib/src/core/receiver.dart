@@ -23,7 +23,11 @@ final class Receiver {
   void onDeliver(Link link, Frame deliver) {
     if (deliver.big('epoch') < epoch) return;
     final at = deliver.optional('at');
-    if (at != null && _session.sync.isWanted) return _session.sync.onChange(deliver);
+    if (at != null && _session.sync.isWanted) {
+      // A sync that begins late in a session repeats what has come since the login.
+      if (_seen['stored']?.containsKey(at) ?? false) return;
+      return _session.sync.onChange(deliver);
+    }
     final ids = _idsOf(at == null ? deliver.text('instance') : 'stored');
     final id = at ?? deliver.text('id');
     final wantsAck = at == null && deliver.text('ack') == 'client';

@@ -89,7 +89,11 @@ final class PlatformStorage implements Storage {
       if (file is! File || !file.path.endsWith(_suffix)) continue;
       final name = file.uri.pathSegments.last;
       final key = name.substring(0, name.length - _suffix.length);
-      entries[key] = utf8.decode(await file.readAsBytes(), allowMalformed: true);
+      try {
+        entries[key] = utf8.decode(await file.readAsBytes(), allowMalformed: true);
+      } on PathNotFoundException {
+        continue; // another client in this folder has just deleted it
+      }
     }
     return entries;
   }
