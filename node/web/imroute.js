@@ -1091,7 +1091,8 @@ const LENGTH_BYTES = 4;
 /** @type {(f: Frame) => Uint8Array} */
 function bytesOfPayload({ payload, payload_b64: raw }) {
   if (raw) return raw instanceof RawPayload ? raw.bytes : fromBase64(raw);
-  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload ?? undefined));
+  if (payload === undefined || payload === null) return new Uint8Array(); // Hermes would encode the word "undefined"
+  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload));
 }
 
 /** @type {(out: number[], f: Frame) => void} appends what follows the type in a frame with a fixed header */
@@ -5664,7 +5665,8 @@ class Client {
     if (ask.kind === "service" ? instance !== serviceInstance(this.#instance, ask.to) : instance !== this.#sender || !standsFor(f.from, ask.to)) return;
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#env.now() - ask.start }));
     const fault = number(f.fault);
-    this.#answerWith(ask, fault ? errorOfFault(fault, reply.text) : reply);
+    if (!fault) this.#answerWith(ask, reply);
+    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
   }
 
   // ---- receiving --------------------------------------------------------------------------------

@@ -1,18 +1,17 @@
 import type { ChatTransport, UIMessage } from "ai";
 import type { Client, Conversation, Message, Thread } from "imroute";
 
-/**
- * What the store knows of a message, and the fields of the `metadata` with which a question was sent.
- * `user` tells the assistant from a person.
- */
+/** What the store knows of a message. `user` tells the assistant from a person. */
 export type ChatMetadata = Pick<Message, "seq" | "user" | "stopped" | "incomplete" | "data"> & {
   /** Why an answer is incomplete, if its worker has reported that. `message` is meant for the user. */
   failure?: { reason: string; message: string };
-  [field: string]: unknown;
 };
 
-/** The user's own messages have the role `user`, and all others `assistant`. */
-export type ChatMessage = UIMessage<ChatMetadata>;
+/**
+ * The user's own messages have the role `user`, and all others `assistant`. A question's `metadata` also has the
+ * fields with which it was sent.
+ */
+export type ChatMessage = UIMessage<ChatMetadata & Record<string, unknown>>;
 
 export interface TransportOptions {
   /** The user who answers. Default: the other user of a direct conversation, and `assistant` in a room. */

@@ -33,11 +33,11 @@ export function idOf(m) {
 
 /**
  * @param {Message} m
- * @returns {ChatMetadata}
+ * @returns {ChatMetadata & Record<string, unknown>}
  */
 export function metadataOf({ seq, user, stopped, incomplete, data }) {
   const { metadata, failure } = fieldsOf({ data });
-  /** @type {ChatMetadata} */
+  /** @type {ChatMetadata & Record<string, unknown>} */
   const fields = { ...(isRecord(metadata) && metadata), seq, user, stopped, incomplete, data };
   delete fields.failure;
   const { reason, message } = Object(failure);

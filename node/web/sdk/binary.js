@@ -105,7 +105,8 @@ const LENGTH_BYTES = 4;
 /** @type {(f: Frame) => Uint8Array} */
 function bytesOfPayload({ payload, payload_b64: raw }) {
   if (raw) return raw instanceof RawPayload ? raw.bytes : fromBase64(raw);
-  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload ?? undefined));
+  if (payload === undefined || payload === null) return new Uint8Array(); // Hermes would encode the word "undefined"
+  return encoder.encode(typeof payload === "string" ? payload : JSON.stringify(payload));
 }
 
 /** @type {(out: number[], f: Frame) => void} appends what follows the type in a frame with a fixed header */

@@ -1478,7 +1478,8 @@ export class Client {
     if (ask.kind === "service" ? instance !== serviceInstance(this.#instance, ask.to) : instance !== this.#sender || !standsFor(f.from, ask.to)) return;
     const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#env.now() - ask.start }));
     const fault = number(f.fault);
-    this.#answerWith(ask, fault ? errorOfFault(fault, reply.text) : reply);
+    if (!fault) this.#answerWith(ask, reply);
+    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
   }
 
   // ---- receiving --------------------------------------------------------------------------------

@@ -61,8 +61,8 @@ class AsyncStream:
         await self.wait_closed()
 
     async def _fail_with(self, fields: Fields) -> None:
-        """Adds fields to the data with the last piece, unless that piece would then be refused."""
-        data = self._data | well_formed_data(fields)
+        """Adds fields that the data lacks with the last piece, unless that would get it refused."""
+        data = well_formed_data(fields) | self._data
         fits = len(to_json(data).encode()) <= MAX_DATA
         self._outbox.end(incomplete=True, data=data if fits else None)
         await self.wait_closed()

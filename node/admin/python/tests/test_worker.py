@@ -250,6 +250,18 @@ async def test_failed_answer_says_why(pool, error, size, failure):
     ]
 
 
+async def test_own_failure_field_stays(pool):
+    async def reply(question, answer):
+        await answer.set_data({"failure": "quota"})
+        answer.write("So far")
+        raise RuntimeError
+
+    pool.reply = reply
+    pool.start()
+    await pool.ask("Well?")
+    assert [(a.incomplete, a.data["failure"]) for a in await pool.answers()] == [(True, "quota")]
+
+
 async def test_prompt_has_no_failed_or_replaced_answers(pool):
     pool.start()
     pool.start()
