@@ -109,3 +109,27 @@ func TestInFlightWheel(t *testing.T) {
 		t.Errorf("%d left, %d bytes", n, ps.bytes.Load())
 	}
 }
+
+// A request that a former holder may have handled must not end as one that nobody has begun.
+func TestRequestInDoubtEndsAsUnknown(t *testing.T) {
+	g := newRouterRig(t)
+	alice := g.login("alice", 10)
+	request := func(counter uint64) *inFlight {
+		m := alice.message(wire.ToClient, "room", counter, wire.AckOwner)
+		m.Terms = &wire.Terms{Request: true}
+		return g.await(alice, m, time.Minute)
+	}
+	for _, refusal := range []wire.Code{wire.Unavailable, wire.Overloaded} {
+		f := request(1)
+		g.inFlight.doubted(f.ref)
+		g.answered(0, wire.Status{Ref: f.ref, Code: refusal})
+		alice.wants(t, "1 unknown")
+	}
+	f := request(2)
+	for doubt, want := range map[bool]uint32{false: wire.FaultDropped, true: wire.FaultLost} {
+		g.expectAnswer(f, 11, doubt)
+		if got := g.unanswered.pass(&wire.Forward{Re: 2, ReInstance: f.m.Instance, Fault: wire.FaultDropped}); got.Fault != want {
+			t.Errorf("a dropped request with doubt %v ends with fault %d", doubt, got.Fault)
+		}
+	}
+}

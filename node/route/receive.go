@@ -25,7 +25,7 @@ func (r *Router) deliver(m *wire.Forward, to receipts, cork *own.Cork) wire.Code
 		return wire.NotOwner
 	}
 	if m.Re != 0 {
-		r.unanswered.settle(wire.MessageID{Instance: m.ReInstance, Counter: m.Re}, false)
+		m = r.unanswered.pass(m)
 	}
 	if isAhead(m) {
 		return r.deliverAhead(l, m, to, cork)

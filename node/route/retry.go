@@ -320,7 +320,7 @@ func (q *retryQueue) send(r *Router, f *inFlight, at *quorum.Location, first boo
 	q.out++
 	q.mu.Unlock()
 	if f.m.IsRequest() {
-		r.expectAnswer(f, at.Route.Epoch)
+		r.expectAnswer(f, at.Route.Epoch, r.inFlight.inDoubt(f))
 	}
 	m := f.m
 	if m.Again = 0; first {

@@ -39,6 +39,7 @@ type awaitedAnswer struct {
 	from     string
 	holder   holderAt
 	taken    bool
+	doubt    bool // a former holder may have had the request
 	deadline time.Duration
 }
 
@@ -48,7 +49,7 @@ type holderAt struct {
 }
 
 // expectAnswer precedes each attempt to deliver a request, because its answer may overtake its outcome.
-func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch) {
+func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch, doubt bool) {
 	if _, part := f.sender.(*device); part {
 		return
 	}
@@ -59,7 +60,7 @@ func (r *Router) expectAnswer(f *inFlight, epoch wire.Epoch) {
 		return
 	}
 	u.by[wire.MessageID{Instance: f.m.Instance, Counter: f.m.Counter}] = awaitedAnswer{
-		from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, epoch}, deadline: f.deadline,
+		from: f.m.From, holder: holderAt{wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}, epoch}, doubt: doubt, deadline: f.deadline,
 	}
 	u.n.Store(int64(len(u.by)))
 	if !u.watched {
@@ -81,6 +82,25 @@ func (u *unanswered) settle(id wire.MessageID, taken bool) {
 	}
 	delete(u.by, id)
 	u.n.Store(int64(len(u.by)))
+}
+
+// pass settles the request that m answers, and returns the answer for its caller. A successor that drops a
+// request cannot know whether a former holder has handled it.
+func (u *unanswered) pass(m *wire.Forward) *wire.Forward {
+	id := wire.MessageID{Instance: m.ReInstance, Counter: m.Re}
+	defer u.settle(id, false)
+	if m.Fault != wire.FaultDropped {
+		return m
+	}
+	u.mu.Lock()
+	doubt := u.by[id].doubt
+	u.mu.Unlock()
+	if !doubt {
+		return m
+	}
+	lost := *m
+	lost.Fault, lost.Payload = wire.FaultLost, []byte(textDoubt)
+	return &lost
 }
 
 // byHolder returns the requests that programs have taken. If no request is open, the watch must end.
