@@ -70,7 +70,8 @@ type inFlightList struct {
 	bytes   int
 	soonest int64 // no deadline is earlier
 
-	byRecipient map[string]int // bytes; nil unless the Client holds an id: see Client.hasRoomLocked
+	byRecipient  map[string]int // bytes; nil unless the Client holds an id: see fairShare
+	withinShares int            // the sum of byRecipient, with at most fairShare for each
 }
 
 func (l *inFlightList) push(p *inFlight) {
@@ -89,7 +90,10 @@ func (l *inFlightList) count(p *inFlight, n int) {
 		l.asked += n
 	}
 	if l.byRecipient != nil {
-		if l.byRecipient[p.to] += n * p.cost; l.byRecipient[p.to] == 0 {
+		before := l.byRecipient[p.to]
+		after := before + n*p.cost
+		l.withinShares += min(after, fairShare) - min(before, fairShare)
+		if l.byRecipient[p.to] = after; after == 0 {
 			delete(l.byRecipient, p.to)
 		}
 	}

@@ -277,23 +277,25 @@ func (c *Client) checkSendLocked(f *wire.Frame) error {
 	return nil
 }
 
-// All calls of a program share one Client. So a held id has a reserve beyond its limits, which is only for
-// recipients with few open messages. A slow one then holds up nobody else.
-const (
-	reserveTimes   = 3       // of Config.QueueBytes
-	reserveForEach = 1 << 20 // bytes
-)
+// fairShare is how many bytes of open messages one recipient may have without being taken for a slow one.
+//
+// All calls of a program share one Client. So a held id has a reserve as large as its limits, which makes up for
+// what slow recipients have beyond their shares. They then hold up nobody else, and a call to many waits as usual.
+const fairShare = 1 << 20
 
 func (c *Client) hasRoomLocked(f *wire.Frame) bool {
 	held, n := c.heldLocked(), cost(f)
 	if (held == 0 || held+n <= c.cfg.QueueBytes) && (f.Ack == wire.AckNone || c.inFlight.asked < c.cfg.MaxInFlight) {
 		return true
 	}
-	if c.inFlight.byRecipient == nil {
+	if c.inFlight.byRecipient == nil || c.cur == nil || c.cur.revision < wire.RequestRevision { // an older node has no reserve
 		return false
 	}
-	open, unwritten := c.inFlight.byRecipient[f.To], held-c.inFlight.bytes
-	return (open == 0 || open+n <= reserveForEach) && unwritten+n <= c.cfg.QueueBytes && held+n <= (1+reserveTimes)*c.cfg.QueueBytes
+	if open := c.inFlight.byRecipient[f.To]; open > 0 && open+n > fairShare {
+		return false
+	}
+	unwritten := held - c.inFlight.bytes
+	return max(unwritten, c.inFlight.withinShares)+n <= c.cfg.QueueBytes && held+n <= 2*c.cfg.QueueBytes && c.inFlight.asked < 2*c.cfg.MaxInFlight
 }
 
 // appendSendLocked writes a message to s. left is the time until its deadline.

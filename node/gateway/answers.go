@@ -69,8 +69,8 @@ const (
 	openCost = 256 // bytes that a message takes in addition to its payload
 
 	// All calls of a Go program share one session. Its SDK gives what is beyond openMost only to recipients with
-	// few open messages, so that a slow one holds up nobody else.
-	openTimesForProgram = 4
+	// few open messages, so that a slow one holds up nobody else. It allows twice as much, but counts less for each.
+	openTimesForProgram = 3
 )
 
 // underWay are the messages with one id that wait for their outcome. Usually there is one.

@@ -20,6 +20,8 @@ type move struct {
 	cancel context.CancelFunc
 	began  time.Time
 
+	handledBefore uint64 // Held.handled when it began
+
 	deadline time.Time
 	cutoff   time.Time // no handler but Finish begins after it
 	sealed   bool      // no more messages come
@@ -68,7 +70,7 @@ func (h *Held) noteSeal(left time.Duration, takeover bool) {
 
 // beginMoveLocked gives the handlers four fifths of limit, less the time that they have had already.
 func (h *Held) beginMoveLocked(limit, had time.Duration) *move {
-	m := &move{began: time.Now()}
+	m := &move{began: time.Now(), handledBefore: h.handled.Load()}
 	m.cutoff = m.began.Add(max(limit-limit/5-had, 0))
 	m.deadline = m.cutoff.Add(limit / 5)
 	m.ctx, m.cancel = context.WithDeadline(h.ctx, m.deadline)

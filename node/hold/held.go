@@ -70,6 +70,8 @@ type state struct {
 	began    atomic.Int64 // when the running call of Handler.Message did, by package clock; 0: none runs
 	reported atomic.Int64 // the last value of began that the log has named
 
+	handled atomic.Uint64 // calls of Handler.Message that have ended
+
 	mu      sync.Mutex
 	kind    *kind         // nil: it was not started on demand. Fixed once opening is false
 	handler Handler       // fixed once opening is false

@@ -89,6 +89,10 @@ func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Hel
 	if timeout < 0 {
 		return nil, nil, wire.Errorf(wire.BadRequest, "time-out is %s: must be above 0", timeout)
 	}
+	if _, bounded := ctx.Deadline(); bounded && timeout == 0 { // that deadline is the only time that the caller has named
+		self, err := p.itself(ctx)
+		return self, opts, err
+	}
 	end := time.Now().Add(cmp.Or(timeout, callTimeout))
 	ctx, cancel := context.WithDeadlineCause(ctx, end, errNoLogin)
 	defer cancel()

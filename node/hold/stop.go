@@ -38,6 +38,11 @@ func (p *Program) StepDown(ctx context.Context) (wait func()) {
 		defer h.mu.Unlock()
 		return h.handler.Finish != nil && min(h.handler.FinishTimeout, allowed) > stopTimeout
 	})
+	soon, cancel := context.WithTimeout(ctx, closeWait)
+	defer cancel()
+	for _, h := range slow { // only the first seal counts, so the drain's must come later
+		h.await(soon, func() bool { return h.move == nil || h.move.sealed })
+	}
 	return func() { awaitLost(ctx, slow) }
 }
 

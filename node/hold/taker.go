@@ -36,11 +36,18 @@ func (h *Held) shortenLocked() {
 	if m == nil || h.handler.Finish != nil || h.opening || h.wanted.IsZero() || !h.wanted.Before(m.deadline) {
 		return
 	}
-	m.deadline = h.wanted
-	if m.deadline.Before(m.cutoff) {
-		m.cutoff = m.deadline
+	time.AfterFunc(time.Until(h.wanted), func() { h.advance(m, h.cutShortLocked) })
+}
+
+// cutShortLocked ends the move now, unless the holder is working through its backlog: the senders of those messages
+// have been answered delivered.
+func (h *Held) cutShortLocked() {
+	m, now := h.move, time.Now()
+	if h.wanted.IsZero() || now.Before(h.wanted) || h.handled.Load() > m.handledBefore {
+		return
 	}
-	time.AfterFunc(time.Until(m.deadline), m.cancel)
+	m.deadline, m.cutoff = now, now.Add(-1)
+	m.cancel()
 }
 
 // onWithdrawn calls off the move for a taker that has given up, unless the program may have noticed the move.

@@ -116,7 +116,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
 	}
 	leaving := m.clientIDs()
-	for end := clock.Now() + drainSpread + DrainGrace + 5*time.Second; m.Clients.Count() > 0 && clock.Now() < end && m.drains(); {
+	for end := clock.Now() + drainSpread + DrainGrace + 5*time.Second; m.awaitsClients(end) && m.drains(); {
 		if !clock.Sleep(ctx, 50*time.Millisecond) {
 			return context.Cause(ctx)
 		}
@@ -161,6 +161,19 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 		return fmt.Errorf("leaving: %w", err)
 	}
 	return nil
+}
+
+// awaitsClients reports whether a leave still waits for sessions to end. A program's ids get up to a minute more,
+// because they may have begun to finish before the drain, with more time than that allows.
+func (m *Member) awaitsClients(end time.Duration) bool {
+	now := clock.Now()
+	if now < end {
+		return m.Clients.Count() > 0
+	}
+	return now < end+time.Minute && slices.ContainsFunc(m.Clients.All(), func(c Client) bool {
+		s, ok := c.(interface{ HandsOver() bool })
+		return ok && s.HandsOver()
+	})
 }
 
 // agree proposes a command and waits until this node's table has applied it.

@@ -192,6 +192,9 @@ func programFaults() (all []Fault) {
 	} {
 		f.Name = "programs hold ids: " + f.Name
 		f.Options.BySecret, f.Load.Programs = true, 6
+		if f.Load.buggy {
+			f.Options.Timings = CalmTimings() // no call may fail, so a busy machine must cost no lease
+		}
 		all = append(all, f)
 	}
 	return all

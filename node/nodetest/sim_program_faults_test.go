@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"math"
 	"net"
 	"runtime"
 	"slices"
@@ -13,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
@@ -143,6 +147,27 @@ func TestSeveralFailingInstancesTakeNotAllTries(t *testing.T) {
 	})
 }
 
+func TestHangingInstanceIsAvoided(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		r.ok(r.node(0).Declare(r.ctx, simpleKind(hold.Handler{Message: replyAtOnce})))
+		atOnce(40, func(i int) { r.call(r.node(0), fmt.Sprint("room-old-", i), wire.OK) })
+		var hung atomic.Int32
+		r.ok(r.node(1).Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(ctx context.Context, _ *hold.Held) (hold.Handler, error) {
+			hung.Add(1)
+			<-ctx.Done()
+			return hold.Handler{}, ctx.Err()
+		}}))
+		atOnce(20, func(i int) {
+			time.Sleep(time.Duration(i) * 900 * time.Millisecond)
+			_, err := r.node(0).Request(r.ctx, client.ToClient(fmt.Sprint("room-", i)), nil, client.WithTimeout(time.Minute))
+			r.ok(err)
+		})
+		if hung.Load() == 0 || hung.Load() > 4 {
+			t.Errorf("the instance has got %d of 20 ids", hung.Load())
+		}
+	})
+}
+
 func TestOpeningIsLimited(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		var opening atomic.Int32
@@ -235,6 +260,20 @@ func TestSlowIDHoldsUpNoOther(t *testing.T) {
 	})
 }
 
+func TestCallsToManyIDsWaitForRoom(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		r.ok(r.node(0).Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(context.Context, *hold.Held) (hold.Handler, error) {
+			time.Sleep(time.Second)
+			return hold.Handler{}, nil
+		}}))
+		payload := make([]byte, 1_000_000)
+		atOnce(80, func(i int) { // more than the node takes
+			_, err := r.node(0).Send(r.ctx, fmt.Sprint("room-", i), payload, client.WithTimeout(30*time.Second))
+			r.ok(err)
+		})
+	})
+}
+
 func TestStreamsHoldUpNoStart(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		r.ok(r.guest(1).Declare(r.ctx, simpleKind(hold.Handler{Message: replyAtOnce, Stream: func(ctx context.Context, _ net.Conn) { <-ctx.Done() }})))
@@ -306,6 +345,17 @@ func TestAtMostOnce(t *testing.T) {
 }
 
 func TestStopUsesItsTime(t *testing.T) {
+	testStopUsesItsTime(t, 101, func(ctx context.Context, r *programRig) { // a drain tells the first of so many ids at once
+		r.node(1).StepDown(ctx)
+	})
+}
+
+func TestLeaveUsesItsTime(t *testing.T) {
+	testStopUsesItsTime(t, 25, func(ctx context.Context, r *programRig) { r.ok(r.node(1).Leave(ctx)) })
+}
+
+// testStopUsesItsTime stops a node whose ids need 24 s to save. One of them never does.
+func testStopUsesItsTime(t *testing.T, ids int, stop func(context.Context, *programRig)) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		database := make(chan struct{}, 1)
 		var saved atomic.Int32
@@ -318,19 +368,60 @@ func TestStopUsesItsTime(t *testing.T) {
 				}
 				database <- struct{}{}
 				defer func() { <-database }()
-				if time.Sleep(time.Second); ctx.Err() == nil {
+				if time.Sleep(24 * time.Second / time.Duration(ids-1)); ctx.Err() == nil {
 					saved.Add(1)
 				}
 			}}, nil
 		}}))
-		atOnce(25, func(i int) { r.call(r.node(0), fmt.Sprint("room-", i), wire.OK) })
+		atOnce(ids, func(i int) { r.call(r.node(0), fmt.Sprint("room-", i), wire.OK) })
 		ctx, cancel := context.WithTimeout(r.ctx, 2*time.Minute)
 		defer cancel()
-		n.StepDown(ctx)
-		if left := n.Unfinished(); saved.Load() != 24 || !slices.Equal(left, []string{"room-0"}) {
-			t.Errorf("%d of 24 ids are saved, and these are unfinished: %v", saved.Load(), left)
+		stop(ctx, r)
+		if left := n.Unfinished(); int(saved.Load()) != ids-1 || !slices.Equal(left, []string{"room-0"}) {
+			t.Errorf("%d of %d ids are saved, and these are unfinished: %v", saved.Load(), ids, left)
 		}
-		r.nodes[1].restart()
+		r.nodes[1].stop()
+	})
+}
+
+func TestMetricsOfKinds(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		n := r.node(1)
+		r.ok(n.Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(_ context.Context, h *hold.Held) (hold.Handler, error) {
+			if strings.HasPrefix(h.ID().ID, "room-damaged") {
+				return hold.Handler{}, errors.New("its state is damaged")
+			}
+			return hold.Handler{Message: func(m client.Message) {
+				if string(m.Payload) == "panic" {
+					panic("a bug")
+				}
+				time.Sleep(2 * time.Second)
+			}}, nil
+		}}))
+		atOnce(4, func(i int) { r.call(n, fmt.Sprint("room-damaged-", i), wire.Unavailable) })
+		atOnce(2, func(i int) { _, _ = n.Request(r.ctx, client.ToClient(fmt.Sprint("room-", i)), []byte("panic")) })
+		atOnce(11, func(int) { _, _ = n.Send(r.ctx, "room-slow", nil) })
+		time.Sleep(7 * time.Second) // the fourth is in its handler
+
+		registry := prometheus.NewRegistry()
+		r.ok(registry.Register(n.Metrics()))
+		families, err := registry.Gather()
+		r.ok(err)
+		got := map[string]float64{}
+		for _, family := range families {
+			if name, ok := strings.CutPrefix(family.GetName(), "imroute_kind_"); ok {
+				m := family.GetMetric()[0]
+				got[name] = math.Round(m.GetGauge().GetValue() + m.GetCounter().GetValue())
+			}
+		}
+		want := map[string]float64{
+			"ids": 1, "panics_total": 2, "starts_total": 3, "failed_starts_total": 4,
+			"messages_total": 5, "handler_seconds_total": 6, "waiting_messages": 7,
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		time.Sleep(16 * time.Second) // for the backlog
 	})
 }
 

@@ -65,6 +65,26 @@ func TestMoveEndsInTheTakersTime(t *testing.T) {
 	})
 }
 
+func TestShortTakerCostsNoBacklog(t *testing.T) {
+	withTakers(t, func(t *testing.T, r *programRig, holder, taker hold.IDs, id string) {
+		const backlog = 6
+		var handled atomic.Int32
+		r.hold(holder, id, hold.Handler{Message: func(m client.Message) {
+			if time.Sleep(500 * time.Millisecond); m.Context().Err() == nil {
+				handled.Add(1)
+			}
+		}})
+		for range backlog {
+			_, err := r.node(0).Send(r.ctx, id, nil)
+			r.ok(err)
+		}
+		_ = r.holdWithin(2*time.Second, taker, id) // too short
+		if time.Sleep(5 * time.Second); handled.Load() != backlog {
+			t.Errorf("%s: %d of %d delivered messages were handled", id, handled.Load(), backlog)
+		}
+	})
+}
+
 func TestManyBusyIDsMoveInTime(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		const ids = 300

@@ -14,6 +14,7 @@ const (
 	loadValid = time.Second            // how long a reported load is used
 	probeWait = 500 * time.Millisecond // for an instance to report it
 	maxProbes = 16                     // for one start
+	hangTime  = 2 * time.Second        // in which an instance should open one of the ids that it has got
 )
 
 // load is what this node knows of an instance. Guarded by Starter.mu.
@@ -25,9 +26,14 @@ type load struct {
 	probe    chan struct{} // closed when the running probe has ended; nil: none runs
 
 	avoidUntil time.Duration // see Starter.avoid
+	starts     int           // without a reply
+	progress   time.Duration // when the first of these began, or the instance has last opened an id
 }
 
-func (l *load) avoided(now time.Duration) bool { return now < l.avoidUntil }
+// avoided also counts an instance whose Open hangs. A single start does not show that: its id may be at fault.
+func (l *load) avoided(now time.Duration) bool {
+	return now < l.avoidUntil || l.starts > 1 && now-l.progress > hangTime
+}
 
 // better prefers the emptier instance. The last try of an id prefers the fuller one, which has shown that it can
 // open ids: several broken instances would otherwise take all tries.
@@ -87,7 +93,7 @@ func (s *Starter) probe(ctx context.Context, at raftfsm.Route, l *load) {
 	l.probe = nil
 }
 
-// reserve counts a start at the best instance, and returns its index. settle must follow.
+// reserve counts a start at the best instance, and returns its index. settleStart must follow.
 func (s *Starter) reserve(all []raftfsm.Device, lastTry bool) (index int, best *load) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +105,19 @@ func (s *Starter) reserve(all []raftfsm.Device, lastTry bool) (index int, best *
 	}
 	best.ids++
 	best.requests++
+	if best.starts++; best.starts == 1 {
+		best.progress = now
+	}
 	return index, best
+}
+
+func (s *Starter) settleStart(l *load, reply Reply) {
+	s.settle(l, reply)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l.starts--; reply.Code == wire.OK {
+		l.progress = clock.Now()
+	}
 }
 
 func (s *Starter) settle(l *load, reply Reply) {

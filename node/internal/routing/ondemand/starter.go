@@ -152,7 +152,7 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 		all = slices.Delete(all, i, i+1)
 		others := len(all) > 0 && len(failed.at) < maxFailures-1
 		reply := s.ask(ctx, at, Request{Start: id.ID, Others: others || busy})
-		s.settle(l, reply)
+		s.settleStart(l, reply)
 		switch reply.Code {
 		case wire.OK:
 			s.avoid(failed, at.Epoch)

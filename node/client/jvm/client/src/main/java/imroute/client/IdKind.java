@@ -11,7 +11,8 @@ public final class IdKind {
   public interface Opener {
     /**
      * Loads the id's state, and returns who gets its messages. The id has its epoch already. After
-     * an exception, or after 30 s, the callers get {@code UNAVAILABLE}.
+     * an exception, or after 30 s, up to two other holders try. Then the callers get {@code
+     * UNAVAILABLE}.
      */
     Listener open(Held id) throws Exception;
   }
