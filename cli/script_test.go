@@ -34,7 +34,7 @@ import (
 //	ended NAME [CODE]         wait for the end of a program, and check its exit code if one is given
 //	waitline FILE RE [VAR]    wait for a matching line in FILE; VAR gets the first group
 //	waitfor RE PROG ARGS…     repeat a program until it succeeds and its output matches
-//	waitcode CODE PROG ARGS…  repeat a program until it exits with CODE
+//	waitcode CODE PROG ARGS…  repeat a program until it exits with CODE; output files: waitcode.out and waitcode.err
 //	exitcode CODE PROG ARGS…  run a program once; output files: exitcode.out and exitcode.err
 //	http CODE METHOD URL [BODY]   send one request, with $BEARER as token if set; answer: http.out
 //	port VAR…                 set variables to free loopback addresses
@@ -255,6 +255,8 @@ func scriptWaitCode(ts *testscript.TestScript, neg bool, args []string) {
 	need(ts, neg, args, 2, "waitcode CODE PROG ARGS…")
 	eventually(ts, func() (bool, string) {
 		out, errs, code := attempt(ts, args[1:])
+		ts.Check(os.WriteFile(ts.MkAbs("waitcode.out"), out, 0o600))
+		ts.Check(os.WriteFile(ts.MkAbs("waitcode.err"), errs, 0o600))
 		return strconv.Itoa(code) == args[0], fmt.Sprintf("exit code %d\n%s%s", code, out, errs)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/client"
 	"imroute/node/internal/routing/handover"
 	"imroute/node/trace"
 	"imroute/testdata/testcluster"
@@ -39,10 +40,16 @@ func TestOperatorsSeeSlotsAndTheirHolders(t *testing.T) {
 	c := testcluster.Start(t, 2)
 	h := connect(t, c.Nodes[1], login(0, "server/1"))
 	name, addr := admin.Holder{Client: "server/1"}, h.conn.LocalAddr().String()
-	errSeen := errors.New("seen")
-	err := c.Admin.Trace(t.Context(), admin.TraceQuery{Client: wire.ClientID{ID: "bob"}, For: wait.Patience}, func(step admin.TraceStep) error {
+	errSeen, errGap := errors.New("seen"), errors.New("a node has not begun to trace")
+	began := false
+	follow := func(step admin.TraceStep) error {
 		switch step.Event {
+		case admin.TraceGap:
+			if !began { // that node would miss the login
+				return errGap
+			}
 		case admin.TraceBegan:
+			began = true
 			h.hold(login(7, "bob"))
 		case trace.Login:
 			if step.Holder != name || step.Text != addr {
@@ -51,6 +58,11 @@ func TestOperatorsSeeSlotsAndTheirHolders(t *testing.T) {
 			return errSeen
 		}
 		return nil
+	}
+	var err error
+	wait.Until(t, "a trace at both nodes", func() bool {
+		err = c.Admin.Trace(t.Context(), admin.TraceQuery{Client: wire.ClientID{ID: "bob"}, For: wait.Patience}, follow)
+		return !errors.Is(err, errGap)
 	})
 	if !errors.Is(err, errSeen) {
 		t.Fatal(err)
@@ -102,7 +114,7 @@ func TestGoProgramTakesOverARoomThatAHolderHasStarted(t *testing.T) {
 	defer cancel()
 	errs := make(chan error, 2)
 	go func() {
-		_, err := nodes[1].Send(ctx, "room-7", []byte("hello"))
+		_, err := nodes[1].Send(ctx, "room-7", []byte("hello"), client.WithTimeout(wait.Patience))
 		errs <- err
 	}()
 	room := login(1, h.expect(0, wire.TypeStart, wire.None).To)

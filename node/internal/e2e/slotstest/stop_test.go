@@ -56,9 +56,17 @@ func (s *stopping) succeed() (began time.Time) {
 
 func TestFencedSlotFinishesBeforeItsNodeStops(t *testing.T) {
 	s := stopWithRoom(t, 60_000, nil)
-	s.expect(0, wire.TypeGoaway, wire.ShuttingDown)
-	if f := s.expect(1, wire.TypeGoaway, wire.ShuttingDown); f.Handover != handover.Sealed {
-		t.Fatalf("the room gets step %d", f.Handover)
+	own, room := s.next(), s.next()
+	if own.Slot != 0 { // the frames of a connection and of its slots have separate queues
+		own, room = room, own
+	}
+	for slot, f := range []*wire.Frame{own, room} {
+		if int(f.Slot) != slot || f.Type != wire.TypeGoaway || f.Code != wire.ShuttingDown {
+			t.Fatalf("want a goaway in slot %d, got %v %v in slot %d: %s", slot, f.Type, f.Code, f.Slot, f.Text)
+		}
+	}
+	if room.Handover != handover.Sealed {
+		t.Fatalf("the room gets step %d", room.Handover)
 	}
 	s.send(&wire.Frame{Type: wire.TypeSend, Slot: 1, To: "archive", ID: 1, Ack: wire.AckOwner})
 	s.expect(1, wire.TypeResult, wire.Offline) // so it can still send

@@ -32,7 +32,9 @@ func TestGuestAtANodeOfFormat5(t *testing.T) {
 		}
 		return err
 	})
-	_, err = g.Hold(ctx, "room", echo)
-	check(t, err)
+	wait.For(t, "the second holder", func() error {
+		_, err := g.Hold(ctx, "room", echo)
+		return err
+	})
 	same(t, "the first holder has lost the id", first.Context().Err() != nil, true)
 }

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"imroute/testdata/wait"
 )
 
 // Silent accepts connections and never answers, as an inner address may look from outside.
@@ -32,10 +34,11 @@ console.log("online");`
 // OpenPages connects clients of the browser SDK that know only the proxy, until the test ends.
 func (p Proxy) OpenPages(t testing.TB, token string, ids []string) {
 	t.Helper()
-	module, err := p.sdk()
-	if err != nil {
-		t.Fatal(err)
-	}
+	var module []byte
+	wait.For(t, "the browser SDK", func() (err error) { // HAProxy uses a node until its first check, which may fail
+		module, err = p.sdk()
+		return err
+	})
 	dir := t.TempDir()
 	writeFiles(t, dir, map[string][]byte{"imroute.mjs": module, "pages.mjs": []byte(pagesScript)})
 	out, in, err := os.Pipe()
