@@ -64,6 +64,24 @@ func (f *feeder) limit(at history.At) history.At {
 	return min(at, history.At(f.at.Load()))
 }
 
+// feedWait is how long retention waits for the webhook before it keeps the marks that it would delete.
+const feedWait = 5 * time.Second
+
+// feedLacks reports whether the webhook has not accepted the changes up to a position, even after a while.
+func (k *Keeper) feedLacks(ctx context.Context, upTo history.At) bool {
+	if !k.cfg.Webhook.Wants(webhook.Change) {
+		return false
+	}
+	for end := clock.Now() + feedWait; ; {
+		if f := k.feeder.Load(); f != nil && f.limit(upTo) == upTo {
+			return false
+		}
+		if clock.Now() >= end || !clock.Sleep(ctx, feedTick) {
+			return true
+		}
+	}
+}
+
 // FeedLag returns how many changes wait for the webhook. It is 0 unless this node writes.
 func (k *Keeper) FeedLag() uint64 {
 	f := k.feeder.Load()

@@ -51,7 +51,7 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 		return history.ErrNotWriter // the next tick tries again
 	}
 	now := walltime.Read(w.k.cfg.Now)
-	w.retention.Format = history.Format7
+	w.retention.Format, w.retention.Unsent = history.Format7, w.k.feedLacks
 	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
 		w.retention.Format = history.Format8
 	}

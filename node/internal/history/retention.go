@@ -51,6 +51,9 @@ type OldMarks struct {
 // stored: the first pass of a process takes every rule for a new one.
 type Retention struct {
 	Format uint8 // of the ops that drop marks; one after Format7 only if all nodes know it
+	// Unsent reports whether a reader that must miss no change still lacks some up to a position. Marks then stay
+	// until their conversation's next deletion. It may be nil.
+	Unsent func(ctx context.Context, upTo At) bool
 
 	life  At
 	rules map[string]Rules // by scope, as the last pass found them
@@ -76,6 +79,7 @@ type pass struct {
 	store       Storage
 	limits      Limits
 	rulesChange func() bool
+	keepsMarks  bool // Unsent was true; it may take seconds to say so
 }
 
 // Pass applies the rules once. It ends early if rulesChange reports that a rule was set since the call began.
@@ -86,7 +90,7 @@ func (r *Retention) Pass(ctx context.Context, s Storage, now time.Time, rulesCha
 		return err
 	}
 	if life := s.Life().From; r.rules == nil || life != r.life || last < r.counted { // the store may be another one
-		*r = Retention{Format: r.Format, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
+		*r = Retention{Format: r.Format, Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
 	}
 	r.follow(limits)
 	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange}
@@ -211,7 +215,7 @@ func (p *pass) deleteRound(age time.Duration, old At) error {
 		err = p.inChunks(found.forgets, func(some []Op) error { return AppendInSteps(p.ctx, p.store, some) })
 	}
 	if err == nil { // the deletions have cleared spans, which can now go too
-		err = p.dropMarks(found.oldMarks(end))
+		err = p.dropMarks(found.oldMarks(end), end)
 	}
 	if err == nil {
 		p.aged[age] = end
@@ -262,7 +266,11 @@ func (f *oldChanges) oldMarks(upTo At) (all []OldMarks) {
 	return all
 }
 
-func (p *pass) dropMarks(old []OldMarks) error {
+// dropMarks deletes marks, of which none is after the change upTo.
+func (p *pass) dropMarks(old []OldMarks, upTo At) error {
+	if p.keepsMarks = p.keepsMarks || len(old) > 0 && p.Unsent != nil && p.Unsent(p.ctx, upTo); p.keepsMarks {
+		return nil
+	}
 	for some := range slices.Chunk(old, MaxOutdated) {
 		if err := p.store.DropMarks(p.ctx, some, p.Format); err != nil {
 			return err
@@ -277,7 +285,7 @@ func (p *pass) forget(ops []Op) error {
 	for i := range ops {
 		old[i].Of = ops[i]
 	}
-	if err := p.dropMarks(old); err != nil {
+	if err := p.dropMarks(old, p.store.Last()); err != nil {
 		return err
 	}
 	return AppendInSteps(p.ctx, p.store, ops)

@@ -66,6 +66,10 @@ func TestMarksGoWithMessages(t *testing.T) {
 	(&historytest.Retainer{T: t, Store: onlyMember(t)}).MarksGoWithMessages()
 }
 
+func TestUnsentMarksStay(t *testing.T) {
+	(&historytest.Retainer{T: t, Store: onlyMember(t)}).UnsentMarksStay()
+}
+
 func TestEndedMembershipsAreDropped(t *testing.T) {
 	m := onlyMember(t)
 	(&historytest.Retainer{T: t, Store: m}).EndedMemberships(func() int {

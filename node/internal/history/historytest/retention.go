@@ -2,6 +2,7 @@ package historytest
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -164,6 +165,27 @@ func (r *Retainer) MarksGoWithMessages() {
 	r.Apply(history.Op{Kind: history.Erase, From: "bob", To: room("short")}, history.Op{Kind: history.Erase, From: "eve", To: room("short")})
 	if slices.ContainsFunc(r.changes(history.Read, history.Join), func(c history.Change) bool { return c.To.Name == "short" }) {
 		r.T.Error("marks or joins of deleted users are left")
+	}
+}
+
+// UnsentMarksStay has a reader of all changes fall behind, and catch up.
+func (r *Retainer) UnsentMarksStay() {
+	room := history.AddressOf(wire.ToGroup, "short")
+	r.Keep("", room.Name, &history.Rules{Count: 2})
+	r.Apply(history.Op{Kind: history.Join, From: "bob", To: room})
+	var seq history.Seq
+	for _, c := range []struct {
+		lags  bool
+		marks int
+	}{{true, 20}, {false, 2}} {
+		for range 20 {
+			seq++
+			r.Apply(r.Message("", "ann", room), history.Op{Kind: history.Read, From: "bob", To: room, Seq: seq})
+		}
+		r.retention.Unsent = func(context.Context, history.At) bool { return c.lags }
+		if r.Pass(time.Now()); r.Count(history.Read) != c.marks || r.Count(history.Send) != 2 {
+			r.T.Errorf("%+v: %d marks and %d messages are left", c, r.Count(history.Read), r.Count(history.Send))
+		}
 	}
 }
 

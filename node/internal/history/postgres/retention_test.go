@@ -27,6 +27,8 @@ func TestRetentionReadsLittle(t *testing.T) {
 
 func TestMarksGoWithMessages(t *testing.T) { newRig(t).retainer().MarksGoWithMessages() }
 
+func TestUnsentMarksStay(t *testing.T) { newRig(t).retainer().UnsentMarksStay() }
+
 // TestDeletionsShareStatements: a trigger counts those that delete messages.
 func TestDeletionsShareStatements(t *testing.T) {
 	r := newRig(t)
