@@ -88,6 +88,13 @@ func (c *Cluster) awaitSnapshots(t testing.TB) {
 
 // damageBesideStale starts the damaged node and a stale one before the sound one.
 func (c *Cluster) damageBesideStale(t testing.TB, h harm) {
+	c.Await(t, "a node to spare", startWait, func(ctx context.Context) error { // a repaired node gets its vote back later
+		s, err := c.running(t).admin.ClusterStatus(ctx)
+		if err == nil && s.MayFail == 0 {
+			err = errors.New(strings.Join(append(s.Problems, "no node may fail"), "; "))
+		}
+		return err
+	})
 	sound := c.Writer(t)
 	others := c.Others(sound)
 	damaged, stale := others[0], others[1]

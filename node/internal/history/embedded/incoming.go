@@ -338,11 +338,8 @@ func (m *machine) install(dir string) error {
 	if err := m.swapState(dir, old); err != nil {
 		return err
 	}
-	if err := errors.Join(m.FS.RemoveAll(m.FS.PathJoin(m.Dir, offerFile)), m.FS.RemoveAll(old), m.discardIncoming()); err != nil {
-		return err
-	}
 	m.Log.Info("got the stored conversations from another member", slog.Uint64("index", m.Index()))
-	return nil
+	return errors.Join(m.FS.RemoveAll(m.FS.PathJoin(m.Dir, offerFile)), m.FS.RemoveAll(old), m.discardIncoming())
 }
 
 func (m *machine) swapState(dir, old string) error {
