@@ -110,6 +110,10 @@ func (o *Ops) closeGroups(ctx context.Context, saved access.SavedRules) error {
 		return err
 	}
 	changes := saved.AccessChanges(o.Table.GroupRules())
+	if len(changes) > 0 {
+		o.Log.Warn("taking access settings of groups from the backup, which may make groups private",
+			"hint", "`imctl group default` and `imctl group show` say what applies now")
+	}
 	if err := o.proposeGroupRules(ctx, changes...); err != nil || len(changes) == 0 {
 		return err
 	}
