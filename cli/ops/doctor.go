@@ -89,15 +89,15 @@ The exit code is 0 if nothing is worse than a warning, and 2 if there is a probl
 
 func (d *doctor) report() error {
 	// Scripts expect that all findings of a sound cluster are ok, so advice has a list of its own.
-	lists := map[string][]finding{"findings": {}, "advice": {}}
+	findings, advised := []finding{}, []finding{}
 	for _, f := range d.findings {
-		list := "findings"
 		if f.State == advice {
-			list = "advice"
+			advised = append(advised, f)
+		} else {
+			findings = append(findings, f)
 		}
-		lists[list] = append(lists[list], f)
 	}
-	if err := d.Answer(lists, func() {
+	if err := d.Answer(map[string]any{"findings": findings, "advice": advised}, func() {
 		t := kit.NewTable("CHECK", "STATE", "FOUND")
 		for _, f := range d.findings {
 			t.Row(f.Check, f.State, f.Found)

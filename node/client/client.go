@@ -40,8 +40,8 @@ type Client struct {
 
 	tenant atomic.Pointer[string] // as the last welcome names it; nil before
 
-	// triesJSON is set from a login in the binary form of WebSocket that got no answer until the next welcome,
-	// because a proxy may forward only text.
+	// triesJSON is set once a login in the binary form of WebSocket has got no answer, because a proxy may
+	// forward only text.
 	triesJSON atomic.Bool
 
 	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any

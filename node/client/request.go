@@ -128,14 +128,14 @@ func (c *Client) replied(s *session, f *wire.Frame) {
 	}
 	delete(c.asks, f.Re)
 	c.mu.Unlock()
-	switch f.Fault {
-	case 0:
+	switch toClient := a.to.kind == wire.ToClient; {
+	case f.Fault == 0:
 		a.reply.From, a.reply.Payload = s.name(f.From), slices.Clone(f.Payload)
-	case FaultTimeout:
+	case f.Fault == FaultTimeout:
 		a.err = &wire.Error{Code: wire.Timeout, Text: "the handler did not end within the time-out"}
-	case wire.FaultDropped:
+	case f.Fault == wire.FaultDropped && toClient:
 		a.err = &wire.Error{Code: wire.Unavailable, Text: string(f.Payload)}
-	case wire.FaultLost:
+	case f.Fault == wire.FaultLost && toClient:
 		a.err = &wire.Error{Code: wire.Unknown, Text: string(f.Payload)}
 	default:
 		a.err = &Fault{f.Fault, string(f.Payload)}

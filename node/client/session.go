@@ -248,7 +248,6 @@ func (s *session) login() (*wire.Frame, *ending) {
 			if f.Epoch == 0 {
 				return nil, protocolError("welcome without an epoch")
 			}
-			s.c.triesJSON.Store(false)
 			s.hearClock(f)
 			s.epoch, s.node = f.Epoch, strings.Clone(f.Node)
 			s.own, s.renews = strings.Clone(f.Addr), f.TokenMS != 0

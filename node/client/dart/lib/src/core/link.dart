@@ -92,7 +92,7 @@ final class Link implements SocketListener {
 
   @override
   void onClose(int code, String reason) {
-    final isKick = code >= 4000 && code < 5000;
+    final isKick = code >= 4100 && code < 4200;
     fail(ImrouteException(isKick ? Code(code - 4000) : Code.connectionLost, reason));
   }
 

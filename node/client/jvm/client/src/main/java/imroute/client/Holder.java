@@ -8,6 +8,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.logging.Logger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -273,6 +274,9 @@ public final class Holder implements AutoCloseable {
       Slots connection = new Slots(link, fenced ? new Lease(loop, link) : null);
       connections.put(link, connection);
       current = connection;
+      if (wasConnected) {
+        log("connected to the imroute node " + link.node);
+      }
       wasConnected = true;
       if (connection.lease != null) {
         connection.lease.renew();
@@ -283,6 +287,10 @@ public final class Holder implements AutoCloseable {
       all.forEach(logins::add);
       logins.proceed();
       connected.complete(loop, null);
+    }
+
+    private void log(String text) {
+      loop.workers.execute(() -> Logger.getLogger("imroute").info(text));
     }
 
     private void leaveOldNode(Link link) {
@@ -318,6 +326,9 @@ public final class Holder implements AutoCloseable {
     public void lost(Link link, ImrouteException why) {
       Slots connection = connections.remove(link);
       lastError = why.getCode() == Code.BYE ? lastError : why;
+      if (connection != null && connection == current && why.getCode() != Code.BYE) {
+        log("lost the connection to the imroute node " + link.node + ": " + why.getMessage());
+      }
       current = connection == current ? null : current;
       link.own.session.end(why);
       if (connection != null) {

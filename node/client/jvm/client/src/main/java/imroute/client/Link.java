@@ -271,7 +271,7 @@ final class Link {
 
     @Override
     public void onClosing(WebSocket webSocket, int code, String reason) {
-      if (code > 4000 && code < 5000) {
+      if (code >= 4100 && code < 4200) {
         String name = Code.of(code - 4000).getReason();
         fail(new ImrouteException(new Frame().putInt("code", code - 4000).put("reason", name)));
       } else {

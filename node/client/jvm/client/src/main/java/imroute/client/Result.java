@@ -20,9 +20,10 @@ public final class Result {
     return frame.getString("node");
   }
 
-  /** Returns how many recipients a message to several has reached. */
+  /** Returns how many recipients a live message has reached. */
   public int getCount() {
-    return frame.getInt("count");
+    // A node leaves the count out if it has seen only one.
+    return Math.max(frame.getInt("count"), getCode() == Code.DELIVERED ? 1 : 0);
   }
 
   /** Returns how many it has not reached. */

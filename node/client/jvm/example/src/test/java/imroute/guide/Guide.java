@@ -32,6 +32,9 @@ final class Guide {
     @Override
     protected void handleTextMessage(WebSocketSession ws, TextMessage line) {
       String[] words = line.getPayload().split(" ", 2);
+      if (words.length < 2) {
+        return;
+      }
       Held me = sockets.of(ws);
       me.send(Recipient.user(words[0]), me.getId() + ": " + words[1])
           .whenComplete(
