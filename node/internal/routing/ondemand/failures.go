@@ -68,10 +68,10 @@ func (s *Starter) avoid(f failures, opener wire.Epoch) {
 	}
 }
 
-// withoutAvoided removes the avoided instances from all.
-func (s *Starter) withoutAvoided(all []raftfsm.Device) []raftfsm.Device {
+// withoutFailing removes the instances that avoid has noted from all.
+func (s *Starter) withoutFailing(all []raftfsm.Device) []raftfsm.Device {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := clock.Now()
-	return slices.DeleteFunc(all, func(d raftfsm.Device) bool { return s.loadLocked(d.Epoch).avoided(now) })
+	return slices.DeleteFunc(all, func(d raftfsm.Device) bool { return now < s.loadLocked(d.Epoch).avoidUntil })
 }

@@ -166,7 +166,7 @@ func (s *Starter) place(ctx context.Context, id wire.ClientID, all []raftfsm.Dev
 				return raftfsm.Route{}, failed.why
 			}
 		case wire.Busy: // it is better to wait for this one than to ask those that are known to fail
-			busy, all = true, s.withoutAvoided(all)
+			busy, all = true, s.withoutFailing(all)
 		case wire.Forbidden:
 		case wire.Overloaded:
 			if why == errNoKind {
