@@ -1,4 +1,5 @@
 import 'dart:async';
+import 'dart:math';
 import 'dart:typed_data';
 
 import '../core/calls.dart';
@@ -153,7 +154,7 @@ final class Imroute {
     SendResult delivered(Frame result) =>
         ack == Ack.none
             ? const Written()
-            : Delivered(count: result.integer('count'), missed: result.integer('missed'));
+            : Delivered(count: max(result.integer('count'), 1), missed: result.integer('missed'));
     return _session.call(call).then(delivered).onError<ImrouteException>(_failure);
   }
 

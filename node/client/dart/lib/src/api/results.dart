@@ -10,7 +10,7 @@ final class Delivered extends SendResult {
   /// A result with these counts.
   const Delivered({this.count = 0, this.missed = 0});
 
-  /// How many clients got a message to many.
+  /// How many clients got the message.
   final int count;
 
   /// How many clients did not get a message to many.
