@@ -248,11 +248,13 @@ final class HolderTest {
   @Test
   void aBacklogDoesNotCostTheState() throws Exception {
     CountDownLatch stuck = new CountDownLatch(1);
+    CompletableFuture<Boolean> begun = new CompletableFuture<>();
     CompletableFuture<Boolean> saved = new CompletableFuture<>();
     Listener room =
         new Listener() {
           @Override
           public void onMessage(Message message) throws InterruptedException {
+            begun.complete(true);
             stuck.await();
           }
 
@@ -266,6 +268,7 @@ final class HolderTest {
       FakeNode.Peer peer = node.accept();
       int slot = slotOf(peer);
       peer.write(deliver(slot, 1));
+      Await.result(begun);
       peer.write(request(slot, 2, 3_600_000));
       peer.write(new Frame("goaway").putInt("slot", slot).putInt("handover", 8)); // no time is left
       flush(peer);
