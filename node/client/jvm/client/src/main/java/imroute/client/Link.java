@@ -180,7 +180,7 @@ final class Link {
   /** Says bye, and gives the node a second to close. */
   void bye() {
     write(new Frame("bye"));
-    loop.after(1000, () -> end(new ImrouteException(Code.BYE, "")));
+    loop.after(shared.byeMillis, () -> end(new ImrouteException(Code.BYE, "")));
   }
 
   void end(ImrouteException why) {

@@ -160,7 +160,8 @@ final class Loop {
   private synchronized void awaitWork() {
     while (busy || !hasWork()) {
       try {
-        wait(hasWork() ? 0 : Math.max(1, wakeAt - now()));
+        // A timer may have become due since the check, and only a dispatch that runs tells of it.
+        wait(busy && hasWork() ? 0 : Math.max(1, wakeAt - now()));
       } catch (InterruptedException e) {
         // Only stop ends this thread, because futures would stay open otherwise.
       }

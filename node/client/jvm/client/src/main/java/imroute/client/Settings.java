@@ -24,6 +24,7 @@ public abstract class Settings<B extends Settings<B>> {
   @Nullable Executor executor;
   String tenant = "";
   long timeoutMillis = 10_000;
+  long byeMillis = 1000;
   Ack ack = Ack.OWNER;
   Consumer<Throwable> onError = e -> Logger.getLogger("imroute").log(Level.WARNING, "imroute", e);
 

@@ -20,6 +20,7 @@ final class Shared {
   final Executor callbacks;
   final String tenant;
   final long timeoutMillis;
+  final long byeMillis;
   final Ack ack;
 
   /** The frames that were read, and that the loop or a listener has not handled yet. */
@@ -38,6 +39,7 @@ final class Shared {
     callbacks = settings.executor == null ? loop.workers : settings.executor;
     tenant = settings.tenant;
     timeoutMillis = settings.timeoutMillis;
+    byeMillis = settings.byeMillis;
     ack = settings.ack;
     incoming = new Backlog(maxIncoming);
   }

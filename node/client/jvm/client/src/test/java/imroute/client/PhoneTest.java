@@ -42,6 +42,13 @@ final class PhoneTest {
         .onError(errors::add);
   }
 
+  /** Otherwise the socket closes after a second, even if OkHttp has not written the bye yet. */
+  private Imroute.Builder annWhoseByeArrives() {
+    Imroute.Builder builder = ann();
+    builder.byeMillis = Await.MILLIS;
+    return builder;
+  }
+
   private Imroute start(Imroute.Builder builder) {
     clients.add(builder.start());
     return clients.get(clients.size() - 1);
@@ -162,6 +169,7 @@ final class PhoneTest {
   void anObserverOfAClosedClientLearnsThat() throws Exception {
     Imroute client = start(ann());
     client.close();
+    Await.result(client.ended()); // close waits only a few seconds
     BlockingQueue<ThreadState> thread = new LinkedBlockingQueue<>();
     BlockingQueue<InboxState> list = new LinkedBlockingQueue<>();
     client.inbox().thread(user("bob")).observe(Runnable::run, thread::add);
@@ -223,7 +231,7 @@ final class PhoneTest {
 
   @Test
   void restsInTheBackgroundAndWakesForACall() throws Exception {
-    Imroute client = start(ann().restAfterMillis(1));
+    Imroute client = start(annWhoseByeArrives().restAfterMillis(1));
     Await.result(client.connected());
     FakeNode.Peer first = node.accept();
     client.setInBackground(true);
@@ -351,7 +359,7 @@ final class PhoneTest {
   @Test
   void closeLeavesNoThreadAndKeepsTheAppsOkHttp() throws Exception {
     OkHttpClient http = new OkHttpClient();
-    Imroute client = start(ann().okHttp(http));
+    Imroute client = start(annWhoseByeArrives().okHttp(http));
     FakeNode.Peer peer = node.accept();
     peer.write(live(1, "hello"));
     peer.read("ack");
