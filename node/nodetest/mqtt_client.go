@@ -65,7 +65,7 @@ func (t *thing) connect(ctx context.Context, c *Cluster, n *Node) (present bool,
 		t.drop()
 		return false, errors.Join(err, fmt.Errorf("the answer to CONNECT is %+v", p))
 	}
-	if !ack.SessionPresent {
+	if !ack.SessionPresent || t.received == nil { // the answer to the first CONNECT may have been lost
 		t.received = map[uint16]struct{}{}
 	}
 	for _, f := range t.flights {
