@@ -13,6 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/seam"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
 )
@@ -170,10 +171,8 @@ func (m *Member) awaitsClients(end time.Duration) bool {
 	if now < end {
 		return m.Clients.Count() > 0
 	}
-	return now < end+time.Minute && slices.ContainsFunc(m.Clients.All(), func(c Client) bool {
-		s, ok := c.(interface{ HandsOver() bool })
-		return ok && s.HandsOver()
-	})
+	handsOver := func(c Client) bool { return seam.SessionOf(c).HandsOver() }
+	return now < end+time.Minute && slices.ContainsFunc(m.Clients.All(), handsOver)
 }
 
 // agree proposes a command and waits until this node's table has applied it.

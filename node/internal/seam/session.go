@@ -16,6 +16,7 @@ type Session interface {
 	describable
 	backgrounded
 	closable
+	finisher
 	storedReader
 }
 
@@ -28,6 +29,7 @@ type (
 	describable  interface{ Describe(*wire.ProbeReply) }
 	backgrounded interface{ InBackground() bool }
 	closable     interface{ CloseCode() wire.Code }
+	finisher     interface{ HandsOver() bool }
 	storedReader interface{ QueueShared(*wire.Shared) wire.Code }
 )
 
@@ -46,6 +48,7 @@ func SessionOf(released any) Session {
 		describable
 		backgrounded
 		closable
+		finisher
 		storedReader
 	}{
 		Or[named](released, absent),
@@ -55,6 +58,7 @@ func SessionOf(released any) Session {
 		Or[describable](released, absent),
 		Or[backgrounded](released, absent),
 		Or[closable](released, absent),
+		Or[finisher](released, absent),
 		Or[storedReader](released, absent),
 	}
 }
@@ -79,6 +83,7 @@ func (plainSession) Age() time.Duration                 { return NoAge }
 func (plainSession) Describe(*wire.ProbeReply)          {}
 func (plainSession) InBackground() bool                 { return false }
 func (plainSession) CloseCode() wire.Code               { return wire.None }
+func (plainSession) HandsOver() bool                    { return false }
 func (plainSession) QueueShared(*wire.Shared) wire.Code { return wire.BadRequest }
 
 // Corked completes keep.Session. It can queue a frame now and write it later. Cork is *own.Cork.
