@@ -33,7 +33,9 @@ func flipLog(t testing.TB, n *Node) {
 	// The entry starts with its time of appending. The checksum does not cover this time,
 	// because it decides nothing.
 	const notJudged = 40
-	bit := notJudged*8 + n.c.flip((len(entry)-notJudged)*8)
+	// It ends with the field Type. A command has the default there, so a flip in that name changes nothing.
+	const typeField = 6
+	bit := notJudged*8 + n.c.flip((len(entry)-notJudged-typeField)*8)
 	places := 0
 	spoil(t, file, func(b []byte) []byte {
 		for from := 0; ; places++ {
