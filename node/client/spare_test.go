@@ -119,6 +119,7 @@ func TestSilenceEndsClientWithoutReconnect(t *testing.T) {
 			cfg := n.config("a:1")
 			cfg.DisableReconnect = true
 			c := open(t, cfg, func() { n.nodes["a:1"].welcome(1) })
+			synctest.Wait() // until the login is complete
 			start := time.Now()
 			asyncResults(t, c, wire.AckOwner, sends)
 			<-c.Done()
