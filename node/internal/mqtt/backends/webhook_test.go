@@ -276,18 +276,32 @@ func discardQueue(b broker, r *receiver) {
 	r.setDown(true)
 	b.publish(admin.PublishRequest{Topic: "sensors/1", QoS: 1}, "discarded")
 	r.awaitRefusal(b.t)
-	b.check(b.Admin.DeleteMQTTSession(b.t.Context(), wire.ClientID{ID: "$webhook"}))
-	wait.Until(b.t, "a new session", func() bool { return b.tap("").Stored.Subscriptions == 2 })
-	b.publish(admin.PublishRequest{Topic: "sensors/1", QoS: 1}, "new")
-	// A request from the former queue may still be on its way.
-	wait.Until(b.t, "a request from the new queue", func() bool {
+	// A new session that subscribes before the former queue is freed inherits it, as any member of a share does.
+	// The operator then repeats the command.
+	const tries = 8
+	for _, fresh := range numbers(0, tries) {
+		b.check(b.Admin.DeleteMQTTSession(b.t.Context(), wire.ClientID{ID: "$webhook"}))
+		wait.Until(b.t, "a new session", func() bool { return b.tap("").Stored.Subscriptions == 2 })
+		b.publish(admin.PublishRequest{Topic: "sensors/1", QoS: 1}, fresh)
+		if len(r.awaitOffer(b.t, fresh)) == 1 {
+			r.setDown(false)
+			r.until(b.t, fresh)
+			return
+		}
+	}
+	b.t.Error("the queue has kept its messages")
+}
+
+// awaitOffer returns the events of a refused request that has this payload.
+func (r *receiver) awaitOffer(t *testing.T, payload string) (events []webhook.Event) {
+	t.Helper()
+	wait.Until(t, "a request with "+payload, func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		return slices.ContainsFunc(r.offered, func(e webhook.Event) bool { return *e.Publish.Payload == "new" })
+		events = r.offered
+		return slices.ContainsFunc(events, func(e webhook.Event) bool { return *e.Publish.Payload == payload })
 	})
-	r.setDown(false)
-	_, payloads := r.until(b.t, "new")
-	b.same("payloads", payloads, []string{"new"})
+	return events
 }
 
 func TestFullQueueRefusesNobody(t *testing.T) {
