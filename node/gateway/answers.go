@@ -69,7 +69,8 @@ const (
 	openCost = 256 // bytes that a message takes in addition to its payload
 
 	// All calls of a Go program share one session. Its SDK gives what is beyond openMost only to recipients with
-	// few open messages, so that a slow one holds up nobody else. It allows twice as much, but counts less for each.
+	// few open messages, so that a slow one holds up nobody else. The SDK stops at twice openMost. The node
+	// allows more than that, because openCost is higher than what the SDK counts for a message.
 	openTimesForProgram = 3
 )
 

@@ -31,7 +31,7 @@ type Kind struct {
 	// calls to further ids fail with wire.Overloaded. Default 10,000.
 	Limit int
 	// MaxOpening limits the calls of Open that run at once in this instance. Further ids wait, or go to other
-	// instances. A call whose context has ended counts no more. Default: no limit.
+	// instances. An Open that still runs after its context has ended does not count. Default: no limit.
 	MaxOpening int
 	// Rebalance makes the other instances release their ids beyond the average when this one declares the kind,
 	// so that their next calls start them here. Ids with open streams stay. One id moves first and is opened at

@@ -29,7 +29,7 @@ func (h *Held) onWanted(left time.Duration) {
 	})
 }
 
-// shortenLocked ends the move in time for its taker. A holder with Finish keeps its whole time, because it would
+// shortenLocked has cutShortLocked end the move in time for its taker. A holder with Finish keeps its whole time, because it would
 // lose its state otherwise. So does an id that is opening, which may get a Finish.
 func (h *Held) shortenLocked() {
 	m := h.move
