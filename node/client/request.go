@@ -58,7 +58,7 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 	o.timeout = cmp.Or(o.timeout, c.cfg.Timeout)
 	if deadline, ok := ctx.Deadline(); ok && to.kind == wire.ToClient {
 		// The recipient learns of that deadline, and ctx still ends before the node gives up.
-		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace)
+		o.timeout = min(o.timeout, max(time.Until(deadline), 0)+answerGrace+contextLead)
 	}
 	start := c.now()
 	ctx, cancel := context.WithTimeoutCause(ctx, o.timeout, errNoAnswer)
@@ -100,6 +100,9 @@ func (c *Client) Request(ctx context.Context, to Address, payload []byte, opts .
 		return a.reply, a.err
 	}
 }
+
+// contextLead is by how much a request's context ends before the node's deadline, whose clock is coarser.
+const contextLead = 50 * time.Millisecond
 
 var errNoAnswer = errors.New("no answer within the time-out")
 

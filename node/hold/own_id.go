@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -17,10 +18,12 @@ import (
 // When a guest changes its node, that id stays there until its calls have their answers. New calls cannot wait
 // for that, because the old ones may depend on them. They use a stand-in meanwhile.
 type ownID struct {
-	turn chan struct{} // guards the other fields, also during a login; capacity 1
+	callers  atomic.Int32                       // that wait for a login
+	endLogin atomic.Pointer[context.CancelFunc] // ends the latest attempt
 
-	current  *Held // takes new calls; nil: the next call logs in
-	named    *Held // the last one with Config.Name
+	turn     chan struct{} // guards the fields below, also during a login; capacity 1
+	current  *Held         // takes new calls; nil: the next call logs in
+	named    *Held         // the last one with Config.Name
 	standIns int
 	closed   bool
 }
@@ -103,6 +106,8 @@ func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Hel
 // itself returns the program's own id for one call, which ends with leave. The first call logs it in.
 func (p *Program) itself(ctx context.Context) (*Held, error) {
 	o := &p.self
+	o.callers.Add(1)
+	defer o.callers.Add(-1)
 	for o.lock(ctx) {
 		if self := o.enterLocked(); self != nil {
 			o.unlock()
@@ -137,9 +142,10 @@ func (o *ownID) nameFreeLocked() bool { return o.named == nil || o.named.ctx.Err
 // get a login. An attempt that has run out of time is no error, because callers with more time try again.
 func (p *Program) logInAndUnlock() <-chan error {
 	result := make(chan error, 1)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	p.self.endLogin.Store(&cancel)
 	began := p.goTask(func() {
 		defer p.self.unlock()
-		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		defer cancel()
 		err := p.logInLocked(ctx, p.self.nameFreeLocked())
 		if ctx.Err() != nil {
@@ -148,6 +154,7 @@ func (p *Program) logInAndUnlock() <-chan error {
 		result <- err
 	})
 	if !began {
+		cancel()
 		p.self.unlock()
 		result <- errEnded
 	}
@@ -171,8 +178,12 @@ func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {
 	return err
 }
 
-// closeOwnID refuses further calls. It returns the id of those that are running, or nil.
+// closeOwnID refuses further calls. It returns the id of those that are running, or nil. It waits for a login only
+// while a call does.
 func (p *Program) closeOwnID(ctx context.Context) *Held {
+	if end := p.self.endLogin.Load(); end != nil && p.self.callers.Load() == 0 {
+		(*end)()
+	}
 	if !p.self.lock(ctx) {
 		return nil
 	}

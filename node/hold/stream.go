@@ -133,10 +133,15 @@ func (h *Held) serveStream(c net.Conn) {
 	}
 }
 
+// handleStream differs from contain in that runtime.Goexit ends only the stream's own goroutine.
 func (h *Held) handleStream(ctx context.Context, c net.Conn) {
-	if !h.contain("Stream", func() { h.handler.Stream(ctx, c) }) {
-		h.abortStream(c) // the other end must not take this for a regular end
-	}
+	defer func() {
+		if value := recover(); value != nil {
+			h.onPanic("Stream", value)
+			h.abortStream(c) // the other end must not take this for a regular end
+		}
+	}()
+	h.handler.Stream(ctx, c)
 }
 
 // acceptTime lets a caller learn that its stream was accepted. An abort can overtake that answer, and Dial would

@@ -39,11 +39,11 @@ func (h *Held) shortenLocked() {
 	time.AfterFunc(time.Until(h.wanted), func() { h.advance(m, h.cutShortLocked) })
 }
 
-// cutShortLocked ends the move now, unless the holder is working through its backlog: the senders of those messages
-// have been answered delivered.
+// cutShortLocked ends the move now, unless the holder has a backlog, or is working through one: the senders of those
+// messages have been answered delivered.
 func (h *Held) cutShortLocked() {
 	m, now := h.move, time.Now()
-	if h.wanted.IsZero() || now.Before(h.wanted) || h.handled.Load() > m.handledBefore {
+	if h.wanted.IsZero() || now.Before(h.wanted) || h.link.Waiting() > 0 || h.handled.Load() > m.handledBefore {
 		return
 	}
 	m.deadline, m.cutoff = now, now.Add(-1)

@@ -288,6 +288,65 @@ func TestStreamsHoldUpNoStart(t *testing.T) {
 	})
 }
 
+func TestGoexitEndsOnlyItsStream(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		var saved atomic.Bool
+		held := r.hold(r.node(1), "room", hold.Handler{
+			Stream: func(context.Context, net.Conn) { runtime.Goexit() },
+			Finish: func(context.Context) { saved.Store(true) },
+		})
+		stream, err := r.node(0).Dial(r.ctx, "room")
+		r.ok(err)
+		defer stream.Close()
+		time.Sleep(2 * time.Second)
+		r.ok(held.Context().Err())
+		if r.ok(held.Release()); !saved.Load() {
+			t.Error("Finish was not called")
+		}
+	})
+}
+
+func TestRequestEndsWithItsContext(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		r.ok(r.node(0).Declare(r.ctx, hold.Kind{Pattern: "room-*", Open: func(context.Context, *hold.Held) (hold.Handler, error) {
+			time.Sleep(4 * time.Second)
+			return hold.Handler{}, nil
+		}}))
+		atOnce(200, func(i int) {
+			time.Sleep(time.Duration(i) * 1100 * time.Microsecond) // meets each phase of the node's timers
+			ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
+			defer cancel()
+			if _, err := r.node(0).Request(ctx, client.ToClient(fmt.Sprint("room-", i)), nil); !errors.Is(err, context.DeadlineExceeded) {
+				t.Error(err)
+			}
+		})
+	})
+}
+
+func TestLoginLastsAsLongAsItsCallers(t *testing.T) {
+	withPrograms(t, func(t *testing.T, r *programRig) {
+		patient, hasty := r.guest(1), r.guest(1)
+		r.c.Net.Isolate(1)
+		time.Sleep(10 * time.Second)
+
+		ctx, cancel := context.WithTimeout(r.ctx, 100*time.Millisecond)
+		defer cancel()
+		_, err := hasty.Send(ctx, "nobody", nil)
+		began := time.Now()
+		if hasty.Close(); err == nil || time.Since(began) > time.Second {
+			t.Errorf("Close took %v after a call that ended with %v", time.Since(began), err)
+		}
+
+		time.AfterFunc(8*time.Second, r.c.Net.Heal)
+		ctx, cancel = context.WithTimeout(r.ctx, time.Minute)
+		defer cancel()
+		if res, err := patient.Send(ctx, "nobody", nil); res.Code != wire.Offline {
+			t.Errorf("a call with a minute: %v", err)
+		}
+		r.awaitWhole()
+	})
+}
+
 func TestCallsEndInTime(t *testing.T) {
 	withPrograms(t, func(t *testing.T, r *programRig) {
 		t.Log("a request whose holder dies")

@@ -67,20 +67,22 @@ func TestMoveEndsInTheTakersTime(t *testing.T) {
 
 func TestShortTakerCostsNoBacklog(t *testing.T) {
 	withTakers(t, func(t *testing.T, r *programRig, holder, taker hold.IDs, id string) {
-		const backlog = 6
-		var handled atomic.Int32
-		r.hold(holder, id, hold.Handler{Message: func(m client.Message) {
-			if time.Sleep(500 * time.Millisecond); m.Context().Err() == nil {
-				handled.Add(1)
+		for name, backlog := range map[string][]byte{"even": {5, 5, 5, 5, 5, 5}, "slow-first": {30, 0, 0, 0}} {
+			id := id + name
+			var handled atomic.Int32
+			r.hold(holder, id, hold.Handler{Message: func(m client.Message) {
+				if time.Sleep(time.Duration(m.Payload[0]) * time.Second / 10); m.Context().Err() == nil {
+					handled.Add(1)
+				}
+			}})
+			for _, tenths := range backlog {
+				_, err := r.node(0).Send(r.ctx, id, []byte{tenths})
+				r.ok(err)
 			}
-		}})
-		for range backlog {
-			_, err := r.node(0).Send(r.ctx, id, nil)
-			r.ok(err)
-		}
-		_ = r.holdWithin(2*time.Second, taker, id) // too short
-		if time.Sleep(5 * time.Second); handled.Load() != backlog {
-			t.Errorf("%s: %d of %d delivered messages were handled", id, handled.Load(), backlog)
+			_ = r.holdWithin(2*time.Second, taker, id) // too short
+			if time.Sleep(5 * time.Second); int(handled.Load()) != len(backlog) {
+				t.Errorf("%s: %d of %d delivered messages were handled", id, handled.Load(), len(backlog))
+			}
 		}
 	})
 }
