@@ -40,18 +40,20 @@ func TestProxyAnswersForTheHook(t *testing.T) {
 	modern.Publish("meters/a", "before", 1)
 
 	for a, deliberate := range map[answer]bool{
-		{404, "404 page not found"}:        false,
-		{404, `{"error":"Not Found"}`}:     false,
-		{405, "<html>"}:                    false,
-		{421, ""}:                          false,
-		{401, `{"error":"bad signature"}`}: false,
-		{401, `{"error":"Unauthorized"}`}:  false,
-		{407, `{"error":"no proxy key"}`}:  false,
-		{401, `{"error":"secret topic"}`}:  true,
-		{401, `{"error":"not assigned"}`}:  true,
-		{404, `{"error":"no such meter"}`}: true,
-		{403, ""}:                          true,
-		{422, "not a number"}:              true,
+		{404, "404 page not found"}:            false,
+		{404, `{"error":"Not Found"}`}:         false,
+		{405, "<html>"}:                        false,
+		{421, ""}:                              false,
+		{401, `{"error":"bad signature"}`}:     false,
+		{401, `{"error":"timestamp too old"}`}: false,
+		{401, `{"error":"invalid_secret"}`}:    false,
+		{401, `{"error":"Unauthorized"}`}:      false,
+		{407, `{"error":"no proxy key"}`}:      false,
+		{401, `{"error":"secret topic"}`}:      true,
+		{401, `{"error":"not assigned"}`}:      true,
+		{404, `{"error":"no such meter"}`}:     true,
+		{403, ""}:                              true,
+		{422, "not a number"}:                  true,
 	} {
 		refusal.Store(&a)
 		for _, topic := range []string{"meters/a", "$u/archive"} {
