@@ -51,9 +51,9 @@ func (w *writer) tidy(ctx context.Context, c history.Storage) error {
 		return history.ErrNotWriter // the next tick tries again
 	}
 	now := walltime.Read(w.k.cfg.Now)
-	w.retention.Format, w.retention.Unsent = history.Format7, w.k.feedLacks
-	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
-		w.retention.Format = history.Format8
+	// Below that level the cluster can still go back, so nothing is deleted that the earlier release would keep.
+	if !w.retention.DropsMarks && w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
+		w.retention = history.Retention{DropsMarks: true, Unsent: w.k.feedLacks} // checks all conversations anew
 	}
 	if err := w.retention.Pass(ctx, c, now, func() bool { return w.tidyAt.Load() == 0 }); err != nil {
 		return err

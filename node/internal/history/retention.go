@@ -25,8 +25,8 @@ type Retaining interface {
 	// last one, and the ops then end with those of Limits.Expiry.
 	Outdated(ctx context.Context, now time.Time, from []byte) (ops []Op, next []byte, err error)
 	// DropMarks deletes marks in bounded steps, for up to MaxOutdated conversations, and the joins, leaves and spans
-	// of that time that later ones have replaced. It may leave the latest ones. Its ops have a format at most.
-	DropMarks(ctx context.Context, old []OldMarks, format uint8) error
+	// of that time that later ones have replaced. It may leave the latest ones. All nodes must know Format8.
+	DropMarks(ctx context.Context, old []OldMarks) error
 }
 
 // MaxHeaders bounds the result of Retaining.Headers.
@@ -50,7 +50,7 @@ type OldMarks struct {
 // A position advances only after its deletions, so the next pass makes up for one that has failed. Nothing is
 // stored: the first pass of a process takes every rule for a new one.
 type Retention struct {
-	Format uint8 // of the ops that drop marks; one after Format7 only if all nodes know it
+	DropsMarks bool // see Storage.DropMarks; without it, marks go only if every rule has an age
 	// Unsent reports whether a reader that must miss no change still lacks some up to a position. Marks then stay
 	// until their conversation's next deletion. It may be nil.
 	Unsent func(ctx context.Context, upTo At) bool
@@ -79,7 +79,7 @@ type pass struct {
 	store       Storage
 	limits      Limits
 	rulesChange func() bool
-	keepsMarks  bool // Unsent was true; it may take seconds to say so
+	keepsMarks  bool // also once Unsent was true, which may take seconds to say so
 }
 
 // Pass applies the rules once. It ends early if rulesChange reports that a rule was set since the call began.
@@ -90,10 +90,10 @@ func (r *Retention) Pass(ctx context.Context, s Storage, now time.Time, rulesCha
 		return err
 	}
 	if life := s.Life().From; r.rules == nil || life != r.life || last < r.counted { // the store may be another one
-		*r = Retention{Format: r.Format, Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
+		*r = Retention{DropsMarks: r.DropsMarks, Unsent: r.Unsent, life: life, aged: map[time.Duration]At{}, counted: last, groups: map[string]bool{}}
 	}
 	r.follow(limits)
-	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange}
+	p := &pass{Retention: r, ctx: ctx, store: s, limits: limits, rulesChange: rulesChange, keepsMarks: !r.DropsMarks}
 	steps := []func() error{
 		p.deleteOld,
 		p.checkGroups,
@@ -272,7 +272,7 @@ func (p *pass) dropMarks(old []OldMarks, upTo At) error {
 		return nil
 	}
 	for some := range slices.Chunk(old, MaxOutdated) {
-		if err := p.store.DropMarks(p.ctx, some, p.Format); err != nil {
+		if err := p.store.DropMarks(p.ctx, some); err != nil {
 			return err
 		}
 	}

@@ -13,7 +13,7 @@ import (
 // precedes a leave.
 
 // DropMarks implements history.Storage.
-func (m *member) DropMarks(ctx context.Context, old []history.OldMarks, format uint8) error {
+func (m *member) DropMarks(ctx context.Context, old []history.OldMarks) error {
 	var ends []history.At
 	err := m.withState(func(s *State) (err error) {
 		ends, err = s.endsOfMarks(old)
@@ -25,7 +25,7 @@ func (m *member) DropMarks(ctx context.Context, old []history.OldMarks, format u
 		}
 		var ops []history.Op
 		err = m.withState(func(s *State) (err error) {
-			ops, ends, err = s.stepForMarks(ends, format)
+			ops, ends, err = s.stepForMarks(ends)
 			return err
 		})
 		if err == nil && len(ops) > 0 {
@@ -124,14 +124,14 @@ func (s *State) firstNeeded(user, conv hash, horizon history.At) (history.At, er
 }
 
 // stepForMarks returns the ops for one entry of the log, and the ends that are left after it.
-func (s *State) stepForMarks(ends []history.At, format uint8) (ops []history.Op, left []history.At, err error) {
+func (s *State) stepForMarks(ends []history.At) (ops []history.Op, left []history.At, err error) {
 	for rows := 0; len(ends) > 0 && rows < trimRows; ends = ends[1:] {
 		end, err := s.change(ends[0])
 		if err != nil {
 			return nil, nil, err
 		}
 		op, inChain := trimStep{MarksBefore: ends[0]}.op(), isMark
-		if end != nil && end.Kind == history.Leave && format >= history.Format8 {
+		if end != nil && end.Kind == history.Leave {
 			op, inChain = history.Pruning{Leave: end.At}.Op(), ofMemberships
 		}
 		marks, _, err := s.chainBefore(ends[0], inChain)

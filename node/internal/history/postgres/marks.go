@@ -41,7 +41,7 @@ const marksAtOnce = 100
 
 // DropMarks implements history.Storage. Of the joins and leaves among those marks, it leaves only each user's last,
 // from which a reader of the feed learns who is a member.
-func (s *Store) DropMarks(ctx context.Context, old []history.OldMarks, _ uint8) error {
+func (s *Store) DropMarks(ctx context.Context, old []history.OldMarks) error {
 	remembers, err := s.remembers(ctx)
 	if err != nil || !remembers {
 		return err
