@@ -250,8 +250,9 @@ func (o *Ops) storeHas(ctx context.Context) (changes, sessions bool, err error) 
 // restoreTable brings back settings, keys, bans, blocks and rules for groups. Every command may be
 // repeated.
 func (o *Ops) restoreTable(ctx context.Context, h *backupHead, saved access.SavedRules) error {
-	// First, so that private groups are open for as short a time as possible.
-	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules())...); err != nil {
+	// First, so that private groups are open for as short a time as possible. A database has writers that are newer
+	// than the backup's.
+	if err := o.proposeGroupRules(ctx, saved.Changes(o.Table.GroupRules(), o.Keeper.InDatabase())...); err != nil {
 		return err
 	}
 	if h.Cluster != o.Table.ClusterID() {

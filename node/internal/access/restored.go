@@ -69,14 +69,14 @@ func (s SavedRules) AccessChanges(table *raftfsm.GroupRules) []raftfsm.GroupRule
 	return append(open, private...)
 }
 
-// Changes is AccessChanges, followed by the saved mutes, writers and announcements. A group that has
-// announcements in the table gets no further writers. Announcements come last, so a repetition adds the
+// Changes is AccessChanges, followed by the saved mutes, writers and announcements. With keepWriters, a group
+// that has announcements in the table gets no further writers. Announcements come last, so a repetition adds the
 // writers that an interrupted attempt has left out.
-func (s SavedRules) Changes(table *raftfsm.GroupRules) []raftfsm.GroupRule {
+func (s SavedRules) Changes(table *raftfsm.GroupRules, keepWriters bool) []raftfsm.GroupRule {
 	var users, groups []raftfsm.GroupRule
 	for r, flags := range s {
 		r.Flags = flags &^ raftfsm.GroupAccess &^ table.Flags(r.Tenant, r.Group, r.User)
-		if table.Flags(r.Tenant, r.Group, "")&raftfsm.GroupAnnouncements != 0 {
+		if keepWriters && table.Flags(r.Tenant, r.Group, "")&raftfsm.GroupAnnouncements != 0 {
 			r.Flags &^= raftfsm.GroupWriter
 		}
 		switch {

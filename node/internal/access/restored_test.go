@@ -65,7 +65,8 @@ func TestMergedRulesAreTheStricterOnes(t *testing.T) {
 				}
 			}
 		}
-		for _, change := range saved.Changes(before) {
+		keepWriters := rapid.Bool().Draw(t, "keepWriters")
+		for _, change := range saved.Changes(before, keepWriters) {
 			table.change(change)
 			check(false)
 		}
@@ -74,10 +75,14 @@ func TestMergedRulesAreTheStricterOnes(t *testing.T) {
 		if after.Flags("", "a", "bob") != backup.Flags("", "a", "bob")|before.Flags("", "a", "bob") {
 			t.Error("a mute is lost")
 		}
-		if before.Flags("", "a", "")&raftfsm.GroupAnnouncements != 0 && after.Flags("", "a", "ann") != before.Flags("", "a", "ann") {
-			t.Error("a former writer may write again")
+		writer := before.Flags("", "a", "ann")
+		if !keepWriters || before.Flags("", "a", "")&raftfsm.GroupAnnouncements == 0 {
+			writer |= backup.Flags("", "a", "ann")
 		}
-		if again := saved.Changes(after); len(again) > 0 {
+		if got := after.Flags("", "a", "ann"); got != writer {
+			t.Errorf("a writer has the flags %v, want %v", got, writer)
+		}
+		if again := saved.Changes(after, keepWriters); len(again) > 0 {
 			t.Errorf("a repetition changes %v", again)
 		}
 	})
