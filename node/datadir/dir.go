@@ -46,6 +46,7 @@ type Dir struct {
 
 	protected *contents   // guarded by mu: see Protect; a pointer keeps Dir comparable
 	sameLock  atomic.Bool // see SameLock
+	upgraded  bool        // see Upgraded
 }
 
 // Open opens the folder at path, or creates it (0700) with a new, random node id. It holds the

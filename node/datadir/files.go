@@ -93,6 +93,7 @@ func (d *Dir) readBoot() (wire.Boot, error) {
 		err = fmt.Errorf("%w: %s is missing; %s", ErrIncomplete, filepath.Join(d.path, bootFile), rejoin)
 	}
 	d.sameLock.Store(b.Lock == lockID(d.lock))
+	d.upgraded = b.Boot != 0 && b.Lock == "" && lockID(d.lock) != ""
 	if b.Fenced {
 		d.fenced = b.Boot
 	}
@@ -103,6 +104,9 @@ func (d *Dir) readBoot() (wire.Boot, error) {
 // this one holds. So it is this process, or it has ended. The lock of a clone proves nothing about
 // the original.
 func (d *Dir) SameLock() bool { return d.sameLock.Load() }
+
+// Upgraded reports whether the folder last ran with release 0.5.0 or an earlier one. Only on Linux can it tell.
+func (d *Dir) Upgraded() bool { return d.upgraded }
 
 // NoteFenced records that the incarnation which began with boot has no holders any more, and never
 // will. It does nothing if the counter has risen since.

@@ -28,6 +28,7 @@ type Folder interface {
 	SetSecret(datadir.Secret, []byte) error
 	Birth() time.Time
 	Moved() bool
+	Upgraded() bool
 }
 
 // record is the content of recordFile. Times are seconds since 1970.
@@ -54,13 +55,17 @@ func loadRecord(folder Folder, recovery uint16) record {
 	if birth := folder.Birth(); !birth.IsZero() {
 		now.Birth = birth.Unix()
 	}
+	original := recovery == 0 && !folder.Moved()
 	var r record
 	content, err := folder.Secret(recordFile)
 	if err == nil && json.Unmarshal(content, &r) == nil && r.Origin == now {
 		slices.Sort(r.Made)
+		if folder.Upgraded() && original { // the node went back to a release that records nothing
+			r.Adopts, r.Since = true, 0
+		}
 		return r
 	}
-	return record{Origin: now, Adopts: errors.Is(err, datadir.ErrMissing) && recovery == 0 && !folder.Moved()}
+	return record{Origin: now, Adopts: errors.Is(err, datadir.ErrMissing) && original}
 }
 
 func (r *record) has(t int64) bool {

@@ -15,10 +15,14 @@ type folder struct {
 	record []byte
 	birth  time.Time
 	moved  bool
+
+	upgraded bool
 }
 
 func (f *folder) Birth() time.Time { return f.birth }
 func (f *folder) Moved() bool      { return f.moved }
+
+func (f *folder) Upgraded() bool { return f.upgraded }
 
 func (f *folder) Secret(datadir.Secret) ([]byte, error) {
 	if f.record == nil {
@@ -88,6 +92,21 @@ func TestBackupsOfAnEarlierReleaseAreRotated(t *testing.T) {
 		c.after(2*period+period/2, keep)
 		c.stop(1)
 		c.dirs[1].record = nil
+		c.start(1)
+		c.after(2*period, keep+2)
+		c.expectKept(keep)
+		c.expectHint("")
+	})
+}
+
+func TestBackupsOfARollbackAreRotated(t *testing.T) {
+	alone(t, func(c *cluster) {
+		c.start(1)
+		c.after(period/2, 1)
+		stale := c.dirs[1].record
+		c.after(2*period, keep)
+		c.stop(1)
+		c.dirs[1].record, c.dirs[1].upgraded = stale, true
 		c.start(1)
 		c.after(2*period, keep+2)
 		c.expectKept(keep)
