@@ -210,7 +210,7 @@ func TestStartWithPartOfAFolder(t *testing.T) {
 			}
 		}
 	}
-	lose("identity/copies.json") // or the node would restore the others
+	lose("identity/copies.key") // or the node would restore the others
 	for _, name := range []string{"identity/node.key", "secrets/client.key"} {
 		putBack := lose(name)
 		c.refused(c.config("n3"), "restore the file from a copy")

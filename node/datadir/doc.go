@@ -19,6 +19,6 @@
 //	leaving.json      how far the node has come with leaving; missing: it stays
 //	raft/             see package raftfsm/store
 //	raft.damaged/     the last log that was replaced
-//	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM); copies.json has the copies
+//	identity/         node.crt, node.key, ca.crt, and on voters ca.key (PEM); copies.key has the copies
 //	secrets/          admin.token, client.key, timings, and if they apply dev-mode, needs-audience and discovery
 package datadir

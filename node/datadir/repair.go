@@ -12,8 +12,9 @@ import (
 // The small files of a member exist three times: under their names, in memory, and together in copiesFile.
 // Memory restores them while the node runs, and Open loads it from copiesFile. A write returns only after both
 // files have the new content, so a restored file has everything that the node has relied on. The other nodes
-// could not help instead: a node needs these files to prove to them who it is.
-const copiesFile = identityDir + "/copies.json"
+// could not help instead: a node needs these files to prove to them who it is. The file is JSON. It
+// is named like a key, so that an archive which leaves out the keys leaves it out too.
+const copiesFile = identityDir + "/copies.key"
 
 // contents has what each protected file should hold; nil: it should not exist.
 type contents struct {

@@ -24,7 +24,7 @@ import (
 const (
 	stateFiles = "history/state/0*"
 	logFiles   = "history/raft/log/*.wal"
-	copiesFile = "identity/copies.json"
+	copiesFile = "identity/copies.key"
 )
 
 func must(t *testing.T, err error) {
