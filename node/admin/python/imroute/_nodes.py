@@ -146,8 +146,8 @@ class Nodes:
                 raise ValueError("the API key has a line break or another character that none has")
             headers["Authorization"] = f"Bearer {key}"
         self._current = 0
-        self._caller = secrets.token_hex(16)
-        self._numbers = itertools.count(1)
+        # A forked child needs a name of its own. Its pid is none, because a later child may get it.
+        self._order = PerProcess(lambda: (secrets.token_hex(16), itertools.count(1)))
         self._timeout = timeout
         connect = functools.partial(_Connections, self._urls, headers, ca, trust_env)
         self._connections = PerProcess(connect)
@@ -176,8 +176,9 @@ class Nodes:
         An overtaken deletion gets a new number. If that keeps happening, it goes without one.
         """
         if call.method in ("PUT", "DELETE") or call.path == "/v1/pieces":
+            caller, numbers = self._order.get()
             for _ in range(_ORDERED_ROUNDS):
-                order = {"Imroute-Order": f"{self._caller}-{os.getpid()}:{next(self._numbers)}"}
+                order = {"Imroute-Order": f"{caller}:{next(numbers)}"}
                 with suppress(_OvertakenError):
                     return await self._retry(replace(call, headers=order), failures)
         return await self._retry(call, failures)

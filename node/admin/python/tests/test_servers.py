@@ -101,6 +101,17 @@ def test_client_survives_a_fork(client):
     assert [m.text for m in client.history(ANN, after=0)] == ["parent", "child"]
 
 
+def test_children_with_the_same_pid_lose_no_change(client):
+    def edit(text):
+        os.getpid = lambda: 4_999_999
+        client.edit(BOT, seq, text)
+
+    seq = client.send(BOT, "new")
+    in_child(lambda: edit("running"))
+    in_child(lambda: edit("done"))
+    assert [m.text for m in client.history(ANN)] == ["done"]
+
+
 def test_async_client_survives_a_fork_and_its_loop(client, nodes, tenant):
     aclient = imroute.AsyncClient(nodes, KEY, tenant=tenant, timeout=120)
 
