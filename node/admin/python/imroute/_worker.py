@@ -26,6 +26,16 @@ _RECHECK = 60.0  # seconds; the feed usually reports sooner what became of anoth
 _MAX_FAILURE = 200  # bytes of the message that readers get
 
 
+def _may_be_refusal(error: BaseException) -> bool:
+    """Whether a model may have refused the prompt. Most HTTP libraries have a `status_code`."""
+    if isinstance(error, AnswerError) and error.__cause__:
+        error = error.__cause__
+    for source in (error, getattr(error, "response", None)):
+        if isinstance(status := getattr(source, "status_code", None), int):
+            return status in (400, 413, 422)
+    return not isinstance(error, (Error, OSError))
+
+
 async def _fail(stream: AsyncStream, error: AnswerError) -> None:
     message = well_formed(str(error.message)).encode()[:_MAX_FAILURE].decode(errors="ignore")
     await stream._fail_with({"failure": {"reason": str(error.reason), "message": message}})
@@ -261,7 +271,8 @@ class Worker:
         except Exception as error:
             task = asyncio.current_task()
             is_over = stream.error or (task and task.cancelling())
-            if is_over or not (question._had_failed_turn and answer._writer.is_empty):
+            may_repeat = question._had_failed_turn and answer._writer.is_empty
+            if is_over or not (may_repeat and _may_be_refusal(error)):
                 raise
             _log.warning(
                 "answer %d of %s is tried again without earlier failed questions, after %r",

@@ -305,6 +305,42 @@ async def test_refusal_of_a_failed_question(pool, refusal, keep_failed, prompts,
     assert [a.incomplete for a in await pool.answers()] == [True, incomplete]
 
 
+def http_error(status):
+    error = RuntimeError(status)
+    error.status_code = status
+    return error
+
+
+def explained(cause):
+    error = imroute.AnswerError("The model has failed.")
+    error.__cause__ = cause
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "calls"),
+    [
+        (explained(http_error(400)), 2),
+        (http_error(400), 2),
+        (http_error(429), 1),
+        (http_error(503), 1),
+        (TimeoutError(), 1),
+        (imroute.AnswerError("Too many questions today."), 1),
+    ],
+)
+async def test_only_a_refusal_calls_the_handler_again(pool, error, calls):
+    async def reply(question, answer):
+        await question.prompt()
+        pool.calls.append(question.text)
+        raise error
+
+    pool.reply = reply
+    pool.start()
+    await pool.ask("first")
+    await pool.ask("again")
+    assert pool.calls == ["first"] + ["again"] * calls
+
+
 async def test_replaced_messages_do_not_use_up_the_prompt(aclient):
     seqs = {}
     for text in "abcde":
