@@ -16,8 +16,8 @@ async function conversation(bot, user) {
   return {
     ...botSide(bot, user),
     client,
-    async openPage() {
-      const transport = new ImrouteTransport(client, "bot");
+    async openPage(options) {
+      const transport = new ImrouteTransport(client, "bot", options);
       return new Chat({ transport, messages: await transport.load() });
     },
   };
@@ -74,14 +74,14 @@ async function reportsTextThatIsTakenBack({ openPage, answer }, bot) {
 }
 
 async function keepsWhatAQuestionHas({ openPage, answer, stored }) {
-  const attached = { files: [FILE], body: { tone: "dry" }, metadata: { page: "/faq", user: "shadowed" } };
+  const attached = { fileParts: [FILE], body: { tone: "dry" }, metadata: { page: "/faq", user: "shadowed" } };
   const hasAll = (i, changes) => eventually(() => assert.deepEqual(stored(i).data, { ...stored(i).data, ...attached, ...changes }));
-  let chat = await openPage();
+  let chat = await openPage({ storeMetadata: true });
   chat.sendMessage({ text: "Hi", files: [FILE], metadata: attached.metadata }, { body: attached.body });
   await (await answer(0, "1")).end();
   await hasAll(0);
 
-  chat = await openPage();
+  chat = await openPage({ storeMetadata: true });
   assert.deepEqual([chat.messages[0].parts[0], chat.messages[0].metadata.page], [FILE, "/faq"]);
   chat.regenerate();
   await answer(2, "2");
@@ -98,8 +98,22 @@ async function keepsWhatAQuestionHas({ openPage, answer, stored }) {
   await hasAll(6, { body: { tone: "warm" } });
 }
 
-async function keepsTheBodyOfAQuestionThatWasNotStored({ openPage, stored, client }) {
+async function keepsMetadataInThePage({ openPage, answer, stored }) {
   const chat = await openPage();
+  const page = () => chat.transport.messages()[0].metadata.page;
+  const unsubscribe = chat.transport.thread.subscribe(() => {});
+  chat.sendMessage({ text: "Hi", metadata: { page: "/faq" } });
+  await (await answer(0, "1")).end();
+  await shows(chat, "ready", "Hi", "1");
+  chat.sendMessage({ text: "Ho", messageId: chat.messages[0].id });
+  await (await answer(2, "2")).end();
+  await shows(chat, "ready", "Ho", "2");
+  assert.deepEqual([stored(0).data.metadata, stored(2).data.metadata, page()], [undefined, undefined, "/faq"]);
+  unsubscribe();
+}
+
+async function keepsTheBodyOfAQuestionThatWasNotStored({ openPage, stored, client }) {
+  const chat = await openPage({ storeMetadata: true });
   mock.method(client, "send", () => Promise.reject(new Error("offline")), { times: 1 });
   await chat.sendMessage({ text: "Hi", metadata: { draft: "x".repeat(5000) } }, { body: { tone: "dry" } });
   assert.equal(chat.error.message, "offline");
@@ -171,7 +185,7 @@ async function showsTheTextBesideAnyData() {
   const content = () => choose(["{", "null", '{"toolCallId":"c","toolName":"t","url":1}', '{"toolCallId":[]}', 7, null]);
   for (let i = 0; i < 1000; i++) {
     const log = { after: choose(["1", "2", {}]), entries: Array.from({ length: 6 }, () => [header(), content()]).flat() };
-    const data = { partsOf: "1", partsLog: choose([log, log, "x", { entries: 1 }]), files: choose([null, "x", [null, { type: "file" }]]) };
+    const data = { partsOf: "1", partsLog: choose([log, log, "x", { entries: 1 }]), fileParts: choose([null, "x", [null, { type: "file" }]]) };
     const m = { seq: "1", text: "text", data };
     assert.equal(partsOf(m, [m]).map((part) => part.text).join(""), "text");
   }
@@ -208,7 +222,7 @@ run(async () => {
   const bot = await connect("bot");
   const stories = [
     resumesTwiceWithoutStopping, stopsBeforeTheAnswer, editsAQuestion, reportsTextThatIsTakenBack, refusesFiles,
-    keepsWhatAQuestionHas, keepsTheBodyOfAQuestionThatWasNotStored, streamsParts, readsContinuations,
+    keepsWhatAQuestionHas, keepsMetadataInThePage, keepsTheBodyOfAQuestionThatWasNotStored, streamsParts, readsContinuations,
   ];
   for (const story of stories) await story(await conversation(bot, story.name), bot);
 });

@@ -68,7 +68,7 @@ async function editStopsTheAnswer(client, { answer, stored }) {
   await eventually(() => assert.ok(stored(1).stopped));
   await answer(2, "Well");
   await shows(page, "streaming", "2+3", "Well");
-  assert.deepEqual(stored(2).data.files, [FILE]);
+  assert.deepEqual(stored(2).data.fileParts, [FILE]);
 
   page.regenerate();
   await eventually(() => assert.ok(stored(3).stopped));
@@ -78,7 +78,7 @@ async function editStopsTheAnswer(client, { answer, stored }) {
 
   page.sendMessage({ text: "2+4", files: [], messageId: page.messages[0].id });
   await shows(page, "submitted", "2+4");
-  await eventually(() => assert.equal(stored(6).data.files, undefined));
+  await eventually(() => assert.equal(stored(6).data.fileParts, undefined));
 }
 
 /** A browser runs microtasks, and so React, after each frame. React's other work waits for the end of the burst. */

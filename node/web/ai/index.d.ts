@@ -18,11 +18,13 @@ export interface TransportOptions {
   assistant?: string;
   /** Ends a request as aborted instead of with a `RestartError`, for callers that resume by themselves. */
   abortOnRestart?: boolean;
+  /** Stores a question's `metadata` as `data.metadata`, for the worker and all readers. Otherwise it stays in the page. */
+  storeMetadata?: boolean;
 }
 
 /**
  * Stores each question in a conversation, and streams the assistant's answer. The `body` of a request reaches
- * the worker as `data.body`, and the `metadata` of its question as `data.metadata`.
+ * the worker as `data.body`.
  *
  * An aborted request stops the answer for all readers. Since `ai` 7, `useChat` aborts when its component leaves,
  * unless you give it a `Chat` of your own.

@@ -6,7 +6,7 @@
 /** @import { ChatMessage, TransportOptions } from "./index.js" */
 /** @import { RequestOptions } from "./questions.js" */
 import { Chunker } from "./chunks.js";
-import { fieldsOf, idOf, toChatMessage, withoutReplaced } from "./messages.js";
+import { fieldsOf, idOf, isRecord, toChatMessage, withoutReplaced } from "./messages.js";
 import { isContinuation, partsOf } from "./parts.js";
 import { attachmentsOf, textOf, withStorableMetadata } from "./questions.js";
 
@@ -19,6 +19,9 @@ export class ImrouteTransport {
   #client;
   #assistant;
   #abortOnRestart;
+  #storeMetadata;
+  /** @type {Map<string, unknown>} the metadata that is not stored, by the id of its question */
+  #localMetadata = new Map();
   #resumes = 0;
   #replacements = 0;
   /** @type {Set<string>} the questions whose answers this page has stopped */
@@ -31,16 +34,17 @@ export class ImrouteTransport {
    * @param {string | Conversation} conversation
    * @param {TransportOptions} [options]
    */
-  constructor(client, conversation, { assistant, abortOnRestart = false } = {}) {
+  constructor(client, conversation, { assistant, abortOnRestart = false, storeMetadata = false } = {}) {
     this.thread = client.inbox.thread(conversation);
     this.#client = client;
     this.#assistant = assistant ?? (this.#inRoom() ? "assistant" : this.thread.with.to);
     this.#abortOnRestart = abortOnRestart;
+    this.#storeMetadata = storeMetadata;
   }
 
   messages() {
     const loaded = this.thread.getSnapshot().messages;
-    const stored = this.#visible().map((m) => toChatMessage(m, loaded));
+    const stored = this.#visible().map((m) => this.#withLocalMetadata(toChatMessage(m, loaded)));
     const unsent = this.#unsent?.question;
     return unsent && !stored.some((m) => m.id === unsent.id) ? [...stored, unsent] : stored;
   }
@@ -101,6 +105,10 @@ export class ImrouteTransport {
       answer: this.#handedOver() ? false : undefined,
       ...attachmentsOf(question, request, replaced.at(0)),
     };
+    if (!this.#storeMetadata && data.metadata !== undefined) {
+      this.#localMetadata.set(question.id, data.metadata);
+      data.metadata = undefined;
+    }
     const { seq } = await this.thread.send(text, { data: withStorableMetadata(data), timeout: TIMEOUT });
     this.#unsent = undefined;
     for (const m of replaced) if (this.#isPending(m.seq)) this.#stop(m.seq);
@@ -118,7 +126,17 @@ export class ImrouteTransport {
   }
 
   #visible() {
-    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant).filter((m) => !m.recalled && !isContinuation(m));
+    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant)
+      .filter((m) => !m.recalled && !(m.user === this.#assistant && isContinuation(m)));
+  }
+
+  /**
+   * @param {ChatMessage} m
+   * @returns {ChatMessage}
+   */
+  #withLocalMetadata(m) {
+    const local = this.#localMetadata.get(m.id);
+    return isRecord(local) && m.metadata ? { ...m, metadata: { ...local, ...m.metadata } } : m;
   }
 
   /** The thread retries after any other error. */

@@ -24,7 +24,7 @@ export function isContinuation(m) {
  * @returns {FileUIPart[]}
  */
 export function filesOf(m) {
-  const { files } = Object(m.data);
+  const files = Object(m.data).fileParts;
   return Array.isArray(files) ? files.filter((file) => file?.type === "file").flatMap(filePart) : [];
 }
 

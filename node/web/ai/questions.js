@@ -38,7 +38,7 @@ export function attachmentsOf(question, request, replaced) {
   const inherits = replaced && given.length === 0 && !new Headers(request.headers).has(ALL_FILES);
   const files = (inherits ? filesOf(replaced) : given).map(({ type, url, mediaType, filename }) => ({ type, url, mediaType, filename }));
   return {
-    files: files.length > 0 ? files : undefined,
+    fileParts: files.length > 0 ? files : undefined,
     body: request.body ?? former.body,
     metadata: ownMetadata(question.metadata, replaced) ?? request.metadata ?? former.metadata,
   };

@@ -3,7 +3,7 @@ import type { ChatInit, UIMessage } from "ai";
 import type { Client, Conversation, Thread } from "imroute";
 import type { ChatMessage, TransportOptions } from "./index.js";
 
-export type ImrouteChatOptions = Pick<TransportOptions, "assistant"> &
+export type ImrouteChatOptions = Pick<TransportOptions, "assistant" | "storeMetadata"> &
   Pick<ChatInit<ChatMessage>, "onError" | "onFinish" | "generateId"> & { experimental_throttle?: number };
 
 /**

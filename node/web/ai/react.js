@@ -11,14 +11,14 @@ import { ImrouteTransport } from "./index.js";
 import { ALL_FILES } from "./questions.js";
 
 /** @type {typeof import("./react.js").useImrouteChat} */
-export const useImrouteChat = (client, conversation, { assistant, ...options } = {}) => {
+export const useImrouteChat = (client, conversation, { assistant, storeMetadata, ...options } = {}) => {
   const { kind, to } = client.inbox.thread(conversation).with;
   const latest = useRef(options);
   latest.current = options;
   const stored = useMemo(() => {
-    const transport = new ImrouteTransport(client, { kind, to }, { assistant, abortOnRestart: true });
+    const transport = new ImrouteTransport(client, { kind, to }, { assistant, storeMetadata, abortOnRestart: true });
     return new StoredChat(transport, latest);
-  }, [client, kind, to, assistant]);
+  }, [client, kind, to, assistant, storeMetadata]);
   const { chat, thread, sendMessage, regenerate } = stored;
   const helpers = useChat({ ...options, chat });
   const threadError = useSyncExternalStore(thread.subscribe, () => thread.getSnapshot().error, () => null);

@@ -35,7 +35,7 @@ def _file_part(fields: Fields) -> list[Fields]:
 
 
 def files_of(message: Stored) -> list[Fields]:
-    files = map(_object, _array(_object(message.data).get("files")))
+    files = map(_object, _array(_object(message.data).get("fileParts")))
     return [part for file in files if file.get("type") == "file" for part in _file_part(file)]
 
 

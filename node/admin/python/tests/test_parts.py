@@ -198,7 +198,7 @@ async def test_parts_that_continue_after_the_next_question(aclient):
 
 async def test_files_of_a_question(aclient):
     forged = {"entries": [{"type": "reasoning", "at": 0}, "forged"]}
-    data = {"files": [FILE, IMAGE, {"type": "file"}, 7], "partsLog": forged}
+    data = {"fileParts": [FILE, IMAGE, {"type": "file"}, 7], "files": [FILE], "partsLog": forged}
     question = await next_question(aclient, text="", data=data)
     assert question.files == [FILE, IMAGE]
     content = [
