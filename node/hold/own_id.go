@@ -20,6 +20,7 @@ import (
 type ownID struct {
 	callers  atomic.Int32                       // that wait for a login
 	endLogin atomic.Pointer[context.CancelFunc] // ends the latest attempt
+	closing  atomic.Bool
 
 	turn     chan struct{} // guards the fields below, also during a login; capacity 1
 	current  *Held         // takes new calls; nil: the next call logs in
@@ -47,6 +48,12 @@ func (o *ownID) tryLock() bool {
 }
 
 func (o *ownID) unlock() { <-o.turn }
+
+func (o *ownID) endUnneededLogin() {
+	if end := o.endLogin.Load(); end != nil && o.closing.Load() && o.callers.Load() == 0 {
+		(*end)()
+	}
+}
 
 // retireLocked gives the current id up when its calls have ended.
 func (o *ownID) retireLocked() (former *Held) {
@@ -107,7 +114,10 @@ func (p *Program) itselfFor(ctx context.Context, opts []client.SendOption) (*Hel
 func (p *Program) itself(ctx context.Context) (*Held, error) {
 	o := &p.self
 	o.callers.Add(1)
-	defer o.callers.Add(-1)
+	defer func() {
+		o.callers.Add(-1)
+		o.endUnneededLogin()
+	}()
 	for o.lock(ctx) {
 		if self := o.enterLocked(); self != nil {
 			o.unlock()
@@ -181,9 +191,8 @@ func (p *Program) logInLocked(ctx context.Context, nameFree bool) (err error) {
 // closeOwnID refuses further calls. It returns the id of those that are running, or nil. It waits for a login only
 // while a call does.
 func (p *Program) closeOwnID(ctx context.Context) *Held {
-	if end := p.self.endLogin.Load(); end != nil && p.self.callers.Load() == 0 {
-		(*end)()
-	}
+	p.self.closing.Store(true)
+	p.self.endUnneededLogin()
 	if !p.self.lock(ctx) {
 		return nil
 	}

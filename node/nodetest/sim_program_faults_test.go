@@ -331,10 +331,17 @@ func TestLoginLastsAsLongAsItsCallers(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(r.ctx, 100*time.Millisecond)
 		defer cancel()
-		_, err := hasty.Send(ctx, "nobody", nil)
 		began := time.Now()
-		if hasty.Close(); err == nil || time.Since(began) > time.Second {
-			t.Errorf("Close took %v after a call that ended with %v", time.Since(began), err)
+		atOnce(2, func(i int) {
+			if i == 0 {
+				time.Sleep(50 * time.Millisecond)
+				hasty.Close()
+			} else if _, err := hasty.Send(ctx, "nobody", nil); !errors.Is(err, context.DeadlineExceeded) {
+				t.Error(err)
+			}
+		})
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("Close took %v beside a call of 100 ms", took)
 		}
 
 		time.AfterFunc(8*time.Second, r.c.Net.Heal)
