@@ -124,7 +124,8 @@ class Question:
         begins, and neighbours of one role are joined.
 
         `keep_failed` decides on earlier questions whose answer failed. By default they stay. If the
-        handler then raises before it has written anything, it is called once more without them.
+        handler then raises what may be a refusal, before it has written anything, it is called
+        once more without them.
 
         Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
         "text" has only strings as content, and "parts" has the AI SDK's "parts" in its place.

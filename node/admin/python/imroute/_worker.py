@@ -7,6 +7,8 @@ import signal
 from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 
+import httpx
+
 from ._answer import Answer
 from ._backlog import Backlog
 from ._client import AsyncClient
@@ -27,13 +29,14 @@ _MAX_FAILURE = 200  # bytes of the message that readers get
 
 
 def _may_be_refusal(error: BaseException) -> bool:
-    """Whether a model may have refused the prompt. Most HTTP libraries have a `status_code`."""
-    if isinstance(error, AnswerError) and error.__cause__:
-        error = error.__cause__
+    """Whether a model may have refused the prompt. The models' SDKs wrap the errors of httpx."""
     for source in (error, getattr(error, "response", None)):
-        if isinstance(status := getattr(source, "status_code", None), int):
-            return status in (400, 413, 422)
-    return not isinstance(error, (Error, OSError))
+        for name in ("status_code", "status"):
+            if isinstance(status := getattr(source, name, None), int) and status:
+                return status in (400, 413, 422)
+    if error.__cause__ and not isinstance(error, (OSError, httpx.TransportError)):
+        return _may_be_refusal(error.__cause__)
+    return not isinstance(error, (Error, OSError, httpx.TransportError))
 
 
 async def _fail(stream: AsyncStream, error: AnswerError) -> None:

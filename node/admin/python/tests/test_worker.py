@@ -3,6 +3,7 @@ from collections import Counter
 from contextlib import AsyncExitStack
 from datetime import timedelta
 
+import httpx
 import pytest
 from conftest import KEY
 from support import until
@@ -325,6 +326,7 @@ def explained(cause):
         (http_error(429), 1),
         (http_error(503), 1),
         (TimeoutError(), 1),
+        (explained(httpx.ReadTimeout("no answer")), 1),
         (imroute.AnswerError("Too many questions today."), 1),
     ],
 )
