@@ -126,8 +126,9 @@ export class ImrouteTransport {
   }
 
   #visible() {
-    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant)
-      .filter((m) => !m.recalled && !(m.user === this.#assistant && isContinuation(m)));
+    /** @param {Message} m without data, it may be any imported message */
+    const continues = (m) => isContinuation(m) && (m.user === this.#assistant || m.data !== undefined);
+    return withoutReplaced(this.thread.getSnapshot().messages, this.#assistant).filter((m) => !m.recalled && !continues(m));
   }
 
   /**
