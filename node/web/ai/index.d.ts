@@ -11,7 +11,7 @@ export type ChatMetadata = Pick<Message, "seq" | "user" | "stopped" | "incomplet
  * The user's own messages have the role `user`, and all others `assistant`. A question's `metadata` also has the
  * fields with which it was sent.
  */
-export type ChatMessage = UIMessage<ChatMetadata & Record<string, unknown>>;
+export type ChatMessage = UIMessage<ChatMetadata & Record<string, any>>;
 
 export interface TransportOptions {
   /** The user who answers. Default: the other user of a direct conversation, and `assistant` in a room. */
