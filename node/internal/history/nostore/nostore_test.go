@@ -144,11 +144,18 @@ func amongNodesWithStore(t *testing.T, database string) {
 			return err
 		})
 	}
-	n2 := join(t, at, "n2", database)
+	// With a database, n2 could replace n1 as the only voter before n3 is up. So it gets one afterwards.
+	second := joiner(t, at, "n2", "")
+	n2 := testcluster.StartNode(t, second)
 	join(t, at, "n3", database)
 	voters("n1", "n2", "n3")
+	if database != "" {
+		second.Store, second.Mesh.Bind = database, n2.Addrs().Mesh
+		testcluster.Stop(t, n2)
+		n2 = testcluster.StartNode(t, second)
+	}
 
-	alice := dial(t, n2, "alice")
+	alice := dial(t, n2.Addrs(), "alice")
 	if err := keep(t, alice, "missed"); err != nil {
 		t.Fatal(err)
 	}
