@@ -107,8 +107,17 @@ func (r *trio) awaitShortLogs() {
 
 func TestLogForAbsentMemberIsBounded(t *testing.T) {
 	for name, exceed := range map[string]func(*trio){
-		"by free disk space":    func(r *trio) { r.spare.Store(testLog) },
-		"by the cost of a copy": func(r *trio) { r.storeUpTo(testStore * 5 / 2) },
+		"by free disk space": func(r *trio) {
+			r.spare.Store(testLog)
+			r.awaitShortLogs()
+		},
+		// A new leader does not know what the member has, and keeps its log up to that cost again.
+		"by the cost of a copy": func(r *trio) {
+			r.storeUpTo(3 * testStore)
+			wait.Until(r.t, "logs below what the member has missed", func() bool {
+				return max(r.member(1).Stats().StoreBytes, r.member(2).Stats().StoreBytes) < testStore*7/4
+			})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -122,7 +131,6 @@ func TestLogForAbsentMemberIsBounded(t *testing.T) {
 			wait.Until(t, "a snapshot that shortens the log", func() bool { return r.writer().Stats().StoreBytes <= testStore })
 			r.expect("bytes of the log", r.writer().Stats().StoreBytes, testStore/2, testStore)
 			exceed(r)
-			r.awaitShortLogs()
 			r.start(3)
 			r.awaitSame()
 			r.expect("copies", r.installs.Load()-installs, 1, 1)
