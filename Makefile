@@ -136,6 +136,9 @@ OPENAPI = testdata/openapi/node_modules
 $(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
 	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
 
+# These are installed in the checkout, so a new one lacks them even where "make tools" has run.
+release-check release-race: $(JS_TOOLS) tools-react tools-openapi
+
 lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then $(call missing,ESLint and tsc need npm); else set -x; \
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
