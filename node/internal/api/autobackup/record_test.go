@@ -103,7 +103,9 @@ func TestBackupsOfARollbackAreRotated(t *testing.T) {
 	alone(t, func(c *cluster) {
 		c.start(1)
 		c.after(period/2, 1)
+		c.stop(1)
 		stale := c.dirs[1].record
+		c.start(1)
 		c.after(2*period, keep)
 		c.stop(1)
 		c.dirs[1].record, c.dirs[1].upgraded = stale, true
