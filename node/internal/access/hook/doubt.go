@@ -29,7 +29,8 @@ type doubtful struct{ backend.Refusal }
 func (d doubtful) Unwrap() error { return d.Refusal }
 
 // Hooks answer 401 both to refuse a client and to refuse the node's own signature. Only the reason tells which.
-var aboutSignature = regexp.MustCompile(`(?i)signatur|signing|unsigned|hmac|timestamp|replay|(bad|wrong|invalid|webhook|shared)[ _-]?secret|secret[ _-]?mismatch`)
+var aboutSignature = regexp.MustCompile(`(?i)signatur|signing|unsigned|hmac|timestamp|replay|` +
+	`(bad|wrong|invalid|webhook|shared)[ _-]?secret|secret[ _-]?mismatch`)
 
 // isDoubtful reports whether an answer is about the way to the hook, and not about the message or the join.
 // The whole text of a stream can wait for a clear answer without holding up its client.
