@@ -303,7 +303,7 @@ compare: build ## measure in turns with NATS, or with another imctl: make compar
 pgo: build ## renew cli/imctl/default.pgo from a mix of work, on an idle machine; about two minutes
 	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/pgo $(ARGS) ./imctl cli/imctl/default.pgo
 
-RELEASE ?= 77d2bdaa
+RELEASE ?= f95d405c
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
