@@ -177,7 +177,10 @@ const (
 	// RequestFeatureLevel lets a message between nodes say that it is a request.
 	RequestFeatureLevel uint32 = 13
 
-	MaxFeatureLevel uint32 = 13 // the highest this program can read
+	// ReplayFeatureLevel lets a node fetch the live messages that a client has missed from its former node.
+	ReplayFeatureLevel uint32 = 14
+
+	MaxFeatureLevel uint32 = 14 // the highest this program can read
 )
 
 // Errors of FSM.Decode and FSM.Check. With ErrTooNew, this program is older than what the cluster

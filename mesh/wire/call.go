@@ -67,6 +67,10 @@ const (
 
 	// Older nodes refuse this, and are left out of the comparison.
 	CallSettings CallKind = 80 // node → node: which rules do your flags give you?
+
+	// From feature level 14 on.
+	CallFlush  CallKind = 85 // node → node: answer once that node has all that you have sent to many
+	CallReplay CallKind = 86 // node → former owner: what have these clients missed?
 )
 
 // Answer makes a mesh handler of a function on decoded requests.

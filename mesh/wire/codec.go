@@ -67,6 +67,7 @@ func FrameSize(f *Frame) int {
 
 	n += 48 + len(f.Data) + len(f.OwnData) + len(f.Claim) // 48: the keys and numbers that come with these
 	n += 34                                               // the fields of slots
+	n += 21 + len(f.Ticket)                               // and of resume
 	for _, list := range [...][]string{f.Addrs, f.Groups, f.IDs, f.MissedIDs, f.Left} {
 		for _, s := range list {
 			n += 3 + len(s)
@@ -258,7 +259,7 @@ func DeliverSize(m *Forward) int { return LengthBytes + ForwardSize(m) }
 // Clone returns a copy of f that shares no memory with f.
 func (f *Frame) Clone() *Frame {
 	g := *f
-	for _, s := range [...]*string{&g.Client, &g.To, &g.From, &g.Node, &g.Token, &g.Text, &g.Tenant, &g.Addr} {
+	for _, s := range [...]*string{&g.Client, &g.To, &g.From, &g.Node, &g.Token, &g.Text, &g.Tenant, &g.Addr, &g.Ticket} {
 		*s = strings.Clone(*s)
 	}
 	g.Data, g.StoppableBy = strings.Clone(f.Data), strings.Clone(f.StoppableBy)

@@ -21,6 +21,7 @@ package wire
 //	Preferences:   C → S  prefer, unread               S → C  prefer
 //	Blocking:      C → S  block, unblock, blocked      S → C  blocked
 //	Slots:         C → S  credit, declare              both ways: start
+//	Resuming:      both ways: resume
 //
 // Every frame from the server is a sign of life, and so is every frame from the client. An idle
 // client sends ping before the idle time of welcome ends. A wrong frame that expects a result gets
@@ -107,6 +108,9 @@ const (
 	TypeCredit  Type = 46 // C → S  slot, credit
 	TypeDeclare Type = 47 // C → S  id, to: the pattern of a kind, [limit, rebalance, end]; a result follows
 	TypeStart   Type = 48 // S → C  to: the id to open.  C → S  to, code, [text]: the holder cannot
+
+	// Once in a session whose welcome has resume, after its joins. A node also sends it when it has dropped a message.
+	TypeResume Type = 49 // C → S  [ticket, received].  S → C  ticket, [gap]
 )
 
 // Revisions count the additions of frame types that clients send. A welcome has the node's, because a
@@ -163,6 +167,12 @@ type Frame struct {
 	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong repeats
 	LeaseMS   uint32 `cbor:"123,keyasint,omitempty"` // pong: the holder's lease, counted from sent
 	Credit    uint32 `cbor:"124,keyasint,omitempty"` // login of a slot, credit: further deliver frames that it takes
+
+	// These bridge the time between two sessions of a client.
+	Resume   Flag   `cbor:"130,keyasint,omitempty"` // login, welcome: live messages to many are kept for the next session
+	Gap      Flag   `cbor:"131,keyasint,omitempty"` // resume: some of them may be missing
+	Ticket   string `cbor:"132,keyasint,omitempty"` // resume: names those that follow; opaque to the client
+	Received uint64 `cbor:"133,keyasint,omitempty"` // resume: how many have arrived since that ticket
 
 	Client     string   `cbor:"1,keyasint,omitempty"`  // whose login or presence this is
 	To         string   `cbor:"2,keyasint,omitempty"`  // recipient; Kind says what the name means

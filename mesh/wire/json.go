@@ -120,6 +120,22 @@ var jsonFields = [...]struct {
 	{"lease_ms", func(f *Frame) any { return &f.LeaseMS }},
 	{"credit", func(f *Frame) any { return &f.Credit }},
 	{"rebalance", func(f *Frame) any { return &f.Rebalance }},
+	{"resume", func(f *Frame) any { return &f.Resume }},
+	{"ticket", func(f *Frame) any { return &f.Ticket }},
+	{"received", func(f *Frame) any { return &f.Received }},
+	{"gap", func(f *Frame) any { return &f.Gap }},
+}
+
+// ignoresInJSON reports whether frames of this type accept any value under a name. Programs may have fields of
+// their own with these names.
+func (t Type) ignoresInJSON(name string) bool {
+	switch name {
+	case "resume":
+		return true
+	case "ticket", "received", "gap":
+		return t != TypeResume
+	}
+	return false
 }
 
 // AppendFrameJSON appends the WebSocket form of f. Fields that are zero are left out, except online
@@ -275,7 +291,7 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 		if name == "instance" && raw[0] >= '0' && raw[0] <= '9' {
 			return errors.New("instance: 64-bit numbers are decimal strings, as in \"8231907741\": this one is a plain number")
 		}
-		if err := readJSON(raw, jsonFields[i].field(f)); err != nil {
+		if err := readJSON(raw, jsonFields[i].field(f)); err != nil && !f.Type.ignoresInJSON(name) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}

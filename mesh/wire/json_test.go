@@ -60,6 +60,7 @@ func TestUnmarshalFrameJSON(t *testing.T) {
 	for in, want := range map[string]Frame{
 		`{"type":"send","id":9007199254740991,"to":null,"x":{"y":[1]},"reason":5}`: {Type: TypeSend, ID: maxSafeInteger},
 		` {"payload":"","type":"bye"} `:                                            {Type: TypeBye},
+		`{"type":"send","ticket":7,"received":true,"gap":"","resume":{}}`:          {Type: TypeSend},
 		`{"type":"ack","ack":"none","payload_b64":"aGk="}`:                         {Type: TypeAck, Payload: []byte("hi")},
 		`{"type":"send","payload": [1, {"a":"\n"}] }`:                              {Type: TypeSend, Payload: []byte(`[1, {"a":"\n"}]`)},
 		`{"type":"ping","TO":"x"}`:                                                 {Type: TypePing},
@@ -260,6 +261,7 @@ func fullFrame() Frame {
 		Data: `"größe"`, AllHistory: 1, Order: 115, IfVersion: 116, RoomAt: 1 << 53,
 		Revised: 1 << 52, Edited: 1 << 42, Offset: 70002, Open: 1, End: 1, Incomplete: 1, Key: "größe", Reactions: []Reaction{{"größe", 70000, true}, {"+1", 1, false}},
 		Slot: 70003, Slots: 1, Fenced: 1, Sent: 1 << 43, LeaseMS: 3000, Credit: 70004, Rebalance: 1,
+		Resume: 1, Gap: 1, Ticket: "größe", Received: 1 << 54,
 		Exclusive: 1, Stopped: 1, Author: 1 << 60, StoppableBy: "größe", Claim: ClaimWon,
 		Muted: 1, OwnData: "größe", OwnAt: 1 << 51, SetMuted: 1, SetOwnData: 1, LastSeen: 1 << 41, Imported: 1,
 		Read: 8, Seen: 9, First: 10, TokenMS: 11, Revision: 12, Replayed: 1, FromNow: 1, Recount: 1, Request: 1, Once: 1, Background: 1,

@@ -13,6 +13,7 @@ const (
 	maxNodeName = 255
 	maxAddr     = 128
 	maxAddrs    = 8
+	maxTicket   = 128
 	MaxTrace    = 128
 )
 
@@ -128,6 +129,8 @@ var typeRules = [...]typeRule{
 	TypeCredit:  {name: "credit", traits: byClient},
 	TypeDeclare: {name: "declare", traits: byClient | answered, required: needs{needTo, needID}},
 	TypeStart:   {name: "start", traits: byBoth, required: needs{needTo}},
+
+	TypeResume: {name: "resume", traits: byBoth},
 }
 
 // requiredField is a field by its name in JSON, and the condition under which a frame lacks the
@@ -382,6 +385,8 @@ func (f *Frame) sizes() error {
 		return fmt.Errorf("token is %d bytes long: at most %d", len(f.Token), maxToken)
 	case len(f.Text) > MaxText:
 		return fmt.Errorf("text is %d bytes long: at most %d", len(f.Text), MaxText)
+	case f.Type == TypeResume && len(f.Ticket) > maxTicket:
+		return fmt.Errorf("ticket is %d bytes long: at most %d", len(f.Ticket), maxTicket)
 	case len(f.Node) > maxNodeName:
 		return fmt.Errorf("node is %d bytes long: at most %d", len(f.Node), maxNodeName)
 	case len(f.Addr) > maxAddr || f.Addr != "" && f.Type != TypeWelcome:
