@@ -2,8 +2,15 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"time"
+
+	"imroute/mesh"
+	"imroute/mesh/wire"
+	"imroute/node/datadir"
+	"imroute/node/guard"
+	"imroute/node/internal/base/walltime"
 )
 
 // Host replaces parts of the operating system, for simulations. A nil field means the real one. All
@@ -25,4 +32,36 @@ func (h *Host) listen() func(ctx context.Context, network, addr string) (net.Lis
 		return h.Listen
 	}
 	return new(net.ListenConfig).Listen
+}
+
+// CheckMachine returns what this machine lacks for a node with that many clients and its data in
+// folder. An empty text means that nothing is wrong. Each other text says what to do.
+func CheckMachine(clients int, folder string) (files, buffers, disk string, err error) {
+	_, files = guard.FitClients(clients)
+	if buffers, err = mesh.CheckBuffers(); err != nil {
+		return files, "", "", err
+	}
+	free, err := datadir.Free(folder)
+	if want := DefaultConfig().MinFreeDisk; free < want {
+		disk = fmt.Sprintf("%s has %d MiB left, and a node is not ready with less than %d: free disk space there", folder, free>>20, want>>20)
+	}
+	return files, buffers, disk, err
+}
+
+const correctionsFile datadir.Secret = "corrections.json"
+
+// attachClock lets the node's clock compare itself with those of the voters, once Raft and the mesh run.
+func (n *Node) attachClock(lastRun time.Time) {
+	if !walltime.IsSet(n.self.Identity().NotAfter()) { // the node has never known the time
+		lastRun = time.Time{}
+	}
+	saved, _ := n.dir.Secret(correctionsFile) // most folders have none
+	n.wall.Attach(walltime.Cluster{
+		Log: n.log, LastRun: lastRun, Saved: saved,
+		Save: func(b []byte) error { return n.dir.SetSecret(correctionsFile, b) },
+		Ask: func(ctx context.Context, voter wire.NodeID) (walltime.Reading, error) {
+			return walltime.Ask(ctx, n.quorum, voter)
+		},
+		Voters: func() ([]wire.NodeID, error) { return n.store.Voters() },
+	})
 }

@@ -2,12 +2,16 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
 	"imroute/node/internal/access"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/lastseen"
 	"imroute/node/internal/history/removed"
 	"imroute/node/keep"
+	"imroute/raftfsm"
 	"imroute/raftfsm/store"
 )
 
@@ -46,3 +50,30 @@ func (n *Node) newKeeper() *keep.Keeper {
 //
 // Deprecated: Use admin.Client.StoreStatus, which describes every copy.
 func (n *Node) StorePosition() uint64 { return uint64(n.keep.Copied()) }
+
+func (n *Node) newLastSeen() *lastseen.Book {
+	if !n.cfg.LastSeen {
+		return nil
+	}
+	ready := func() bool { return n.fsm.FeatureLevel() >= raftfsm.ChatFeatureLevel }
+	return lastseen.New(laterKeeper{n}, ready, n.wall.Now, n.log.With("part", "history"))
+}
+
+// lastSeen returns the value for presence.Config.LastSeen.
+func (n *Node) lastSeen() func(context.Context, []wire.ClientID) map[wire.ClientID]int64 {
+	if n.seen == nil {
+		return nil
+	}
+	return n.seen.LastSeen
+}
+
+// laterKeeper stands for the keeper, which is made after presence.
+type laterKeeper struct{ n *Node }
+
+func (k laterKeeper) Do(op history.Op, timeout time.Duration, answer func(history.Answer, *wire.Error)) {
+	k.n.keep.Do(op, timeout, answer)
+}
+
+func (k laterKeeper) Read(ctx context.Context, q history.Question) (history.Reply, error) {
+	return k.n.keep.Read(ctx, q)
+}

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"cmp"
 	"context"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/mqtt/backends"
 	"imroute/node/internal/mqtt/stored"
 	"imroute/node/internal/routing/everywhere"
 	"imroute/raftfsm"
@@ -74,4 +76,18 @@ func (c storedCluster) Refresh(ctx context.Context) error { return c.n.quorum.Re
 
 func (c storedCluster) Ask(ctx context.Context, to wire.NodeID, question, reply any) error {
 	return c.n.quorum.Ask(ctx, to, wire.CallSessions, question, reply)
+}
+
+// newTaps returns the sessions that queue MQTT messages for the webhook.
+func newTaps(cfg *Webhook) (*stored.Taps, error) {
+	filters, err := backends.ParseTopics(cfg.Topics)
+	return stored.NewTaps(filters), err
+}
+
+// runTaps makes this node post those messages whenever no other node does.
+func (n *Node) runTaps() {
+	limit := cmp.Or(n.cfg.Webhook.QueueBytes, n.cfg.MQTTOptions.QueueBytes, stored.DefaultQueueBytes)
+	n.stored.RunTaps(&backends.Webhook{
+		Sender: n.backends.Sender(), Node: n.name, Limit: int64(limit), Quotas: n.ops.StoreQuotas, Now: n.wall.Now,
+	})
 }

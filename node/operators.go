@@ -1,11 +1,14 @@
 package node
 
 import (
+	"fmt"
 	"net"
 	"slices"
 
+	"imroute/node/admin"
 	"imroute/node/admin/server"
 	"imroute/node/internal/api/chat"
+	"imroute/node/internal/base/fair"
 	"imroute/node/internal/mqtt/backends"
 	"imroute/node/internal/seam/adminseam"
 	"imroute/node/internal/session"
@@ -13,6 +16,7 @@ import (
 	"imroute/node/route"
 	"imroute/node/topic"
 	"imroute/node/web"
+	"imroute/node/webhook"
 )
 
 // newOps makes the part that answers operators. It needs the store and the gateway.
@@ -138,4 +142,51 @@ func (n *Node) closedToClients() bool {
 		}
 	}
 	return full
+}
+
+// diskWarning times Config.MinFreeDisk is twice the free space below which nothing is stored.
+const diskWarning = 8
+
+// roomHints warns of this node's limits that are nearly reached.
+func (n *Node) roomHints() (hints []string) {
+	store := n.keep.Status()
+	for _, x := range []struct {
+		limit        fair.Limit
+		used         int
+		what, remedy string
+	}{
+		{fair.Limit(n.gateway.Capacity()), n.gateway.Count(), "sessions", "add nodes, or raise --max-sessions"},
+		{
+			fair.Limit(n.cfg.StoreMax), int(store.Bytes), "bytes of the store",
+			"raise --store-max, or delete messages; `imctl store quota` shows each tenant's part",
+		},
+	} {
+		if x.limit.Near(x.used) {
+			hints = append(hints, x.limit.Warning(x.what+" at node "+n.name, x.used, x.remedy))
+		}
+	}
+	if free, err := n.dir.Free(); err == nil && store.Copy && !store.Full && !n.keep.InDatabase() && free < diskWarning*n.cfg.MinFreeDisk {
+		hints = append(hints, fmt.Sprintf("the disk of node %s has %d MiB left, and below %d MiB no message is stored; "+
+			"free disk space, or delete messages", n.name, free>>20, diskWarning/2*n.cfg.MinFreeDisk>>20))
+	}
+	return hints
+}
+
+// webhooks describes the back ends of this node for operators.
+func (n *Node) webhooks() (all []admin.Webhook) {
+	cfg := &n.cfg.Webhook
+	urls := map[string]string{
+		"events": cfg.URL, "login": cfg.LoginURL, "friends": cfg.FriendsURL, "message": cfg.MessageURL, "join": cfg.JoinURL,
+	}
+	for _, s := range append(n.backends.States(), n.hooks.States()...) {
+		w := admin.Webhook{
+			Kind: s.Kind, URL: webhook.Shown(urls[s.Kind]), Failures: s.Failures,
+			Delivered: s.Events.Delivered, Queued: uint32(s.Events.Queued), Dropped: s.Events.Dropped(),
+		}
+		if s.Took > 0 { // an older failure may be over
+			w.Failing, w.TookMS = s.Failing, uint32(max(s.Took.Milliseconds(), 1))
+		}
+		all = append(all, w)
+	}
+	return all
 }
