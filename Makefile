@@ -19,10 +19,57 @@ TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testc
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")
 TESTALL = $(GO) run ./testdata/testall $(if $(STRICT),-strict)
 
-.PHONY: lint-dart tools-dart lint-jvm maven tools-jvm tools-gradle build baselines docs test test-long release-check release-race race lint lint-go lint-shell lint-js lint-python sdk npm wheel fuzz bench bench-send crowd demo cross dist fmt faults combinations model sim sim-large tools tools-conda tools-helm tools-s3 tools-node tools-python tools-react tools-openapi lint-examples scenarios mutations module figures compare compare-release pgo
+# A target with a description, which "make help" prints, is a command and not a file.
+.PHONY: $(shell sed -n 's/^\([a-z-]*\):.* [\#][\#] .*/\1/p' Makefile)
+.DEFAULT_GOAL := build
+
+help: ## list the targets
+	@awk -F ':.* ## ' '/^##@/ { print "\n" substr($$0, 5) } /^[a-zA-Z%-]+:.* ## / { printf "  %-16s %s\n", $$1, $$2 }' Makefile
+
+##@ Build and generate
 
 build: ## build imctl; without C libraries, so that the binary runs on any system and in an empty image
 	CGO_ENABLED=0 $(GO) build -trimpath -pgo=$(PGO) -ldflags "-X $$($(GO) list -m)/node.Version=$(VERSION)" -o imctl ./cli/imctl
+
+demo: ## start three nodes on this machine
+	$(GO) run ./cli/imctl dev
+
+sdk: ## join node/web/sdk into node/web/imroute.js
+	$(GO) run ./node/web/internal/bundle
+
+docs: ## write the generated pages of the manual anew
+	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
+	$(GO) test -count=1 -run '^TestPageOf' ./node/nodetest -update-pages
+
+FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
+fmt: ## format the Go files
+	$(GOFUMPT) -l -w $(FORMATTED)
+
+##@ Install tools
+
+tools: tools-jvm ## install all that the linters and the long tests use, as root on Debian
+	@testdata/tools.sh
+	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
+
+tools-%: ## install one group of testdata/tools.sh, such as tools-jvm, tools-dart or tools-python
+	@testdata/tools.sh $*
+
+JS_TOOLS = testdata/jslint/node_modules
+REACT = testdata/react/node_modules testdata/ai7/node_modules
+OPENAPI = testdata/openapi/node_modules
+$(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
+	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
+
+tools-react: $(REACT) ## install React, two versions of the AI SDK, React Native and Hermes's compiler for the tests of node/web
+
+OPENAPI_JAVA = testdata/openapi/java/target
+tools-openapi: $(OPENAPI) $(OPENAPI_JAVA) ## install the generators of the TypeScript and Java clients; the test builds the one for Go
+
+$(OPENAPI_JAVA): testdata/openapi/java/pom.xml
+	@if command -v mvn >/dev/null; then rm -rf $@ && { mvn -q -B -f $< dependency:copy dependency:copy-dependencies || { rm -rf $@; exit 1; }; }; \
+		else $(call missing,OpenAPI Generator needs Maven); fi
+
+##@ Test
 
 # Tests and the programs that they start are built like "make build PGO=off", and share its cache. Their
 # seeds are fixed: see testdata/seed.
@@ -53,26 +100,14 @@ LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) ./node $$($(GO) list ./... | gr
 	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
 	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
-test: ## every package and the main stories; needs only Go. With LONG=1 it is test-long
-	@$(TESTALL) $(if $(LONG),$(LONG_TESTS),$(SHORT_TESTS))
+test: $(if $(LONG),test-long) ## every package and the main stories; needs only Go. With LONG=1 it is test-long
+	@$(if $(LONG),:,$(TESTALL) $(SHORT_TESTS))
 
+# All packages share one imctl.
 test-long: ## all tests, with the race detector and against the programs of "make tools"
-	@$(TESTALL) $(LONG_TESTS)
-
-# These tests run earlier releases. Elsewhere they skip all but the last one.
-RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
-release-check release-race: STRICT = 1
-release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
-	GOFLAGS= $(MAKE) dist
-	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
-		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
-		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances) ./node/client/jvm/..."
-	@$(MAKE) --no-print-directory release-race
-
-# The tests in virtual time skip themselves here. The tag also reaches the programs that tests build.
-release-race: export GOFLAGS += -tags=pebblegozstd
-release-race: ## the tests that CI runs without the race detector, with it
-	@$(TESTALL) "$(RACE) -timeout 2h $(PLAIN) $(TEST_HELPERS)" "$(RACE) -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && chmod a+rx "$$dir" && \
+	CGO_ENABLED=0 $(GO) build -o "$$dir" ./cli/imctl && \
+	IMCTL=$${IMCTL:-$$dir/imctl} $(TESTALL) $(LONG_TESTS)
 
 race: ## all tests with the race detector
 	@$(TESTALL) "-race -timeout 60m ./..."
@@ -80,13 +115,42 @@ race: ## all tests with the race detector
 scenarios: build ## run the scenarios for SDKs against the command DRIVER; see docs/develop/scenarios.md
 	@CGO_ENABLED=0 $(GO) run -trimpath ./node/internal/testkit/scenario/run -imctl ./imctl $(ARGS) $(DRIVER)
 
-docs: ## write the generated pages of the manual anew
-	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
-	$(GO) test -count=1 -run '^TestPageOf' ./node/nodetest -update-pages
+fuzz: ## run each fuzz target for FUZZTIME
+	@for pkg in $$($(GO) list ./...); do \
+		for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
+			echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
+		done; \
+	done
 
-FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
-fmt:
-	$(GOFUMPT) -l -w $(FORMATTED)
+##@ Test under faults
+
+faults: export GOFLAGS += -tags=pebblegozstd
+faults: combinations ## run the combinations, all faults on real processes, and the test of a split LAN; about an hour
+	IMROUTE_FAULTS=1 $(GO) test -count=1 -run TestOverloadPasses -v ./node/nodetest
+	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
+
+combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
+	CGO_ENABLED=0 IMROUTE_SIM_SEEDS=$(or $(IMROUTE_SIM_SEEDS),200) IMROUTE_SEED=$(or $(IMROUTE_SEED),random) \
+		$(GO) test -count=1 -timeout 0 -run TestCombinations -v ./node/nodetest
+
+sim: export CGO_ENABLED = 0
+sim combinations: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
+sim: export IMROUTE_SIM_MINUTES ?= $(if $(IMROUTE_SIM_SEEDS)$(IMROUTE_SIM_SEED),,5)
+sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
+	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
+
+sim-large: export CGO_ENABLED = 0
+sim-large: export IMROUTE_SIM_NODES ?= 100
+sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
+	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
+
+mutations: ## disable each rule of the program and check that a test fails; about 6 minutes
+	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest
+
+model: ## run the large model check of lease, ConfirmTerm and takeover; some minutes
+	IMROUTE_MODEL=large $(GO) test -count=1 -timeout 20m ./node/model
+
+##@ Lint
 
 lint: ## run the linters of all languages, two at a time
 	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-dart lint-js lint-python lint-examples lint-shell
@@ -130,23 +194,43 @@ lint-dart: ## check the formatting and the types of the SDK for Dart
 	@if command -v dart >/dev/null; then cd node/client/dart && dart pub get --offline >/dev/null && \
 		dart format --output=none --set-exit-if-changed . && dart analyze --fatal-infos; else $(call missing,the SDK for Dart needs make tools-dart); fi
 
-JS_TOOLS = testdata/jslint/node_modules
-REACT = testdata/react/node_modules testdata/ai7/node_modules
-OPENAPI = testdata/openapi/node_modules
-$(JS_TOOLS) $(REACT) $(OPENAPI): %/node_modules: %/package-lock.json
-	@if command -v npm >/dev/null; then cd $* && npm ci --no-audit --no-fund --ignore-scripts --loglevel=error && touch node_modules; fi
-
-# These are installed in the checkout, so a new one lacks them even where "make tools" has run.
-release-check release-race: $(JS_TOOLS) tools-react tools-openapi
-
 lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 	@if [ ! -d $(JS_TOOLS) ]; then $(call missing,ESLint and tsc need npm); else set -x; \
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js node/web node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai6.json; fi
 
-sdk: ## join node/web/sdk into node/web/imroute.js
-	$(GO) run ./node/web/internal/bundle
+##@ Measure
+
+bench: ## run the Go benchmarks
+	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+bench-send: build ## run the load generator on a new cluster
+	./imctl bench send
+
+crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
+	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
+
+compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
+	$(GO) run -C testdata/compare . $(ARGS)
+
+RELEASE ?= f95d405c
+compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
+	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
+	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
+
+figures: build ## measure logins, idle connections and failover, for docs/reference/performance.md; about two minutes
+	$(GO) run ./testdata/figures ./imctl docs/reference/performance.md
+
+##@ Release
+
+TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
+dist: maven ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
+	CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -version "$(VERSION)" $(TARGETS)
+
+cross: dist ## the same as dist
 
 npm: ## write only the npm package to dist/
 	@CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -npm -version "$(VERSION)"
@@ -160,155 +244,32 @@ maven: $(if $(filter tools,$(MAKECMDGOALS)),tools-jvm) ## write only the Maven r
 		mkdir -p dist && cp -R node/client/jvm/target/repository dist/maven && echo dist/maven; \
 		else $(call missing,the Maven repository was not built: it needs Maven and JDK 17); fi
 
-TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
-dist: maven ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
-	CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -version "$(VERSION)" $(TARGETS)
-
-cross: dist
+pgo: build ## renew cli/imctl/default.pgo from a mix of work, on an idle machine; about two minutes
+	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/pgo $(ARGS) ./imctl cli/imctl/default.pgo
 
 baselines: ## at a release: record its Go names, commands, routes, fields and metrics in testdata/baseline
 	$(GO) test -count=1 -run '^TestCompat' ./cli -write-baselines
 
-fuzz: ## run each fuzz target for FUZZTIME
-	@for pkg in $$($(GO) list ./...); do \
-		for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
-			echo "$$pkg $$f"; $(GO) test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
-		done; \
-	done
+# These tests run earlier releases. Elsewhere they skip all but the last one.
+RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
+release-check release-race: STRICT = 1
+release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
+	GOFLAGS= $(MAKE) dist
+	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
+		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
+		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances) ./node/client/jvm/..."
+	@$(MAKE) --no-print-directory release-race
 
-bench: ## run the Go benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
+# The tests in virtual time skip themselves here. The tag also reaches the programs that tests build.
+release-race: export GOFLAGS += -tags=pebblegozstd
+release-race: ## the tests that CI runs without the race detector, with it
+	@$(TESTALL) "$(RACE) -timeout 2h $(PLAIN) $(TEST_HELPERS)" "$(RACE) -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
-bench-send: build ## run the load generator on a new cluster
-	./imctl bench send
-
-crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
-	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
-
-faults: export GOFLAGS += -tags=pebblegozstd
-faults: combinations ## run the combinations, all faults on real processes, and the test of a split LAN; about an hour
-	IMROUTE_FAULTS=1 $(GO) test -count=1 -run TestOverloadPasses -v ./node/nodetest
-	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
-
-combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
-	CGO_ENABLED=0 IMROUTE_SIM_SEEDS=$(or $(IMROUTE_SIM_SEEDS),200) IMROUTE_SEED=$(or $(IMROUTE_SEED),random) \
-		$(GO) test -count=1 -timeout 0 -run TestCombinations -v ./node/nodetest
-
-sim: export CGO_ENABLED = 0
-sim combinations: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
-sim: export IMROUTE_SIM_MINUTES ?= $(if $(IMROUTE_SIM_SEEDS)$(IMROUTE_SIM_SEED),,5)
-sim: ## simulate clusters in virtual time, on all cores: IMROUTE_SIM_SEEDS random seeds, or for IMROUTE_SIM_MINUTES (default 5)
-	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 0 -run TestSimulation -v ./node/nodetest
-
-sim-large: export CGO_ENABLED = 0
-sim-large: export IMROUTE_SIM_NODES ?= 100
-sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
-	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
-
-DEBIAN_TOOLS = e2fsprogs xfsprogs btrfs-progs strace nftables iproute2 chromium firefox-esr fonts-dejavu-core postgresql pgbouncer nginx haproxy podman rpm curl openssl shellcheck groff-base \
-	mosquitto-clients python3-paho-mqtt $(MOSQUITTO_LIBRARIES)
-MOSQUITTO_LIBRARIES = libwrap0 libdlt2 libcjson1
-# Of Prometheus and Mosquitto only the programs are taken, because the packages also start services.
-tools: tools-jvm tools-dart tools-conda tools-helm tools-s3 tools-node tools-python ## install the programs that the long tests use, as root on Debian
-	@test "$$(id -u)" = 0 && command -v apt-get >/dev/null || { echo "install $(DEBIAN_TOOLS), Node.js, and Prometheus with promtool"; exit 1; }
-	@if ! dpkg -s $(DEBIAN_TOOLS) >/dev/null 2>&1; then apt-get update -q && apt-get install -y -q --no-install-recommends $(DEBIAN_TOOLS); fi
-	@command -v node >/dev/null || apt-get install -y -q --no-install-recommends nodejs
-	@command -v npm >/dev/null || apt-get install -y -q --no-install-recommends npm
-	@$(MAKE) --no-print-directory $(JS_TOOLS) tools-react tools-openapi
-	@command -v python3 >/dev/null || apt-get install -y -q --no-install-recommends python3
-	@command -v systemd-analyze >/dev/null || apt-get install -y -q --no-install-recommends systemd
-	@command -v promtool >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q prometheus && \
-		dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x -C /usr/local --strip-components=2 ./usr/bin && rm -r $$dir; }
-	@command -v mosquitto >/dev/null || { apt-get update -q && dir=$$(mktemp -d) && cd $$dir && apt-get download -q mosquitto && \
-		dpkg-deb --fsys-tarfile mosquitto_*.deb | tar -x -C /usr/local/bin --strip-components=3 ./usr/sbin/mosquitto && rm -r $$dir; }
-
-# These programs come from conda-forge, because Debian lacks them. Without them, the other tools are
-# still of use, so a failure ends only a strict run.
-tools-conda: ## install Kubernetes and Docker Compose, where there is micromamba
-	@if command -v micromamba && [ -w /usr/local/bin ] && ! { command -v etcd && command -v kube-apiserver && command -v docker-compose; }; then \
-		micromamba create -y -q -p /opt/imroute-tools --override-channels -c conda-forge --no-deps etcd=3.4.16 kubernetes-server=1.34.3 kubernetes-client=1.34.3 docker-compose=5.5.1 && \
-		for p in etcd kube-apiserver kube-controller-manager kubectl docker-compose; do command -v $$p || ln -sf /opt/imroute-tools/bin/$$p /usr/local/bin/; done || \
-		$(call missing,Kubernetes and Docker Compose could not be installed); fi
-
-tools-helm: ## install Helm, where there is micromamba
-	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v helm; then \
-		micromamba create -y -q -p /opt/imroute-helm --override-channels -c conda-forge --no-deps kubernetes-helm=4.2.0 && \
-		ln -sf /opt/imroute-helm/bin/helm /usr/local/bin/ || \
-		$(call missing,Helm could not be installed); fi
-
-tools-s3: ## install SeaweedFS as an S3 server, where there is micromamba
-	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v weed; then \
-		micromamba create -y -q -p /opt/imroute-s3 --override-channels -c conda-forge --no-deps seaweedfs=4.18 && \
-		ln -sf /opt/imroute-s3/bin/weed /usr/local/bin/ || \
-		$(call missing,SeaweedFS could not be installed); fi
-
-tools-jvm: ## install a JDK and Maven, as root on Debian; Maven fetches the rest
-	@if [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && ! { command -v javac && command -v mvn; }; then \
-		apt-get update -q && apt-get install -y -q --no-install-recommends default-jdk-headless maven; fi
-
-# The package lacks the file "version", without which the analyzer does not start.
-DART_VERSION = 3.12.1
-tools-dart: ## install Dart, where there is micromamba
-	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v dart; then \
-		micromamba create -y -q -p /opt/imroute-dart --override-channels -c conda-forge --no-deps dart-sdk=$(DART_VERSION) && \
-		echo $(DART_VERSION) > /opt/imroute-dart/version && ln -sf /opt/imroute-dart/bin/dart /usr/local/bin/ || \
-		$(call missing,Dart could not be installed); fi
-
-tools-gradle: ## install Gradle for "make release-check", where there is micromamba
-	@if command -v micromamba && [ -w /usr/local/bin ] && ! command -v gradle; then \
-		micromamba create -y -q -p /opt/imroute-gradle --override-channels -c conda-forge --no-deps gradle=9.3.1 && \
-		ln -sf /opt/imroute-gradle/bin/gradle /usr/local/bin/ || \
-		$(call missing,Gradle could not be installed); fi
-
-# The other tests keep the system's Node.js, so this one stays out of the PATH.
-tools-node: ## install Node.js 22 for version 7 of the AI SDK, where there is micromamba
-	@if command -v micromamba && [ -w /opt ] && [ ! -x /opt/imroute-node/bin/node ]; then \
-		micromamba create -y -q -p /opt/imroute-node --override-channels -c conda-forge nodejs=22.22.3 || \
-		$(call missing,Node.js 22 could not be installed); fi
-
-tools-react: $(REACT) ## install React, two versions of the AI SDK, React Native and Hermes's compiler for the tests of node/web
-
-OPENAPI_JAVA = testdata/openapi/java/target
-tools-openapi: $(OPENAPI) $(OPENAPI_JAVA) ## install the generators of the TypeScript and Java clients; the test builds the one for Go
-
-$(OPENAPI_JAVA): testdata/openapi/java/pom.xml
-	@if command -v mvn >/dev/null; then rm -rf $@ && { mvn -q -B -f $< dependency:copy dependency:copy-dependencies || { rm -rf $@; exit 1; }; }; \
-		else $(call missing,OpenAPI Generator needs Maven); fi
-
-tools-python: ## install Ruff, mypy and the libraries of the Python tests, where there is micromamba
-	@if command -v micromamba && [ -w /opt ] && [ ! -x $(PYTHON_TOOLS)/bin/mypy ]; then \
-		micromamba create -y -q -p $(PYTHON_TOOLS) --override-channels -c conda-forge ruff=0.16.9 mypy=2.3.0 || \
-		$(call missing,Ruff and mypy could not be installed); fi
-	@if [ -w $(PYTHON_TOOLS) ]; then \
-		$(PYTHON_TOOLS)/bin/python3 -m pip install -q --disable-pip-version-check --root-user-action=ignore -r $(PYTHON_PACKAGE)/tests/requirements.txt; fi
-
-mutations: ## disable each rule of the program and check that a test fails; about 6 minutes
-	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest
-
-model: ## run the large model check of lease, ConfirmTerm and takeover; some minutes
-	IMROUTE_MODEL=large $(GO) test -count=1 -timeout 20m ./node/model
-
-demo: ## start three nodes on this machine
-	$(GO) run ./cli/imctl dev
+# These are installed in the checkout, so a new one lacks them even where "make tools" has run.
+release-check release-race: $(JS_TOOLS) tools-react tools-openapi
 
 module: ## rename the Go module before publishing: make module MODULE=example.org/you/imroute
 	@test -n "$(MODULE)" || { echo "usage: make module MODULE=example.org/you/imroute"; exit 1; }
 	old=$$($(GO) list -m) && $(GO) mod edit -module "$(MODULE)" && \
 	find . -name '*.go' -o -name '*.md' | xargs perl -pi -e "s{\"\Q$$old\E/}{\"$(MODULE)/}g"
 	$(GO) list -deps ./... >/dev/null
-
-compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
-	$(GO) run -C testdata/compare . $(ARGS)
-
-pgo: build ## renew cli/imctl/default.pgo from a mix of work, on an idle machine; about two minutes
-	CGO_ENABLED=0 $(GO) run -trimpath ./testdata/pgo $(ARGS) ./imctl cli/imctl/default.pgo
-
-RELEASE ?= f95d405c
-compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
-	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
-	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \
-	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
-	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
-
-figures: build ## measure logins, idle connections and failover, for docs/reference/performance.md; about two minutes
-	$(GO) run ./testdata/figures ./imctl docs/reference/performance.md
