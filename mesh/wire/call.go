@@ -152,6 +152,9 @@ type RevokeRequest struct {
 	WaitMS uint32 `cbor:"7,keyasint,omitempty"`
 	// GivenUp revokes nothing: that session has given up between two requests. Send it only after NotReady.
 	GivenUp bool `cbor:"8,keyasint,omitempty"`
+	// AgeMS is how long ago the user of that session logged in. A holder whose user came later stays, and the reply
+	// is AlreadyOnline. With 0, every holder gives way.
+	AgeMS uint32 `cbor:"12,keyasint,omitempty"`
 }
 
 // RevokeReply is OK after the last delivery to the old session, and NotReady while a program finishes its

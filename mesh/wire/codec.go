@@ -45,6 +45,7 @@ func (f *Frame) hasState() bool {
 // FrameSize is an upper bound for the bytes that AppendFrame appends.
 func FrameSize(f *Frame) int {
 	n := LengthBytes + slotBytes + fixedHeader + maxNumbers + len(f.To) + len(f.From) + len(f.Node) + len(f.Payload)
+	n += 4 * len(f.ToSlots)
 	if f.hasStored() {
 		n += 44 + len(f.Trace)
 		for _, r := range f.Refs {
@@ -66,7 +67,7 @@ func FrameSize(f *Frame) int {
 	n += 256 + len(f.Client) + len(f.Token) + len(f.Text) + len(f.Tenant) + len(f.Addr) + len(f.Key) // 256: keys and numbers
 
 	n += 48 + len(f.Data) + len(f.OwnData) + len(f.Claim) // 48: the keys and numbers that come with these
-	n += 34                                               // the fields of slots
+	n += 49                                               // the fields of slots
 	n += 21 + len(f.Ticket)                               // and of resume
 	for _, list := range [...][]string{f.Addrs, f.Groups, f.IDs, f.MissedIDs, f.Left} {
 		for _, s := range list {
@@ -81,7 +82,7 @@ func FrameSize(f *Frame) int {
 // only if Validate does.
 func AppendFrame(dst []byte, f *Frame) []byte {
 	start := len(dst)
-	dst = appendSlot(append(dst, 0, 0, 0, 0), f.Slot)
+	dst = appendSlot(append(dst, 0, 0, 0, 0), f)
 	if !f.Type.hot() {
 		if heartbeat, ok := appendHeartbeat(dst, f); ok {
 			return setLength(heartbeat, start)
@@ -146,9 +147,12 @@ func setLength(dst []byte, start int) []byte {
 func DecodeFrame(body []byte, f *Frame) error {
 	*f = Frame{}
 	var err error
-	if len(body) > 0 && body[0] == SlotPrefix {
+	switch {
+	case len(body) > 0 && body[0] == SlotPrefix:
 		err = decodeInSlot(body, f)
-	} else {
+	case len(body) > 0 && body[0] == BundlePrefix:
+		err = decodeBundle(body, f)
+	default:
 		err = decodeFrame(body, f)
 	}
 	if err != nil {
@@ -271,5 +275,6 @@ func (f *Frame) Clone() *Frame {
 	}
 	g.Refs, g.Reactions = slices.Clone(f.Refs), slices.Clone(f.Reactions) // from CBOR, which shares no memory
 	g.Payload, g.Props = slices.Clone(f.Payload), slices.Clone(f.Props)
+	g.ToSlots = slices.Clone(f.ToSlots)
 	return &g
 }

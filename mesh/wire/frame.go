@@ -104,7 +104,7 @@ const (
 	TypeStop    Type = 43 // C → S  ends an open message with its text so far
 	TypeRestart Type = 44 // S → C  [data] · payload: another author has begun the text again
 
-	// Only on a connection whose welcome has slots. 45 is SlotPrefix.
+	// Only on a connection whose welcome has slots. 45 is SlotPrefix, and 50 is BundlePrefix.
 	TypeCredit  Type = 46 // C → S  slot, credit
 	TypeDeclare Type = 47 // C → S  id, to: the pattern of a kind, [limit, rebalance, end]; a result follows
 	TypeStart   Type = 48 // S → C  to: the id to open.  C → S  to, code, [text]: the holder cannot
@@ -167,6 +167,11 @@ type Frame struct {
 	Sent      uint64 `cbor:"122,keyasint,omitempty"` // ping: the holder's clock, which the pong repeats
 	LeaseMS   uint32 `cbor:"123,keyasint,omitempty"` // pong: the holder's lease, counted from sent
 	Credit    uint32 `cbor:"124,keyasint,omitempty"` // login of a slot, credit: further deliver frames that it takes
+	AgeMS     uint32 `cbor:"127,keyasint,omitempty"` // login of a slot: how long ago its user logged in at the holder
+	Full      Flag   `cbor:"128,keyasint,omitempty"` // kick of a slot: this node has no capacity for it
+
+	Bundles Flag     `cbor:"126,keyasint,omitempty"` // login, welcome: frames may have ToSlots
+	ToSlots []uint32 `cbor:"-"`                      // instead of Slot: the frame belongs to each of these
 
 	// These bridge the time between two sessions of a client.
 	Resume   Flag   `cbor:"130,keyasint,omitempty"` // login, welcome: live messages to many are kept for the next session

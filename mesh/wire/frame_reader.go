@@ -96,7 +96,7 @@ func (fr *FrameReader) Next(f *Frame) error {
 			n := int(min(binary.BigEndian.Uint32(b), math.MaxInt32))
 			want = LengthBytes + n
 			switch { // check the length before anything is allocated
-			case n > MaxHeader && n <= MaxLoginHeader && mayCarryToken(b[LengthBytes:]):
+			case n > MaxHeader && n <= MaxLoginHeader && mayHaveLongHeader(b[LengthBytes:]):
 				if len(b) >= want {
 					fr.in.Use(want)
 					return fr.decode(b[LengthBytes:want], f)
@@ -126,13 +126,13 @@ func (fr *FrameReader) Next(f *Frame) error {
 	return fr.err
 }
 
-// mayCarryToken reports whether the frame that begins with body is a login or renew, or has not
+// mayHaveLongHeader reports whether the frame that begins with body is a login, a renew or a bundle, or has not
 // shown its type yet.
-func mayCarryToken(body []byte) bool {
+func mayHaveLongHeader(body []byte) bool {
 	if len(body) > 0 && body[0] == SlotPrefix {
 		body = body[min(slotBytes, len(body)):]
 	}
-	return len(body) == 0 || Type(body[0]).carriesToken()
+	return len(body) == 0 || body[0] == BundlePrefix || Type(body[0]).carriesToken()
 }
 
 func (fr *FrameReader) decode(body []byte, f *Frame) error {

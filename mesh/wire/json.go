@@ -30,6 +30,7 @@ var jsonFields = [...]struct {
 	field func(f *Frame) any
 }{
 	{"slot", func(f *Frame) any { return &f.Slot }},
+	{"to_slots", func(f *Frame) any { return &f.ToSlots }},
 	{"client", func(f *Frame) any { return &f.Client }},
 	{"kind", func(f *Frame) any { return &f.Kind }},
 	{"to", func(f *Frame) any { return &f.To }},
@@ -120,6 +121,9 @@ var jsonFields = [...]struct {
 	{"lease_ms", func(f *Frame) any { return &f.LeaseMS }},
 	{"credit", func(f *Frame) any { return &f.Credit }},
 	{"rebalance", func(f *Frame) any { return &f.Rebalance }},
+	{"bundles", func(f *Frame) any { return &f.Bundles }},
+	{"age_ms", func(f *Frame) any { return &f.AgeMS }},
+	{"full", func(f *Frame) any { return &f.Full }},
 	{"resume", func(f *Frame) any { return &f.Resume }},
 	{"ticket", func(f *Frame) any { return &f.Ticket }},
 	{"received", func(f *Frame) any { return &f.Received }},
@@ -130,7 +134,7 @@ var jsonFields = [...]struct {
 // their own with these names.
 func (t Type) ignoresInJSON(name string) bool {
 	switch name {
-	case "resume":
+	case "resume", "bundles", "age_ms", "full":
 		return true
 	case "ticket", "received", "gap":
 		return t != TypeResume
@@ -173,6 +177,12 @@ func AppendFrameJSON(dst []byte, f *Frame) ([]byte, error) {
 			}
 			if len(*v) > 0 {
 				b = append(b, ']')
+			}
+		case *[]uint32:
+			if len(*v) > 0 {
+				key(name)
+				list, _ := json.Marshal(*v) // numbers cannot fail
+				b = append(b, list...)
 			}
 		case *[]Ref:
 			if len(*v) > 0 {
@@ -332,6 +342,10 @@ func readJSON(raw json.RawMessage, field any) (err error) {
 	case *[]string:
 		if json.Unmarshal(raw, v) != nil {
 			return errors.New("want an array of strings")
+		}
+	case *[]uint32:
+		if len(raw) > maxBundleText || json.Unmarshal(raw, v) != nil || !validBundle(*v) {
+			return errBundle
 		}
 	case *[]Ref:
 		if json.Unmarshal(raw, v) != nil {

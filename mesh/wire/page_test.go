@@ -28,6 +28,8 @@ func jsonTypeOf(field any) string {
 		return "boolean"
 	case *[]string:
 		return "array of strings"
+	case *[]uint32:
+		return "array of numbers"
 	case *[]Ref, *[]Reaction:
 		return "array of objects"
 	}

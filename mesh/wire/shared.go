@@ -6,14 +6,16 @@ import (
 	"math"
 	"strconv"
 	"sync"
+	"sync/atomic"
 )
 
 // Shared is a deliver frame for many sessions. The sessions' frames differ only in the epoch, so
 // Shared encodes all other bytes once. It never changes, and several goroutines may use it.
 type Shared struct {
-	frame Frame  // without epoch; shares memory with tcp
-	tcp   []byte // with a placeholder for the epoch
-	epoch int    // offset of the placeholder in tcp
+	frame  Frame  // without epoch; shares memory with tcp
+	tcp    []byte // with a placeholder for the epoch
+	epoch  int    // offset of the placeholder in tcp
+	serial uint64
 
 	once               sync.Once
 	jsonHead, jsonTail []byte // before and behind the epoch
@@ -21,6 +23,8 @@ type Shared struct {
 	memoOnce sync.Once
 	memo     any
 }
+
+var lastSerial atomic.Uint64
 
 // NewShared makes a deliver frame of f. It copies f and ignores the epoch.
 func NewShared(f *Frame) *Shared {
@@ -34,13 +38,16 @@ func NewShared(f *Frame) *Shared {
 		s.epoch += 8
 	}
 	_ = DecodeFrame(s.tcp[LengthBytes:], &s.frame) // AppendFrame wrote it
-	s.frame.Epoch = 0
+	s.frame.Epoch, s.serial = 0, lastSerial.Add(1)
 	s.extend(f)
 	return s
 }
 
 // Frame returns the frame without epoch. The caller must not change it.
 func (s *Shared) Frame() *Frame { return &s.frame }
+
+// Serial is above 0, and higher for a frame that this process has made later.
+func (s *Shared) Serial() uint64 { return s.serial }
 
 // Memo returns the frame in the form of another protocol. Only the first call runs convert, so all
 // callers must pass the same function.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -12,6 +13,7 @@ import (
 func TestWrongSlotPrefix(t *testing.T) {
 	for name, body := range map[string]string{
 		"no number": "\x2d\x00\x00", "no frame": "\x2d\x00\x00\x00\x01", "slot 0": "\x2d\x00\x00\x00\x00\x0c\xa0",
+		"no count": "\x32\x00", "empty bundle": "\x32\x00\x00\x0c\xa0", "short bundle": "\x32\x00\x02\x00\x00\x00\x01\x0c\xa0",
 	} {
 		var f Frame
 		if err := DecodeFrame([]byte(body), &f); !errors.Is(err, ErrMalformed) || f.Slot != 0 {
@@ -39,6 +41,19 @@ func TestSlotsPageHasValidFrames(t *testing.T) {
 		var f Frame
 		if err := errors.Join(UnmarshalFrameJSON(m[2], &f), f.Validate(m[1][0] == '>')); err != nil {
 			t.Errorf("%s: %v", m[0], err)
+		}
+	}
+}
+
+func TestLimitOfABundle(t *testing.T) {
+	for size, want := range map[int]error{MaxBundle: nil, MaxBundle + 1: ErrMalformed} {
+		ack := Frame{Type: TypeAck, Instance: 1, ID: 1, ToSlots: slices.Repeat([]uint32{1<<32 - 1}, size)}
+		if err := NewFrameReader(bytes.NewReader(AppendFrame(nil, &ack)), 16).Next(new(Frame)); !errors.Is(err, want) {
+			t.Errorf("%d slots in binary: %v", size, err)
+		}
+		text, _ := AppendFrameJSON(nil, &ack)
+		if err := UnmarshalFrameJSON(text, new(Frame)); !errors.Is(err, want) {
+			t.Errorf("%d slots in JSON: %v", size, err)
 		}
 	}
 }

@@ -145,7 +145,7 @@ var (
 	needInstance   = requiredField{"instance", func(f *Frame) bool { return f.Instance == 0 }}
 	needAttempt    = requiredField{"attempt", func(f *Frame) bool { return f.Attempt == 0 }}
 	needVersion    = requiredField{"version", func(f *Frame) bool { return f.Version == 0 }}
-	needEpoch      = requiredField{"epoch", func(f *Frame) bool { return f.Epoch == 0 }}
+	needEpoch      = requiredField{"epoch", func(f *Frame) bool { return f.Epoch == 0 && len(f.ToSlots) == 0 }}
 	needNode       = requiredField{"node", func(f *Frame) bool { return f.Node == "" }}
 	needIdle       = requiredField{"idle_ms", func(f *Frame) bool { return f.IdleMS == 0 }}
 	needMaxPayload = requiredField{"max_payload", func(f *Frame) bool { return f.MaxPayload == 0 }}
@@ -216,6 +216,8 @@ func (f *Frame) fields() error {
 	switch {
 	case f.Ack > AckClient:
 		return fmt.Errorf("ack is %d: want 0 (none), 1 (owner) or 2 (client)", uint8(f.Ack))
+	case f.Slot != 0 && len(f.ToSlots) > 0:
+		return errors.New("give either slot or to_slots")
 	case f.Keep > 1:
 		return fmt.Errorf("keep is %d: want 0 or 1", uint8(f.Keep))
 	case f.Request|f.Once != 0 && (f.Type != TypeSend || f.Kind != ToClient || f.Keep != 0):

@@ -368,6 +368,9 @@ func kicked(f *wire.Frame) *ending {
 }
 
 func (s *session) deliver(f *wire.Frame) *ending {
+	if s.slot != nil && f.Epoch == 0 { // it came in a bundle
+		f.Epoch = s.epoch
+	}
 	if f.From == "" || f.Instance == 0 || f.ID == 0 || f.Epoch == 0 {
 		return protocolError("deliver without from, instance, id or epoch")
 	}

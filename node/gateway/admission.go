@@ -64,6 +64,7 @@ func (s *Session) checkSessions() *wire.Error {
 		if sl.count(g.cfg.MaxSessions - conns) {
 			return nil
 		}
+		sl.full.Store(true)
 	} else if all, holders := g.slots.read(); conns+all-holders < g.cfg.MaxSessions && conns < g.cfg.MaxConnections {
 		return nil
 	}

@@ -194,7 +194,8 @@ func (s *Session) Presence(f *wire.Frame) bool {
 		return false
 	}
 	s.controlLocked(f)
-	s.wakeLocked()
+	s.ctl.markCommon()
+	s.wakeTogetherLocked(nil)
 	return true
 }
 

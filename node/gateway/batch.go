@@ -3,9 +3,11 @@ package gateway
 import (
 	"math"
 	"net"
+	"sort"
 	"sync"
 	"time"
 
+	"imroute/node/internal/front/slotmux"
 	"imroute/node/work"
 )
 
@@ -20,11 +22,29 @@ import (
 // abandonAfter is how long a closing slot waits for the write of its messages.
 const abandonAfter = 250 * time.Millisecond
 
+// batchBytes is the size from which a batch takes no further slots.
+const batchBytes = largeChunk / 2
+
+// batch has the frames of one write.
+type batch struct {
+	*chunk
+	first int64         // the number of frames in all earlier batches
+	done  chan struct{} // closed when its messages have been reported
+	deaf  bool          // the connection takes no messages
+
+	// See merge.go.
+	common  []*commonFrame // by place
+	byBytes map[string]*commonFrame
+	merged  int // frames that have joined another one
+}
+
+// size counts a merged frame as the four bytes of its slot's number.
+func (b *batch) size() int { return len(b.buf) + 4*b.merged }
+
 // inFlight has a slot's messages in the batch.
 type inFlight struct {
 	mu       sync.Mutex // held while they are taken or reported; precedes Session.mu
-	messages *chunk     // nil: there are none
-	first    int        // their index in the batch
+	messages *chunk     // nil: there are none. The end of each item is its place in the batch
 	done     <-chan struct{}
 }
 
@@ -40,10 +60,15 @@ func (sl *slot) wakeLocked() {
 		s.writing = true
 		own.mu.Lock()
 		defer own.mu.Unlock()
-		if !own.closing {
-			sl.c.ready = append(sl.c.ready, sl)
-			own.wakeLocked()
+		if own.closing {
+			return
 		}
+		if frame := sl.bundledHeadLocked(); frame != nil && s.ctl.empty() {
+			sl.c.bundler.joinLocked(frame, sl)
+		} else {
+			sl.c.ready = append(sl.c.ready, sl)
+		}
+		own.wakeLocked()
 	}
 }
 
@@ -65,7 +90,7 @@ func (sl *slot) finish() {
 // hasFramesLocked reports whether the writer has work for slots. Only the writer may call it, or anybody while
 // there is none.
 func (c *carrier) hasFramesLocked() bool {
-	return c != nil && (len(c.turn) > 0 || len(c.ready) > 0 || !c.last.empty())
+	return c != nil && (len(c.turn) > 0 || len(c.ready) > 0 || len(c.bundler.byAge) > 0 || !c.last.empty())
 }
 
 // writeBatch writes one batch, if there is anything to write.
@@ -83,36 +108,52 @@ func (c *carrier) writeBatch() {
 		c.answerBytes.Add(-int64(last.cost()))
 		c.lastTaken++
 	}
-	if len(c.turn) == 0 {
-		c.beginRoundLocked()
-	}
-	deaf := own.deaf
+	b := &batch{first: c.framesWritten, done: make(chan struct{}), deaf: own.deaf}
 	own.mu.Unlock()
 
-	batch, done := newChunk(2*largeChunk), make(chan struct{})
+	b.chunk = newChunk(2 * largeChunk)
 	if last != nil {
-		batch.buf, batch.items = append(batch.buf, last.buf...), append(batch.items, last.items...)
+		b.buf, b.items = append(b.buf, last.buf...), append(b.items, last.items...)
 		last.release()
 	}
-	for full := len(batch.buf) + largeChunk/2; len(c.turn) > 0 && len(batch.buf) < full; {
-		c.turn[0].addTo(batch, done, deaf)
-		c.turn[0], c.turn = nil, c.turn[1:]
+	if len(c.turn) == 0 && c.bundler.share == 0 {
+		c.beginRound()
 	}
-	touched, err := c.write(batch)
+	c.continueRound(b)
+	if len(c.turn) == 0 {
+		c.addBundles(b)
+	}
+	c.encodeMerged(b)
+	touched, err := c.write(b.chunk)
 	for _, sl := range c.inBatch {
 		sl.report(touched, err)
 	}
-	close(done)
+	close(b.done)
 	clear(c.inBatch)
 	c.inBatch = c.inBatch[:0]
-	batch.release()
+	c.framesWritten += int64(len(b.items))
+	b.release()
 	work.Wake(c.wrote)
 	own.writeFailed(err)
 }
 
-// beginRoundLocked gives the slots that are ready their turn. One that is newer than some frame in last waits for
+// continueRound fills a batch. The first slot's frames do not count, so that others can join even a large one.
+func (c *carrier) continueRound(b *batch) {
+	before := len(b.buf)
+	for limit := math.MaxInt; len(c.turn) > 0 && b.size() < limit; limit = min(limit, b.size()+batchBytes) {
+		c.turn[0].addTo(b)
+		c.turn[0], c.turn = nil, c.turn[1:]
+	}
+	c.bundler.share += len(b.buf) - before
+}
+
+// beginRound gives the slots that are ready their turn. One that is newer than some frame in last waits for
 // that frame, which may be for the former slot with its number. So a flood of errors holds up only new slots.
-func (c *carrier) beginRoundLocked() {
+func (c *carrier) beginRound() {
+	c.bundler.waking.Lock()
+	defer c.bundler.waking.Unlock()
+	c.own.mu.Lock()
+	defer c.own.mu.Unlock()
 	ready := c.ready
 	c.turn, c.ready = ready[:0], nil
 	for _, sl := range ready {
@@ -144,18 +185,18 @@ func (c *carrier) write(batch *chunk) (touched int, err error) {
 	return touched, err
 }
 
-// addTo is the slot's turn. done is closed when the batch has been reported. A deaf connection takes no messages.
-func (sl *slot) addTo(batch *chunk, done <-chan struct{}, deaf bool) {
-	s, flight := sl.s, &sl.inFlight
-	flight.mu.Lock()
-	defer flight.mu.Unlock()
-	start := len(batch.buf)
+// addTo is the slot's turn.
+func (sl *slot) addTo(b *batch) {
+	s := sl.s
+	sl.inFlight.mu.Lock()
+	defer sl.inFlight.mu.Unlock()
+	bytes := 0 // as a program counts them
 	if c := s.takeAnswers(math.MaxInt); c != nil {
-		sl.copy(c, batch)
+		bytes += sl.copy(c, b)
 		s.answered(c, len(c.items), nil)
 	}
 	s.mu.Lock()
-	s.deaf = deaf
+	s.deaf = b.deaf
 	deliverable := s.deliverableLocked() && (s.welcomed || s.ctl.empty())
 	s.welcomed = s.welcomed || deliverable
 	s.mu.Unlock()
@@ -165,27 +206,67 @@ func (sl *slot) addTo(batch *chunk, done <-chan struct{}, deaf bool) {
 			s.park()
 		}
 		if c != nil {
-			flight.messages, flight.first, flight.done = c, len(batch.items), done
-			sl.copy(c, batch)
-			sl.c.inBatch = append(sl.c.inBatch, sl)
+			bytes += sl.copy(c, b)
+			sl.addInFlight(c, b)
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sl.c.program != nil {
-		sl.credit -= int64(len(batch.buf) - start)
+		sl.credit -= int64(bytes)
 	}
 	s.writing = false
 	sl.wakeLocked()
 }
 
-// copy appends frames to another chunk, each with the slot's number.
-func (sl *slot) copy(from, to *chunk) {
+// copy adds frames to the batch, and replaces the end of each item by its place there. It returns what they cost
+// a program in credit.
+func (sl *slot) copy(from *chunk, to *batch) (bytes int) {
+	if from.firstShared() != nil { // addBundle does the rest
+		b := &sl.c.bundler
+		b.takers = append(b.takers, sl)
+		return b.size + slotmux.PrefixBytes
+	}
 	start := 0
-	for _, it := range from.items { // a chunk with a tail has only one
-		to.buf = sl.c.codec.AppendInSlot(to.buf, sl.number, from.buf[start:it.end], from.tail)
-		to.add(item{end: len(to.buf)})
-		start = it.end
+	for i, it := range from.items { // a chunk with a tail has only one
+		frame, place, joined := from.buf[start:it.end], len(to.items), false
+		if it.common && sl.bundles {
+			place, joined = to.merge(sl, frame)
+		}
+		if !joined {
+			sl.appendFrame(to.chunk, frame, from.tail)
+		}
+		start, from.items[i].end = it.end, place
+		sl.nextPlace = to.first + int64(place) + 1
+	}
+	return start + len(from.tail) + slotmux.PrefixBytes*len(from.items)
+}
+
+func (sl *slot) appendFrame(to *chunk, frame, tail []byte) {
+	to.buf = sl.c.codec.AppendInSlot(to.buf, sl.number, frame, tail)
+	to.add(item{end: len(to.buf)})
+}
+
+// addInFlight keeps messages for report, under inFlight.mu. With bundles, a slot has several turns in one batch.
+func (sl *slot) addInFlight(c *chunk, b *batch) {
+	flight := &sl.inFlight
+	if all := flight.messages; all != nil {
+		all.items = append(all.items, c.items...)
+		all.lazy += c.cost() - itemCost*len(c.items) // so that the costs add up
+		c.release()
+		return
+	}
+	flight.messages, flight.done = c, b.done
+	sl.c.inBatch = append(sl.c.inBatch, sl)
+}
+
+// placeLast notes that the next frame of the batch has the message that the slot took last.
+func (sl *slot) placeLast(b *batch) {
+	sl.nextPlace = b.first + int64(len(b.items)) + 1
+	sl.inFlight.mu.Lock()
+	defer sl.inFlight.mu.Unlock()
+	if c := sl.inFlight.messages; c != nil { // otherwise the slot has closed, and given up waiting
+		c.items[len(c.items)-1].end = len(b.items)
 	}
 }
 
@@ -194,7 +275,11 @@ func (c *carrier) addLastLocked(sl *slot, answers *chunk) {
 	const mostAdded = len(`,"slot":4294967295`)
 	to := c.last.room(len(answers.buf) + mostAdded*len(answers.items))
 	before := to.cost()
-	sl.copy(answers, to)
+	start := 0
+	for _, it := range answers.items {
+		sl.appendFrame(to, answers.buf[start:it.end], nil)
+		start = it.end
+	}
 	c.last.cost += to.cost() - before
 	c.answerBytes.Add(int64(to.cost() - before))
 }
@@ -206,7 +291,8 @@ func (sl *slot) report(touched int, err error) {
 	flight.mu.Lock()
 	defer flight.mu.Unlock()
 	if c := flight.messages; c != nil {
-		sl.s.written(c, min(max(touched-flight.first, 0), len(c.items)), err)
+		own := sort.Search(len(c.items), func(i int) bool { return c.items[i].end >= touched })
+		sl.s.written(c, own, err)
 		flight.messages, flight.done = nil, nil
 	}
 }
@@ -233,11 +319,17 @@ func (sl *slot) hasRoomLocked(o *offer) bool {
 // countMessageLocked notes a message that has been accepted. One that many slots share counts once.
 func (sl *slot) countMessageLocked(o *offer) {
 	size := itemCost
-	if o.shared == nil || sl.c.lastShared.Swap(o.shared) != o.shared {
+	if o.shared == nil || sl.c.isUncounted(o.shared.Serial()) {
 		size += o.size
 	}
 	sl.messageBytes += size
 	sl.c.messageBytes.Add(int64(size))
+}
+
+// isUncounted reports whether a shared frame is new to the connection, and remembers it. A fan-out gives each
+// slot several frames in a row.
+func (c *carrier) isUncounted(serial uint64) bool {
+	return c.lastShared[serial%uint64(len(c.lastShared))].Swap(serial) != serial
 }
 
 // uncountMessagesLocked follows when the slot's queue of messages has become shorter.

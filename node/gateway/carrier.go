@@ -43,13 +43,18 @@ type carrier struct {
 
 	messageBytes atomic.Int64
 	answerBytes  atomic.Int64
-	lastShared   atomic.Pointer[wire.Shared] // the one that messageBytes has counted last
+	lastShared   [256]atomic.Uint64 // the serials of those that messageBytes has counted last
+
+	bundles bool // new slots take bundles; owned by the read goroutine
+	bundler bundler
 
 	counted int // its part of Gateway.slots, under that lock
 
 	// Owned by the writer.
 	turn    []*slot // those of ready that it has taken, and not served yet
 	inBatch []*slot // whose messages it is writing
+
+	framesWritten int64
 
 	// Guarded by own.mu.
 	slots     map[uint32]*slot
@@ -72,7 +77,7 @@ func (s *Session) allowSlots(login *wire.Frame, room *wire.Room) *wire.Error {
 		return nil
 	}
 	c := newCarrier(s, codec, room.Part(mostWaitingBytes))
-	c.fenced = login.Fenced != 0
+	c.fenced, c.bundles = login.Fenced != 0, login.Bundles != 0
 	if note := s.g.cfg.NoteFenced; c.fenced && note != nil {
 		if err := note(); err != nil {
 			return wire.Errorf(wire.Busy, "this node cannot give leases: %v", err)
@@ -93,7 +98,8 @@ func newCarrier(own *Session, codec front.SlotCodec, room *wire.Room) *carrier {
 	return &carrier{
 		own: own, codec: codec, room: room, wrote: make(chan struct{}, 1),
 		slots: map[uint32]*slot{}, kinds: map[string]*kind{}, starts: map[string]*start{},
-		lease: holderLease{released: make(chan struct{})},
+		bundler: newBundler(),
+		lease:   holderLease{released: make(chan struct{})},
 	}
 }
 
@@ -119,16 +125,20 @@ func (c *carrier) meantForSlot(f *wire.Frame, err error) bool {
 	if c.program != nil && f.Type != wire.TypePing {
 		return true
 	}
-	return f.Slot != 0 || f.Type == wire.TypeLogin || f.Type == wire.TypeCredit || err != nil && !f.Type.GetsResult()
+	return f.Slot != 0 || len(f.ToSlots) > 0 || f.Type == wire.TypeLogin || f.Type == wire.TypeCredit || err != nil && !f.Type.GetsResult()
 }
 
 // take hands a frame to its slot. err is nil, or says why the codec has skipped the frame. take waits only for a
 // holder that does not read.
 func (c *carrier) take(f *wire.Frame, err error) {
 	c.awaitRoom()
+	if len(f.ToSlots) > 0 && err == nil {
+		c.takeBundle(f)
+		return
+	}
 	c.own.mu.Lock()
 	sl := c.slots[f.Slot]
-	ended := sl == nil || sl.kicked || sl.saidBye
+	ended := sl.endedLocked()
 	if sl != nil && f.Type == wire.TypeBye && err == nil {
 		c.noteByeLocked(sl)
 	}
@@ -226,6 +236,7 @@ func (c *carrier) enter(sl *slot, login *wire.Frame, err error) *wire.Error {
 		return wire.Errorf(wire.ProtocolError, "%v", err)
 	case n >= maxSlots && c.program == nil:
 		g.st.drop(DropMaxSessions, 1)
+		sl.full.Store(true)
 		return wire.Errorf(wire.Busy, "a connection has at most %d slots: open another one", maxSlots)
 	case !sl.awaitInbox(login, nil):
 		g.st.drop(DropAdmission, 1)
@@ -325,6 +336,7 @@ func (c *carrier) end() {
 		own.ctl.push(chunk)
 	}
 	c.ready, c.turn = nil, nil
+	c.bundler.byFrame, c.bundler.byAge = nil, nil
 	c.endLeaseLocked()
 	for _, k := range c.kinds {
 		c.withdrawLocked(k)

@@ -51,7 +51,7 @@ func (s *Session) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Cod
 	code, admitted := s.admitLocked(o)
 	if admitted {
 		s.dlv.addShared(f, o.size, s.acceptLocked(o))
-		s.wakeOrHoldLocked(cork)
+		s.wakeTogetherLocked(cork)
 	}
 	s.mu.Unlock()
 	tell(o.notes)

@@ -17,7 +17,11 @@ func (sl *slot) addCredit(n uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sl.credit = min(sl.credit+int64(n), mostCredit)
-	s.wakeLocked()
+	if sl.bundledHeadLocked() != nil { // the credit of the other members is about to follow
+		s.wakeTogetherLocked(nil)
+	} else {
+		s.wakeLocked()
+	}
 }
 
 // overtakes reports whether m is an answer that must not wait for credit. The holder returns none while the

@@ -31,6 +31,10 @@ func (s *Session) journalWrite(c *chunk, checked time.Duration) {
 			}
 			continue
 		}
+		if c.lazy != 0 { // for a bundle
+			ids = append(ids, wire.MessageID{Instance: it.shared.Frame().Instance, Counter: it.shared.Frame().ID})
+			continue
+		}
 		frame := c.buf[start:it.end]
 		if c.tail != nil { // so this is the only frame
 			frame = slices.Concat(frame, c.tail)

@@ -329,6 +329,9 @@ func (s *Session) enterTenant() *wire.Error {
 	t, m, why, err := s.g.tenants.enter(s.client, int64(s.g.coarseNow()))
 	if err != nil {
 		s.g.st.drop(why, 1)
+		if sl := s.slot(); sl != nil {
+			sl.full.Store(why == DropTenantSessions)
+		}
 		return wire.Errorf(wire.Busy, "%v", err)
 	}
 	s.tenant, s.meter = t, m

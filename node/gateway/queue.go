@@ -21,6 +21,7 @@ type item struct {
 	expires time.Duration // on the clock of Gateway.now; 0: never
 	shared  *wire.Shared  // not encoded yet
 	trace   *trace.Step   // nil: the message is not traced
+	common  bool          // other slots may have the same bytes: see merge.go
 }
 
 // awaited is an accepted message whose sender waits for the outcome. Guarded by Session.mu.
@@ -86,6 +87,14 @@ func (c *chunk) add(it item) {
 	if it.expires != 0 && (c.expires == 0 || it.expires < c.expires) {
 		c.expires = it.expires
 	}
+}
+
+// firstShared returns the first frame if that is not encoded yet, or nil.
+func (c *chunk) firstShared() *wire.Shared {
+	if c.lazy == 0 {
+		return nil
+	}
+	return c.items[0].shared
 }
 
 // encode gives shared frames their bytes, right before the chunk is written.

@@ -164,6 +164,9 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		if f.Handover != 0 && s.handover != nil {
 			return s.handoverStep(f)
 		}
+		if c := s.carrier; f.Bundles != 0 && c != nil && c.program != nil { // it has no login to ask with
+			c.bundles = c.program.owner != nil // within the process, bundles would save nothing
+		}
 		s.noteBackground(f)
 		sent := f.Sent
 		s.makePong(f) // a new frame would be garbage of idle sessions

@@ -210,6 +210,9 @@ func (s *Session) Open(epoch wire.Epoch) {
 		if c.fenced {
 			f.Fenced = 1
 		}
+		if c.bundles {
+			f.Bundles = 1
+		}
 	}
 	if s.namedByToken {
 		f.Client = s.client.ID

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -39,8 +40,11 @@ type slot struct {
 	c       *carrier
 	number  uint32
 	limited bool // by credit
+	bundles bool
 
-	counted bool // by Gateway.slots; owned by the read goroutine
+	counted   bool        // by Gateway.slots; owned by the read goroutine
+	full      atomic.Bool // the node has no capacity for it
+	nextPlace int64       // follows its last frame, counted like batch.first; owned by the writer
 
 	mu      sync.Mutex // a leaf: Close calls Interrupt under Session.mu
 	reading bool
@@ -53,6 +57,7 @@ type slot struct {
 	messageBytes int // its part of carrier.messageBytes
 	answerBytes  int // likewise
 	finishing    bool
+	asleep       *wakeList // the last one that will wake it
 
 	// Guarded by the lock of carrier.own.
 	follows   int // the chunks of carrier.last that precede its frames, counted like carrier.lastTaken
@@ -74,6 +79,7 @@ type waitingFrame struct {
 
 func newSlot(c *carrier, login *wire.Frame) *slot {
 	sl := &slot{Codec: c.codec, c: c, number: login.Slot, limited: login.Credit != 0, credit: int64(login.Credit), reading: true}
+	sl.bundles = c.bundles
 	if c.program != nil {
 		sl.limited, sl.credit = true, slotmux.Window
 	}
@@ -95,6 +101,9 @@ func (s *Session) Holder() (holder wire.ClientID, number uint32) {
 	}
 	return wire.ClientID{}, 0
 }
+
+// endedLocked reports whether frames for the slot come too late. It needs the lock of carrier.own. sl may be nil.
+func (sl *slot) endedLocked() bool { return sl == nil || sl.kicked || sl.saidBye }
 
 // logIn is Session.run for a slot.
 func (sl *slot) logIn() {
@@ -316,7 +325,11 @@ func (sl *slot) kick(confirm bool) (confirmed <-chan struct{}) {
 }
 
 func (sl *slot) kickFrame(code wire.Code, text string) *wire.Frame {
-	return &wire.Frame{Type: wire.TypeKick, Slot: sl.number, Code: code, Text: clip(text), RetryMS: sl.s.g.retryAfter(code)}
+	f := &wire.Frame{Type: wire.TypeKick, Slot: sl.number, Code: code, Text: clip(text), RetryMS: sl.s.g.retryAfter(code)}
+	if code == wire.Busy && sl.full.Load() {
+		f.Full = 1
+	}
+	return f
 }
 
 func (sl *slot) Interrupt() { sl.endInput(net.ErrClosed) }

@@ -22,6 +22,9 @@ func (s *Session) Queue(f *wire.Frame) wire.Code {
 	if code, admitted := s.admitLocked(&o); !admitted {
 		return code
 	}
+	if s.slot() != nil {
+		s.dlv.tightRoom(o.size)
+	}
 	c := s.dlv.room(o.size)
 	b, err := s.conn.Append(c.buf, f)
 	if err != nil {
@@ -29,7 +32,12 @@ func (s *Session) Queue(f *wire.Frame) wire.Code {
 	}
 	s.describe(&o, f)
 	s.dlv.added(c, b, s.acceptLocked(&o))
-	s.wakeLocked()
+	if f.Kind == wire.ToGroup && f.Type != wire.TypeDeliver && f.Type != wire.TypeEntry && f.Type != wire.TypeHead {
+		s.dlv.markCommon() // a change that all members get
+		s.wakeTogetherLocked(nil)
+	} else {
+		s.wakeLocked()
+	}
 	return wire.None
 }
 

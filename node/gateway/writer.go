@@ -170,7 +170,9 @@ func (s *Session) takeMessages(most int) (c *chunk, leased bool) {
 	s.mu.Unlock()
 	tell(notes)
 
-	c.encode(s.conn, epoch)
+	if !s.takesBundles() {
+		c.encode(s.conn, epoch)
+	}
 	s.journalWrite(c, checked)
 	return c, true
 }
@@ -183,7 +185,7 @@ func (s *Session) takeLocked(most int) (c *chunk, notes []note) {
 	case s.spoken != nil:
 		return s.takeLettersLocked()
 	}
-	c = s.dlv.take()
+	c = s.nextChunkLocked()
 	if c != nil && c.expires != 0 {
 		notes = s.expireChunkLocked(c, s.g.now(), nil)
 	}

@@ -17,6 +17,9 @@ type SlotCodec interface {
 	// the frame, or nil: see Frames.
 	AppendInSlot(dst []byte, slot uint32, frame, tail []byte) []byte
 
+	// AppendBundle is AppendInSlot for up to wire.MaxBundle slots.
+	AppendBundle(dst []byte, slots []uint32, frame []byte) []byte
+
 	// IsDeliver reports whether such a frame is a deliver frame.
 	IsDeliver(frame []byte) bool
 }
@@ -34,6 +37,10 @@ func (*Binary) AppendInSlot(dst []byte, slot uint32, frame, tail []byte) []byte 
 	return dst
 }
 
+func (*Binary) AppendBundle(dst []byte, slots []uint32, frame []byte) []byte {
+	return wire.AppendBundle(dst, slots, frame[wire.LengthBytes:])
+}
+
 func (*Binary) IsDeliver(frame []byte) bool {
 	return wire.Type(frame[wire.LengthBytes]) == wire.TypeDeliver
 }
@@ -45,10 +52,24 @@ const (
 )
 
 func (*JSON) AppendInSlot(dst []byte, slot uint32, frame, tail []byte) []byte {
-	afterType := len(beforeType) + bytes.IndexByte(frame[len(beforeType):], '"') + 1
+	afterType := endOfType(frame)
 	dst = append(append(dst, frame[:afterType]...), `,"slot":`...)
 	dst = strconv.AppendUint(dst, uint64(slot), 10)
 	return append(append(dst, frame[afterType:]...), tail...)
+}
+
+func (*JSON) AppendBundle(dst []byte, slots []uint32, frame []byte) []byte {
+	afterType := endOfType(frame)
+	dst = append(append(dst, frame[:afterType]...), `,"to_slots":[`...)
+	for _, slot := range slots {
+		dst = append(strconv.AppendUint(dst, uint64(slot), 10), ',')
+	}
+	dst[len(dst)-1] = ']'
+	return append(dst, frame[afterType:]...)
+}
+
+func endOfType(frame []byte) int {
+	return len(beforeType) + bytes.IndexByte(frame[len(beforeType):], '"') + 1
 }
 
 func (*JSON) IsDeliver(frame []byte) bool { return bytes.HasPrefix(frame, []byte(deliverStart)) }

@@ -34,6 +34,12 @@ func FuzzAppendInSlot(f *testing.F) {
 			if got := codec.AppendInSlot([]byte("x"), slot, plain[:cut], plain[cut:]); !bytes.Equal(got, want) {
 				t.Errorf("%T:\n got %q\nwant %q", codec, got, want)
 			}
+			bundle := frame
+			bundle.ToSlots = []uint32{slot, 3}
+			want, _ = codec.Append([]byte("x"), &bundle)
+			if got := codec.AppendBundle([]byte("x"), bundle.ToSlots, plain); !bytes.Equal(got, want) {
+				t.Errorf("%T:\n got %q\nwant %q", codec, got, want)
+			}
 			if codec.IsDeliver(plain) != (frame.Type == wire.TypeDeliver) {
 				t.Errorf("%T is wrong about the type of %q", codec, plain)
 			}

@@ -22,8 +22,7 @@ const (
 	// longestFrame is well above the largest payload that a cluster can allow.
 	longestFrame = 128 << 20
 
-	readBytes   = 64 << 10
-	prefixBytes = 1 + 4 // wire.SlotPrefix and the number
+	readBytes = 64 << 10
 )
 
 // carrier is one connection to the node. Its reader waits for no handler, so no slot delays another.
@@ -40,6 +39,7 @@ type carrier struct {
 	over    bool
 	clock   wire.PeerClock
 	pinger  *time.Timer
+	acks    map[string][]*Conn // that wait for others, by the frame's body
 }
 
 func (c *carrier) ping() {
@@ -61,16 +61,21 @@ func (c *carrier) sendLocked(f *wire.Frame) {
 
 // queueLocked queues whole frames of a slot. If it returns a channel, the caller must wait for that before it
 // queues more. So each slot exceeds the limit by one write at most, and all take turns.
-func (c *carrier) queueLocked(slot uint32, frames []byte) <-chan struct{} {
+func (c *carrier) queueLocked(slot *Conn, frames []byte) <-chan struct{} {
 	if c.over {
 		return nil
 	}
 	for len(frames) > 0 {
 		length := binary.BigEndian.Uint32(frames)
 		body := frames[wire.LengthBytes:][:length]
-		c.out = append(binary.BigEndian.AppendUint32(c.out, length+prefixBytes), wire.SlotPrefix)
-		c.out = append(binary.BigEndian.AppendUint32(c.out, slot), body...)
 		frames = frames[wire.LengthBytes+len(body):]
+		if wire.Type(body[0]) == wire.TypeAck && slot.bundled.Load() {
+			c.holdAckLocked(slot, body)
+			continue
+		}
+		c.flushAcksOfLocked(slot)
+		c.out = append(binary.BigEndian.AppendUint32(c.out, length+PrefixBytes), wire.SlotPrefix)
+		c.out = append(binary.BigEndian.AppendUint32(c.out, slot.number), body...)
 	}
 	c.wakeWriterLocked()
 	if len(c.out) > mostUnwritten && c.taken == nil {
@@ -80,7 +85,7 @@ func (c *carrier) queueLocked(slot uint32, frames []byte) <-chan struct{} {
 }
 
 func (c *carrier) wakeWriterLocked() {
-	if !c.writing {
+	if !c.writing && len(c.out) > 0 {
 		c.writing = true
 		c.mux.tasks.Go(c.write) // safe: the reader counts until over is set
 	}
@@ -150,8 +155,14 @@ func (c *carrier) readFrames() (kick []byte, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if len(body) > prefixBytes && body[0] == wire.SlotPrefix {
-			c.handOver(binary.BigEndian.Uint32(body[1:]), body[prefixBytes:])
+		if len(body) > PrefixBytes && body[0] == wire.SlotPrefix {
+			c.handOver(binary.BigEndian.Uint32(body[1:]), body[PrefixBytes:], false)
+			continue
+		}
+		if len(body) > 0 && body[0] == wire.BundlePrefix {
+			if err := c.handOverBundle(body); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		var f wire.Frame
@@ -183,7 +194,7 @@ func readBody(from io.Reader, buffer []byte) ([]byte, error) {
 	return body, err
 }
 
-func (c *carrier) handOver(number uint32, body []byte) {
+func (c *carrier) handOver(number uint32, body []byte, bundled bool) {
 	slot := c.mux.slot(number)
 	if slot == nil {
 		return
@@ -192,6 +203,7 @@ func (c *carrier) handOver(number uint32, body []byte) {
 	if last {
 		c.mux.forget(slot)
 	}
+	slot.bundled.Store(bundled)
 	slot.receive(body)
 	if last {
 		slot.endInput(io.EOF)

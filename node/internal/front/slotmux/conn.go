@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -34,11 +35,13 @@ type Conn struct {
 	number  uint32
 	ended   func()
 	changed chan struct{} // capacity 1: Read has something to return
+	bundled atomic.Bool   // its last frame was also for other slots
 
 	// Guarded by Mux.mu.
-	used    bool          // the node knows the slot
-	closed  bool          // by Close
-	closing chan struct{} // closed by Close; nil until a Write waits
+	used     bool          // the node knows the slot
+	ackWaits bool          // in carrier.acks
+	closed   bool          // by Close
+	closing  chan struct{} // closed by Close; nil until a Write waits
 
 	mu      sync.Mutex    // precedes Mux.mu
 	unread  *bytes.Buffer // nil: there is nothing
@@ -60,7 +63,7 @@ func (c *Conn) receive(body []byte) {
 		}
 		c.unread.Write(binary.BigEndian.AppendUint32(c.unread.AvailableBuffer(), uint32(len(body))))
 		c.unread.Write(body)
-		c.owed += wire.LengthBytes + prefixBytes + len(body)
+		c.owed += wire.LengthBytes + PrefixBytes + len(body)
 		c.wakeReaderLocked()
 	}
 }
@@ -173,7 +176,7 @@ func (c *Conn) Write(frames []byte) (int, error) {
 		return len(frames), nil
 	}
 	c.used = true
-	if taken := c.carrier.queueLocked(c.number, frames); taken != nil {
+	if taken := c.carrier.queueLocked(c, frames); taken != nil {
 		if c.closing == nil {
 			c.closing = make(chan struct{})
 		}
@@ -198,6 +201,7 @@ func (c *Conn) Close() error {
 		close(c.closing)
 	}
 	if !was && used && m.slots[c.number] == c {
+		c.carrier.flushAcksOfLocked(c)
 		c.carrier.sendLocked(&wire.Frame{Type: wire.TypeBye, Slot: c.number})
 	}
 	m.mu.Unlock()

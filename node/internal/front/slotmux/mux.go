@@ -1,6 +1,8 @@
 // Package slotmux is a Go program's end of a connection with slots. Each slot looks like a connection of its own.
 //
-// Such a connection has no login and no id. Its slots follow docs/reference/slots.md, with two differences. Credit
+// Such a connection has no login and no id, so it asks for bundles in its first ping.
+//
+// Its slots follow docs/reference/slots.md, with two differences. Credit
 // counts the bytes of all frames of a slot, so that an id buffers as much as a client does. And the node reports a
 // loss through the program's own lease, which ends in Mux.Lose. node/hold/DESIGN.md has the reasons.
 package slotmux
@@ -16,6 +18,9 @@ import (
 
 // Window is the credit with which each slot begins, in bytes.
 const Window = 256 << 10
+
+// PrefixBytes is the size of wire.SlotPrefix and a number. A frame costs that much more credit, also in a bundle.
+const PrefixBytes = 1 + 4
 
 // Mux opens slots. It connects when the first one is needed, and again after the connection has ended. Its methods
 // are safe for concurrent use.
@@ -76,7 +81,7 @@ func (m *Mux) startLocked(conn net.Conn) {
 	c := &carrier{mux: m, conn: conn, progress: make(chan struct{}, 1)}
 	m.current = c
 	c.pinger = time.AfterFunc(pingEvery, c.ping)
-	c.sendLocked(&wire.Frame{Type: wire.TypePing}) // so the node's clock is known before the first welcome
+	c.sendLocked(&wire.Frame{Type: wire.TypePing, Bundles: 1}) // so the node's clock is known before the first welcome
 	m.tasks.Go(c.read)
 }
 

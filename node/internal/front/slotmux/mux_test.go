@@ -30,7 +30,7 @@ func withRig(t *testing.T, test func(*rig)) {
 			go func() {
 				var f wire.Frame
 				for from := wire.NewFrameReader(ours, 0); from.Next(&f) == nil; {
-					if f.Slot != 0 {
+					if f.Slot != 0 || len(f.ToSlots) > 0 {
 						r.frames <- f.Clone()
 					}
 				}
@@ -166,4 +166,35 @@ func FuzzNodeBytes(f *testing.F) {
 			}
 		})
 	})
+}
+
+func TestBundleIsAcknowledgedTogether(t *testing.T) {
+	for _, members := range []int{20, 200} {
+		withRig(t, func(r *rig) {
+			message := wire.Frame{Type: wire.TypeDeliver, From: "ann", Instance: 7, ID: 1, Payload: []byte("hi")}
+			want, ack := wire.AppendFrame(nil, &message), wire.AppendFrame(nil, &wire.Frame{Type: wire.TypeAck, Instance: 7, ID: 1})
+			slots := make([]*Conn, members)
+			for i := range slots {
+				slots[i], _ = r.open()
+				message.ToSlots = append(message.ToSlots, slots[i].number)
+			}
+			r.say(message)
+			for _, c := range slots {
+				got := make([]byte, len(want))
+				if _, err := io.ReadFull(c, got); err != nil || !bytes.Equal(got, want) {
+					t.Errorf("slot %d has read %x, %v; want %x", c.number, got, err, want)
+				}
+				_, _ = c.Write(ack)
+			}
+			if f := <-r.frames; f.Type != wire.TypeAck || len(f.ToSlots) != members {
+				t.Errorf("%v for %d of %d slots", f.Type, len(f.ToSlots), members)
+			}
+			_, _ = slots[0].Write(ack)
+			_ = slots[0].Close()
+			if f := <-r.frames; f.Type != wire.TypeAck {
+				t.Errorf("%v has overtaken an ack", f.Type)
+			}
+			r.expect(wire.TypeBye, slots[0])
+		})
+	}
 }
