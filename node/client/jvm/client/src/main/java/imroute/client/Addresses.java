@@ -67,8 +67,11 @@ final class Addresses {
     round.clear();
   }
 
-  /** Begins a round after a session at {@code left}, with the addresses in {@code first}. */
-  void leave(HttpUrl left, List<HttpUrl> first) {
+  /**
+   * Begins a round after a session at {@code left}, with the addresses in {@code first}. Returns
+   * its length.
+   */
+  int leave(HttpUrl left, List<HttpUrl> first) {
     round.clear();
     refill();
     if (round.remove(left)) {
@@ -78,6 +81,7 @@ final class Addresses {
     for (int i = 0; left.equals(balancer) && i < TRIES_OF_A_BALANCER; i++) {
       round.addFirst(left);
     }
+    return round.size();
   }
 
   /** Moves these addresses to the front, unless the round has tried them. */

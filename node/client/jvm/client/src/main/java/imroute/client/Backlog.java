@@ -22,6 +22,10 @@ final class Backlog {
     }
   }
 
+  boolean isNearlyFull() {
+    return bytes.get() > limit - limit / 4;
+  }
+
   boolean isFull() {
     return bytes.get() > limit;
   }

@@ -248,7 +248,7 @@ final class Calls {
     } else if (call.channel != null || call.inDoubt || call.arrived) {
       fail(call, new ImrouteException(Code.TIMEOUT, "no answer in time"));
     } else {
-      fail(call, new ImrouteException(Code.UNAVAILABLE, "no node took the call in time"));
+      fail(call, session.unavailable("no node took the call in time"));
     }
   }
 

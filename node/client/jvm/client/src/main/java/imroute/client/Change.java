@@ -50,6 +50,14 @@ public final class Change {
     return frame.getLong("seq");
   }
 
+  /**
+   * Returns the number of the first message that a catch-up brings, for {@code UPDATED}, or 0. If
+   * the application lacks earlier ones, {@link Endpoint#historyAfter} has them.
+   */
+  public long getFirst() {
+    return getKind() == Kind.UPDATED ? frame.getLong("first") : 0;
+  }
+
   /** Returns the position of the change, or 0 if it has none. */
   public long getAt() {
     return frame.getLong("at");

@@ -54,7 +54,15 @@ class Channel {
     int limit = needsAnswer ? CREDIT_FOR_ANSWERS : CREDIT;
     while (slot != 0 && credit <= PORTION && untaken + credit + PORTION <= limit) {
       credit += PORTION;
-      write(new Frame("credit").putInt("credit", PORTION));
+      grantPortion();
     }
+  }
+
+  void grantPortion() {
+    write(portion());
+  }
+
+  static Frame portion() {
+    return new Frame("credit").putInt("credit", PORTION);
   }
 }

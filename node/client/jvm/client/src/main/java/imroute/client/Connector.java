@@ -2,10 +2,13 @@ package imroute.client;
 
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.logging.Level;
 import okhttp3.ConnectionPool;
 import okhttp3.Dispatcher;
 import okhttp3.HttpUrl;
@@ -19,6 +22,9 @@ import org.jspecify.annotations.Nullable;
  * is no active link, or while the active one is silent or has been sent away. It takes a token,
  * dials and logs in. Its welcome makes its link the active one. The former link then stays open
  * until its node ends it, unless it is silent, because messages may still be on their way there.
+ *
+ * <p>A holder whose node is full also makes attempts, for a link to a further node. Their failures
+ * are no errors, because the active link works.
  */
 final class Connector implements Link.Events {
   /** The client or the holder. The loop calls it. */
@@ -36,6 +42,9 @@ final class Connector implements Link.Events {
     /** A link has ended, or an attempt has failed. */
     void lost(Link link, ImrouteException why);
 
+    /** A link that is no longer the active one has fallen silent. */
+    default void fellSilent(Link link) {}
+
     /** The cluster has ended or refused the login with a final code. */
     void refused(ImrouteException why);
   }
@@ -44,11 +53,14 @@ final class Connector implements Link.Events {
   private static final long LOGIN_MILLIS = 10_000;
   private static final long URGENT_TOKEN_MILLIS = 1000;
   private static final long STABLE_MILLIS = 10_000;
+  private static final long SEARCH_PAUSE_MILLIS = 5000;
+  private static final int MAX_LOGGED = 32;
 
   private final Shared shared;
   private final Loop loop;
   private final Owner owner;
   private final Addresses addresses;
+  private final HostAddresses hostAddresses;
   private final OkHttpClient http;
   private final ExecutorService readers;
   private final List<Link> links = new ArrayList<>();
@@ -63,6 +75,16 @@ final class Connector implements Link.Events {
   private int failures;
   private int timeouts;
   private int badTokens;
+
+  /**
+   * The attempts that are left to find a further node, and the earliest time of the next search.
+   */
+  private int searches;
+
+  private long searchAt = Loop.now();
+
+  /** The kinds of failure that were logged since the last welcome. */
+  private final Set<String> logged = new HashSet<>();
 
   /** The name of the node that has sent the client away, until the next welcome. */
   private @Nullable String leaving;
@@ -83,8 +105,10 @@ final class Connector implements Link.Events {
     this.retry = loop.noTimer;
     this.readers = Executors.newCachedThreadPool(task -> new Thread(task, "imroute-reader"));
     OkHttpClient base = settings.http == null ? new OkHttpClient() : settings.http;
+    this.hostAddresses = new HostAddresses(base.dns());
     this.http =
         base.newBuilder()
+            .dns(hostAddresses)
             .dispatcher(new Dispatcher(readers))
             .connectionPool(new ConnectionPool())
             .connectTimeout(0, TimeUnit.SECONDS)
@@ -179,8 +203,40 @@ final class Connector implements Link.Events {
     }
   }
 
+  /** Tries each address once, for a node to which there is no link yet. */
+  void searchFurtherNode() {
+    if (active != null && !needsAttempt() && Loop.now() >= searchAt) {
+      searches = addresses.leave(active.url, Collections.emptyList());
+      schedule(0);
+    }
+  }
+
+  /** Makes an open link the active one again. It returns false if an attempt is needed or runs. */
+  boolean activate(Link link) {
+    if (needsAttempt() || attempt != null) {
+      return false;
+    }
+    active = link;
+    return true;
+  }
+
+  private boolean hasWorkingLink() {
+    return active != null && leaving == null && !active.isSilent();
+  }
+
+  private boolean isSearching() {
+    return searches > 0 && hasWorkingLink();
+  }
+
   private boolean needsAttempt() {
-    return running && (active == null || leaving != null || active.isSilent());
+    return running && (searches > 0 || !hasWorkingLink());
+  }
+
+  private String nodeToAvoid() {
+    if (leaving != null) {
+      return leaving;
+    }
+    return active != null && isSearching() ? active.node : "";
   }
 
   private void schedule(long pause) {
@@ -205,6 +261,7 @@ final class Connector implements Link.Events {
     }
     if (token == null) {
       attempt = null;
+      noteFailure(new ImrouteException(Code.UNAVAILABLE, "the token source failed"));
       schedule(Shared.pause(++failures));
       return;
     }
@@ -226,9 +283,11 @@ final class Connector implements Link.Events {
         loop.after(
             millis,
             () -> {
-              timeouts++;
+              timeouts += hostAddresses.hasUntried() ? 0 : 1;
               if (begun.link != null) {
-                begun.link.end(new ImrouteException(Code.LOGIN_TIMEOUT, "no answer in time"));
+                String text =
+                    "no answer in time from the address " + DialErrors.show(begun.link.url);
+                begun.link.end(new ImrouteException(Code.LOGIN_TIMEOUT, text));
               }
             });
   }
@@ -254,7 +313,7 @@ final class Connector implements Link.Events {
       return;
     }
     Frame login = link.own.session.login(begun.token).put("progress", true);
-    owner.completeLogin(login.put("node", leaving == null ? "" : leaving));
+    owner.completeLogin(login.put("node", nodeToAvoid()));
     link.write(login);
     begun.loginSent = true;
     limit(begun, stretched(LOGIN_MILLIS));
@@ -263,7 +322,7 @@ final class Connector implements Link.Events {
   @Override
   public void received(Link link, Frame frame) {
     Attempt begun = attemptOf(link);
-    String type = frame.has("slot") ? "" : frame.type();
+    String type = frame.has("slot") || frame.has("to_slots") ? "" : frame.type();
     if (type.equals("kick")) {
       List<HttpUrl> named = addresses.learn(link.url, frame);
       link.end(new ImrouteException(frame));
@@ -291,6 +350,11 @@ final class Connector implements Link.Events {
       link.end(new ImrouteException(Code.CONNECTION_LOST, "the epoch has fallen"));
       return;
     }
+    String node = welcome.getString("node");
+    if (isSearching() && links.stream().anyMatch(open -> open != link && open.node.equals(node))) {
+      link.end(new ImrouteException(Code.BUSY, "the holder has a connection to this node"));
+      return;
+    }
     Link former = active;
     begun.deadline.cancel();
     attempt = null;
@@ -299,6 +363,10 @@ final class Connector implements Link.Events {
     leaving = null;
     timeouts = 0;
     badTokens = 0;
+    searches = 0;
+    shared.outage = null;
+    logged.clear();
+    hostAddresses.attemptEnded(true);
     addresses.welcomed(link.url, welcome);
     link.welcomed(welcome);
     if (former != null && former.isSilent()) {
@@ -309,7 +377,9 @@ final class Connector implements Link.Events {
 
   @Override
   public void fellSilent(Link link) {
-    if (link == active && attempt == null && !retry.isSet()) {
+    if (link != active) {
+      owner.fellSilent(link);
+    } else if (attempt == null && !retry.isSet()) {
       addresses.leave(link.url, Collections.emptyList());
       schedule(0);
     }
@@ -323,6 +393,18 @@ final class Connector implements Link.Events {
     if (begun != null) {
       begun.deadline.cancel();
       attempt = null;
+      hostAddresses.attemptEnded(false);
+    }
+    if (begun != null && isSearching()) {
+      if (--searches == 0) {
+        searchAt = Loop.now() + SEARCH_PAUSE_MILLIS;
+      }
+      owner.lost(link, why);
+      schedule(Shared.pause(0));
+      return;
+    }
+    if (begun != null && active == null) {
+      logOnce(link.url, why);
     }
     if (wasActive) {
       active = null;
@@ -333,12 +415,29 @@ final class Connector implements Link.Events {
             link.url, stay ? Collections.singletonList(link.url) : Collections.emptyList());
       }
     }
+    noteFailure(why);
     owner.lost(link, why);
     if (begun != null || wasActive) {
       tryAgain(link, why, begun != null);
     }
     if (links.isEmpty()) {
       whenClosed.run();
+    }
+  }
+
+  private void noteFailure(ImrouteException why) {
+    if (why.getCode() != Code.BYE) {
+      shared.lastError = why;
+      shared.outage = active == null ? why : null;
+    }
+  }
+
+  /** Logs each kind of failure once for each address, however long the outage lasts. */
+  private void logOnce(HttpUrl url, ImrouteException why) {
+    Throwable cause = why.getCause();
+    String kind = url + " " + (cause == null ? why.getCode() : cause.getClass());
+    if (logged.size() < MAX_LOGGED && logged.add(kind)) {
+      loop.log(Level.WARNING, "cannot connect to imroute: " + why.getMessage());
     }
   }
 

@@ -28,6 +28,7 @@ public abstract class Endpoint {
   Endpoint(Session session) {
     this.session = session;
     this.loop = session.shared.loop;
+    session.resume = session.shared.resume ? new Resume(session) : null;
   }
 
   /** Returns the id. The token may decide it at the first login. */
@@ -125,13 +126,18 @@ public abstract class Endpoint {
 
   /** Joins a group, until {@link #leave} or the end of the id. */
   public CompletableFuture<@Nullable Void> join(String group) {
-    return run(new Frame("join").put("to", group), () -> session.memberships().groups.add(group));
+    return changeMembership("join", group);
   }
 
   /** Leaves a group that was joined with {@link #join}. */
   public CompletableFuture<@Nullable Void> leave(String group) {
-    return run(
-        new Frame("leave").put("to", group), () -> session.memberships().groups.remove(group));
+    return changeMembership("leave", group);
+  }
+
+  private CompletableFuture<@Nullable Void> changeMembership(String type, String group) {
+    Call call = new Call(new Frame(type).put("to", group)).within(session.shared.timeoutMillis);
+    return this.<@Nullable Void>call(
+        call, (parts, result) -> null, () -> session.memberships().change(call));
   }
 
   /** Makes the user a persistent member, whose devices get what was stored while they were away. */
@@ -337,9 +343,14 @@ public abstract class Endpoint {
     return call(new Call(frame).within(session.shared.timeoutMillis), convert);
   }
 
-  /** Starts a call. The loop converts its parts and its result. */
   private <T extends @Nullable Object> CompletableFuture<T> call(
       Call call, BiFunction<List<Frame>, Frame, T> convert) {
+    return call(call, convert, () -> session.calls.start(call));
+  }
+
+  /** Starts a call. The loop runs {@code start}, and converts the parts and the result. */
+  private <T extends @Nullable Object> CompletableFuture<T> call(
+      Call call, BiFunction<List<Frame>, Frame, T> convert, Runnable start) {
     CompletableFuture<T> future = new CompletableFuture<>();
     Shared shared = session.shared;
     int weight = call.frame.weight();
@@ -362,7 +373,7 @@ public abstract class Endpoint {
           shared.release(weight);
           loop.fail(future, why);
         };
-    if (!post(future, () -> session.calls.start(call))) {
+    if (!post(future, start)) {
       shared.release(weight);
     }
     return future;

@@ -7,6 +7,7 @@ import java.io.IOException;
 import java.io.StringReader;
 import java.io.StringWriter;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -72,6 +73,16 @@ final class Frame {
 
   Frame putInt(String name, long value) {
     return set(name, value == 0 ? null : Long.valueOf(value));
+  }
+
+  Frame putSlots(int[] numbers) {
+    return set("to_slots", numbers);
+  }
+
+  /** Removes {@code to_slots}, so that a message which the application keeps does not retain it. */
+  int[] takeSlots() {
+    Object numbers = fields.remove("to_slots");
+    return numbers instanceof int[] ? (int[]) numbers : new int[0];
   }
 
   private Frame set(String name, @Nullable Object value) {
@@ -158,10 +169,27 @@ final class Frame {
     Frame frame = new Frame();
     in.beginObject();
     while (in.hasNext()) {
-      frame.set(in.nextName(), read(in, depth));
+      String name = in.nextName();
+      frame.set(name, name.equals("to_slots") ? readSlots(in) : read(in, depth));
     }
     in.endObject();
     return frame;
+  }
+
+  private static int[] readSlots(JsonReader in) throws IOException {
+    int[] numbers = new int[16];
+    int count = 0;
+    try {
+      in.beginArray();
+      while (in.hasNext()) {
+        numbers = count < numbers.length ? numbers : Arrays.copyOf(numbers, 2 * count);
+        numbers[count++] = in.nextInt();
+      }
+      in.endArray();
+    } catch (IllegalStateException | NumberFormatException e) {
+      throw new IOException("to_slots is no list of numbers", e);
+    }
+    return Arrays.copyOf(numbers, count);
   }
 
   /** Keeps the digits of a number, because a double would round it. */
@@ -209,6 +237,12 @@ final class Frame {
       out.value(((Long) value).longValue());
     } else if (value instanceof Boolean) {
       out.value(((Boolean) value).booleanValue());
+    } else if (value instanceof int[]) {
+      out.beginArray();
+      for (int number : (int[]) value) {
+        out.value(number);
+      }
+      out.endArray();
     } else if (value instanceof Frame) {
       out.beginObject();
       for (Map.Entry<String, Object> field : ((Frame) value).fields.entrySet()) {

@@ -28,12 +28,16 @@ public final class Held extends Endpoint {
   /** A kick is confirmed after this time even if the application's reaction blocks. */
   private static final long CONFIRM_MILLIS = 1000;
 
+  private static final long STALLED_MILLIS = 1000;
+  private static final long MAX_AGE_MILLIS = 0xffffffffL;
+
   /** The id as the application has named it. */
   final String name;
 
   private final Holder holder;
   private final HoldOptions options;
   private final @Nullable IdKind kind;
+  private final long heldAt = Loop.now();
 
   // Owned by the loop.
   private Slots.@Nullable Slot login;
@@ -61,6 +65,7 @@ public final class Held extends Endpoint {
     session.receiver.answersAreFree = holder.fenced;
     if (options.sync) {
       session.sync().position = options.since;
+      session.sync().limit = options.syncLimit;
     }
   }
 
@@ -117,17 +122,25 @@ public final class Held extends Endpoint {
     reportedStuck = isStuck;
   }
 
+  /** Frees the messages that wait for a write which does not complete. */
+  void endIfStalled() {
+    if (session.receiver.isStalled(STALLED_MILLIS)) {
+      session.receiver.abandon();
+      end(new ImrouteException(Code.SLOW_READER, "too many messages wait for stalled listeners"));
+    }
+  }
+
   void begin() {
     timer =
         loop.after(
             kind == null ? HOLD_MILLIS : KICK_MILLIS + HOLD_MILLIS / 2,
-            () -> end(new ImrouteException(Code.UNAVAILABLE, "the id was not held in time")));
+            () -> end(session.unavailable("the id was not held in time")));
     holder.logins.add(this);
   }
 
-  boolean needsLogin(Slots connection) {
-    Channel channel = session.channel();
-    boolean mayMove = channel == null || (!holder.fenced && channel.link != connection.link);
+  boolean needsLogin() {
+    Slots.Slot slot = (Slots.Slot) session.channel();
+    boolean mayMove = slot == null || (!holder.fenced && slot.connection().isRetired());
     return mayMove && login == null && !awaitsToken && !releasing && session.endedBy() == null;
   }
 
@@ -139,7 +152,7 @@ public final class Held extends Endpoint {
         token -> {
           awaitsToken = false;
           Slots connection = holder.usable();
-          if (token != null && connection != null && needsLogin(connection)) {
+          if (token != null && connection != null && needsLogin()) {
             login = connection.open(this);
             login.write(loginFrame(token));
           } else {
@@ -156,6 +169,9 @@ public final class Held extends Endpoint {
     if (holder.fenced) {
       frame.putInt("handover", kind == null ? OFFER : PAUSED);
       frame.putInt("timeout_ms", options.finishMillis);
+    } else {
+      // A first login may have waited out an outage. The node lets it replace only older ones.
+      frame.putInt("age_ms", Math.min(Loop.now() - heldAt, MAX_AGE_MILLIS));
     }
     return frame.putInt("credit", Channel.CREDIT);
   }
@@ -307,7 +323,11 @@ public final class Held extends Endpoint {
   }
 
   /** The node has ended a slot, or has refused its login. */
-  void slotEnded(Slots.Slot slot, ImrouteException why) {
+  void slotEnded(Slots.Slot slot, Frame kick) {
+    ImrouteException why = new ImrouteException(kick);
+    if (slot == login) {
+      holder.refused(slot.connection(), why, kick.getBoolean("full"));
+    }
     boolean wasLogin = slot == login;
     boolean wasCurrent = slot == session.channel();
     Code code = why.getCode();
@@ -324,7 +344,8 @@ public final class Held extends Endpoint {
     if (isFinal || releasing || session.renewal.isHopeless(code, wasLogin)) {
       end(why);
     } else if (wasLogin || wasCurrent) {
-      retry(why.getRetryAfterMillis());
+      boolean hasOtherNode = kick.getBoolean("full") && holder.hasCapacity();
+      retry(hasOtherNode ? 0 : why.getRetryAfterMillis());
     }
   }
 
@@ -362,6 +383,12 @@ public final class Held extends Endpoint {
     }
     if (login != null) {
       login.write(new Frame("bye"));
+    }
+    Receiver receiver = session.receiver;
+    if (receiver.isStalled(options.finishMillis)) {
+      receiver.abandon();
+    } else if (receiver.listener instanceof AsyncListener && receiver.isBusy()) {
+      holder.abandonAfter(options.finishMillis, receiver);
     }
     announceEnd(why, whenTold);
     holder.forget(this);

@@ -8,12 +8,13 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.logging.Logger;
+import java.util.logging.Level;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Holds many ids over one connection, such as the users whose sockets a server has. After a lost
- * connection it holds them again, except those that somebody else has taken meanwhile.
+ * connection it holds them again, except those that somebody else has taken meanwhile. It begins at
+ * a random one of its addresses. If that node is full, further ids get a connection to another one.
  *
  * <pre>{@code
  * Holder holder = Holder.builder().url("ws://n1:7902").tokens(TokenSigner.of(keys)).start();
@@ -24,7 +25,14 @@ import org.jspecify.annotations.Nullable;
 public final class Holder implements AutoCloseable {
   private static final long FORGET_MILLIS = 120_000;
   private static final long JOIN_MILLIS = 65_000;
+  private static final long BACKLOG_MILLIS = 500;
+  private static final long LOG_PAUSE_MILLIS = 60_000;
   private static final Listener DEAF = message -> {};
+
+  /**
+   * Longer than an id pauses between logins, so that it cannot alternate between two full nodes.
+   */
+  private static final long FULL_MILLIS = 10_000;
 
   final boolean fenced;
   final Logins logins = new Logins(this);
@@ -45,22 +53,25 @@ public final class Holder implements AutoCloseable {
 
   private volatile @Nullable Slots current;
   private volatile @Nullable ImrouteException endedBy;
-  private volatile @Nullable ImrouteException lastError;
 
   // Owned by the loop.
   private final Set<Held> all = new HashSet<>();
   private final Map<Link, Slots> connections = new HashMap<>();
   private boolean wasConnected;
+  private long logRefusalAt = Loop.now();
+
+  /** The ids that have ended, and whose {@link AsyncListener} still has messages. */
+  private final Set<Receiver> finishing = new HashSet<>();
 
   private Holder(Builder builder) {
-    // Credit bounds what one slow id can take, so only many of them reach this limit.
-    shared = new Shared(builder, Math.max(64 << 20, Runtime.getRuntime().maxMemory() / 4));
+    shared = new Shared(builder, builder.maxIncoming);
     loop = shared.loop;
     fenced = builder.fenced;
     name = builder.name;
     stuckMillis = builder.stuckMillis;
     tokens = builder.tokens;
-    ownToken = builder.tokenSource == null ? tokenOf(name) : builder.tokenSource;
+    IdTokens source = builder.tokenSource == null ? tokens : null;
+    ownToken = source == null ? builder.tokenSource : () -> source.connectionToken(name);
     connector = new Connector(shared, builder, new Events());
     kinds = new Kinds(this, loop);
   }
@@ -127,6 +138,20 @@ public final class Holder implements AutoCloseable {
     }
   }
 
+  /** Bounds the wait for the listener of an id that has ended. The loop runs until then. */
+  void abandonAfter(long millis, Receiver receiver) {
+    Runnable done =
+        () -> {
+          if (finishing.remove(receiver)) {
+            receiver.abandon();
+            closeIfEmpty();
+          }
+        };
+    finishing.add(receiver);
+    loop.after(millis, done);
+    receiver.afterQueued(done);
+  }
+
   /** Returns the id if this holder holds it or is about to, or else null. */
   public @Nullable Held find(String id) {
     return byId.get(id);
@@ -174,7 +199,7 @@ public final class Holder implements AutoCloseable {
    * Returns why the holder has ended, or else why it last lost a connection or a login, or null.
    */
   public @Nullable ImrouteException getLastError() {
-    return endedBy == null ? lastError : endedBy;
+    return endedBy == null ? shared.lastError : endedBy;
   }
 
   private ImrouteException whyEnded() {
@@ -185,6 +210,65 @@ public final class Holder implements AutoCloseable {
   @Nullable Slots usable() {
     Slots connection = current;
     return connection != null && connection.takesLogins() ? connection : null;
+  }
+
+  boolean hasCapacity() {
+    Slots connection = usable();
+    return connection != null && !connection.isFull();
+  }
+
+  /** A node has refused the login of an id. */
+  void refused(Slots connection, ImrouteException why, boolean isFull) {
+    if (isFull || why.getCode() == Code.BAD_TOKEN) {
+      shared.lastError = why;
+      if (Loop.now() >= logRefusalAt) {
+        logRefusalAt = Loop.now() + LOG_PAUSE_MILLIS;
+        loop.log(
+            Level.WARNING,
+            "the imroute node " + connection.link.node + " refuses ids: " + why.getMessage());
+      }
+    }
+    if (isFull) {
+      connection.fullUntil = Loop.now() + FULL_MILLIS;
+    }
+    if (isFull && connection == current) {
+      findCapacity();
+    }
+  }
+
+  /**
+   * Directs new logins to another node. The ids that work stay where they are: if they moved along,
+   * they would fill that node too.
+   */
+  private void findCapacity() {
+    for (Slots other : connections.values()) {
+      if (other != current
+          && other.takesLogins()
+          && !other.isFull()
+          && connector.activate(other.link)) {
+        current = other;
+        closeUnusedConnections();
+        return;
+      }
+    }
+    connector.searchFurtherNode();
+  }
+
+  /** A former connection stays until the present one has the kinds, so that those never vanish. */
+  void closeUnusedConnections() {
+    Slots present = current;
+    for (Slots connection : connections.values()) {
+      if (present != null && connection != present && kinds.areDeclaredOn(present)) {
+        connection.closeIfEmpty();
+      }
+    }
+  }
+
+  private void retire(@Nullable Slots connection) {
+    if (connection != null && !connection.isRetired()) {
+      connection.retire();
+      all.forEach(logins::add);
+    }
   }
 
   /** Withdraws the kinds, releases all ids and then disconnects, without blocking. */
@@ -220,7 +304,7 @@ public final class Holder implements AutoCloseable {
 
   private void closeIfEmpty() {
     ImrouteException why = endedBy;
-    if (why != null && all.isEmpty()) {
+    if (why != null && all.isEmpty() && finishing.isEmpty()) {
       connector.close(
           () -> {
             connected.fail(loop, why);
@@ -231,9 +315,18 @@ public final class Holder implements AutoCloseable {
   }
 
   /** No sender repeats a message for longer, and many ids with many senders would fill the heap. */
-  private void forgetSilentSenders() {
-    all.forEach(held -> held.session.receiver.repeats.forgetSilent());
-    loop.after(FORGET_MILLIS, this::forgetSilentSenders);
+  private void forgetOldMessages(long round) {
+    all.forEach(held -> held.session.receiver.forgetOldMessages(round));
+    shared.forgetOldMessages(round);
+    loop.after(FORGET_MILLIS, () -> forgetOldMessages(round + 1));
+  }
+
+  /** A full backlog would stop the connection's reader, and so all ids. */
+  private void checkBacklog() {
+    if (shared.incoming.isNearlyFull()) {
+      new ArrayList<>(all).forEach(Held::endIfStalled);
+    }
+    loop.after(BACKLOG_MILLIS, this::checkBacklog);
   }
 
   private void checkStuck() {
@@ -260,7 +353,7 @@ public final class Holder implements AutoCloseable {
 
     @Override
     public void completeLogin(Frame login) {
-      login.put("slots", true).put("fenced", fenced);
+      login.put("slots", true).put("bundles", true).put("fenced", fenced);
     }
 
     @Override
@@ -271,26 +364,28 @@ public final class Holder implements AutoCloseable {
       }
       link.own.session.open(link.own, welcome);
       Slots former = current;
-      Slots connection = new Slots(link, fenced ? new Lease(loop, link) : null);
+      Slots connection = new Slots(link, welcome, Holder.this::closeUnusedConnections);
       connections.put(link, connection);
       current = connection;
       if (wasConnected) {
-        log("connected to the imroute node " + link.node);
+        loop.log(Level.INFO, "connected to the imroute node " + link.node);
       }
       wasConnected = true;
       if (connection.lease != null) {
         connection.lease.renew();
       }
-      if (former != null) {
-        former.replace();
+      if (former != null && former.fullUntil == null) {
+        former.retire();
       }
+      closeUnusedConnections();
       all.forEach(logins::add);
       logins.proceed();
       connected.complete(loop, null);
     }
 
-    private void log(String text) {
-      loop.workers.execute(() -> Logger.getLogger("imroute").info(text));
+    @Override
+    public void fellSilent(Link link) {
+      retire(connections.get(link));
     }
 
     private void leaveOldNode(Link link) {
@@ -307,10 +402,10 @@ public final class Holder implements AutoCloseable {
       if (connection == null) {
         return;
       }
-      if (frame.has("slot")) {
+      if (frame.has("slot") || frame.has("to_slots")) {
         connection.receive(frame);
       } else if (frame.type().equals("goaway")) {
-        connection.retire();
+        retire(connection);
       } else if (frame.type().equals("start")) {
         start(connection, frame.getString("to"));
       } else if (frame.type().equals("pong") && connection.lease != null) {
@@ -325,13 +420,15 @@ public final class Holder implements AutoCloseable {
     @Override
     public void lost(Link link, ImrouteException why) {
       Slots connection = connections.remove(link);
-      lastError = why.getCode() == Code.BYE ? lastError : why;
       if (connection != null && connection == current && why.getCode() != Code.BYE) {
-        log("lost the connection to the imroute node " + link.node + ": " + why.getMessage());
+        loop.log(
+            Level.INFO,
+            "lost the connection to the imroute node " + link.node + ": " + why.getMessage());
       }
       current = connection == current ? null : current;
       link.own.session.end(why);
       if (connection != null) {
+        kinds.lost(connection);
         connection.lost(why);
       }
     }
@@ -355,6 +452,9 @@ public final class Holder implements AutoCloseable {
 
     /** A listener that has had one message for so long is stuck. */
     long stuckMillis = 30_000;
+
+    /** Credit bounds what one slow id can take, so only many of them reach this limit. */
+    long maxIncoming = Math.max(64 << 20, Runtime.getRuntime().maxMemory() / 4);
 
     private Builder() {}
 
@@ -393,7 +493,8 @@ public final class Holder implements AutoCloseable {
       Holder holder = new Holder(this);
       holder.loop.start();
       holder.loop.post(holder.connector::start);
-      holder.loop.post(holder::forgetSilentSenders);
+      holder.loop.post(() -> holder.forgetOldMessages(1));
+      holder.loop.post(holder::checkBacklog);
       if (fenced) {
         holder.loop.post(holder::checkStuck);
       }

@@ -4,4 +4,12 @@ package imroute.client;
 public interface IdTokens {
   /** Returns a token for this id. It is called as {@link TokenSource#token} is. */
   String token(String id) throws Exception;
+
+  /**
+   * Returns a token for the holder's own connection. Nodes with {@code --restrict-slots} require
+   * the claim {@code "slots":true} in it.
+   */
+  default String connectionToken(String id) throws Exception {
+    return token(id);
+  }
 }

@@ -40,6 +40,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   private final Connector connector;
   private final Observers<State> states;
   private final boolean returnIfFree;
+  private final int syncLimit;
   private final long restAfterMillis;
   private volatile State state = State.CONNECTING;
 
@@ -54,6 +55,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
         new Session(
             new Shared(builder, MAX_INCOMING), builder.id, builder.tokenSource, builder.listener));
     returnIfFree = builder.returnIfFree;
+    syncLimit = builder.syncLimit;
     restAfterMillis = builder.restAfterMillis;
     rest = loop.noTimer;
     states = new Observers<>(loop, this::getState);
@@ -62,6 +64,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     if (builder.sync || builder.storage != null || builder.revisions) {
       Sync sync = session.sync();
       sync.position = builder.since;
+      sync.limit = syncLimit;
       sync.fromNow = builder.fromNow;
       sync.revisions = builder.revisions;
       sync.storage = builder.storage;
@@ -86,6 +89,16 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   /** Returns whether the client has a connection. */
   public State getState() {
     return state;
+  }
+
+  /**
+   * Returns why the client has ended, or else why it last lost a connection or failed to get one,
+   * or null. The text names the cause, such as the certificate, the address, the scheme or the
+   * token.
+   */
+  public @Nullable ImrouteException getLastError() {
+    ImrouteException end = session.endedBy();
+    return end == null ? session.shared.lastError : end;
   }
 
   /** Shows the state now and after each change. A slow observer skips to the latest state. */
@@ -117,6 +130,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
       Sync sync = session.sync();
       sync.fromNow |= !hadSync;
       sync.revisions = true;
+      sync.limit = syncLimit;
       sync.views = views;
       sync.restore();
     }
@@ -275,6 +289,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     private @Nullable Storage storage;
     private boolean sync;
     private long since;
+    private int syncLimit;
     private boolean fromNow = true;
     private boolean revisions;
     private boolean returnIfFree;
@@ -313,6 +328,15 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     /** Catches up after each lost connection, but skips what was stored before the first login. */
     public Builder syncFromNow() {
       syncFrom(0).fromNow = true;
+      return this;
+    }
+
+    /**
+     * Sets how many missed messages of each conversation a catch-up brings: the latest 100 by
+     * default, and at most 1,000. {@link Change#getFirst} shows where they begin.
+     */
+    public Builder syncLimit(int messages) {
+      syncLimit = Sync.checkLimit(messages);
       return this;
     }
 

@@ -37,6 +37,11 @@ public final class ImrouteException extends RuntimeException {
     this.retryAfterMillis = retryAfterMillis;
   }
 
+  /** Makes an error, for the tests of an application. */
+  public static ImrouteException of(Code code, String text) {
+    return new ImrouteException(code, text);
+  }
+
   /** Takes the answer to a request that has failed at its recipient. */
   static ImrouteException ofFault(Frame answer, boolean wasRepeated) {
     int fault = answer.getInt("fault");

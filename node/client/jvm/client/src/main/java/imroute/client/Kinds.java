@@ -1,8 +1,10 @@
 package imroute.client;
 
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -12,10 +14,13 @@ final class Kinds {
   private final Loop loop;
   private final Map<String, Declared> kinds = new LinkedHashMap<>();
 
+  /** The number of declarations that wait for their result. */
+  private int unanswered;
+
   private static final class Declared {
     final IdKind kind;
     final CompletableFuture<Subscription> future;
-    @Nullable Slots declaredOn;
+    final Set<Slots> declaredOn = new HashSet<>();
     boolean accepted;
 
     Declared(IdKind kind, CompletableFuture<Subscription> future) {
@@ -41,22 +46,24 @@ final class Kinds {
   void declareAll() {
     Slots connection = holder.usable();
     for (Declared declared : new ArrayList<>(kinds.values())) {
-      if (connection != null && declared.declaredOn != connection) {
+      if (connection != null && declared.declaredOn.add(connection)) {
         declare(declared, connection);
       }
     }
   }
 
   private void declare(Declared declared, Slots connection) {
-    declared.declaredOn = connection;
+    unanswered++;
     Call call = new Call(declared.kind.declaration(!declared.accepted)).forThisLogin();
     call.onResult =
         result -> {
+          answered();
           declared.accepted = true;
           loop.complete(declared.future, () -> loop.post(() -> withdraw(declared)));
         };
     call.onFailure =
         why -> {
+          answered();
           if (connection != holder.usable()) {
             return; // the next connection declares it
           }
@@ -70,10 +77,28 @@ final class Kinds {
     connection.link.own.session.calls.start(call);
   }
 
+  private void answered() {
+    unanswered--;
+    holder.closeUnusedConnections();
+  }
+
+  /** Returns whether the node of this connection has answered the declarations of all kinds. */
+  boolean areDeclaredOn(Slots connection) {
+    return unanswered == 0
+        && kinds.values().stream().allMatch(declared -> declared.declaredOn.contains(connection));
+  }
+
+  void lost(Slots connection) {
+    kinds.values().forEach(declared -> declared.declaredOn.remove(connection));
+  }
+
   private void withdraw(Declared declared) {
-    if (kinds.remove(declared.kind.pattern, declared) && declared.declaredOn != null) {
+    if (!kinds.remove(declared.kind.pattern, declared)) {
+      return;
+    }
+    for (Slots connection : declared.declaredOn) {
       Frame end = new Frame("declare").put("to", declared.kind.pattern).put("end", true);
-      declared.declaredOn.link.own.session.calls.start(new Call(end).forThisLogin());
+      connection.link.own.session.calls.start(new Call(end).forThisLogin());
     }
   }
 

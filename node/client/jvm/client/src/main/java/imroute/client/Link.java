@@ -119,7 +119,8 @@ final class Link {
     sentAt = Loop.now();
     charsSinceHeard = json.length() + (messagesAtWrite == messages ? charsSinceHeard : 0);
     messagesAtWrite = messages;
-    if (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE) {
+    boolean renewsLease = frame.has("sent"); // a burst of messages must not cost the lease
+    if (renewsLease || (overflow.isEmpty() && socket.queueSize() < OKHTTP_QUEUE)) {
       sockets.send(socket, json);
       return;
     }
@@ -215,9 +216,11 @@ final class Link {
   private final class Reader extends WebSocketListener {
     private final StringBuilder parts = new StringBuilder();
     private int partsToCome;
+    private volatile boolean opened;
 
     @Override
     public void onOpen(WebSocket webSocket, Response response) {
+      opened = true;
       loop.post(
           () -> {
             if (!ended) {
@@ -281,7 +284,10 @@ final class Link {
 
     @Override
     public void onFailure(WebSocket webSocket, Throwable error, @Nullable Response response) {
-      fail(new ImrouteException(Code.CONNECTION_LOST, String.valueOf(error), error));
+      fail(
+          opened
+              ? new ImrouteException(Code.CONNECTION_LOST, String.valueOf(error), error)
+              : DialErrors.of(url, error, response));
     }
 
     private void fail(ImrouteException why) {

@@ -24,6 +24,13 @@ public interface Listener {
    */
   default void onReset() {}
 
+  /**
+   * The id is back after a lost connection or a move, or its node had to drop a message. It needs
+   * {@link Settings#resume}. Without a gap, the missed live messages to many follow. With a gap,
+   * some may be lost, so reload what they keep current.
+   */
+  default void onResume(boolean gap) {}
+
   /** The cluster has ended the membership in a group, or the part in a service. */
   default void onLeft(Recipient groupOrService) {}
 

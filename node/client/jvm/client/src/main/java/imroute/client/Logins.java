@@ -27,8 +27,7 @@ final class Logins {
 
   /** Logs the id in when its turn has come, if it still needs that. */
   void add(Held held) {
-    Slots connection = holder.usable();
-    if (held.session.endedBy() == null && (connection == null || held.needsLogin(connection))) {
+    if (held.needsLogin()) {
       waiting.add(held);
       proceed();
     }
@@ -52,7 +51,7 @@ final class Logins {
       Iterator<Held> first = waiting.iterator();
       Held held = first.next();
       first.remove();
-      if (held.needsLogin(connection)) {
+      if (held.needsLogin()) {
         begin(held);
       }
     }

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 
 /**
  * Owns the state of a client and of all ids that it holds, by running its tasks one at a time and
@@ -127,6 +129,11 @@ final class Loop {
   /** Tells the application of an error that belongs to no call. */
   void report(Throwable error) {
     workers.execute(() -> onError.accept(error));
+  }
+
+  /** Logs on a worker, because the application's handler may block. */
+  void log(Level level, String text) {
+    workers.execute(() -> Logger.getLogger("imroute").logp(level, null, null, text));
   }
 
   private void run() {

@@ -1,10 +1,12 @@
 package imroute.client;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** The groups and services of a session, which each login joins again. */
@@ -12,6 +14,11 @@ final class Memberships {
   private final Session session;
   final Set<String> groups = new LinkedHashSet<>(2);
   private @Nullable Map<String, Served> services;
+
+  /** For each group, the application's latest join or leave while that has no result. */
+  private @Nullable Map<String, Call> changes;
+
+  private int rejoining;
 
   private static final class Served {
     final Service service;
@@ -49,9 +56,93 @@ final class Memberships {
     return served != null && served.service == service && services().remove(name) != null;
   }
 
+  /**
+   * Starts a join or leave of the application. With resume, it also counts after a temporary
+   * failure. A call that was overtaken by a later one for the same group does not count.
+   */
+  void change(Call call) {
+    if (changes == null) {
+      changes = new HashMap<>(2);
+    }
+    changes.put(call.frame.getString("to"), call);
+    Consumer<Frame> succeeded = result -> changed(call, null);
+    Consumer<ImrouteException> failed = why -> changed(call, why);
+    call.onResult = succeeded.andThen(call.onResult);
+    call.onFailure = failed.andThen(call.onFailure);
+    session.calls.start(call);
+  }
+
+  private boolean isChanging(String group) {
+    return changes != null && changes.containsKey(group);
+  }
+
+  private void changed(Call call, @Nullable ImrouteException error) {
+    String group = call.frame.getString("to");
+    boolean joins = call.frame.type().equals("join");
+    boolean wasOvertaken = !isChanging(group);
+    if (changes != null && changes.remove(group, call) && changes.isEmpty()) {
+      changes = null;
+    }
+    if (error != null && (session.resume == null || error.getRetryClass() == RetryClass.FINAL)) {
+      return;
+    }
+    if (!wasOvertaken && joins) {
+      groups.add(group);
+    } else if (!wasOvertaken) {
+      groups.remove(group);
+    }
+    if (error != null || groups.contains(group) != joins) {
+      correct(group);
+    }
+  }
+
+  private void correct(String group) {
+    if (!isChanging(group)) {
+      enforce(group, true);
+    }
+  }
+
+  /** Joins or leaves as {@code groups} says, and repeats that for as long as the login lasts. */
+  private void enforce(String group, boolean isLate) {
+    boolean joins = groups.contains(group);
+    Call call = new Call(new Frame(joins ? "join" : "leave").put("to", group)).forThisLogin();
+    call.onResult =
+        result -> {
+          rejoining--;
+          boolean wasRepeated = call.sends > 1;
+          if (wasRepeated && groups.contains(group) != joins) {
+            correct(group); // the repeat has undone a later call
+          }
+          joined(joins && (isLate || wasRepeated));
+        };
+    call.onFailure =
+        why -> {
+          rejoining--;
+          if (session.channel() == null) {
+            return;
+          }
+          if (joins) {
+            ended(Recipient.group(group));
+          }
+          joined(false);
+        };
+    rejoining++;
+    session.calls.start(call);
+  }
+
+  private void joined(boolean withGap) {
+    if (session.resume != null) {
+      session.resume.joined(withGap);
+    }
+  }
+
+  boolean isRejoining() {
+    return rejoining > 0;
+  }
+
   void restore() {
     for (String group : new ArrayList<>(groups)) {
-      rejoin(Recipient.group(group), new Frame("join").put("to", group));
+      enforce(group, false);
     }
     if (services != null) {
       services.forEach(

@@ -16,7 +16,10 @@ public final class Message {
 
   private final Frame frame;
   private final Payload payload;
-  private final Session session;
+
+  /** Null if a test has made the message. */
+  private final @Nullable Session session;
+
   private final long seq;
 
   /** When the caller of a request gives up, on the loop's clock. */
@@ -30,12 +33,34 @@ public final class Message {
     this(frame, Payload.of(frame), session);
   }
 
-  private Message(Frame frame, Payload payload, Session session) {
+  Message(Frame frame, Payload payload, @Nullable Session session) {
     this.frame = frame;
     this.payload = payload;
     this.session = session;
     this.seq = frame.getLong("seq");
     this.deadline = isRequest() ? Loop.now() + frame.getInt("timeout_ms") : 0;
+  }
+
+  /** Makes a live direct message, for the tests of an application. An answer to it is dropped. */
+  public static Message of(String from, String text) {
+    return new Message(liveFrom(from), Payload.of(text), null);
+  }
+
+  /** Makes a live message to a group, for the tests of an application. */
+  public static Message of(String from, String group, String text) {
+    return new Message(
+        liveFrom(from).put("kind", "group").put("to", group), Payload.of(text), null);
+  }
+
+  private static Frame liveFrom(String from) {
+    return new Frame("deliver")
+        .put("from", from)
+        .putLong("instance", Shared.random())
+        .putLong("id", 1);
+  }
+
+  private String ownUser() {
+    return session == null ? "" : session.user();
   }
 
   /** Returns the sender's id, which may name a device. */
@@ -50,7 +75,7 @@ public final class Message {
 
   /** Returns whether this user sent the message, from any device. */
   public boolean isMine() {
-    return getUser().equals(session.user());
+    return getUser().equals(ownUser());
   }
 
   /** Returns the group that the message was sent to, or null. */
@@ -60,7 +85,7 @@ public final class Message {
 
   /** Returns the group, or the other user. */
   public Recipient getConversation() {
-    return conversationOf(frame, session.user());
+    return conversationOf(frame, ownUser());
   }
 
   static Recipient conversationOf(Frame frame, String me) {
@@ -226,10 +251,13 @@ public final class Message {
             .put("re", frame.getString("id"))
             .put("re_instance", frame.getString("instance"))
             .putInt("fault", fault);
-    session.shared.loop.dispatch(() -> sendOnce(answer));
+    Session over = session;
+    if (over != null) {
+      over.shared.loop.dispatch(() -> sendOnce(over, answer));
+    }
   }
 
-  private void sendOnce(Frame answer) {
+  private void sendOnce(Session session, Frame answer) {
     if (answered) {
       return;
     }

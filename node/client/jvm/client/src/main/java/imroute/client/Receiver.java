@@ -1,5 +1,10 @@
 package imroute.client;
 
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -18,8 +23,6 @@ final class Receiver {
   private static final int EVENT_WEIGHT = 256;
   private static final long IDLE = Long.MAX_VALUE;
 
-  final Repeats repeats = new Repeats();
-
   volatile Listener listener;
 
   /** Decides, right before the listener would get a message, whether it still may. */
@@ -31,10 +34,17 @@ final class Receiver {
   /** Whether answers take no credit, as on a fenced connection. */
   boolean answersAreFree;
 
-  /** Set when the application has closed its client. What still waits is then dropped. */
+  /** Set when a client is closed or an id is abandoned. What still waits is then dropped. */
   volatile boolean closed;
 
+  private volatile boolean abandoned;
   private volatile long handlingSince = IDLE;
+
+  /** The open stage of an {@link AsyncListener}. Its value says whether it has succeeded. */
+  private volatile @Nullable CompletableFuture<Boolean> awaited;
+
+  /** Owned by the loop. What was handled, by audience. The key null has all other messages. */
+  private final Map<@Nullable String, Repeats.Reader> repeats = new HashMap<>(2);
 
   private final Session session;
   private final Shared shared;
@@ -87,44 +97,139 @@ final class Receiver {
 
   boolean admits(Message message) {
     Predicate<Message> current = gate;
-    return current == null || current.test(message);
+    return !closed && (current == null || current.test(message));
   }
 
   /** Takes a live message, or a stored one for a session without sync. */
-  void deliver(Channel from, Frame frame) {
-    Message message = new Message(frame, session);
-    // A stored message is known by its at alone, and no sender has the instance 0.
-    long sender = frame.has("at") ? 0 : frame.getLong("instance");
-    long id = frame.getLong(frame.has("at") ? "at" : "id");
-    tell(
-        frame.weight(),
-        listener -> {
-          boolean handled = repeats.contains(sender, id);
-          try {
-            if (!handled && admits(message)) {
-              handle(message);
-              repeats.add(sender, id);
-              handled = true;
-            } else if (!handled && message.isRequest() && !message.isExpired()) {
-              message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
+  void deliver(Channel from, Delivery delivery) {
+    Repeats.Reader seen = repeatsOf(from.slot == 0 ? null : delivery.audience);
+    Message message = new Message(delivery.frame, delivery.payload, session);
+    delivery.retain();
+    queue.execute(() -> deliverOnce(from, delivery, message, seen));
+  }
+
+  private void deliverOnce(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
+    if (seen.contains(delivery.sender, delivery.id)) {
+      delivery.settle(from, message.wantsAck());
+    } else if (admits(message)) {
+      handle(
+          message,
+          handled -> {
+            if (handled) {
+              seen.add(delivery.sender, delivery.id);
+            } else {
+              failed(message);
             }
-          } finally {
-            settle(from, frame, handled && message.wantsAck());
+            delivery.settle(from, handled && message.wantsAck());
+          });
+    } else {
+      if (message.isRequest() && !message.isExpired()) {
+        message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
+      }
+      delivery.settle(from, false);
+    }
+  }
+
+  /** Takes a stored message for a session with sync. {@code then} runs if the listener got it. */
+  void deliverStored(Channel from, Delivery delivery, Runnable then) {
+    Message message = new Message(delivery.frame, delivery.payload, session);
+    delivery.retain();
+    queue.execute(
+        () -> {
+          if (!admits(message)) {
+            delivery.settle(from, false);
+            return;
           }
+          handle(
+              message,
+              handled -> {
+                delivery.settle(from, false);
+                then.run();
+              });
         });
   }
 
-  private void handle(Message message) throws Exception {
-    boolean returned = false;
+  private Repeats.Reader repeatsOf(@Nullable String audience) {
+    Repeats.Reader seen = repeats.get(audience);
+    if (seen == null) {
+      seen = (audience == null ? new Repeats() : shared.repeatsOf(audience)).newReader();
+      repeats.put(audience, seen);
+    }
+    return seen;
+  }
+
+  /** An empty record stays while messages wait, because they are about to be added to it. */
+  void forgetOldMessages(long round) {
+    boolean isIdle = !isBusy();
+    repeats.values().removeIf(seen -> seen.record().age(round) && isIdle);
+  }
+
+  /** Calls the listener. {@code then} learns whether that succeeded, before the next event. */
+  private void handle(Message message, Consumer<Boolean> then) {
+    Listener current = listener;
+    boolean handled = false;
     handlingSince = Loop.now();
     try {
-      listener.onMessage(message);
-      returned = true;
-    } finally {
-      handlingSince = IDLE;
-      if (!returned) {
-        failed(message);
+      if (current instanceof AsyncListener) {
+        CompletionStage<?> stage = ((AsyncListener) current).onMessageAsync(message);
+        if (!hasSucceeded(stage)) {
+          await(stage, then);
+          return;
+        }
+      } else {
+        current.onMessage(message);
       }
+      handled = true;
+    } catch (Throwable e) {
+      shared.loop.report(e);
+    }
+    handlingSince = IDLE;
+    then.accept(handled);
+  }
+
+  /** Subclasses, such as the JDK's minimal stage, may refuse these queries. */
+  private static boolean hasSucceeded(CompletionStage<?> stage) {
+    if (stage.getClass() != CompletableFuture.class) {
+      return false;
+    }
+    CompletableFuture<?> future = stage.toCompletableFuture();
+    return future.isDone() && !future.isCompletedExceptionally();
+  }
+
+  private void await(CompletionStage<?> stage, Consumer<Boolean> then) {
+    CompletableFuture<Boolean> outcome = new CompletableFuture<>();
+    stage.whenComplete(
+        (value, error) -> {
+          if (outcome.complete(error == null) && error != null) {
+            shared.loop.report(Outcome.unwrap(error));
+          }
+        });
+    awaited = outcome;
+    if (abandoned) {
+      outcome.complete(false);
+    }
+    queue.pauseUntil(
+        outcome,
+        () -> {
+          awaited = null;
+          handlingSince = IDLE;
+          then.accept(outcome.join());
+        });
+  }
+
+  /** Returns whether an {@link AsyncListener} has left its stage open for so long. */
+  boolean isStalled(long millis) {
+    CompletableFuture<Boolean> outcome = awaited;
+    return outcome != null && !outcome.isDone() && handlingMillis() >= millis;
+  }
+
+  /** Stops waiting for an {@link AsyncListener}, and drops all that precedes onEnded. */
+  void abandon() {
+    closed = true;
+    abandoned = true;
+    CompletableFuture<Boolean> outcome = awaited;
+    if (outcome != null) {
+      outcome.complete(false);
     }
   }
 
@@ -138,34 +243,9 @@ final class Receiver {
     }
   }
 
-  /** Returns how long the listener has had its present live message, or 0. */
+  /** Returns how long the listener has had its present message, or 0. */
   long handlingMillis() {
     long since = handlingSince;
     return since == IDLE ? 0 : Loop.now() - since;
-  }
-
-  /** Returns the credit of a message that the listener is done with, and acknowledges it. */
-  void settle(Channel from, Frame frame, boolean acknowledge) {
-    if (acknowledge || from.slot != 0) {
-      shared.loop.dispatch(
-          () -> {
-            if (acknowledge) {
-              from.write(ack(frame));
-            }
-            from.returnCredit();
-          });
-    }
-  }
-
-  void answered(Channel from, Frame answer) {
-    if (answer.getString("ack").equals("client")) {
-      from.write(ack(answer));
-    }
-  }
-
-  private static Frame ack(Frame frame) {
-    return new Frame("ack")
-        .put("id", frame.getString("id"))
-        .put("instance", frame.getString("instance"));
   }
 }

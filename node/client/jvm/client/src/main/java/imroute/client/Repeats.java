@@ -1,81 +1,142 @@
 package imroute.client;
 
-import java.util.Arrays;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** The live messages that were handled: the last 1,024 ids of each of the last 1,024 senders. */
+/**
+ * The live messages that were handled: the last 1,024 ids of each of the last 1,024 senders.
+ *
+ * <p>Up to 64 readers share one record, in which each message has a bit for each reader. A holder
+ * gives the members of a group such a record, so a message costs it two bits for each member.
+ */
 final class Repeats {
   private static final int LIMIT = 1024;
 
+  // Guarded by this.
   private @Nullable LinkedHashMap<Long, Ids> senders;
+  private int readers;
+  private long agedInRound;
 
-  synchronized boolean contains(long instance, long id) {
-    Ids ids = senders == null ? null : senders.get(instance);
-    return ids != null && ids.contains(id);
+  /** One reader's view of the record. Any thread may use it. */
+  final class Reader {
+    private final long bit;
+
+    private Reader(long bit) {
+      this.bit = bit;
+    }
+
+    boolean contains(long sender, long id) {
+      return (readersOf(sender, id) & bit) != 0;
+    }
+
+    void add(long sender, long id) {
+      mark(sender, id, bit);
+    }
+
+    Repeats record() {
+      return Repeats.this;
+    }
   }
 
-  synchronized void add(long instance, long id) {
+  synchronized boolean isFull() {
+    return readers == Long.SIZE;
+  }
+
+  /** A bit is never used again, so a new reader inherits nothing. */
+  synchronized Reader newReader() {
+    return new Reader(1L << readers++);
+  }
+
+  private synchronized long readersOf(long sender, long id) {
+    Ids ids = senders == null ? null : senders.get(sender);
+    return ids == null ? 0 : ids.readersOf(id);
+  }
+
+  private synchronized void mark(long sender, long id, long bit) {
     if (senders == null) {
       senders = new LinkedHashMap<>(2, 1, true);
     }
-    Ids ids = senders.get(instance);
-    if (ids == null) {
-      ids = new Ids();
-      senders.put(instance, ids);
-      if (senders.size() > LIMIT) {
-        senders.remove(senders.keySet().iterator().next());
-      }
-    }
-    ids.add(id);
-  }
-
-  /** Forgets the senders that have been silent since the former call. */
-  synchronized void forgetSilent() {
-    if (senders == null) {
-      return;
-    }
-    for (Iterator<Ids> all = senders.values().iterator(); all.hasNext(); ) {
-      Ids ids = all.next();
-      if (ids.silent) {
-        all.remove();
-      }
-      ids.silent = true;
-    }
-    if (senders.isEmpty()) {
-      senders = null;
+    senders.computeIfAbsent(sender, any -> new Ids()).mark(id, bit);
+    if (senders.size() > LIMIT) {
+      senders.remove(senders.keySet().iterator().next());
     }
   }
 
+  /** Forgets the messages from before the previous round, and returns whether none is left. */
+  synchronized boolean age(long round) {
+    if (senders != null && round != agedInRound) {
+      senders.values().removeIf(Ids::age);
+      senders = senders.isEmpty() ? null : senders;
+    }
+    agedInRound = round;
+    return senders == null;
+  }
+
+  /** The messages of one sender, as a ring of pairs: an id, and the bits of its readers. */
   private static final class Ids {
-    private long[] ring = new long[1];
+    private long[] ring = new long[2];
     private int size;
     private int next;
     private long highest;
-    private boolean silent;
 
-    boolean contains(long id) {
-      if (Unsigned.above(id, highest)) {
-        return false;
-      }
-      for (int i = 0; i < size; i++) {
-        if (ring[i] == id) {
-          return true;
-        }
-      }
-      return false;
+    /** How many were added in this round. */
+    private int young;
+
+    long readersOf(long id) {
+      int at = find(id);
+      return at < 0 ? 0 : ring[at + 1];
     }
 
-    void add(long id) {
-      if (next == ring.length) {
-        ring = Arrays.copyOf(ring, 2 * next);
+    /** Returns the index of the nth latest pair. */
+    private int latest(int n) {
+      int at = next - 2 * n;
+      return at < 0 ? at + ring.length : at;
+    }
+
+    private int find(long id) {
+      if (Unsigned.above(id, highest)) {
+        return -1;
       }
-      ring[next] = id;
-      next = (next + 1) % LIMIT;
+      for (int n = 1; n <= size; n++) {
+        if (ring[latest(n)] == id) {
+          return latest(n);
+        }
+      }
+      return -1;
+    }
+
+    void mark(long id, long bit) {
+      int at = find(id);
+      if (at >= 0) {
+        ring[at + 1] |= bit;
+        return;
+      }
+      if (2 * size == ring.length && size < LIMIT) {
+        resize(Math.min(2 * size, LIMIT));
+      }
+      next %= ring.length;
+      ring[next++] = id;
+      ring[next++] = bit;
       size = Math.min(size + 1, LIMIT);
+      young = Math.min(young + 1, LIMIT);
       highest = Unsigned.max(highest, id);
-      silent = false;
+    }
+
+    /** Keeps the latest pairs that fit. */
+    private void resize(int capacity) {
+      long[] resized = new long[2 * capacity];
+      size = Math.min(size, capacity);
+      for (int n = 1; n <= size; n++) {
+        System.arraycopy(ring, latest(n), resized, 2 * (size - n), 2);
+      }
+      ring = resized;
+      next = 2 * size;
+    }
+
+    boolean age() {
+      resize(young);
+      young = 0;
+      return size == 0;
     }
   }
 }

@@ -10,6 +10,23 @@ public final class Result {
     this.frame = frame;
   }
 
+  /** Makes the result of a live message, for the tests of an application. */
+  public static Result delivered(int count, int missed) {
+    if (count < 1 || missed < 0) {
+      throw new IllegalArgumentException("count must be above 0, and missed at least 0");
+    }
+    return new Result(withCode(Code.DELIVERED).putInt("count", count).putInt("missed", missed));
+  }
+
+  /** Makes the result of a stored message, for the tests of an application. */
+  public static Result stored(long seq, long at) {
+    return new Result(withCode(Code.STORED).putLong("seq", seq).putLong("at", at));
+  }
+
+  private static Frame withCode(Code code) {
+    return new Frame("result").putInt("code", code.getNumber());
+  }
+
   /** Returns {@code DELIVERED}, {@code STORED}, or {@code OK} for a message without an ack. */
   public Code getCode() {
     return frame.code();

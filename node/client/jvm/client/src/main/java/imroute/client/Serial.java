@@ -1,6 +1,8 @@
 package imroute.client;
 
 import java.util.ArrayDeque;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
@@ -18,6 +20,9 @@ final class Serial implements Executor {
   /** Only compared with the reading thread, which always sees its own writes. */
   private @Nullable Thread runner;
 
+  /** Set by the running task, and taken when that returns. */
+  private @Nullable CompletableFuture<?> pause;
+
   Serial(Loop loop, Executor executor) {
     this.loop = loop;
     this.executor = executor;
@@ -34,6 +39,12 @@ final class Serial implements Executor {
       tasks.add(task);
     }
     schedule();
+  }
+
+  /** Lets the running task continue with {@code rest} after a future. Other tasks wait for that. */
+  synchronized void pauseUntil(CompletableFuture<?> future, Runnable rest) {
+    Objects.requireNonNull(tasks).addFirst(rest);
+    pause = future;
   }
 
   boolean isCurrentThread() {
@@ -72,6 +83,12 @@ final class Serial implements Executor {
         loop.report(e);
       }
       runner = null;
+      CompletableFuture<?> awaited = pause;
+      pause = null;
+      if (awaited != null && !awaited.isDone()) {
+        awaited.whenComplete((value, error) -> schedule());
+        return;
+      }
       if (Loop.now() > end && !loop.isStopped()) {
         schedule();
         return;

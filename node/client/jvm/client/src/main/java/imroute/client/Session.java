@@ -21,6 +21,7 @@ final class Session {
   final Calls calls;
   final Renewal renewal;
   final Receiver receiver;
+  @Nullable Resume resume;
 
   private volatile String id;
   private volatile long epoch;
@@ -135,7 +136,8 @@ final class Session {
         .putLong("instance", instance)
         .putLong("attempt", ++attempt)
         .put("token", token)
-        .put("keep", sync != null);
+        .put("keep", sync != null)
+        .put("resume", resume != null);
   }
 
   /** Returns whether a welcome comes from another cluster, or from one that was set back. */
@@ -170,6 +172,25 @@ final class Session {
       sync.restore();
     }
     calls.flush();
+    if (resume != null) {
+      resume.welcomed(welcome);
+    }
+    if (former == null) {
+      requestResume();
+    }
+  }
+
+  private void requestResume() {
+    if (resume != null && channel != null && !channel.closed) {
+      resume.request(channel);
+    }
+  }
+
+  /** Returns the error of a wait for a login, with the reason why there is no connection. */
+  ImrouteException unavailable(String text) {
+    ImrouteException cause = shared.outage;
+    return new ImrouteException(
+        Code.UNAVAILABLE, cause == null ? text : text + " (" + cause.getMessage() + ")", cause);
   }
 
   private void awaitEndOf(Channel old) {
@@ -179,7 +200,7 @@ final class Session {
           if (old != former) {
             return;
           }
-          if (old.slot == 0 && old.link.silenceMillis() < FORMER_SILENCE_MILLIS) {
+          if (old.link.silenceMillis() < FORMER_SILENCE_MILLIS) {
             awaitEndOf(old);
           } else if (old.slot == 0) {
             old.link.end(new ImrouteException(Code.SUPERSEDED, ""));
@@ -197,6 +218,7 @@ final class Session {
     handledEpoch = epoch;
     if (old != null) {
       calls.closed(old);
+      requestResume();
     }
     for (int i = 0; frames != null && i < frames.size(); i++) {
       if (channel != null) {
@@ -248,13 +270,32 @@ final class Session {
     }
   }
 
+  /** Takes a message that other slots get too. */
+  void receive(Channel from, Delivery bundle) {
+    if (from == (former == null ? channel : former)) {
+      deliver(from, bundle);
+    } else {
+      receive(from, bundle.frame);
+    }
+  }
+
   private void handle(Channel from, Frame frame) {
     switch (frame.type()) {
       case "result":
         calls.result(from, frame);
         break;
       case "deliver":
-        deliver(from, frame);
+        Delivery delivery = new Delivery(frame, shared, null);
+        try {
+          deliver(from, delivery);
+        } finally {
+          delivery.release();
+        }
+        break;
+      case "resume":
+        if (resume != null) {
+          resume.answered(frame);
+        }
         break;
       case "entry":
         calls.part(from, frame.getLong("re"), frame);
@@ -281,7 +322,11 @@ final class Session {
     }
   }
 
-  private void deliver(Channel from, Frame frame) {
+  private void deliver(Channel from, Delivery delivery) {
+    Frame frame = delivery.frame;
+    if (resume != null) {
+      resume.count(delivery);
+    }
     boolean takesCredit = !(frame.has("re") && receiver.answersAreFree);
     if (takesCredit) {
       from.takeCredit();
@@ -290,7 +335,9 @@ final class Session {
     if (isStale || frame.has("re")) {
       if (!isStale) {
         calls.answer(frame);
-        receiver.answered(from, frame);
+        if (frame.getString("ack").equals("client")) {
+          from.write(delivery.ack());
+        }
       }
       if (takesCredit) {
         from.returnCredit();
@@ -298,10 +345,10 @@ final class Session {
     } else if (frame.getString("kind").equals("service")) {
       memberships().request(frame);
       from.returnCredit();
-    } else if (frame.has("at") && sync != null) {
-      sync.deliver(from, frame);
+    } else if (delivery.isStored && sync != null) {
+      sync.deliver(from, delivery);
     } else {
-      receiver.deliver(from, frame);
+      receiver.deliver(from, delivery);
     }
   }
 

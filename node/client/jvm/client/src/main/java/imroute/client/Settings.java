@@ -26,9 +26,12 @@ public abstract class Settings<B extends Settings<B>> {
   long timeoutMillis = 10_000;
   long byeMillis = 1000;
   Ack ack = Ack.OWNER;
+  boolean resume;
   Consumer<Throwable> onError = e -> Logger.getLogger("imroute").log(Level.WARNING, "imroute", e);
 
-  Settings() {}
+  Settings() {
+    Libraries.check();
+  }
 
   abstract B self();
 
@@ -88,6 +91,17 @@ public abstract class Settings<B extends Settings<B>> {
   /** Sets the ack of live messages that name none. The default is {@link Ack#OWNER}. */
   public B ack(Ack ack) {
     this.ack = Objects.requireNonNull(ack);
+    return self();
+  }
+
+  /**
+   * After a connection was lost for up to 30 s, gets the live messages to groups, to all and to
+   * prefixes that were missed, once and in order. {@link Listener#onResume} reports whether that
+   * was possible. A join or leave that fails with a temporary error, as in an outage, is repeated
+   * until it takes effect or is refused.
+   */
+  public B resume() {
+    resume = true;
     return self();
   }
 

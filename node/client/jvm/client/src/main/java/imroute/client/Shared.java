@@ -1,7 +1,9 @@
 package imroute.client;
 
 import java.security.SecureRandom;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Executor;
 import java.util.concurrent.FutureTask;
@@ -22,9 +24,19 @@ final class Shared {
   final long timeoutMillis;
   final long byeMillis;
   final Ack ack;
+  final boolean resume;
 
   /** The frames that were read, and that the loop or a listener has not handled yet. */
   final Backlog incoming;
+
+  /** Why the last connection or attempt has failed. Only the loop writes it. */
+  volatile @Nullable ImrouteException lastError;
+
+  /** Owned by the loop. The same, but null again after the next login. */
+  @Nullable ImrouteException outage;
+
+  /** Owned by the loop. For each audience, the record that takes its next reader. */
+  private final Map<String, Repeats> repeats = new HashMap<>();
 
   private final AtomicLong outgoing = new AtomicLong();
 
@@ -41,6 +53,7 @@ final class Shared {
     timeoutMillis = settings.timeoutMillis;
     byeMillis = settings.byeMillis;
     ack = settings.ack;
+    resume = settings.resume;
     incoming = new Backlog(maxIncoming);
   }
 
@@ -53,6 +66,15 @@ final class Shared {
   static long pause(int failures) {
     long most = Math.min(5000, 50L << Math.min(failures, 7));
     return ThreadLocalRandom.current().nextLong(most / 2, most + 1);
+  }
+
+  Repeats repeatsOf(String audience) {
+    return repeats.compute(
+        audience, (key, open) -> open == null || open.isFull() ? new Repeats() : open);
+  }
+
+  void forgetOldMessages(long round) {
+    repeats.values().removeIf(record -> record.age(round));
   }
 
   /** Takes capacity for a call of the application, until {@link #release}. */

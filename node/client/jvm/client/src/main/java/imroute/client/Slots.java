@@ -10,8 +10,17 @@ final class Slots {
   final Link link;
   final @Nullable Lease lease;
 
+  /** When the node may have capacity again, or null if it has never been full. */
+  @Nullable Long fullUntil;
+
+  private final Shared shared;
+  private final Runnable onEmpty;
+
+  /** Null if the node takes no frames with {@code to_slots}. */
+  private final @Nullable Receipts receipts;
+
   private boolean retired;
-  private boolean replaced;
+  private boolean saidBye;
   private final Map<Integer, Slot> slots = new HashMap<>();
   private int lastNumber;
 
@@ -24,14 +33,39 @@ final class Slots {
       this.held = held;
     }
 
+    /** The acks of a slot must precede its bye, and the steps of its move. */
+    @Override
+    void write(Frame frame) {
+      if (receipts != null && (frame.type().equals("bye") || frame.has("handover"))) {
+        receipts.flush();
+      }
+      super.write(frame);
+    }
+
+    @Override
+    void grantPortion() {
+      if (receipts == null) {
+        super.grantPortion();
+      } else {
+        receipts.grant(this);
+      }
+    }
+
     Slots connection() {
       return Slots.this;
     }
   }
 
-  Slots(Link link, @Nullable Lease lease) {
+  Slots(Link link, Frame welcome, Runnable onEmpty) {
     this.link = link;
-    this.lease = lease;
+    this.shared = link.own.session.shared;
+    this.onEmpty = onEmpty;
+    this.lease = welcome.getBoolean("fenced") ? new Lease(shared.loop, link) : null;
+    this.receipts = welcome.getBoolean("bundles") ? new Receipts(shared.loop, link) : null;
+  }
+
+  boolean isFull() {
+    return fullUntil != null && Loop.now() < fullUntil;
   }
 
   boolean takesLogins() {
@@ -48,12 +82,37 @@ final class Slots {
   }
 
   void receive(Frame frame) {
-    Slot slot = slots.get(frame.getInt("slot"));
+    if (frame.has("slot")) {
+      receive(frame.getInt("slot"), frame);
+    } else if (frame.type().equals("deliver")) {
+      deliver(frame.takeSlots(), new Delivery(frame, shared, receipts));
+    } else {
+      for (int number : frame.takeSlots()) {
+        receive(number, frame);
+      }
+    }
+  }
+
+  private void deliver(int[] numbers, Delivery bundle) {
+    try {
+      for (int number : numbers) {
+        Slot slot = slots.get(number);
+        if (slot != null) {
+          slot.session.receive(slot, bundle);
+        }
+      }
+    } finally {
+      bundle.release();
+    }
+  }
+
+  private void receive(int number, Frame frame) {
+    Slot slot = slots.get(number);
     if (slot == null) {
       return;
     }
     if (frame.type().equals("kick")) {
-      slot.held.slotEnded(slot, new ImrouteException(frame));
+      slot.held.slotEnded(slot, frame);
     } else {
       slot.held.receive(slot, frame);
     }
@@ -67,21 +126,24 @@ final class Slots {
     if (lease != null) {
       link.write(new Frame("bye").putInt("slot", slot.slot));
     }
-    if (replaced && slots.isEmpty()) {
-      link.bye();
+    if (slots.isEmpty()) {
+      onEmpty.run();
     }
   }
 
-  /** Takes no new slots, because the node sends the holder away. */
+  /** Takes no new slots from now on. Its plain ones move to another connection. */
   void retire() {
     retired = true;
   }
 
-  /** Ends with the last slot, because the holder has another connection now. */
-  void replace() {
-    retired = true;
-    replaced = true;
-    if (slots.isEmpty()) {
+  boolean isRetired() {
+    return retired;
+  }
+
+  void closeIfEmpty() {
+    if (slots.isEmpty() && !saidBye) {
+      retired = true;
+      saidBye = true;
       link.bye();
     }
   }

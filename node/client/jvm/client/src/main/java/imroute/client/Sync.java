@@ -16,6 +16,10 @@ final class Sync {
   private final Session session;
 
   long position;
+
+  /** 0 leaves it to the node. */
+  int limit;
+
   boolean fromNow;
   boolean revisions;
   @Nullable Storage storage;
@@ -25,6 +29,13 @@ final class Sync {
 
   Sync(Session session) {
     this.session = session;
+  }
+
+  static int checkLimit(int messages) {
+    if (messages < 1 || messages > 1000) {
+      throw new IllegalArgumentException("syncLimit must be 1 to 1,000, and is " + messages);
+    }
+    return messages;
   }
 
   /** Returns whether the present login has caught up, so that views may read. */
@@ -40,6 +51,7 @@ final class Sync {
             .put("keep", true)
             .putLong("first", 1)
             .putLong("at", position)
+            .putInt("limit", limit)
             .put("from_now", fromNow && position == 0)
             .putInt("revision", revisions ? 3 : 2)
             .put("end", !revisions)
@@ -83,28 +95,13 @@ final class Sync {
     return isNew;
   }
 
-  void deliver(Channel from, Frame frame) {
-    if (!advance(frame.getLong("at"))) {
+  void deliver(Channel from, Delivery stored) {
+    if (advance(stored.id)) {
+      show(stored.frame);
+      session.receiver.deliverStored(from, stored, () -> save(stored.id));
+    } else {
       from.returnCredit();
-      return;
     }
-    Message message = new Message(frame, session);
-    show(frame);
-    session.receiver.tell(
-        frame.weight(),
-        listener -> {
-          boolean admitted = session.receiver.admits(message);
-          try {
-            if (admitted) {
-              listener.onMessage(message);
-            }
-          } finally {
-            session.receiver.settle(from, frame, false);
-            if (admitted) {
-              save(frame.getLong("at"));
-            }
-          }
-        });
   }
 
   void receive(Frame frame) {
@@ -152,9 +149,13 @@ final class Sync {
         });
   }
 
-  private void save(long at) throws IOException {
-    if (storage != null) {
-      storage.put(POSITION_KEY, Unsigned.format(at));
+  private void save(long at) {
+    try {
+      if (storage != null) {
+        storage.put(POSITION_KEY, Unsigned.format(at));
+      }
+    } catch (IOException e) {
+      session.shared.loop.report(e);
     }
   }
 

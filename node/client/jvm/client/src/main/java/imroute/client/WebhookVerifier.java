@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import okio.Buffer;
@@ -17,10 +18,26 @@ public final class WebhookVerifier {
 
   /** Takes the text of the file that the nodes have in {@code --webhook-secret-file}. */
   public WebhookVerifier(String secret) {
-    this.secret = ByteString.encodeUtf8(secret.trim());
+    this.secret = ByteString.encodeUtf8(TextFiles.trim(TextFiles.repair(secret)));
     if (this.secret.size() == 0) {
       throw new IllegalArgumentException("the secret of the webhooks is empty");
     }
+  }
+
+  /**
+   * Reads that file, in UTF-8 or UTF-16. Like a node, it does so only once.
+   *
+   * @throws IllegalArgumentException if the file cannot be read, or has no secret as text
+   */
+  public static WebhookVerifier ofFile(File file) {
+    ByteString bytes = TextFiles.read(file);
+    if (!ByteString.encodeUtf8(bytes.utf8()).equals(bytes)) {
+      throw new IllegalArgumentException(file + " is neither UTF-8 nor UTF-16");
+    }
+    if (TextFiles.trim(bytes.utf8()).isEmpty()) {
+      throw new IllegalArgumentException(file + " is empty");
+    }
+    return new WebhookVerifier(bytes.utf8());
   }
 
   /** Returns whether the header signs exactly these bytes, and is at most five minutes old. */

@@ -33,6 +33,8 @@ final class Workers implements Executor {
   /** Owned by the loop. It is set while the pool is larger than usual. */
   private Loop.Timer shrink;
 
+  private boolean reportedLimit;
+
   Workers(Loop loop) {
     this.loop = loop;
     this.shrink = loop.noTimer;
@@ -91,6 +93,13 @@ final class Workers implements Executor {
       if (worker.busySince < longAgo) {
         blocked++;
       }
+    }
+    if (blocked >= MAX_THREADS && !reportedLimit) {
+      reportedLimit = true;
+      loop.log(
+          Level.WARNING,
+          MAX_THREADS
+              + " callbacks were blocked at once, so all others waited: use an AsyncListener");
     }
     setSize(MIN_THREADS + 2 * blocked);
     if (blocked > 0 && !shrink.isSet()) {

@@ -8,6 +8,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import okhttp3.WebSocket;
@@ -26,6 +27,10 @@ final class FakeNode implements AutoCloseable {
 
   volatile int leaseMillis = 600_000;
   volatile boolean welcomesSlots = true;
+  volatile boolean resumes = true;
+
+  /** The number of slots that it takes before it is full. */
+  final AtomicInteger capacity = new AtomicInteger(Integer.MAX_VALUE);
 
   /** One connection. */
   final class Peer extends WebSocketListener {
@@ -48,6 +53,10 @@ final class FakeNode implements AutoCloseable {
 
     void answer(Frame frame) {
       Frame answer = new Frame().putInt("slot", frame.getInt("slot"));
+      if (frame.type().equals("login") && frame.has("slot") && capacity.getAndDecrement() <= 0) {
+        write(answer.put("type", "kick").putInt("code", Code.BUSY.getNumber()).put("full", true));
+        return;
+      }
       switch (frame.type()) {
         case "login" ->
             write(
@@ -56,6 +65,9 @@ final class FakeNode implements AutoCloseable {
                     .putLong("epoch", epochs.incrementAndGet())
                     .putInt("idle_ms", 3_600_000)
                     .putInt("revision", 5)
+                    .put("node", url())
+                    .put("bundles", frame.getBoolean("bundles"))
+                    .put("resume", resumes && frame.getBoolean("resume"))
                     .put("slots", frame.getBoolean("slots"))
                     .put("fenced", frame.getBoolean("fenced")));
         case "ping" ->
@@ -85,6 +97,11 @@ final class FakeNode implements AutoCloseable {
 
     Frame read(Predicate<Frame> wanted) throws InterruptedException {
       return Await.next(frames, wanted);
+    }
+
+    /** Returns the next login of a slot. */
+    Frame readSlot() throws InterruptedException {
+      return read(frame -> frame.type().equals("login") && frame.has("slot"));
     }
 
     void cut() {

@@ -114,8 +114,20 @@ final class PartsTest {
   }
 
   @Test
+  void applicationsCanMakeValuesForTheirTests() {
+    assertEquals(2, Result.delivered(3, 2).getMissed());
+    assertEquals(Code.STORED, Result.stored(4, 9).getCode());
+    assertTrue(ImrouteException.of(Code.TIMEOUT, "").isOutcomeUnknown());
+    assertEquals("lobby", Message.of("ann", "lobby", "hi").getGroup());
+    Message message = Message.of("ann/phone", "hi");
+    message.reply("hello");
+    assertEquals(Recipient.user("ann"), message.getConversation());
+    assertFalse(message.isMine());
+  }
+
+  @Test
   void repeatsRememberTheLastIdsOfActiveSenders() {
-    Repeats repeats = new Repeats();
+    Repeats.Reader repeats = new Repeats().newReader();
     for (long id = 2; id <= 2 * 1025; id += 2) {
       repeats.add(7, id);
     }
@@ -123,9 +135,9 @@ final class PartsTest {
     assertTrue(repeats.contains(7, 4));
     assertFalse(repeats.contains(7, 5));
     assertFalse(repeats.contains(8, 4));
-    repeats.forgetSilent();
+    repeats.record().age(1);
     assertTrue(repeats.contains(7, 4));
-    repeats.forgetSilent();
+    repeats.record().age(2);
     assertFalse(repeats.contains(7, 4));
   }
 

@@ -48,6 +48,9 @@ final class ClientActor implements Driver.Actor, Listener {
     if (connect.flag("returnIfFree")) {
       builder.returnIfFree();
     }
+    if (connect.flag("resume")) {
+      builder.resume();
+    }
     client = builder.start();
   }
 
@@ -113,6 +116,11 @@ final class ClientActor implements Driver.Actor, Listener {
             "text", revision.getText(),
             "key", revision.getKey(),
             "count", revision.getCount()));
+  }
+
+  @Override
+  public void onResume(boolean gap) {
+    connect.report("resume", Map.of("gap", gap));
   }
 
   @Override

@@ -35,7 +35,10 @@ public final class Driver {
   public static void main(String[] args) throws IOException {
     print(
         Map.of(
-            "offers", List.of("core", "inbox", "views", "if-free", "holder", "fenced", "kinds")));
+            "offers",
+            List.of(
+                "core", "inbox", "views", "if-free", "holder", "fenced", "kinds", "resume",
+                "bundles")));
     Map<String, Actor> actors = new HashMap<>();
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = in.readLine(); line != null; line = in.readLine()) {

@@ -31,8 +31,12 @@ final class HolderActor implements Driver.Actor {
         Holder.builder()
             .urls(connect.texts("urls"))
             .name(connect.text("client"))
+            .token(() -> signer.connectionToken(connect.text("client")))
             .tokens(id -> signer.token(id.split("/", 2)[0]))
             .timeoutMillis(Driver.TIMEOUT_MILLIS);
+    if (connect.flag("resume")) {
+      builder.resume();
+    }
     holder = (connect.flag("fenced") ? builder.fenced() : builder).start();
   }
 
@@ -104,6 +108,11 @@ final class HolderActor implements Driver.Actor {
               throw new IllegalStateException("the scenario wants this handler to fail");
           default -> {}
         }
+      }
+
+      @Override
+      public void onResume(boolean gap) {
+        connect.report("resume", Map.of("as", id, "gap", gap));
       }
 
       @Override

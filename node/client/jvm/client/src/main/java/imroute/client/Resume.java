@@ -1,0 +1,71 @@
+package imroute.client;
+
+/**
+ * Asks each login for the live messages to many that the session has missed, and reports gaps.
+ *
+ * <p>The ticket names the list that a node keeps for the session, and the count says how much of it
+ * has arrived. So the request waits until the former login can bring no more. The node's answer
+ * covers only the groups that were joined before the request. If a join takes effect later, or if
+ * the node keeps no lists, the gap is reported here. That report waits for the joins, so that
+ * nothing falls between the application's reload and the next message.
+ */
+final class Resume {
+  private final Session session;
+
+  private String ticket = "";
+  private long received;
+  private int logins;
+  private boolean confirmed;
+  private boolean owesGap;
+
+  Resume(Session session) {
+    this.session = session;
+  }
+
+  void welcomed(Frame welcome) {
+    logins++;
+    confirmed = welcome.getBoolean("resume");
+  }
+
+  /** Runs once for each login, when its joins are sent and the former login has ended. */
+  void request(Channel channel) {
+    if (confirmed) {
+      channel.write(
+          new Frame("resume")
+              .put("ticket", ticket)
+              .putLong("received", ticket.isEmpty() ? 0 : received));
+    } else {
+      ticket = "";
+      joined(logins > 1);
+    }
+  }
+
+  void count(Delivery delivery) {
+    if (delivery.audience != null && !delivery.isStored) {
+      received++;
+    }
+  }
+
+  void answered(Frame answer) {
+    boolean hadTicket = !ticket.isEmpty();
+    boolean gap = answer.getBoolean("gap") || (!hadTicket && logins > 1);
+    ticket = answer.getString("ticket");
+    received = 0;
+    if (hadTicket || gap) {
+      report(gap);
+    }
+  }
+
+  /** Notes the end of a join, and reports a gap that is owed once no other join is open. */
+  void joined(boolean withGap) {
+    owesGap |= withGap;
+    if (owesGap && !session.memberships().isRejoining()) {
+      owesGap = false;
+      report(true);
+    }
+  }
+
+  private void report(boolean gap) {
+    session.receiver.tell(listener -> listener.onResume(gap));
+  }
+}

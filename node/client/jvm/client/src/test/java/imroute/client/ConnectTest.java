@@ -1,0 +1,125 @@
+package imroute.client;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.lang.reflect.InvocationTargetException;
+import java.net.ConnectException;
+import java.net.InetAddress;
+import java.net.Proxy;
+import java.net.ServerSocket;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.net.UnknownHostException;
+import java.security.cert.CertificateException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import javax.net.ssl.SSLException;
+import javax.net.ssl.SSLPeerUnverifiedException;
+import okhttp3.Dns;
+import okhttp3.HttpUrl;
+import okhttp3.OkHttpClient;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What an application learns when it cannot connect. */
+final class ConnectTest {
+  private final FakeNode node = new FakeNode();
+
+  ConnectTest() throws IOException {}
+
+  @AfterEach
+  void close() {
+    node.close();
+  }
+
+  private static OkHttpClient resolving(Dns dns) {
+    return new OkHttpClient.Builder().proxy(Proxy.NO_PROXY).dns(dns).build();
+  }
+
+  @Test
+  void aCallNamesWhyThereIsNoConnection() throws Exception {
+    OkHttpClient http =
+        resolving(
+            host -> {
+              throw new UnknownHostException(host);
+            });
+    try (Imroute client =
+        Imroute.builder()
+            .url("ws://chat.test/ws?key=secret")
+            .okHttp(http)
+            .client("ann")
+            .timeoutMillis(20)
+            .start()) {
+      Await.until("the cause", () -> String.valueOf(client.getLastError()).contains("no address"));
+      ImrouteException error = Await.failure(client.send("bob", "hi"));
+      assertEquals(Code.UNAVAILABLE, error.getCode());
+      assertTrue(error.toString().contains("ws://chat.test:80: the host name has no address"));
+      assertFalse(error.toString().contains("secret"));
+    }
+  }
+
+  @Test
+  void theTypeOfAnErrorGivesItsCause() {
+    HttpUrl url = HttpUrl.get("https://chat.test");
+    Map.of(
+            new SSLException(new CertificateException()), "not trusted",
+            new SSLPeerUnverifiedException(""), "another host name",
+            new SSLException(""), "scheme ws://",
+            new ConnectException(), "this address")
+        .forEach(
+            (error, text) ->
+                assertTrue(DialErrors.of(url, error, null).toString().contains(text), text));
+  }
+
+  @Test
+  @DisabledOnOs(value = OS.MAC, disabledReason = "it has only one loopback address")
+  void aSilentFirstAddressIsSkipped() throws Exception {
+    String url = node.url().replace("127.0.0.1", "chat.test");
+    int port = Objects.requireNonNull(Addresses.parse(url)).port();
+    try (ServerSocket silent = new ServerSocket(port, 5, InetAddress.getByName("127.0.0.2"))) {
+      OkHttpClient http =
+          resolving(host -> List.of(silent.getInetAddress(), InetAddress.getByName("127.0.0.1")));
+      try (Imroute client = Imroute.builder().url(url).okHttp(http).client("ann").start()) {
+        Await.result(client.connected());
+        assertEquals(Code.LOGIN_TIMEOUT, Objects.requireNonNull(client.getLastError()).getCode());
+      }
+    }
+  }
+
+  @Test
+  void eachAddressGetsItsTurnAndTheVersionsAlternate() throws Exception {
+    List<InetAddress> all = new ArrayList<>();
+    for (String address : List.of("2001:db8::1", "2001:db8::2", "192.0.2.1", "192.0.2.2")) {
+      all.add(InetAddress.getByName(address));
+    }
+    HostAddresses addresses = new HostAddresses(host -> all);
+    for (int wanted : List.of(0, 2, 1, 3, 0)) {
+      assertEquals(all.get(wanted), addresses.lookup("chat.test").get(0));
+      addresses.attemptEnded(false);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(classes = {Imroute.class, Holder.class})
+  void aMissingOkHttpIsNamed(Class<?> type) throws Exception {
+    URL[] onlySdk = {type.getProtectionDomain().getCodeSource().getLocation()};
+    try (URLClassLoader loader =
+        new URLClassLoader(onlySdk, ClassLoader.getPlatformClassLoader())) {
+      Exception error =
+          assertThrows(
+              InvocationTargetException.class,
+              () -> loader.loadClass(type.getName()).getMethod("builder").invoke(null));
+      assertTrue(String.valueOf(error.getCause()).contains("needs OkHttp 4.12"));
+    }
+  }
+}

@@ -1,0 +1,141 @@
+package imroute.client;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.io.IOException;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** The rules of resume that depend on time-outs or on the order of two connections. */
+final class ResumeTest {
+  private final FakeNode node = new FakeNode();
+  private final BlockingQueue<String> events = new LinkedBlockingQueue<>();
+
+  ResumeTest() throws IOException {}
+
+  @AfterEach
+  void close() {
+    node.close();
+  }
+
+  private Imroute.Builder builder() {
+    Listener listener =
+        new Listener() {
+          @Override
+          public void onMessage(Message message) {
+            events.add(message.getId());
+          }
+
+          @Override
+          public void onResume(boolean gap) {
+            events.add("gap " + gap);
+          }
+
+          @Override
+          public void onLeft(Recipient group) {
+            events.add("left " + group.getName());
+          }
+        };
+    return Imroute.builder()
+        .url(node.url())
+        .client("ann")
+        .resume()
+        .timeoutMillis(Await.MILLIS)
+        .listener(listener);
+  }
+
+  private void deliver(FakeNode.Peer peer, String kind, int id) throws InterruptedException {
+    peer.write(new Frame("deliver").put("kind", kind).putLong("instance", 7).putLong("id", id));
+    assertEquals("7-" + id, Await.next(events));
+  }
+
+  private static Frame answer(FakeNode.Peer peer, String ticket) throws InterruptedException {
+    Frame request = peer.read("resume");
+    peer.write(new Frame("resume").put("ticket", ticket));
+    return request;
+  }
+
+  private FakeNode.Peer join(Imroute client) throws Exception {
+    FakeNode.Peer peer = node.accept();
+    answer(peer, "a");
+    CompletableFuture<?> joined = client.join("lobby");
+    peer.write(FakeNode.result(peer.read("join"), Code.JOINED));
+    Await.result(joined);
+    return peer;
+  }
+
+  @Test
+  void theCountIncludesTheLastMessagesOfTheFormerConnection() throws Exception {
+    try (Imroute client = builder().start()) {
+      FakeNode.Peer old = join(client);
+      deliver(old, "group", 1);
+      deliver(old, "user", 2);
+      old.write("{'type':'goaway','code':105}");
+      FakeNode.Peer next = node.accept();
+      next.read("join");
+      old.write("{'type':'deliver','kind':'all','instance':'7','id':'3'}");
+      old.cut();
+      Frame request = answer(next, "b");
+      assertEquals("a", request.getString("ticket"));
+      assertEquals(2, request.getLong("received"));
+      assertEquals("7-3", Await.next(events));
+      assertEquals("gap false", Await.next(events));
+    }
+  }
+
+  @Test
+  void aReturnWithoutATicketIsAGap() throws Exception {
+    try (Imroute client = builder().start()) {
+      Await.result(client.connected());
+      node.accept().cut();
+      answer(node.accept(), "a");
+      assertEquals("gap true", Await.next(events));
+    }
+  }
+
+  @Test
+  void anOlderNodeCausesAGapAfterTheJoins() throws Exception {
+    try (Imroute client = builder().start()) {
+      FakeNode.Peer old = join(client);
+      node.resumes = false;
+      old.cut();
+      FakeNode.Peer next = node.accept();
+      Frame join = next.read("join");
+      deliver(next, "user", 1);
+      next.write(FakeNode.result(join, Code.JOINED));
+      assertEquals("gap true", Await.next(events));
+    }
+  }
+
+  @Test
+  void aJoinThatIsRepeatedAfterTheRequestIsAGap() throws Exception {
+    try (Imroute client = builder().start()) {
+      join(client).cut();
+      FakeNode.Peer next = node.accept();
+      next.write(FakeNode.result(next.read("join"), Code.UNAVAILABLE));
+      answer(next, "b");
+      next.write(FakeNode.result(next.read("join"), Code.JOINED));
+      assertEquals("gap false", Await.next(events));
+      assertEquals("gap true", Await.next(events));
+    }
+  }
+
+  @Test
+  void joinsAndLeavesOutlastTheirTimeOut() throws Exception {
+    CompletableFuture<String> token = new CompletableFuture<>();
+    try (Imroute client = builder().timeoutMillis(20).token(token::get).start()) {
+      client.join("left");
+      client.join("private");
+      assertEquals(Code.UNAVAILABLE, Await.failure(client.leave("left")).getCode());
+      token.complete("eyJ");
+      FakeNode.Peer peer = node.accept();
+      Frame join = peer.read("join");
+      assertEquals("private", join.getString("to"));
+      peer.write(FakeNode.result(join, Code.FORBIDDEN));
+      assertEquals("left private", Await.next(events));
+    }
+  }
+}
