@@ -32,6 +32,7 @@ func describeFlags(c *cobra.Command) {
 	kit.OneOf(c, "discover", "lan", "off")
 	kit.OneOf(c, "duplicate-login", "replace", "reject")
 	kit.OneOf(c, "founders", "any", "listed", "none")
+	kit.OneOf(c, "hook-401", "refusal", "failure")
 	kit.OneOf(c, "hook-failure", "refuse", "allow")
 	kit.OneOf(c, "log-format", "text", "json")
 	kit.OneOf(c, "log-level", "debug", "info", "warn", "error")

@@ -34,6 +34,9 @@ type Hooks struct {
 
 	Timeout   time.Duration // of one decision; default 2 s
 	OnFailure string        // "refuse" (default) or "allow"
+	// On401 is what a webhook's status 401 means where a refusal would drop acknowledged MQTT messages: "failure",
+	// so that the client tries again, or "refusal" (default) if it has a reason that is not about the signature.
+	On401 string
 }
 
 // PendingMessage is a message that no recipient has seen yet.

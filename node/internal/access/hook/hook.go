@@ -48,6 +48,7 @@ type Hooks struct {
 	message decider
 	join    decider
 	waiting atomic.Int64 // bytes in all queues
+	losses  atomic.Int64 // see noteLoss
 	copies  *budget.Budget
 }
 
@@ -107,6 +108,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("hook-timeout is %v: want 1ms to %v", c.Timeout, maxTimeout)
 	case c.OnFailure != "" && c.OnFailure != "refuse" && c.OnFailure != "allow":
 		return fmt.Errorf("hook-failure is %q: want refuse or allow", c.OnFailure)
+	case c.On401 != "" && c.On401 != "refusal" && c.On401 != "failure":
+		return fmt.Errorf("hook-401 is %q: want refusal or failure", c.On401)
 	}
 	return nil
 }
@@ -236,6 +239,9 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 			return true, nil
 		}
 		d.stats.refused.Add(1)
+		if _, ok := errors.AsType[guessed](err); ok && isIrrevocable(ctx) {
+			h.noteLoss(d, client, err)
+		}
 		return false, &wire.Error{Code: wire.Forbidden, Text: cmp.Or(string(refusal), "the back end refuses this "+d.name)}
 	case ctx.Err() != nil:
 		return false, wire.Errorf(d.failure, "the session ended before the back end had decided")

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"unicode/utf8"
 
 	"imroute/mesh/wire"
@@ -89,7 +90,7 @@ func (h *Hooks) useWebhooks() error {
 		}
 		h.askers = append(h.askers, asker)
 		h.cfg.BeforeMessage = func(ctx context.Context, m *backend.PendingMessage) error {
-			return askMessage(ctx, asker, h.cfg.Node(), m)
+			return h.refusalOf(askMessage(ctx, asker, h.cfg.Node(), m), m.Change == "message" && m.Seq != 0)
 		}
 	}
 	if to.JoinURL != "" {
@@ -99,7 +100,7 @@ func (h *Hooks) useWebhooks() error {
 		}
 		h.askers = append(h.askers, asker)
 		h.cfg.BeforeJoin = func(ctx context.Context, j backend.PendingJoin) error {
-			return askJoin(ctx, asker, h.cfg.Node(), j)
+			return h.refusalOf(askJoin(ctx, asker, h.cfg.Node(), j), false)
 		}
 	}
 	return nil
@@ -124,25 +125,29 @@ func askMessage(ctx context.Context, asker *webhook.Asker, node string, m *backe
 	if err == nil && answer.changed {
 		m.Payload = answer.payload
 	}
-	return refusalOf(err, m.Change == "message" && m.Seq != 0)
+	return err
 }
 
 func askJoin(ctx context.Context, asker *webhook.Asker, node string, j backend.PendingJoin) error {
 	q := joinQuestion{Tenant: j.Client.Tenant, Client: j.Client.ID, User: j.Client.User(), Node: node, Group: j.Group, Keep: j.Keep}
-	return refusalOf(asker.Ask(ctx, map[string]any{"join": q}, func(name string, _ json.RawMessage) error {
+	return asker.Ask(ctx, map[string]any{"join": q}, func(name string, _ json.RawMessage) error {
 		return unknown(name, "{}")
-	}), false)
+	})
 }
 
-// refusalOf turns a status 4xx into a refusal.
-func refusalOf(err error, wholeStream bool) error {
+// refusalOf turns a status 4xx into a refusal. The whole text of a stream can wait for a clear answer without
+// holding up its client.
+func (h *Hooks) refusalOf(err error, wholeStream bool) error {
 	denied, ok := errors.AsType[*webhook.Denied](err)
 	if !ok {
 		return err
 	}
 	refusal := backend.Refusal(denied.Error())
-	if isDoubtful(denied, wholeStream) {
+	if isDoubtful(denied, wholeStream || h.cfg.On401 == "failure") {
 		return doubtful{refusal}
+	}
+	if denied.Status == http.StatusUnauthorized && h.cfg.On401 == "" {
+		return guessed{refusal}
 	}
 	return refusal
 }
