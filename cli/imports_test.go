@@ -39,7 +39,7 @@ func TestImportRules(t *testing.T) {
 		"imroute/node/member": parts(
 			"route", "own", "quorum", "clock", "datadir", "internal/base/scrub", "discover", "auth", "history",
 			"internal/history", "guard", "internal/history/homes", "internal/history/nostore",
-			"internal/access/audience",
+			"internal/access/audience", "reload",
 		),
 		"imroute/node/route":    parts("own", "topic", "quorum", "clock", "trace", "internal/routing/filter", "internal/routing/once"),
 		"imroute/node/own":      parts("quorum", "clock", "pace", "internal/routing/succession"),

@@ -389,6 +389,7 @@ func (o *startOptions) check() error {
 
 // readSecrets reads the secrets that flags name files for.
 func (o *startOptions) readSecrets() (err error) {
+	o.Discover.SecretFile = o.secretFile
 	for _, s := range []struct {
 		flag, file string
 		secret     *string

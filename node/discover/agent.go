@@ -55,6 +55,7 @@ type Hooks struct {
 	Seen    func(addr string) error // persists that a member was seen, after which the node never founds
 	Waiting func(why string)        // reports a long wait of Seek, in place of the log
 	Summary func() Summary          // describes the cluster, after Become
+	NewKey  func() *Key             // returns a key that a member accepts beside Config.Key, or nil
 }
 
 // twoClusters says that the clusters of two members have the same name and secret.
@@ -78,6 +79,7 @@ type Agent struct {
 	once  sync.Once
 
 	mu       sync.Mutex
+	key      *Key // for announcements: cfg.Key, or on a member that of the last seeker
 	book     *book
 	rejected map[string]uint64
 }
@@ -89,7 +91,7 @@ func Open(cfg Config) *Agent {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	a := &Agent{
 		cfg: cfg, start: time.Now(), kick: make(chan struct{}, 1), news: make(chan struct{}, 1), ended: make(chan struct{}),
-		rejected: map[string]uint64{}, heard: guard.NewLog(cfg.Logger),
+		rejected: map[string]uint64{}, heard: guard.NewLog(cfg.Logger), key: cfg.Key,
 	}
 	self := Announcement{Node: cfg.Node, Instance: wire.NewID(), Name: cfg.Name, Dev: cfg.Dev, Expect: uint32(cfg.Expect)}
 	self.JoinOnly = cfg.JoinOnly
@@ -122,9 +124,9 @@ func (a *Agent) announce() {
 	for {
 		a.mu.Lock()
 		every := a.book.every()
-		msg := a.book.compose(a.now())
+		msg, key := a.book.compose(a.now()), a.key
 		a.mu.Unlock()
-		err := a.send(msg)
+		err := a.send(msg, key)
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
@@ -142,12 +144,12 @@ func (a *Agent) announce() {
 	}
 }
 
-func (a *Agent) send(msg *Announcement) error {
+func (a *Agent) send(msg *Announcement, key *Key) error {
 	if msg.State == Member && a.cfg.Hooks.Summary != nil {
 		msg.Summary = a.cfg.Hooks.Summary()
 		msg.View = msg.View[:min(len(msg.View), maxView-2)] // makes space for the summary
 	}
-	packet, err := a.cfg.Key.seal(msg)
+	packet, err := key.seal(msg)
 	if err != nil {
 		return err
 	}
@@ -175,8 +177,25 @@ func (a *Agent) listen() {
 	}
 }
 
+// newKey returns nil on a seeker, which joins or founds with the key that it started with.
+func (a *Agent) newKey() *Key {
+	a.mu.Lock()
+	isMember := a.book.state == Member
+	a.mu.Unlock()
+	if !isMember || a.cfg.Hooks.NewKey == nil {
+		return nil
+	}
+	return a.cfg.Hooks.NewKey()
+}
+
 func (a *Agent) take(packet []byte, from string) {
-	msg, err := a.cfg.Key.open(packet)
+	key := a.cfg.Key
+	msg, err := key.open(packet)
+	if errors.Is(err, errSecret) {
+		if key = a.newKey(); key != nil {
+			msg, err = key.open(packet)
+		}
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if err != nil {
@@ -190,6 +209,9 @@ func (a *Agent) take(packet []byte, from string) {
 			}
 		}
 		return
+	}
+	if msg.State == Seeking {
+		a.key = key
 	}
 	a.cfg.Conn.Heard(from, true)
 	answer := a.book.hear(msg, from, a.now())

@@ -44,6 +44,10 @@ type Discover struct {
 
 	// Listen opens the network; default discover.ListenLAN.
 	Listen func(discover.LANConfig) (discover.Conn, error)
+
+	// SecretFile is the file from which the caller has read Secret, if any. Once it has another secret,
+	// nodes can join with either.
+	SecretFile string
 }
 
 // Validate fills in the defaults and names the field at fault.
@@ -121,6 +125,8 @@ type lan struct {
 	agent *discover.Agent // nil on a node that neither listens nor announces itself
 	addr  string          // at which the node can be joined; empty before Announce
 
+	file secretFile
+
 	founded int64 // of the cluster, in Unix seconds; set by Announce
 }
 
@@ -142,7 +148,7 @@ func (s *Self) listen() error {
 
 		JoinOnly: d.Founders == "none" || d.Founders == "listed" && !s.isListed(),
 		SeenAt:   s.seenCluster(),
-		Hooks:    &discover.Hooks{Seen: s.keepSeenCluster, Waiting: s.seeking, Summary: s.summary},
+		Hooks:    &discover.Hooks{Seen: s.keepSeenCluster, Waiting: s.seeking, Summary: s.summary, NewKey: s.currentKey},
 	})
 	return nil
 }
