@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,12 @@ func TestWithout(t *testing.T, driver ...string) {
 	test(t, Config{Driver: driver, Without: true})
 }
 
+// TestReleased is Test with the scenarios of a release, whose files are in the folder source.
+func TestReleased(t *testing.T, source string, driver ...string) {
+	t.Helper()
+	test(t, Config{Driver: driver, Dir: filepath.Join(source, "testdata", "scenarios")})
+}
+
 func test(t *testing.T, cfg Config) {
 	t.Helper()
 	if testing.Short() {
@@ -30,7 +37,7 @@ func test(t *testing.T, cfg Config) {
 	if err != nil {
 		t.Fatal("go env GOMOD:", err)
 	}
-	cfg.Dir = filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios")
+	cfg.Dir = cmp.Or(cfg.Dir, filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios"))
 	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
 	err = Run(t.Context(), cfg, func(r Result) {
 		if r.Err != nil {
