@@ -13,7 +13,28 @@ import (
 
 func newContextCmd(a *kit.App) *cobra.Command {
 	return kit.Group("context", "Show and change which clusters imctl remembers",
-		newContextShowCmd(a), newContextUseCmd(a), newContextClearCmd(a))
+		newContextShowCmd(a), newContextUseCmd(a), newContextClearCmd(a), newContextCACmd(a))
+}
+
+func newContextCACmd(a *kit.App) *cobra.Command {
+	return &cobra.Command{
+		Use: "ca", Short: "Print the certificate authority that verifies the admin API", Args: kit.Args(0),
+		Example: "  kubectl exec imroute-0 -- imctl context ca > ca.crt",
+		RunE: func(*cobra.Command, []string) error {
+			t, err := a.AdminTarget(true)
+			if err != nil {
+				return err
+			}
+			if t.CA == "" {
+				return kit.Fail("ca", "run this beside a node that has --admin-node-cert", "the current context names no certificate authority")
+			}
+			text, err := kit.ReadFile(t.CA)
+			if err != nil {
+				return kit.Fail("ca", "", "cannot read the certificate authority: %w", err)
+			}
+			return a.Answer(map[string]any{"file": t.CA, "pem": string(text)}, func() { a.Print(string(text)) })
+		},
+	}
 }
 
 func newContextShowCmd(a *kit.App) *cobra.Command {
