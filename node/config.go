@@ -92,7 +92,7 @@ type Config struct {
 	// an audience, a token that names one is refused, unless an older version founded the cluster.
 	ClientIssuer   string // claim iss; tokens that the cluster signs have it too
 	ClientAudience string // in claim aud; likewise. Commas separate alternatives
-	// How the tokens of ClientKeys or ClientJWKS name a client: see auth.Options.
+	// How the tokens of ClientJWKS, or without it those of ClientKeys, name a client: see auth.Options.
 	ClientUserClaim   string // default sub
 	ClientTenantClaim string // default tenant
 	ClientSubIsUser   bool   // the user's claim never names a device
@@ -250,8 +250,6 @@ func (c *Config) validate() error {
 		return errors.New(nostore.Why + ": leave out --last-seen, or build it without the tag")
 	case c.Store != "" && !strings.HasPrefix(c.Store, "postgres://") && !strings.HasPrefix(c.Store, "postgresql://"):
 		return errors.New("store: want the address of a PostgreSQL database, postgres://USER:PASSWORD@HOST:PORT/DATABASE, or nothing")
-	case c.ClientKeys != "" && c.ClientJWKS != "":
-		return errors.New("both --client-keys and --client-jwks given: say where the keys are with one of them")
 	case c.ClientKeys+c.ClientJWKS == "" && (c.ClientUserClaim+c.ClientTenantClaim != "" || c.ClientSubIsUser):
 		return errors.New("--client-user-claim, --client-tenant-claim and --client-sub-is-user describe your own issuer's tokens: give --client-jwks or --client-keys too")
 	case c.ClientJWKS != "" && !strings.HasPrefix(c.ClientJWKS, "https://") && !strings.HasPrefix(c.ClientJWKS, "http://"):

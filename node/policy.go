@@ -55,16 +55,29 @@ func (n *Node) clientAuth() (*auth.Verifier, error) {
 	if n.cfg.Dev || n.cfg.ClientJWKS+n.cfg.ClientKeys == "" {
 		return auth.NewFinder(n.issued(), func(kid string) (auth.Key, bool) { return n.member.LoginKey(kid) }), nil
 	}
+	standard := auth.Options{RefuseAudience: n.audienceRule().Refuses, Log: n.log}
+	described := standard
+	described.UserClaim, described.TenantClaim, described.SubIsUser = n.cfg.ClientUserClaim, n.cfg.ClientTenantClaim, n.cfg.ClientSubIsUser
+	if n.cfg.ClientJWKS == "" {
+		return n.keyFileAuth(described)
+	}
+	if n.cfg.ClientKeys != "" {
+		// The names of claims describe the identity provider. The SDKs' signers write sub and tenant.
+		var err error
+		if described.Beside, err = n.keyFileAuth(standard); err != nil {
+			return nil, err
+		}
+	}
 	more := func() bool { return false }
 	v := auth.NewFollower(n.issued(), func() bool { return more() })
-	v.SetOptions(auth.Options{
-		UserClaim: n.cfg.ClientUserClaim, TenantClaim: n.cfg.ClientTenantClaim, SubIsUser: n.cfg.ClientSubIsUser,
-		RefuseAudience: n.audienceRule().Refuses, Log: n.log,
-	})
-	if n.cfg.ClientJWKS != "" {
-		more = n.files.Follow("--client-jwks", n.cfg.ClientJWKS, v.ReadJWKS)
-		return v, nil
-	}
+	v.SetOptions(described)
+	more = n.files.Follow("--client-jwks", n.cfg.ClientJWKS, v.ReadJWKS)
+	return v, nil
+}
+
+func (n *Node) keyFileAuth(o auth.Options) (*auth.Verifier, error) {
+	v := auth.NewFollower(n.issued(), func() bool { return false })
+	v.SetOptions(o)
 	return v, n.files.Add("--client-keys", func() error { return v.ReadKeys(n.cfg.ClientKeys) }, n.cfg.ClientKeys)
 }
 
@@ -89,6 +102,9 @@ func (n *Node) loginProblems() []string {
 		return nil
 	}
 	if err := n.verifier.KeysRevoked(); err != nil {
+		if n.cfg.ClientJWKS != "" && n.cfg.ClientKeys != "" {
+			return []string{"some clients cannot log in until both --client-jwks and --client-keys have a key again: " + err.Error()}
+		}
 		return []string{"no client can log in until --client-jwks or --client-keys has a key again: " + err.Error()}
 	}
 	return nil

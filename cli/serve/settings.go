@@ -112,7 +112,7 @@ func (s *settings) loginFlags(f *pflag.FlagSet) {
 		"file with the keys that verify login tokens: public keys or certificates in PEM, a JSON Web Key Set, or a JSON list of "+
 			"{\"kid\",\"alg\",\"key\"} (default: the cluster's own keys)")
 	flagkind.Text(f, &s.ClientJWKS, "client-jwks", "",
-		"address from which your issuer's keys are read instead, for example https://id.example.com/.well-known/jwks.json")
+		"address from which your issuer's keys are read, alone or beside --client-keys, for example https://id.example.com/.well-known/jwks.json")
 	flagkind.Text(f, &s.ClientIssuer, "client-issuer", "", "accept only login tokens of this issuer (claim iss)")
 	flagkind.Text(f, &s.ClientAudience, "client-audience", "",
 		"accept only login tokens for one of these comma-separated audiences (claim aud, else client_id), or \"any\". Without it, "+

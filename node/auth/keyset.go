@@ -82,9 +82,13 @@ func (v *Verifier) replace(keys []Key, skipped []string) error {
 }
 
 // KeysRevoked returns an error if the last set that was read has no key, so that nobody can log in.
+// With Options.Beside, one empty set is enough.
 func (v *Verifier) KeysRevoked() error {
 	if set := v.keys.Load(); set != nil && len(set.keys) == 0 {
 		return errNoKeys(set.skipped)
+	}
+	if v.opts.Beside != nil {
+		return v.opts.Beside.KeysRevoked()
 	}
 	return nil
 }

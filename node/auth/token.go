@@ -63,6 +63,10 @@ type Options struct {
 	// none. Nil: they are accepted.
 	RefuseAudience func() bool
 
+	// Beside checks the tokens that its keys have signed, and all with an HMAC, by its own options.
+	// It may be nil.
+	Beside *Verifier
+
 	Log *slog.Logger // gets the keys of a set that are left out; may be nil
 }
 
@@ -95,6 +99,7 @@ func (v *Verifier) Verify(token, client string, now time.Time) (Identity, error)
 	if token == "" {
 		return Identity{}, errors.New("token is missing: this node requires one in login")
 	}
+	v = v.verifierOf(token)
 	c, err := v.parse(token)
 	if err != nil {
 		return Identity{}, err
@@ -115,6 +120,7 @@ func (v *Verifier) Claimed(token string) wire.ClientID {
 	if len(token) > wire.MaxToken {
 		return wire.ClientID{}
 	}
+	v = v.verifierOf(token)
 	c := &claims{userClaim: v.opts.UserClaim, tenantClaim: v.opts.TenantClaim}
 	if _, _, err := jwt.NewParser().ParseUnverified(token, c); err != nil {
 		return wire.ClientID{}
