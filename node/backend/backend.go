@@ -179,6 +179,8 @@ func (b *Backends) grantsOf(ctx context.Context, client wire.ClientID, allowed a
 		return nil, wire.Errorf(wire.Forbidden, "the back end does not let this client log in: %v", denied)
 	case err != nil && context.Cause(ctx) != nil:
 		return nil, err // the client has gone
+	case err != nil && wire.ErrorOf(err, wire.None).Code == wire.Overloaded: // the back end was not asked
+		return nil, wire.Errorf(wire.Busy, "too many logins wait for the operator's login webhook: wait for retry_ms")
 	}
 	var grants *auth.Grants
 	if err == nil {

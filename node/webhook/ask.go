@@ -21,7 +21,7 @@ import (
 // goroutines may call its methods.
 type Asker struct {
 	*target
-	timeout time.Duration // of one question, with the wait for a free slot
+	timeout time.Duration // of one request, and separately of the wait for a free slot
 	slots   chan struct{} // one for each request at once; others wait
 
 	maxAnswer   int // bytes
@@ -63,14 +63,12 @@ func NewAsker(url, secret string) (*Asker, error) {
 // A *Denied is a 4xx that a repetition would not change. Any other error is a failure: no answer in
 // time, 408, 425, 429, 5xx or a malformed answer.
 func (a *Asker) Ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
+	if err := a.takeSlot(ctx); err != nil {
+		return err
+	}
+	defer func() { <-a.slots }()
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	select {
-	case a.slots <- struct{}{}:
-		defer func() { <-a.slots }()
-	case <-ctx.Done():
-		return fmt.Errorf("%d questions are waiting for their answers: %w", cap(a.slots), context.Cause(ctx))
-	}
 	raw, err := json.Marshal(question)
 	if err != nil {
 		return err
@@ -90,6 +88,19 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 		return err
 	}
 	return unusable{err}
+}
+
+// takeSlot has a time-out of its own. If the wait counted towards that of the request, a long queue would leave
+// each request too little time, and the back end would work on questions that all fail.
+func (a *Asker) takeSlot(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	defer cancel()
+	select {
+	case a.slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", wire.Errorf(wire.Overloaded, "%d questions are waiting for their answers", cap(a.slots)), context.Cause(ctx))
+	}
 }
 
 // unusable is the error for an answer that came, but neither allows nor denies.
