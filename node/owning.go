@@ -32,7 +32,7 @@ func (n *Node) newOwner() *own.Owner {
 	}
 	return own.New(own.Config{
 		HeldUntil: n.heldUntil, Announced: n.announced,
-		HandOver: moves.HandOver, TakerWaits: moves.TakerWaits, Wanted: moves.Wanted,
+		HandOver: moves.HandOver, TakerWaits: moves.TakerWaits, Wanted: moves.Wanted, LateBy: moves.LateBy, Newer: moves.Newer,
 		Node: n.id, Name: n.name, Version: nostore.Version(Version),
 		Boots: n.dir, SameLock: n.dir.SameLock, Fenced: n.dir.Fenced(),
 		Store: n.store, Table: n.fsm, Quorum: n.quorum, Host: ownerHost{n}, Log: n.log, Journal: n.journal,

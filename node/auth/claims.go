@@ -16,6 +16,7 @@ type claims struct {
 	Tenant string `json:"tenant,omitempty"`
 	Lists
 	Declare []string `json:"declare,omitempty"`
+	Slots   bool     `json:"slots,omitempty"`
 	jwt.RegisteredClaims
 
 	clientID string // the application that the token was issued to
@@ -37,6 +38,9 @@ func (c *claims) UnmarshalJSON(b []byte) error {
 			return nil
 		case "declare":
 			c.Declare = readKinds(value)
+			return nil
+		case "slots":
+			c.Slots = string(value) == "true" // other software may use the name for something else
 			return nil
 		case "sub":
 			if c.userClaim != "" {

@@ -55,6 +55,7 @@ type source struct {
 	by                string    // for people: "the token"
 	send, join, watch *patterns // nil: the source does not decide
 	kinds             []pattern // see Declare
+	slots             bool      // see Slots
 }
 
 // ByToken names login tokens as the source of patterns.

@@ -39,3 +39,9 @@ func (g *Grants) withKinds(list []string) *Grants {
 func (g *Grants) Declare(prefix string) bool {
 	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool { return anyMatches(s.kinds, prefix) })
 }
+
+// Slots reports whether the token has the claim "slots":true. A node with --restrict-slots lets only such a client
+// hold other ids over its connection.
+func (g *Grants) Slots() bool {
+	return g != nil && slices.ContainsFunc(g.sources, func(s source) bool { return s.slots })
+}

@@ -35,6 +35,7 @@ const clockSkew = time.Minute
 //	tenant             the tenant; absent: the default tenant
 //	send, join, watch  lists of patterns, see Grants
 //	declare            a list of kinds, see Grants.Declare
+//	slots              true, see Grants.Slots
 //	iss, aud           must be those of Issued, if Issued names any
 //	client_id          stands in for aud where that is absent
 //
@@ -178,6 +179,9 @@ func (v *Verifier) identity(c *claims, client string, now time.Time) (id Identit
 	}
 	id.Grants, err = ParseGrants(ByToken, c.Lists)
 	id.Grants = id.Grants.withKinds(c.Declare)
+	if c.Slots {
+		id.Grants = id.Grants.And(&Grants{[]source{{by: ByToken, slots: true}}})
+	}
 	return id, err
 }
 
@@ -208,6 +212,7 @@ type Token struct {
 	TTL    time.Duration // at least a second
 
 	Declare *[]string // patterns such as "kind:room-*", see Grants.Declare. Nil leaves the claim out
+	Slots   bool      // see Grants.Slots
 }
 
 // Sign makes a login token. The key must be a private EdDSA key or an HS256 secret.
@@ -228,7 +233,7 @@ func Sign(key Key, t Token) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	c := claims{Tenant: t.Client.Tenant, Lists: t.Lists}
+	c := claims{Tenant: t.Client.Tenant, Lists: t.Lists, Slots: t.Slots}
 	if t.Declare != nil {
 		c.Declare = *t.Declare
 	}

@@ -205,7 +205,8 @@ func (s *Session) waiting(left time.Duration) {
 }
 
 // Goaway asks the client to finish and to connect elsewhere. After `after` the session is closed
-// with code, unless after is 0. For a holder's slot, that concerns its whole connection.
+// with code, unless after is 0. For a holder's slot, that concerns its whole connection. A drain may
+// give more time: see Config.DrainTimeout.
 func (s *Session) Goaway(code wire.Code, after time.Duration) {
 	c := s.carrier
 	if sl := s.slot(); sl != nil && sl.c.program == nil {
@@ -230,6 +231,9 @@ func (s *Session) GoawayTo(code wire.Code, after time.Duration, addrs []string) 
 	}
 	s.mu.Lock()
 	s.goawayAt, s.goawayCode = s.g.now()+after, code
+	if wire.Code(s.g.refusing.Load()) == wire.Draining {
+		s.drainEnds = s.g.now() + s.g.cfg.DrainTimeout
+	}
 	s.rearmLocked()
 	s.mu.Unlock()
 }

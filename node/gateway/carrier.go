@@ -338,9 +338,7 @@ func (c *carrier) end() {
 	c.ready, c.turn = nil, nil
 	c.bundler.byFrame, c.bundler.byAge = nil, nil
 	c.endLeaseLocked()
-	for _, k := range c.kinds {
-		c.withdrawLocked(k)
-	}
+	c.endKindsLocked()
 	code, text := own.code, own.text
 	own.mu.Unlock()
 	closeEach(c.snapshot(), func(sl *slot) {

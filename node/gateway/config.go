@@ -52,7 +52,10 @@ type Config struct {
 
 	Idle         time.Duration // a session ends after such a silence. Default 30 s
 	LoginTimeout time.Duration // for the registration of a login. Default 15 s
-	TimeToLogIn  time.Duration // for a new connection to send its login. Default 10 s
+	DrainTimeout time.Duration // the longest that a session stays after a drain's goaway, while others keep moving. Default 5 min
+
+	RestrictSlots bool          // only a token with the claim slots may ask for slots or a lease
+	TimeToLogIn   time.Duration // for a new connection to send its login. Default 10 s
 
 	// Moving is called before a program gives up an id that is likely to get a successor. It may wait briefly,
 	// and may be nil.
@@ -150,6 +153,7 @@ func (c *systemClock) AfterFunc(d time.Duration, f func()) timer { return c.alar
 // validate fills in defaults. An error names the field at fault.
 func (c *Config) validate() error {
 	c.Idle = cmp.Or(c.Idle, 30*time.Second)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, defaultDrainTimeout)
 	c.LoginTimeout = cmp.Or(c.LoginTimeout, 15*time.Second)
 	c.MaxLag = cmp.Or(c.MaxLag, time.Second)
 	c.MaxPayload = cmp.Or(c.MaxPayload, wire.MaxPayload)

@@ -53,6 +53,7 @@ type Gateway struct {
 	directWrites  direct.Budget
 	coarse        atomic.Int64 // now() at the last tick
 	resumed       atomic.Int64 // see resumedAt
+	lastMove      atomic.Int64 // on the clock of now(); 0: none. See drain.go
 	slowLogins    atomic.Int64 // see watchLogin
 	slots         slotCount
 	parked        atomic.Bool   // deliver frames of some session wait for the lease

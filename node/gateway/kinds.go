@@ -17,8 +17,9 @@ import (
 const (
 	maxKinds = 64 // of one connection
 
-	loginWait   = 2 * time.Second  // for the login that answers a start
-	replaceTime = 10 * time.Second // that a connection has left when its announcement is lost
+	loginWait     = 2 * time.Second  // for the login that answers a start
+	replaceTime   = 10 * time.Second // that a connection has left when its announcement is lost
+	redeclareTime = 3 * time.Second  // that its kinds outlast a connection which was asked to move
 )
 
 // kind is a declaration. Its fields after prefix are guarded by the lock of carrier.own.
@@ -144,6 +145,19 @@ func (c *carrier) withdrawLocked(k *kind) {
 	if c.kinds[k.prefix] == k {
 		delete(c.kinds, k.prefix)
 	}
+}
+
+// endKindsLocked follows the end of the connection. A holder that moves may say bye here before its next node has
+// announced the kinds. They stay for that moment, so that callers wait and do not get offline.
+func (c *carrier) endKindsLocked() {
+	for _, k := range c.kinds {
+		if c.leaving && c.own.code == wire.Bye {
+			time.AfterFunc(redeclareTime, k.withdraw)
+		} else {
+			k.withdraw()
+		}
+	}
+	clear(c.kinds)
 }
 
 // answer serves a node that has asked this instance of a kind.

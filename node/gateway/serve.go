@@ -369,6 +369,9 @@ func (s *Session) recognise(f *wire.Frame) *wire.Error {
 		return wire.Errorf(wire.BadToken, "the token is not for tenant %q", f.Tenant)
 	}
 	s.client, s.namedByToken = id.Client, id.Client.ID != f.Client
+	if s.g.cfg.RestrictSlots && f.Slots|f.Fenced != 0 && s.slot() == nil && !id.Grants.Slots() {
+		return errNoSlotsClaim
+	}
 	s.grants.Store(id.Grants.For(s.client))
 	s.mu.Lock()
 	s.expireLocked(id.Expires)

@@ -103,6 +103,7 @@ type Session struct {
 	text        string
 	tokenEnds   time.Duration // 0: never
 	goawayAt    time.Duration // 0: never
+	drainEnds   time.Duration // how far a drain may put goawayAt off; 0: not at all
 	goawayCode  wire.Code
 	writeBy     time.Time // the connection's write deadline
 	opened      time.Time // when the registration was told; a login may wait for a fence first
@@ -250,6 +251,9 @@ func (s *Session) Close(code wire.Code, text string) {
 	if code == wire.Superseded && s.goawayAt != 0 && !s.deaf { // the log shows who wanted the client to move
 		text = "it connected elsewhere, as this node had asked it to (" + s.goawayCode.String() + ")"
 	}
+	if code == wire.Superseded {
+		s.noteMoveLocked()
+	}
 	s.closing, s.code, s.text = true, code, text
 	s.muted.Store(code != wire.ConnectionLost || s.phase != open) // a client may send and hang up
 	s.drainedLocked()
@@ -287,7 +291,7 @@ func (s *Session) nextDeadlineLocked() time.Duration {
 		at = min(at, s.tokenEnds)
 	}
 	if s.goawayAt != 0 {
-		at = min(at, s.goawayAt)
+		at = min(at, s.goawayEndsLocked())
 	}
 	return at
 }
@@ -346,7 +350,7 @@ func (s *Session) onTimer() {
 		code, text = wire.LeaseLost, "the lease of this connection has ended: send ping with sent twice per second"
 	case s.tokenEnds != 0 && now >= s.tokenEnds:
 		code, text = wire.TokenExpired, "log in again with a new token, and renew tokens before they expire"
-	case s.goawayAt != 0 && now >= s.goawayAt:
+	case s.goawayAt != 0 && now >= s.goawayEndsLocked():
 		code = s.goawayCode
 	default:
 		notes = s.expireUnackedLocked(now, notes)

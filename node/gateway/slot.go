@@ -36,11 +36,12 @@ type slot struct {
 	front.Codec // of the connection; only for encoding
 
 	// Fixed after construction.
-	s       *Session
-	c       *carrier
-	number  uint32
-	limited bool // by credit
-	bundles bool
+	s        *Session
+	c        *carrier
+	number   uint32
+	limited  bool // by credit
+	bundles  bool
+	loginAge time.Duration // when its login arrived
 
 	counted   bool        // by Gateway.slots; owned by the read goroutine
 	full      atomic.Bool // the node has no capacity for it
@@ -79,7 +80,7 @@ type waitingFrame struct {
 
 func newSlot(c *carrier, login *wire.Frame) *slot {
 	sl := &slot{Codec: c.codec, c: c, number: login.Slot, limited: login.Credit != 0, credit: int64(login.Credit), reading: true}
-	sl.bundles = c.bundles
+	sl.bundles, sl.loginAge = c.bundles, loginAgeOf(login)
 	if c.program != nil {
 		sl.limited, sl.credit = true, slotmux.Window
 	}

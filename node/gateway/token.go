@@ -20,6 +20,8 @@ const (
 	renewalBurst      = 10
 )
 
+var errNoSlotsClaim = wire.Errorf(wire.Forbidden, `this node has --restrict-slots: a holder's own token needs the claim "slots":true`)
+
 func (g *Gateway) timeOfDay() time.Time {
 	if g.cfg.Now != nil {
 		return g.cfg.Now()
@@ -119,6 +121,9 @@ func (s *Session) checkRenewal(token string) (auth.Identity, *wire.Error) {
 	}
 	if id.Client != s.client {
 		return id, wire.Errorf(wire.BadToken, "token refused: it is for %q, and this session is %q", id.Client, s.client)
+	}
+	if s.g.cfg.RestrictSlots && s.carrier != nil && !id.Grants.Slots() {
+		return id, errNoSlotsClaim
 	}
 	ctx, cancel := s.untilClosed()
 	defer cancel()

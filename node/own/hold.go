@@ -50,6 +50,9 @@ func (l *Life) hold(ctx context.Context, h Holder, ifFree bool, waiting func(tim
 	}
 	before, _ := l.neighbours(h.Client(), h)
 	*met = true
+	if replaces && l.hasNewer(h.Client(), h, h.ID(), o.lateMS(h)) {
+		return 0, errNewerLogin
+	}
 	l.letFinish(ctx, h.Client(), h)
 	if replaces && len(before) > 0 && !abandoned(h) {
 		if err := l.handOverHere(ctx, h); err != nil {

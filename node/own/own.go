@@ -67,6 +67,10 @@ type Config struct {
 	// time to the holder of the id, or 0 if the client has given up. Both are set, or neither.
 	TakerWaits func(taker Holder) time.Duration
 	Wanted     func(h Holder, wait time.Duration)
+	// LateBy returns the age of a login that must not replace a newer one, or 0. Newer reports whether h is such a
+	// one; taker is nil if it is at another node. Both are set, or neither.
+	LateBy func(taker Holder) time.Duration
+	Newer  func(h, taker Holder, than time.Duration) bool
 
 	TookOver func(time.Duration) // observes how long the former owner took to be fenced
 }

@@ -53,9 +53,14 @@ func (o *Owner) revoke(ctx context.Context, q wire.RevokeRequest, at wire.NodeID
 		err := turns.take(over, tell)
 		if err == nil {
 			q.WaitMS = uint32(o.takerWaits(taker).Milliseconds())
+			q.AgeMS = o.lateMS(taker)
 			try, stop := context.WithTimeout(over, revokeTry)
 			err = o.cfg.Quorum.Ask(try, at, wire.CallRevoke, q, &reply)
 			stop()
+			if err == nil && reply.Code == wire.AlreadyOnline {
+				turns.pass()
+				return errNewerLogin
+			}
 			if (err != nil || reply.Code != wire.OK) && over.Err() == nil {
 				tell()
 				if moving = moving || reply.Code == wire.NotReady; reply.Code != wire.NotReady {
@@ -98,6 +103,9 @@ func (o *Owner) HandleRevoke(ctx context.Context, from wire.NodeID, q *wire.Revo
 			return &wire.RevokeReply{Code: wire.NotReady}, nil
 		}
 		l.letFinish(ctx, q.Client, nil)
+		if l.hasNewer(q.Client, nil, q.By, q.AgeMS) {
+			return &wire.RevokeReply{Code: wire.AlreadyOnline}, nil
+		}
 		finished, err := l.handOver(ctx, q.Client, q.Epoch, time.Duration(q.WaitMS)*time.Millisecond)
 		if err != nil {
 			return nil, err // the other node repeats the request

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/gateway"
 	"imroute/node/internal/routing/handover"
 	"imroute/node/own"
@@ -37,4 +38,33 @@ func Wanted(h own.Holder, wait time.Duration) {
 	if s, ok := h.(*gateway.Session); ok {
 		s.Wanted(wait)
 	}
+}
+
+// LateBy is own.Config.LateBy.
+func LateBy(taker own.Holder) time.Duration {
+	if s, ok := taker.(*gateway.Session); ok {
+		if age, late := s.LoginAge(); late {
+			return age
+		}
+	}
+	return 0
+}
+
+// Newer is own.Config.Newer. The slots of one connection are not compared, because their holder sends the logins in
+// the order in which they are to count.
+func Newer(h, taker own.Holder, than time.Duration) bool {
+	s, ok := h.(*gateway.Session)
+	if !ok || s.CloseCode() != wire.None {
+		return false
+	}
+	if other, ok := taker.(*gateway.Session); ok && holderOf(other) == holderOf(s) {
+		return false
+	}
+	age, _ := s.LoginAge()
+	return age < than
+}
+
+func holderOf(s *gateway.Session) wire.ClientID {
+	id, _ := s.Holder()
+	return id
 }
