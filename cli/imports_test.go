@@ -75,7 +75,7 @@ func TestImportRules(t *testing.T) {
 			"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn",
 			"imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work",
 		},
-		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
+		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/reload", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
 		"imroute/node/admin": {
 			"imroute/node/internal/api/profiles", "imroute/node/admin", "imroute/node/internal/seam/adminseam",
 			"imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload",

@@ -10,6 +10,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"imroute/node/reload"
 )
 
 // maxKeyFile bounds a key file in bytes.
@@ -24,9 +26,10 @@ const maxKeyFile = 1 << 20
 //
 // In the list, kid may be left out. Base64 may use the standard or the URL alphabet, with or without
 // padding. PEM is a public key or a certificate, for EdDSA also a PKCS #8 "PRIVATE KEY". Unknown
-// fields and repeated kids are errors. Errors name the entry and never show key material.
+// fields and repeated kids are errors. Errors name the entry and never show key material. The
+// text may have a byte order mark, and may be UTF-16.
 func ParseKeys(b []byte) ([]Key, error) {
-	keys, skipped, err := parseKeyFile(b)
+	keys, skipped, err := parseKeyFile(reload.UTF8(b))
 	if err == nil && len(keys) == 0 {
 		err = fmt.Errorf("key file: %w", errNoKeys(skipped))
 	}

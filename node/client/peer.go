@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -46,7 +47,9 @@ func dialEnding(a address, err error) *ending {
 	case a.webSocket() && strings.Contains(err.Error(), "malformed HTTP"): // net/http has no type for it
 		e.peer, e.text = PeerForeign, fmt.Sprintf("%s does not speak WebSocket", a)
 	case silentEnd(err):
-		e.peer = PeerMute
+		e.peer, e.text = PeerMute, fmt.Sprintf("%s closed the connection during the handshake (%v)%s", a, err, schemeHint(a))
+	case errors.Is(err, context.DeadlineExceeded):
+		e.text = fmt.Sprintf("%s did not answer in time: %v", a, err)
 	}
 	return e
 }
@@ -58,9 +61,20 @@ func unanswered(a address, err error) *ending {
 	case e.code == wire.ProtocolError:
 		e.peer, e.text = PeerForeign, fmt.Sprintf("%s does not speak the client protocol: is it the admin address?", a)
 	case silentEnd(err):
-		e.peer, e.text = PeerMute, fmt.Sprintf("%s closed the connection without an answer to the login", a)
+		e.peer, e.text = PeerMute, fmt.Sprintf("%s closed the connection without an answer to the login%s", a, schemeHint(a))
 	}
 	return e
+}
+
+// schemeHint completes the text of a failure that a wrong scheme can cause.
+func schemeHint(a address) string {
+	switch {
+	case a.secure():
+		return "; check that the port has TLS"
+	case a.webSocket():
+		return "; a port with TLS needs the scheme wss://"
+	}
+	return "; a port with TLS needs the scheme tls://"
 }
 
 func silentEnd(err error) bool {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"net"
 	"time"
 )
 
@@ -22,15 +23,22 @@ type loginTimes struct {
 	dial, login           time.Duration
 	dialGrows, loginGrows bool // the program has not set it
 
+	dialer *hostDialer
+
 	late       int // logins in a row that were too slow, since the last doubling
 	unanswered int // logins in a row that had connected
 	doublings  int
 }
 
-// newLoginTimes takes a Config before it has its defaults.
+// newLoginTimes takes a Config before it has its defaults, and gives it the default dialer.
 func newLoginTimes(cfg *Config) loginTimes {
+	dialer := &hostDialer{lookup: net.DefaultResolver.LookupHost}
+	if cfg.DialContext == nil {
+		cfg.DialContext = dialer.dial
+	}
 	return loginTimes{
-		dial: cmp.Or(cfg.DialTimeout, defaultDialTimeout), dialGrows: cfg.DialTimeout == 0,
+		dialer: dialer,
+		dial:   cmp.Or(cfg.DialTimeout, defaultDialTimeout), dialGrows: cfg.DialTimeout == 0,
 		login: cmp.Or(cfg.LoginTimeout, defaultLoginTimeout), loginGrows: cfg.LoginTimeout == 0,
 	}
 }
@@ -48,6 +56,7 @@ func (t *loginTimes) next() (dial, login time.Duration) {
 
 // tooSlow notes a login that has run out of time, at one of so many addresses.
 func (t *loginTimes) tooSlow(addresses int, connected bool) {
+	t.dialer.timedOut.Store(true)
 	if connected {
 		t.unanswered++
 	}
@@ -57,4 +66,7 @@ func (t *loginTimes) tooSlow(addresses int, connected bool) {
 }
 
 // answered notes that a node has answered a login in time.
-func (t *loginTimes) answered() { t.late, t.unanswered, t.doublings = 0, 0, 0 }
+func (t *loginTimes) answered() {
+	t.late, t.unanswered, t.doublings = 0, 0, 0
+	t.dialer.timedOut.Store(false)
+}

@@ -65,6 +65,8 @@ func refusal(a address, r *wsconn.RefusedError) error {
 	switch {
 	case r.OtherProtocol:
 		text = fmt.Sprintf("%s does not speak %s", a, subprotocol)
+	case r.StatusCode == http.StatusBadRequest && !a.secure():
+		text += " A port with TLS needs the scheme wss://"
 	case r.StatusCode == http.StatusUpgradeRequired:
 		text = fmt.Sprintf("%s answered %s: a proxy in between must use HTTP/1.1 and forward the headers Upgrade and Connection", a, r.Status)
 	case r.StatusCode/100 == 5, r.StatusCode == http.StatusTooManyRequests: // a busy node, or a proxy

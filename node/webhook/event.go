@@ -31,6 +31,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/reload"
 )
 
 // Kinds of events.
@@ -128,7 +129,8 @@ var ErrSignature = errors.New("the signature is invalid")
 
 // Verify checks the value of SignatureHeader against the received body, for back ends in Go. It
 // refuses signatures further than tolerance from now, so that nobody can repeat an old request. A
-// tolerance of 0 accepts any time.
+// tolerance of 0 accepts any time. The secret may be the content of the nodes' file, with its line
+// end, with a byte order mark or in UTF-16.
 func Verify(secret, header string, body []byte, now time.Time, tolerance time.Duration) error {
 	var t string
 	var sums []string
@@ -152,6 +154,9 @@ func Verify(secret, header string, body []byte, now time.Time, tolerance time.Du
 		if got, err := hex.DecodeString(sum); err == nil && hmac.Equal(got, want) {
 			return nil
 		}
+	}
+	if read := strings.TrimSpace(string(reload.UTF8([]byte(secret)))); len(read) >= MinSecret && read != secret {
+		return Verify(read, header, body, now, tolerance)
 	}
 	return ErrSignature
 }
