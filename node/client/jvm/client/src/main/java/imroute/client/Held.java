@@ -151,7 +151,7 @@ public final class Held extends Endpoint {
         session.tokenSource,
         token -> {
           awaitsToken = false;
-          Slots connection = holder.usable();
+          Slots connection = holder.connections.usable();
           if (token != null && connection != null && needsLogin()) {
             login = connection.open(this);
             login.write(loginFrame(token));
@@ -326,7 +326,7 @@ public final class Held extends Endpoint {
   void slotEnded(Slots.Slot slot, Frame kick) {
     ImrouteException why = new ImrouteException(kick);
     if (slot == login) {
-      holder.refused(slot.connection(), why, kick.getBoolean("full"));
+      holder.connections.refused(slot.connection(), why, kick.getBoolean("full"));
     }
     boolean wasLogin = slot == login;
     boolean wasCurrent = slot == session.channel();
@@ -344,7 +344,7 @@ public final class Held extends Endpoint {
     if (isFinal || releasing || session.renewal.isHopeless(code, wasLogin)) {
       end(why);
     } else if (wasLogin || wasCurrent) {
-      boolean hasOtherNode = kick.getBoolean("full") && holder.hasCapacity();
+      boolean hasOtherNode = kick.getBoolean("full") && holder.connections.hasCapacity();
       retry(hasOtherNode ? 0 : why.getRetryAfterMillis());
     }
   }

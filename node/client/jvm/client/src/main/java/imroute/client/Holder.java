@@ -1,7 +1,6 @@
 package imroute.client;
 
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
@@ -26,15 +25,10 @@ public final class Holder implements AutoCloseable {
   private static final long FORGET_MILLIS = 120_000;
   private static final long JOIN_MILLIS = 65_000;
   private static final long BACKLOG_MILLIS = 500;
-  private static final long LOG_PAUSE_MILLIS = 60_000;
   private static final Listener DEAF = message -> {};
 
-  /**
-   * Longer than an id pauses between logins, so that it cannot alternate between two full nodes.
-   */
-  private static final long FULL_MILLIS = 10_000;
-
   final boolean fenced;
+  final Connections connections;
   final Logins logins = new Logins(this);
 
   private final Shared shared;
@@ -51,14 +45,11 @@ public final class Holder implements AutoCloseable {
   /** The latest hold of each id. Only the loop writes it. */
   private final Map<String, Held> byId = new ConcurrentHashMap<>();
 
-  private volatile @Nullable Slots current;
   private volatile @Nullable ImrouteException endedBy;
 
   // Owned by the loop.
   private final Set<Held> all = new HashSet<>();
-  private final Map<Link, Slots> connections = new HashMap<>();
   private boolean wasConnected;
-  private long logRefusalAt = Loop.now();
 
   /** The ids that have ended, and whose {@link AsyncListener} still has messages. */
   private final Set<Receiver> finishing = new HashSet<>();
@@ -74,6 +65,7 @@ public final class Holder implements AutoCloseable {
     ownToken = source == null ? builder.tokenSource : () -> source.connectionToken(name);
     connector = new Connector(shared, builder, new Events());
     kinds = new Kinds(this, loop);
+    connections = new Connections(shared, connector, kinds);
   }
 
   /** Returns a builder, which needs at least a url. */
@@ -191,7 +183,7 @@ public final class Holder implements AutoCloseable {
 
   /** Returns the name of the node that the holder is connected to, or null. */
   public @Nullable String getNode() {
-    Slots connection = current;
+    Slots connection = connections.current();
     return connection == null || endedBy != null ? null : connection.link.node;
   }
 
@@ -204,64 +196,6 @@ public final class Holder implements AutoCloseable {
 
   private ImrouteException whyEnded() {
     return Objects.requireNonNull(endedBy);
-  }
-
-  /** Returns the connection for new logins, or null if there is none at the moment. */
-  @Nullable Slots usable() {
-    Slots connection = current;
-    return connection != null && connection.takesLogins() ? connection : null;
-  }
-
-  boolean hasCapacity() {
-    Slots connection = usable();
-    return connection != null && !connection.isFull();
-  }
-
-  /** A node has refused the login of an id. */
-  void refused(Slots connection, ImrouteException why, boolean isFull) {
-    if (isFull || why.getCode() == Code.BAD_TOKEN) {
-      shared.lastError = why;
-      if (Loop.now() >= logRefusalAt) {
-        logRefusalAt = Loop.now() + LOG_PAUSE_MILLIS;
-        loop.log(
-            Level.WARNING,
-            "the imroute node " + connection.link.node + " refuses ids: " + why.getMessage());
-      }
-    }
-    if (isFull) {
-      connection.fullUntil = Loop.now() + FULL_MILLIS;
-    }
-    if (isFull && connection == current) {
-      findCapacity();
-    }
-  }
-
-  /**
-   * Directs new logins to another node. The ids that work stay where they are: if they moved along,
-   * they would fill that node too.
-   */
-  private void findCapacity() {
-    for (Slots other : connections.values()) {
-      if (other != current
-          && other.takesLogins()
-          && !other.isFull()
-          && connector.activate(other.link)) {
-        current = other;
-        closeUnusedConnections();
-        return;
-      }
-    }
-    connector.searchFurtherNode();
-  }
-
-  /** A former connection stays until the present one has the kinds, so that those never vanish. */
-  void closeUnusedConnections() {
-    Slots present = current;
-    for (Slots connection : connections.values()) {
-      if (present != null && connection != present && kinds.areDeclaredOn(present)) {
-        connection.closeIfEmpty();
-      }
-    }
   }
 
   private void retire(@Nullable Slots connection) {
@@ -336,7 +270,7 @@ public final class Holder implements AutoCloseable {
 
   private void start(Slots connection, String id) {
     IdKind kind = kinds.of(id);
-    if (kind == null || connection != usable()) {
+    if (kind == null || connection != connections.usable()) {
       connection.link.write(
           new Frame("start").put("to", id).putInt("code", Code.OVERLOADED.getNumber()));
     } else {
@@ -363,21 +297,11 @@ public final class Holder implements AutoCloseable {
         return;
       }
       link.own.session.open(link.own, welcome);
-      Slots former = current;
-      Slots connection = new Slots(link, welcome, Holder.this::closeUnusedConnections);
-      connections.put(link, connection);
-      current = connection;
+      connections.add(link, welcome);
       if (wasConnected) {
         loop.log(Level.INFO, "connected to the imroute node " + link.node);
       }
       wasConnected = true;
-      if (connection.lease != null) {
-        connection.lease.renew();
-      }
-      if (former != null && former.fullUntil == null) {
-        former.retire();
-      }
-      closeUnusedConnections();
       all.forEach(logins::add);
       logins.proceed();
       connected.complete(loop, null);
@@ -385,7 +309,7 @@ public final class Holder implements AutoCloseable {
 
     @Override
     public void fellSilent(Link link) {
-      retire(connections.get(link));
+      retire(connections.of(link));
     }
 
     private void leaveOldNode(Link link) {
@@ -398,7 +322,7 @@ public final class Holder implements AutoCloseable {
 
     @Override
     public void received(Link link, Frame frame) {
-      Slots connection = connections.get(link);
+      Slots connection = connections.of(link);
       if (connection == null) {
         return;
       }
@@ -419,18 +343,7 @@ public final class Holder implements AutoCloseable {
 
     @Override
     public void lost(Link link, ImrouteException why) {
-      Slots connection = connections.remove(link);
-      if (connection != null && connection == current && why.getCode() != Code.BYE) {
-        loop.log(
-            Level.INFO,
-            "lost the connection to the imroute node " + link.node + ": " + why.getMessage());
-      }
-      current = connection == current ? null : current;
-      link.own.session.end(why);
-      if (connection != null) {
-        kinds.lost(connection);
-        connection.lost(why);
-      }
+      connections.lost(link, why);
     }
 
     /** A server that has worked keeps trying, because an operator can remove the cause. */

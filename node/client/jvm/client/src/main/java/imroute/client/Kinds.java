@@ -44,7 +44,7 @@ final class Kinds {
 
   /** Declares the kinds that the present connection lacks. */
   void declareAll() {
-    Slots connection = holder.usable();
+    Slots connection = holder.connections.usable();
     for (Declared declared : new ArrayList<>(kinds.values())) {
       if (connection != null && declared.declaredOn.add(connection)) {
         declare(declared, connection);
@@ -64,7 +64,7 @@ final class Kinds {
     call.onFailure =
         why -> {
           answered();
-          if (connection != holder.usable()) {
+          if (connection != holder.connections.usable()) {
             return; // the next connection declares it
           }
           if (declared.accepted) {
@@ -79,7 +79,7 @@ final class Kinds {
 
   private void answered() {
     unanswered--;
-    holder.closeUnusedConnections();
+    holder.connections.closeUnused();
   }
 
   /** Returns whether the node of this connection has answered the declarations of all kinds. */

@@ -46,7 +46,7 @@ final class Logins {
   }
 
   void proceed() {
-    Slots connection = holder.usable();
+    Slots connection = holder.connections.usable();
     while (connection != null && underWay.size() < MAX_UNDER_WAY && !waiting.isEmpty()) {
       Iterator<Held> first = waiting.iterator();
       Held held = first.next();
