@@ -13,7 +13,7 @@ FUZZTIME ?= 20s
 # Whether "make build" uses cli/imctl/default.pgo: auto or off. With it, Go compiles all packages a second time.
 PGO ?= auto
 # The packages that tests share. ./... leaves them out.
-TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo
+TEST_HELPERS = ./testdata/ports ./testdata/seed ./testdata/wait ./testdata/simnet ./testdata/testcluster ./testdata/testpython ./testdata/testall ./testdata/pgo
 
 # With STRICT=1, as in CI, a missing tool is an error. Without it, the checks that need the tool are skipped.
 missing = $(if $(STRICT),{ echo "$(1)" >&2; exit 1; },echo "skipped: $(1)")

@@ -11,6 +11,7 @@ import (
 	"imroute/node/datadir"
 	"imroute/node/guard"
 	"imroute/node/internal/base/walltime"
+	"imroute/node/internal/parts"
 )
 
 // Host replaces parts of the operating system, for simulations. A nil field means the real one. All
@@ -64,4 +65,12 @@ func (n *Node) attachClock(lastRun time.Time) {
 		},
 		Voters: func() ([]wire.NodeID, error) { return n.store.Voters() },
 	})
+}
+
+// Parts is not for users. The tests of this module inspect an open node through it.
+func (n *Node) Parts() parts.Node {
+	return parts.Node{
+		Ops: n.ops, Dir: n.dir, Lead: n.lead, Lineage: n.lineage, Watches: n.presence,
+		Backends: n.backends, Files: n.files, Routed: n.routed(),
+	}
 }

@@ -7,16 +7,17 @@ import (
 
 	"imroute/node"
 	"imroute/node/webhook"
+	"imroute/testdata/simnet"
 )
 
 // addBackEnd starts a back end on a host of its own. Call it before the nodes start.
 func (s *simulation) addBackEnd() {
 	host := len(s.nodes)
-	l, err := s.net.listen(host, netip.AddrPortFrom(simAddr(host), 80).String())
+	l, err := s.net.Host(host).Listen(s.ctx, "tcp", netip.AddrPortFrom(simnet.Addr(host), 80).String())
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	s.net.plug(host)
+	s.net.Plug(host)
 	s.c.backEnd = serveBackEnd(s.t, l)
 	// Events that keep failing must survive every change of the writer. Each new writer begins again
 	// before them, which would hide other events that a writer skips. So only some seeds have them.
@@ -30,7 +31,7 @@ func (n *simNode) webhook() node.Webhook {
 	if b == nil {
 		return node.Webhook{}
 	}
-	return node.Webhook{URL: b.url, Secret: webhookSecret, Events: []string{webhook.Kept}, DialContext: n.s.net.dialFrom(n.i)}
+	return node.Webhook{URL: b.url, Secret: webhookSecret, Events: []string{webhook.Kept}, DialContext: n.s.net.Host(n.i).DialContext}
 }
 
 func (s *simulation) tormentBackEnd(r *rand.Rand, until time.Time) {
@@ -42,7 +43,7 @@ func (s *simulation) tormentBackEnd(r *rand.Rand, until time.Time) {
 		{"slow", func() { b.become(slow) }},
 		{"unavailable", func() { b.become(unavailable) }},
 		{"crashing", func() { b.become(crashing) }},
-		{"down", func() { s.net.unplug(host) }},
+		{"down", func() { s.net.Unplug(host) }},
 	}
 	for s.passes(s.upTo(r, 3), until) {
 		f := faults[r.IntN(len(faults))]
@@ -51,6 +52,6 @@ func (s *simulation) tormentBackEnd(r *rand.Rand, until time.Time) {
 		s.passes(s.upTo(r, 3), until)
 		s.note("back end: works")
 		b.become(working)
-		s.net.plug(host)
+		s.net.Plug(host)
 	}
 }

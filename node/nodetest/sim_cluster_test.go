@@ -20,6 +20,7 @@ import (
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/own"
+	"imroute/testdata/simnet"
 )
 
 // simulation is a cluster of whole nodes in this process. Time and network are simulated; the
@@ -28,7 +29,7 @@ type simulation struct {
 	t        *testing.T
 	seed     uint64
 	began    time.Time
-	net      *simNet
+	net      *simnet.Net
 	c        *Cluster // the parts that a Workload needs: history, addresses, admin clients
 	nodes    []*simNode
 	ctx      context.Context
@@ -73,15 +74,15 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 	h := newHistory()
 	h.now = now
 	s := &simulation{
-		t: t, seed: seed, began: time.Now(), ctx: t.Context(), net: newSimNet(nodes, base, random),
-		c: &Cluster{Timings: simTimings(), Seed: seed, dir: simDir(t), history: h},
+		t: t, seed: seed, began: time.Now(), ctx: t.Context(), net: simnet.New(nodes, base, random),
+		c: &Cluster{Timings: simTimings(), Seed: seed, dir: simnet.TempDir(t), history: h},
 	}
-	s.c.dial, s.c.Net = s.net.dial, s.net.paths
+	s.c.dial, s.c.Net = s.net.DialContext, &Network{paths: s.net.Paths}
 	for i := range nodes {
 		n := &simNode{s: s, i: i, name: fmt.Sprintf("n%d", i+1), log: &tailLog{}}
 		shown := &Node{Name: n.name, Index: i, c: s.c, ClientTCP: n.addr(7901), ClientWS: n.addr(7902), AdminAddr: n.addr(7903), inProcess: n.running}
 		var err error
-		shown.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{shown.AdminAddr}, DialContext: s.net.dial, DialTimeout: time.Second, Timeout: 5 * time.Second})
+		shown.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{shown.AdminAddr}, DialContext: s.net.DialContext, DialTimeout: time.Second, Timeout: 5 * time.Second})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,17 +91,13 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 	return s
 }
 
-// simDir returns a folder with cheap fsyncs if the machine has one.
-func simDir(t *testing.T) string {
-	if dir, err := os.MkdirTemp("/dev/shm", "imroute-sim-"); err == nil {
-		t.Cleanup(func() { _ = os.RemoveAll(dir) })
-		return dir
-	}
-	return t.TempDir()
+// host returns the network of one machine.
+func (s *simulation) host(i int) *node.Host {
+	return &node.Host{ListenPacket: s.net.Host(i).ListenPacket, Listen: s.net.Host(i).Listen}
 }
 
 func (n *simNode) addr(port int) string {
-	return net.JoinHostPort(simAddr(n.i).String(), fmt.Sprint(port))
+	return net.JoinHostPort(simnet.Addr(n.i).String(), fmt.Sprint(port))
 }
 
 // label returns the name and the disk number, because several members may share a name in one
@@ -116,7 +113,7 @@ func (n *simNode) config() node.Config {
 		Name: n.name, Data: filepath.Join(n.s.c.dir, n.label()), Dev: true, Mesh: b(7900), ClientTCP: b(7901), ClientWS: b(7902), Admin: b(7903),
 		Timings: node.Timings{Heartbeat: t.Heartbeat, Election: t.Election, Lease: t.Lease, Margin: t.Margin, Renew: t.Renew, Quiet: t.Quiet},
 		Idle:    t.Idle, TakeoverBurst: 1_000_000, CheckEvery: 5 * time.Second, MinFreeDisk: 1,
-		Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.net.host(n.i)),
+		Journal: n.journal(n.label()), Host: n.hardware.fit(n.s.host(n.i)),
 		Discover: n.s.discover,
 		StoreLog: n.s.storeLog(), Webhook: n.webhook(), MQTT: node.Bind{Bind: n.s.c.Nodes[n.i].MQTT},
 	}
@@ -197,12 +194,12 @@ func (n *simNode) start(change func(*node.Config)) error {
 	}
 	n.s.note("start %s", n.label())
 	n.s.c.history.process(n.label(), ProcessStart)
-	n.s.net.plug(n.i)
+	n.s.net.Plug(n.i)
 	n.expect(false)
 	ctx, cancel := context.WithTimeout(n.s.ctx, 15*time.Second)
 	defer cancel()
 	if err := nd.Open(ctx); err != nil {
-		n.s.net.unplug(n.i)
+		n.s.net.Unplug(n.i)
 		return fmt.Errorf("starting %s: %w", n.label(), err)
 	}
 	n.n, n.ended, n.left = nd, make(chan struct{}), false
@@ -265,7 +262,7 @@ func (n *simNode) running() bool {
 func (n *simNode) crash() {
 	n.s.note("crash %s", n.label())
 	n.s.c.history.process(n.label(), ProcessKill)
-	n.s.net.unplug(n.i)
+	n.s.net.Unplug(n.i)
 	n.close()
 }
 
@@ -274,7 +271,7 @@ func (n *simNode) stop() {
 	n.s.note("stop %s", n.label())
 	n.s.c.history.process(n.label(), ProcessStop)
 	n.close()
-	n.s.net.unplug(n.i)
+	n.s.net.Unplug(n.i)
 }
 
 func (n *simNode) close() {

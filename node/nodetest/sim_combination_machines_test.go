@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"imroute/node"
+	"imroute/testdata/simnet"
 )
 
 // This file has the faults of disks, clocks and clones that TestCombinations draws.
@@ -91,17 +92,17 @@ func (c *combination) startClone(n *simNode) (end func()) {
 	}
 	c.note("a clone of %s starts", n.name)
 	host := len(c.nodes)
-	c.net.paths.fronts = make([]*front, host+1) // so that cuts apply to it
+	c.net.Resize(host + 1) // so that cuts apply to it
 	for i, m := range c.machines {
 		if m.cut > 0 {
-			c.net.paths.CutBetween(i, host)
+			c.net.CutBetween(i, host)
 		}
 	}
-	c.net.plug(host)
+	c.net.Plug(host)
 	cfg := n.config()
-	cfg.Host, cfg.Journal, cfg.Data = c.net.host(host), "", filepath.Join(c.c.dir, "clone"+strconv.Itoa(int(c.since())))
+	cfg.Host, cfg.Journal, cfg.Data = c.host(host), "", filepath.Join(c.c.dir, "clone"+strconv.Itoa(int(c.since())))
 	for i, b := range []*node.Bind{&cfg.Mesh, &cfg.ClientTCP, &cfg.ClientWS, &cfg.Admin} {
-		b.Bind = net.JoinHostPort(simAddr(host).String(), strconv.Itoa(7900+i))
+		b.Bind = net.JoinHostPort(simnet.Addr(host).String(), strconv.Itoa(7900+i))
 	}
 	synctest.Wait() // nothing writes during the copy
 	if err := errors.Join(os.CopyFS(cfg.Data, os.DirFS(n.config().Data)), os.Truncate(filepath.Join(cfg.Data, "lock"), 0)); err != nil {

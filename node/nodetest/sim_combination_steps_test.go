@@ -26,9 +26,9 @@ func (c *combination) drawFault() (end func()) {
 	faults := []func() func(){
 		func() func() { return c.switchOff(n) },
 		func() func() { c.switchOff(n)(); return func() {} },
-		func() func() { return c.cutOff(n, "is cut off", c.net.paths.Isolate) },
-		func() func() { return c.cutOff(n, "is not heard", c.net.paths.Mute) },
-		func() func() { return c.cutOff(n, "does not hear", c.net.paths.Deafen) },
+		func() func() { return c.cutOff(n, "is cut off", c.net.Isolate) },
+		func() func() { return c.cutOff(n, "is not heard", c.net.Mute) },
+		func() func() { return c.cutOff(n, "does not hear", c.net.Deafen) },
 		func() func() { return c.fillDisk(n) },
 		func() func() { return c.damage(n, harm{"history/raft/log/*.wal", flipFrame}) },
 		func() func() { return c.damage(n, harm{"history/raft/raft.db", nil}) },
@@ -76,7 +76,7 @@ func (c *combination) cutOff(n *simNode, how string, cut func(node int)) (end fu
 		c.machines[n.i].cut--
 		if !slices.ContainsFunc(c.machines, func(m machine) bool { return m.cut > 0 }) {
 			c.note("the network heals")
-			c.net.paths.Heal()
+			c.net.Heal()
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (s *simulation) upTo(r *rand.Rand, leases float64) time.Duration {
 }
 
 func (s *simulation) tormentNetwork(r *rand.Rand, until time.Time) {
-	net, all := s.net.paths, len(s.nodes)
+	net, all := s.net, len(s.nodes)
 	faults := []struct {
 		name string
 		do   func()

@@ -5,10 +5,10 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // TestSimulatedKills kills the leader again and again in virtual time, with the timings of an
@@ -27,7 +27,7 @@ func TestSimulatedKills(t *testing.T) {
 	kills, seed := int(envFloat(t, "IMROUTE_SIM_KILLS", 10)), seed.Of(t)
 	pauses := rand.New(rand.NewPCG(seed, 0))
 	var took []time.Duration
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		s := newSimulation(t, seed, now)
 		s.c.Timings = DefaultTimings()
 		defer s.end()

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/raftfsm"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // TestLargeCluster starts many nodes in virtual time, with the timings of an ordinary node.
@@ -36,9 +36,9 @@ func TestLargeCluster(t *testing.T) {
 	var s *simulation
 	var e Evidence
 	var lost []Violation
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		s = newSimulationOf(t, size, seed.Of(t), now)
-		s.c.Timings, s.net.base = DefaultTimings(), 250*time.Microsecond
+		s.c.Timings, s.net.Latency = DefaultTimings(), 250*time.Microsecond
 		defer s.end()
 		defer s.logIfFailed()
 		s.beginLarge()
@@ -64,7 +64,7 @@ func TestLargeCluster(t *testing.T) {
 	}
 }
 
-// maxSimNodes is how many hosts simAddr has addresses for.
+// maxSimNodes is how many hosts simnet.Addr has addresses for.
 const maxSimNodes = 250
 
 // joinsAtOnce is the size of a wave of new nodes. A member admits only a few joins at a time, and the
@@ -107,24 +107,24 @@ func (s *simulation) beginLarge() {
 func (s *simulation) logIdleCosts() {
 	const watch = 2 * time.Second
 	s.c.Wait(3 * time.Second) // connections probe for their packet size at first
-	before := s.net.traffic()
+	before := s.net.Traffic()
 	s.c.Wait(watch)
-	after := s.net.traffic()
-	var leader sent
-	var others []sent
+	after := s.net.Traffic()
+	var leader simnet.Sent
+	var others []simnet.Sent
 	leads := s.leader()
 	for i, n := range s.nodes {
-		one := sent{(after[i].packets - before[i].packets) / int(watch.Seconds()), (after[i].bytes - before[i].bytes) / int(watch.Seconds())}
+		one := simnet.Sent{Packets: (after[i].Packets - before[i].Packets) / int(watch.Seconds()), Bytes: (after[i].Bytes - before[i].Bytes) / int(watch.Seconds())}
 		if n == leads {
 			leader = one
 		} else {
 			others = append(others, one)
 		}
 	}
-	slices.SortFunc(others, func(a, b sent) int { return a.packets - b.packets })
+	slices.SortFunc(others, func(a, b simnet.Sent) int { return a.Packets - b.Packets })
 	usual := others[len(others)/2]
 	s.t.Logf("idle, per second: the leader sends %d packets with %d KiB, another node %d with %d KiB",
-		leader.packets, leader.bytes>>10, usual.packets, usual.bytes>>10)
+		leader.Packets, leader.Bytes>>10, usual.Packets, usual.Bytes>>10)
 
 	runtime.GC()
 	var m runtime.MemStats

@@ -2,11 +2,11 @@ package nodetest
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	mqtt "imroute/node/internal/mqtt/packet"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // TestCutLinks has the faults of one link in virtual time, with the timings of an ordinary node.
@@ -17,7 +17,7 @@ func TestCutLinks(t *testing.T) {
 	now := virtualClock(t)
 	var s *simulation
 	var e Evidence
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		s = newSimulation(t, seed.Of(t), now)
 		s.c.Timings = DefaultTimings()
 		defer s.end()

@@ -115,8 +115,8 @@ func TestNoHandlerAfterLost(t *testing.T) {
 			fault  func()
 		}{
 			{r.node(1), func() {}}, // the handler outlasts the time to finish
-			{r.guest(0), func() { r.net.unplug(guestHost) }},
-			{r.node(2), func() { r.net.unplug(2) }},
+			{r.guest(0), func() { r.net.Unplug(guestHost) }},
+			{r.node(2), func() { r.net.Unplug(2) }},
 		} {
 			id := fmt.Sprint("room", i)
 			var begun, ended atomic.Int32

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"imroute/mesh/wire"
@@ -15,6 +14,7 @@ import (
 	"imroute/node/guest"
 	"imroute/node/hold"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // guestHost is the simulated machine of all guests.
@@ -31,10 +31,10 @@ func withPrograms(t *testing.T, test func(*testing.T, *programRig)) {
 		t.Skip("the race detector may crash in virtual time")
 	}
 	now := virtualClock(t)
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		s := newSimulationOf(t, guestHost+1, seed.Of(t), now)
 		s.nodes, s.c.Nodes = s.nodes[:guestHost], s.c.Nodes[:guestHost]
-		s.net.plug(guestHost)
+		s.net.Plug(guestHost)
 		s.c.Timings = DefaultTimings()
 		s.discover = node.Discover{Mode: "off", Cluster: programsCluster, Secret: programsSecret}
 		r := &programRig{simulation: s}
@@ -55,7 +55,7 @@ func (r *programRig) node(i int) *node.Node { return r.nodes[i].n }
 // guest starts one that knows these nodes.
 func (r *programRig) guest(nodes ...int) *guest.Guest {
 	r.t.Helper()
-	cfg := guest.Config{Cluster: programsCluster, Secret: programsSecret, ListenPacket: r.net.host(guestHost).ListenPacket}
+	cfg := guest.Config{Cluster: programsCluster, Secret: programsSecret, ListenPacket: r.host(guestHost).ListenPacket}
 	for _, i := range nodes {
 		cfg.Join = append(cfg.Join, r.nodes[i].addr(7900))
 	}

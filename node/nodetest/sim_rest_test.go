@@ -9,12 +9,12 @@ import (
 func TestPacketsAtRest(t *testing.T) {
 	const seconds, mostPerSecond = 20, 320 // about 255 are usual
 	withTrips(t, func(r *trips) {
-		before := r.net.traffic()
+		before := r.net.Traffic()
 		time.Sleep(seconds * time.Second)
-		after := r.net.traffic()
+		after := r.net.Traffic()
 		packets := 0
 		for i := range r.nodes {
-			packets += after[i].packets - before[i].packets
+			packets += after[i].Packets - before[i].Packets
 		}
 		r.t.Logf("%d packets per second", packets/seconds)
 		if packets == 0 || packets > mostPerSecond*seconds {

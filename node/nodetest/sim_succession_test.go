@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"imroute/mesh/wire"
@@ -16,6 +15,7 @@ import (
 	"imroute/node/datadir"
 	mqtt "imroute/node/internal/mqtt/packet"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // withStore runs a test on three simulated nodes that have a store and MQTT.
@@ -24,7 +24,7 @@ func withStore(t *testing.T, timings Timings, test func(*testing.T, *simulation)
 		t.Skip("the race detector may crash in virtual time")
 	}
 	now := virtualClock(t)
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		s := newSimulation(t, seed.Of(t), now)
 		s.c.Timings = timings
 		defer s.end()

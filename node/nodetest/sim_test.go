@@ -1,17 +1,14 @@
 package nodetest
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +16,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // TestSimulation runs whole clusters in this process: node.Node with Raft, QUIC mesh, bbolt
@@ -111,36 +109,6 @@ type simOutcome struct {
 	done       int // number of faults, repairs and operator commands
 }
 
-// simPatience is much longer than the real time of one virtual second.
-const simPatience = time.Minute
-
-// watchTime panics if virtual time stands still, until stop is called. That happens if a goroutine
-// sleeps with a mutex held that another goroutine needs. Call watchTime outside of the bubble, and
-// run tick inside.
-func watchTime(seed uint64) (tick func(context.Context), stop func()) {
-	var moved atomic.Bool
-	var watching sync.WaitGroup
-	done := make(chan struct{})
-	watching.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(simPatience):
-			}
-			if !moved.Swap(false) {
-				debug.SetTraceback("all")
-				panic(fmt.Sprintf("seed %d: the simulation is stuck; look for a goroutine in sync.Mutex.Lock below", seed))
-			}
-		}
-	})
-	return func(ctx context.Context) {
-		for clock.Sleep(ctx, time.Second) {
-			moved.Store(true)
-		}
-	}, func() { close(done); watching.Wait() }
-}
-
 // underRandomFaults is the scenario of TestSimulation.
 func (s *simulation) underRandomFaults(length time.Duration, now func() time.Duration) []Violation {
 	t, seed := s.t, s.seed
@@ -175,8 +143,8 @@ func simulate(t *testing.T, seed uint64, env string, run scenario, total *simOut
 	var e Evidence
 	var lost []Violation
 	defer useThreads(seed)()
-	tick, stop := watchTime(seed)
 	passed := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		tick, stop := simnet.Watch(t)
 		defer stop()
 		synctest.Test(t, func(t *testing.T) {
 			var play func() []Violation

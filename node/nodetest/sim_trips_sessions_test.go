@@ -55,7 +55,7 @@ func (r *trips) countUser(id string) {
 	var c *client.Client
 	login := func() {
 		var err error
-		c, err = client.Dial(r.ctx, client.Config{Addrs: []string{r.c.Nodes[r.far].ClientTCP}, Client: id, DialContext: r.net.dial})
+		c, err = client.Dial(r.ctx, client.Config{Addrs: []string{r.c.Nodes[r.far].ClientTCP}, Client: id, DialContext: r.net.DialContext})
 		if err != nil {
 			r.t.Fatal(err)
 		}

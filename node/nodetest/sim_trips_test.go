@@ -3,12 +3,12 @@ package nodetest
 import (
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"imroute/node/internal/mqtt/mqtttest"
 	mqtt "imroute/node/internal/mqtt/packet"
 	"imroute/testdata/seed"
+	"imroute/testdata/simnet"
 )
 
 // roundTrip is short against Raft's heartbeats, so that few operations have to wait for one.
@@ -28,9 +28,9 @@ func withTrips(t *testing.T, test func(*trips)) {
 		t.Skip("the race detector may crash in virtual time")
 	}
 	now := virtualClock(t)
-	synctest.Test(t, func(t *testing.T) {
+	simnet.Run(t, func(t *testing.T) {
 		r := &trips{simulation: newSimulation(t, seed.Of(t), now), counted: map[string][]float64{}}
-		r.c.Timings, r.net.base = DefaultTimings(), 0
+		r.c.Timings, r.net.Latency = DefaultTimings(), 0
 		r.c.Net.SetAll(Path{Delay: roundTrip / 2})
 		defer r.end()
 		r.addMQTT()
@@ -48,7 +48,7 @@ func withTrips(t *testing.T, test func(*trips)) {
 // connect logs an MQTT client in at a node.
 func (r *trips) connect(node int, id string, persistent bool) *mqtttest.Client {
 	r.t.Helper()
-	conn, err := r.net.dial(r.ctx, "tcp", r.c.Nodes[node].MQTT)
+	conn, err := r.net.DialContext(r.ctx, "tcp", r.c.Nodes[node].MQTT)
 	if err != nil {
 		r.t.Fatal(err)
 	}

@@ -1,7 +1,8 @@
-package nodetest
+package simnet
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -12,9 +13,9 @@ import (
 	"time"
 )
 
-// simListener accepts the streams to one address.
-type simListener struct {
-	net   *simNet
+// listener accepts the streams to one address.
+type listener struct {
+	net   *Net
 	addr  string
 	host  int
 	conns chan net.Conn
@@ -22,21 +23,28 @@ type simListener struct {
 	once  sync.Once
 }
 
-// simAccepts limits the streams that wait for Accept. Further streams are refused.
-const simAccepts = 256
+// accepts limits the streams that wait for Accept. Further streams are refused.
+const accepts = 256
 
-func (n *simNet) listen(host int, addr string) (net.Listener, error) {
+// Listen accepts streams.
+func (h Host) Listen(_ context.Context, _, bind string) (net.Listener, error) {
+	n := h.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.doors[addr] != nil {
+	at, err := h.bindLocked(bind)
+	if err != nil {
+		return nil, err
+	}
+	addr := at.String()
+	if n.listeners[addr] != nil {
 		return nil, fmt.Errorf("listen %s: %w", addr, syscall.EADDRINUSE)
 	}
-	l := &simListener{net: n, addr: addr, host: host, conns: make(chan net.Conn, simAccepts), done: make(chan struct{})}
-	n.doors[addr] = l
+	l := &listener{net: n, addr: addr, host: h.id, conns: make(chan net.Conn, accepts), done: make(chan struct{})}
+	n.listeners[addr] = l
 	return l, nil
 }
 
-func (l *simListener) Accept() (net.Conn, error) {
+func (l *listener) Accept() (net.Conn, error) {
 	select {
 	case <-l.done:
 		return nil, net.ErrClosed
@@ -50,10 +58,10 @@ func (l *simListener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *simListener) Close() error {
+func (l *listener) Close() error {
 	l.once.Do(func() {
 		l.net.mu.Lock()
-		delete(l.net.doors, l.addr) // refuses new streams
+		delete(l.net.listeners, l.addr) // refuses new streams
 		l.net.mu.Unlock()
 		close(l.done)
 		for {
@@ -68,15 +76,15 @@ func (l *simListener) Close() error {
 	return nil
 }
 
-func (l *simListener) Addr() net.Addr { return tcpAddr(l.addr) }
+func (l *listener) Addr() net.Addr { return tcpAddr(l.addr) }
 
 func tcpAddr(s string) net.Addr {
 	return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(s))
 }
 
-// dial connects a client to a listener. Clients belong to no host.
-func (n *simNet) dial(ctx context.Context, _, addr string) (net.Conn, error) {
-	timer := time.NewTimer(2 * n.base)
+// DialContext connects a client to a listener. Clients belong to no host.
+func (n *Net) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
+	timer := time.NewTimer(2 * n.Latency)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
@@ -85,15 +93,15 @@ func (n *simNet) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := n.doors[addr]
-	if l == nil || !n.up[l.host] {
+	l := n.listeners[addr]
+	if l == nil || n.unplugged[l.host] {
 		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	}
 	n.port++
 	mine := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 2, 0, 1}), n.port).String()
-	there, back := newSimPipe(n.base), newSimPipe(n.base)
-	client := &simStream{net: n, in: back, out: there, local: tcpAddr(mine), remote: tcpAddr(addr)}
-	server := &simStream{net: n, in: there, out: back, local: tcpAddr(addr), remote: tcpAddr(mine)}
+	there, back := newPipe(n.Latency), newPipe(n.Latency)
+	client := &stream{net: n, in: back, out: there, local: tcpAddr(mine), remote: tcpAddr(addr)}
+	server := &stream{net: n, in: there, out: back, local: tcpAddr(addr), remote: tcpAddr(mine)}
 	select {
 	case l.conns <- server:
 	default:
@@ -103,41 +111,39 @@ func (n *simNet) dial(ctx context.Context, _, addr string) (net.Conn, error) {
 	return client, nil
 }
 
-// dialFrom connects a node to a listener. The stream also breaks if the node's host is unplugged.
-func (n *simNet) dialFrom(host int) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := n.dial(ctx, network, addr)
-		if err != nil {
-			return nil, err
-		}
-		stream := conn.(*simStream)
-		n.mu.Lock()
-		up := n.up[host]
-		n.streams[stream] = host
-		n.mu.Unlock()
-		if !up {
-			_ = stream.Close()
-			return nil, fmt.Errorf("dial %s: %w", addr, syscall.ENETUNREACH)
-		}
-		return stream, nil
+// DialContext connects the host to a listener. The stream also breaks if this host is unplugged.
+func (h Host) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	n := h.net
+	conn, err := n.DialContext(ctx, network, addr)
+	if err != nil {
+		return nil, err
 	}
+	n.mu.Lock()
+	unplugged := n.unplugged[h.id]
+	n.streams[conn.(*stream)] = h.id
+	n.mu.Unlock()
+	if unplugged {
+		_ = conn.Close()
+		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ENETUNREACH)
+	}
+	return conn, nil
 }
 
-// simStream is one end of a stream.
-type simStream struct {
-	net           *simNet
-	in, out       *simPipe
+// stream is one end of a stream.
+type stream struct {
+	net           *Net
+	in, out       *pipe
 	local, remote net.Addr
 }
 
-func (s *simStream) Read(b []byte) (int, error)  { return s.in.read(b) }
-func (s *simStream) Write(b []byte) (int, error) { return s.out.write(b) }
-func (s *simStream) LocalAddr() net.Addr         { return s.local }
-func (s *simStream) RemoteAddr() net.Addr        { return s.remote }
-func (s *simStream) CloseWrite() error           { s.out.end(nil, nil); return nil }
+func (s *stream) Read(b []byte) (int, error)  { return s.in.read(b) }
+func (s *stream) Write(b []byte) (int, error) { return s.out.write(b) }
+func (s *stream) LocalAddr() net.Addr         { return s.local }
+func (s *stream) RemoteAddr() net.Addr        { return s.remote }
+func (s *stream) CloseWrite() error           { s.out.end(nil, nil); return nil }
 
 // Close delivers the written data before the stream ends.
-func (s *simStream) Close() error {
+func (s *stream) Close() error {
 	s.out.end(nil, net.ErrClosed)
 	s.in.end(net.ErrClosed, syscall.EPIPE)
 	s.net.mu.Lock()
@@ -147,39 +153,32 @@ func (s *simStream) Close() error {
 }
 
 // breakUp resets both directions.
-func (s *simStream) breakUp() {
+func (s *stream) breakUp() {
 	s.in.end(syscall.ECONNRESET, syscall.ECONNRESET)
 	s.out.end(syscall.ECONNRESET, syscall.ECONNRESET)
 }
 
-func (s *simStream) SetDeadline(t time.Time) error {
-	return firstError(s.SetReadDeadline(t), s.SetWriteDeadline(t))
+func (s *stream) SetDeadline(t time.Time) error {
+	return errors.Join(s.SetReadDeadline(t), s.SetWriteDeadline(t))
 }
 
-func firstError(a, b error) error {
-	if a != nil {
-		return a
-	}
-	return b
-}
-
-func (s *simStream) SetReadDeadline(t time.Time) error {
+func (s *stream) SetReadDeadline(t time.Time) error {
 	s.in.mu.Lock()
 	defer s.in.mu.Unlock()
 	s.in.readBy.set(&s.in.mu, s.in.changed, t)
 	return nil
 }
 
-func (s *simStream) SetWriteDeadline(t time.Time) error {
+func (s *stream) SetWriteDeadline(t time.Time) error {
 	s.out.mu.Lock()
 	defer s.out.mu.Unlock()
 	s.out.writeBy.set(&s.out.mu, s.out.changed, t)
 	return nil
 }
 
-// simPipe is one direction of a stream. Bytes arrive after a delay, and a limit applies to the
+// pipe is one direction of a stream. Bytes arrive after a delay, and a limit applies to the
 // bytes in flight.
-type simPipe struct {
+type pipe struct {
 	delay time.Duration
 
 	mu              sync.Mutex
@@ -198,16 +197,16 @@ type chunk struct {
 	b  []byte
 }
 
-// simWindow limits the bytes in flight in one direction. A writer blocks beyond this limit.
-const simWindow = 256 << 10
+// window limits the bytes in flight in one direction. A writer blocks beyond this limit.
+const window = 256 << 10
 
-func newSimPipe(delay time.Duration) *simPipe {
-	p := &simPipe{delay: delay}
+func newPipe(delay time.Duration) *pipe {
+	p := &pipe{delay: delay}
 	p.changed = sync.NewCond(&p.mu)
 	return p
 }
 
-func (p *simPipe) write(b []byte) (n int, err error) {
+func (p *pipe) write(b []byte) (n int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for len(b) > 0 {
@@ -218,11 +217,11 @@ func (p *simPipe) write(b []byte) (n int, err error) {
 			return n, net.ErrClosed
 		case p.writeBy.over():
 			return n, os.ErrDeadlineExceeded
-		case p.size >= simWindow:
+		case p.size >= window:
 			p.changed.Wait()
 			continue
 		}
-		k := min(len(b), simWindow-p.size)
+		k := min(len(b), window-p.size)
 		p.under = append(p.under, chunk{time.Now().Add(p.delay), append([]byte(nil), b[:k]...)})
 		if len(p.under) == 1 {
 			p.arrival.set(&p.mu, p.changed, p.under[0].at)
@@ -234,7 +233,7 @@ func (p *simPipe) write(b []byte) (n int, err error) {
 	return n, nil
 }
 
-func (p *simPipe) read(b []byte) (n int, err error) {
+func (p *pipe) read(b []byte) (n int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for {
@@ -271,7 +270,7 @@ func (p *simPipe) read(b []byte) (n int, err error) {
 
 // end ends the direction for writers. Reads and writes return the given errors if these are not
 // nil.
-func (p *simPipe) end(readErr, writeErr error) {
+func (p *pipe) end(readErr, writeErr error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.ended = true
