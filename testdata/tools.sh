@@ -3,7 +3,7 @@
 #
 #	testdata/tools.sh [GROUP...]
 #
-# Each function install_GROUP below is a group. The default is all but gradle, which only a release needs.
+# Each function install_GROUP below is a group. The default is all but redis, and gradle, which only a release needs.
 # Debian's packages need root, and the rest needs micromamba. The other tools are of use without
 # those from conda-forge, so a failure there is an error only with STRICT=1.
 set -euo pipefail
@@ -115,6 +115,13 @@ install_gradle() {
 # Version 7 of the AI SDK needs Node.js 22. The other tests keep the system's, so it stays out of the PATH.
 install_node() {
 	[ -x /opt/imroute-node/bin/node ] || from_conda node nodejs=22.22.3
+}
+
+# Only a benchmark needs Redis. Its package redis-server adds a service, and this link.
+install_redis() {
+	if has redis-server; then return; fi
+	from_debian redis-tools
+	ln -s /usr/bin/redis-check-rdb /usr/local/bin/redis-server
 }
 
 install_python() {
