@@ -180,7 +180,7 @@ func (q *retryQueue) run(r *Router) {
 		}
 		looks = 0
 		at, err := q.locateFor(r, batch, index, tried.Epoch)
-		if err == nil && at.Devices {
+		if err == nil && at.Devices && !r.awaitsDevice(batch) {
 			if err = r.turnToDevices(batch, at.Index); err == nil {
 				continue
 			}

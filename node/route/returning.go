@@ -2,8 +2,11 @@ package route
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -30,11 +33,16 @@ type returning struct {
 	mu     sync.RWMutex
 	byNode map[wire.NodeID]*formerClients
 	byID   map[wire.ClientID]time.Duration // see Expect
+
+	nodes atomic.Int32 // len(byNode), which spares most messages the lock
 }
 
 type formerClients struct {
 	has   func(wire.ClientID) bool
 	until time.Duration
+
+	ending *raftfsm.Ending
+	all    func() []wire.ClientID // reads the former table once
 }
 
 // Ending is raftfsm.FSMConfig.Ending.
@@ -43,23 +51,25 @@ func (r *Router) Ending(e *raftfsm.Ending) {
 		r.expired.note(e.Node, e.Incarnation)
 	}
 	if e.Node == r.Self || r.Life() != nil { // otherwise the node is starting, and replays an old entry
-		r.returning.expect(e.Node, e.Held)
+		r.returning.expect(e)
 	}
 }
 
-func (rs *returning) expect(node wire.NodeID, has func(wire.ClientID) bool) {
+func (rs *returning) expect(e *raftfsm.Ending) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	if rs.byNode == nil {
 		rs.byNode = map[wire.NodeID]*formerClients{}
 	}
-	until := clock.Now() + returnWait
-	rs.byNode[node] = &formerClients{has, until}
+	node, until := e.Node, clock.Now()+returnWait
+	rs.byNode[node] = &formerClients{has: e.Held, until: until, ending: e, all: sync.OnceValue(e.Clients)}
+	rs.nodes.Store(int32(len(rs.byNode)))
 	time.AfterFunc(returnWait, func() { // frees the old pages of the table
 		rs.mu.Lock()
 		defer rs.mu.Unlock()
 		if c := rs.byNode[node]; c != nil && c.until == until {
 			delete(rs.byNode, node)
+			rs.nodes.Store(int32(len(rs.byNode)))
 		}
 	})
 }
@@ -96,13 +106,73 @@ func (rs *returning) until(id wire.ClientID) (until time.Duration) {
 	return until
 }
 
+// ended returns the incarnations whose clients are expected back.
+func (rs *returning) ended() []*formerClients {
+	if rs.nodes.Load() == 0 {
+		return nil
+	}
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return slices.Collect(maps.Values(rs.byNode))
+}
+
+// devices is Table.Devices, with those that are expected back. These have the epoch 0.
+func (r *Router) devices(user wire.ClientID, buf []raftfsm.Device) []raftfsm.Device {
+	buf = r.Table.Devices(user, buf) // first: an incarnation is among the returning ones before its routes are void
+	for _, c := range r.returning.ended() {
+		for _, id := range c.ending.Devices(user) {
+			if !slices.ContainsFunc(buf, func(d raftfsm.Device) bool { return d.Client == id }) {
+				_, device, _ := strings.Cut(id.ID, "/")
+				buf = append(buf, raftfsm.Device{ID: device, Route: raftfsm.Route{Client: id}})
+			}
+		}
+	}
+	return buf
+}
+
+// returningRecipients returns how many clients of crashed nodes a message to many leaves out. The members of a group
+// were known only to their node, so each node that had any counts as one.
+func (r *Router) returningRecipients(m *wire.Forward) (n uint32) {
+	for _, c := range r.returning.ended() {
+		switch {
+		case c.ending.Orderly:
+		case m.Kind == wire.ToGroup:
+			if c.ending.HadMembers(addressOf(m).group()) {
+				n++
+			}
+		default:
+			for _, id := range c.all() {
+				if r.leavesOut(m, id) {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}
+
+// leavesOut reports whether a message to all, to others or to a prefix would reach a client if that were online.
+func (r *Router) leavesOut(m *wire.Forward, id wire.ClientID) bool {
+	if id.Tenant != m.Tenant || m.Kind == wire.ToPrefix && !strings.HasPrefix(id.ID, m.To) {
+		return false
+	}
+	_, back := r.Table.Lookup(id)
+	return !back && (r.Blocks == nil || !r.Blocks(id, m.From))
+}
+
 // absent follows a linearizable read at index that found no recipient. It ends the messages that cannot wait
 // for the recipient's return, and returns when the others should be located again.
 func (q *retryQueue) absent(r *Router, batch []*inFlight, index uint64) {
 	to := wire.ClientID{Tenant: q.pair.tenant, ID: q.pair.to}
 	until, waiting := r.expectedUntil(to, batch, index), false
 	now := clock.Now()
+	anyDevice := false // will do for some message
 	for _, f := range batch {
+		if d, part := f.sender.(*device); !part {
+			anyDevice = true
+		} else if until > now {
+			d.expected.Store(true)
+		}
 		last := min(until, f.deadline-proofTime)
 		if last <= now || f.m.Ack == wire.AckNone && r.inFlight.inDoubt(f) { // the latter must not be sent twice
 			r.notFound(f)
@@ -118,7 +188,7 @@ func (q *retryQueue) absent(r *Router, batch []*inFlight, index uint64) {
 		case <-time.After(min(pause, until-clock.Now())):
 		}
 		_, back := r.Table.Lookup(to)
-		back = back || to.User() == to.ID && len(r.Table.Devices(to, nil)) > 0
+		back = back || anyDevice && to.User() == to.ID && len(r.Table.Devices(to, nil)) > 0
 		waiting = !back && clock.Now() < until
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestMessagesWaitForReturningClient(t *testing.T) {
 	g := newRouterRig(t)
 	isBob := func(id wire.ClientID) bool { return id.ID == "bob" }
-	g.returning.byNode = map[wire.NodeID]*formerClients{2: {isBob, clock.Now() + time.Hour}}
+	g.returning.byNode = map[wire.NodeID]*formerClients{2: {has: isBob, until: clock.Now() + time.Hour}}
 	alice := g.login("alice", 10)
 
 	g.sendMsg(alice, "bob", 1, wire.AckOwner, MaxTimeout)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -16,7 +17,8 @@ import (
 // Devices that the sender may not send to are left out. Each device has its own place in the
 // sender's order.
 //
-// The devices are those in this node's table. If the sender wants an outcome, a linearizable read
+// The devices are those in this node's table, and those of a node that has just ended, which are
+// expected back. If the sender wants an outcome, a linearizable read
 // finds the ones that the table lacks. If the table has no device at all, the retry queue asks.
 //
 // An id without devices costs one more look-up after each change of the table, and no allocation.
@@ -39,11 +41,11 @@ func (r *Router) sendToUser(s Sender, o *Order, m *wire.Forward, timeout time.Du
 	if o != nil {
 		devices = o.devices[:0]
 	}
-	devices = allowed(s, r.Table.Devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, devices))
+	devices = allowed(s, r.devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, devices))
 	if o != nil {
 		o.devices = devices
 	}
-	if len(devices) > 1 || len(devices) == 1 && (user || devices[0].ID != "") {
+	if len(devices) > 1 || len(devices) == 1 && (user && devices[0].Epoch != 0 || devices[0].ID != "") {
 		r.sendToDevices(s, o, m, timeout, devices, m.Ack != wire.AckNone)
 		return
 	}
@@ -60,21 +62,22 @@ type userMessage struct {
 	sender Sender
 	ack    wire.AckMode
 	failed bool // without ack: the sender was told of a failure
+	away   bool // no device was online
 }
 
 // device is the part of a userMessage that goes to one device. Its id has memory of its own.
 type device struct {
 	*userMessage
-	id string
+	id       string
+	expected atomic.Bool // back after its node has ended, so it counts as missed if it stays away
 }
 
 // Ended takes the outcome of one device.
 func (d *device) Ended(counter uint64, o wire.Outcome) {
-	switch o.Code {
-	case wire.Delivered:
+	switch {
+	case o.Code == wire.Delivered:
 		o.Count = 1
-	case wire.Offline:
-	default:
+	case o.Code != wire.Offline || d.expected.Load():
 		o.Missed = wire.Missed{Count: 1, IDs: []string{d.id}}
 	}
 	d.partEnded(counter, o)
@@ -83,7 +86,8 @@ func (d *device) Ended(counter uint64, o wire.Outcome) {
 func (u *userMessage) partEnded(counter uint64, o wire.Outcome) {
 	if u.ack == wire.AckNone { // the sender learns only of failures, and needs just one
 		u.mu.Lock()
-		first := !u.failed && o.Code != wire.Offline
+		u.open--
+		first := !u.failed && (o.Code != wire.Offline || u.away && u.open == 0)
 		u.failed = u.failed || first
 		u.mu.Unlock()
 		if first && u.sender != nil {
@@ -99,7 +103,7 @@ func (u *userMessage) partEnded(counter uint64, o wire.Outcome) {
 	case sum.Count > 0:
 		sum.Code, sum.Text = wire.Delivered, ""
 	case sum.Code == wire.None:
-		sum.Code = wire.Offline
+		sum.Code, sum.Missed = wire.Offline, wire.Missed{}
 	}
 	u.sender.Ended(counter, sum)
 }
@@ -111,6 +115,7 @@ func (r *Router) sendToDevices(
 ) {
 	all := &userMessage{sender: s, ack: m.Ack}
 	all.open = len(to)
+	all.away = !slices.ContainsFunc(to, func(d raftfsm.Device) bool { return d.Epoch != 0 })
 	if search {
 		all.open++
 	}
@@ -118,7 +123,8 @@ func (r *Router) sendToDevices(
 	for i := range to {
 		one := *m
 		one.To = to[i].Client.ID
-		each[i] = device{all, one.To}
+		each[i].userMessage, each[i].id = all, one.To
+		each[i].expected.Store(to[i].Epoch == 0)
 		if to[i].ID == "" {
 			each[i].id = strings.Clone(one.To) // the id shares m's memory
 		}
@@ -164,15 +170,26 @@ func (r *Router) sendToLateDevices(u *userMessage, m *wire.Forward, known []devi
 	if left <= 0 {
 		return
 	}
-	for _, d := range allowed(u.sender, r.Table.Devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, nil)) {
-		if slices.ContainsFunc(known, func(k device) bool { return k.id == d.Client.ID }) {
-			continue
-		}
+	late := allowed(u.sender, r.Table.Devices(wire.ClientID{Tenant: m.Tenant, ID: m.To}, nil))
+	for i := range known {
+		late = slices.DeleteFunc(late, func(d raftfsm.Device) bool { return d.Client.ID == known[i].id })
+	}
+	for _, d := range late {
 		u.expect()
 		one := *m
 		one.To = d.Client.ID
-		r.sendToClient(&device{u, one.To}, nil, &one, left)
+		r.sendToClient(&device{userMessage: u, id: one.To}, nil, &one, left)
 	}
+}
+
+// awaitsDevice reports whether a batch for a user's own id waits for that very client, although other devices are
+// online. Those have got their parts of the messages already.
+func (r *Router) awaitsDevice(batch []*inFlight) bool {
+	whole := func(f *inFlight) bool {
+		_, part := f.sender.(*device)
+		return !part
+	}
+	return !slices.ContainsFunc(batch, whole)
 }
 
 // errJustBack asks for another read: the leader has seen a device that logged in after the read's index.
