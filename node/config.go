@@ -143,7 +143,10 @@ type Config struct {
 	CheckEvery time.Duration // between two comparisons of sessions and table; default 5 min
 	AnyOrigin  bool          // accept WebSocket connections from web pages of any origin
 	Lanes      int           // ordered streams for each peer; default 4
-	PendingMax int64         // bytes of messages that wait for their outcome; default 64 MiB
+	// ResumeMemory limits the bytes of live messages that are kept for clients between two sessions. Default 64 MiB.
+	ResumeMemory int64
+
+	PendingMax int64 // bytes of messages that wait for their outcome; default 64 MiB
 	// A write to the Raft log that takes longer ends the node, or closes its copy of the store. Default 10 s.
 	DiskTimeout time.Duration
 	MinFreeDisk uint64 // with fewer free bytes the node is not ready; default 64 MiB
@@ -201,7 +204,8 @@ func DefaultConfig() Config {
 		Timings:   member.DefaultTimings(),
 		Duplicate: raftfsm.DuplicateReplace.String(), Voters: raftfsm.DefaultVoters,
 		Idle: 30 * time.Second, MaxPayload: 1 << 20, MaxSessions: 100_000, Lanes: 4, PendingMax: 64 << 20, MinFreeDisk: 64 << 20,
-		DiskTimeout: 10 * time.Second, CheckEvery: 5 * time.Minute, TakeoverBurst: 5, TakeoverEvery: 2 * time.Second,
+		ResumeMemory: 64 << 20,
+		DiskTimeout:  10 * time.Second, CheckEvery: 5 * time.Minute, TakeoverBurst: 5, TakeoverEvery: 2 * time.Second,
 		FeatureLevel: raftfsm.MaxFeatureLevel, CertValidity: 90 * 24 * time.Hour, JoinWait: 30 * time.Second, Host: new(Host),
 		LoginTimeout: time.Minute,
 	}
@@ -292,7 +296,13 @@ func (c *Config) validate() error {
 		name string
 		v    int64
 		min  int64
-	}{{"max-sessions", int64(c.MaxSessions), 1}, {"login-rate", int64(c.LoginRate), 0}, {"takeover-burst", int64(c.TakeoverBurst), 1}, {"pending-max", c.PendingMax, 1 << 10}} {
+	}{
+		{"max-sessions", int64(c.MaxSessions), 1},
+		{"login-rate", int64(c.LoginRate), 0},
+		{"takeover-burst", int64(c.TakeoverBurst), 1},
+		{"pending-max", c.PendingMax, 1 << 10},
+		{"resume-memory", c.ResumeMemory, 64 << 10},
+	} {
 		if f.v < f.min {
 			return fmt.Errorf("%s is %d: want at least %d", f.name, f.v, f.min)
 		}

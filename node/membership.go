@@ -39,7 +39,7 @@ func (n *Node) becomeMember(ctx context.Context) (err error) {
 // gateway.
 func (n *Node) newMember() *member.Member {
 	parts := member.Parts{
-		Table: n.fsm, Mesh: n.mesh, Store: n.store, Quorum: n.quorum, Clients: sessions{n.gateway}, Audit: n.audit.Logger, Addrs: n.Addrs, Needed: n.keep.Needed,
+		Table: n.fsm, Mesh: n.mesh, Store: n.store, Quorum: n.quorum, Clients: sessions{n.gateway, n}, Audit: n.audit.Logger, Addrs: n.Addrs, Needed: n.keep.Needed,
 		Now: n.wall.Now, BeforeWrite: n.cfg.Host.BeforeWrite,
 		Elsewhere: func() bool {
 			takers := func() int { return len(n.ops.Takers(gateway.TransportTCP)) + len(n.ops.Takers(gateway.TransportWS)) }
@@ -61,7 +61,19 @@ func (n *Node) newMember() *member.Member {
 }
 
 // sessions are the gateway's sessions as package member sees them.
-type sessions struct{ *gateway.Gateway }
+type sessions struct {
+	*gateway.Gateway
+	n *Node
+}
+
+// Count includes the clients that have gone, but have yet to fetch their replay lists.
+func (s sessions) Count() int {
+	count := s.Gateway.Count() // first: a session has its list before it stops counting
+	if l := s.n.present.Load(); l != nil {
+		count += l.Replay.Awaited()
+	}
+	return count
+}
 
 func (s sessions) All() (all []member.Client) {
 	s.Sessions(func(one *gateway.Session) bool {

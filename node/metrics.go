@@ -7,6 +7,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/admin/metrics"
+	"imroute/node/internal/routing/replay"
 	"imroute/node/observe"
 	"imroute/raftfsm"
 )
@@ -16,13 +17,14 @@ import (
 type nodeMetrics struct {
 	observe       *metrics.Metrics
 	registrations wire.CodeCounts
+	replays       replay.Stats
 }
 
 // openMetrics makes the node's values readable.
 func (n *Node) openMetrics() (err error) {
 	n.metrics.observe, err = observe.New(observe.Parts{
 		Ops: n.ops, Presence: n.presence, Backends: n.backends, Hooks: n.hooks, Lead: n.lead, Registrations: &n.metrics.registrations,
-		Upkeep: n.upkeep, Kinds: n.Kinds,
+		Upkeep: n.upkeep, Kinds: n.Kinds, Replays: &n.metrics.replays,
 		AdminRefused: func() uint64 {
 			if n.admin == nil {
 				return 0

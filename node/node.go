@@ -198,7 +198,7 @@ func (n *Node) Open(ctx context.Context) (err error) {
 	// The table's own lines have no names, because they may come while the table is locked.
 	n.fsm = raftfsm.NewFSM(raftfsm.FSMConfig{
 		Logger: n.log.With("part", "table"), Fatal: n.fatal, FeatureLevel: n.cfg.FeatureLevel,
-		Ending: func(e *raftfsm.Ending) { n.router.Ending(e) },
+		Ending: n.ending,
 	})
 	n.log = guard.Named(n.log, n.id, n.nameOf)
 	if err := firstrestore.Prepare(n.dir, n.cfg.RestoreFrom); err != nil {
@@ -496,6 +496,8 @@ func (n *Node) registerHandlers() {
 	handle(wire.CallRemoved, wire.Answer(n.removals.Handle))
 	handle(wire.CallCensus, n.counts.Handle)
 	handle(wire.CallClock, wire.Answer(n.wall.Answer))
+	handle(wire.CallFlush, wire.Answer(n.handleFlush))
+	handle(wire.CallReplay, wire.Answer(n.handleReplay))
 	handle(wire.CallMoving, wire.Answer(n.moves.Handle))
 	n.ops.Register()
 	n.mesh.Handle(wire.CallBackups, wire.Answer(n.backups.Answer))

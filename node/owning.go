@@ -74,7 +74,9 @@ func (h ownerHost) Begin(l *own.Life) error {
 	topics.OnOccupied(h.n.keep.Occupied)
 	l.Go(topics.Run)
 	l.Go(h.n.member.AnnounceLateAddress)
-	h.n.present.Store(&session.Life{Life: l, Routed: &route.Life{Owned: l, Topics: topics, Census: h.n.newCensus(l)}, Joins: joins})
+	h.n.present.Store(&session.Life{
+		Life: l, Routed: &route.Life{Owned: l, Topics: topics, Census: h.n.newCensus(l)}, Joins: joins, Replay: h.n.newReplay(l, joins),
+	})
 	if err := h.n.member.ResumeLeaving(); err != nil {
 		return h.n.fail(fmt.Errorf("reading whether this node must leave: %w", err))
 	}

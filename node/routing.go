@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
-	"imroute/node/gateway"
 	"imroute/node/hold"
 	"imroute/node/internal/routing/census"
 	"imroute/node/internal/routing/moves"
@@ -44,10 +43,8 @@ func (n *Node) newRouter() *route.Router {
 		Lane: func(owner wire.NodeID, to wire.ClientID) *lane.Session {
 			return n.mesh.Lane(owner, int(to.Hash()%uint64(n.mesh.Lanes())))
 		},
-		Connected: func(id wire.NodeID) bool { return n.mesh.Connected(id) },
-		Sessions: func(yield func(route.Session) bool) {
-			n.gateway.Sessions(func(s *gateway.Session) bool { return yield(s) })
-		},
+		Connected:   func(id wire.NodeID) bool { return n.mesh.Connected(id) },
+		Sessions:    n.recipients,
 		MaxBytes:    n.cfg.PendingMax,
 		Trace:       &n.trace,
 		Undelivered: n.backends.Undelivered,

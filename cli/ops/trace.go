@@ -97,6 +97,10 @@ func sessionText(s *admin.TraceStep) string {
 		return "refused (" + why(s) + ")"
 	case s.Event == trace.Dropped:
 		return "messages dropped (" + why(s) + ")"
+	case s.Event == trace.Replayed:
+		return "replay (" + s.Text + ")"
+	case s.Event == trace.Gap:
+		return "told of a gap (" + s.Text + ")"
 	case s.Reason != "":
 		return "login" + inSlotOf(s.Holder) + " refused (" + why(s) + ")"
 	}
@@ -121,6 +125,8 @@ func stepText(s *admin.TraceStep) string {
 		return "asking where " + s.To + " is now"
 	case trace.Queued:
 		return "queued for the connection of " + s.Client
+	case trace.Kept:
+		return "kept for the next session of " + s.Client
 	case trace.Written:
 		return "written to " + s.Client
 	case trace.Acknowledged:

@@ -44,6 +44,8 @@ type Client struct {
 	// forward only text.
 	triesJSON atomic.Bool
 
+	resumption resumption
+
 	pending atomic.Int32 // events and wake-ups that the loop has not finished; it runs while there are any
 
 	// Owned by the loop goroutine.

@@ -71,6 +71,12 @@ type Config struct {
 	// OnLeft gets the groups that this Client had to leave: an operator closed them, or the cluster
 	// refused them after a reconnect. It must return soon.
 	OnLeft func(group string, why *wire.Error)
+	// Resume asks for the live messages to groups, to all and to prefixes that this Client misses while its
+	// connection is broken for up to 30 s. They arrive once and in order, even after their time-outs.
+	Resume bool
+	// OnResume is called with Resume after each reconnect, and when the node has had to drop a message. If gap is
+	// true, messages may be missing, so the application should reload its state. It must return soon.
+	OnResume func(gap bool)
 	// Sync asks for stored messages: at each login for those that this Client has missed, and then
 	// for new ones. Nil: the Client gets stored messages only while it is connected.
 	Sync *Sync

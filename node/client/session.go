@@ -33,6 +33,7 @@ type session struct {
 	node       string
 	own        string // the address that the node advertises; older nodes name none
 	renews     bool   // the node takes renew frames
+	resumes    bool   // the node has accepted Config.Resume
 	handsOver  bool   // the node has accepted the offer of Config.Holder
 	revision   uint32 // of the node, see wire.ChatRevision
 	idle       time.Duration
@@ -50,6 +51,7 @@ type session struct {
 	slab     []byte            // small payloads share it
 	slabSize int
 	pongs    pongs
+	gapDue   bool // see reportGapAfterJoins
 
 	// Owned by the loop goroutine.
 	state    phase
@@ -184,6 +186,9 @@ func (s *session) serve() *ending {
 	if s.c.cfg.Sync != nil {
 		login.Keep = 1
 	}
+	if s.c.cfg.Resume {
+		login.Resume = 1
+	}
 	if _, err := t.write(wire.AppendFrame(nil, &login)); err != nil {
 		return unanswered(s.addr, err)
 	}
@@ -201,6 +206,9 @@ func (s *session) serve() *ending {
 		return lost(s.ctx.Err())
 	}
 	s.resumed()
+	if s.c.cfg.Resume {
+		s.askToResume()
+	}
 	if s.renews && s.c.cfg.TokenSource != nil {
 		s.c.callbacks.Go(s.keepToken)
 	}
@@ -219,6 +227,9 @@ func (s *session) read() *ending {
 		}
 		if e := s.handle(f); e != nil {
 			return e
+		}
+		if s.gapDue {
+			s.reportGapAfterJoins()
 		}
 	}
 	return nil
@@ -251,7 +262,7 @@ func (s *session) login() (*wire.Frame, *ending) {
 			s.hearClock(f)
 			s.epoch, s.node = f.Epoch, strings.Clone(f.Node)
 			s.own, s.renews = strings.Clone(f.Addr), f.TokenMS != 0
-			s.revision = f.Revision
+			s.revision, s.resumes = f.Revision, f.Resume != 0
 			s.handsOver = s.c.cfg.Holder != nil && f.Handover == handover.Offer
 			s.tokenEnds = s.c.tokenEnd(f)
 			s.c.sender.Store(f.Instance)
@@ -295,6 +306,8 @@ func (s *session) handle(f *wire.Frame) *ending {
 		s.news(f)
 	case wire.TypePrefer:
 		s.preferred(f)
+	case wire.TypeResume:
+		s.takeTicket(f)
 	case wire.TypeReset:
 		s.c.reset(f)
 	case wire.TypeEntry:
@@ -373,6 +386,9 @@ func (s *session) deliver(f *wire.Frame) *ending {
 	}
 	if f.From == "" || f.Instance == 0 || f.ID == 0 || f.Epoch == 0 {
 		return protocolError("deliver without from, instance, id or epoch")
+	}
+	if s.resumes && f.Kind.Cast() && f.Seq == 0 {
+		s.c.resumption.received++
 	}
 	select {
 	case <-s.c.closing:

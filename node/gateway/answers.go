@@ -226,6 +226,7 @@ func (s *Session) Goaway(code wire.Code, after time.Duration) {
 // GoawayTo is Goaway with the addresses to connect to, best first.
 func (s *Session) GoawayTo(code wire.Code, after time.Duration, addrs []string) {
 	f := wire.Frame{Type: wire.TypeGoaway, Code: code, TimeoutMS: uint32(min(after.Milliseconds(), 1<<32-1)), Addrs: addrs}
+	s.askedToGo.Store(true)
 	if !s.control(&f) || after <= 0 {
 		return
 	}

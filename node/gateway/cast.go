@@ -21,12 +21,17 @@ func (s *Session) DeliverCast(c *own.Cast) wire.Code {
 	if s.spoken != nil {
 		return s.castLetter(c, cork)
 	}
+	return s.queueCast(c, cork)
+}
+
+// queueCast is DeliverCast for a session with a codec.
+func (s *Session) queueCast(c *own.Cast, cork *own.Cork) wire.Code {
 	f := c.Frame.Frame()
 	if mqttmessage.IsAgain(f.Props, f.ID) {
 		return wire.NotOwner
 	}
 	o := offer{
-		id: wire.MessageID{Instance: f.Instance, Counter: f.ID}, repeats: inOrder,
+		id: wire.MessageID{Instance: f.Instance, Counter: f.ID}, repeats: inOrder, cast: c,
 		ack: c.Ack, confirm: confirmOf(c.Ack), waiter: waiter{c.Receipt, c.Ref}, expires: s.expiryOfCast(c),
 	}
 	if c.Ack == wire.AckNone {
@@ -50,8 +55,10 @@ func (s *Session) queueShared(f *wire.Shared, o *offer, cork *own.Cork) wire.Cod
 	o.size, o.shared = s.conn.SharedSize(f, s.epoch), f
 	code, admitted := s.admitLocked(o)
 	if admitted {
-		s.dlv.addShared(f, o.size, s.acceptLocked(o))
+		s.addSharedLocked(f, o.size, s.acceptLocked(o))
 		s.wakeTogetherLocked(cork)
+	} else if o.cast != nil {
+		code = s.castRefusedLocked(o, code)
 	}
 	s.mu.Unlock()
 	tell(o.notes)

@@ -65,6 +65,9 @@ type Config struct {
 	// Streaming reports whether a drain should wait for the streams of a program's id. It may be nil.
 	Streaming func(wire.ClientID) bool
 
+	// Resume takes the frame resume, like a method of Backend. It is required if Backend.Login calls UseReplay.
+	Resume func(s *Session, ticket string, received uint64)
+
 	// NoteFenced precedes each login with fenced slots. It writes down that a restart must wait for their leases,
 	// and may be nil.
 	NoteFenced func() error

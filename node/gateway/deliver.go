@@ -6,7 +6,6 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
-	mqttmessage "imroute/node/internal/routing/message"
 	"imroute/node/own"
 	"imroute/node/trace"
 )
@@ -50,8 +49,8 @@ func (s *Session) Deliver(m *wire.Forward, to own.Receipt, cork *own.Cork) wire.
 	if s.spoken != nil {
 		return s.deliverLetter(m, &o, cork)
 	}
-	if m.Kind == wire.ToGroup && mqttmessage.IsAgain(m.Props, m.Counter) {
-		return wire.NotOwner
+	if m.Kind == wire.ToGroup && len(m.Props) > 0 { // a publish for this session alone, which a replay may need
+		return s.queueCast(own.NewCast(m, m.Ref, to), cork)
 	}
 	o.epoch, o.id, o.repeats = m.Epoch, wire.MessageID{Instance: m.Instance, Counter: m.Counter}, inOrder
 	if m.Kind == wire.ToService {

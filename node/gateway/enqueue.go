@@ -6,6 +6,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front"
+	"imroute/node/own"
 	"imroute/node/trace"
 )
 
@@ -24,6 +25,7 @@ type offer struct {
 	room    front.Room
 	stored  bool         // the store keeps the message, so a refusal loses nothing
 	shared  *wire.Shared // nil: only this session has its bytes
+	cast    *own.Cast    // see item.cast
 
 	answer bool // it passes a handover: see Session.HandsOver
 
@@ -148,7 +150,7 @@ func (s *Session) notFreshLocked(state idState, first *seen, ack wire.AckMode, w
 // acceptLocked records an admitted message for its sender, for repeats and for operators. It returns
 // the item that the caller must queue.
 func (s *Session) acceptLocked(o *offer) item {
-	it := item{expires: o.expires, trace: o.trace}
+	it := item{expires: o.expires, trace: o.trace, cast: o.cast}
 	if sl := s.slot(); sl != nil {
 		sl.countMessageLocked(o)
 	}

@@ -164,6 +164,7 @@ func (s *Session) sealLocked(how sealing) bool {
 	if h.finished != nil {
 		return true
 	}
+	s.endHoldLocked(nil)
 	limit := min(how.limit, h.timeout)
 	h.finished, h.deadline, h.expected = make(chan struct{}), s.g.now()+limit, how.expected
 	s.goawayAt, s.goawayCode = h.deadline+closeGrace, how.code

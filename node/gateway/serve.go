@@ -197,6 +197,11 @@ func (s *Session) handle(f *wire.Frame) *wire.Error {
 		s.block(f)
 	case wire.TypeRenew:
 		s.renew(f)
+	case wire.TypeResume:
+		if s.replays == nil || !s.replays.Resumes() {
+			return wire.Errorf(wire.ProtocolError, "resume: only a session whose welcome has resume sends this")
+		}
+		s.g.cfg.Resume(s, f.Ticket, f.Received)
 	case wire.TypeDeclare:
 		s.declare(f)
 	case wire.TypeStart:

@@ -17,6 +17,7 @@ import (
 	"imroute/node/internal/front/gate"
 	"imroute/node/internal/front/heartbeat"
 	"imroute/node/internal/routing/handover"
+	"imroute/node/internal/routing/replay"
 	"imroute/node/internal/seam"
 	"imroute/node/own"
 	"imroute/node/recent"
@@ -82,6 +83,7 @@ type Session struct {
 	muted      atomic.Bool  // closed by this node: frames that were read ahead are dropped
 	crowded    atomic.Bool  // many answers wait to be written
 	background atomic.Bool  // see InBackground
+	askedToGo  atomic.Bool  // it was sent goaway
 	heard      atomic.Int64 // the last sign of life, on the coarse clock: see progress.go
 	openBytes  atomic.Int64 // bytes of this client's messages that wait for their outcome
 
@@ -121,6 +123,8 @@ type Session struct {
 	open        map[uint64]underWay // by counter
 	dedupe      dedupe
 	latest      latest
+	replays     replay.Link  // see UseReplay; may be nil
+	replay      *replayState // nil for most sessions
 }
 
 func newSession(g *Gateway, c conn) *Session {
@@ -227,6 +231,7 @@ func (s *Session) Open(epoch wire.Epoch) {
 	s.epoch, s.phase, s.opened = epoch, open, s.g.cfg.clock.Now()
 	s.heard.Store(int64(s.g.now()))
 	if s.spoken == nil { // a protocol welcomes its client itself
+		s.beginHoldLocked(&f)
 		s.controlLocked(&f)
 	}
 	s.wakeLocked()
@@ -254,6 +259,7 @@ func (s *Session) Close(code wire.Code, text string) {
 	if code == wire.Superseded {
 		s.noteMoveLocked()
 	}
+	s.closeListLocked(code)
 	s.closing, s.code, s.text = true, code, text
 	s.muted.Store(code != wire.ConnectionLost || s.phase != open) // a client may send and hang up
 	s.drainedLocked()

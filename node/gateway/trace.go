@@ -42,3 +42,22 @@ func (s *Session) traceEnd(p *awaited, code wire.Code) {
 	}
 	s.g.cfg.Trace.Add(next)
 }
+
+// traceAbsent records that a message has found its recipient between two sessions. step may be nil.
+func (s *Session) traceAbsent(step *trace.Step, kept bool) {
+	if step == nil {
+		return
+	}
+	step.Event, step.Client, step.Epoch = trace.Kept, s.client.ID, s.epoch
+	if !kept {
+		step.Event, step.Code = trace.Dropped, wire.NotOwner
+	}
+	s.g.cfg.Trace.Add(*step)
+}
+
+// traceSession records an event that concerns no single message. The session is locked.
+func (s *Session) traceSession(event, text string) {
+	if steps := s.g.cfg.Trace; steps.Follows(s.client.Tenant, s.client.ID, "", "") {
+		steps.Add(trace.Step{Event: event, Tenant: s.client.Tenant, Client: s.client.ID, Epoch: s.epoch, Text: text})
+	}
+}

@@ -12,13 +12,13 @@ func (g *Gateway) Withdraw(gone *removed.Set) {
 		if s.spoken != nil { // first, because the protocol feeds the queue
 			seam.Withdraw(s.spoken.Protocol, gone)
 		}
-		s.withdraw(gone)
+		tell(s.withdraw(gone))
 	}
 }
 
 // withdraw leaves alone the frames that are encoded already. Those are messages to one client that are
 // not stored, and answers to a sync or a fetch, which the notice of the removal follows.
-func (s *Session) withdraw(gone *removed.Set) {
+func (s *Session) withdraw(gone *removed.Set) []note {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.spoken != nil {
@@ -41,6 +41,7 @@ func (s *Session) withdraw(gone *removed.Set) {
 			}
 		}
 	}
+	return s.withdrawHeldLocked(gone)
 }
 
 // withdrawLocked lets a message expire. A stored one keeps its number, as it does in the store.
@@ -49,6 +50,7 @@ func (s *Session) withdrawLocked(c *chunk, it *item) {
 	f := *it.shared.Frame()
 	if f.Seq == 0 {
 		it.expires, c.expires = longAgo, longAgo
+		s.voidTicketLocked()
 		return
 	}
 	f.Code, f.Payload, f.Props, f.Refs, f.Data, f.Open = wire.Gone, nil, nil, nil, "", 0

@@ -217,6 +217,9 @@ func (s *Session) written(c *chunk, touched int, err error) {
 			notes = s.resolveLocked(it.p, owner, notes)
 		}
 	}
+	if err != nil {
+		s.keepUnwrittenLocked(c)
+	}
 	if err != nil && touched == 0 {
 		s.keepAnswersLocked(c, c.answers)
 	}
@@ -273,6 +276,7 @@ func (s *Session) finish() {
 	s.mu.Lock()
 	for _, c := range s.dlv.chunks {
 		dropped += len(c.items)
+		s.keepUnwrittenLocked(c)
 		for _, it := range c.items {
 			if it.p != nil {
 				notes = s.resolveLocked(it.p, wire.NotOwner, notes)
@@ -286,6 +290,7 @@ func (s *Session) finish() {
 		notes = s.resolveLocked(p, wire.Unknown, notes)
 	}
 	s.dlv, s.dedupe, s.unacked = queue{}, dedupe{}, nil
+	list := s.listLocked()
 	s.giveBackLocked()
 	s.mu.Unlock()
 	s.g.st.drop(DropClosed, dropped)
@@ -298,6 +303,9 @@ func (s *Session) finish() {
 		t.ended()
 	case *slot:
 		t.awaitConfirmation()
+	}
+	if list != nil {
+		list.AwaitAnnouncement()
 	}
 	close(s.fenced)
 }

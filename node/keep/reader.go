@@ -59,6 +59,7 @@ type Reader struct {
 	turn   chan struct{} // held by the goroutine that catches up; capacity 1
 	began  line.Moment   // the login, or the session's first read
 	synced atomic.Bool   // the client used sync, and not only fetch
+	joined atomic.Bool   // see Keeper.AwaitsGroups
 
 	revision atomic.Uint32 // of the client's last sync, see wire.ChatRevision
 	follows  atomic.Bool   // that sync asked for the revisions of messages
@@ -122,6 +123,12 @@ func (k *Keeper) Expect(s Session, groups Groups) {
 	r.behind = true
 	r.mu.Unlock()
 	r.synced.Store(true)
+}
+
+// AwaitsGroups reports whether a session has yet to follow its user's groups, because its first sync has not read them.
+func (k *Keeper) AwaitsGroups(s Session) bool {
+	r := k.syncedReader(s)
+	return r != nil && !r.joined.Load()
 }
 
 // Closed forgets a session that has ended. It must follow Opened.
@@ -365,6 +372,7 @@ func (r *Reader) catchUp(limit int) error {
 		r.mu.Unlock()
 		switch {
 		case caughtUp:
+			r.joined.Store(true)
 			return nil
 		case missed:
 			if err := r.readNext(first, since, limit); err != nil {
@@ -404,6 +412,7 @@ func (r *Reader) group(name string) wire.Topic {
 // followOnly makes the session follow these groups and no others. It returns true if that changed
 // anything.
 func (r *Reader) followOnly(groups []string) (news bool) {
+	defer r.joined.Store(true)
 	wanted := map[string]bool{}
 	for _, name := range groups {
 		wanted[name] = true

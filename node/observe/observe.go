@@ -10,6 +10,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/hold"
 	"imroute/node/internal/access/hook"
+	"imroute/node/internal/routing/replay"
 	"imroute/node/lead"
 	"imroute/node/ops"
 	"imroute/node/presence"
@@ -27,6 +28,7 @@ type Parts struct {
 	AdminRefused  func() uint64 // calls of the admin API
 	Upkeep        func() Upkeep
 	Kinds         func() map[string]hold.KindStats
+	Replays       *replay.Stats // may be nil
 }
 
 // New makes the values of a node readable for Prometheus.
@@ -35,6 +37,7 @@ func New(p Parts) (*metrics.Metrics, error) {
 		p.clients(v)
 		p.refusals(v)
 		p.messages(v)
+		p.replays(v)
 		p.kinds(v)
 		p.hooks(v)
 		p.cluster(v)
@@ -113,6 +116,18 @@ func (p *Parts) messages(v *metrics.Values) {
 	metrics.Counter(v, "imroute_webhook_failures_total", "Requests to the webhook that failed and are retried.", events.Failures)
 	metrics.CounterBy(v, "imroute_webhook_dropped_total", "Events that never reached the webhook, by reason.", "reason",
 		map[string]uint64{"overflow": events.Overflow, "refused": events.Refused})
+}
+
+func (p *Parts) replays(v *metrics.Values) {
+	st := p.Replays
+	if st == nil {
+		return
+	}
+	metrics.Counter(v, "imroute_replays_total", "Sessions of this node that have fetched the replay list of their client's former session.", st.Replays.Load())
+	metrics.Counter(v, "imroute_replayed_messages_total", "Live messages to many in those replay lists.", st.Messages.Load())
+	metrics.Counter(v, "imroute_gaps_total", "How often this node has told a client with resume that messages may be missing.", st.Gaps.Load())
+	metrics.Gauge(v, "imroute_replay_lists", "Ended sessions for which this node collects live messages to many.", st.Absent.Load())
+	metrics.Gauge(v, "imroute_replay_bytes", "Memory of replay lists and their messages, which --resume-memory limits.", st.Bytes.Load())
 }
 
 func (p *Parts) cluster(v *metrics.Values) {

@@ -73,7 +73,7 @@ func (o *Ops) nodesOf(holders []raftfsm.Holder) (out []raftfsm.Node) {
 // members are the members that a group or service has here.
 func (o *Ops) members(t wire.Topic) []*route.Member {
 	if here := o.Topics(); here != nil {
-		return here.Members(t)
+		return slices.DeleteFunc(slices.Clone(here.Members(t)), (*route.Member).Absent)
 	}
 	return nil
 }

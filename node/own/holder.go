@@ -2,6 +2,7 @@ package own
 
 import (
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -77,6 +78,8 @@ type Cast struct {
 	Receipt  Receipt   // called for each holder that accepts; unused if Ack is wire.AckNone
 	Ref      uint64    // for Receipt
 	Deadline time.Time // when the sender stops waiting; zero: never
+
+	Number atomic.Uint64 // belongs to the replay lists; 0: none has the message
 }
 
 // NewCast copies m with its payload.

@@ -60,6 +60,7 @@ type fanoutQueue struct {
 	address  address
 	messages []*fanoutMessage
 	bytes    int
+	served   int // bytes of the messages that have left it
 }
 
 const (
@@ -257,6 +258,7 @@ func (f *fanout) finishTurn(q *fanoutQueue, bytes int, rest func()) {
 func (f *fanout) endTurnLocked(q *fanoutQueue, bytes int) {
 	f.bytes -= bytes
 	q.bytes -= bytes
+	q.served += bytes
 	if len(q.messages) > 0 {
 		f.ready = append(f.ready, q)
 	} else {

@@ -150,7 +150,7 @@ func (m *fanoutMessage) giveTo(s Session) bool {
 	case code == wire.None && m.cast.Ack == wire.AckNone: // a publish: no receipt follows
 		m.receipt(wire.Outcome{Code: wire.Delivered, Count: 1})
 	case code == wire.None:
-	case code == wire.NotOwner: // the client is logging in or has just left: it missed nothing
+	case code == wire.NotOwner: // the client is logging in, or has left and is not expected back
 		m.receipt(wire.Outcome{Code: code})
 	default:
 		m.Receipt(s.Client(), 0, code)

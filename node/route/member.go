@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"imroute/mesh/wire"
 	"imroute/node/topic"
@@ -33,6 +34,9 @@ type Member struct {
 
 	// moving is held while the session joins or leaves a topic. Take it before mu.
 	moving sync.Mutex
+
+	joining atomic.Int32 // joins without an answer
+	absent  atomic.Bool
 
 	mu    sync.Mutex
 	in    map[wire.Topic]bool // includes topics that the session is about to join; true: lasting
@@ -72,7 +76,9 @@ func (m *Member) Follow(t wire.Topic, answered func(*wire.Error)) {
 }
 
 func (m *Member) join(t wire.Topic, lasting bool, limit int, answered func(*wire.Error)) (inOrder bool) {
+	m.joining.Add(1)
 	if why := m.enter(t, lasting, limit); why != nil {
+		m.joining.Add(-1)
 		answered(why)
 		return true
 	}
@@ -81,8 +87,28 @@ func (m *Member) join(t wire.Topic, lasting bool, limit int, answered func(*wire
 			m.forget(t)
 		}
 		answered(why)
+		m.joining.Add(-1)
 	})
 }
+
+// Joining reports whether a join has no answer yet.
+func (m *Member) Joining() bool { return m.joining.Load() > 0 }
+
+// SetAbsent keeps a session that has ended in its groups until End, for the sake of its replay list. It leaves its
+// services, and watchers see it leave its groups.
+func (m *Member) SetAbsent() {
+	m.absent.Store(true)
+	for _, t := range m.Topics() {
+		if t.Kind == wire.TopicGroup {
+			m.life.Topics.Hide(t, m)
+		} else {
+			m.Leave(t)
+		}
+	}
+}
+
+// Absent reports whether SetAbsent was called.
+func (m *Member) Absent() bool { return m.absent.Load() }
 
 // Serve makes the session an instance of a service, or changes its limit. The instance gets at most
 // limit requests at a time, see Instance.SetLimit.

@@ -59,6 +59,7 @@ func (r *Router) Publish(s Sender, m *wire.Forward, how Publishing) {
 	if r.Trace.On() {
 		s = r.Follow(s, m, false)
 	}
+	defer r.sending.begin().Add(-1)
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
 	to, shares := r.targets(m, room[:0])

@@ -43,7 +43,7 @@ type Config struct {
 	Lane      func(wire.NodeID, wire.ClientID) *lane.Session
 	Connected func(wire.NodeID) bool
 
-	Sessions func(yield func(Session) bool) // all that are logged in here
+	Sessions func(yield func(Session) bool) // all that are logged in here, or have a replay list
 
 	MaxBytes   int64 // memory of all messages that wait on this node
 	MaxPayload int   // bytes of the largest payload that this node allows; 0: wire.MaxPayload
@@ -116,6 +116,7 @@ type Router struct {
 	unanswered unanswered
 	expired    expired
 	groups     groupQueues
+	sending    sending
 	fanout     fanout
 	services   services
 	shares     shares

@@ -17,13 +17,15 @@ import (
 
 // groupMessage is a message to many on the sender's node: to a group, to all clients, to all others
 // or to a prefix. Each node that may have recipients gets the message once and fans it out
-// (fanout.go). There is no retry: a client that is between two nodes misses the message.
+// (fanout.go). There is no retry: a client that is between two nodes depends on its replay list.
 type groupMessage struct {
 	life *Life // of the sender, if the message waits; see lifeOf
 	tally
 	sender   Sender
 	m        wire.Forward
 	deadline time.Duration
+
+	returning uint32 // see returningRecipients
 
 	publish  bool
 	pinned   *Pinned  // or nil
@@ -191,6 +193,7 @@ var holdersPool = sync.Pool{New: func() any { return new(someHolders) }}
 
 // toNodes hands a message to every node that may have recipients.
 func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
+	defer r.sending.begin().Add(-1)
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
 	to, shares := r.targets(m, room[:0])
@@ -198,7 +201,11 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 		r.withoutAck(s, m, to, nil)
 		return
 	}
-	r.toTargets(&groupMessage{sender: s, m: *m, deadline: deadline}, to, new(Publishing).choose(shares), nil)
+	g := &groupMessage{sender: s, m: *m, deadline: deadline}
+	if m.Ack != wire.AckNone {
+		g.returning = r.returningRecipients(m)
+	}
+	r.toTargets(g, to, new(Publishing).choose(shares), nil)
 }
 
 // withoutAck hands nodes a message whose sender learns only of failures.
@@ -305,6 +312,7 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 		sum.Text = "some nodes did not answer: the count leaves them out"
 	case sum.Count > 0, p.publish && p.found:
 		sum.Code = wire.Delivered
+		sum.Missed.Count += p.returning
 	case p.found:
 		sum.Code, sum.Text = wire.Timeout, "there are recipients, but none was reached within the time-out"
 	default:

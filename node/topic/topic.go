@@ -99,6 +99,7 @@ type entry[M key] struct {
 	agreed   bool      // the cluster knows that this node holds the topic
 	inFlight bool      // a Join (if not agreed) or a Leave (if agreed) is in flight
 	waiting  []joining[M]
+	hidden   map[M]bool // see Hide
 }
 
 // joining is a member whose Join was not answered yet.
@@ -219,14 +220,14 @@ func (r *Registry[M]) Clear(t wire.Topic, code wire.Code, text string) int {
 		sh.mu.Unlock()
 		return 0
 	}
-	members := map[M]bool{}
+	members, hidden := map[M]bool{}, len(e.hidden)
 	for _, m := range slices.Backward(e.members) { // removeLocked moves only the last member
 		if !m.Lasting(t) {
 			r.removeLocked(t, e, m)
 			members[m] = true
 		}
 	}
-	waiting, removed := e.abandonLocked(), len(members)
+	waiting, removed := e.abandonLocked(), len(members)-(hidden-len(e.hidden))
 	sh.emptiedLocked(t, e)
 	sh.mu.Unlock()
 	for _, j := range waiting {
@@ -271,11 +272,32 @@ func (r *Registry[M]) removeLocked(t wire.Topic, e *entry[M], m M) bool {
 	if sh.members[t.Tenant]--; sh.members[t.Tenant] == 0 {
 		delete(sh.members, t.Tenant)
 	}
-	sh.tellLocked(t, m, false)
+	if !e.hidden[m] {
+		sh.tellLocked(t, m, false)
+	}
+	delete(e.hidden, m)
 	if last == 0 {
 		r.occupied(t, false)
 	}
 	return true
+}
+
+// Hide makes a member leave for those who Follow t. It stays among the Members, and so still gets messages.
+func (r *Registry[M]) Hide(t wire.Topic, m M) {
+	sh := r.shard(t)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	e := sh.topics[t]
+	if e == nil || e.hidden[m] {
+		return
+	}
+	if _, in := e.at[m]; in {
+		if e.hidden == nil {
+			e.hidden = map[M]bool{}
+		}
+		e.hidden[m] = true
+		sh.tellLocked(t, m, false)
+	}
 }
 
 func (sh *shard[M]) tellLocked(t wire.Topic, m M, in bool) {
@@ -302,8 +324,11 @@ func (r *Registry[M]) Follow(t wire.Topic, key any, most int, f func(user string
 	}
 	sh.followers[t][key] = f
 	if e := sh.topics[t]; e != nil {
-		for _, m := range e.members[:min(len(e.members), most)] {
-			f(m.Client().User(), true)
+		for _, m := range e.members {
+			if most > 0 && !e.hidden[m] {
+				most--
+				f(m.Client().User(), true)
+			}
 		}
 	}
 }

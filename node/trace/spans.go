@@ -152,7 +152,7 @@ func ended(steps []Step, now time.Duration) bool {
 	last := &steps[len(steps)-1]
 	quiet := now - last.At
 	switch last.Event {
-	case Told, Refused, Dropped, Acknowledged:
+	case Told, Refused, Dropped, Acknowledged, Kept:
 	case Written:
 		if last.Ack == wire.AckClient && steps[max(0, len(steps)-2)].Event != Acknowledged {
 			return quiet > spanEnd

@@ -52,10 +52,14 @@ const (
 	Written      = "written"      // it was written to the connection
 	Acknowledged = "acknowledged" // the client has confirmed the message
 	Dropped      = "dropped"      // it was queued, and the client did not get or confirm it
+	Kept         = "kept"         // the client is between two sessions, and the next one can fetch the message
 	Told         = "told"         // the sender hears the outcome, which is the code
 
 	Login = "login" // a client has logged in, or was refused
 	Close = "close" // its session has ended
+
+	Replayed = "replayed" // a session gets the messages that were kept for it
+	Gap      = "gap"      // its client learns that messages may be missing
 )
 
 // Of returns a step of m. It copies the names, because m may share memory with a buffer.

@@ -60,6 +60,11 @@ func (h GroupHost) Expel(group wire.Topic, users map[string]bool, why *wire.Erro
 	for user := range users { // the sessions that follow the group
 		h.Keeper.Exclude(group, user)
 	}
+	for _, m := range h.members(group) { // last, because a session becomes absent before the keeper forgets it
+		if m.Absent() && users[m.Client().User()] {
+			m.Unfollow(group)
+		}
+	}
 	if h.Rules.Private(group.Tenant, group.Name) {
 		h.Presence.Expel(group, users, why.Text)
 	}

@@ -1,8 +1,11 @@
 package session
 
 import (
+	"strings"
+
 	"imroute/mesh/wire"
 	"imroute/node/gateway"
+	"imroute/node/internal/access/hook"
 )
 
 // groupOf is a group as a session names it.
@@ -39,6 +42,14 @@ func (c *Clients) Join(s *gateway.Session, group string, id uint64) {
 func (c *Clients) Leave(s *gateway.Session, group string, id uint64) {
 	stateOf(s).member.Leave(groupOf(s, group))
 	s.Result(id, wire.Left, "", "")
+}
+
+// Resume is gateway.Config.Resume. The frame follows the joins that wait for a hook.
+func (c *Clients) Resume(s *gateway.Session, ticket string, received uint64) {
+	ticket = strings.Clone(ticket)
+	hooked{c}.inTurn(s, 0, &hook.Step{Run: func() {
+		stateOf(s).replay.Resume(ticket, received, func() bool { return c.Keeper.AwaitsGroups(s) })
+	}})
 }
 
 func (c *Clients) Serve(s *gateway.Session, service string, limit int, id uint64) {

@@ -36,6 +36,8 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	}
 	a := &state{account: account, life: l, member: l.Routed.NewMember(s), sender: wire.Sender(s.Client(), s.ID().Instance)}
 	a.oldSDK = f.Progress == 0
+	a.replay = l.Replay.NewClient(a.member, f.Resume != 0, s.HandsOver())
+	s.UseReplay(a.replay)
 	s.Attachment = a
 	c.Keeper.Opened(s)
 	if f.Keep != 0 { // the client asks for stored messages by sync, and gets none before
@@ -114,7 +116,7 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 func (c *Clients) Closed(s *gateway.Session) {
 	c.Accounts.Leave(accountOf(s))
 	if a := stateOf(s); a.loggedIn() {
-		a.member.End()
+		a.replay.Closed()
 		c.Keeper.Closed(s)
 		if a.counted {
 			c.Seen.Count(s.Client(), -1)

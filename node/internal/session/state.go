@@ -7,6 +7,7 @@ import (
 	"imroute/node/gateway"
 	"imroute/node/internal/access/accounts"
 	"imroute/node/internal/access/hook"
+	"imroute/node/internal/routing/replay"
 	"imroute/node/internal/routing/spread"
 	"imroute/node/own"
 	"imroute/node/presence"
@@ -18,6 +19,7 @@ type Life struct {
 	*own.Life
 	Routed *route.Life   // its groups and services
 	Joins  *spread.Joins // finds out when all nodes know them
+	Replay *replay.Service
 }
 
 // state is what the node keeps with a session.
@@ -32,6 +34,7 @@ type state struct {
 	life   *Life
 	sender uint64 // the instance in the session's messages
 	member *route.Member
+	replay *replay.Client
 
 	oldSDK     bool // the login lacked progress, which every SDK that knows streamed messages sends
 	metAnother bool // likewise: the id may have had another holder during the login

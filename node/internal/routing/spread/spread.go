@@ -113,6 +113,21 @@ func (j *Joins) Await(done func(*wire.Error)) {
 	}
 }
 
+// Wait is Await for a caller that may block.
+func (j *Joins) Wait(ctx context.Context) error {
+	done := make(chan *wire.Error, 1)
+	j.Await(func(why *wire.Error) { done <- why })
+	select {
+	case why := <-done:
+		if why != nil {
+			return why
+		}
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 func (j *Joins) add(done func(*wire.Error)) *wire.Error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

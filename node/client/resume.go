@@ -1,0 +1,62 @@
+package client
+
+import (
+	"strings"
+
+	"imroute/mesh/wire"
+)
+
+// resumption is the position of a Client with Config.Resume among its live messages to many. The session that delivers
+// owns it, and the next one begins to deliver only when that has ended.
+type resumption struct {
+	ticket   string // empty: there is none
+	received uint64 // since the ticket, with repeats
+	sessions int    // that have begun to deliver
+}
+
+// askToResume follows the joins of a session, and precedes its first read.
+func (s *session) askToResume() {
+	c, r := s.c, &s.c.resumption
+	r.sessions++
+	ask := wire.Frame{Type: wire.TypeResume, Ticket: r.ticket, Received: r.received}
+	if !s.resumes {
+		r.ticket, s.gapDue = "", r.sessions > 1
+		ask = wire.Frame{Type: wire.TypePing} // its answer leads to reportGapAfterJoins
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !s.dead {
+		s.out.append(&ask)
+		s.kickLocked()
+	}
+}
+
+// takeTicket handles the node's frame resume.
+func (s *session) takeTicket(f *wire.Frame) {
+	r := &s.c.resumption
+	had := r.ticket != ""
+	r.ticket, r.received = strings.Clone(f.Ticket), 0
+	if had || r.sessions > 1 || f.Gap != 0 {
+		s.c.reportResume(f.Gap != 0 || !had)
+	}
+}
+
+// reportGapAfterJoins is for a node that cannot resume. The application reloads its state after a gap, so the Client must
+// be in its groups by then.
+func (s *session) reportGapAfterJoins() {
+	s.c.mu.Lock()
+	s.gapDue = false
+	for _, m := range s.c.groups {
+		s.gapDue = s.gapDue || m.asking
+	}
+	s.c.mu.Unlock()
+	if !s.gapDue {
+		s.c.reportResume(true)
+	}
+}
+
+func (c *Client) reportResume(gap bool) {
+	if c.cfg.OnResume != nil {
+		c.cfg.OnResume(gap)
+	}
+}

@@ -1,0 +1,294 @@
+package gateway
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front"
+	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing/replay"
+	"imroute/node/own"
+	"imroute/node/trace"
+)
+
+// This file has the queue's part in package replay. It concerns only the items that have a cast.
+//
+// With resume, the client counts these frames, and the count is an index into the list. So each enters the list when it
+// enters the queue, and none expires there. If one is dropped nevertheless, the ticket is void.
+
+// replayState exists for a session that resumes, holds messages back, or has a list. Guarded by Session.mu.
+type replayState struct {
+	resumes bool
+	holding bool
+	held    []item         // admitted, and counted in the cost of Session.dlv
+	deleted []*removed.Set // users who were deleted during the hold
+	list    *replay.List   // nil: there is none
+
+	overflowed bool // a message was dropped during the hold
+}
+
+// gapDelay lets the messages that a full queue drops in a row share one report.
+const gapDelay = 500 * time.Millisecond
+
+// UseReplay connects the session with its client's former and next ones. Only Backend.Login may call it, before it opens
+// the session. It has no effect on a session of another protocol.
+func (s *Session) UseReplay(link replay.Link) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.spoken == nil {
+		s.replays = link
+	}
+}
+
+// beginHoldLocked precedes the welcome.
+func (s *Session) beginHoldLocked(welcome *wire.Frame) {
+	if s.replays != nil && s.replays.Opened((*replayQueue)(s)) {
+		s.replay = &replayState{resumes: s.replays.Resumes(), holding: true}
+		if s.replay.resumes {
+			welcome.Resume = 1
+		}
+	}
+}
+
+// addSharedLocked queues an admitted frame, or holds it back.
+func (s *Session) addSharedLocked(f *wire.Shared, size int, it item) {
+	switch r := s.replay; {
+	case r == nil || it.cast == nil:
+	case r.holding:
+		it.shared, it.end = f, size
+		r.held = append(r.held, it)
+		s.dlv.cost += size + itemCost
+		return
+	case r.resumes && r.list != nil:
+		it.expires = 0
+		r.list.Add(it.cast)
+	}
+	s.dlv.addShared(f, size, it)
+}
+
+// castRefusedLocked returns the result for the sender of a message that was not admitted with this code.
+func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
+	if code == wire.Overloaded {
+		s.voidTicketLocked()
+	}
+	if code != wire.NotOwner || s.epoch == 0 {
+		return code
+	}
+	list := s.listLocked()
+	if list != nil {
+		list.Add(o.cast)
+	}
+	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
+		s.traceAbsent(o.trace, list != nil)
+		return wire.Unavailable // it counts as missed
+	}
+	return code
+}
+
+// listLocked returns the session's list, or nil. One that was asked to move gets its list when it first needs it.
+func (s *Session) listLocked() *replay.List {
+	if s.replays != nil && !s.closing && !s.replays.Resumes() && s.movesLocked() {
+		s.replay = cmp.Or(s.replay, new(replayState))
+		if s.replay.list == nil {
+			s.replay.list = s.replays.NewList()
+		}
+	}
+	if s.replay == nil {
+		return nil
+	}
+	return s.replay.list
+}
+
+// movesLocked reports whether a drain or a rebalance takes the session's id to another node.
+func (s *Session) movesLocked() bool {
+	switch sl := s.slot(); {
+	case s.phase != open || s.carrier != nil: // a holder's next connection has another id
+		return false
+	case s.handover != nil:
+		return s.handover.required != nil && s.handover.required.expected
+	case sl != nil && sl.c.program == nil:
+		return sl.c.own.askedToGo.Load()
+	}
+	return s.askedToGo.Load()
+}
+
+// closeListLocked precedes the end of the session. What was held back is then unwritten like any other message.
+func (s *Session) closeListLocked(code wire.Code) {
+	s.endHoldLocked(nil)
+	if list := s.listLocked(); list != nil && !list.Close(s.epoch, code) {
+		s.replay.list = nil
+	}
+}
+
+// keepUnwrittenLocked adds the messages of a chunk to the list of a session that moves. After a failed write the client
+// may have some of them, and its SDK drops those.
+func (s *Session) keepUnwrittenLocked(c *chunk) {
+	if list := s.listLocked(); list != nil && !s.replay.resumes {
+		for _, it := range c.items {
+			if it.cast != nil {
+				list.Add(it.cast)
+			}
+		}
+	}
+}
+
+// voidTicketLocked follows when a live message to many was dropped.
+func (s *Session) voidTicketLocked() {
+	switch r := s.replay; {
+	case r == nil || !r.resumes:
+	case r.holding:
+		r.overflowed = true
+	case r.list != nil && r.list.Void():
+		s.g.cfg.clock.AfterFunc(gapDelay, (*replayQueue)(s).ReportGap)
+	}
+}
+
+func (s *Session) queueTicketLocked(gap bool) {
+	f := wire.Frame{Type: wire.TypeResume, Ticket: s.replay.list.NewTicket()}
+	if gap {
+		f.Gap = 1
+		s.replays.CountGap()
+		s.traceSession(trace.Gap, "live messages to many may be missing")
+	}
+	s.dlv.tightRoom(s.conn.Size(&f))
+	_ = s.dlv.add(s.conn.Codec, &f) // fails only for a type without a name
+	s.wakeLocked()
+}
+
+// replayQueue implements replay.Queue.
+type replayQueue Session
+
+func (q *replayQueue) Paused() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.handover != nil && q.handover.refusal != wire.None
+}
+
+func (q *replayQueue) ReportGap() {
+	s := (*Session)(q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closing:
+	case s.dlv.cost > ampleTimes*s.g.cfg.queueMost: // reports must not pile up either
+		s.g.cfg.clock.AfterFunc(gapDelay, q.ReportGap)
+	default:
+		s.queueTicketLocked(true)
+	}
+}
+
+func (q *replayQueue) Release(missed []*own.Cast, gap bool) {
+	s := (*Session)(q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.replay
+	if !r.holding {
+		return
+	}
+	items, complete := s.admitMissedLocked(missed)
+	if len(items) > 0 {
+		s.traceSession(trace.Replayed, fmt.Sprintf("messages from its former session: %d", len(items)))
+	}
+	if r.resumes {
+		r.list = s.replays.NewList()
+		s.queueTicketLocked(gap || !complete || r.overflowed)
+	}
+	s.endHoldLocked(items)
+	s.wakeTogetherLocked(nil)
+}
+
+// admitMissedLocked counts the missed messages like held ones. It leaves out those that are held too, because the held
+// copy gives its sender a receipt.
+func (s *Session) admitMissedLocked(missed []*own.Cast) (items []item, complete bool) {
+	if len(missed) == 0 || s.handover != nil && s.handover.refusal != wire.None {
+		return nil, true
+	}
+	known := map[wire.MessageID]bool{}
+	for _, it := range s.replay.held {
+		known[idOf(it.cast)] = true
+	}
+	complete = true
+	for _, c := range missed {
+		id, f := idOf(c), c.Frame.Frame()
+		if known[id] || slices.ContainsFunc(s.replay.deleted, func(gone *removed.Set) bool { return gone.HasFrame(s.client.Tenant, f) }) {
+			continue
+		}
+		known[id] = true
+		o := offer{id: id, cast: c, shared: c.Frame, size: s.conn.SharedSize(c.Frame, s.epoch), room: front.Ample, expires: s.expiryOfCast(c)}
+		if len(f.Payload) > s.g.cfg.MaxPayload || !s.hasRoomLocked(&o) {
+			s.g.st.drop(DropQueueFull, 1)
+			complete = false
+			continue
+		}
+		if state, sender, _ := s.dedupe.look(id.Instance, id.Counter); state == fresh { // a slow lane may still bring it
+			o.repeats, o.sender = withoutResult, sender
+		}
+		s.describe(&o, f)
+		it := s.acceptLocked(&o)
+		it.shared, it.end = c.Frame, o.size
+		s.dlv.cost += o.size + itemCost
+		items = append(items, it)
+	}
+	return items, complete
+}
+
+// endHoldLocked queues the missed and the held messages, if the session holds any back.
+func (s *Session) endHoldLocked(missed []item) {
+	r := s.replay
+	if r == nil || !r.holding {
+		return
+	}
+	items := append(missed, r.held...)
+	r.holding, r.held, r.deleted = false, nil, nil
+	sortBySender(items)
+	for _, it := range items {
+		s.dlv.cost -= it.end + itemCost
+		s.addSharedLocked(it.shared, it.end, it)
+	}
+}
+
+// withdrawHeldLocked takes the messages of deleted users out of the hold, and out of the replay that is on its way.
+func (s *Session) withdrawHeldLocked(gone *removed.Set) (notes []note) {
+	r := s.replay
+	if r == nil || !r.holding || !gone.HasUsers() {
+		return nil
+	}
+	r.deleted = append(r.deleted, gone)
+	r.held = slices.DeleteFunc(r.held, func(it item) bool {
+		if !gone.HasFrame(s.client.Tenant, it.shared.Frame()) {
+			return false
+		}
+		s.dlv.cost -= it.end + itemCost
+		if it.p != nil {
+			notes = s.resolveLocked(it.p, wire.Timeout, notes)
+		}
+		return true
+	})
+	s.giveBackLocked()
+	return notes
+}
+
+// sortBySender restores the order of each sender's messages within the places that they have. The former node and this
+// one have got them over different lanes, so either may have been ahead.
+func sortBySender(items []item) {
+	bySender := map[uint64][]item{}
+	for _, it := range items {
+		sender := idOf(it.cast).Instance
+		bySender[sender] = append(bySender[sender], it)
+	}
+	for _, sent := range bySender {
+		slices.SortFunc(sent, func(a, b item) int { return cmp.Compare(idOf(a.cast).Counter, idOf(b.cast).Counter) })
+	}
+	for i, it := range items {
+		sender := idOf(it.cast).Instance
+		items[i], bySender[sender] = bySender[sender][0], bySender[sender][1:]
+	}
+}
+
+func idOf(c *own.Cast) wire.MessageID {
+	f := c.Frame.Frame()
+	return wire.MessageID{Instance: f.Instance, Counter: f.ID}
+}

@@ -1,0 +1,2 @@
+// Package replaytest covers live messages to many while their recipients are between two sessions.
+package replaytest

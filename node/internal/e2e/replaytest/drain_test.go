@@ -1,0 +1,142 @@
+package replaytest
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+	"imroute/node/hold"
+	"imroute/node/internal/testkit/livecheck"
+	"imroute/testdata/simnet"
+	"imroute/testdata/wait"
+)
+
+func (r *rig) stepDown(i int) {
+	r.Nodes[i].StepDown(r.Ctx)
+	r.Stop(r.Nodes[i])
+}
+
+func TestMoveLosesNothing(t *testing.T) {
+	must := func(r *rig) func(any, error) { return func(_ any, err error) { r.Must(err) } }
+	for name, move := range map[string]func(*rig){
+		"drain":     func(r *rig) { must(r)(r.Admin.Drain(r.Ctx, "n2", false)) },
+		"leave":     func(r *rig) { must(r)(r.Admin.Leave(r.Ctx, "n2")) },
+		"rebalance": func(r *rig) { must(r)(r.Admin.Rebalance(r.Ctx, 100)) },
+		"step down": func(r *rig) { r.stepDown(1) },
+		"slow lane to the former node": func(r *rig) {
+			r.Net.Set(r.Host("n3"), r.Host("n2"), simnet.Path{Delay: 200 * time.Millisecond})
+			r.stepDown(1)
+		},
+		"slow lane to the next node": func(r *rig) {
+			r.Net.Set(r.Host("n3"), r.Host("n1"), simnet.Path{Delay: 200 * time.Millisecond})
+			r.stepDown(1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			three(t, func(t *testing.T, r *rig) {
+				groups := []string{"room"} // sorted last, so it is joined after the login
+				for i := range wire.MaxLoginGroups {
+					groups = append(groups, fmt.Sprint("a", i))
+				}
+				wide := []client.Address{client.ToAll(), client.ToOthers(), client.ToPrefix("m")}
+				var members []*livecheck.Member
+				for i := range 12 {
+					members = append(members, r.member(r.config(fmt.Sprint("m", i), 1, i%2 == 0, groups...), wide...))
+				}
+				ann := r.app(r.config("m-ann", 2, false, "room"))
+				r.app(r.config("m-bob", 2, false))
+				turn := 0
+				stop := every(5*time.Millisecond, func() {
+					turn++
+					r.record.Send(ann.Client, append(wide, room)[turn%4], wire.AckMode(turn%3))
+					r.record.Send(ann.Client, client.ToGroup("a0"), wire.AckNone)
+					r.record.Send(members[0].Client, room, wire.AckOwner)
+				})
+				defer stop()
+				move(r)
+				wait.Until(t, "clients to move", func() bool { return r.Nodes[1].Parts().Gateway.Count() <= 6 })
+				time.Sleep(time.Second)
+				stop()
+				if totals := r.complete(); totals.Pause >= time.Second && name[:4] != "slow" {
+					t.Errorf("%+v", totals)
+				}
+			})
+		})
+	}
+}
+
+func TestRollingRestartUnderBusyRooms(t *testing.T) {
+	clients, rooms := 2000, 100
+	if testing.Short() {
+		clients, rooms = 100, 5
+	}
+	three(t, func(t *testing.T, r *rig) {
+		var members []*livecheck.Member
+		for i := range clients {
+			members = append(members, r.member(r.config(fmt.Sprint("m", i), i%3, i/rooms%2 == 0, fmt.Sprint("room", i%rooms))))
+		}
+		stop := every(100*time.Millisecond, func() {
+			for i, m := range members[:rooms] {
+				r.record.Send(m.Client, client.ToGroup(fmt.Sprint("room", i)), wire.AckOwner)
+			}
+		})
+		defer stop()
+		for i, n := range r.Nodes {
+			cfg := r.Config(n.Name())
+			cfg.Mesh.Bind, cfg.ClientTCP.Bind = n.Addrs().Mesh, n.Addrs().ClientTCP
+			r.stepDown(i)
+			r.Nodes[i] = r.StartNode(cfg)
+		}
+		stop()
+		totals := r.complete()
+		if t.Logf("%+v", totals); totals.Returns < clients/2 {
+			t.Error("not all clients have moved")
+		}
+	})
+}
+
+func TestSuccessorOfAProgramGetsItsGroups(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann, program := r.app(r.config("ann", 0, false, "room")), &app{r: r}
+		handler := hold.Handler{Groups: []string{"room"}, Message: func(m client.Message) { program.add(string(m.Payload)) }}
+		held, err := r.Nodes[1].Hold(r.Ctx, "bot", handler)
+		r.Must(err)
+		var sent []string
+		stop := every(5*time.Millisecond, func() {
+			sent = append(sent, strconv.Itoa(len(sent)))
+			ann.say(room, sent[len(sent)-1])
+		})
+		defer stop()
+		go r.Nodes[1].StepDown(r.Ctx)
+		<-held.Lost()
+		time.Sleep(500 * time.Millisecond)
+		_, err = r.Nodes[2].Hold(r.Ctx, "bot", handler)
+		r.Must(err)
+		time.Sleep(500 * time.Millisecond)
+		stop()
+		program.sees(sent...)
+	})
+}
+
+func TestOnlyResumeReplaysAfterTheTimeout(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann := r.app(r.config("ann", 0, false))
+		cfg := r.config("bob", 1, false, "room")
+		cfg.BackoffMax = 100 * time.Millisecond
+		bob, eve := r.app(cfg), r.app(r.config("eve", 1, true, "room"))
+		bob.Deafen()
+		eve.Cut()
+		_, err := r.Admin.Drain(r.Ctx, "n2", false)
+		r.Must(err)
+		time.Sleep(time.Second)
+		bob.leave()
+		_, _ = ann.SendTo(r.Ctx, room, []byte("urgent"), client.WithTimeout(200*time.Millisecond))
+		ann.say(room, "patient")
+		time.Sleep(300 * time.Millisecond)
+		bob.sees("patient")
+		eve.sees("back", "urgent", "patient")
+	})
+}

@@ -1,0 +1,151 @@
+package replay
+
+import (
+	"context"
+	"time"
+
+	"imroute/mesh/wire"
+)
+
+// step says what a Request asks for. Each can be repeated.
+type step uint8
+
+const (
+	stepAnnounce step = 1 // the caller is a source
+	stepDescribe step = 2 // the groups of the lists
+	stepFetch    step = 3 // their groups and messages
+	stepDone     step = 4 // the caller has them
+)
+
+const (
+	maxLists = 1024 // in a Request
+	// maxReplyBytes limits the messages of one list. A Reply that is this large takes no further list.
+	maxReplyBytes = 8 << 20
+)
+
+// Request is a wire.CallReplay.
+type Request struct {
+	Step        step             `cbor:"1,keyasint"`
+	Incarnation wire.Incarnation `cbor:"2,keyasint"` // of the source
+	Lists       []listKey        `cbor:"3,keyasint,omitempty"`
+}
+
+type listKey struct {
+	Client   wire.ClientID `cbor:"1,keyasint"`
+	Instance uint64        `cbor:"2,keyasint,omitempty"` // see Client.instance
+	Serial   uint64        `cbor:"3,keyasint,omitempty"` // of the ticket; 0: the client does not resume
+	Received uint64        `cbor:"4,keyasint,omitempty"`
+}
+
+// Reply answers the first lists of a Request, and at least one. Each message crosses once for all of them.
+type Reply struct {
+	Lists    []listReply    `cbor:"1,keyasint,omitempty"`
+	Messages []messageReply `cbor:"2,keyasint,omitempty"`
+}
+
+type listReply struct {
+	Found    bool     `cbor:"1,keyasint,omitempty"`
+	Complete bool     `cbor:"2,keyasint,omitempty"` // no message is missing
+	Joined   []string `cbor:"3,keyasint,omitempty"` // groups of the session
+	Followed []string `cbor:"4,keyasint,omitempty"` // groups of which its user is a persistent member
+	Messages []uint32 `cbor:"5,keyasint,omitempty"` // indexes into Reply.Messages
+}
+
+type messageReply struct {
+	Frame  []byte `cbor:"1,keyasint"`
+	LeftMS int64  `cbor:"2,keyasint,omitempty"` // of its time-out; negative: that is over; 0: it has none
+}
+
+// FlushRequest is a wire.CallFlush. A node answers it once To has taken all that the node has sent to many so far.
+type FlushRequest struct {
+	To wire.NodeID `cbor:"1,keyasint"`
+}
+
+// Handle answers a Request.
+func (sv *Service) Handle(ctx context.Context, from wire.NodeID, q *Request) (*Reply, error) {
+	switch {
+	case q.Step == stepAnnounce:
+		sv.noteSource(source{from, q.Incarnation})
+		return &Reply{}, nil
+	case q.Incarnation != sv.cfg.Incarnation:
+		return &Reply{Lists: make([]listReply, len(q.Lists))}, nil
+	case q.Step == stepFetch:
+		if err := sv.cfg.AwaitFanout(ctx); err != nil {
+			return nil, err
+		}
+	}
+	b := replyBuilder{memory: &sv.memory, indexes: map[messageKey]uint32{}}
+	for _, k := range q.Lists {
+		if b.bytes >= maxReplyBytes {
+			break
+		}
+		var r listReply
+		switch l := sv.find(k); {
+		case l == nil:
+		case q.Step == stepDone:
+			sv.fetched(l)
+		case q.Step == stepFetch:
+			b.addMessages(&r, l, k.Received)
+			fallthrough
+		default:
+			b.addGroups(&r, l.client.member) // last, so that a removal in between counts
+		}
+		b.Lists = append(b.Lists, r)
+	}
+	return &b.Reply, nil
+}
+
+type replyBuilder struct {
+	Reply
+	memory  *memory
+	indexes map[messageKey]uint32
+	bytes   int
+}
+
+type messageKey struct {
+	ring   *ring
+	number uint32
+}
+
+func (b *replyBuilder) addGroups(r *listReply, m Member) {
+	r.Found = true
+	for _, t := range groupsOf(m) {
+		b.bytes += len(t.Name) + 2
+		if m.Lasting(t) {
+			r.Followed = append(r.Followed, t.Name)
+		} else {
+			r.Joined = append(r.Joined, t.Name)
+		}
+	}
+}
+
+func (b *replyBuilder) addMessages(r *listReply, l *List, received uint64) {
+	var numbers []uint32
+	numbers, r.Complete = l.after(received)
+	left := maxReplyBytes
+	for _, number := range numbers {
+		e, found := b.memory.get(l.ring, number)
+		if left -= len(e.frame); !found || left < 0 {
+			r.Complete = false
+		} else if e.frame != nil {
+			r.Messages = append(r.Messages, b.indexOf(messageKey{l.ring, number}, e))
+		}
+	}
+	b.bytes += len(numbers) * numberBytes
+}
+
+func (b *replyBuilder) indexOf(k messageKey, e entry) uint32 {
+	if i, known := b.indexes[k]; known {
+		return i
+	}
+	m := messageReply{Frame: e.frame}
+	if !e.deadline.IsZero() {
+		if m.LeftMS = time.Until(e.deadline).Milliseconds(); m.LeftMS == 0 {
+			m.LeftMS = -1
+		}
+	}
+	b.indexes[k] = uint32(len(b.Messages))
+	b.Messages = append(b.Messages, m)
+	b.bytes += len(e.frame) + entryCost
+	return b.indexes[k]
+}

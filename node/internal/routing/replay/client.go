@@ -1,0 +1,112 @@
+package replay
+
+import (
+	"math"
+	"slices"
+
+	"imroute/mesh/wire"
+	"imroute/node/own"
+	"imroute/node/work"
+)
+
+// Member is a session in its groups. *route.Member implements it.
+type Member interface {
+	own.Holder
+	Topics() []wire.Topic
+	Has(wire.Topic) bool
+	Lasting(wire.Topic) bool
+	Joining() bool
+	SetAbsent()
+	End()
+}
+
+// Queue is the gateway's side of a session that holds back its live messages to many.
+type Queue interface {
+	// Release queues the missed messages together with those that were held back, and ends the hold. With resume, a
+	// ticket precedes them.
+	Release(missed []*own.Cast, gap bool)
+	// ReportGap gives a client with resume a new ticket with a gap.
+	ReportGap()
+	// Paused reports whether a program is still opening the id.
+	Paused() bool
+}
+
+// Link is what the gateway uses of a Client. Its methods do not block, and may be called under the session's lock.
+type Link interface {
+	Resumes() bool
+	// Opened precedes the session's welcome. After true, the session must hold back messages until q.Release.
+	Opened(q Queue) (hold bool)
+	// NewList returns an empty list that the session must close, or nil if none is needed.
+	NewList() *List
+	// CountGap notes that a gap was reported.
+	CountGap()
+}
+
+// Client is the part that one session has in the Service.
+type Client struct {
+	sv        *Service
+	member    Member
+	handsOver bool                // a program holds the id, and another one may be its successor
+	asked     chan *resumeRequest // capacity 1; nil: the session does not resume
+}
+
+// NewClient returns the Client of a session that is logging in. An id that is handed over ends with its session, so it
+// cannot resume.
+func (sv *Service) NewClient(m Member, resume, handsOver bool) *Client {
+	c := &Client{sv: sv, member: m, handsOver: handsOver}
+	if resume && !handsOver && sv.enabled() {
+		c.asked = make(chan *resumeRequest, 1)
+	}
+	return c
+}
+
+func (c *Client) Resumes() bool { return c.asked != nil }
+
+func (c *Client) CountGap() { c.sv.cfg.Stats.Gaps.Add(1) }
+
+func (c *Client) Opened(q Queue) (hold bool) {
+	if c.Resumes() {
+		crashes := c.sv.crashes.Load()
+		return c.sv.tasks.Go(func() { c.resume(q, crashes) })
+	}
+	if c.member.ID().Attempt == 1 && !c.handsOver { // it has had no session before
+		return false
+	}
+	sources := c.sv.announcedSources()
+	return len(sources) > 0 && c.sv.tasks.Go(func() { c.arrive(q, sources) })
+}
+
+// NewList spares a drain the wait for the successor of a program's id that is in no group. Often there is none.
+func (c *Client) NewList() *List {
+	sv := c.sv
+	if !sv.enabled() || c.handsOver && len(groupsOf(c.member)) == 0 {
+		return nil
+	}
+	l := &List{client: c, ring: sv.memory.ringOf(c.member.Client().Tenant)}
+	l.expectedUntil.Store(math.MaxInt64) // during a handover
+	sv.mu.Lock()
+	sv.connected[l] = struct{}{}
+	sv.mu.Unlock()
+	work.Wake(sv.wake)
+	return l
+}
+
+// instance returns whose session may fetch a list of this one. 0: that of the next program which holds the id.
+func (c *Client) instance() uint64 {
+	if c.handsOver {
+		return 0
+	}
+	return c.member.ID().Instance
+}
+
+func (c *Client) group(name string) wire.Topic {
+	return wire.Topic{Tenant: c.member.Client().Tenant, Kind: wire.TopicGroup, Name: name}
+}
+
+func (c *Client) isIn(groups []string) bool {
+	return !slices.ContainsFunc(groups, func(name string) bool { return !c.member.Has(c.group(name)) })
+}
+
+func groupsOf(m Member) []wire.Topic {
+	return slices.DeleteFunc(m.Topics(), func(t wire.Topic) bool { return t.Kind != wire.TopicGroup })
+}

@@ -1,0 +1,146 @@
+package replay
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/own"
+)
+
+const (
+	maxMessages = 4096 // in a list; a power of two
+	minMessages = 16   // that a list can hold without asking for memory
+	numberBytes = 4
+)
+
+// List has the numbers of a session's live messages to many. With resume, it has those since the last ticket, in the
+// order in which the session writes them, so the client's count is an index. Otherwise it has those that the session
+// could not write.
+type List struct {
+	client *Client
+	ring   *ring
+
+	// expectedUntil is the time up to which senders learn that the absent client has missed their messages.
+	expectedUntil atomic.Int64
+
+	// Guarded by Service.mu, and zero while the session is open.
+	epoch        wire.Epoch
+	keptUntil    time.Duration
+	awaitedUntil time.Duration // a drain waits for the fetch
+
+	mu      sync.Mutex
+	serial  uint64   // of the ticket; 0: there is no valid one
+	dropped uint64   // messages before those in numbers
+	numbers []uint32 // a circular buffer whose length is 0 or a power of two
+	head    int
+	count   int
+	absent  bool
+	ended   bool
+}
+
+// Add appends a message. A full list drops its oldest one.
+func (l *List) Add(c *own.Cast) {
+	number := l.client.sv.memory.number(l.ring, c)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended {
+		return
+	}
+	if l.count == len(l.numbers) && (l.count == maxMessages || !l.resizeLocked(max(2*l.count, minMessages))) {
+		l.dropOldestLocked(l.count / minMessages) // several, so that the list does not ask for memory each time
+	}
+	*l.atLocked(l.count) = number
+	l.count++
+}
+
+// Expected reports whether the client is absent, and has not fetched the list.
+func (l *List) Expected() bool { return clock.Now() < time.Duration(l.expectedUntil.Load()) }
+
+// NewTicket empties the list, and returns its new name for the client.
+func (l *List) NewTicket() string {
+	sv := l.client.sv
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.serial, l.dropped, l.count = sv.serial.Add(1), 0, 0
+	return ticket{source{sv.cfg.Self, sv.cfg.Incarnation}, l.serial}.String()
+}
+
+// Void makes the ticket worthless, because the session has dropped a message. It reports whether the ticket was valid.
+func (l *List) Void() (was bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	was, l.serial = l.serial != 0, 0
+	return was
+}
+
+func (l *List) atLocked(i int) *uint32 { return &l.numbers[(l.head+i)&(len(l.numbers)-1)] }
+
+func (l *List) dropOldestLocked(n int) {
+	if l.count == maxMessages {
+		n = 1
+	}
+	l.head = (l.head + n) & (len(l.numbers) - 1)
+	l.count -= n
+	l.dropped += uint64(n)
+}
+
+func (l *List) resizeLocked(size int) bool {
+	growth := max(size, minMessages) - max(len(l.numbers), minMessages)
+	if growth != 0 && !l.client.sv.memory.resizeList(l.ring, growth*numberBytes, l.absent) {
+		return false
+	}
+	numbers := make([]uint32, size)
+	for i := range l.count {
+		numbers[i] = *l.atLocked(i)
+	}
+	l.numbers, l.head = numbers, 0
+	return true
+}
+
+// trim drops the numbers of messages that are gone, and gives memory back.
+func (l *List) trim() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.count > 0 {
+		if _, found := l.client.sv.memory.get(l.ring, *l.atLocked(0)); found {
+			break
+		}
+		l.dropOldestLocked(1)
+	}
+	if l.count == 0 {
+		l.resizeLocked(0)
+	} else if half := len(l.numbers) / 2; half >= minMessages && l.count <= half/2 {
+		l.resizeLocked(half)
+	}
+}
+
+// after returns the numbers that follow the first `received` messages. complete is false if some were dropped.
+func (l *List) after(received uint64) (numbers []uint32, complete bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended || received > l.dropped+uint64(l.count) {
+		return nil, false
+	}
+	for i := int(max(received, l.dropped) - l.dropped); i < l.count; i++ {
+		numbers = append(numbers, *l.atLocked(i))
+	}
+	return numbers, received >= l.dropped
+}
+
+// matches reports whether a request is for this list. The caller has compared the id.
+func (l *List) matches(k listKey) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return k.Instance == l.client.instance() && k.Serial == l.serial && l.client.Resumes() == (k.Serial != 0)
+}
+
+func (l *List) free() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended, l.count = true, 0
+	l.resizeLocked(0)
+	l.expectedUntil.Store(0)
+}

@@ -1,0 +1,131 @@
+// Package replay gives a client the live messages to many that were sent between two of its sessions.
+//
+// The former node keeps listening for a client that has gone: the ended session stays a member of its groups, and
+// its messages go into a List. The next node holds back new messages, fetches that list, and writes both in order.
+// DESIGN.md explains why nothing is lost in between.
+package replay
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history/removed"
+	"imroute/node/work"
+	"imroute/raftfsm"
+)
+
+// Config names the parts of the node. Every field is required.
+type Config struct {
+	Self        wire.NodeID
+	Incarnation wire.Incarnation
+	Table       *raftfsm.FSM
+	Memory      int // bytes for the messages and their lists
+	Stats       *Stats
+
+	Ask       func(ctx context.Context, to wire.NodeID, kind wire.CallKind, request, reply any) error
+	Connected func(wire.NodeID) bool
+
+	// AwaitJoins returns when all nodes know the joins that this node has answered, and when this node's table has
+	// its own registrations.
+	AwaitJoins func(context.Context) error
+	// AwaitFanout returns when the sessions here have got every message to many that this node had taken before.
+	AwaitFanout func(context.Context) error
+
+	Banned       func(wire.ClientID) bool
+	Blocks       func(client wire.ClientID, sender string) bool
+	FreeSessions func() int // how many more clients could log in
+}
+
+// Stats outlasts the incarnations of a node.
+type Stats struct {
+	Replays  atomic.Uint64 // sessions that have got a list of their former node
+	Messages atomic.Uint64 // in those lists
+	Gaps     atomic.Uint64 // that were reported to clients
+	Absent   atomic.Int64  // lists of ended sessions, at the last sweep
+	Bytes    atomic.Int64  // of Config.Memory, likewise
+}
+
+// Service serves one incarnation of a node. Its Run must run too. All methods are safe for concurrent use.
+//
+// Locks are taken in this order: a session's, Service.mu, List.mu, memory.mu.
+type Service struct {
+	cfg     Config
+	ctx     context.Context
+	stop    context.CancelFunc
+	tasks   work.Group
+	bans    *raftfsm.Subscription
+	memory  memory
+	serial  atomic.Uint64 // of the last ticket
+	crashes atomic.Uint64 // see NodeCrashed
+	wake    chan struct{} // capacity 1: there is a list
+
+	mu        sync.Mutex
+	connected map[*List]struct{}        // whose sessions are open
+	absent    map[wire.ClientID][]*List // the oldest first
+	calls     map[callKey][]*call       // that wait for the next batch; a key exists while its goroutine runs
+	sources   map[source]time.Duration  // the nodes that move clients away, and until when
+	announced chan struct{}             // see announce; nil: this node is no source
+}
+
+// New returns a Service without lists.
+func New(cfg Config) *Service {
+	sv := &Service{
+		cfg: cfg, bans: cfg.Table.Subscribe(1024, raftfsm.ClientBanned), wake: make(chan struct{}, 1),
+		memory:    memory{limit: cfg.Memory, rings: map[string]*ring{}},
+		connected: map[*List]struct{}{}, absent: map[wire.ClientID][]*List{},
+		calls: map[callKey][]*call{}, sources: map[source]time.Duration{},
+	}
+	sv.ctx, sv.stop = context.WithCancel(context.Background())
+	return sv
+}
+
+// Run returns when ctx and all goroutines of the Service have ended.
+func (sv *Service) Run(ctx context.Context) {
+	sv.tasks.Go(sv.enforceBans)
+	sv.tasks.Go(sv.sweepWhileInUse)
+	<-ctx.Done()
+	sv.stop()
+	sv.tasks.Wait()
+	sv.cfg.Stats.Absent.Store(0)
+	sv.cfg.Stats.Bytes.Store(0)
+}
+
+// NodeCrashed notes that an incarnation ends without having stopped in good order. Its last messages may have
+// reached only some nodes, so the returns in progress report a gap.
+func (sv *Service) NodeCrashed() { sv.crashes.Add(1) }
+
+// Withdraw forgets the messages and the lists of deleted users.
+func (sv *Service) Withdraw(gone *removed.Set) {
+	if !gone.HasUsers() {
+		return
+	}
+	sv.memory.withdraw(gone)
+	deleted := map[wire.ClientID]bool{}
+	for user := range gone.Users() {
+		deleted[user] = true
+	}
+	sv.endIf(func(id wire.ClientID) bool { return deleted[userOf(id)] })
+}
+
+// enforceBans goes by the event, because a short ban may be over before the event is read.
+func (sv *Service) enforceBans() {
+	defer sv.bans.Close()
+	for {
+		e, err := sv.bans.Next(sv.ctx)
+		switch {
+		case err != nil:
+			return
+		case e.Kind == raftfsm.Resync:
+			sv.endIf(sv.cfg.Banned)
+		default:
+			sv.endIf(func(id wire.ClientID) bool { return id == e.Route.Client || userOf(id) == e.Route.Client })
+		}
+	}
+}
+
+func userOf(id wire.ClientID) wire.ClientID { return wire.ClientID{Tenant: id.Tenant, ID: id.User()} }
+
+func (sv *Service) enabled() bool { return sv.cfg.Table.FeatureLevel() >= raftfsm.ReplayFeatureLevel }

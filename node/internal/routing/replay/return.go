@@ -1,0 +1,188 @@
+package replay
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/clock"
+	"imroute/node/internal/base/backoff"
+	"imroute/node/own"
+)
+
+const (
+	resumeHold = 10 * time.Second // the longest time for which a session with resume holds messages back
+	moveHold   = 4 * time.Second  // the same without resume
+	rejoinTime = 2 * time.Second  // for joins that may never come
+	lateTime   = time.Minute      // for joins after a gap
+)
+
+var joinPauses = backoff.Policy{First: 2 * time.Millisecond, Max: 100 * time.Millisecond}
+
+func (c *Client) holdTime() time.Duration {
+	if c.Resumes() {
+		return resumeHold
+	}
+	return moveHold
+}
+
+// arrive is the return of a client without resume. It does not say when it has joined its groups again, so the groups of
+// its list tell. It has more than one list if it had to move again during a return.
+func (c *Client) arrive(q Queue, sources []source) {
+	ctx, cancel := context.WithTimeout(c.sv.ctx, moveHold)
+	defer cancel()
+	key := listKey{Client: c.member.Client(), Instance: c.instance()}
+	var missed []*own.Cast
+	for _, s := range sources {
+		list := c.sv.ask(ctx, s, stepDescribe, key)
+		if !list.Found {
+			continue
+		}
+		c.await(ctx, rejoinTime, func() bool { return c.isIn(list.Joined) && c.isIn(list.Followed) && !q.Paused() })
+		c.await(ctx, moveHold, c.joined)
+		missed = append(missed, c.allowed(c.sv.ask(ctx, s, stepFetch, key))...)
+		defer c.finish(s, key)
+	}
+	q.Release(missed, false)
+}
+
+// resumeRequest is the client's frame resume.
+type resumeRequest struct {
+	ticket   string
+	received uint64
+	groups   []wire.Topic // that the client had joined before the frame
+	syncing  func() bool
+}
+
+// Resume takes the client's frame, after the joins before it. syncing reports whether a sync has yet to bring the session
+// into its user's persistent groups. Only the first call counts.
+func (c *Client) Resume(ticket string, received uint64, syncing func() bool) {
+	select {
+	case c.asked <- &resumeRequest{ticket, received, groupsOf(c.member), syncing}:
+	default:
+	}
+}
+
+// resume is the return of a client with resume. crashes is Service.crashes when its session opened.
+//
+// After a gap the application reloads its state, and relies on live messages from then on. So a gap is reported only when
+// all nodes know the session's groups. If the hold cannot last that long, the gap is reported twice.
+func (c *Client) resume(q Queue, crashes uint64) {
+	sv := c.sv
+	ctx, cancel := context.WithTimeout(sv.ctx, resumeHold)
+	defer cancel()
+	r := c.awaitRequest(ctx)
+	switch {
+	case r == nil:
+		q.Release(nil, true)
+		c.reportLateJoins(q, nil)
+		return
+	case r.ticket == "":
+		q.Release(nil, false)
+		return
+	}
+	var list answer
+	if t, valid := parseTicket(r.ticket); valid && sv.lives(t.source) {
+		key := listKey{Client: c.member.Client(), Instance: c.instance(), Serial: t.serial, Received: r.received}
+		if !c.await(ctx, rejoinTime, func() bool { return !r.syncing() }) { // only persistent members wait for a slow store
+			followed := sv.ask(ctx, t.source, stepDescribe, key).Followed
+			c.await(ctx, resumeHold, func() bool { return !r.syncing() || c.isIn(followed) })
+		}
+		if c.await(ctx, resumeHold, c.joined) {
+			list = sv.ask(ctx, t.source, stepFetch, key)
+		}
+		defer c.finish(t.source, key)
+	}
+	listed := list.groups()
+	unlisted := func(t wire.Topic) bool {
+		return !listed[t.Name] && (c.member.Lasting(t) || slices.Contains(r.groups, t))
+	}
+	gap := !list.Complete || slices.ContainsFunc(groupsOf(c.member), unlisted) || sv.crashes.Load() != crashes
+	late := gap && !c.awaitGroups(ctx, rejoinTime, r)
+	q.Release(c.allowed(list), gap)
+	if late {
+		sv.tasks.Go(func() { c.reportLateJoins(q, r) })
+	}
+}
+
+// reportLateJoins follows a gap that was reported too early. r is nil if the client's frame has not come yet.
+func (c *Client) reportLateJoins(q Queue, r *resumeRequest) {
+	if r == nil {
+		r = c.awaitRequest(c.sv.ctx)
+	}
+	if r != nil {
+		c.awaitGroups(c.sv.ctx, lateTime, r)
+		q.ReportGap()
+	}
+}
+
+func (c *Client) awaitRequest(ctx context.Context) *resumeRequest {
+	select {
+	case r := <-c.asked:
+		return r
+	case <-c.member.Fenced():
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// awaitGroups reports whether the session is in all its groups, and all nodes know that. limit is for the former.
+func (c *Client) awaitGroups(ctx context.Context, limit time.Duration, r *resumeRequest) bool {
+	return c.await(ctx, limit, func() bool { return !r.syncing() && c.joined() }) && c.sv.cfg.AwaitJoins(ctx) == nil
+}
+
+func (c *Client) joined() bool { return !c.member.Joining() }
+
+// await reports whether a condition has come true within a limit, and before ctx or the session has ended.
+func (c *Client) await(ctx context.Context, limit time.Duration, holds func() bool) bool {
+	for n, end := 0, clock.Now()+limit; !holds(); n++ {
+		if c.ended() || clock.Now() >= end || !clock.Sleep(ctx, joinPauses.Pause(n)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Client) ended() bool {
+	select {
+	case <-c.member.Fenced():
+		return true
+	default:
+		return false
+	}
+}
+
+// finish tells a source that the client is back, unless it has gone again. Its next session then needs the same list.
+func (c *Client) finish(s source, key listKey) {
+	if !c.ended() && c.sv.lives(s) {
+		c.sv.start(s, stepDone, key)
+	}
+}
+
+// allowed returns the messages of a list that the session may get. Both the list and the session must be in a message's
+// group, so a removal during the absence counts, and so does every check of the new join.
+func (c *Client) allowed(list answer) []*own.Cast {
+	if !list.Found {
+		return nil
+	}
+	listed := list.groups()
+	messages := slices.DeleteFunc(list.messages, func(m *own.Cast) bool {
+		f := m.Frame.Frame()
+		if f.Kind == wire.ToGroup {
+			return !listed[f.To] || !c.member.Has(c.group(f.To))
+		}
+		return c.sv.cfg.Blocks(c.member.Client(), f.From)
+	})
+	c.sv.cfg.Stats.Replays.Add(1)
+	c.sv.cfg.Stats.Messages.Add(uint64(len(messages)))
+	return messages
+}
+
+func (r *listReply) groups() map[string]bool {
+	all := map[string]bool{}
+	for _, name := range slices.Concat(r.Joined, r.Followed) {
+		all[name] = true
+	}
+	return all
+}

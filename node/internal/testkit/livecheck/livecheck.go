@@ -1,0 +1,182 @@
+// Package livecheck checks live messages to many. A message that its sender saw as delivered reaches each member once
+// and in order, or the member is told of a gap.
+package livecheck
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/client"
+)
+
+// gapDelay is how long after the sender's next message a gap may be reported.
+const gapDelay = 2 * time.Second
+
+// Record has what was sent and received. The zero value is ready, and several goroutines may use it.
+type Record struct {
+	mu       sync.Mutex
+	messages []*message
+	members  []*Member
+}
+
+// stream has the messages that must keep their order.
+type stream struct {
+	from *client.Client
+	to   client.Address
+}
+
+type message struct {
+	stream
+	number int
+	sent   time.Time
+	code   wire.Code // None: there is no result yet
+}
+
+// Member is a client whose messages are recorded.
+type Member struct {
+	*client.Client
+	Line
+
+	r     *Record
+	name  string
+	wants []client.Address
+
+	// Guarded by Record.mu.
+	got     map[int]time.Time
+	last    map[stream]int
+	gaps    []time.Time
+	returns int
+	pause   time.Duration
+	wrong   error
+}
+
+// Join logs a member in, before the first message. It must get the messages to cfg.Groups, and to the further addresses.
+func (r *Record) Join(ctx context.Context, cfg client.Config, more ...client.Address) (m *Member, err error) {
+	m = &Member{r: r, name: cfg.Client, wants: slices.Clone(more), got: map[int]time.Time{}, last: map[stream]int{}}
+	for _, group := range cfg.Groups {
+		m.wants = append(m.wants, client.ToGroup(group))
+	}
+	m.Dial, cfg.DialContext = cfg.DialContext, m.DialContext
+	cfg.OnMessage, cfg.OnResume = m.receive, m.Resumed
+	if m.Client, err = client.Dial(ctx, cfg); err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.members = append(r.members, m)
+	return m, nil
+}
+
+// Resumed records a return. A test calls it with true where an application would reload its state by itself.
+func (m *Member) Resumed(gap bool) {
+	m.r.mu.Lock()
+	defer m.r.mu.Unlock()
+	m.returns++
+	if gap {
+		m.gaps = append(m.gaps, time.Now())
+	}
+}
+
+func (m *Member) receive(got client.Message) {
+	number, err := strconv.Atoi(string(got.Payload))
+	m.r.mu.Lock()
+	defer m.r.mu.Unlock()
+	if err != nil || number >= len(m.r.messages) {
+		return // of another workload
+	}
+	s, now := m.r.messages[number].stream, time.Now()
+	if last, known := m.last[s]; known {
+		m.pause = max(m.pause, now.Sub(m.got[last]))
+		if number <= last {
+			m.wrong = fmt.Errorf("%s got message %d after message %d of the same sender to %v", m.name, number, last, s.to)
+		}
+	}
+	if !slices.Contains(m.wants, s.to) {
+		m.wrong = fmt.Errorf("%s got message %d to %v, which was not for it", m.name, number, s.to)
+	}
+	m.got[number], m.last[s] = now, number
+}
+
+// Send does not wait for the result. Only one goroutine may send with a client.
+func (r *Record) Send(from *client.Client, to client.Address, ack wire.AckMode) {
+	r.mu.Lock()
+	m := &message{stream: stream{from, to}, number: len(r.messages), sent: time.Now()}
+	r.messages = append(r.messages, m)
+	r.mu.Unlock()
+	done := func(result client.Result) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		m.code = result.Code
+	}
+	if _, err := from.SendToAsync(to, strconv.AppendInt(nil, int64(m.number), 10), ack, 5*time.Second, done); err != nil {
+		done(client.Result{Code: wire.Unavailable})
+	} else if ack == wire.AckNone { // the test must not move such a sender
+		done(client.Result{Code: wire.Delivered})
+	}
+}
+
+// Check returns a violation, or nil. Messages may still be on their way, so repeat it for a while.
+func (r *Record) Check() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	byAddress := map[client.Address][]*message{}
+	for _, msg := range r.messages {
+		if msg.code == wire.None {
+			return fmt.Errorf("message %d has no result", msg.number)
+		}
+		byAddress[msg.to] = append(byAddress[msg.to], msg)
+	}
+	for _, m := range r.members {
+		for _, to := range m.wants {
+			if err := m.checkLocked(byAddress[to]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (m *Member) checkLocked(sent []*message) error {
+	next := map[stream]time.Time{} // when a later message arrived
+	for _, msg := range slices.Backward(sent) {
+		if at, got := m.got[msg.number]; got {
+			next[msg.stream] = at
+			continue
+		}
+		later, continued := next[msg.stream]
+		covers := func(gap time.Time) bool { return !gap.Before(msg.sent) && (!continued || gap.Sub(later) <= gapDelay) }
+		if msg.code == wire.Delivered && !slices.ContainsFunc(m.gaps, covers) {
+			return fmt.Errorf("%s lacks message %d to %v, sent at %s and delivered, and no gap followed",
+				m.name, msg.number, msg.to, msg.sent.Format(time.StampMilli))
+		}
+	}
+	return m.wrong
+}
+
+// Totals sums up a Record.
+type Totals struct {
+	Sent, Delivered int
+	Returns, Gaps   int
+	Pause           time.Duration // the longest between two messages of one sender to one address, at any member
+}
+
+// Totals returns the present numbers.
+func (r *Record) Totals() (t Totals) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.Sent = len(r.messages)
+	for _, msg := range r.messages {
+		if msg.code == wire.Delivered {
+			t.Delivered++
+		}
+	}
+	for _, m := range r.members {
+		t.Returns, t.Gaps, t.Pause = t.Returns+m.returns, t.Gaps+len(m.gaps), max(t.Pause, m.pause)
+	}
+	return t
+}

@@ -1,0 +1,83 @@
+package node
+
+import (
+	"context"
+
+	"imroute/mesh/lane"
+	"imroute/mesh/wire"
+	"imroute/node/internal/history/removed"
+	"imroute/node/internal/routing/replay"
+	"imroute/node/internal/routing/spread"
+	"imroute/node/own"
+	"imroute/node/route"
+	"imroute/raftfsm"
+)
+
+// newReplay starts the part that bridges the time between two sessions of a client.
+func (n *Node) newReplay(l *own.Life, joins *spread.Joins) *replay.Service {
+	sv := replay.New(replay.Config{
+		Self: n.id, Incarnation: l.Incarnation(), Table: n.fsm, Memory: int(n.cfg.ResumeMemory), Stats: &n.metrics.replays,
+		Ask: n.quorum.Ask, Connected: n.mesh.Connected,
+		AwaitFanout: n.router.AwaitFanout,
+		AwaitJoins: func(ctx context.Context) error {
+			registered := l.Agreed()
+			if err := joins.Wait(ctx); err != nil {
+				return err
+			}
+			return n.fsm.WaitApplied(ctx, registered)
+		},
+		Blocks:       n.tableRules().Blocks,
+		Banned:       func(id wire.ClientID) bool { return n.policy.MayConnect(id) != nil },
+		FreeSessions: func() int { return n.cfg.MaxSessions - n.gateway.Count() },
+	})
+	l.Go(sv.Run)
+	return sv
+}
+
+func (n *Node) awaitSent(ctx context.Context, to wire.NodeID) error {
+	var lanes []*lane.Session
+	for i := 0; i < n.mesh.Lanes() && to != n.id; i++ {
+		if l := n.mesh.Lane(to, i); l != nil {
+			lanes = append(lanes, l)
+		}
+	}
+	return n.router.AwaitSent(ctx, lanes)
+}
+
+func (n *Node) handleFlush(ctx context.Context, _ wire.NodeID, q *replay.FlushRequest) (*struct{}, error) {
+	return &struct{}{}, n.awaitSent(ctx, q.To)
+}
+
+func (n *Node) handleReplay(ctx context.Context, from wire.NodeID, q *replay.Request) (*replay.Reply, error) {
+	if l := n.present.Load(); l != nil {
+		return l.Replay.Handle(ctx, from, q)
+	}
+	return nil, wire.Errorf(wire.NotReady, "this node is not up")
+}
+
+func (n *Node) withdrawFromReplays(gone *removed.Set) {
+	if l := n.present.Load(); l != nil {
+		l.Replay.Withdraw(gone)
+	}
+}
+
+// ending is raftfsm.FSMConfig.Ending.
+func (n *Node) ending(e *raftfsm.Ending) {
+	n.router.Ending(e)
+	if l := n.present.Load(); l != nil && !e.Orderly {
+		l.Replay.NodeCrashed()
+	}
+}
+
+// recipients yields the open sessions, and then the ended ones with a replay list. In this order, one that ends
+// meanwhile is not left out.
+func (n *Node) recipients(yield func(route.Session) bool) {
+	for s := range n.gateway.Sessions {
+		if !yield(s) {
+			return
+		}
+	}
+	if l := n.present.Load(); l != nil {
+		l.Replay.Absent(func(m replay.Member) bool { return yield(m.(*route.Member).Session) })
+	}
+}
