@@ -51,7 +51,8 @@ func servedLeader(ti Timings) time.Duration { return served(ti) + ti.failover() 
 
 // Faults returns all faults of the matrix.
 func Faults() []Fault {
-	all := slices.Concat(processFaults(), networkFaults(), memberFaults(), twoOfFive(), copyFaults(), programFaults(),
+	all := slices.Concat(withLive(processFaults(), liveBroken), withLive(networkFaults(), liveBroken), withLive(memberFaults(), liveDrained),
+		twoOfFive(), copyFaults(), programFaults(),
 		storedFaults(), postgresFaults(), mqttFaults(), orderFaults(), servingFaults(), webhookFaults(), diskFaults(), spaceFaults())
 	for i := range all {
 		if all[i].Orderly {
@@ -59,6 +60,17 @@ func Faults() []Fault {
 		}
 	}
 	return all
+}
+
+// withLive adds live messages to many to the load of faults. The orderly ones get the given mode.
+func withLive(faults []Fault, orderly liveMode) []Fault {
+	for i, f := range faults {
+		faults[i].Load.live = liveBroken
+		if f.Orderly {
+			faults[i].Load.live = orderly
+		}
+	}
+	return faults
 }
 
 // processFaults end, restart or pause processes.

@@ -123,7 +123,7 @@ func (s *simulation) underRandomFaults(length time.Duration, now func() time.Dur
 	w := s.c.Load(t, LoadOptions{
 		Pause: 150 * time.Millisecond, Clients: 8, Lookers: 3, Writers: 2, Quotas: true,
 		MQTT: withMQTT, values: true, hoarder: true, club: true,
-		chat: true, rivals: true, awaitSilence: seed%4 == 0,
+		chat: true, rivals: true, awaitSilence: seed%4 == 0, live: liveBroken,
 	})
 	rooms := usePrivateRooms(w)
 	s.torment(length)
@@ -131,10 +131,11 @@ func (s *simulation) underRandomFaults(length time.Duration, now func() time.Dur
 	s.awaitWhole()
 	w.AwaitServed(t, now(), startWait)
 	s.agree()
+	silent := w.judgeLive(t)
 	broken, _ := w.things.judge(t)
 	lost, _ := w.readBack(t)
 	w.stop()
-	return slices.Concat(lost, broken, rooms.judge(t))
+	return slices.Concat(lost, broken, silent, rooms.judge(t))
 }
 
 // simulate runs one seed and checks the result.

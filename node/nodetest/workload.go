@@ -38,6 +38,8 @@ type LoadOptions struct {
 	hoarder   bool          // with MQTT: one client takes all shapes of filters that it can get; needs the newest feature level
 	club      bool          // with MQTT: clients try the rules of private groups; needs the newest feature level too
 
+	live liveMode // needs the newest feature level
+
 	sparse bool // with Writers: about three messages per second, to one device of each reader
 
 	chat         bool // with Writers: users edit, react and stream; needs the newest feature level
@@ -60,6 +62,7 @@ type Workload struct {
 	deletions     deletions
 	quotas        quotas
 	chat          chat
+	live          *live   // nil without LoadOptions.live
 	things        *things // nil without LoadOptions.MQTT
 }
 
@@ -112,6 +115,9 @@ func (c *Cluster) Load(t testing.TB, o LoadOptions) *Workload {
 	if o.MQTT {
 		w.useMQTT(t)
 	}
+	if o.live != noLive {
+		w.useLive(t)
+	}
 	w.AwaitServed(t, c.history.now(), startWait)
 	return w
 }
@@ -162,6 +168,7 @@ func (w *Workload) Finish(t testing.TB) Outcome {
 // Judge does the same as Finish but does not report the violations to t.
 func (w *Workload) Judge(t testing.TB) Outcome {
 	t.Helper()
+	silent := w.judgeLive(t)
 	broken, published := w.things.judge(t)
 	lost, stored := w.readBack(t)
 	w.stop()
@@ -185,7 +192,7 @@ func (w *Workload) Judge(t testing.TB) Outcome {
 		}
 	}
 	o.Errands = errands(&e)
-	o.Violations = slices.Concat(Check(&e), w.programs.violations(w.o), lost, broken)
+	o.Violations = slices.Concat(Check(&e), w.programs.violations(w.o), lost, broken, silent)
 	o.Operations += w.programs.holds + stored + published
 	if len(o.Violations) > 0 {
 		w.c.keep(t, &e)

@@ -20,7 +20,7 @@ import (
 // but a session's own queue does not take what the file hides.
 const (
 	aclEntrances = "-- -- nn nn nn nn ny -- nn -- -- -- -- -- -- -- --"
-	aclExits     = "--- --- nn. nn. nn. nnn --- nnn nnn nyn nyn nyn nyn --- ---"
+	aclExits     = "--- --- nn. nn. nn. nnn --- nnn nnn nyn nyn nyn nyn --- --- ---"
 )
 
 // aclWorld is one node with an ACL file. Accounts are in the default tenant, so its scenes take turns.

@@ -129,6 +129,7 @@ var exits = []exit{
 	{name: "retained to a queue", stored: true, open: toLateSubscriber(persistent("rita")), say: retainSecret},
 	{name: "join in a slot", open: inSlot(toSDK)},
 	{name: "sync in a slot", stored: true, open: inSlot(toSync), say: keepSecret},
+	{name: "replay", open: toReplay},
 }
 
 func keepSecret(s *scene)   { s.keep("group", room, secret) }

@@ -37,62 +37,62 @@ type rule struct {
 //	send, keep, QoS 0, QoS 1, retain, will, delayed will, direct, inbox, HTTP with QoS 0, with QoS 1, edit, data, piece, reaction,
 //	    send in a slot, direct in a slot
 //	join, watch, topic, filter, share, window, sync, queue, of kept, of a share, hand-over, retained, to a queue,
-//	    join in a slot, sync in a slot
+//	    join in a slot, sync in a slot, replay
 var rules = []rule{
 	{
 		name: "none", set: func(*scene, bool) {},
 		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy yyy",
 	},
 	{
 		// A token lasts as long as its connection. A back end has none.
 		name: "token", facts: "Send Join Watch", set: confine,
 		entrances: "ny ny ny ny ny ny ny ny ny yy yy ny ny ny ny ny ny",
-		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn ny. nyn",
+		exits:     "ny. ny. ny. ny. ny. nyy nyn nyn nyn nyn nyn nyn nyn ny. nyn nyn",
 	},
 	{
 		// A retained message is the present state, so a user who is added again gets it.
 		name: "removed", facts: "GroupPrivate", prepare: privateRoom, set: remove,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nnn nnn nnn nnn nnn nyn nyn nn. nnn",
+		exits:     "nn. nn. nn. nn. nn. nnn nnn nnn nnn nnn nnn nyn nyn nn. nnn nnn",
 	},
 	{
 		// Who has joined for good while the group was open is a member.
 		name: "made private", facts: "GroupOpen", prepare: othersAreMembers, set: makePrivate,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy",
+		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy nnn",
 	},
 	{
 		name: "private by default", prepare: othersAreMembers, set: makeDefaultPrivate,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn yy nn yy",
-		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy",
+		exits:     "nn. nn. nn. nn. nn. nnn nyy nnn nnn nnn nnn nyn nyn nn. nyy nnn",
 	},
 	{
 		name: "muted", facts: "GroupMuted", set: mute,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy yyy",
 	},
 	{
 		name: "announcements", facts: "GroupAnnouncements GroupWriter", prepare: annWrites, set: announce,
 		entrances: "nn nn nn nn nn nn nn yy yy nn nn nn nn nn nn nn yy",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy yyy",
 	},
 	{
 		// A ban ends connections. What is stored waits until it is lifted.
 		name: "banned", set: ban,
 		entrances: "nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn nn",
-		exits:     "nn. nn. nn. nn. nn. nn. nyn nyn nyn nyn nyn nyn nyn nn. nyn",
+		exits:     "nn. nn. nn. nn. nn. nn. nyn nyn nyn nyn nyn nyn nyn nn. nyn nnn",
 	},
 	{
 		name: "blocked", set: block,
 		entrances: "yy yy yy yy yy yy yy nn nn yy yy yy yy yy yy yy nn",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy yyy",
 	},
 	{
 		// A will is decided on at the login.
 		name: "message hook", facts: "BeforeMessage", set: veto(hasSecret),
 		entrances: "nn nn nn nn nn ny ny nn nn nn nn nn nn nn nn nn nn",
-		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy",
+		exits:     "yy. yy. yy. yy. yy. yyy yyy yyy yyy yyy yyy yyy yyy yy. yyy yyy",
 	},
 	{
 		name: "message hook reads properties", set: veto(hasSubject),
@@ -106,7 +106,7 @@ var rules = []rule{
 		// Each login is asked about again, except for a persistent membership. A watch is no join.
 		name: "join hook", facts: "BeforeJoin", set: veto(func(j node.PendingJoin) bool { return j.Group != lobby }),
 		entrances: "yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy yy",
-		exits:     "ny. yy. ny. ny. ny. nyy nyy nyn nyn nyn nyn nyn nyn ny. nyy",
+		exits:     "ny. yy. ny. ny. ny. nyy nyy nyn nyn nyn nyn nyn nyn ny. nyy nyn",
 	},
 	{
 		// A will takes its room at the login.
