@@ -18,8 +18,11 @@ const (
 	drainSpread = 5 * time.Second // clients are asked to go over this time, not all at once
 	routesWait  = 3 * time.Second // for the last logins elsewhere to take their routes
 
-	// DrainGrace is the time from asking a client to go until its session is closed.
+	// DrainGrace is the time from asking a client to go until its session is closed, unless others keep moving.
 	DrainGrace = 10 * time.Second
+
+	usualStepDown = drainSpread + DrainGrace + time.Second
+	restartTime   = 90 * time.Second // to step down and close; "imctl cluster restart" waits two minutes
 )
 
 // Clients are the sessions of this node's clients.
@@ -141,6 +144,11 @@ func (m *Member) restartWhenAsked(ctx context.Context) {
 	select {
 	case by := <-m.restart:
 		m.log.Info("restarting, as an operator asked", "asked_at", by)
+		if m.DrainTimeout == 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, restartTime)
+			defer cancel()
+		}
 		m.StepDown(ctx)
 		m.Stop(ErrRestart)
 	case <-ctx.Done():
@@ -152,8 +160,9 @@ func (m *Member) restartWhenAsked(ctx context.Context) {
 //
 // The cluster does not agree on this, so the next start takes clients again without an operator.
 func (m *Member) StepDown(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, drainSpread+DrainGrace+time.Second)
+	ctx, cancel := context.WithTimeout(ctx, m.stepDownTime(ctx))
 	defer cancel()
+	usualEnd := clock.Now() + usualStepDown
 	m.ending.Store(true)
 	m.admitClients(func(a *admission) { a.draining = true })
 	// Clients that log in elsewhere need a leader. An election would keep them waiting.
@@ -162,10 +171,23 @@ func (m *Member) StepDown(ctx context.Context) {
 	}
 	leaving := m.clientIDs()
 	m.moveClients(ctx)
-	for m.Clients.Count() > 0 && m.Elsewhere() && clock.Sleep(ctx, 50*time.Millisecond) {
+	for m.Clients.Count() > 0 && m.Elsewhere() && (clock.Now() < usualEnd || m.moving()) && clock.Sleep(ctx, 50*time.Millisecond) {
 	}
 	m.awaitRoutes(ctx, leaving)
 }
+
+// stepDownTime leaves a third of the time of ctx, because programs close their node with the same context.
+func (m *Member) stepDownTime(ctx context.Context) time.Duration {
+	if m.DrainTimeout != 0 {
+		return m.DrainTimeout
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		return max(usualStepDown, time.Until(deadline)/3*2)
+	}
+	return usualStepDown
+}
+
+func (m *Member) moving() bool { return m.Moving != nil && m.Moving() }
 
 // clientIDs returns who has a session here.
 func (m *Member) clientIDs() (ids []wire.ClientID) {

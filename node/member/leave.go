@@ -168,7 +168,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 // because they may have begun to finish before the drain, with more time than that allows.
 func (m *Member) awaitsClients(end time.Duration) bool {
 	now := clock.Now()
-	if now < end {
+	if now < end || m.moving() {
 		return m.Clients.Count() > 0
 	}
 	handsOver := func(c Client) bool { return seam.SessionOf(c).HandsOver() }

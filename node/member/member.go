@@ -49,6 +49,9 @@ type Parts struct {
 	Now func() time.Time // the cluster's time; nil: the machine's
 
 	BeforeWrite func() error // see node.Host; may be nil
+
+	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
+	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
 }
 
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.
