@@ -7,7 +7,6 @@ import itertools
 import os
 import random
 import secrets
-import ssl
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, field, replace
@@ -17,6 +16,7 @@ import httpx
 
 from ._background import PerProcess, in_background
 from ._errors import Error, UnavailableError, parse_error
+from ._files import as_utf8, trusting
 from ._text import to_json, well_formed_data
 from ._types import Fields
 
@@ -109,7 +109,7 @@ class _Connections:
         ca: str | os.PathLike[str] | None,
         trust_env: bool,
     ) -> None:
-        tls = ssl.create_default_context(cafile=ca)
+        tls = trusting(ca)
         limits = httpx.Limits(max_connections=None, max_keepalive_connections=2 * _MAX_REQUESTS)
         may_proxy = {url: trust_env and not _is_local(url) for url in urls}
         clients = {
@@ -141,7 +141,7 @@ class Nodes:
         if not self._urls:
             raise ValueError("name at least one node, such as 127.0.0.1:7903")
         headers = {"Content-Type": "application/json"}
-        if key := (key or "").removeprefix("\ufeff").strip():
+        if key := as_utf8(key or "").decode().strip():
             if not (key.isascii() and key.isprintable()):
                 raise ValueError("the API key has a line break or another character that none has")
             headers["Authorization"] = f"Bearer {key}"

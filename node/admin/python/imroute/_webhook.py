@@ -7,6 +7,7 @@ import time
 from typing import Any
 
 from ._errors import SignatureError
+from ._files import as_utf8
 
 
 def verify_webhook(
@@ -18,16 +19,18 @@ def verify_webhook(
     signature's time may differ from this machine's by `tolerance` seconds.
     """
     key = secret.encode() if isinstance(secret, str) else secret
-    key = key.removeprefix(b"\xef\xbb\xbf").strip()  # as a node reads its secret file
-    if not key:
+    key = key.removeprefix(b"\xef\xbb\xbf").strip()
+    saved = as_utf8(secret).strip()  # as a node reads --webhook-secret-file
+    if not key or not saved:
         raise ValueError("the webhook secret is empty")
     parts = [part.strip().partition("=") for part in (signature or "").split(",")]
     signed_at = next((value for name, _, value in parts if name == "t"), "")
     sums = [value.lower() for name, _, value in parts if name == "v1" and value.isascii()]
     if not re.fullmatch("[0-9]{1,18}", signed_at) or not sums:
         raise SignatureError("bad_signature", "want the header Imroute-Signature: t=UNIX,v1=HEX")
-    expected = hmac.new(key, signed_at.encode() + b"." + body, "sha256").hexdigest()
-    if not any(hmac.compare_digest(expected, given) for given in sums):
+    signed = signed_at.encode() + b"." + body
+    expected = [hmac.new(each, signed, "sha256").hexdigest() for each in {key, saved}]
+    if not any(hmac.compare_digest(each, given) for each in expected for given in sums):
         raise SignatureError("bad_signature", "the secret differs, or the body was changed")
     if abs(time.time() - int(signed_at)) > tolerance:
         raise SignatureError("bad_signature", f"its time is more than {tolerance:g} s off")
