@@ -39,8 +39,10 @@ func TestHolderModule(t *testing.T) {
 	needsNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if out, err := exec.CommandContext(ctx, "node", "--no-warnings", "testdata/holder_test.mjs").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	for _, file := range []string{"holder_test.mjs", "holder_scale_test.mjs", "resume_test.mjs", "signer_test.mjs"} {
+		if out, err := exec.CommandContext(ctx, "node", "--no-warnings", "--expose-gc", "testdata/"+file).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", file, err, out)
+		}
 	}
 }
 
@@ -52,6 +54,9 @@ func TestHolderAtNode(t *testing.T) {
 	s := startScriptAt(t, "testdata/holder_cluster.mjs", n.ClientWS)
 	for kid, key := range privateKeys {
 		s.story(t, "signs", key, kid)
+	}
+	for _, kid := range []string{"", "HS512", "raw"} {
+		s.story(t, "signsWithFile", keysFile, kid)
 	}
 	t.Run("guide", func(t *testing.T) { runOwnServers(t, n) })
 	s.story(t, "holdsMany", holderSecret)
@@ -108,7 +113,11 @@ func writeClientKeys(t *testing.T) (file string, private map[string]string) {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
 	private = map[string]string{"HS256": holderSecret + "\n"}
-	list := []map[string]string{{"kid": "HS256", "alg": "HS256", "key": holderSecret}}
+	list := []map[string]string{
+		{"kid": "HS256", "alg": "HS256", "key": holderSecret},
+		{"kid": "HS512", "alg": "HS512", "key": base64.StdEncoding.EncodeToString([]byte(holderSecret))},
+		{"kid": "raw", "alg": "EdDSA", "key": base64.StdEncoding.EncodeToString(ed)},
+	}
 	for alg, key := range map[string]crypto.Signer{"EdDSA": ed, "ES256": p256, "ES384": p384, "ES512": p521, "RS256": rs} {
 		secret, err1 := x509.MarshalPKCS8PrivateKey(key)
 		public, err2 := x509.MarshalPKIXPublicKey(key.Public())

@@ -118,6 +118,12 @@ export interface Config {
   /** Joined with the first login. */
   groups?: string[];
   /**
+   * After a lost connection of up to 30 s, the client gets the live messages to groups, `all`, `others`
+   * and prefixes that it has missed, once and in order. The event `resume` reports whether that worked.
+   * A rejoin that fails for the moment is repeated until it succeeds or is refused.
+   */
+  resume?: boolean;
+  /**
    * Leaves acknowledgements to `Message.ack`. Otherwise a message is acknowledged when its
    * listeners and their promises have ended.
    */
@@ -794,6 +800,11 @@ export interface Events {
   /** Likewise: this user has changed `muted` or `ownData`, on any device. */
   preferences: Preferences;
   state: State;
+  /**
+   * With the option `resume`: the client is back in its groups, and what it has missed follows. true is a
+   * gap: messages may be lost, so reload what they would have changed. A gap can also come without a reconnect.
+   */
+  resume: boolean;
   /**
    * The cluster removed this client from a group or a service, or refused it after a reconnect. The
    * other name is "".

@@ -1,220 +1,5 @@
 // Code generated from node/web/sdk by "make sdk". DO NOT EDIT.
 
-// ---- limits.js ----
-// Constants of the protocol, limits and times.
-
-const PROTOCOL_VERSION = 1;
-const SUBPROTOCOL = "imroute.v1.json";
-const BINARY_SUBPROTOCOL = "imroute.v1.binary";
-const PATH = "/v1/ws";
-
-const NEVER = Infinity;
-const DEFAULT_IDLE = 30_000; // all times are in milliseconds
-const MIN_IDLE = 100;
-const STABLE_AFTER = 10_000; // a session this old resets the backoff
-const MAX_AFTER = 600_000; // the longest wait that a node can ask for
-const DRAIN_OLD = 2_000; // of silence, while a superseded session is read to its end
-const LINGER_BYE = 1_000; // for the node to close after bye
-const MAX_HERE = 3; // logins in a row at a node that answers "retry here"
-const BALANCER_TRIES = 4; // logins in a row at a balancer, which may choose a node that is about to end
-const MAX_MOVE_PAUSE = 500; // between two tries to move through a balancer
-const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
-const RENEW_AT_LEAST = 100; // between two calls of tokenSource
-const RENEW_OVERDUE = 5_000; // the same once the token should have expired
-const MAX_TOKEN = 24 << 10;
-const ASK_AFTER = 1_000; // of silence while a result is awaited: ping
-const CLOCK_AGE = 120_000; // clocks drift apart: a reading counts no longer
-const ANSWER_WITHIN = 2_000; // of silence after that ping: look for another node
-const IDLE_SPREAD = 1_000; // the most that an idle client adds to that at random, so that not all dial together
-const MAX_LAG = 5_000; // the longest round trip for which an idle client allows
-const SLOWEST_WAY = 32; // bytes a millisecond: the assumed speed of a slow line, where the node shows no progress
-const LARGE_UPLOAD = 128 << 10; // bytes of a payload that is worth waiting out a stall for
-const GRACE = 200; // before a silent node counts as dead: the page may have been suspended, and may have frames to read
-const HIGH_WATER = 256 << 10; // bytes that the browser may buffer for a connection; further messages wait here
-const DRAIN_POLL = 20;
-const RETRY_MIN = 250; // before an inbox repeats a read or a message
-const RETRY_MAX = 5_000;
-const MAX_HELD = 1 << 20; // characters of frames that wait until the former session is read to its end
-const MAX_LEARNED = 32;
-const MAX_LATE = 1024;
-const MAX_TIMEOUT = 2 ** 32 - 1;
-const MAX_PAYLOAD = 1 << 20;
-const MAX_HEADER = 8 << 10;
-const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
-const COST = 64; // what a message counts for besides its payload and recipient
-const MAX_GROUPS = 1000;
-const LOGIN_GROUPS = 64;
-const LOGIN_GROUP_BYTES = 3 << 10;
-const MAX_SERVICE_LOAD = 10_000;
-const SERVICE_LOAD = 64; // default of serve
-const MAX_WATCHES = 1000;
-const WATCH_IDS = 64; // in one frame
-const WATCH_BYTES = 3 << 10;
-const WATCH_ASKS = 8; // watch and unwatch frames without a result; further ones wait
-const MAX_STORED_PAGE = 1000;
-const MAX_LIST_PAGE = 100;
-const MAX_USER_PAGE = 100;
-const MAX_REACTION_KEY = 64; // bytes
-const MAX_OWN_DATA = 1024; // bytes
-const MAX_TENANT = 64;
-const MAX_REFS = 100;
-const MAX_TRACE = 128;
-const MAX_REFS_BYTES = 4 << 10;
-const KINDS = new Set(["client", "group", "all", "others", "prefix", "user", "service"]);
-const SERVICE = 6; // the number of that kind in mesh/wire
-const ACKS = new Set(["none", "owner", "client"]);
-
-// ---- addresses.js ----
-// The addresses of nodes, and the order in which logins try them.
-
-/** @typedef {{scheme: string, host: string, path: string}} Address host includes the port, unless that is the default */
-
-/** Returns the WebSocket URL of an address, or undefined. */
-function parseAddress(said, scheme, path) {
-  const bare = !said.includes("://");
-  const a = splitAddress(bare ? `${scheme}://${said}` : said);
-  if (!a) return undefined;
-  if (a.path === "/") a.path = bare && path ? path : PATH;
-  return `${a.scheme}://${a.host}${a.path}`;
-}
-
-/**
- * @param {string} url
- * @returns {Address | undefined} undefined unless url is a WebSocket URL without user, query and fragment
- */
-function splitAddress(url) {
-  if (!hasCompleteURL()) return splitPlainAddress(url);
-  let u;
-  try {
-    u = new URL(url);
-  } catch {
-    return undefined;
-  }
-  if (!["ws:", "wss:"].includes(u.protocol) || u.username || u.password || u.search || u.hash || !u.host) return undefined;
-  return { scheme: u.protocol.slice(0, -1), host: u.host, path: u.pathname };
-}
-
-/** React Native's URL knows only HTTP, and normalizes nothing. */
-function hasCompleteURL() {
-  try {
-    return new URL("ws://A:80").host === "a";
-  } catch {
-    return false;
-  }
-}
-
-const PLAIN_ADDRESS = /^(wss?):\/\/([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?(\/[\w.~!$&'()*+,;=:@%/-]*)?$/i;
-const DEFAULT_PORTS = { ws: 80, wss: 443 };
-
-/**
- * splitAddress for URLs in ASCII that need no escapes.
- * @param {string} url
- * @returns {Address | undefined}
- */
-function splitPlainAddress(url) {
-  const parts = PLAIN_ADDRESS.exec(url.trim());
-  if (!parts) return undefined;
-  const scheme = parts[1].toLowerCase();
-  const name = parts[2].toLowerCase();
-  const port = Number(parts[3] ?? DEFAULT_PORTS[scheme]);
-  if (port > 65535) return undefined;
-  return { scheme, host: port === DEFAULT_PORTS[scheme] ? name : `${name}:${port}`, path: parts[4] ?? "/" };
-}
-
-const secure = (url) => url.startsWith("wss:");
-
-class AddressBook {
-  learned = []; // newest first
-  /**
-   * What is known about the address of the latest session. stated: its node has named its own
-   * address. direct: this client dials nodes by their own addresses. shared: other nodes advertise
-   * the same address.
-   * @type {{addr: string, stated: boolean, direct: boolean, shared: boolean}}
-   */
-  way = { addr: "", stated: false, direct: false, shared: false };
-  constructor(said, scheme, random) {
-    this.random = random;
-    this.configured = [];
-    for (const s of said) {
-      const a = parseAddress(String(s), scheme);
-      if (!a) throw new TypeError(`addrs: ${JSON.stringify(s)}: want host:port, ws://host:port or wss://host:port`);
-      if (!this.configured.includes(a)) this.configured.push(a);
-    }
-  }
-  /**
-   * Stores the addresses that the node at `from` named. After wss: no ws: follows, because the next
-   * login carries a token.
-   */
-  learn(told, from) {
-    const { scheme, path } = splitAddress(from);
-    const out = [];
-    for (const s of told.slice(0, MAX_LEARNED)) {
-      const a = parseAddress(s, scheme, path);
-      if (a && !(secure(from) && !secure(a)) && !out.includes(a)) out.push(a);
-    }
-    this.way.shared ||= from === this.way.addr && out.includes(from);
-    this.way.direct ||= out.some((a) => a !== from && this.configured.includes(a));
-    const fresh = out.filter((a) => !this.configured.includes(a));
-    this.learned = [...fresh, ...this.learned.filter((a) => !fresh.includes(a))].slice(0, MAX_LEARNED);
-    return out;
-  }
-  all() {
-    return [...this.configured, ...this.learned];
-  }
-  /**
-   * Notes a session at `from`, whose node advertises `own`.
-   * @param {string} from
-   * @param {string} own
-   */
-  welcomed(from, own) {
-    const { scheme, path } = splitAddress(from);
-    const advertised = parseAddress(own, scheme, path);
-    const direct = (own !== "" && advertised === from) || !this.configured.includes(from);
-    this.way = { addr: from, stated: own !== "", direct, shared: false };
-  }
-  /**
-   * Whether the latest session probably went through a load balancer. A node that is known by
-   * another name looks the same, and costs a few refused logins.
-   * @returns {boolean}
-   */
-  get balanced() {
-    const { addr, stated, direct, shared } = this.way;
-    return shared || (addr !== "" && !direct && this.learned.length > 0 && (stated || this.configured.length === 1));
-  }
-  /**
-   * A round of logins that prefers the configured addresses. Those that nodes advertise may be out
-   * of reach, so each comes alone between several tries of the configured ones.
-   * @param {string[]} told
-   * @returns {string[]}
-   */
-  throughBalancer(told) {
-    const outer = [...this.shuffle(this.configured).filter((a) => a !== this.way.addr), this.way.addr];
-    const rounds = Math.max(1, Math.floor(BALANCER_TRIES / outer.length));
-    const tries = Array(rounds).fill(outer).flat();
-    const inner = [...new Set([...told, ...this.shuffle(this.learned)])].filter((a) => !outer.includes(a));
-    return [...tries, ...inner.flatMap((a) => [a, ...tries])];
-  }
-  /** In random order. Otherwise all clients of a dead node would go to the same next node. */
-  shuffle(all) {
-    const draws = all.map((a) => [a, this.random()]);
-    return draws.sort((x, y) => x[1] - y[1]).map(([a]) => a);
-  }
-  /**
-   * The order of one round of logins after a session at `from` ended. `from` comes first
-   * (retry-here) or last.
-   */
-  plan(from, cls, told) {
-    if (this.balanced) return this.throughBalancer(told);
-    let all = this.all();
-    const i = all.indexOf(from);
-    if (i >= 0) all = [...all.slice(i + 1), ...all.slice(0, i)];
-    all = this.shuffle(all);
-    const order = cls === "retry-here" ? [...all, ...told] : [...told, ...all];
-    const rest = [...new Set(order)].filter((a) => a !== from);
-    return cls === "retry-here" ? [from, ...rest] : [...rest, from];
-  }
-}
-
 // ---- codes.js ----
 // Result codes, and what a client does about each.
 
@@ -271,9 +56,10 @@ const table = [
 ];
 // codes end
 
+/** @type {Map<number, {name: string, class: string}>} */
 const byCode = new Map(table.map(([code, name, cls]) => [code, { name, class: cls }]));
 
-/** Numbers by name: codes.delivered is 1. */
+/** @type {Readonly<Record<string, number>>} numbers by name: codes.delivered is 1 */
 const codes = Object.freeze(Object.fromEntries(table.map(([code, name]) => [name, code])));
 
 const SENT = new Set([codes.delivered, codes.accepted, codes.stored]);
@@ -383,73 +169,69 @@ function tell(f, news) {
   }
 }
 
-// ---- calls.js ----
-// Which nodes know which calls. A node ends the session over a frame that it does not know.
+// ---- limits.js ----
+// Constants of the protocol, limits and times.
 
-/** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
-const CHAT_REVISION = 2;
+const PROTOCOL_VERSION = 1;
+const SUBPROTOCOL = "imroute.v1.json";
+const BINARY_SUBPROTOCOL = "imroute.v1.binary";
+const PATH = "/v1/ws";
 
-/** The one that brought the data of messages, and the authors and the stop of streams. */
-const STREAM_REVISION = 3;
-const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
-const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
-const REQUEST_REVISION = 5;
-
-/** @type {Record<string, [revision: number, what: string]>} by type of frame */
-const LATER_CALLS = {
-  list: [1, "list conversations"],
-  block: [1, "block users"],
-  unblock: [1, "block users"],
-  blocked: [1, "block users"],
-  edit: [CHAT_REVISION, "edit messages"],
-  append: [CHAT_REVISION, "stream messages"],
-  react: [CHAT_REVISION, "keep reactions"],
-  unreact: [CHAT_REVISION, "keep reactions"],
-  reactions: [CHAT_REVISION, "keep reactions"],
-  roster: [CHAT_REVISION, "list the members of a group"],
-  prefer: [CHAT_REVISION, "keep preferences"],
-  unread: [CHAT_REVISION, "count all unread messages"],
-  data: [STREAM_REVISION, "keep the data of messages"],
-  stop: [STREAM_REVISION, "stop streams or give them an author"],
-  once: [REQUEST_REVISION, "send at most once"],
-  if_version: [STREAM_REVISION, "check the version of an edit"],
-};
-
-/**
- * Returns the error for a frame that the node of a session must not get.
- * @param {Frame} frame
- * @param {{node: string, revision: number}} session
- * @returns {ImrouteError | null}
- */
-function tooOldFor(frame, session) {
-  const later = LATER_CALLS[callOf(frame)];
-  if (!later || session.revision >= later[0]) return null;
-  return new ImrouteError(codes.refused, `node ${session.node} is too old to ${later[1]}: upgrade the cluster`);
-}
-
-/**
- * A node ignores fields that it does not know, so a frame counts as the call that came with its newest one.
- * @param {Frame} frame
- * @returns {string}
- */
-function callOf(frame) {
-  if (frame.once) return "once";
-  if (frame.if_version) return "if_version";
-  if (frame.data) return "data";
-  if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
-  return frame.open ? "append" : frame.type;
-}
-
-/**
- * Adds the number of its call to a frame that changes something, if the node knows such numbers.
- * @param {Frame} frame
- * @param {number | undefined} order
- * @param {{revision: number}} session
- * @returns {Frame}
- */
-function withOrder(frame, order, session) {
-  return READS.has(frame.type) || session.revision < STREAM_REVISION ? frame : { ...frame, order: String(order) };
-}
+const NEVER = Infinity;
+const DEFAULT_IDLE = 30_000; // all times are in milliseconds
+const MIN_IDLE = 100;
+const STABLE_AFTER = 10_000; // a session this old resets the backoff
+const MAX_AFTER = 600_000; // the longest wait that a node can ask for
+const DRAIN_OLD = 2_000; // of silence, while a superseded session is read to its end
+const LINGER_BYE = 1_000; // for the node to close after bye
+const MAX_HERE = 3; // logins in a row at a node that answers "retry here"
+const BALANCER_TRIES = 4; // logins in a row at a balancer, which may choose a node that is about to end
+const MAX_MOVE_PAUSE = 500; // between two tries to move through a balancer
+const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
+const RENEW_AT_LEAST = 100; // between two calls of tokenSource
+const RENEW_OVERDUE = 5_000; // the same once the token should have expired
+const MAX_TOKEN = 24 << 10;
+const ASK_AFTER = 1_000; // of silence while a result is awaited: ping
+const CLOCK_AGE = 120_000; // clocks drift apart: a reading counts no longer
+const ANSWER_WITHIN = 2_000; // of silence after that ping: look for another node
+const IDLE_SPREAD = 1_000; // the most that an idle client adds to that at random, so that not all dial together
+const MAX_LAG = 5_000; // the longest round trip for which an idle client allows
+const SLOWEST_WAY = 32; // bytes a millisecond: the assumed speed of a slow line, where the node shows no progress
+const LARGE_UPLOAD = 128 << 10; // bytes of a payload that is worth waiting out a stall for
+const GRACE = 200; // before a silent node counts as dead: the page may have been suspended, and may have frames to read
+const HIGH_WATER = 256 << 10; // bytes that the browser may buffer for a connection; further messages wait here
+const DRAIN_POLL = 20;
+const RETRY_MIN = 250; // before an inbox repeats a read or a message
+const RETRY_MAX = 5_000;
+const MAX_HELD = 1 << 20; // characters of frames that wait until the former session is read to its end
+const MAX_LEARNED = 32;
+const MAX_LATE = 1024;
+const MAX_TIMEOUT = 2 ** 32 - 1;
+const MAX_PAYLOAD = 1 << 20;
+const MAX_HEADER = 8 << 10;
+const MAX_FRAME = 256 << 20; // characters or bytes of a frame that comes in parts
+const COST = 64; // what a message counts for besides its payload and recipient
+const MAX_GROUPS = 1000;
+const LOGIN_GROUPS = 64;
+const LOGIN_GROUP_BYTES = 3 << 10;
+const MAX_SERVICE_LOAD = 10_000;
+const SERVICE_LOAD = 64; // default of serve
+const MAX_WATCHES = 1000;
+const WATCH_IDS = 64; // in one frame
+const WATCH_BYTES = 3 << 10;
+const WATCH_ASKS = 8; // watch and unwatch frames without a result; further ones wait
+const MAX_STORED_PAGE = 1000;
+const MAX_LIST_PAGE = 100;
+const MAX_USER_PAGE = 100;
+const MAX_REACTION_KEY = 64; // bytes
+const MAX_OWN_DATA = 1024; // bytes
+const MAX_TENANT = 64;
+const MAX_REFS = 100;
+const MAX_TRACE = 128;
+const MAX_REFS_BYTES = 4 << 10;
+const KINDS = new Set(["client", "group", "all", "others", "prefix", "user", "service"]);
+const SERVICE = 6; // the number of that kind in mesh/wire
+const ACKS = new Set(["none", "owner", "client"]);
 
 // ---- utf8.js ----
 // UTF-8, also where there is no TextDecoder, as in React Native.
@@ -461,7 +243,7 @@ const REPLACEMENT = 0xfffd;
 const MAX_SPREAD = 4096; // arguments of one call; the stack of Hermes is small
 
 /** @type {(s: string) => number} */
-const byteLength = (s) => encoder.encode(s).length;
+const byteLength = (s) => (/^[ -~]*$/.test(s) ? s.length : encoder.encode(s).length);
 
 /**
  * Replaces each surrogate that lacks its other half with U+FFFD.
@@ -550,6 +332,8 @@ class Malformed extends Error {}
 
 const DIGITS = /^\d{1,20}$/;
 const MAX_U64 = (1n << 64n) - 1n;
+const NUMERAL = /^[1-9]\d*$/;
+const MAX_NUMERAL = String(MAX_U64);
 
 /** A 64-bit number: text, or an integer that JSON keeps exactly. Absent: 0. */
 function u64(frame, field) {
@@ -565,7 +349,12 @@ function u64(frame, field) {
 }
 
 /** Such a number as a decimal string. Absent: "". */
-const numeral = (frame, field) => (u64(frame, field) || "").toString();
+function numeral(frame, field) {
+  const v = frame[field];
+  if (v === undefined) return "";
+  if (typeof v === "string" && NUMERAL.test(v) && !isAfter(v, MAX_NUMERAL)) return v; // as nodes write it; a BigInt is slow
+  return (u64(frame, field) || "").toString();
+}
 
 const text = (v) => (typeof v === "string" ? v : "");
 const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
@@ -638,7 +427,7 @@ const conversationOf = (f) => ({ kind: text(f.kind) || "client", to: text(f.to) 
 const keyOf = ({ kind, to }) => `${kind} ${to}`;
 
 /** @type {(client: string) => string} */
-const userOf = (client) => client.split("/")[0];
+const userOf = (client) => (client.includes("/") ? client.slice(0, client.indexOf("/")) : client);
 
 /**
  * Compares two numerals without converting them: they have no leading zeros.
@@ -833,6 +622,342 @@ function badName(s) {
   if (s.includes("*")) return "'*' is not allowed, it is kept for patterns";
   if (wellFormed(s) !== s) return "a surrogate without its other half is no text";
   return "";
+}
+
+// ---- ids.js ----
+// Instances and message ids: how they are made, and remembered against repeats.
+
+/** The first n primes: SHA-256 takes its constants from their roots. */
+function primes(n) {
+  const out = [];
+  for (let k = 2; out.length < n; k++) if (out.every((p) => k % p !== 0)) out.push(k);
+  return out;
+}
+const fraction = (x) => ((x - Math.floor(x)) * 2 ** 32) | 0;
+let rounds; // constants of SHA-256, made when needed
+
+/** SHA-256. crypto.subtle is asynchronous, and exists in secure contexts only. */
+function sha256(bytes) {
+  rounds ??= primes(64).map((p) => fraction(Math.cbrt(p)));
+  const h = primes(8).map((p) => fraction(Math.sqrt(p)));
+  const padded = new Uint8Array((bytes.length + 9 + 63) & ~63);
+  padded.set(bytes);
+  padded[bytes.length] = 0x80;
+  const view = new DataView(padded.buffer);
+  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
+  view.setUint32(padded.length - 4, bytes.length << 3);
+  const w = new Int32Array(64);
+  const turn = (x, n) => (x >>> n) | (x << (32 - n));
+  for (let at = 0; at < padded.length; at += 64) {
+    for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + 4 * i);
+    for (let i = 16; i < 64; i++) {
+      const x = w[i - 15];
+      const y = w[i - 2];
+      w[i] = w[i - 16] + (turn(x, 7) ^ turn(x, 18) ^ (x >>> 3)) + w[i - 7] + (turn(y, 17) ^ turn(y, 19) ^ (y >>> 10));
+    }
+    let [a, b, c, d, e, f, g, k] = h;
+    for (let i = 0; i < 64; i++) {
+      const t1 = (k + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i] + w[i]) | 0;
+      const t2 = ((turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0;
+      [k, g, f, e, d, c, b, a] = [g, f, e, (d + t1) | 0, c, b, a, (t1 + t2) | 0];
+    }
+    [a, b, c, d, e, f, g, k].forEach((v, i) => (h[i] = (h[i] + v) | 0));
+  }
+  const out = new DataView(new ArrayBuffer(32));
+  h.forEach((v, i) => out.setInt32(4 * i, v));
+  return new Uint8Array(out.buffer);
+}
+
+/**
+ * The instance of a client's requests to a service, as in mesh/wire.CastSender. It derives from the
+ * secret instance of the login. So only an instance of the service that got the request can name it
+ * in an answer.
+ */
+function serviceInstance(secret, service) {
+  return hashOf(secret, [SERVICE, ...encoder.encode(service)]);
+}
+
+/**
+ * The instance that the cluster derives from a number of 64 bits and further bytes.
+ * @param {string} number
+ * @param {number[]} bytes
+ * @returns {string}
+ */
+function hashOf(number, bytes) {
+  const b = new Uint8Array(8 + bytes.length);
+  new DataView(b.buffer).setBigUint64(0, BigInt(number));
+  b.set(bytes, 8);
+  return (new DataView(sha256(b).buffer).getBigUint64(0) || 1n).toString();
+}
+
+/** Whether from is the client `to`, or a device of the user `to`. */
+const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
+
+const SEEN_IDS = 1024; // remembered for each sender
+const SEEN_SENDERS = 1024;
+
+/**
+ * A Map that forgets the entry that was set first when there are too many. A forgotten message id
+ * counts as new: losing a message is worse than repeating it.
+ */
+class Recent extends Map {
+  constructor(most) {
+    super();
+    this.most = most;
+  }
+  set(key, value) {
+    this.delete(key);
+    super.set(key, value);
+    if (this.size > this.most) this.delete(this.keys().next().value);
+    return this;
+  }
+}
+
+/** The live messages that one client has received. types.d.ts describes it as Seen. */
+class SeenMessages {
+  #senders = new Recent(SEEN_SENDERS); // by instance: the state of each message id
+
+  /** @type {import("./types.js").Seen["add"]} */
+  add({ instance, id }) {
+    const ids = this.#senders.get(instance) ?? new Recent(SEEN_IDS);
+    this.#senders.set(instance, ids);
+    const before = ids.get(id);
+    if (!before) ids.set(id, "seen");
+    return before ?? "new";
+  }
+
+  /** @type {import("./types.js").Seen["acknowledge"]} */
+  acknowledge({ instance, id }) {
+    const ids = this.#senders.get(instance);
+    if (ids?.has(id)) ids.set(id, "acknowledged");
+  }
+}
+
+let randomPool = new DataView(new ArrayBuffer(0)); // a call for 8 bytes costs as much as one for many
+let randomUsed = 0;
+
+/**
+ * A random number of 64 bits other than 0, as a decimal string.
+ * @returns {string}
+ */
+function randomID() {
+  if (randomUsed === randomPool.byteLength) {
+    // Polyfills of getRandomValues refuse a BigUint64Array.
+    const bytes = globalThis.crypto?.getRandomValues ? crypto.getRandomValues(new Uint8Array(256)) : bytesWithoutCrypto();
+    [randomPool, randomUsed] = [new DataView(bytes.buffer), 0];
+  }
+  randomUsed += 8;
+  return (randomPool.getBigUint64(randomUsed - 8) || 1n).toString();
+}
+
+/** For React Native. The clocks keep two runs apart even if Math.random begins with the same seed. */
+function bytesWithoutCrypto() {
+  return sha256(encoder.encode([Math.random(), Math.random(), Math.random(), Date.now(), performance.now()].join()));
+}
+
+// ---- device.js ----
+// Device names for tabs. A reload keeps the name, because the keys of messages belong to one client id.
+//
+// A duplicated tab gets a copy of sessionStorage. So the name is there only between the end of a
+// page and its reload, never while a client uses it.
+
+/**
+ * Returns a device name that no other client has.
+ * @param {string} user
+ * @returns {string}
+ */
+function deviceName(user) {
+  const key = `imroute.device.${user}`;
+  const name = takeSavedName(key) ?? newDeviceName();
+  globalThis.addEventListener?.("pagehide", () => withStorage((storage) => storage.setItem(key, name)));
+  globalThis.addEventListener?.("pageshow", (e) => e.persisted && withStorage((storage) => storage.removeItem(key)));
+  return name;
+}
+
+/** @returns {string} */
+function newDeviceName() {
+  return `web-${BigInt(randomID()).toString(36)}`;
+}
+
+/**
+ * @param {string} key
+ * @returns {string | undefined}
+ */
+function takeSavedName(key) {
+  return withStorage((storage) => {
+    const saved = storage.getItem(key) ?? "";
+    storage.removeItem(key);
+    // A tab that has left the page may have been duplicated since.
+    const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType("navigation"));
+    return navigation?.type === "reload" && /^web-\w{1,13}$/.test(saved) ? saved : undefined;
+  });
+}
+
+/**
+ * Runs f, unless there is no page or the browser denies it storage.
+ * @template T
+ * @param {(storage: Storage) => T} f
+ * @returns {T | undefined}
+ */
+function withStorage(f) {
+  try {
+    return globalThis.document ? f(sessionStorage) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+// ---- settings.js ----
+// What a client keeps of its configuration.
+
+/** @typedef {ReturnType<typeof settingsOf>} Settings */
+
+/**
+ * Checks a configuration, and adds the defaults.
+ * @param {import("../imroute.js").Config} cfg
+ */
+function settingsOf(cfg) {
+  checkConfig(cfg);
+  const client = cfg.autoDevice ? `${cfg.client}/${deviceName(cfg.client)}` : cfg.client;
+  if (cfg.autoDevice && badClient(client)) throw new TypeError("client: too long for autoDevice, which adds up to 18 bytes");
+  const { tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background } = cfg;
+  return {
+    client, tenant, token, tokenSource, groups, sync, resume, manualAck, returnIfFree, binary, background,
+    reconnect: cfg.reconnect ?? true,
+    timeout: positive(cfg, "timeout", 5_000, MAX_TIMEOUT),
+    dialTimeout: positive(cfg, "dialTimeout", 3_000),
+    loginTimeout: positive(cfg, "loginTimeout", 10_000),
+    backoffMin: positive(cfg, "backoffMin", 50),
+    backoffMax: positive(cfg, "backoffMax", 5_000),
+    queueBytes: positive(cfg, "queueBytes", 4 << 20),
+    maxInFlight: positive(cfg, "maxInFlight", 4096),
+  };
+}
+
+// ---- snapshots.js ----
+// A value that changes, in the form that React's useSyncExternalStore expects.
+
+/**
+ * Whether two objects or arrays have identical members.
+ * @param {any} a
+ * @param {any} b
+ * @returns {boolean}
+ */
+function sameMembers(a, b) {
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
+}
+
+/**
+ * Returns former if next has the same elements, so that nothing is rendered again.
+ * @template T
+ * @param {readonly T[]} former
+ * @param {readonly T[]} next
+ * @returns {readonly T[]}
+ */
+function stableList(former, next) {
+  const same = former.length === next.length && former.every((element, i) => element === next[i]);
+  return same ? former : Object.freeze(next);
+}
+
+/** @template {object} T */
+class Snapshots {
+  /** @type {Set<{listener: () => void}>} one function may subscribe twice */
+  #subscriptions = new Set();
+  #first;
+  #snapshot;
+  #subscribersChanged;
+
+  /**
+   * @param {T} first
+   * @param {(any: boolean) => void} [subscribersChanged] learns whether there are any subscribers
+   */
+  constructor(first, subscribersChanged = () => {}) {
+    this.#snapshot = this.#first = Object.freeze(first);
+    this.#subscribersChanged = subscribersChanged;
+  }
+
+  /** @param {() => void} listener */
+  subscribe = (listener) => {
+    if (typeof listener !== "function") throw new TypeError("subscribe: want a function");
+    const subscription = { listener };
+    this.#subscriptions.add(subscription);
+    this.#subscribersChanged(true);
+    return () => {
+      this.#subscriptions.delete(subscription);
+      // React's StrictMode subscribes again at once.
+      Promise.resolve().then(() => this.#subscribersChanged(this.#subscriptions.size > 0));
+    };
+  };
+
+  getSnapshot = () => this.#snapshot;
+
+  /** A server and the page that hydrates its HTML must render the same, whatever the page has loaded since. */
+  getServerSnapshot = () => this.#first;
+
+  /** @param {T} next */
+  set(next) {
+    if (sameMembers(this.#snapshot, next)) return;
+    this.#snapshot = Object.freeze(next);
+    for (const s of [...this.#subscriptions]) {
+      if (this.#subscriptions.has(s)) tell(s.listener, undefined);
+    }
+  }
+}
+
+// ---- events.js ----
+// The application's listeners, and the state of the connection as it sees it.
+
+/** @type {State} */
+const NOT_STARTED = Object.freeze({ kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 });
+/** @type {readonly never[]} */
+const NOTHING = Object.freeze([]);
+
+class Events {
+  state = NOT_STARTED;
+  /** @type {readonly {type: string, f: Function}[]} replaced by each change, which a listener may make */
+  #listeners = NOTHING;
+  /** @type {Snapshots<State> | undefined} */
+  #snapshots;
+  /** @type {ClientStore<State> | undefined} */
+  #store;
+
+  get store() {
+    if (this.#store) return this.#store;
+    this.#snapshots = new Snapshots(NOT_STARTED);
+    this.#snapshots.set(this.state);
+    const { subscribe, getSnapshot, getServerSnapshot } = this.#snapshots;
+    return (this.#store = Object.freeze({ subscribe, getSnapshot, getServerSnapshot }));
+  }
+
+  /** @param {State} state */
+  setState(state) {
+    if (!sameMembers(this.state, state)) this.state = state;
+    this.#snapshots?.set(state);
+  }
+
+  /** @type {(type: string, f: Function) => () => boolean} returns the function that removes f */
+  on(type, f) {
+    if (typeof f !== "function") throw new TypeError("on: want a function that gets the events");
+    const find = () => this.#listeners.find((l) => l.type === type && l.f === f);
+    if (!find()) this.#listeners = this.#listeners.concat({ type, f });
+    return () => {
+      const found = find();
+      this.#listeners = this.#listeners.filter((l) => l !== found);
+      return found !== undefined;
+    };
+  }
+
+  /** @param {string} type */
+  has(type) {
+    return this.#listeners.some((l) => l.type === type);
+  }
+
+  /** @type {(type: string, event: unknown) => readonly unknown[]} returns what the listeners return */
+  emit(type, event) {
+    if (this.#listeners.length === 0) return NOTHING;
+    return this.#listeners.filter((l) => l.type === type).map((l) => tell(l.f, event));
+  }
 }
 
 // ---- cbor.js ----
@@ -1229,202 +1354,84 @@ class FrameStream {
   }
 }
 
-// ---- data.js ----
-// The JSON beside the payload of a stored message. Frames have it as text.
+// ---- exchanges.js ----
+// The ids of a client's frames, and the results of those that are no messages.
 
-const MAX_MESSAGE_DATA = 4 << 10; // bytes
+class Exchanges {
+  inFlight = 0; // results for which the heartbeat soon notices a silent node
+  askingSince = NEVER;
 
-/**
- * Replaces the halves of surrogate pairs, for which a node would refuse the whole message. JSON.stringify
- * escapes those, and no whole pair.
- * @param {string} json
- */
-const withoutHalves = (json) => json.replace(/\\(?:ud[89a-f]..|.)/g, (escape) => (escape.length > 2 ? "\ufffd" : escape));
+  #core;
+  #counter = 0;
+  /** @type {Map<string, Answered> | undefined} by id, over the current session */
+  #asked;
 
-/**
- * @param {unknown} value
- * @returns {string} empty for undefined and null
- */
-function encodeData(value) {
-  if (value === undefined || value === null) return "";
-  let json, cause;
-  try {
-    json = JSON.stringify(value);
-  } catch (err) {
-    cause = err;
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
   }
-  if (json === undefined) throw new ImrouteError(codes.bad_request, "data: want a value that JSON can hold", { cause });
-  json = withoutHalves(json);
-  const size = encoder.encode(json).length;
-  if (size > MAX_MESSAGE_DATA) throw new ImrouteError(codes.too_large, `data of ${size} bytes: at most ${MAX_MESSAGE_DATA}`);
-  return json;
-}
 
-/**
- * @param {unknown} json a field of a frame
- * @returns {unknown} undefined if it has no JSON
- */
-function decodeData(json) {
-  try {
-    return typeof json === "string" && json ? JSON.parse(json) : undefined;
-  } catch {
-    return undefined;
+  nextID() {
+    return String(++this.#counter);
   }
-}
 
-// ---- ids.js ----
-// Instances and message ids: how they are made, and remembered against repeats.
-
-/** The first n primes: SHA-256 takes its constants from their roots. */
-function primes(n) {
-  const out = [];
-  for (let k = 2; out.length < n; k++) if (out.every((p) => k % p !== 0)) out.push(k);
-  return out;
-}
-const fraction = (x) => ((x - Math.floor(x)) * 2 ** 32) | 0;
-let rounds; // constants of SHA-256, made when needed
-
-/** SHA-256. crypto.subtle is asynchronous, and exists in secure contexts only. */
-function sha256(bytes) {
-  rounds ??= primes(64).map((p) => fraction(Math.cbrt(p)));
-  const h = primes(8).map((p) => fraction(Math.sqrt(p)));
-  const padded = new Uint8Array((bytes.length + 9 + 63) & ~63);
-  padded.set(bytes);
-  padded[bytes.length] = 0x80;
-  const view = new DataView(padded.buffer);
-  view.setUint32(padded.length - 8, Math.floor(bytes.length / 2 ** 29));
-  view.setUint32(padded.length - 4, bytes.length << 3);
-  const w = new Int32Array(64);
-  const turn = (x, n) => (x >>> n) | (x << (32 - n));
-  for (let at = 0; at < padded.length; at += 64) {
-    for (let i = 0; i < 16; i++) w[i] = view.getInt32(at + 4 * i);
-    for (let i = 16; i < 64; i++) {
-      const x = w[i - 15];
-      const y = w[i - 2];
-      w[i] = w[i - 16] + (turn(x, 7) ^ turn(x, 18) ^ (x >>> 3)) + w[i - 7] + (turn(y, 17) ^ turn(y, 19) ^ (y >>> 10));
-    }
-    let [a, b, c, d, e, f, g, k] = h;
-    for (let i = 0; i < 64; i++) {
-      const t1 = (k + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + rounds[i] + w[i]) | 0;
-      const t2 = ((turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))) | 0;
-      [k, g, f, e, d, c, b, a] = [g, f, e, (d + t1) | 0, c, b, a, (t1 + t2) | 0];
-    }
-    [a, b, c, d, e, f, g, k].forEach((v, i) => (h[i] = (h[i] + v) | 0));
+  /** @param {1 | -1} change */
+  countInFlight(change) {
+    if (this.inFlight === 0) this.askingSince = this.#core.env.now();
+    this.inFlight += change;
   }
-  const out = new DataView(new ArrayBuffer(32));
-  h.forEach((v, i) => out.setInt32(4 * i, v));
-  return new Uint8Array(out.buffer);
-}
 
-/**
- * The instance of a client's requests to a service, as in mesh/wire.CastSender. It derives from the
- * secret instance of the login. So only an instance of the service that got the request can name it
- * in an answer.
- */
-function serviceInstance(secret, service) {
-  return hashOf(secret, [SERVICE, ...encoder.encode(service)]);
-}
-
-/**
- * The instance that the cluster derives from a number of 64 bits and further bytes.
- * @param {string} number
- * @param {number[]} bytes
- * @returns {string}
- */
-function hashOf(number, bytes) {
-  const b = new Uint8Array(8 + bytes.length);
-  new DataView(b.buffer).setBigUint64(0, BigInt(number));
-  b.set(bytes, 8);
-  return (new DataView(sha256(b).buffer).getBigUint64(0) || 1n).toString();
-}
-
-/** Whether from is the client `to`, or a device of the user `to`. */
-const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
-
-const SEEN_IDS = 1024; // remembered for each sender
-const SEEN_SENDERS = 1024;
-
-/**
- * A Map that forgets the entry that was set first when there are too many. A forgotten message id
- * counts as new: losing a message is worse than repeating it.
- */
-class Recent extends Map {
-  constructor(most) {
-    super();
-    this.most = most;
+  /** @type {(frame: Frame, answered: Answered) => void} */
+  ask(frame, answered) {
+    const id = this.nextID();
+    (this.#asked ??= new Map()).set(id, answered);
+    this.#core.write({ ...frame, id });
   }
-  set(key, value) {
-    this.delete(key);
-    super.set(key, value);
-    if (this.size > this.most) this.delete(this.keys().next().value);
-    return this;
+
+  /** @type {(frame: Frame, answered: Answered) => void} */
+  askUrgently(frame, answered) {
+    this.countInFlight(1);
+    this.ask(frame, (f) => {
+      this.countInFlight(-1);
+      answered(f);
+    });
+    this.#core.sessions.schedule();
   }
-}
 
-/**
- * A random number of 64 bits other than 0, as a decimal string.
- * @returns {string}
- */
-function randomID() {
-  // Polyfills of getRandomValues refuse a BigUint64Array.
-  const bytes = globalThis.crypto?.getRandomValues ? crypto.getRandomValues(new Uint8Array(8)) : bytesWithoutCrypto();
-  return (new DataView(bytes.buffer).getBigUint64(0) || 1n).toString();
-}
+  /** @type {(frame: Frame, timeout: number) => Promise<Frame>} sends a frame that the application has made */
+  exchange(frame, timeout) {
+    return new Promise((resolve, reject) => {
+      checkFrame(frame);
+      checkTimeout(timeout);
+      this.#core.checkAlive();
+      const s = this.#core.session();
+      if (!s) throw new ImrouteError(codes.connection_lost, "no session at the moment");
+      if (s.stream) checkBinary(frame);
+      s.exchanged = true;
+      const late = () => reject(new ImrouteError(codes.timeout, "no answer within the time-out"));
+      const t = this.#core.env.setTimeout(late, Math.min(timeout, 2 ** 31 - 1));
+      this.ask(frame, (f) => {
+        this.#core.env.clearTimeout(t);
+        if (!f) reject(new ImrouteError(codes.connection_lost, "the session ended before the answer"));
+        else resolve({ ...f, reason: codeName(f.code) });
+      });
+    });
+  }
 
-/** For React Native. The clocks keep two runs apart even if Math.random begins with the same seed. */
-function bytesWithoutCrypto() {
-  return sha256(encoder.encode([Math.random(), Math.random(), Math.random(), Date.now(), performance.now()].join()));
-}
+  /** @type {(s: AnySession, f: Frame) => void} */
+  result(s, f) {
+    const id = numeral(f, "id");
+    if (!id || !number(f.code)) throw new Malformed("result without id or code");
+    const answered = this.#asked?.get(id);
+    if (!answered || s !== this.#core.session()) return this.#core.sender.result(s, id, f);
+    this.#asked?.delete(id);
+    if (this.#asked?.size === 0) this.#asked = undefined;
+    answered(f);
+  }
 
-// ---- device.js ----
-// Device names for tabs. A reload keeps the name, because the keys of messages belong to one client id.
-//
-// A duplicated tab gets a copy of sessionStorage. So the name is there only between the end of a
-// page and its reload, never while a client uses it.
-
-/**
- * Returns a device name that no other client has.
- * @param {string} user
- * @returns {string}
- */
-function deviceName(user) {
-  const key = `imroute.device.${user}`;
-  const name = takeSavedName(key) ?? newDeviceName();
-  globalThis.addEventListener?.("pagehide", () => withStorage((storage) => storage.setItem(key, name)));
-  globalThis.addEventListener?.("pageshow", (e) => e.persisted && withStorage((storage) => storage.removeItem(key)));
-  return name;
-}
-
-/** @returns {string} */
-function newDeviceName() {
-  return `web-${BigInt(randomID()).toString(36)}`;
-}
-
-/**
- * @param {string} key
- * @returns {string | undefined}
- */
-function takeSavedName(key) {
-  return withStorage((storage) => {
-    const saved = storage.getItem(key) ?? "";
-    storage.removeItem(key);
-    // A tab that has left the page may have been duplicated since.
-    const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType("navigation"));
-    return navigation?.type === "reload" && /^web-\w{1,13}$/.test(saved) ? saved : undefined;
-  });
-}
-
-/**
- * Runs f, unless there is no page or the browser denies it storage.
- * @template T
- * @param {(storage: Storage) => T} f
- * @returns {T | undefined}
- */
-function withStorage(f) {
-  try {
-    return globalThis.document ? f(sessionStorage) : undefined;
-  } catch {
-    return undefined;
+  cancelAll() {
+    for (const answered of this.#asked?.values() ?? []) answered(null);
+    this.#asked = undefined;
   }
 }
 
@@ -1549,6 +1556,201 @@ const NO_WEBSOCKET =
   "this runtime has no WebSocket: use Node.js 22 or later, start Node.js 20 with --experimental-websocket, " +
   "or install the package ws and pass its class as environment: { WebSocket }";
 
+// ---- memberships.js ----
+// The groups, or the services, that each new session joins again.
+
+class Memberships {
+  #core;
+  #kind;
+  /** @type {Map<string, Membership> | undefined} the wanted ones by name */
+  #all;
+
+  /**
+   * @param {Core} core
+   * @param {"group" | "service"} kind
+   */
+  constructor(core, kind) {
+    this.#core = core;
+    this.#kind = kind;
+  }
+
+  get size() {
+    return this.#all?.size ?? 0;
+  }
+  get names() {
+    return [...(this.#all?.keys() ?? NOTHING)];
+  }
+  get all() {
+    return [...(this.#all?.values() ?? NOTHING)];
+  }
+
+  /** @param {string} name */
+  get(name) {
+    return this.#all?.get(name);
+  }
+
+  /** @param {string} group */
+  async join(group) {
+    checkTo("group", group);
+    this.#core.checkAlive();
+    if (!this.get(group) && this.size >= MAX_GROUPS) throw new ImrouteError(codes.refused, `a client may be in ${MAX_GROUPS} groups at most`);
+    const m = this.want(group);
+    if (!m.member) await this.joined(m);
+  }
+
+  /** @param {string} group */
+  async leave(group) {
+    checkTo("group", group);
+    this.#core.checkAlive();
+    this.unwant(group, new ImrouteError(codes.left, "left again before it was joined"));
+    if (!this.#core.session()) return; // a client without a session is in no group
+    const answer = withResolvers();
+    this.#core.ask({ type: "leave", to: group }, answer.resolve);
+    const f = await answer.promise;
+    if (f && number(f.code) !== codes.left) throw new ImrouteError(number(f.code), text(f.text));
+  }
+
+  /** @type {(name: string, service?: Membership["service"]) => Membership} */
+  want(name, service) {
+    const m = this.get(name) ?? { name, service, member: false, asking: false, waiter: undefined, retry: undefined };
+    (this.#all ??= new Map()).set(name, m);
+    return m;
+  }
+
+  /** @type {(name: string, why: Error) => void} */
+  unwant(name, why) {
+    const m = this.get(name);
+    if (!m) return;
+    this.#all?.delete(name);
+    this.#reset(m);
+    m.waiter?.reject(why);
+  }
+
+  /** @type {(m: Membership) => Promise<void>} resolves when the cluster knows of a membership */
+  joined(m) {
+    const { promise } = (m.waiter ??= withResolvers());
+    if (this.#core.session() && !m.asking && !m.retry) this.#askJoin(m, false, 0);
+    return promise;
+  }
+
+  /** @param {readonly string[]} named by the login of the new session, and so joined already */
+  restore(named) {
+    for (const name of named) if (!this.get(name)) this.#core.ask({ type: "leave", to: name }, () => {}); // the application has left it
+    for (const m of this.all) {
+      this.#reset(m);
+      if (named.includes(m.name)) this.#confirm(m);
+      else this.#askJoin(m, true, 0);
+    }
+  }
+
+  suspend() {
+    for (const m of this.all) this.#reset(m);
+  }
+
+  /** @param {Frame} f a leave from the node */
+  removed(f) {
+    const m = this.get(text(f.to));
+    if (m && !m.asking) this.#left(m, f);
+  }
+
+  /** @param {Error} error why the client has ended */
+  end(error) {
+    for (const name of this.names) this.unwant(name, error);
+  }
+
+  /** @param {Membership} m */
+  #reset(m) {
+    m.member = m.asking = false;
+    if (m.retry) this.#core.env.clearTimeout(m.retry);
+    m.retry = undefined;
+  }
+
+  /** @param {Membership} m */
+  #confirm(m) {
+    m.member = true;
+    m.waiter?.resolve();
+    m.waiter = undefined;
+  }
+
+  /** @type {(m: Membership, restoring: boolean, failures: number) => void} */
+  #askJoin(m, restoring, failures) {
+    const { resume, env, sessions } = this.#core;
+    m.asking = true;
+    m.retry = undefined;
+    const frame = m.service ? { type: "join", kind: "service", to: m.name, count: m.service.capacity } : { type: "join", to: m.name };
+    this.#core.ask(frame, (f) => {
+      if (!f) return; // the next session joins again
+      if (!m.asking) return resume?.checkRejoined(); // the application has left
+      m.asking = false;
+      const code = number(f.code);
+      if (code === codes.joined) {
+        this.#confirm(m);
+        if (restoring && failures > 0 && !m.service) resume?.oweGap(); // the replay has left this group out
+      } else if (resume && (code === codes.unavailable || (restoring && codeClass(code) !== "final"))) {
+        const pause = Math.max(RETRY_MIN + sessions.backoff(failures), Math.min(number(f.retry_ms), MAX_AFTER));
+        m.retry = env.setTimeout(() => this.#askJoin(m, restoring, failures + 1), pause);
+      } else if (code !== codes.unavailable) {
+        this.#left(m, f);
+      }
+      resume?.checkRejoined();
+    });
+  }
+
+  /**
+   * Handles the end of a membership, or its refusal: a pending call rejects. Without one there is a
+   * "left" event.
+   * @type {(m: Membership, f: Frame) => void}
+   */
+  #left(m, f) {
+    const error = new ImrouteError(number(f.code), text(f.text));
+    this.unwant(m.name, error);
+    if (!m.waiter) this.#core.emit("left", { group: "", service: "", [this.#kind]: m.name, error });
+  }
+}
+
+// ---- data.js ----
+// The JSON beside the payload of a stored message. Frames have it as text.
+
+const MAX_MESSAGE_DATA = 4 << 10; // bytes
+
+/**
+ * Replaces the halves of surrogate pairs, for which a node would refuse the whole message. JSON.stringify
+ * escapes those, and no whole pair.
+ * @param {string} json
+ */
+const withoutHalves = (json) => json.replace(/\\(?:ud[89a-f]..|.)/g, (escape) => (escape.length > 2 ? "\ufffd" : escape));
+
+/**
+ * @param {unknown} value
+ * @returns {string} empty for undefined and null
+ */
+function encodeData(value) {
+  if (value === undefined || value === null) return "";
+  let json, cause;
+  try {
+    json = JSON.stringify(value);
+  } catch (err) {
+    cause = err;
+  }
+  if (json === undefined) throw new ImrouteError(codes.bad_request, "data: want a value that JSON can hold", { cause });
+  json = withoutHalves(json);
+  const size = encoder.encode(json).length;
+  if (size > MAX_MESSAGE_DATA) throw new ImrouteError(codes.too_large, `data of ${size} bytes: at most ${MAX_MESSAGE_DATA}`);
+  return json;
+}
+
+/**
+ * @param {unknown} json a field of a frame
+ * @returns {unknown} undefined if it has no JSON
+ */
+function decodeData(json) {
+  try {
+    return typeof json === "string" && json ? JSON.parse(json) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 // ---- growing.js ----
 // The payload of an open message. A piece costs its own size, however long the payload is.
 
@@ -1625,8 +1827,10 @@ function withReaction(before, { kind, key, count, mine }) {
 class Content {
   #text;
   #bytes;
+  #shared; // bytes that a holder has decoded for many ids; each gets a copy when it asks
   constructor(f, fields) {
-    Object.assign(this, fields);
+    if (fields) Object.assign(this, fields);
+    if (f.payload_b64 instanceof Uint8Array) this.#shared = f.payload_b64;
     if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
     else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
@@ -1635,6 +1839,7 @@ class Content {
     return this.#text ?? decodeText(this.#bytes);
   }
   get bytes() {
+    if (this.#shared) this.#bytes ??= new Uint8Array(this.#shared);
     return this.#bytes ?? encoder.encode(this.#text);
   }
 }
@@ -1680,9 +1885,9 @@ class Message extends Content {
     this.kind = text(f.kind) || "client";
     this.to = text(f.to);
     this.group = this.kind === "group" ? this.to : "";
-    this.instance = u64(f, "instance").toString();
-    this.id = u64(f, "id").toString();
-    this.epoch = u64(f, "epoch").toString();
+    this.instance = numeral(f, "instance") || "0";
+    this.id = numeral(f, "id") || "0";
+    this.epoch = numeral(f, "epoch") || "0";
     this.wantsAck = f.ack === "client";
     this.seq = numeral(f, "seq");
     this.at = numeral(f, "at");
@@ -1698,7 +1903,7 @@ class Message extends Content {
     this.reactions = reactionsOf(state.reactions);
     this.#body = body ?? (this.open ? new Growing().with(new Content(f).bytes) : null);
     this.traceparent = text(f.traceparent);
-    this.refs = (Array.isArray(f.refs) ? f.refs : []).filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") }));
+    this.refs = Array.isArray(f.refs) ? f.refs.filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") })) : [];
     this.#ack = ack;
     this.#reply = reply;
     Object.freeze(this);
@@ -1809,6 +2014,1189 @@ function sameMessage(a, b) {
   return same && (!a.open || a.bytes.length === b.bytes.length); // one of them may have missed a piece
 }
 
+// ---- receiver.js ----
+// Takes each deliver: drops repeats, hands the rest over, and acknowledges what was handled.
+
+const TO_MANY = new Set(["group", "all", "others", "prefix"]);
+
+class Receiver {
+  #core;
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** @param {Frame} f */
+  deliver(f) {
+    const core = this.#core;
+    const epoch = numeral(f, "epoch");
+    const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), toMany: TO_MANY.has(f.kind) };
+    if (!text(f.from) || !key.instance || !key.id || !epoch) throw new Malformed("deliver without from, instance, id or epoch");
+    if (core.stopping() || isAfter(core.sessions.epoch, epoch)) return;
+    core.sessions.epoch = epoch;
+    if (numeral(f, "at")) return core.stored.deliver(f);
+    if (key.toMany) core.resume?.count();
+    const before = core.connector.seen.add(key);
+    if (before !== "new") {
+      if (f.ack === "client" && before === "acknowledged") this.#acknowledge(key);
+      return;
+    }
+    const isAnswer = numeral(f, "re") !== "";
+    if (isAnswer || f.kind === "service") {
+      if (f.ack === "client") this.#acknowledge(key);
+      return isAnswer ? core.requests.answered(f) : core.services.given(f);
+    }
+    const m = this.message(f);
+    const results = core.emit("message", m);
+    if (!m.wantsAck || core.cfg.manualAck || results.length === 0 || results.includes(FAILED)) return;
+    if (results.some(isPromise)) Promise.all(results).then(() => m.ack(), () => {});
+    else m.ack();
+  }
+
+  /** @type {Link["message"]} */
+  message(f) {
+    /** @type {(m: Message) => void} */
+    const ack = ({ instance, id, kind }) => this.#acknowledge({ instance, id, toMany: TO_MANY.has(kind) });
+    /** @type {(m: Message, payload: Encoded, fault: number) => void} */
+    const reply = (m, payload, fault) => this.#core.sender.reply(m, payload, fault);
+    return /** @type {import("../imroute.js").Message} */ (new Message(ack, reply, f, this.#core.user));
+  }
+
+  /** @param {MessageKey} key */
+  #acknowledge(key) {
+    const core = this.#core;
+    core.connector.seen.acknowledge(key); // if the message arrives again over a new session, that session acknowledges it
+    const s = core.session();
+    if (!s?.open || s.buffered >= 2 * core.cfg.queueBytes) return;
+    if (!s.collectAck?.(key)) core.write({ type: "ack", instance: key.instance, id: key.id });
+  }
+}
+
+// ---- calls.js ----
+// Which nodes know which calls. A node ends the session over a frame that it does not know.
+
+/** The revision of the protocol that brought edits, reactions, streams, rooms' data and preferences. */
+const CHAT_REVISION = 2;
+
+/** The one that brought the data of messages, and the authors and the stop of streams. */
+const STREAM_REVISION = 3;
+const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
+const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
+const REQUEST_REVISION = 5;
+
+/** @type {Record<string, [revision: number, what: string]>} by type of frame */
+const LATER_CALLS = {
+  list: [1, "list conversations"],
+  block: [1, "block users"],
+  unblock: [1, "block users"],
+  blocked: [1, "block users"],
+  edit: [CHAT_REVISION, "edit messages"],
+  append: [CHAT_REVISION, "stream messages"],
+  react: [CHAT_REVISION, "keep reactions"],
+  unreact: [CHAT_REVISION, "keep reactions"],
+  reactions: [CHAT_REVISION, "keep reactions"],
+  roster: [CHAT_REVISION, "list the members of a group"],
+  prefer: [CHAT_REVISION, "keep preferences"],
+  unread: [CHAT_REVISION, "count all unread messages"],
+  data: [STREAM_REVISION, "keep the data of messages"],
+  stop: [STREAM_REVISION, "stop streams or give them an author"],
+  once: [REQUEST_REVISION, "send at most once"],
+  if_version: [STREAM_REVISION, "check the version of an edit"],
+};
+
+/**
+ * Returns the error for a frame that the node of a session must not get.
+ * @param {Frame} frame
+ * @param {{node: string, revision: number}} session
+ * @returns {ImrouteError | null}
+ */
+function tooOldFor(frame, session) {
+  const later = LATER_CALLS[callOf(frame)];
+  if (!later || session.revision >= later[0]) return null;
+  return new ImrouteError(codes.refused, `node ${session.node} is too old to ${later[1]}: upgrade the cluster`);
+}
+
+/**
+ * A node ignores fields that it does not know, so a frame counts as the call that came with its newest one.
+ * @param {Frame} frame
+ * @returns {string}
+ */
+function callOf(frame) {
+  if (frame.once) return "once";
+  if (frame.if_version) return "if_version";
+  if (frame.data) return "data";
+  if (frame.exclusive || frame.stoppable_by || frame.incomplete) return "stop";
+  return frame.open ? "append" : frame.type;
+}
+
+/**
+ * Adds the number of its call to a frame that changes something, if the node knows such numbers.
+ * @param {Frame} frame
+ * @param {number | undefined} order
+ * @param {{revision: number}} session
+ * @returns {Frame}
+ */
+function withOrder(frame, order, session) {
+  return READS.has(frame.type) || session.revision < STREAM_REVISION ? frame : { ...frame, order: String(order) };
+}
+
+// ---- requests.js ----
+// Requests that wait for their answers.
+
+class Requests {
+  #core;
+  /** @type {Map<string, Ask>} by id */
+  #asks = new Map();
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** @type {(to: string, payload: Payload, options: import("../imroute.js").SendOptions) => Promise<object>} */
+  request(to, payload, options) {
+    return new Promise((resolve, reject) => {
+      const { kind = "client", timeout = this.#core.cfg.timeout, signal } = options;
+      warnOfUnknownOptions("request", options);
+      if (kind !== "client" && kind !== "service") throw new ImrouteError(codes.bad_request, `a request goes to a client or a service, not to ${JSON.stringify(kind)}`);
+      if (this.#asks.size >= this.#core.cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
+      const start = this.#core.env.now();
+      /** @type {Ask} */
+      const ask = { id: "", kind, to, start, timer: null, signal, onAbort: null, resolve, reject };
+      const had = () => {
+        if (this.#asks.get(ask.id) !== ask) return; // the answer came first
+        /** @type {(text: string, cause?: unknown) => void} */
+        const give = (text, cause) => this.#answerWith(ask, new ImrouteError(codes.timeout, text, cause && { cause }));
+        const left = Math.max(0, start + timeout - this.#core.env.now());
+        ask.timer = this.#core.env.setTimeout(() => give("it was handed over, but not answered within the time-out"), Math.min(left, 2 ** 31 - 1));
+        if (!signal) return;
+        if (signal.aborted) return give("aborted", signal.reason);
+        ask.onAbort = () => give("aborted", signal.reason);
+        signal.addEventListener("abort", ask.onAbort, { once: true });
+      };
+      const oldNode = (this.#core.session()?.revision ?? REQUEST_REVISION) < REQUEST_REVISION;
+      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
+      this.#core.sender.post({
+        kind, to, timeout, signal, payload: encodePayload(payload), more,
+        numbered: (id) => this.#asks.set((ask.id = id), ask),
+        resolve: had,
+        reject: (err) => this.#answerWith(ask, err),
+      });
+    });
+  }
+
+  /** @type {(ask: Ask, outcome: object) => void} ends a request with a Reply or an error; the first one counts */
+  #answerWith(ask, outcome) {
+    if (this.#asks.get(ask.id) !== ask) return;
+    this.#asks.delete(ask.id);
+    if (ask.timer !== null) this.#core.env.clearTimeout(ask.timer);
+    if (ask.onAbort) ask.signal?.removeEventListener("abort", ask.onAbort);
+    this.#core.sending?.forget(ask.id);
+    if (outcome instanceof Error) ask.reject(outcome);
+    else ask.resolve(outcome);
+  }
+
+  /**
+   * Handles an answer. It must come from the client that was asked, or name the instance that only
+   * handlers of the request have seen. A late answer is dropped.
+   * @param {Frame} f
+   */
+  answered(f) {
+    const ask = this.#asks.get(u64(f, "re").toString());
+    const instance = u64(f, "re_instance").toString();
+    if (!ask) return;
+    if (ask.kind === "service" ? instance !== serviceInstance(this.#core.instance, ask.to) : instance !== this.#core.publicInstance || !standsFor(f.from, ask.to)) return;
+    const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#core.env.now() - ask.start }));
+    const fault = number(f.fault);
+    if (!fault) this.#answerWith(ask, reply);
+    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
+  }
+
+  /** @param {Error} error why the client has ended */
+  end(error) {
+    for (const a of [...this.#asks.values()]) this.#answerWith(a, new ImrouteError(codes.unknown, error.message, { cause: error }));
+  }
+}
+
+// ---- resume.js ----
+// The option resume: each new session asks for the live messages to many that the client has missed.
+
+/**
+ * The ticket names a place in what the node has written, and the count says how far the client has read
+ * from there. Only an answer replaces them, so a return that breaks before its answer is simply repeated.
+ * The node cannot know of a gap that no ticket covers, so the client reports that one by itself.
+ */
+class Resume {
+  #core;
+  #ticket = "";
+  #received = 0;
+  #confirmed = false; // by the latest welcome
+  #sessions = 0;
+  #owesGap = false; // it is reported after the joins, because a reload must not precede them
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** @param {Frame} welcome */
+  welcomed(welcome) {
+    this.#confirmed = welcome.resume === true;
+    if (++this.#sessions > 1 && !this.#confirmed) this.oweGap();
+  }
+
+  /** The new session has written its joins, and the former one is read to its end. */
+  ask() {
+    if (!this.#confirmed) this.#ticket = "";
+    else if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received) });
+    else this.#core.write({ type: "resume" });
+  }
+
+  count() {
+    this.#received++;
+  }
+
+  /** @param {Frame} f an answer, which the node may also send unasked */
+  answered(f) {
+    const hadTicket = this.#ticket !== "";
+    const gap = f.gap === true || (!hadTicket && this.#sessions > 1);
+    this.#ticket = text(f.ticket);
+    this.#received = 0;
+    if (hadTicket || gap) this.#report(gap);
+  }
+
+  oweGap() {
+    this.#owesGap = true;
+  }
+
+  checkRejoined() {
+    if (!this.#owesGap || !this.#core.session() || this.#core.groups.all.some((m) => m.asking)) return;
+    this.#owesGap = false;
+    this.#report(true);
+  }
+
+  /** @param {boolean} gap */
+  #report(gap) {
+    if (!this.#core.stopping()) this.#core.emit("resume", gap);
+  }
+}
+
+// ---- keys.js ----
+// The keys of stored messages, and the instances under which such messages come back.
+
+const AFTER_TENANT = 0xff; // as in mesh/wire.Sender
+
+/**
+ * The number that stands for a key in a send frame.
+ * @param {string} key
+ * @returns {string}
+ */
+function keyNumber(key) {
+  return String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
+}
+
+class Keys {
+  #link;
+  /** @type {string | null} null while it is unknown */
+  #tenant = null;
+
+  /** @param {Link} link */
+  constructor(link) {
+    this.#link = link;
+  }
+
+  /**
+   * Returns the instance of this client's message with a key, or "" while the tenant is unknown.
+   * @param {string} key
+   * @returns {string}
+   */
+  instanceOf(key) {
+    // A node of 0.5.0 names no tenant, but the instance in its welcome confirms a guess.
+    const { tenant, instance, publicInstance } = this.#link;
+    if (this.#tenant === null && this.#sender(tenant, instance) === publicInstance) this.#tenant = tenant;
+    return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
+  }
+
+  /**
+   * @param {string} tenant
+   * @param {string} number
+   */
+  #sender(tenant, number) {
+    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#link.id)]);
+  }
+}
+
+// ---- session.js ----
+// The state of one connection.
+
+/** Why a session ended. told: by the node. final, here: decided by this client. */
+const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
+
+const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
+
+/** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
+function deadline(s, now, left) {
+  if (!Number.isFinite(s.clockAhead)) return left; // a node of an earlier version, or a slot, which has no pings to follow the clock
+  return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
+}
+
+/**
+ * How long to wait before tokenSource is asked, for a token with this time left. The waits shrink
+ * towards its end, because many sources return their cached token until then.
+ * @param {number} left
+ * @returns {number}
+ */
+function renewIn(left) {
+  if (left <= 0) return RENEW_OVERDUE;
+  return Math.max(left - Math.min(left / 3, RENEW_AHEAD), RENEW_AT_LEAST);
+}
+
+class Session {
+  phase = "login"; // then arriving, current, superseded
+  ended = null;
+  /** @type {WebSocket | null} */
+  ws = null;
+  attempt = 0;
+  opened = false;
+  /** @type {FrameStream | null} null: the connection has the JSON form */
+  stream = null;
+  up = false;
+  began = 0;
+  avoid = ""; // name of a node that must refuse this login, because it asked the client to go
+  token = ""; // in force
+  tokenEnds = NEVER; // stays so at a node that takes no renew frames
+  renewAt = NEVER; // when to ask tokenSource
+  since = 0;
+  heard = 0;
+  heardOn = 0; // the same by the wall clock, which also runs while a phone sleeps
+  wrote = 0;
+  pinged = -1;
+  asked = NEVER; // when the first ping was written that nothing has followed
+  lag = 0; // how long the last such ping waited
+  busyUntil = 0; // the last pong has asked for patience until then
+  pongWithin = 0; // how long an idle client waits for the present one
+  suspected = -Infinity; // when it last became suspect
+  answerBy = NEVER; // when the node must have answered the ping of an application that has returned
+  suspect = false; // silent for so long that another login is tried beside it
+  spare = false; // is such a login
+  doubt = NEVER; // when it had been silent for too long
+  ahead = 0; // bytes written before the ping that may not have arrived
+  coming = 0; // bytes of a frame that the node has announced: the browser shows a frame when all of it has arrived
+  partsDue = 0; // WebSocket messages that are missing of a frame
+  parts = ""; // those that have come
+  large = ""; // id of the last large message that was written
+  backlog = 0; // bytes that the browser had buffered at the last check
+  unheard = 0; // characters written since the node was heard
+  held = []; // frames that arrived in phase arriving
+  heldSize = 0;
+  groups = [];
+  epoch = "";
+  node = "";
+  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
+  exchanged = false; // the application has written a frame of its own making
+  idle = DEFAULT_IDLE;
+  clockAhead = -Infinity; // of the node's clock before ours
+  clockHeard = 0;
+
+  constructor(addr, deadline, env) {
+    this.addr = addr;
+    this.env = env;
+    this.deadline = deadline;
+    this.patience = 0; // time-out of the login
+    this.cancel = new AbortController();
+  }
+  get open() {
+    return this.ws !== null && this.ws.readyState === 1 && this.ended === null;
+  }
+  /** Bytes that the runtime has not sent yet. React Native does not count them. */
+  get buffered() {
+    return this.ws?.bufferedAmount ?? 0;
+  }
+  /** Whether only a part of a frame has arrived. */
+  get insideFrame() {
+    return this.partsDue > 0 || this.stream?.waiting > 0;
+  }
+  /** Notes that the WebSocket has opened, and which form the node has chosen. */
+  begin() {
+    this.opened = true;
+    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
+    this.ws.binaryType = "arraybuffer";
+    this.stream = new FrameStream();
+  }
+  /** @param {import("./types.js").Frame} frame */
+  write(frame) {
+    const message = this.stream ? encodeFrame(frame) : JSON.stringify(frame);
+    this.ws.send(message);
+    this.wrote = this.env.now();
+    this.unheard += message.length;
+  }
+  /**
+   * Keeps a WebSocket message until the phase arriving has ended.
+   * @param {any} data
+   */
+  hold(data) {
+    this.held.push(data);
+    this.heldSize += data.length ?? data.byteLength ?? 0;
+  }
+  /**
+   * Returns a further frame of the last message. Those that have come together with welcome may have to wait.
+   * @returns {import("./types.js").Frame | undefined}
+   */
+  nextFrame() {
+    if (!this.stream?.waiting || this.ended) return undefined;
+    if (this.phase !== "arriving") return this.stream.next();
+    this.hold(this.stream.take(this.stream.waiting));
+    return undefined;
+  }
+  /**
+   * Takes a WebSocket message, and returns the first frame that it completes, if any.
+   * @param {unknown} data
+   * @returns {{type: string, [field: string]: any} | undefined}
+   */
+  frameOf(data) {
+    if (this.stream) {
+      if (typeof data === "string") throw new Malformed("a text message");
+      this.stream.add(new Uint8Array(data));
+      return this.stream.next();
+    }
+    if (typeof data !== "string") throw new Malformed("a binary message");
+    let whole = data;
+    if (this.partsDue > 0) {
+      this.parts += data;
+      if (this.parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
+      if (--this.partsDue > 0) return undefined;
+      [whole, this.parts] = [this.parts, ""];
+    }
+    const f = JSON.parse(whole);
+    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
+    if (f.type !== "pong" || !f.progress) return f;
+    this.partsDue = Math.floor(number(f.count));
+    return undefined;
+  }
+}
+
+/**
+ * Explains a connection that ended before any answer. Browsers hide why a WebSocket did not open.
+ * @param {string} [origin] of this page, if the node may have refused it
+ * @returns {string}
+ */
+function unanswered(origin) {
+  if (!origin) return "no node answered there";
+  return `no node answered there, or it refuses pages of origin ${origin}: is that in its --allowed-origins?`;
+}
+
+/**
+ * Adds the cause of a failed dial, as far as the runtime names it. The package ws does.
+ * @param {string} silence
+ * @param {string} addr
+ * @param {Event & {error?: any, message?: string}} [event]
+ */
+function dialFailure(silence, addr, event) {
+  const error = event?.error?.cause ?? event?.error;
+  const said = error?.errors?.map((e) => e.message).join(", ") || error?.message || event?.message;
+  const found = `${silence} (${addr}${said ? `: ${String(said).trim()}` : ""})`;
+  const tls = addr.startsWith("wss:");
+  if (error?.code === "EPROTO" || error?.code === "ECONNRESET") return `${found}; does that port want ${tls ? "ws" : "wss"}://?`;
+  if (error?.code) return found;
+  return `${found}; check the address, ${tls ? "the certificate, and that the port has TLS" : "and whether it needs wss://"}`;
+}
+
+function kicked(f) {
+  const code = number(f.code);
+  if (!code) throw new Malformed("kick without a code");
+  return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
+}
+
+// ---- sender.js ----
+// The messages of a client, from the call to the result.
+
+class Sender {
+  soonest = NEVER; // no message expires before
+
+  #core;
+  /** @type {Map<string, Pending>} by id, in the order of ids */
+  #pending = new Map();
+  #bytes = 0;
+  /** @type {Set<Pending>} not written to the present session yet */
+  #unsent = new Set();
+  #late = new Recent(MAX_LATE); // ids that timed out here: a late result is ignored
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  get size() {
+    return this.#pending.size;
+  }
+  get hasUnsent() {
+    return this.#unsent.size > 0;
+  }
+  /** Whether a new Sender would do the same. */
+  get idle() {
+    return this.#pending.size === 0 && this.#late.size === 0;
+  }
+
+  /** @param {string} id */
+  has(id) {
+    return this.#pending.has(id);
+  }
+
+  /** @type {(to: string, payload: Payload, options: SendOptions, fields: object) => Promise<object>} fields are added to the frame */
+  send(to, payload, options, fields) {
+    return new Promise((resolve, reject) => {
+      const data = encodeData(options.data);
+      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#core.cfg.timeout, signal, traceparent = "" } = options;
+      warnOfUnknownOptions("send", options);
+      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
+      if (keep) checkConversation({ kind, to });
+      const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
+      /** @type {Record<string, unknown>} */
+      const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
+      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
+      if (data) {
+        if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
+        more.data = data;
+      }
+      if (key !== undefined) {
+        if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
+        more.instance = keyNumber(key);
+      }
+      this.post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
+    });
+  }
+
+  /**
+   * Answers a message or a request. The outcome is not reported: the requester has a time-out.
+   * @type {(to: {from: string, instance: string, id: string}, payload: Encoded, fault: number) => void}
+   */
+  reply({ from, instance, id }, payload, fault) {
+    /** @type {(payload: Encoded, fault: number) => void} */
+    const post = (payload, fault) => this.post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }) }, resolve() {}, reject() {} });
+    try {
+      post(payload, fault);
+    } catch (err) {
+      if (this.#core.stopping()) return;
+      try { // perhaps the answer is too large: the requester learns that at once
+        post(encodePayload(`the answer could not be sent: ${Object(err).message}`), fault || faults.internal);
+      } catch {
+        // There is no room for that either.
+      }
+    }
+  }
+
+  /**
+   * Queues a message. Throws if the message can never be sent, or if the queue is full.
+   * @param {Post} post
+   */
+  post({ kind = "client", to, ack = "owner", timeout = this.#core.cfg.timeout, signal, payload, more, numbered, resolve, reject }) {
+    checkTo(kind, to);
+    if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
+    checkTimeout(timeout);
+    checkSignal(signal);
+    this.#core.checkAlive();
+    const { size, field, value } = payload;
+    if (size > this.#core.maxPayload()) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#core.maxPayload()} at most`);
+    const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
+    if ((this.#bytes > 0 && this.#bytes + cost > this.#core.cfg.queueBytes) || (ack !== "none" && this.#core.exchanges.inFlight >= this.#core.cfg.maxInFlight)) {
+      throw new ImrouteError(codes.overloaded, "too much is waiting in this client: wait for results, or raise queueBytes or maxInFlight");
+    }
+    /** @type {Frame} */
+    const frame = { type: "send", id: this.#core.exchanges.nextID(), to };
+    if (kind !== "client") frame.kind = kind;
+    if (ack !== "none") frame.ack = ack;
+    if (more) Object.assign(frame, more);
+    frame[field] = value;
+    const now = this.#core.env.now();
+    /** @type {Pending} */
+    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
+    if (signal && ack !== "none") {
+      p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
+      signal.addEventListener("abort", p.onAbort, { once: true });
+    }
+    numbered?.(p.id);
+    this.#pending.set(p.id, p);
+    this.#bytes += cost;
+    if (ack !== "none") {
+      this.#core.exchanges.countInFlight(1);
+    } else {
+      resolve({ code: 0, reason: "none", id: p.id, node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", text: "", rtt: 0 });
+    }
+    this.soonest = Math.min(this.soonest, p.deadline);
+    this.#unsent.add(p);
+    this.flush();
+    this.#core.sessions.schedule();
+  }
+
+  /** Writes messages to the session, unless the browser has buffered too many bytes. */
+  flush() {
+    const s = this.#core.session();
+    if (!s?.open) return;
+    for (const p of this.#unsent) {
+      if (s.buffered >= HIGH_WATER) break;
+      this.#unsent.delete(p);
+      const now = this.#core.env.now();
+      const left = p.deadline - now;
+      if (left <= 0) continue; // its time-out follows
+      const refusal = tooOldFor(p.frame, s);
+      if (refusal) {
+        this.#settle(p, p.tries ? codes.unknown : refusal.code, { text: refusal.text });
+        continue;
+      }
+      // The node gives up a little sooner, so that its result arrives in time.
+      this.#core.sessions.write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
+      if (s.ended) break; // the message waits for the next session
+      p.tries++;
+      p.over = s;
+      if (p.size >= LARGE_UPLOAD) s.large = p.id;
+      if (p.ack === "none") this.#drop(p);
+    }
+  }
+
+  /** Writes all pending messages to the new session, in order and with their old ids. */
+  resendAll() {
+    this.#unsent.clear();
+    for (const p of [...this.#pending.values()]) {
+      if (p.once && p.tries) continue; // never repeated: the session that took it reports the outcome
+      const tooLarge = `the cluster takes ${this.#core.maxPayload()} bytes at most`;
+      if (p.size <= this.#core.maxPayload()) this.#unsent.add(p);
+      else if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(codes.too_large, tooLarge) });
+      else this.#settle(p, codes.too_large, { text: tooLarge });
+    }
+  }
+
+  /** @param {AnySession} s */
+  sessionEnded(s) {
+    for (const p of [...this.#pending.values()]) {
+      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether the recipient got the message" });
+    }
+  }
+
+  /** @param {string} id of a message whose result no longer matters */
+  forget(id) {
+    const p = this.#pending.get(id);
+    if (!p) return;
+    if (p.tries) this.#late.set(id, true);
+    this.#drop(p);
+  }
+
+  /** @param {Pending} p */
+  #drop(p) {
+    if (!this.#pending.delete(p.id)) return false;
+    this.#unsent.delete(p);
+    this.#bytes -= p.cost;
+    if (p.ack !== "none") this.#core.exchanges.countInFlight(-1);
+    if (p.onAbort) p.signal?.removeEventListener("abort", p.onAbort);
+    return true;
+  }
+
+  /** @type {(p: Pending, code: number, fields: Partial<import("../imroute.js").Result> & {claim?: string, cause?: unknown}) => void} */
+  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", claim, cause }) {
+    if (!this.#drop(p)) return;
+    if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
+    const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#core.env.now() - p.start };
+    if (claim) Object.assign(result, { claim });
+    if (p.frame.keep) this.#core.stored.sent(p.frame, code);
+    if (p.ack === "none") return void this.#core.emit("refused", result);
+    if (SENT.has(code)) return p.resolve(result);
+    const err = new ImrouteError(code, said, cause === undefined ? undefined : { cause });
+    p.reject(Object.assign(err, { result }));
+  }
+
+  /** @param {number} now */
+  expire(now) {
+    if (now < this.soonest) return;
+    this.soonest = NEVER;
+    for (const p of [...this.#pending.values()]) {
+      if (p.deadline > now) this.soonest = Math.min(this.soonest, p.deadline);
+      else if (p.tries) this.#settle(p, codes.timeout, { text: "no answer within the time-out" });
+      else this.#settle(p, codes.unavailable, { text: "no connection within the time-out" });
+    }
+  }
+
+  /** @type {(s: AnySession, id: string, f: Frame) => void} */
+  result(s, id, f) {
+    const code = number(f.code);
+    const p = this.#pending.get(id);
+    // The message is repeated over the new session.
+    if (s !== this.#core.session() && code !== codes.delivered && code !== codes.stored && !(p?.once && p.over === s)) return;
+    const said = {
+      node: text(f.node), count: number(f.count), missed: number(f.missed), missedIds: texts(f.missed_ids),
+      seq: numeral(f, "seq"), at: numeral(f, "at"), text: text(f.text), claim: text(f.claim),
+    };
+    if (p && p.tries > 1 && hidesFirstAttempt(p.frame, code)) this.#settle(p, codes.unknown, { text: inDoubt(code, said.text) });
+    else if (p) this.#settle(p, code, said);
+    else if (this.#late.delete(id)) return;
+    else if (!SENT.has(code)) this.#core.emit("refused", { code, reason: codeName(code), id, ...said, rtt: 0 });
+  }
+
+  /** @param {Error} error why the client has ended */
+  end(error) {
+    for (const p of [...this.#pending.values()]) this.#settle(p, p.tries ? codes.unknown : codes.unavailable, { text: error.message });
+  }
+}
+
+// ---- services.js ----
+// The services that a client offers, and the requests in their handlers.
+
+class Services {
+  #core;
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+    this.memberships = new Memberships(core, "service");
+  }
+
+  /**
+   * @param {string} name
+   * @param {Service["handler"]} handler
+   */
+  async serve(name, handler, { capacity = SERVICE_LOAD } = {}) {
+    checkTo("service", name);
+    if (typeof handler !== "function") throw new TypeError("serve: want a function that answers");
+    if (!Number.isInteger(capacity) || capacity < 1 || capacity > MAX_SERVICE_LOAD) throw new ImrouteError(codes.bad_request, `capacity ${capacity}: want 1 to ${MAX_SERVICE_LOAD}`);
+    this.#core.checkAlive();
+    if (this.memberships.get(name)) throw new ImrouteError(codes.refused, `this client serves ${name} already`);
+    const service = { name, handler, capacity, open: new Set() };
+    await this.memberships.joined(this.memberships.want(name, service));
+    return (/** @type {{timeout?: number}} */ options) => this.#unserve(service, options);
+  }
+
+  /**
+   * Ends a service. Waits up to timeout for the requests in handlers, and then aborts their
+   * signals.
+   * @param {Service} v
+   */
+  async #unserve(v, { timeout = 3_000 } = {}) {
+    const why = new ImrouteError(codes.left, "the service was ended");
+    if (this.memberships.get(v.name)?.service === v) {
+      this.memberships.unwant(v.name, why);
+      if (this.#core.session() && !this.#core.stopping()) await new Promise((resolve) => this.#core.ask({ type: "leave", kind: "service", to: v.name }, resolve));
+    }
+    let timer;
+    const late = new Promise((resolve) => (timer = this.#core.env.setTimeout(() => resolve(null), timeout)));
+    await Promise.race([Promise.all([...v.open].map((r) => r.done)), late]);
+    this.#core.env.clearTimeout(timer);
+    for (const r of v.open) r.cancel.abort(why);
+  }
+
+  /** @param {Frame} f a request for a handler */
+  given(f) {
+    const cancel = new AbortController();
+    const ids = { instance: u64(f, "instance").toString(), id: u64(f, "id").toString() };
+    const q = /** @type {ServiceCall} */ (Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, signal: cancel.signal })));
+    const v = this.memberships.get(q.service)?.service;
+    if (!v) return this.#core.sender.reply(q, encodePayload(`this instance does not serve ${q.service} any more`), faults.gone);
+    if (v.open.size >= v.capacity) return this.#core.sender.reply(q, encodePayload("this instance has as many requests as it takes"), faults.busy);
+    const waits = Math.min(number(f.timeout_ms) || this.#core.cfg.timeout, 2 ** 31 - 1);
+    const timer = this.#core.env.setTimeout(() => cancel.abort(new ImrouteError(codes.timeout, "the time-out of the requester is over")), waits);
+    const r = { cancel, done: Promise.resolve() };
+    v.open.add(r);
+    r.done = this.#handled(v, q).then(() => {
+      this.#core.env.clearTimeout(timer);
+      v.open.delete(r);
+    });
+  }
+
+  /** @type {(v: Service, q: ServiceCall) => Promise<void>} */
+  async #handled(v, q) {
+    try {
+      const payload = encodePayload((await v.handler(q)) ?? "");
+      this.#core.sender.reply(q, payload, 0);
+    } catch (err) {
+      if (!(err instanceof Fault)) complain(err);
+      const fault = err instanceof Fault ? err : new Fault(faults.internal, String(Object(err).message ?? err));
+      this.#core.sender.reply(q, encodePayload(fault.text), fault.code);
+    }
+  }
+
+  /** @param {Error} error why the client has ended */
+  end(error) {
+    const { all } = this.memberships;
+    this.memberships.end(error);
+    for (const { service } of all) for (const r of service?.open ?? []) r.cancel.abort(error);
+  }
+}
+
+// ---- tokens.js ----
+// The token of a login, and its renewal during the session.
+
+/**
+ * Gives a login its token, or ends it. Returns a promise only if tokenSource does.
+ * @type {(core: Core, s: AnySession) => Promise<void> | void}
+ */
+function fetchToken(core, s) {
+  /** @param {unknown} token */
+  const take = (token) => {
+    if (token && typeof token !== "string") throw new TypeError(`it returned a value of type ${typeof token}: want the token as a string`);
+    s.token = text(token);
+  };
+  /** @param {unknown} err */
+  const fail = (err) => {
+    const known = err instanceof ImrouteError;
+    const why = `asking tokenSource: ${Object(err).message ?? err}`;
+    core.sessions.end(s, ending(known ? err.code : codes.bad_token, why, { here: true, final: known && err.class === "final" }));
+  };
+  try {
+    const token = core.cfg.tokenSource ? core.connector.askTokenSource(s) : core.cfg.token;
+    return isPromise(token) ? Promise.resolve(token).then(take).catch(fail) : take(token);
+  } catch (err) {
+    return fail(err);
+  }
+}
+
+/** @type {(core: Core, token: unknown) => Promise<void>} */
+async function renewToken(core, token) {
+  if (typeof token !== "string" || token === "" || byteLength(token) > MAX_TOKEN) throw new ImrouteError(codes.bad_token, `token: want a string of 1 to ${MAX_TOKEN} bytes`);
+  core.checkAlive();
+  core.cfg.token = token;
+  const s = core.session();
+  if (!s || s.tokenEnds === NEVER) return;
+  const f = await new Promise((resolve) => core.ask({ type: "renew", token }, resolve));
+  if (!f || s !== core.session()) return; // the next login has a token
+  if (number(f.code) !== codes.ok) {
+    if (core.cfg.token === token) core.cfg.token = s.token;
+    throw new ImrouteError(number(f.code), text(f.text));
+  }
+  s.token = token;
+  tokenLasts(core, s, f);
+  if (number(f.count)) core.permissionsChanged();
+}
+
+/**
+ * Notes how long the session's token lasts, as a welcome or the result of a renewal says.
+ * @type {(core: Core, s: AnySession, f: Frame) => void}
+ */
+function tokenLasts(core, s, f) {
+  if (number(f.token_ms)) s.tokenEnds = core.env.now() + f.token_ms;
+  planRenewal(core, s);
+}
+
+/** @type {(core: Core, s: AnySession) => void} */
+function planRenewal(core, s) {
+  if (!core.cfg.tokenSource || s.tokenEnds === NEVER) return;
+  const now = core.env.now();
+  s.renewAt = now + renewIn(s.tokenEnds - now);
+  core.sessions.schedule();
+}
+
+/** @type {(core: Core, s: AnySession) => Promise<void>} */
+async function renewFromSource(core, s) {
+  planRenewal(core, s); // the next try, should this one fail or hang
+  try {
+    const token = await core.connector.askTokenSource(s);
+    const overdue = s.tokenEnds <= core.env.now();
+    if (s === core.session() && (token !== s.token || overdue)) await renewToken(core, token);
+  } catch {
+    // If the token expires meanwhile, the next login reports the reason.
+  }
+}
+
+// ---- sessions.js ----
+// The succession of a client's sessions, its one timer, and its end.
+
+/**
+ * A session begins in the phase login, as `next`. Its welcome makes it `current`, and the former one
+ * superseded. From then on the client writes only to the new session, but reads the former one to its end
+ * first: the new one is arriving, and keeps its frames until then. So the parts of the client get the frames
+ * of all sessions in the order of their epochs. Where and when to log in is up to the connector.
+ */
+class Sessions {
+  /** @type {AnySession | null} */
+  current = null;
+  /** @type {AnySession | null} */
+  next = null;
+  dueAt = NEVER; // of the next login
+  failures = 0;
+  leaving = 0; // why the current node asked to go elsewhere, while that is tried
+  epoch = ""; // the highest whose frames were read
+  welcomed = false; // there was a session
+  /** @type {ImrouteError | null} set once the client begins to stop */
+  error = null;
+
+  #core;
+  /** @type {readonly AnySession[]} replaced by each change, so that a loop may end sessions */
+  #live = NOTHING;
+  #attempt = 0;
+  #bye = false;
+  #byeBy = NEVER;
+  #finished = false;
+  /** @type {unknown} */
+  #timer = null;
+  #wakeAt = NEVER;
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** Whether a login is planned, or has begun. */
+  get loggingIn() {
+    return this.next !== null || this.dueAt !== NEVER;
+  }
+
+  // ---- the timer --------------------------------------------------------------------------------
+
+  /** Does all that is due. */
+  act() {
+    if (this.#finished) return;
+    const core = this.#core;
+    const now = core.env.now();
+    core.sending?.expire(now);
+    if (this.dueAt <= now && !this.next && !this.error) core.connector.login(now);
+    for (const s of this.#live) {
+      if (deadlineOf(s) > now) continue;
+      if (s.phase === "superseded") this.fail(s, codes.superseded, "not closed by its node");
+      else this.fail(s, codes.login_timeout, s.open ? "no answer to login in time" : "no connection in time");
+    }
+    core.connector.heartbeat?.(now);
+    if (this.current && this.current.renewAt <= now) renewFromSource(core, this.current);
+    core.sending?.flush();
+    if (core.sending?.idle) core.sending = undefined;
+    if (this.#bye && this.current?.open && !core.sending?.hasUnsent) {
+      this.#bye = false;
+      core.write({ type: "bye" });
+      this.#byeBy = Math.min(this.#byeBy, now + LINGER_BYE);
+    }
+    if (this.#byeBy <= now) {
+      this.#byeBy = NEVER;
+      for (const s of this.#live) this.fail(s, codes.bye, "");
+    }
+    if (this.error && this.#live.length === 0) this.#finish(this.error);
+    this.schedule();
+  }
+
+  /** For a page whose timers are slow. */
+  actIfDue() {
+    if (this.#wakeAt <= this.#core.env.now()) this.act();
+  }
+
+  schedule() {
+    if (this.#finished) return;
+    const { env, sending, connector } = this.#core;
+    let at = Math.min(this.#byeBy, sending?.soonest ?? NEVER, this.current?.renewAt ?? NEVER, connector.heartbeatAt ?? NEVER);
+    if (!this.next && !this.error) at = Math.min(at, this.dueAt);
+    for (const s of this.#live) at = Math.min(at, deadlineOf(s));
+    if (this.current?.open && sending?.hasUnsent) at = Math.min(at, env.now() + DRAIN_POLL);
+    if (at === this.#wakeAt && this.#timer !== null) return;
+    if (this.#timer !== null) env.clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#wakeAt = at;
+    if (at === NEVER) return;
+    this.#timer = env.setTimeout(this.#wake.bind(this), Math.min(Math.max(0, Math.ceil(at - env.now())), 2 ** 31 - 1));
+  }
+
+  #wake() {
+    this.#timer = null;
+    this.act();
+  }
+
+  // ---- one session ------------------------------------------------------------------------------
+
+  /** @param {AnySession} s */
+  begin(s) {
+    s.attempt = ++this.#attempt;
+    this.dueAt = NEVER;
+    this.next = s;
+    this.#live = this.#live.concat(s);
+    if (!this.current) this.#core.report({ kind: "connecting", addr: s.addr });
+  }
+
+  /** @param {AnySession} s */
+  fetchToken(s) {
+    return fetchToken(this.#core, s);
+  }
+
+  /** @type {(s: AnySession, frame: Frame) => void} */
+  write(s, frame) {
+    if (!s.open) return;
+    try {
+      s.write(frame);
+    } catch (err) {
+      this.fail(s, codes.connection_lost, String(Object(err).message ?? err));
+    }
+  }
+
+  /** @type {(s: AnySession, f: Frame) => void} takes any frame but pong and goaway, which are the connector's */
+  receive(s, f) {
+    try {
+      if (f.type === "kick") this.end(s, kicked(f));
+      else if (s.up) this.#core.handle(s, f);
+      else if (f.type === "welcome") this.#welcome(s, f);
+      else if (f.type === "waiting") this.#waiting(s, f);
+      else throw new Malformed(`${f.type} in answer to login`);
+    } catch (err) {
+      if (!(err instanceof Malformed)) throw err;
+      this.fail(s, codes.protocol_error, err.message);
+    }
+  }
+
+  /** @type {(s: AnySession, f: Frame) => void} */
+  #waiting(s, f) {
+    const left = Math.min(number(f.timeout_ms), MAX_AFTER);
+    s.deadline = this.#core.env.now() + left + this.#core.cfg.loginTimeout;
+    if (!this.current) this.#core.report({ kind: "waiting", addr: s.addr, leftMs: left });
+  }
+
+  /** @type {(s: AnySession, f: Frame) => void} */
+  #welcome(s, f) {
+    const core = this.#core;
+    s.epoch = numeral(f, "epoch");
+    if (!s.epoch) throw new Malformed("welcome without an epoch");
+    if (isAfter(this.epoch, s.epoch)) {
+      throw new Malformed(`welcomed with epoch ${s.epoch} although ${this.epoch} was seen: another cluster, or one set back to old data; if that is meant, start this client anew`);
+    }
+    s.deadline = NEVER;
+    s.node = text(f.node);
+    s.revision = number(f.revision);
+    core.connector.welcomed(s, f);
+    if (s.ended) return;
+    this.next = null;
+    this.dueAt = NEVER;
+    this.leaving = 0;
+    s.up = this.welcomed = true;
+    s.since = core.env.now();
+    s.phase = "arriving";
+    if (this.current) {
+      this.current.phase = "superseded";
+      this.current.deadline = s.since + DRAIN_OLD;
+    }
+    this.current = s;
+    core.welcomed(s, f);
+    this.#arrive();
+    core.report({ kind: "connected", addr: s.addr, node: s.node, epoch: s.epoch });
+    core.resume?.checkRejoined();
+    core.sending?.flush();
+  }
+
+  #arrive() {
+    const s = this.current;
+    if (s?.phase !== "arriving" || this.#live.some((o) => o.phase === "superseded")) return;
+    s.phase = "current";
+    if (isAfter(s.epoch, this.epoch)) this.epoch = s.epoch;
+    this.#core.resume?.ask();
+    this.#core.connector.readHeld(s);
+  }
+
+  /** Stops reading the former sessions, because the arriving one cannot keep more frames. */
+  dropSuperseded() {
+    for (const s of this.#live) if (s.phase === "superseded") this.fail(s, codes.superseded, "the new session has too much to say");
+  }
+
+  /** @type {(s: AnySession, code: number, text: string) => void} ends a session that its node has not ended */
+  fail(s, code, text) {
+    this.end(s, ending(code, text));
+  }
+
+  /** @type {(s: AnySession, e: Ending) => void} the first reason counts */
+  end(s, e) {
+    if (s.ended) return;
+    const core = this.#core;
+    const wasCurrent = s === this.current;
+    s.ended = e;
+    core.connector.close(s);
+    this.#live = this.#live.filter((o) => o !== s);
+    if (s === this.next) this.next = null;
+    core.sending?.sessionEnded(s);
+    if (wasCurrent) {
+      this.current = null;
+      if (core.env.now() - s.since >= STABLE_AFTER && !s.suspect) this.failures = 0;
+      core.exchanges.cancelAll();
+      core.groups.suspend();
+    }
+    this.#arrive();
+    if (!this.error && s.phase !== "superseded") core.connector.ended(s, e, wasCurrent);
+    this.act();
+  }
+
+  // ---- what follows the end of a session --------------------------------------------------------
+
+  /**
+   * What to do after an ending: the class of its code, unless this client knows better.
+   * @type {(s: AnySession, e: Ending, hasUntried: boolean) => string}
+   */
+  classify(s, e, hasUntried) {
+    if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
+    if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
+    if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
+    if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
+    if (e.code === codes.token_expired && !s.up && !this.#core.cfg.tokenSource) return "final"; // there is no other
+    return codeClass(e.code);
+  }
+
+  /** @type {(s: AnySession, e: Ending) => void} lets the login beside s continue; after a goaway it needs no further delay */
+  continueLogin(s, e) {
+    const now = this.#core.env.now();
+    if (!this.next && !s.suspect) this.dueAt = Math.min(this.dueAt, now + this.backoff(0));
+    const why = e.told && e.code === codes.superseded && this.leaving ? ending(this.leaving, "its node asked to connect elsewhere") : e; // by the login after a goaway
+    this.reportClosed(why, true, this.next ? 0 : Math.max(0, this.dueAt - now));
+  }
+
+  /**
+   * Counts a failure, and returns how long to wait before the next login.
+   * @param {number} asked by the node, or 0
+   */
+  pause(asked) {
+    const after = this.backoff(this.failures++);
+    const retry = Math.min(asked, MAX_AFTER);
+    return retry > 0 ? Math.max(after, retry + (this.#core.env.random() * retry) / 4) : after; // spreads clients that got the same time
+  }
+
+  /** @param {number} n failures so far */
+  backoff(n) {
+    const { env, cfg } = this.#core;
+    if (n === 0) return env.random() * cfg.backoffMin;
+    const d = Math.min(cfg.backoffMax, cfg.backoffMin * 2 ** Math.min(n - 1, 40));
+    return d / 2 + (env.random() * d) / 2;
+  }
+
+  /** @type {(why: {code: number, text: string}, retrying: boolean, afterMs: number) => void} */
+  reportClosed({ code, text }, retrying, afterMs) {
+    const reason = /** @type {import("../imroute.js").Reason} */ (codeName(code));
+    this.#core.report({ kind: "closed", code, reason, text, retrying, afterMs: Math.round(afterMs) });
+  }
+
+  // ---- the end of the client --------------------------------------------------------------------
+
+  /** @param {number} timeout for the messages that are not written yet */
+  close(timeout) {
+    if (this.error) return;
+    this.error = new ImrouteError(codes.bye, "the client was closed");
+    for (const s of this.#live) if (s !== this.current) this.fail(s, codes.bye, "");
+    this.#bye = this.current !== null;
+    this.#byeBy = this.#core.env.now() + timeout;
+    this.act();
+  }
+
+  abandon() {
+    if (this.error) return;
+    this.#core.sending?.flush();
+    this.#core.write({ type: "bye" });
+    this.stop(ending(codes.bye, "the client was closed"));
+    this.act();
+  }
+
+  /** @param {Ending} e */
+  stop(e) {
+    this.error ??= new ImrouteError(e.code, e.text);
+    for (const s of this.#live) this.end(s, e);
+  }
+
+  /** @param {ImrouteError} error */
+  #finish(error) {
+    if (this.#finished) return;
+    this.#finished = true;
+    if (this.#timer !== null) this.#core.env.clearTimeout(this.#timer);
+    this.#timer = null;
+    this.#core.end(error);
+  }
+}
+
+/** @type {(s: AnySession) => number} a superseded session is read for as long as it brings frames */
+const deadlineOf = (s) => (s.phase === "superseded" ? Math.max(s.deadline, s.heard + DRAIN_OLD) : s.deadline);
+
 // ---- news.js ----
 // Reads the frames that describe stored conversations.
 
@@ -1871,6 +3259,1857 @@ const preferenceFields = ({ muted, ownData, at }) => ({ muted, ownData, ownAt: a
  */
 function jsonValueOf(json) {
   return json ? JSON.parse(json, (_, value) => Object.freeze(value)) : null;
+}
+
+// ---- unfinished.js ----
+// Holds back streamed messages from an application that follows no revisions, until they are whole.
+
+const MAX_UNFINISHED = 10_000; // further ones are not held back
+
+class Unfinished {
+  /** @type {Map<string, {of: string, seq: string, frame: Frame}>} */
+  #held = new Map();
+
+  /**
+   * @param {Conversation} conversation
+   * @param {string} seq
+   * @param {Frame} frame an open message
+   * @returns {boolean} false if too many are held
+   */
+  hold(conversation, seq, frame) {
+    if (this.#held.size >= MAX_UNFINISHED) return false;
+    const of = keyOf(conversation);
+    this.#held.set(`${seq} ${of}`, { of, seq, frame });
+    return true;
+  }
+
+  /**
+   * Returns the message of a revision, if it was held. An end gives it the whole text, and its position.
+   * @param {Revision} revision
+   * @param {Frame} f of the revision
+   * @returns {Frame | undefined}
+   */
+  release(revision, f) {
+    const key = `${revision.seq} ${keyOf(revision.with)}`;
+    const frame = this.#held.get(key)?.frame;
+    this.#held.delete(key);
+    if (!frame || revision.kind !== "end") return frame;
+    const { at, incomplete, stopped, data, payload, payload_b64 } = f;
+    return { ...frame, open: false, at, revised: at, incomplete, stopped, data, payload, payload_b64 };
+  }
+
+  /**
+   * Forgets the messages that a recall or a leave takes away.
+   * @param {{kind: string, with: Conversation, seq: string, all?: boolean}} change
+   */
+  drop(change) {
+    const conversation = keyOf(change.with);
+    for (const [key, { of, seq }] of this.#held) {
+      const covered = change.all || change.kind === "left" ? !isAfter(seq, change.seq) : seq === change.seq;
+      if (covered && of === conversation) this.#held.delete(key);
+    }
+  }
+}
+
+// ---- stored.js ----
+// Calls and news about stored conversations, and the client's position among their changes.
+
+const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
+
+/**
+ * @typedef {{signal?: AbortSignal}} CallOptions
+ * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
+ * @typedef {{recalls: {with: Conversation, seq: string, all?: boolean}[], revisions: Revision[]}} Meanwhile
+ *
+ * @typedef {object} Call
+ * @property {Frame} frame
+ * @property {Frame[]} parts
+ * @property {(answer: Answer) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {number} [order] the same in each attempt, so that a change takes effect once
+ * @property {boolean} [repeated] a session ended after it had sent the frame
+ * @property {boolean} [aborted]
+ */
+
+class Stored {
+  keys;
+  #link;
+  /** @type {Sync | undefined} */
+  #sync;
+  #maxCalls;
+  #at; // of the last change that #advance has let through
+  #void = 0n; // #at at the last reset that kept it
+  #synced = false; // a sync has succeeded
+  /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
+  #reads;
+  /** @type {Call[]} without a result; the first one is on its way */
+  #calls = [];
+  #order = 0; // of the last call
+  /** @type {(news: News) => void} */
+  #follower = () => {};
+  #followed = false;
+  #recounts = false; // the last sync has asked for the unread count after each recall
+  /** @type {Unfinished | undefined} */
+  #unfinished;
+
+  /**
+   * @param {Link} link
+   * @param {Sync | undefined} sync
+   * @param {number} maxCalls
+   */
+  constructor(link, sync, maxCalls) {
+    this.keys = new Keys(link);
+    this.#link = link;
+    this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
+    this.#maxCalls = maxCalls;
+    this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
+  }
+
+  /** Whether the node reports the unread count after each recall. */
+  get recounts() {
+    return this.#recounts;
+  }
+
+  get syncs() {
+    return this.#sync !== undefined;
+  }
+
+  /**
+   * Reports all news to follower, including this client's own changes, which nodes do not send back.
+   * A client without sync begins one.
+   * @param {(news: News) => void} follower
+   */
+  follow(follower) {
+    this.#follower = follower;
+    this.#followed = true;
+    if (this.#sync) return;
+    this.#sync = { fromNow: true, onReset() {} };
+    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {Page} [page]
+   * @returns {Promise<Message[]>}
+   */
+  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
+    const of = checkConversation(conversation);
+    /** @type {Frame} */
+    const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
+    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
+    for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
+      if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
+    }
+    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
+  }
+
+  /**
+   * @param {ListPage} [page]
+   * @returns {Promise<ConversationList>}
+   */
+  async list({ before, limit, only, signal } = {}) {
+    /** @type {Frame} */
+    const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
+    if (before) frame.before = checkNumber("before", before);
+    if (only !== undefined) Object.assign(frame, checkConversation(only));
+    return this.#read(frame, signal, ({ parts, result }, message) => {
+      const conversations = parts.flatMap((f, i) => {
+        if (f.type !== "head") return [];
+        const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
+        return [summaryOf(f, entry ? message(entry, conversationOf(f)) : null)];
+      });
+      return { conversations, next: numeral(result, "before") };
+    });
+  }
+
+  /**
+   * Makes a call whose answer has messages. They include the recalls and revisions that came meanwhile.
+   * @template T
+   * @param {Frame} frame
+   * @param {AbortSignal | undefined} signal
+   * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
+   * @returns {Promise<T>}
+   */
+  async #read(frame, signal, decode) {
+    /** @type {Meanwhile} */
+    const meanwhile = { recalls: [], revisions: [] };
+    (this.#reads ??= new Set()).add(meanwhile);
+    try {
+      return decode(await this.#call(frame, signal), (f, of) => {
+        const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
+        const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
+        return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
+      });
+    } finally {
+      this.#reads.delete(meanwhile);
+    }
+  }
+
+  /**
+   * Sends a mark or recall frame.
+   * @param {"mark" | "recall"} type
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {CallOptions} [options]
+   */
+  async changeMessage(type, conversation, seq, { signal } = {}) {
+    await this.#call({ type, ...checkMessage(conversation, seq) }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {Payload} payload
+   * @param {CallOptions & {ifVersion?: string}} [options]
+   */
+  async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
+    const { size, field, value } = encodePayload(payload);
+    const most = this.#link.maxPayload();
+    if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
+    const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
+    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {unknown} data
+   * @param {{signal?: AbortSignal}} [options]
+   * @param {string} [author] of an exclusive stream
+   */
+  async setData(conversation, seq, data, { signal } = {}, author = undefined) {
+    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {{signal?: AbortSignal}} [options]
+   */
+  async stop(conversation, seq, { signal } = {}) {
+    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
+  }
+
+  /**
+   * @param {"react" | "unreact"} type
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {string} key
+   * @param {CallOptions} [options]
+   */
+  async changeReaction(type, conversation, seq, key, { signal } = {}) {
+    await this.#call({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} seq
+   * @param {string} key
+   * @param {UserPage} [page]
+   * @returns {Promise<string[]>}
+   */
+  async reactors(conversation, seq, key, page = {}) {
+    const parts = await this.#readUsers({ type: "reactions", ...checkMessage(conversation, seq), key: checkReaction(key) }, page);
+    return parts.flatMap((f) => texts(f.ids));
+  }
+
+  /**
+   * @param {string} group
+   * @param {UserPage} [page]
+   * @returns {Promise<Member[]>}
+   */
+  async roster(group, page = {}) {
+    const parts = await this.#readUsers({ type: "roster", kind: "group", to: checkTo("group", group) }, page);
+    return parts.map((f) => ({ user: text(f.client), read: numeral(f, "read") }));
+  }
+
+  /**
+   * @param {Frame} frame
+   * @param {UserPage} page
+   * @returns {Promise<Frame[]>}
+   */
+  async #readUsers(frame, { after, limit, signal }) {
+    const client = after ? checkTo("user", after) : undefined;
+    const { parts } = await this.#call({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, signal);
+    return parts;
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {boolean} muted
+   * @param {CallOptions} [options]
+   */
+  async setMuted(conversation, muted, { signal } = {}) {
+    if (typeof muted !== "boolean") throw new ImrouteError(codes.bad_request, "muted: want true or false");
+    await this.#call({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, signal);
+  }
+
+  /**
+   * @param {string | Conversation} conversation
+   * @param {string} data
+   * @param {CallOptions} [options]
+   */
+  async setOwnData(conversation, data, { signal } = {}) {
+    await this.#call({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, signal);
+  }
+
+  /**
+   * @param {CallOptions} [options]
+   * @returns {Promise<number>}
+   */
+  async unread({ signal } = {}) {
+    const { result } = await this.#call({ type: "unread" }, signal);
+    return number(result.count);
+  }
+
+  /**
+   * Begins or ends a persistent membership.
+   * @param {"join" | "leave"} type
+   * @param {string} group
+   * @param {CallOptions} [options]
+   */
+  async changeMembership(type, group, { signal } = {}) {
+    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
+  }
+
+  /**
+   * Begins or ends a block.
+   * @param {"block" | "unblock"} type
+   * @param {string} user
+   * @param {CallOptions} [options]
+   */
+  async changeBlock(type, user, { signal } = {}) {
+    await this.#call({ type, to: checkTo("user", user) }, signal);
+  }
+
+  /**
+   * @param {CallOptions} [options]
+   * @returns {Promise<string[]>}
+   */
+  async blocked({ signal } = {}) {
+    const { parts } = await this.#call({ type: "blocked" }, signal);
+    return parts.flatMap((f) => texts(f.ids));
+  }
+
+  /**
+   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
+   * ends is sent again.
+   * @param {Frame} frame
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<Answer>}
+   */
+  #call(frame, signal) {
+    return new Promise((resolve, reject) => {
+      checkSignal(signal);
+      this.#link.checkAlive();
+      if (this.#calls.length >= this.#maxCalls) {
+        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
+      }
+      const abort = () => this.#abort(call, signal?.reason);
+      /** @type {Call} */
+      const call = {
+        frame,
+        order: ++this.#order,
+        parts: [],
+        resolve(answer) {
+          signal?.removeEventListener("abort", abort);
+          resolve(answer);
+        },
+        reject(error) {
+          signal?.removeEventListener("abort", abort);
+          reject(error);
+        },
+      };
+      signal?.addEventListener("abort", abort);
+      this.#calls.push(call);
+      if (this.#calls.length === 1) this.#callNext();
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {unknown} cause
+   */
+  #abort(call, cause) {
+    const underWay = call === this.#calls[0] && this.#link.session() !== null;
+    call.aborted = true;
+    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
+    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
+  }
+
+  #callNext() {
+    const session = this.#link.session();
+    while (session && this.#calls.length > 0) {
+      const refusal = tooOldFor(this.#calls[0].frame, session);
+      if (!refusal) break;
+      this.#calls.shift()?.reject(refusal);
+    }
+    const call = this.#calls[0];
+    if (!call || !session) return;
+    call.parts = [];
+    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
+      if (!result) return void (call.repeated = true); // the next session sends it again
+      this.#calls.shift();
+      this.#callNext(); // first, because the news may make the application call again
+      this.#answered(call, result);
+    });
+  }
+
+  /**
+   * @param {Call} call
+   * @param {Frame} result
+   */
+  #answered(call, result) {
+    const { frame, parts } = call;
+    const code = number(result.code);
+    const done = code === codes.ok || code === codes.joined || code === codes.left;
+    if (done) call.resolve({ result, parts });
+    else if (call.repeated && hidesFirstAttempt(frame, code)) call.reject(new ImrouteError(codes.unknown, inDoubt(code, text(result.text))));
+    else call.reject(new ImrouteError(code, text(result.text)));
+
+    if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
+    const kind = CHANGE_KINDS[frame.type];
+    const of = conversationOf(frame);
+    const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
+    if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
+    else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
+  }
+
+  /** @returns {Frame} */
+  #syncFrame() {
+    /** @type {Frame} */
+    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
+    const revision = this.#link.session()?.revision ?? 0;
+    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
+    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
+    if (this.#recounts) frame.recount = true;
+    if (this.#sync?.onReset) frame.first = "1";
+    if (this.#at !== 0n) return frame;
+    if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
+    else if (this.#sync?.fromNow && revision) frame.from_now = true;
+    return frame;
+  }
+
+  /** Asks a new session for all that was stored while there was none, before any other call. */
+  welcomed() {
+    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
+    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
+    this.#callNext();
+    this.readAgain();
+  }
+
+  /** Tells the follower that any conversation may have changed. */
+  readAgain() {
+    this.#follower({ kind: "stale", with: null });
+  }
+
+  /**
+   * Notes the end of a sync. After one that failed, the node continues by itself.
+   * @param {bigint} at
+   */
+  #caughtUp(at) {
+    this.#synced = true;
+    if (this.#at === 0n) this.#at = at; // or the next login would bring all that the user has ever left
+  }
+
+  /** @param {ImrouteError} error why the client has ended */
+  end(error) {
+    for (const call of this.#calls.splice(0)) call.reject(error);
+  }
+
+  /**
+   * Notes the outcome of a message that this client wanted stored.
+   * @param {Frame} frame
+   * @param {number} code
+   */
+  sent(frame, code) {
+    if (code !== codes.stored && code !== codes.timeout && code !== codes.unknown) return;
+    this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
+  }
+
+  /** @param {Frame} f a part of the answer to the call on its way */
+  part(f) {
+    this.#calls[0]?.parts.push(f);
+  }
+
+  /**
+   * Moves the position to a change. Changes come in their order, but some may come again after a login.
+   * @param {Frame} f
+   * @returns {boolean} false if the application is not to get it
+   */
+  #advance(f) {
+    const at = u64(f, "at");
+    if (at <= this.#at || this.#link.stopping()) return false;
+    this.#at = at;
+    return true;
+  }
+
+  /** @param {Frame} f a stored message */
+  deliver(f) {
+    if (!this.#advance(f)) return;
+    const message = this.#link.message(f);
+    const to = message.kind === "group" || message.mine ? message.to : message.user;
+    /** @type {Conversation} */
+    const of = { kind: message.kind === "group" ? "group" : "client", to };
+    this.#follower({ kind: "message", with: of, message });
+    if (message.open && this.#sync && !this.#link.followsRevisions() && (this.#unfinished ??= new Unfinished()).hold(of, message.seq, f)) return;
+    this.#link.emit("message", message);
+  }
+
+  /** @param {Frame} f a revision */
+  revised(f) {
+    if (!this.#advance(f)) return;
+    const revision = revisionOf(f, userOf(this.#link.id));
+    for (const { revisions } of this.#reads ?? []) revisions.push(revision);
+    this.#follower({ kind: "revision", with: revision.with, revision });
+    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished?.release(revision, f);
+    if (held) this.#link.emit("message", this.#link.message(held));
+    this.#link.emit("revision", revision);
+  }
+
+  /** @param {Frame} f a room frame */
+  roomChanged(f) {
+    if (!this.#advance(f)) return;
+    const room = roomOf(f);
+    this.#follower({ kind: "room", with: { kind: "group", to: room.group }, room });
+    this.#link.emit("room", room);
+  }
+
+  /** @param {Frame} f a prefer frame */
+  preferred(f) {
+    if (!this.#advance(f)) return;
+    const preferences = preferencesOf(f);
+    this.#follower({ kind: "preferences", with: preferences.with, preferences });
+    this.#link.emit("preferences", preferences);
+  }
+
+  /**
+   * Handles the news that the position is void. One that stays is void at each login until a new
+   * message arrives, and is reported once.
+   * @param {Frame} f
+   */
+  reset(f) {
+    if (!this.#sync) return;
+    if (u64(f, "at") === 0n) this.#at = 0n;
+    else if (this.#void === this.#at) return;
+    this.#void = this.#at;
+    this.readAgain();
+    if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
+    const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
+    this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
+  }
+
+  /** @param {Frame} f news about a conversation other than a message */
+  changed(f) {
+    if (!this.#sync) return;
+    if (f.recount) {
+      return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
+    }
+    const change = changeOf(f);
+    if (change.kind === "recalled") for (const { recalls } of this.#reads ?? []) recalls.push(change);
+    if (change.kind === "recalled" || change.kind === "left") this.#unfinished?.drop(change);
+    this.#follower(change);
+    if (this.#sync.onChange) tell(this.#sync.onChange, change);
+  }
+}
+
+/**
+ * Returns the fields of a frame that name a stored message.
+ * @param {string | Conversation} conversation
+ * @param {string} seq
+ */
+function checkMessage(conversation, seq) {
+  return { ...checkConversation(conversation), seq: checkNumber("seq", seq) };
+}
+
+// ---- watches.js ----
+// Watches of who is online and who is in a group. They survive reconnects.
+
+class Watches {
+  #link; // see types.d.ts
+  #watches = new Set();
+  /**
+   * By name. A node knows one watch of a group, which all calls share. members is null before the first
+   * list, and next is a list that has not come whole.
+   * @type {Map<string, {name: string, members: Set<string> | null, next: Set<string> | null}>}
+   */
+  #groups = new Map();
+  #watchQueue = []; // [frame, answered]: frames that wait until earlier ones have results
+  #watchAsks = 0; // frames without a result
+
+  constructor(link) {
+    this.#link = link;
+  }
+
+  async watch(ids, f, options) {
+    const list = [...new Set(typeof ids === "string" ? [ids] : ids)];
+    if (list.length === 0 || list.length > MAX_WATCHES) throw new ImrouteError(codes.bad_request, `watch: ${list.length} ids: want 1 to ${MAX_WATCHES}`);
+    for (const id of list) checkTo("client", id);
+    return this.#watch({ ids: new Set(list.sort()) }, f, options);
+  }
+
+  async watchFriends(f, options) {
+    return this.#watch({ list: "friends" }, f, options);
+  }
+
+  async watchGroup(group, f, options) {
+    checkTo("group", group);
+    return this.#watch({ group, told: new Set() }, f, options);
+  }
+
+  async #watch(w, f, options) {
+    if (typeof f !== "function") throw new TypeError("watch: want a function that gets the news");
+    const signal = options?.signal;
+    checkSignal(signal);
+    this.#link.checkAlive();
+    const abort = () => this.#unwatch(w, [...w.ids], new ImrouteError(codes.unavailable, "aborted", { cause: signal.reason }));
+    const unhook = () => signal?.removeEventListener("abort", abort);
+    w = { f, ids: new Set(), told: new Map(), begun: false, began: withResolvers(), unhook, ...w };
+    signal?.addEventListener("abort", abort);
+    this.#watches.add(w);
+    if (w.group) this.#shareGroup(w);
+    else if (this.#link.session()) this.#askWatch(w);
+    await w.began.promise;
+    return () => this.#unwatch(w, [...w.ids]);
+  }
+
+  /** Adds w to the watch of its group, or begins that. */
+  #shareGroup(w) {
+    let g = this.#groups.get(w.group);
+    if (g) return void Promise.resolve().then(() => this.#tellMembers(w, g)); // as always, after the call has returned
+    g = { name: w.group, members: null, next: null };
+    this.#groups.set(g.name, g);
+    if (this.#link.session()) this.#askGroup(g);
+  }
+
+  #watchesOf(group) {
+    return [...this.#watches].filter((w) => w.group === group);
+  }
+
+  /** Ends the watch of ids in all calls of watch. */
+  unwatch(ids) {
+    const list = typeof ids === "string" ? [ids] : [...ids];
+    for (const w of [...this.#watches]) {
+      const of = list.filter((id) => w.ids.has(id));
+      if (of.length > 0) this.#unwatch(w, of);
+    }
+  }
+
+  /** Sends the frames of a watch. The watch has begun when every frame has a result. */
+  #askWatch(w) {
+    const frames = w.list ? [{ to: w.list }] : watchFrames(w.ids);
+    let due = frames.length;
+    for (const frame of frames) {
+      this.#askSoon({ type: "watch", ...frame }, (f) => {
+        if (!this.#watches.has(w)) return;
+        const code = number(f.code);
+        if (code !== codes.ok) return this.#unwatchable([w], new ImrouteError(code, text(f.text)));
+        if (--due > 0 || w.begun) return;
+        w.begun = true;
+        w.began.resolve();
+      });
+    }
+  }
+
+  /** Sends the frame for a group. Its watches begin with the members, not with the result. */
+  #askGroup(g) {
+    this.#askSoon({ type: "watch", kind: "group", to: g.name }, (f) => {
+      if (this.#groups.get(g.name) !== g || number(f.code) === codes.ok) return;
+      this.#unwatchable(this.#watchesOf(g.name), new ImrouteError(number(f.code), text(f.text)));
+    });
+  }
+
+  /**
+   * Handles the refusal of one watch, or of all that share a group. Pending calls reject. For the
+   * others there is one "unwatched" event.
+   */
+  #unwatchable(watches, error) {
+    const w = watches.find((o) => o.begun);
+    const ids = [...(w?.ids ?? [])];
+    for (const o of watches) this.#unwatch(o, [...o.ids], error);
+    if (w) this.#link.emit("unwatched", { ids, friends: Boolean(w.list), group: w.group ?? "", error });
+  }
+
+  /**
+   * Queues a frame: a node accepts few of them without a result. answered gets the result, unless
+   * the session ends first.
+   */
+  #askSoon(frame, answered) {
+    this.#watchQueue.push([frame, answered]);
+    this.#askNext();
+  }
+
+  #askNext() {
+    const s = this.#link.session();
+    while (s && this.#link.session() === s && this.#watchAsks < WATCH_ASKS && this.#watchQueue.length > 0) {
+      const [frame, answered] = this.#watchQueue.shift();
+      this.#watchAsks++;
+      this.#link.ask(frame, (f) => {
+        if (!f) return;
+        this.#watchAsks--;
+        answered(f);
+        this.#askNext();
+      });
+    }
+  }
+
+  /** Repeats all watches on a new session. */
+  welcomed() {
+    this.#watchQueue = [];
+    this.#watchAsks = 0;
+    this.askAgain();
+  }
+
+  /**
+   * Removes ids from w, which ends without ids. Tells the node which ids nobody watches any more.
+   */
+  #unwatch(w, ids, why = new ImrouteError(codes.left, "ended before it began")) {
+    if (!this.#watches.has(w)) return;
+    for (const id of ids) {
+      w.ids.delete(id);
+      w.told.delete(id);
+    }
+    if (w.ids.size === 0) {
+      this.#watches.delete(w);
+      w.unhook();
+      w.began.reject(why);
+    }
+    if (w.group && this.#watchesOf(w.group).length > 0) return;
+    this.#groups.delete(w.group);
+    if (!this.#link.session() || this.#link.stopping()) return;
+    const left = [...this.#watches];
+    const tell = (frame) => this.#askSoon(frame, () => {});
+    if (w.group) return tell({ type: "unwatch", kind: "group", to: w.group });
+    const lists = left.some((o) => o.list);
+    if (w.list && !lists) {
+      tell({ type: "unwatch", to: w.list });
+      // That ended the watches of friends by name as well.
+      for (const frame of watchFrames(new Set(left.flatMap((o) => [...o.ids])))) tell({ type: "watch", ...frame });
+    } else if (!lists) { // otherwise a friend may be among the ids; the others stay watched until the session ends
+      for (const frame of watchFrames(ids.filter((id) => !left.some((o) => o.ids.has(id))))) tell({ type: "unwatch", ...frame });
+    }
+  }
+
+  saw(f) {
+    const since = Number(u64(f, "since"));
+    const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
+    if (u64(f, "last_seen")) p.lastSeen = new Date(Number(u64(f, "last_seen")));
+    for (const w of [...this.#watches]) {
+      if (!this.#watches.has(w) || !(w.list ? text(f.to) !== "" : w.ids.has(p.client))) continue; // a listener may have ended w
+      if (f.first && !w.told.get(p.client)?.online) w.told.delete(p.client); // a block has ended
+      this.#tell(w, p);
+    }
+  }
+
+  /** Reports a state that adds something to the last one. The epochs of an id only rise. */
+  #tell(w, p) {
+    const last = w.told.get(p.client);
+    if (last && p.online) {
+      if (p.epoch < last.epoch || (p.epoch === last.epoch && !last.online)) return; // from a node that lags behind
+      if (last.online && p.epoch === last.epoch && p.node === last.node && (p.since === 0 || last.since !== 0)) return;
+    } else if (last) {
+      const same = !last.online && p.lastSeen?.getTime() === last.lastSeen?.getTime();
+      if (same || (p.epoch !== 0n && p.epoch < last.epoch)) return;
+      if (last.epoch > p.epoch) p = { ...p, epoch: last.epoch };
+    }
+    w.told.set(p.client, p);
+    tell(w.f, Object.freeze({ ...p, epoch: p.epoch.toString(), since: p.since ? new Date(p.since) : null }));
+  }
+
+  /** Handles news about a group. A new list begins with seq 1, and counts once it is complete. */
+  sawMembers(f) {
+    const g = this.#groups.get(text(f.to));
+    if (!g) return;
+    const watches = this.#watchesOf(g.name);
+    if (number(f.code)) return this.#unwatchable(watches, new ImrouteError(f.code, text(f.text))); // the node has ended the watch
+    if (u64(f, "seq") === 1n) g.next = new Set();
+    if (!g.next && !g.members) return; // from an earlier watch
+    g.next ??= new Set(g.members);
+    for (const user of texts(f.ids)) g.next.add(user);
+    for (const user of texts(f.left)) g.next.delete(user);
+    if (number(f.count)) return;
+    [g.members, g.next] = [g.next, null];
+    for (const w of watches) this.#tellMembers(w, g);
+  }
+
+  /** Reports how a group differs from what w was told last. */
+  #tellMembers(w, { members }) {
+    if (!members || !this.#watches.has(w)) return; // a listener may have ended w
+    const { told } = w;
+    const news = { joined: [...members].filter((user) => !told.has(user)), left: [...told].filter((user) => !members.has(user)) };
+    w.told = members;
+    if (!w.begun || news.joined.length + news.left.length > 0) tell(w.f, news);
+    w.begun = true;
+    w.began.resolve();
+  }
+
+  /** Asks for all watches again, over the same session. */
+  askAgain() {
+    for (const w of [...this.#watches]) if (!w.group) this.#askWatch(w);
+    for (const g of [...this.#groups.values()]) this.#askGroup(g);
+  }
+
+  /** Ends all watches with the client. */
+  end(error) {
+    for (const w of this.#watches) {
+      w.unhook();
+      w.began.reject(error);
+    }
+    this.#watches.clear();
+    this.#groups.clear();
+  }
+}
+
+// ---- core.js ----
+// What a client keeps across its logins.
+
+const EVENTS = new Set(["message", "revision", "room", "preferences", "state", "left", "unwatched", "refused", "frame"]); // events that no frame type can replace
+const MISPLACED = new Set(["login", "welcome", "waiting", "send", "ack", "ping", "bye", "join", "watch", "unwatch", "sync", "fetch", "list", "renew"]); // from a node, after the login
+
+/**
+ * Connects the parts of a client, and gives each frame to the part that handles it. A holder has one Core
+ * for each of its ids, most of which are idle, so most parts are made at their first use.
+ * @implements {Link}
+ */
+class Core {
+  instance = randomID(); // of the logins; a secret
+  publicInstance = "0"; // the one that recipients see
+  tenant = "";
+  inBackground = false;
+  events = new Events();
+  /** @type {Sessions} */
+  sessions = new Sessions(this);
+  /** @type {Exchanges} */
+  exchanges = new Exchanges(this);
+  /** @type {Memberships} */
+  groups = new Memberships(this, "group");
+  /** @type {Sender | undefined} exists while messages are on their way */
+  sending;
+  /** @type {import("./inbox.js").InboxView | undefined} */
+  inbox;
+  /** @type {Set<import("./stream.js").StreamWriter> | undefined} */
+  streams;
+
+  #maxPayload = MAX_PAYLOAD;
+  /** @type {Receiver | undefined} */
+  #receiver;
+  /** @type {Requests | undefined} */
+  #requests;
+  /** @type {Services | undefined} */
+  #services;
+  /** @type {Watches | undefined} */
+  #watches;
+  /** @type {Stored | undefined} */
+  #stored;
+
+  /**
+   * @param {Settings} cfg
+   * @param {Environment & {pingEvery?: number}} env
+   * @param {(core: Core) => Connector} newConnector
+   */
+  constructor(cfg, env, newConnector) {
+    this.cfg = cfg;
+    this.env = env;
+    this.user = userOf(cfg.client);
+    /** @type {Connector} */
+    this.connector = newConnector(this);
+    /** @type {Resume | undefined} */
+    this.resume = cfg.resume ? new Resume(this) : undefined;
+    if (cfg.sync) this.#stored = new Stored(this, cfg.sync, cfg.maxInFlight);
+    for (const name of cfg.groups ?? []) this.groups.want(checkTo("group", name));
+    if (this.groups.size > MAX_GROUPS) throw new RangeError(`groups: a client may be in ${MAX_GROUPS} at most`);
+  }
+
+  /** @returns {Sender} */
+  get sender() {
+    return (this.sending ??= new Sender(this));
+  }
+  /** @returns {Receiver} */
+  get receiver() {
+    return (this.#receiver ??= new Receiver(this));
+  }
+  /** @returns {Requests} */
+  get requests() {
+    return (this.#requests ??= new Requests(this));
+  }
+  /** @returns {Services} */
+  get services() {
+    return (this.#services ??= new Services(this));
+  }
+  /** @returns {Watches} */
+  get watches() {
+    return (this.#watches ??= new Watches(this));
+  }
+  /** @returns {Stored} */
+  get stored() {
+    return (this.#stored ??= new Stored(this, undefined, this.cfg.maxInFlight));
+  }
+
+  // ---- for the parts ----------------------------------------------------------------------------
+
+  get id() {
+    return this.cfg.client;
+  }
+
+  session() {
+    return this.sessions.current;
+  }
+
+  maxPayload() {
+    return this.#maxPayload;
+  }
+
+  stopping() {
+    return this.sessions.error !== null;
+  }
+
+  checkAlive() {
+    if (this.sessions.error) throw this.sessions.error;
+  }
+
+  /** @param {Frame} frame is dropped if there is no session */
+  write(frame) {
+    if (this.sessions.current) this.sessions.write(this.sessions.current, frame);
+  }
+
+  /** @type {(frame: Frame, answered: Answered) => void} */
+  ask(frame, answered) {
+    this.exchanges.ask(frame, answered);
+  }
+
+  /** @type {(frame: Frame, answered: Answered) => void} */
+  askUrgently(frame, answered) {
+    this.exchanges.askUrgently(frame, answered);
+  }
+
+  /** @type {(type: string, event: unknown) => readonly unknown[]} */
+  emit(type, event) {
+    this.connector.observe(type, event);
+    return this.events.emit(type, event);
+  }
+
+  /** @param {State} state */
+  report(state) {
+    this.events.setState(Object.freeze(state));
+    this.emit("state", state);
+  }
+
+  followsRevisions() {
+    return Boolean(this.inbox) || this.events.has("revision");
+  }
+
+  /** @type {Link["message"]} */
+  message(f) {
+    return this.receiver.message(f);
+  }
+
+  /** Finds out which watches and conversations a new token allows. */
+  permissionsChanged() {
+    this.#watches?.askAgain();
+    this.#stored?.readAgain();
+  }
+
+  // ---- for the sessions -------------------------------------------------------------------------
+
+  /** @param {AnySession} s */
+  loginOf(s) {
+    /** @type {Frame} */
+    const login = { type: "login", version: PROTOCOL_VERSION, client: this.id, instance: this.instance, attempt: String(s.attempt), progress: true };
+    if (this.cfg.tenant) login.tenant = this.cfg.tenant;
+    if (s.token) login.token = s.token;
+    if (this.cfg.returnIfFree && this.sessions.welcomed) login.if_free = true;
+    s.groups = loginGroups(this.groups.names);
+    if (s.groups.length) login.groups = s.groups;
+    if (this.#stored?.syncs) login.keep = true;
+    if (this.resume) login.resume = true;
+    return login;
+  }
+
+  /** @type {(s: AnySession, welcome: Frame) => void} restores all that the former session had */
+  welcomed(s, welcome) {
+    this.#maxPayload = number(welcome.max_payload) || MAX_PAYLOAD;
+    this.publicInstance = numeral(welcome, "instance") || "0";
+    this.tenant = text(welcome.tenant) || this.tenant || this.cfg.tenant || "";
+    this.resume?.welcomed(welcome);
+    if (this.inBackground) this.write({ type: "ping", background: true });
+    this.exchanges.cancelAll();
+    this.groups.restore(s.groups);
+    s.groups = NOTHING;
+    tokenLasts(this, s, welcome);
+    const newer = this.cfg.tokenSource ? "" : this.cfg.token;
+    if (newer && newer !== s.token) renewToken(this, newer).catch(() => {}); // renew came during the login
+    this.#services?.memberships.restore(NOTHING);
+    this.#watches?.welcomed();
+    this.#stored?.welcomed();
+    this.sending?.resendAll();
+  }
+
+  /** @type {(s: AnySession, f: Frame) => void} */
+  handle(s, f) {
+    const current = s === this.sessions.current;
+    switch (f.type) {
+      case "deliver":
+        return this.receiver.deliver(f);
+      case "result":
+        return this.exchanges.result(s, f);
+      case "resume":
+        if (this.resume) return this.resume.answered(f);
+        break;
+      case "presence":
+        if (current) this.#watches?.saw(f); // the next session reports all states again
+        return;
+      case "members":
+        if (current) this.#watches?.sawMembers(f); // the next session begins with a new list
+        return;
+      case "leave":
+        if (f.kind === "group") return this.stored.changed(f); // the user has left for good, perhaps long ago
+        if (current) (f.kind === "service" ? this.#services?.memberships : this.groups)?.removed(f);
+        return;
+      case "head":
+        if (!f.id) return this.stored.changed(f);
+        if (current) this.stored.part(f); // of a list
+        return;
+      case "mark":
+      case "recall":
+        return this.stored.changed(f);
+      case "edit":
+      case "append":
+      case "restart":
+      case "data":
+      case "react":
+      case "unreact":
+        return this.stored.revised(f);
+      case "room":
+        return this.stored.roomChanged(f);
+      case "prefer":
+        return this.stored.preferred(f);
+      case "reset":
+        return this.stored.reset(f);
+      case "entry":
+      case "blocked":
+      case "reactions":
+      case "roster":
+        if (current) this.stored.part(f);
+        return;
+    }
+    if (MISPLACED.has(f.type)) throw new Malformed(`${f.type} out of place`);
+    if (!EVENTS.has(f.type)) this.emit(f.type, f);
+    this.emit("frame", f);
+  }
+
+  /** @param {ImrouteError} error why the client has ended */
+  end(error) {
+    this.sending?.end(error);
+    this.groups.end(error);
+    this.#services?.end(error);
+    this.#stored?.end(error);
+    for (const writer of this.streams ?? []) writer.fail(error);
+    this.#requests?.end(error);
+    this.#watches?.end(error);
+    this.connector.finish(error);
+    const { state } = this.events;
+    if (state.kind !== "closed" || state.retrying) this.sessions.reportClosed(error, false, 0);
+  }
+}
+
+// ---- addresses.js ----
+// The addresses of nodes, and the order in which logins try them.
+
+/** @typedef {{scheme: string, host: string, path: string}} Address host includes the port, unless that is the default */
+
+/** Returns the WebSocket URL of an address, or undefined. */
+function parseAddress(said, scheme, path) {
+  const bare = !said.includes("://");
+  const a = splitAddress(bare ? `${scheme}://${said}` : said);
+  if (!a) return undefined;
+  if (a.path === "/") a.path = bare && path ? path : PATH;
+  return `${a.scheme}://${a.host}${a.path}`;
+}
+
+/**
+ * @param {string} url
+ * @returns {Address | undefined} undefined unless url is a WebSocket URL without user, query and fragment
+ */
+function splitAddress(url) {
+  if (!hasCompleteURL()) return splitPlainAddress(url);
+  let u;
+  try {
+    u = new URL(url);
+  } catch {
+    return undefined;
+  }
+  if (!["ws:", "wss:"].includes(u.protocol) || u.username || u.password || u.search || u.hash || !u.host) return undefined;
+  return { scheme: u.protocol.slice(0, -1), host: u.host, path: u.pathname };
+}
+
+/** React Native's URL knows only HTTP, and normalizes nothing. */
+function hasCompleteURL() {
+  try {
+    return new URL("ws://A:80").host === "a";
+  } catch {
+    return false;
+  }
+}
+
+const PLAIN_ADDRESS = /^(wss?):\/\/([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?(\/[\w.~!$&'()*+,;=:@%/-]*)?$/i;
+const DEFAULT_PORTS = { ws: 80, wss: 443 };
+
+/**
+ * splitAddress for URLs in ASCII that need no escapes.
+ * @param {string} url
+ * @returns {Address | undefined}
+ */
+function splitPlainAddress(url) {
+  const parts = PLAIN_ADDRESS.exec(url.trim());
+  if (!parts) return undefined;
+  const scheme = parts[1].toLowerCase();
+  const name = parts[2].toLowerCase();
+  const port = Number(parts[3] ?? DEFAULT_PORTS[scheme]);
+  if (port > 65535) return undefined;
+  return { scheme, host: port === DEFAULT_PORTS[scheme] ? name : `${name}:${port}`, path: parts[4] ?? "/" };
+}
+
+const secure = (url) => url.startsWith("wss:");
+
+class AddressBook {
+  learned = []; // newest first
+  /**
+   * What is known about the address of the latest session. stated: its node has named its own
+   * address. direct: this client dials nodes by their own addresses. shared: other nodes advertise
+   * the same address.
+   * @type {{addr: string, stated: boolean, direct: boolean, shared: boolean}}
+   */
+  way = { addr: "", stated: false, direct: false, shared: false };
+  constructor(said, scheme, random) {
+    this.random = random;
+    this.configured = [];
+    for (const s of said) {
+      const a = parseAddress(String(s), scheme);
+      if (!a) throw new TypeError(`addrs: ${JSON.stringify(s)}: want host:port, ws://host:port or wss://host:port`);
+      if (!this.configured.includes(a)) this.configured.push(a);
+    }
+  }
+  /**
+   * Stores the addresses that the node at `from` named. After wss: no ws: follows, because the next
+   * login carries a token.
+   */
+  learn(told, from) {
+    const { scheme, path } = splitAddress(from);
+    const out = [];
+    for (const s of told.slice(0, MAX_LEARNED)) {
+      const a = parseAddress(s, scheme, path);
+      if (a && !(secure(from) && !secure(a)) && !out.includes(a)) out.push(a);
+    }
+    this.way.shared ||= from === this.way.addr && out.includes(from);
+    this.way.direct ||= out.some((a) => a !== from && this.configured.includes(a));
+    const fresh = out.filter((a) => !this.configured.includes(a));
+    this.learned = [...fresh, ...this.learned.filter((a) => !fresh.includes(a))].slice(0, MAX_LEARNED);
+    return out;
+  }
+  all() {
+    return [...this.configured, ...this.learned];
+  }
+  /**
+   * Notes a session at `from`, whose node advertises `own`.
+   * @param {string} from
+   * @param {string} own
+   */
+  welcomed(from, own) {
+    const { scheme, path } = splitAddress(from);
+    const advertised = parseAddress(own, scheme, path);
+    const direct = (own !== "" && advertised === from) || !this.configured.includes(from);
+    this.way = { addr: from, stated: own !== "", direct, shared: false };
+  }
+  /**
+   * Whether the latest session probably went through a load balancer. A node that is known by
+   * another name looks the same, and costs a few refused logins.
+   * @returns {boolean}
+   */
+  get balanced() {
+    const { addr, stated, direct, shared } = this.way;
+    return shared || (addr !== "" && !direct && this.learned.length > 0 && (stated || this.configured.length === 1));
+  }
+  /**
+   * A round of logins that prefers the configured addresses. Those that nodes advertise may be out
+   * of reach, so each comes alone between several tries of the configured ones.
+   * @param {string[]} told
+   * @returns {string[]}
+   */
+  throughBalancer(told) {
+    const outer = [...this.shuffle(this.configured).filter((a) => a !== this.way.addr), this.way.addr];
+    const rounds = Math.max(1, Math.floor(BALANCER_TRIES / outer.length));
+    const tries = Array(rounds).fill(outer).flat();
+    const inner = [...new Set([...told, ...this.shuffle(this.learned)])].filter((a) => !outer.includes(a));
+    return [...tries, ...inner.flatMap((a) => [a, ...tries])];
+  }
+  /** In random order. Otherwise all clients of a dead node would go to the same next node. */
+  shuffle(all) {
+    const draws = all.map((a) => [a, this.random()]);
+    return draws.sort((x, y) => x[1] - y[1]).map(([a]) => a);
+  }
+  /**
+   * The order of one round of logins after a session at `from` ended. `from` comes first
+   * (retry-here) or last.
+   */
+  plan(from, cls, told) {
+    if (this.balanced) return this.throughBalancer(told);
+    let all = this.all();
+    const i = all.indexOf(from);
+    if (i >= 0) all = [...all.slice(i + 1), ...all.slice(0, i)];
+    all = this.shuffle(all);
+    const order = cls === "retry-here" ? [...all, ...told] : [...told, ...all];
+    const rest = [...new Set(order)].filter((a) => a !== from);
+    return cls === "retry-here" ? [from, ...rest] : [...rest, from];
+  }
+}
+
+// ---- heartbeat.js ----
+// What a client concludes from the frames of its node, and from their absence.
+
+/**
+ * When to ping the node, when to look for another one, and when to give it up.
+ *
+ * A ping is due when nothing was sent or heard for a third of the idle time, and once a minute to
+ * hear the node's clock. Silence after it may be a dead node, or a line that stalls. So the session
+ * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted.
+ * Once the pong is overdue, the client tries a login beside the session, unless a large frame would
+ * have to begin again. Without reconnect it ends instead, so that the application can act. A client
+ * pings sooner if it awaits results, or if its application has just returned.
+ * @type {(core: Core, s: Session) => number[]}
+ */
+function heartbeatTimes(core, s) {
+  const third = s.idle / 3;
+  const way = (s.ahead + s.coming) / SLOWEST_WAY;
+  let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
+  let look = NEVER;
+  const mayLook = s.open && !s.suspect && !s.insideFrame && !core.sending?.has(s.large);
+  if (mayLook && core.exchanges.inFlight > 0) {
+    const ask = Math.max(core.exchanges.askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
+    if (s.asked === NEVER) ping = Math.min(ping, ask);
+    look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
+  }
+  if (core.env.pingEvery) ping = s.pinged + core.env.pingEvery; // set by imroute/holder
+  if (mayLook) look = Math.min(look, Math.max(s.asked + s.pongWithin + way, s.busyUntil));
+  const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
+  if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
+  if (!core.cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
+  return [ping, mayLook ? Math.min(look, s.answerBy + way) : NEVER, dead];
+}
+
+/** @type {(s: Session, now: number) => void} */
+function noteProgress(s, now) {
+  const backlog = s.buffered;
+  if (backlog < s.backlog) { // the network still accepts bytes: the node is slow, not dead
+    s.ahead = Math.max(s.ahead, backlog);
+    if (s.asked !== NEVER) s.asked = now;
+  }
+  s.backlog = backlog;
+}
+
+/** @type {(core: Core, s: Session, now: number) => void} */
+function notePing(core, s, now) {
+  s.pinged = now;
+  if (s.asked === NEVER) {
+    s.asked = now;
+    s.pongWithin = core.cfg.reconnect ? ANSWER_WITHIN + 2 * s.lag + core.env.random() * IDLE_SPREAD : s.idle / 3;
+    s.ahead = Math.max(s.backlog, s.unheard); // bytes that left the browser may still be on their way
+  }
+}
+
+/** @type {(s: Session, now: number) => void} notes any message of the node */
+function hear(s, now) {
+  s.heard = now;
+  s.heardOn = Date.now();
+  s.unheard = 0;
+  if (s.asked !== NEVER) s.lag = Math.min(s.heard - s.asked, MAX_LAG);
+  s.asked = s.doubt = s.answerBy = NEVER;
+}
+
+/** @type {(core: Core, s: Session, f: Frame) => void} */
+function hearPong(core, s, f) {
+  if (!s.up) return;
+  hearClock(s, f, core.env.now());
+  if (core.cfg.reconnect) s.busyUntil = s.heard + Math.min(number(f.retry_ms), s.idle / 3);
+  s.coming = Math.min(number(f.count), 4 * core.maxPayload() + MAX_HEADER);
+}
+
+/**
+ * Notes the node's clock. The fastest frame of the last minutes counts, as if it had taken no time.
+ * @type {(s: Session, f: Frame, now: number) => void}
+ */
+function hearClock(s, f, now) {
+  const ahead = number(f.clock) - now;
+  if (!f.clock || (ahead <= s.clockAhead && now - s.clockHeard < CLOCK_AGE)) return;
+  s.clockAhead = ahead;
+  s.clockHeard = now;
+}
+
+// ---- login_times.js ----
+// The default time-outs of a login are short, so that a client soon leaves a node that hangs. If all
+// addresses are too slow, the line is the likely cause, and the time-outs double. They also do from the
+// second login on that has connected in vain: dialling again only lengthens the nodes' queues.
+
+const MAX_DOUBLINGS = 3;
+const LONGEST_LOGIN = 60_000; // as long as a node waits by default
+
+class LoginTimes {
+  #dial;
+  #login;
+  #grows;
+  #late = 0; // logins in a row that were too slow, since the last doubling
+  #unanswered = 0; // logins in a row that had connected
+  #doublings = 0;
+
+  /**
+   * @param {{dialTimeout: number, loginTimeout: number}} cfg with its defaults
+   * @param {{dialTimeout?: number, loginTimeout?: number}} given what the program has set, which stays as it is
+   */
+  constructor(cfg, given) {
+    this.#dial = cfg.dialTimeout;
+    this.#login = cfg.loginTimeout;
+    this.#grows = { dial: !given.dialTimeout, login: !given.loginTimeout };
+  }
+
+  get dial() {
+    return this.#grows.dial ? this.#dial * 2 ** this.#doublings : this.#dial;
+  }
+
+  get login() {
+    return this.#grows.login ? Math.min(this.#login * 2 ** this.#doublings, LONGEST_LOGIN) : this.#login;
+  }
+
+  /**
+   * Notes a login that has run out of time.
+   * @param {number} addresses how many the client has
+   * @param {boolean} connected whether its WebSocket had opened
+   */
+  tooSlow(addresses, connected) {
+    if (connected) this.#unanswered++;
+    if (++this.#late >= addresses || (connected && this.#unanswered >= 2)) {
+      this.#late = 0;
+      this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
+    }
+  }
+
+  /** Notes that a node has answered a login in time. */
+  answered() {
+    this.#late = this.#unanswered = this.#doublings = 0;
+  }
+}
+
+// ---- ticker.js ----
+// A clock for hidden pages. Browsers slow down their timers, but not those of a worker.
+
+const TICKER = "imroute-ticker";
+const TICKER_SOURCE = "setInterval(() => postMessage(0), 1000);";
+
+// This file serves as the worker where a Content-Security-Policy allows only the page's own files.
+if (!globalThis.document && globalThis.self?.name === TICKER) setInterval(() => postMessage(0), 1000);
+
+/**
+ * Returns the URL of this module if it is a file of its own at the page's origin. In a bundle, that
+ * URL is the whole application, which must not start again. The URL comes from a stack trace, because
+ * Hermes refuses a file that asks for its own in the standard way.
+ * @returns {string | undefined}
+ */
+function ownFile() {
+  try {
+    const [, url] = /(https?:\/\/\S+?):\d+:\d+\)?$/m.exec(new Error().stack ?? "") ?? [];
+    const { origin, pathname, href } = new URL(url);
+    return origin === location.origin && /\/imroute\.m?js$/.test(pathname) ? href : undefined;
+  } catch {
+    return undefined; // the trace names no file
+  }
+}
+
+/**
+ * Calls onTick once per second. If no worker may run, the timers of the page must do.
+ * @param {() => void} onTick
+ * @returns {() => void} stops it
+ */
+function startTicker(onTick) {
+  const blob = URL.createObjectURL(new Blob([TICKER_SOURCE], { type: "text/javascript" }));
+  const file = ownFile();
+  // Only the path of a node is certain to be no bundle.
+  const urls = file?.endsWith("/v1/imroute.js") ? [file, blob] : [blob, file];
+  /** @type {Worker | undefined} */
+  let worker;
+  const tryNext = () => {
+    const url = urls.shift();
+    if (!url) return;
+    try {
+      worker = new Worker(url, { type: "module", name: TICKER });
+      worker.onmessage = onTick;
+      worker.onerror = (e) => {
+        e.preventDefault();
+        tryNext();
+      };
+    } catch {
+      tryNext();
+    }
+  };
+  tryNext();
+  return () => {
+    urls.length = 0;
+    worker?.terminate();
+    URL.revokeObjectURL(blob);
+  };
+}
+
+// ---- page.js ----
+// The events of a browser's page.
+
+/**
+ * Checks all timers at once: the timers of hidden pages are slow, and a network may have come
+ * back.
+ * @param {import("./core.js").Core} core
+ * @returns {() => void} stops that
+ */
+function followPage(core) {
+  if (typeof globalThis.addEventListener !== "function" || !globalThis.document) return () => {};
+  const { sessions } = core;
+  let stopTicker = () => {};
+  const tick = () => sessions.actIfDue();
+  const visibility = () => {
+    stopTicker();
+    stopTicker = () => {};
+    if (document.visibilityState === "hidden" && core.cfg.background) stopTicker = startTicker(tick);
+    tick();
+  };
+  const online = () => {
+    if (sessions.dueAt !== NEVER && !sessions.error) {
+      sessions.dueAt = core.env.now();
+      sessions.act();
+    }
+  };
+  const shown = () => {
+    if (document.visibilityState !== "visible") return;
+    core.write({ type: "ping" });
+    core.connector.checkNow?.();
+  };
+  const hooks = new AbortController();
+  document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
+  document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
+  globalThis.addEventListener("online", online, { signal: hooks.signal });
+  visibility();
+  return () => {
+    stopTicker();
+    hooks.abort();
+  };
+}
+
+// ---- dialer.js ----
+// The connector of a client with WebSockets of its own: where and when it logs in.
+
+const UNHEARD = "the node was not heard for too long";
+
+/** @implements {Connector} */
+class Dialer {
+  seen = new SeenMessages();
+
+  #core;
+  #sessions;
+  #cfg;
+  #env;
+  #book;
+  #probes;
+  #times;
+  /** @type {string[]} */
+  #plan = [];
+  /** @type {string[]} */
+  #tried = [];
+  #here = 0;
+  #notBefore = 0; // a node has asked for no login before then
+  /** @type {{resolve(node: string): void, reject(error: unknown): void} | null} */
+  #moving = null;
+  /** @type {ReturnType<typeof withResolvers> | null} */
+  #up = null;
+  #done = withResolvers();
+  #lastFailure = "";
+  #unhook = () => {};
+
+  /**
+   * @param {Core} core
+   * @param {Config} cfg without defaults
+   */
+  constructor(core, cfg) {
+    this.#core = core;
+    this.#sessions = core.sessions;
+    this.#cfg = Object.assign(core.cfg, { ...cfg, ...core.cfg }); // tokenSource may read any field from `this`
+    this.#env = core.env;
+    const scheme = globalThis.location?.protocol === "https:" ? "wss" : "ws";
+    const addrs = cfg.addrs ?? (globalThis.location?.host ? [globalThis.location.host] : []);
+    if (addrs.length === 0) throw new TypeError("addrs is empty: name at least one node, as host:port or wss://host:port");
+    this.#book = new AddressBook(addrs, scheme, () => this.#env.random());
+    this.#probes = new Probes(this.#env.probe);
+    this.#times = new LoginTimes(this.#cfg, cfg);
+  }
+
+  get #cur() {
+    return /** @type {Session | null} */ (this.#sessions.current);
+  }
+  get #next() {
+    return /** @type {Session | null} */ (this.#sessions.next);
+  }
+  get done() {
+    return this.#done.promise;
+  }
+  get addrs() {
+    return this.#book.all();
+  }
+
+  /** @param {AbortSignal} [signal] */
+  connect(signal) {
+    if (this.#sessions.error) return quietly(Promise.reject(this.#sessions.error));
+    if (signal && typeof signal.addEventListener !== "function") return Promise.reject(new ImrouteError(codes.bad_request, "signal: want an AbortSignal"));
+    if (this.#up) return this.#up.promise;
+    this.#up = withResolvers();
+    quietly(this.#up.promise);
+    const abandon = () => {
+      this.#sessions.stop(ending(codes.bye, `login did not succeed in time${this.#lastFailure}`));
+      this.#sessions.act();
+    };
+    if (signal?.aborted) {
+      abandon();
+      return this.#up.promise;
+    }
+    signal?.addEventListener("abort", abandon, { once: true });
+    const settle = () => signal?.removeEventListener("abort", abandon);
+    this.#up.promise.then(settle, settle);
+    this.#unhook = followPage(this.#core);
+    this.#plan = this.#book.all();
+    this.#sessions.dueAt = this.#env.now();
+    this.#sessions.act();
+    return this.#up.promise;
+  }
+
+  /** @param {string} addr */
+  move(addr) {
+    return new Promise((resolve, reject) => {
+      this.#core.checkAlive();
+      if (!this.#up) throw new ImrouteError(codes.bad_request, "connect first");
+      const a = parseAddress(String(addr), secure(this.#cur?.addr ?? this.#book.configured[0]) ? "wss" : "ws");
+      if (!a) throw new ImrouteError(codes.bad_request, `${JSON.stringify(addr)}: want host:port, ws://host:port or wss://host:port`);
+      if (!this.#book.all().includes(a)) this.#book.learn([a], a);
+      this.#moving?.reject(new ImrouteError(codes.superseded, "another move began"));
+      this.#moving = null;
+      if (this.#cur?.addr === a && !this.#next) return resolve(this.#cur.node);
+      const old = this.#next;
+      if (old) this.#sessions.fail(old, codes.superseded, "another move began");
+      this.#moving = { resolve, reject };
+      this.#plan = [a, ...this.#plan.filter((p) => p !== a)];
+      this.#tried = [];
+      this.#sessions.dueAt = this.#env.now();
+      this.#sessions.act();
+    });
+  }
+
+  /** @type {(type: string, state: State) => void} */
+  observe(type, state) {
+    if (type !== "state") return;
+    if (state.kind === "closed" && state.code) this.#lastFailure = `; last: ${state.reason}${state.text ? ` (${state.text})` : ""}`;
+    if (state.kind === "connected") this.#up?.resolve();
+  }
+
+  /** @param {Error} error */
+  finish(error) {
+    this.#unhook();
+    this.#moving?.reject(error);
+    this.#up?.reject(error);
+    this.#done.resolve();
+  }
+
+  // ---- a silent node ----------------------------------------------------------------------------
+
+  /**
+   * Gets a working session without delay, because the user is back. The application may have been
+   * suspended, and its connection may have died unnoticed. The caller has written a ping.
+   */
+  checkNow() {
+    const s = this.#cur;
+    if (!this.#up || this.#sessions.error) return;
+    const now = this.#env.now();
+    this.#sessions.failures = 0;
+    if (s) {
+      const silence = Math.max(now - s.heard, Date.now() - s.heardOn);
+      s.answerBy = Math.min(s.answerBy, silence > s.idle ? now : now + ANSWER_WITHIN);
+    }
+    const dial = this.#next;
+    if (!s && dial && !dial.opened && !this.#moving && now - dial.began > ANSWER_WITHIN) {
+      this.#sessions.fail(dial, codes.connection_lost, "no connection while the application was away");
+    }
+    if (this.#sessions.dueAt !== NEVER) this.#sessions.dueAt = Math.min(this.#sessions.dueAt, Math.max(now, this.#notBefore));
+    this.#sessions.act();
+  }
+
+  get heartbeatAt() {
+    return this.#cur ? Math.min(...heartbeatTimes(this.#core, this.#cur)) : NEVER;
+  }
+
+  /** @param {number} now */
+  heartbeat(now) {
+    const s = this.#cur;
+    if (!s) return;
+    noteProgress(s, now);
+    const [ping, look, dead] = heartbeatTimes(this.#core, s);
+    if (dead <= now && s.doubt !== NEVER) return this.#sessions.fail(s, codes.idle_timeout, UNHEARD);
+    if (dead <= now) s.doubt = now;
+    if (look <= now) this.#suspect(s, now);
+    if (ping > now || s.doubt !== NEVER) return;
+    notePing(this.#core, s, now);
+    this.#sessions.write(s, { type: "ping" });
+  }
+
+  /** @type {(s: Session, now: number) => void} plans a login beside a silent session */
+  #suspect(s, now) {
+    s.suspect = true;
+    if (s.heard - s.since >= STABLE_AFTER && s.heard - s.suspected >= s.idle) this.#sessions.failures = 0;
+    s.suspected = now;
+    if (this.#sessions.loggingIn) return;
+    // After a suspension, the connection is more likely at fault than the node.
+    this.#plan = this.#book.plan(s.addr, s.answerBy === NEVER ? "retry-elsewhere" : "retry-here", []);
+    this.#tried = [];
+    this.#sessions.dueAt = now + Math.max(GRACE, this.#sessions.backoff(this.#sessions.failures++));
+  }
+
+  /**
+   * Calls that login off, because the node was heard. One that has been sent may have taken over.
+   * @param {Session} s
+   */
+  #trust(s) {
+    s.suspect = false;
+    if (s !== this.#cur || this.#sessions.leaving || this.#moving) return;
+    this.#sessions.dueAt = NEVER;
+    if (this.#next?.spare && !this.#next.opened) this.#sessions.fail(this.#next, codes.superseded, "the former session lives");
+  }
+
+  // ---- one WebSocket ----------------------------------------------------------------------------
+
+  /** @param {number} now */
+  login(now) {
+    if (this.#plan.length === 0 && this.#book.balanced) this.#plan = this.#book.throughBalancer([]);
+    if (this.#plan.length === 0) {
+      this.#tried = [];
+      this.#plan = this.#sessions.welcomed ? this.#book.shuffle(this.#book.all()) : this.#book.all();
+      if (this.#cur && this.#sessions.leaving && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur?.addr);
+    }
+    const addr = /** @type {string} */ (this.#plan.shift());
+    this.#tried.push(addr);
+    const s = new Session(addr, now + this.#times.login, this.#env);
+    s.began = now;
+    s.spare = Boolean(this.#cur?.suspect) && !this.#sessions.leaving && !this.#moving;
+    // A balancer may lead to the node again that asked to go elsewhere.
+    if (this.#cur && this.#sessions.leaving && codeClass(this.#sessions.leaving) === "retry-elsewhere") s.avoid = this.#cur.node;
+    // The kernel accepts connections for a process that hangs: try the others soon. The address of a
+    // living session is only slow.
+    s.patience = this.#plan.length > 0 && (s.spare || this.#cur?.addr !== addr) ? this.#times.login / 2 : this.#times.login;
+    this.#sessions.begin(s);
+    this.#dial(s);
+  }
+
+  /** @param {Session} s */
+  askTokenSource(s) {
+    return this.#cfg.tokenSource?.({ signal: s.cancel.signal });
+  }
+
+  /** @param {Session} s */
+  async #dial(s) {
+    if (this.#probes.needed(s.addr, s.began)) {
+      const { deadline } = s;
+      s.deadline = s.began + this.#times.dial;
+      if (!(await this.#probes.answers(s.addr, s.cancel.signal))) return this.#sessions.fail(s, codes.connection_lost, unanswered());
+      if (s.ended) return;
+      s.deadline = deadline;
+    }
+    const fetching = this.#sessions.fetchToken(s);
+    if (this.#cfg.tokenSource) await fetching;
+    if (s.ended) return;
+    let ws;
+    try {
+      // JSON comes first for proxies that take the first offer.
+      const offer = /** @type {string} */ (this.#cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
+      ws = /** @type {WebSocket} */ (new this.#env.WebSocket(s.addr, offer));
+    } catch (err) {
+      return this.#sessions.fail(s, codes.connection_lost, String(Object(err).message ?? err));
+    }
+    s.ws = ws;
+    s.deadline = this.#env.now() + this.#times.dial;
+    this.#sessions.schedule();
+    let silence = unanswered(this.#env.origin);
+    ws.onopen = () => {
+      if (s.ended) return;
+      s.begin();
+      this.#probes.opened(s.addr, s.cancel.signal);
+      silence = unanswered();
+      s.deadline = this.#env.now() + s.patience;
+      this.#sessions.schedule();
+      this.#sessions.write(s, { ...this.#core.loginOf(s), ...(s.avoid && { node: s.avoid }) });
+    };
+    ws.onmessage = (e) => this.#heard(s, e.data);
+    // Node.js 20 reports no close after a failed dial, and the package ws throws without a listener.
+    ws.onerror = (e) => {
+      if (!s.up) this.#sessions.fail(s, codes.connection_lost, s.opened ? silence : dialFailure(silence, s.addr, e));
+    };
+    ws.onclose = (e) => {
+      // From 4000 on: the code of a kick that may have been lost.
+      if (e.code >= 4000 && e.code < 5000) this.#sessions.end(s, ending(e.code - 4000, e.reason, { told: true }));
+      else this.#sessions.fail(s, codes.connection_lost, e.reason || (s.up ? "the connection broke" : silence));
+    };
+  }
+
+  /** @type {(s: Session, data: unknown) => void} */
+  #heard(s, data) {
+    if (s.ended) return;
+    hear(s, this.#env.now());
+    if (s.suspect) this.#trust(s);
+    if (s.ended) return;
+    if (s.phase === "arriving") {
+      s.hold(data);
+      if (s.heldSize > MAX_HELD) this.#sessions.dropSuperseded();
+    } else {
+      this.#read(s, data);
+    }
+    this.#sessions.schedule();
+  }
+
+  /** @param {Session} s */
+  readHeld(s) {
+    for (const data of s.held.splice(0)) if (!s.ended) this.#read(s, data);
+  }
+
+  /** @type {(s: Session, data: unknown) => void} */
+  #read(s, data) {
+    s.coming = 0;
+    try {
+      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
+        if (f.type === "pong") hearPong(this.#core, s, f);
+        else if (f.type === "goaway" && s.up) this.#goaway(s, f);
+        else this.#sessions.receive(s, f);
+      }
+    } catch (err) {
+      if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;
+      this.#sessions.fail(s, codes.protocol_error, err.message);
+    }
+  }
+
+  /** @type {(s: Session, f: Frame) => void} */
+  welcomed(s, f) {
+    hearClock(s, f, this.#env.now());
+    if (this.#cur?.suspect) this.#sessions.fail(this.#cur, codes.idle_timeout, UNHEARD); // there is nothing to wait for
+    if (s.ended) return;
+    s.idle = Math.max(number(f.idle_ms) || DEFAULT_IDLE, MIN_IDLE);
+    this.#book.welcomed(s.addr, text(f.addr));
+    this.#book.learn(texts(f.addrs), s.addr);
+    this.#plan = [];
+    this.#tried = [];
+    this.#here = 0;
+    this.#times.answered();
+    this.#moving?.resolve(s.node);
+    this.#moving = null;
+  }
+
+  /** @param {Session} s */
+  close(s) {
+    s.cancel.abort();
+    if (!s.ws) return;
+    if (!s.opened) this.#probes.failed(s.addr, this.#env.now());
+    s.ws.onopen = s.ws.onmessage = s.ws.onclose = null;
+    try {
+      s.ws.close(1000);
+    } catch {
+      // The connection never opened.
+    }
+  }
+
+  // ---- the next login ---------------------------------------------------------------------------
+
+  /** @type {(s: Session, f: Frame) => void} looks for another node while the session continues */
+  #goaway(s, f) {
+    if (s !== this.#cur || this.#sessions.error || !this.#cfg.reconnect) return;
+    const told = this.#book.learn(texts(f.addrs), s.addr);
+    const cls = codeClass(number(f.code));
+    if (cls === "final" || this.#sessions.loggingIn) return; // a kick follows, or a login has begun
+    let plan = this.#book.plan(s.addr, cls, told);
+    if (cls === "retry-elsewhere" && (told.length === 0 || !this.#book.balanced)) plan = plan.filter((a) => a !== s.addr);
+    if (plan.length === 0) return; // there is no other node: stay until the kick
+    if (this.#env.now() - s.since >= STABLE_AFTER) this.#sessions.failures = 0;
+    this.#plan = plan;
+    this.#tried = [];
+    this.#sessions.leaving = number(f.code);
+    this.#sessions.dueAt = this.#env.now() + this.#sessions.backoff(0);
+  }
+
+  /** @type {(s: Session, e: Ending, was: boolean) => void} */
+  ended(s, e, was) {
+    const cls = this.#sessions.classify(s, e, this.#plan.length > 0);
+    const taken = this.#cfg.returnIfFree && e.code === codes.already_online; // so the silent session has ended too
+    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving && !taken) return; // the session may outlast a refusal
+    if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
+      this.#sessions.stop(e);
+      return this.#sessions.reportClosed(e, false, 0);
+    }
+    if (was && this.#sessions.loggingIn) {
+      this.#book.learn(e.addrs, s.addr);
+      return this.#sessions.continueLogin(s, e);
+    }
+    if (!was && this.#cur && (this.#moving || (s.spare && !this.#cur.suspect))) { // a move has failed, or is not needed: stay
+      this.#moving?.reject(new ImrouteError(e.code, e.text));
+      this.#moving = null;
+      this.#sessions.dueAt = NEVER;
+      this.#plan = [];
+      return;
+    }
+    this.#replan(s, e, cls, this.#book.learn(e.addrs, s.addr));
+    let after = this.#pause(e);
+    // The next try of a move may reach another node.
+    if (this.#cur && !s.spare && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry));
+    this.#sessions.dueAt = this.#env.now() + after;
+    this.#notBefore = e.retry > 0 ? this.#sessions.dueAt : 0;
+    if (!this.#cur) this.#sessions.reportClosed(e, true, after);
+  }
+
+  /** @type {(s: Session, e: Ending, cls: string, told: string[]) => void} */
+  #replan(s, e, cls, told) {
+    if (e.told) this.#times.answered();
+    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length, s.opened);
+    if (s.up) {
+      this.#tried = [];
+      this.#here = cls === "retry-here" ? 1 : 0;
+      this.#plan = this.#book.plan(s.addr, cls, told);
+    } else if (cls === "retry-here" && this.#here < MAX_HERE) {
+      this.#here++;
+      this.#plan = [s.addr, ...this.#plan];
+    } else if (this.#book.balanced) {
+      this.#here = 0;
+      // A silent address gets no second try in a row, unless the session there still lives.
+      const silent = (!this.#cur || s.spare) && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
+      while (silent && this.#plan[0] === s.addr) this.#plan.shift();
+    } else {
+      this.#here = 0;
+      const front = told.filter((a) => !this.#tried.includes(a));
+      this.#plan = [...front, ...this.#plan.filter((a) => !front.includes(a))];
+    }
+  }
+
+  /**
+   * How long to wait before the next login. The time of no_quorum concerns that node only, the time
+   * of busy the cluster. So does a second no_quorum beside a silent session: three nodes in trouble suggest that all are.
+   * @param {Ending} e
+   */
+  #pause(e) {
+    const concernsAll = e.code !== codes.no_quorum || this.#plan.length === 0 || (this.#cur?.suspect && this.#tried.length > 1);
+    return this.#sessions.pause(concernsAll ? e.retry : 0);
+  }
+}
+
+/**
+ * Lets a promise reject without a report, because applications may start a client and go on.
+ * @param {Promise<void>} promise
+ * @returns {Promise<void>}
+ */
+function quietly(promise) {
+  promise.catch(() => {});
+  return promise;
 }
 
 // ---- reader.js ----
@@ -1973,77 +5212,6 @@ class Reader {
     if (err.class === "final" || this.#client.error) return; // news or the next login may ask again
     this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
     this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
-  }
-}
-
-// ---- snapshots.js ----
-// A value that changes, in the form that React's useSyncExternalStore expects.
-
-/**
- * Whether two objects or arrays have identical members.
- * @param {any} a
- * @param {any} b
- * @returns {boolean}
- */
-function sameMembers(a, b) {
-  const keys = Object.keys(a);
-  return keys.length === Object.keys(b).length && keys.every((key) => a[key] === b[key]);
-}
-
-/**
- * Returns former if next has the same elements, so that nothing is rendered again.
- * @template T
- * @param {readonly T[]} former
- * @param {readonly T[]} next
- * @returns {readonly T[]}
- */
-function stableList(former, next) {
-  const same = former.length === next.length && former.every((element, i) => element === next[i]);
-  return same ? former : Object.freeze(next);
-}
-
-/** @template {object} T */
-class Snapshots {
-  /** @type {Set<{listener: () => void}>} one function may subscribe twice */
-  #subscriptions = new Set();
-  #first;
-  #snapshot;
-  #subscribersChanged;
-
-  /**
-   * @param {T} first
-   * @param {(any: boolean) => void} [subscribersChanged] learns whether there are any subscribers
-   */
-  constructor(first, subscribersChanged = () => {}) {
-    this.#snapshot = this.#first = Object.freeze(first);
-    this.#subscribersChanged = subscribersChanged;
-  }
-
-  /** @param {() => void} listener */
-  subscribe = (listener) => {
-    if (typeof listener !== "function") throw new TypeError("subscribe: want a function");
-    const subscription = { listener };
-    this.#subscriptions.add(subscription);
-    this.#subscribersChanged(true);
-    return () => {
-      this.#subscriptions.delete(subscription);
-      // React's StrictMode subscribes again at once.
-      Promise.resolve().then(() => this.#subscribersChanged(this.#subscriptions.size > 0));
-    };
-  };
-
-  getSnapshot = () => this.#snapshot;
-
-  /** A server and the page that hydrates its HTML must render the same, whatever the page has loaded since. */
-  getServerSnapshot = () => this.#first;
-
-  /** @param {T} next */
-  set(next) {
-    if (sameMembers(this.#snapshot, next)) return;
-    this.#snapshot = Object.freeze(next);
-    for (const s of [...this.#subscriptions]) {
-      if (this.#subscriptions.has(s)) tell(s.listener, undefined);
-    }
   }
 }
 
@@ -2865,836 +6033,6 @@ function keepUnchanged(former, fresh) {
   return sameMembers(former, merged) ? former : Object.freeze(merged);
 }
 
-// ---- keys.js ----
-// The keys of stored messages, and the instances under which such messages come back.
-
-const AFTER_TENANT = 0xff; // as in mesh/wire.Sender
-
-/**
- * The number that stands for a key in a send frame.
- * @param {string} key
- * @returns {string}
- */
-function keyNumber(key) {
-  return String(new DataView(sha256(encoder.encode(key)).buffer).getBigUint64(0) | 1n);
-}
-
-class Keys {
-  #client;
-  /** @type {string | null} null while it is unknown */
-  #tenant = null;
-
-  /** @param {string} client id */
-  constructor(client) {
-    this.#client = client;
-  }
-
-  /**
-   * Learns the tenant. A node of 0.5.0 names none, but the instance in its welcome confirms a guess.
-   * @param {Frame} welcome
-   * @param {{instance: string, tenant?: string}} login
-   */
-  welcomed(welcome, login) {
-    const tenant = text(welcome.tenant) || login.tenant || "";
-    if (this.#sender(tenant, login.instance) === welcome.instance) this.#tenant = tenant;
-  }
-
-  /**
-   * Returns the instance of this client's message with a key, or "" while the tenant is unknown.
-   * @param {string} key
-   * @returns {string}
-   */
-  instanceOf(key) {
-    return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
-  }
-
-  /**
-   * @param {string} tenant
-   * @param {string} number
-   */
-  #sender(tenant, number) {
-    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#client)]);
-  }
-}
-
-// ---- login_times.js ----
-// The default time-outs of a login are short, so that a client soon leaves a node that hangs. If all
-// addresses are too slow, the line is the likely cause, and the time-outs double. They also do from the
-// second login on that has connected in vain: dialling again only lengthens the nodes' queues.
-
-const MAX_DOUBLINGS = 3;
-const LONGEST_LOGIN = 60_000; // as long as a node waits by default
-
-class LoginTimes {
-  #dial;
-  #login;
-  #grows;
-  #late = 0; // logins in a row that were too slow, since the last doubling
-  #unanswered = 0; // logins in a row that had connected
-  #doublings = 0;
-
-  /**
-   * @param {{dialTimeout: number, loginTimeout: number}} cfg with its defaults
-   * @param {{dialTimeout?: number, loginTimeout?: number}} given what the program has set, which stays as it is
-   */
-  constructor(cfg, given) {
-    this.#dial = cfg.dialTimeout;
-    this.#login = cfg.loginTimeout;
-    this.#grows = { dial: !given.dialTimeout, login: !given.loginTimeout };
-  }
-
-  get dial() {
-    return this.#grows.dial ? this.#dial * 2 ** this.#doublings : this.#dial;
-  }
-
-  get login() {
-    return this.#grows.login ? Math.min(this.#login * 2 ** this.#doublings, LONGEST_LOGIN) : this.#login;
-  }
-
-  /**
-   * Notes a login that has run out of time.
-   * @param {number} addresses how many the client has
-   * @param {boolean} connected whether its WebSocket had opened
-   */
-  tooSlow(addresses, connected) {
-    if (connected) this.#unanswered++;
-    if (++this.#late >= addresses || (connected && this.#unanswered >= 2)) {
-      this.#late = 0;
-      this.#doublings = Math.min(this.#doublings + 1, MAX_DOUBLINGS);
-    }
-  }
-
-  /** Notes that a node has answered a login in time. */
-  answered() {
-    this.#late = this.#unanswered = this.#doublings = 0;
-  }
-}
-
-// ---- session.js ----
-// The state of one connection.
-
-/** Why a session ended. told: by the node. final, here: decided by this client. */
-const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
-
-const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on the node's clock
-
-/** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
-function deadline(s, now, left) {
-  if (s.clockAhead === -Infinity) return left; // a node of an earlier version
-  return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
-}
-
-/**
- * How long to wait before tokenSource is asked, for a token with this time left. The waits shrink
- * towards its end, because many sources return their cached token until then.
- * @param {number} left
- * @returns {number}
- */
-function renewIn(left) {
-  if (left <= 0) return RENEW_OVERDUE;
-  return Math.max(left - Math.min(left / 3, RENEW_AHEAD), RENEW_AT_LEAST);
-}
-
-class Session {
-  phase = "login"; // then arriving, current, superseded
-  ended = null;
-  ws = null;
-  opened = false;
-  /** @type {FrameStream | null} null: the connection has the JSON form */
-  stream = null;
-  up = false;
-  began = 0;
-  avoid = ""; // name of a node that must refuse this login, because it asked the client to go
-  token = ""; // in force
-  tokenEnds = NEVER; // stays so at a node that takes no renew frames
-  renewAt = NEVER; // when to ask tokenSource
-  since = 0;
-  heard = 0;
-  heardOn = 0; // the same by the wall clock, which also runs while a phone sleeps
-  wrote = 0;
-  pinged = -1;
-  asked = NEVER; // when the first ping was written that nothing has followed
-  lag = 0; // how long the last such ping waited
-  busyUntil = 0; // the last pong has asked for patience until then
-  pongWithin = 0; // how long an idle client waits for the present one
-  suspected = -Infinity; // when it last became suspect
-  answerBy = NEVER; // when the node must have answered the ping of an application that has returned
-  suspect = false; // silent for so long that another login is tried beside it
-  spare = false; // is such a login
-  doubt = NEVER; // when it had been silent for too long
-  ahead = 0; // bytes written before the ping that may not have arrived
-  coming = 0; // bytes of a frame that the node has announced: the browser shows a frame when all of it has arrived
-  partsDue = 0; // WebSocket messages that are missing of a frame
-  parts = ""; // those that have come
-  large = ""; // id of the last large message that was written
-  backlog = 0; // bytes that the browser had buffered at the last check
-  unheard = 0; // characters written since the node was heard
-  held = []; // frames that arrived in phase arriving
-  heldSize = 0;
-  groups = [];
-  epoch = 0n;
-  instance = "0"; // of this client's messages, as recipients see it
-  node = "";
-  revision = 0; // of the protocol; 0: the node ends the session over frames that came later
-  exchanged = false; // the application has written a frame of its own making
-  idle = DEFAULT_IDLE;
-  maxPayload = MAX_PAYLOAD;
-  clockAhead = -Infinity; // of the node's clock before ours
-  clockHeard = 0;
-
-  constructor(addr, attempt, deadline) {
-    this.addr = addr;
-    this.attempt = attempt;
-    this.deadline = deadline;
-    this.patience = 0; // time-out of the login
-    this.cancel = new AbortController();
-  }
-  get open() {
-    return this.ws !== null && this.ws.readyState === 1 && this.ended === null;
-  }
-  /** Bytes that the runtime has not sent yet. React Native does not count them. */
-  get buffered() {
-    return this.ws?.bufferedAmount ?? 0;
-  }
-  /** Whether only a part of a frame has arrived. */
-  get insideFrame() {
-    return this.partsDue > 0 || this.stream?.waiting > 0;
-  }
-  /** Notes that the WebSocket has opened, and which form the node has chosen. */
-  begin() {
-    this.opened = true;
-    if (this.ws.protocol !== BINARY_SUBPROTOCOL) return;
-    this.ws.binaryType = "arraybuffer";
-    this.stream = new FrameStream();
-  }
-  /**
-   * @param {import("./types.js").Frame} frame
-   * @returns {string | Uint8Array} a WebSocket message
-   */
-  encode(frame) {
-    return this.stream ? encodeFrame(frame) : JSON.stringify(frame);
-  }
-  /**
-   * Keeps a WebSocket message until the phase arriving has ended.
-   * @param {any} data
-   */
-  hold(data) {
-    this.held.push(data);
-    this.heldSize += data.length ?? data.byteLength ?? 0;
-  }
-  /**
-   * Returns a further frame of the last message. Those that have come together with welcome may have to wait.
-   * @returns {import("./types.js").Frame | undefined}
-   */
-  nextFrame() {
-    if (!this.stream?.waiting || this.ended) return undefined;
-    if (this.phase !== "arriving") return this.stream.next();
-    this.hold(this.stream.take(this.stream.waiting));
-    return undefined;
-  }
-  /**
-   * Takes a WebSocket message, and returns the first frame that it completes, if any.
-   * @param {unknown} data
-   * @returns {{type: string, [field: string]: any} | undefined}
-   */
-  frameOf(data) {
-    if (this.stream) {
-      if (typeof data === "string") throw new Malformed("a text message");
-      this.stream.add(new Uint8Array(data));
-      return this.stream.next();
-    }
-    if (typeof data !== "string") throw new Malformed("a binary message");
-    let whole = data;
-    if (this.partsDue > 0) {
-      this.parts += data;
-      if (this.parts.length > MAX_FRAME) throw new Malformed("the parts of a frame do not end");
-      if (--this.partsDue > 0) return undefined;
-      [whole, this.parts] = [this.parts, ""];
-    }
-    const f = JSON.parse(whole);
-    if (f === null || typeof f !== "object" || typeof f.type !== "string") throw new Malformed("not a frame");
-    if (f.type !== "pong" || !f.progress) return f;
-    this.partsDue = Math.floor(number(f.count));
-    return undefined;
-  }
-}
-
-/**
- * Explains a connection that ended before any answer. Browsers hide why a WebSocket did not open.
- * @param {string} [origin] of this page, if the node may have refused it
- * @returns {string}
- */
-function unanswered(origin) {
-  if (!origin) return "no node answered there";
-  return `no node answered there, or it refuses pages of origin ${origin}: is that in its --allowed-origins?`;
-}
-
-function kicked(f) {
-  const code = number(f.code);
-  if (!code) throw new Malformed("kick without a code");
-  return ending(code, text(f.text), { told: true, retry: number(f.retry_ms), addrs: texts(f.addrs) });
-}
-
-// ---- unfinished.js ----
-// Holds back streamed messages from an application that follows no revisions, until they are whole.
-
-const MAX_UNFINISHED = 10_000; // further ones are not held back
-
-class Unfinished {
-  /** @type {Map<string, {of: string, seq: string, frame: Frame}>} */
-  #held = new Map();
-
-  /**
-   * @param {Conversation} conversation
-   * @param {string} seq
-   * @param {Frame} frame an open message
-   * @returns {boolean} false if too many are held
-   */
-  hold(conversation, seq, frame) {
-    if (this.#held.size >= MAX_UNFINISHED) return false;
-    const of = keyOf(conversation);
-    this.#held.set(`${seq} ${of}`, { of, seq, frame });
-    return true;
-  }
-
-  /**
-   * Returns the message of a revision, if it was held. An end gives it the whole text, and its position.
-   * @param {Revision} revision
-   * @param {Frame} f of the revision
-   * @returns {Frame | undefined}
-   */
-  release(revision, f) {
-    const key = `${revision.seq} ${keyOf(revision.with)}`;
-    const frame = this.#held.get(key)?.frame;
-    this.#held.delete(key);
-    if (!frame || revision.kind !== "end") return frame;
-    const { at, incomplete, stopped, data, payload, payload_b64 } = f;
-    return { ...frame, open: false, at, revised: at, incomplete, stopped, data, payload, payload_b64 };
-  }
-
-  /**
-   * Forgets the messages that a recall or a leave takes away.
-   * @param {{kind: string, with: Conversation, seq: string, all?: boolean}} change
-   */
-  drop(change) {
-    const conversation = keyOf(change.with);
-    for (const [key, { of, seq }] of this.#held) {
-      const covered = change.all || change.kind === "left" ? !isAfter(seq, change.seq) : seq === change.seq;
-      if (covered && of === conversation) this.#held.delete(key);
-    }
-  }
-}
-
-// ---- stored.js ----
-// Calls and news about stored conversations, and the client's position among their changes.
-
-const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
-
-/**
- * @typedef {{signal?: AbortSignal}} CallOptions
- * @typedef {{result: Frame, parts: Frame[]}} Answer The parts are the frames before the result.
- * @typedef {{recalls: {with: Conversation, seq: string, all?: boolean}[], revisions: Revision[]}} Meanwhile
- *
- * @typedef {object} Call
- * @property {Frame} frame
- * @property {Frame[]} parts
- * @property {(answer: Answer) => void} resolve
- * @property {(error: unknown) => void} reject
- * @property {number} [order] the same in each attempt, so that a change takes effect once
- * @property {boolean} [repeated] a session ended after it had sent the frame
- * @property {boolean} [aborted]
- */
-
-class Stored {
-  keys;
-  #link;
-  /** @type {Sync | undefined} */
-  #sync;
-  #maxCalls;
-  #at; // of the last change that #advance has let through
-  #void = 0n; // #at at the last reset that kept it
-  #synced = false; // a sync has succeeded
-  /** @type {Set<Meanwhile>} what came during each read in progress */
-  #reads = new Set();
-  /** @type {Call[]} without a result; the first one is on its way */
-  #calls = [];
-  #order = 0; // of the last call
-  /** @type {(news: News) => void} */
-  #follower = () => {};
-  #followed = false;
-  #recounts = false; // the last sync has asked for the unread count after each recall
-  #unfinished = new Unfinished();
-
-  /**
-   * @param {Link} link
-   * @param {Sync | undefined} sync
-   * @param {number} maxCalls
-   */
-  constructor(link, sync, maxCalls) {
-    this.keys = new Keys(link.id);
-    this.#link = link;
-    this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
-    this.#maxCalls = maxCalls;
-    this.#at = sync?.since ? BigInt(checkNumber("since", sync.since)) : 0n;
-  }
-
-  /** Whether the node reports the unread count after each recall. */
-  get recounts() {
-    return this.#recounts;
-  }
-
-  get syncs() {
-    return this.#sync !== undefined;
-  }
-
-  /**
-   * Reports all news to follower, including this client's own changes, which nodes do not send back.
-   * A client without sync begins one.
-   * @param {(news: News) => void} follower
-   */
-  follow(follower) {
-    this.#follower = follower;
-    this.#followed = true;
-    if (this.#sync) return;
-    this.#sync = { fromNow: true, onReset() {} };
-    if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {Page} [page]
-   * @returns {Promise<Message[]>}
-   */
-  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
-    const of = checkConversation(conversation);
-    /** @type {Frame} */
-    const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
-    if (String(after) === "0") [after, frame.first] = [undefined, "1"]; // in a frame, 0 counts as absent
-    for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
-      if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
-    }
-    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
-  }
-
-  /**
-   * @param {ListPage} [page]
-   * @returns {Promise<ConversationList>}
-   */
-  async list({ before, limit, only, signal } = {}) {
-    /** @type {Frame} */
-    const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
-    if (before) frame.before = checkNumber("before", before);
-    if (only !== undefined) Object.assign(frame, checkConversation(only));
-    return this.#read(frame, signal, ({ parts, result }, message) => {
-      const conversations = parts.flatMap((f, i) => {
-        if (f.type !== "head") return [];
-        const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
-        return [summaryOf(f, entry ? message(entry, conversationOf(f)) : null)];
-      });
-      return { conversations, next: numeral(result, "before") };
-    });
-  }
-
-  /**
-   * Makes a call whose answer has messages. They include the recalls and revisions that came meanwhile.
-   * @template T
-   * @param {Frame} frame
-   * @param {AbortSignal | undefined} signal
-   * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
-   * @returns {Promise<T>}
-   */
-  async #read(frame, signal, decode) {
-    /** @type {Meanwhile} */
-    const meanwhile = { recalls: [], revisions: [] };
-    this.#reads.add(meanwhile);
-    try {
-      return decode(await this.#call(frame, signal), (f, of) => {
-        const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
-        const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
-        return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
-      });
-    } finally {
-      this.#reads.delete(meanwhile);
-    }
-  }
-
-  /**
-   * Sends a mark or recall frame.
-   * @param {"mark" | "recall"} type
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {CallOptions} [options]
-   */
-  async changeMessage(type, conversation, seq, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq) }, signal);
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {Payload} payload
-   * @param {CallOptions & {ifVersion?: string}} [options]
-   */
-  async edit(conversation, seq, payload, { signal, ifVersion } = {}) {
-    const { size, field, value } = encodePayload(payload);
-    const most = this.#link.maxPayload();
-    if (size > most) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${most} at most`);
-    const condition = ifVersion === undefined ? {} : { if_version: checkNumber("ifVersion", ifVersion) };
-    await this.#call({ type: "edit", ...checkMessage(conversation, seq), ...condition, [field]: value }, signal);
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {unknown} data
-   * @param {{signal?: AbortSignal}} [options]
-   * @param {string} [author] of an exclusive stream
-   */
-  async setData(conversation, seq, data, { signal } = {}, author = undefined) {
-    await this.#call({ type: "data", ...checkMessage(conversation, seq), author, payload: encodeData(data) }, signal);
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {{signal?: AbortSignal}} [options]
-   */
-  async stop(conversation, seq, { signal } = {}) {
-    await this.#call({ type: "stop", ...checkMessage(conversation, seq) }, signal);
-  }
-
-  /**
-   * @param {"react" | "unreact"} type
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {string} key
-   * @param {CallOptions} [options]
-   */
-  async changeReaction(type, conversation, seq, key, { signal } = {}) {
-    await this.#call({ type, ...checkMessage(conversation, seq), key: checkReaction(key) }, signal);
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {string} seq
-   * @param {string} key
-   * @param {UserPage} [page]
-   * @returns {Promise<string[]>}
-   */
-  async reactors(conversation, seq, key, page = {}) {
-    const parts = await this.#readUsers({ type: "reactions", ...checkMessage(conversation, seq), key: checkReaction(key) }, page);
-    return parts.flatMap((f) => texts(f.ids));
-  }
-
-  /**
-   * @param {string} group
-   * @param {UserPage} [page]
-   * @returns {Promise<Member[]>}
-   */
-  async roster(group, page = {}) {
-    const parts = await this.#readUsers({ type: "roster", kind: "group", to: checkTo("group", group) }, page);
-    return parts.map((f) => ({ user: text(f.client), read: numeral(f, "read") }));
-  }
-
-  /**
-   * @param {Frame} frame
-   * @param {UserPage} page
-   * @returns {Promise<Frame[]>}
-   */
-  async #readUsers(frame, { after, limit, signal }) {
-    const client = after ? checkTo("user", after) : undefined;
-    const { parts } = await this.#call({ ...frame, client, limit: checkLimit(limit, MAX_USER_PAGE) }, signal);
-    return parts;
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {boolean} muted
-   * @param {CallOptions} [options]
-   */
-  async setMuted(conversation, muted, { signal } = {}) {
-    if (typeof muted !== "boolean") throw new ImrouteError(codes.bad_request, "muted: want true or false");
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_muted: true, muted }, signal);
-  }
-
-  /**
-   * @param {string | Conversation} conversation
-   * @param {string} data
-   * @param {CallOptions} [options]
-   */
-  async setOwnData(conversation, data, { signal } = {}) {
-    await this.#call({ type: "prefer", ...checkConversation(conversation), set_own_data: true, own_data: checkOwnData(data) }, signal);
-  }
-
-  /**
-   * @param {CallOptions} [options]
-   * @returns {Promise<number>}
-   */
-  async unread({ signal } = {}) {
-    const { result } = await this.#call({ type: "unread" }, signal);
-    return number(result.count);
-  }
-
-  /**
-   * Begins or ends a persistent membership.
-   * @param {"join" | "leave"} type
-   * @param {string} group
-   * @param {CallOptions} [options]
-   */
-  async changeMembership(type, group, { signal } = {}) {
-    await this.#call({ type, kind: "group", to: checkTo("group", group), keep: true }, signal);
-  }
-
-  /**
-   * Begins or ends a block.
-   * @param {"block" | "unblock"} type
-   * @param {string} user
-   * @param {CallOptions} [options]
-   */
-  async changeBlock(type, user, { signal } = {}) {
-    await this.#call({ type, to: checkTo("user", user) }, signal);
-  }
-
-  /**
-   * @param {CallOptions} [options]
-   * @returns {Promise<string[]>}
-   */
-  async blocked({ signal } = {}) {
-    const { parts } = await this.#call({ type: "blocked" }, signal);
-    return parts.flatMap((f) => texts(f.ids));
-  }
-
-  /**
-   * Queues a frame, because a node takes one sync, fetch or list at a time. A frame whose session
-   * ends is sent again.
-   * @param {Frame} frame
-   * @param {AbortSignal} [signal]
-   * @returns {Promise<Answer>}
-   */
-  #call(frame, signal) {
-    return new Promise((resolve, reject) => {
-      checkSignal(signal);
-      this.#link.checkAlive();
-      if (this.#calls.length >= this.#maxCalls) {
-        throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
-      }
-      const abort = () => this.#abort(call, signal?.reason);
-      /** @type {Call} */
-      const call = {
-        frame,
-        order: ++this.#order,
-        parts: [],
-        resolve(answer) {
-          signal?.removeEventListener("abort", abort);
-          resolve(answer);
-        },
-        reject(error) {
-          signal?.removeEventListener("abort", abort);
-          reject(error);
-        },
-      };
-      signal?.addEventListener("abort", abort);
-      this.#calls.push(call);
-      if (this.#calls.length === 1) this.#callNext();
-    });
-  }
-
-  /**
-   * @param {Call} call
-   * @param {unknown} cause
-   */
-  #abort(call, cause) {
-    const underWay = call === this.#calls[0] && this.#link.session() !== null;
-    call.aborted = true;
-    if (!underWay) this.#calls = this.#calls.filter((c) => c !== call);
-    call.reject(new ImrouteError(underWay || call.repeated ? codes.timeout : codes.unavailable, "aborted", { cause }));
-  }
-
-  #callNext() {
-    const session = this.#link.session();
-    while (session && this.#calls.length > 0) {
-      const refusal = tooOldFor(this.#calls[0].frame, session);
-      if (!refusal) break;
-      this.#calls.shift()?.reject(refusal);
-    }
-    const call = this.#calls[0];
-    if (!call || !session) return;
-    call.parts = [];
-    this.#link.ask(call.frame.type === "sync" ? this.#syncFrame() : withOrder(call.frame, call.order, session), (result) => {
-      if (!result) return void (call.repeated = true); // the next session sends it again
-      this.#calls.shift();
-      this.#callNext(); // first, because the news may make the application call again
-      this.#answered(call, result);
-    });
-  }
-
-  /**
-   * @param {Call} call
-   * @param {Frame} result
-   */
-  #answered(call, result) {
-    const { frame, parts } = call;
-    const code = number(result.code);
-    const done = code === codes.ok || code === codes.joined || code === codes.left;
-    if (done) call.resolve({ result, parts });
-    else if (call.repeated && hidesFirstAttempt(frame, code)) call.reject(new ImrouteError(codes.unknown, inDoubt(code, text(result.text))));
-    else call.reject(new ImrouteError(code, text(result.text)));
-
-    if (frame.type === "sync" && done) this.#caughtUp(u64(result, "at"));
-    const kind = CHANGE_KINDS[frame.type];
-    const of = conversationOf(frame);
-    const rejoined = frame.type === "leave" && code === codes.ok; // since an earlier attempt
-    if (kind && done && !rejoined) this.#follower({ kind, with: of, from: this.#link.id, seq: numeral(result, "seq"), at: numeral(result, "at") });
-    else if (kind || frame.type === "join") this.#follower({ kind: "stale", with: of });
-  }
-
-  /** @returns {Frame} */
-  #syncFrame() {
-    /** @type {Frame} */
-    const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
-    const revision = this.#link.session()?.revision ?? 0;
-    if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
-    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
-    if (this.#recounts) frame.recount = true;
-    if (this.#sync?.onReset) frame.first = "1";
-    if (this.#at !== 0n) return frame;
-    if (this.#synced) frame.after = "1"; // the store was empty then, and the application may have own texts
-    else if (this.#sync?.fromNow && revision) frame.from_now = true;
-    return frame;
-  }
-
-  /** Asks a new session for all that was stored while there was none, before any other call. */
-  welcomed() {
-    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
-    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
-    this.#callNext();
-    this.readAgain();
-  }
-
-  /** Tells the follower that any conversation may have changed. */
-  readAgain() {
-    this.#follower({ kind: "stale", with: null });
-  }
-
-  /**
-   * Notes the end of a sync. After one that failed, the node continues by itself.
-   * @param {bigint} at
-   */
-  #caughtUp(at) {
-    this.#synced = true;
-    if (this.#at === 0n) this.#at = at; // or the next login would bring all that the user has ever left
-  }
-
-  /** @param {ImrouteError} error why the client has ended */
-  end(error) {
-    for (const call of this.#calls.splice(0)) call.reject(error);
-  }
-
-  /**
-   * Notes the outcome of a message that this client wanted stored.
-   * @param {Frame} frame
-   * @param {number} code
-   */
-  sent(frame, code) {
-    if (code !== codes.stored && code !== codes.timeout && code !== codes.unknown) return;
-    this.#follower({ kind: "sent", with: { kind: frame.kind === "group" ? "group" : "client", to: frame.to } });
-  }
-
-  /** @param {Frame} f a part of the answer to the call on its way */
-  part(f) {
-    this.#calls[0]?.parts.push(f);
-  }
-
-  /**
-   * Moves the position to a change. Changes come in their order, but some may come again after a login.
-   * @param {Frame} f
-   * @returns {boolean} false if the application is not to get it
-   */
-  #advance(f) {
-    const at = u64(f, "at");
-    if (at <= this.#at || this.#link.stopping()) return false;
-    this.#at = at;
-    return true;
-  }
-
-  /** @param {Frame} f a stored message */
-  deliver(f) {
-    if (!this.#advance(f)) return;
-    const message = this.#link.message(f);
-    const to = message.kind === "group" || message.mine ? message.to : message.user;
-    /** @type {Conversation} */
-    const of = { kind: message.kind === "group" ? "group" : "client", to };
-    this.#follower({ kind: "message", with: of, message });
-    if (message.open && this.#sync && !this.#link.followsRevisions() && this.#unfinished.hold(of, message.seq, f)) return;
-    this.#link.emit("message", message);
-  }
-
-  /** @param {Frame} f a revision */
-  revised(f) {
-    if (!this.#advance(f)) return;
-    const revision = revisionOf(f, userOf(this.#link.id));
-    for (const { revisions } of this.#reads) revisions.push(revision);
-    this.#follower({ kind: "revision", with: revision.with, revision });
-    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished.release(revision, f);
-    if (held) this.#link.emit("message", this.#link.message(held));
-    this.#link.emit("revision", revision);
-  }
-
-  /** @param {Frame} f a room frame */
-  roomChanged(f) {
-    if (!this.#advance(f)) return;
-    const room = roomOf(f);
-    this.#follower({ kind: "room", with: { kind: "group", to: room.group }, room });
-    this.#link.emit("room", room);
-  }
-
-  /** @param {Frame} f a prefer frame */
-  preferred(f) {
-    if (!this.#advance(f)) return;
-    const preferences = preferencesOf(f);
-    this.#follower({ kind: "preferences", with: preferences.with, preferences });
-    this.#link.emit("preferences", preferences);
-  }
-
-  /**
-   * Handles the news that the position is void. One that stays is void at each login until a new
-   * message arrives, and is reported once.
-   * @param {Frame} f
-   */
-  reset(f) {
-    if (!this.#sync) return;
-    if (u64(f, "at") === 0n) this.#at = 0n;
-    else if (this.#void === this.#at) return;
-    this.#void = this.#at;
-    this.readAgain();
-    if (this.#sync.onReset) return void tell(this.#sync.onReset, undefined);
-    const none = { id: "", node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", rtt: 0 };
-    this.#link.emit("refused", { code: codes.gone, reason: "gone", text: VOID_TEXT, ...none });
-  }
-
-  /** @param {Frame} f news about a conversation other than a message */
-  changed(f) {
-    if (!this.#sync) return;
-    if (f.recount) {
-      return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
-    }
-    const change = changeOf(f);
-    if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
-    if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);
-    this.#follower(change);
-    if (this.#sync.onChange) tell(this.#sync.onChange, change);
-  }
-}
-
-/**
- * Returns the fields of a frame that name a stored message.
- * @param {string | Conversation} conversation
- * @param {string} seq
- */
-function checkMessage(conversation, seq) {
-  return { ...checkConversation(conversation), seq: checkNumber("seq", seq) };
-}
-
 // ---- stream.js ----
 // Writes a stored message that grows. Whenever a piece has its result, all that was written meanwhile
 // goes out as the next one.
@@ -3917,661 +6255,111 @@ class StreamWriter {
   }
 }
 
-// ---- ticker.js ----
-// A clock for hidden pages. Browsers slow down their timers, but not those of a worker.
-
-const TICKER = "imroute-ticker";
-const TICKER_SOURCE = "setInterval(() => postMessage(0), 1000);";
-
-// This file serves as the worker where a Content-Security-Policy allows only the page's own files.
-if (!globalThis.document && globalThis.self?.name === TICKER) setInterval(() => postMessage(0), 1000);
-
-/**
- * Returns the URL of this module if it is a file of its own at the page's origin. In a bundle, that
- * URL is the whole application, which must not start again. The URL comes from a stack trace, because
- * Hermes refuses a file that asks for its own in the standard way.
- * @returns {string | undefined}
- */
-function ownFile() {
-  try {
-    const [, url] = /(https?:\/\/\S+?):\d+:\d+\)?$/m.exec(new Error().stack ?? "") ?? [];
-    const { origin, pathname, href } = new URL(url);
-    return origin === location.origin && /\/imroute\.m?js$/.test(pathname) ? href : undefined;
-  } catch {
-    return undefined; // the trace names no file
-  }
-}
-
-/**
- * Calls onTick once per second. If no worker may run, the timers of the page must do.
- * @param {() => void} onTick
- * @returns {() => void} stops it
- */
-function startTicker(onTick) {
-  const blob = URL.createObjectURL(new Blob([TICKER_SOURCE], { type: "text/javascript" }));
-  const file = ownFile();
-  // Only the path of a node is certain to be no bundle.
-  const urls = file?.endsWith("/v1/imroute.js") ? [file, blob] : [blob, file];
-  /** @type {Worker | undefined} */
-  let worker;
-  const tryNext = () => {
-    const url = urls.shift();
-    if (!url) return;
-    try {
-      worker = new Worker(url, { type: "module", name: TICKER });
-      worker.onmessage = onTick;
-      worker.onerror = (e) => {
-        e.preventDefault();
-        tryNext();
-      };
-    } catch {
-      tryNext();
-    }
-  };
-  tryNext();
-  return () => {
-    urls.length = 0;
-    worker?.terminate();
-    URL.revokeObjectURL(blob);
-  };
-}
-
-// ---- watches.js ----
-// Watches of who is online and who is in a group. They survive reconnects.
-
-class Watches {
-  #link; // see types.d.ts
-  #watches = new Set();
-  /**
-   * By name. A node knows one watch of a group, which all calls share. members is null before the first
-   * list, and next is a list that has not come whole.
-   * @type {Map<string, {name: string, members: Set<string> | null, next: Set<string> | null}>}
-   */
-  #groups = new Map();
-  #watchQueue = []; // [frame, answered]: frames that wait until earlier ones have results
-  #watchAsks = 0; // frames without a result
-
-  constructor(link) {
-    this.#link = link;
-  }
-
-  async watch(ids, f, options) {
-    const list = [...new Set(typeof ids === "string" ? [ids] : ids)];
-    if (list.length === 0 || list.length > MAX_WATCHES) throw new ImrouteError(codes.bad_request, `watch: ${list.length} ids: want 1 to ${MAX_WATCHES}`);
-    for (const id of list) checkTo("client", id);
-    return this.#watch({ ids: new Set(list.sort()) }, f, options);
-  }
-
-  async watchFriends(f, options) {
-    return this.#watch({ list: "friends" }, f, options);
-  }
-
-  async watchGroup(group, f, options) {
-    checkTo("group", group);
-    return this.#watch({ group, told: new Set() }, f, options);
-  }
-
-  async #watch(w, f, options) {
-    if (typeof f !== "function") throw new TypeError("watch: want a function that gets the news");
-    const signal = options?.signal;
-    checkSignal(signal);
-    this.#link.checkAlive();
-    const abort = () => this.#unwatch(w, [...w.ids], new ImrouteError(codes.unavailable, "aborted", { cause: signal.reason }));
-    const unhook = () => signal?.removeEventListener("abort", abort);
-    w = { f, ids: new Set(), told: new Map(), begun: false, began: withResolvers(), unhook, ...w };
-    signal?.addEventListener("abort", abort);
-    this.#watches.add(w);
-    if (w.group) this.#shareGroup(w);
-    else if (this.#link.session()) this.#askWatch(w);
-    await w.began.promise;
-    return () => this.#unwatch(w, [...w.ids]);
-  }
-
-  /** Adds w to the watch of its group, or begins that. */
-  #shareGroup(w) {
-    let g = this.#groups.get(w.group);
-    if (g) return void Promise.resolve().then(() => this.#tellMembers(w, g)); // as always, after the call has returned
-    g = { name: w.group, members: null, next: null };
-    this.#groups.set(g.name, g);
-    if (this.#link.session()) this.#askGroup(g);
-  }
-
-  #watchesOf(group) {
-    return [...this.#watches].filter((w) => w.group === group);
-  }
-
-  /** Ends the watch of ids in all calls of watch. */
-  unwatch(ids) {
-    const list = typeof ids === "string" ? [ids] : [...ids];
-    for (const w of [...this.#watches]) {
-      const of = list.filter((id) => w.ids.has(id));
-      if (of.length > 0) this.#unwatch(w, of);
-    }
-  }
-
-  /** Sends the frames of a watch. The watch has begun when every frame has a result. */
-  #askWatch(w) {
-    const frames = w.list ? [{ to: w.list }] : watchFrames(w.ids);
-    let due = frames.length;
-    for (const frame of frames) {
-      this.#askSoon({ type: "watch", ...frame }, (f) => {
-        if (!this.#watches.has(w)) return;
-        const code = number(f.code);
-        if (code !== codes.ok) return this.#unwatchable([w], new ImrouteError(code, text(f.text)));
-        if (--due > 0 || w.begun) return;
-        w.begun = true;
-        w.began.resolve();
-      });
-    }
-  }
-
-  /** Sends the frame for a group. Its watches begin with the members, not with the result. */
-  #askGroup(g) {
-    this.#askSoon({ type: "watch", kind: "group", to: g.name }, (f) => {
-      if (this.#groups.get(g.name) !== g || number(f.code) === codes.ok) return;
-      this.#unwatchable(this.#watchesOf(g.name), new ImrouteError(number(f.code), text(f.text)));
-    });
-  }
-
-  /**
-   * Handles the refusal of one watch, or of all that share a group. Pending calls reject. For the
-   * others there is one "unwatched" event.
-   */
-  #unwatchable(watches, error) {
-    const w = watches.find((o) => o.begun);
-    const ids = [...(w?.ids ?? [])];
-    for (const o of watches) this.#unwatch(o, [...o.ids], error);
-    if (w) this.#link.emit("unwatched", { ids, friends: Boolean(w.list), group: w.group ?? "", error });
-  }
-
-  /**
-   * Queues a frame: a node accepts few of them without a result. answered gets the result, unless
-   * the session ends first.
-   */
-  #askSoon(frame, answered) {
-    this.#watchQueue.push([frame, answered]);
-    this.#askNext();
-  }
-
-  #askNext() {
-    const s = this.#link.session();
-    while (s && this.#link.session() === s && this.#watchAsks < WATCH_ASKS && this.#watchQueue.length > 0) {
-      const [frame, answered] = this.#watchQueue.shift();
-      this.#watchAsks++;
-      this.#link.ask(frame, (f) => {
-        if (!f) return;
-        this.#watchAsks--;
-        answered(f);
-        this.#askNext();
-      });
-    }
-  }
-
-  /** Repeats all watches on a new session. */
-  welcomed() {
-    this.#watchQueue = [];
-    this.#watchAsks = 0;
-    this.askAgain();
-  }
-
-  /**
-   * Removes ids from w, which ends without ids. Tells the node which ids nobody watches any more.
-   */
-  #unwatch(w, ids, why = new ImrouteError(codes.left, "ended before it began")) {
-    if (!this.#watches.has(w)) return;
-    for (const id of ids) {
-      w.ids.delete(id);
-      w.told.delete(id);
-    }
-    if (w.ids.size === 0) {
-      this.#watches.delete(w);
-      w.unhook();
-      w.began.reject(why);
-    }
-    if (w.group && this.#watchesOf(w.group).length > 0) return;
-    this.#groups.delete(w.group);
-    if (!this.#link.session() || this.#link.stopping()) return;
-    const left = [...this.#watches];
-    const tell = (frame) => this.#askSoon(frame, () => {});
-    if (w.group) return tell({ type: "unwatch", kind: "group", to: w.group });
-    const lists = left.some((o) => o.list);
-    if (w.list && !lists) {
-      tell({ type: "unwatch", to: w.list });
-      // That ended the watches of friends by name as well.
-      for (const frame of watchFrames(new Set(left.flatMap((o) => [...o.ids])))) tell({ type: "watch", ...frame });
-    } else if (!lists) { // otherwise a friend may be among the ids; the others stay watched until the session ends
-      for (const frame of watchFrames(ids.filter((id) => !left.some((o) => o.ids.has(id))))) tell({ type: "unwatch", ...frame });
-    }
-  }
-
-  saw(f) {
-    const since = Number(u64(f, "since"));
-    const p = { client: text(f.client), online: f.online === true, node: text(f.node), epoch: u64(f, "epoch"), since };
-    if (u64(f, "last_seen")) p.lastSeen = new Date(Number(u64(f, "last_seen")));
-    for (const w of [...this.#watches]) {
-      if (!this.#watches.has(w) || !(w.list ? text(f.to) !== "" : w.ids.has(p.client))) continue; // a listener may have ended w
-      if (f.first && !w.told.get(p.client)?.online) w.told.delete(p.client); // a block has ended
-      this.#tell(w, p);
-    }
-  }
-
-  /** Reports a state that adds something to the last one. The epochs of an id only rise. */
-  #tell(w, p) {
-    const last = w.told.get(p.client);
-    if (last && p.online) {
-      if (p.epoch < last.epoch || (p.epoch === last.epoch && !last.online)) return; // from a node that lags behind
-      if (last.online && p.epoch === last.epoch && p.node === last.node && (p.since === 0 || last.since !== 0)) return;
-    } else if (last) {
-      const same = !last.online && p.lastSeen?.getTime() === last.lastSeen?.getTime();
-      if (same || (p.epoch !== 0n && p.epoch < last.epoch)) return;
-      if (last.epoch > p.epoch) p = { ...p, epoch: last.epoch };
-    }
-    w.told.set(p.client, p);
-    tell(w.f, Object.freeze({ ...p, epoch: p.epoch.toString(), since: p.since ? new Date(p.since) : null }));
-  }
-
-  /** Handles news about a group. A new list begins with seq 1, and counts once it is complete. */
-  sawMembers(f) {
-    const g = this.#groups.get(text(f.to));
-    if (!g) return;
-    const watches = this.#watchesOf(g.name);
-    if (number(f.code)) return this.#unwatchable(watches, new ImrouteError(f.code, text(f.text))); // the node has ended the watch
-    if (u64(f, "seq") === 1n) g.next = new Set();
-    if (!g.next && !g.members) return; // from an earlier watch
-    g.next ??= new Set(g.members);
-    for (const user of texts(f.ids)) g.next.add(user);
-    for (const user of texts(f.left)) g.next.delete(user);
-    if (number(f.count)) return;
-    [g.members, g.next] = [g.next, null];
-    for (const w of watches) this.#tellMembers(w, g);
-  }
-
-  /** Reports how a group differs from what w was told last. */
-  #tellMembers(w, { members }) {
-    if (!members || !this.#watches.has(w)) return; // a listener may have ended w
-    const { told } = w;
-    const news = { joined: [...members].filter((user) => !told.has(user)), left: [...told].filter((user) => !members.has(user)) };
-    w.told = members;
-    if (!w.begun || news.joined.length + news.left.length > 0) tell(w.f, news);
-    w.begun = true;
-    w.began.resolve();
-  }
-
-  /** Asks for all watches again, over the same session. */
-  askAgain() {
-    for (const w of [...this.#watches]) if (!w.group) this.#askWatch(w);
-    for (const g of [...this.#groups.values()]) this.#askGroup(g);
-  }
-
-  /** Ends all watches with the client. */
-  end(error) {
-    for (const w of this.#watches) {
-      w.unhook();
-      w.began.reject(error);
-    }
-    this.#watches.clear();
-    this.#groups.clear();
-  }
-}
-
 // ---- client.js ----
-// The client: logins, reconnects, and all that survives them.
+// The client as applications see it. Each call goes to the part that has its job.
 
-const EVENTS = new Set(["message", "revision", "room", "preferences", "state", "left", "unwatched", "refused", "frame"]); // events that no frame type can replace
-const MISPLACED = new Set(["login", "welcome", "waiting", "send", "ack", "ping", "bye", "join", "watch", "unwatch", "sync", "fetch", "list", "renew"]); // from a node, after the login
-const UNHEARD = "the node was not heard for too long";
+let environmentOfHeldIDs;
 
 /** imroute.d.ts says what the public methods promise. */
 class Client {
-  #cfg;
-  #env;
-  #instance;
-  #listeners = new Map();
-  #lastClosed = null;
-  #connection = new Snapshots({ kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 });
+  #core;
 
-  // Logins.
-  #book;
-  #probes;
-  #times;
-  #plan = [];
-  #welcomed = false; // there was a session: clients that lose the same node log in at the same time
-  #tried = [];
-  #attempt = 0;
-  #failures = 0;
-  #leaving = 0; // why the current node asked to go elsewhere, while that is tried
-  #here = 0;
-  #dueAt = NEVER;
-  #notBefore = 0; // a node has asked for no login before then
-  #live = new Set();
-  #next = null;
-  #cur = null;
-  #moving = null; // {resolve, reject}
-  #inBackground = false;
-
-  // The end.
-  #stopping = false;
-  #bye = false;
-  #byeBy = NEVER;
-  #error = null;
-  #finished = false;
-  #done = Promise.withResolvers?.() ?? withResolvers();
-  #up = null;
-
-  // Sending.
-  #counter = 0;
-  #pending = new Map(); // by id, in the order of ids
-  #bytes = 0;
-  #inFlight = 0;
-  #unsent = new Set(); // not written to the present session yet
-  #soonest = NEVER;
-  #askingSince = NEVER;
-  #maxPayload = MAX_PAYLOAD;
-  #groups = new Map(); // wanted memberships by name
-  #asked = new Map(); // by id: other frames without a result
-  #asks = new Map(); // by id: requests without an answer
-  #services = new Map(); // the same, with a handler
-  #late = new Recent(MAX_LATE); // ids that timed out here: a late result is ignored
-
-  // Receiving.
-  #epoch = 0n;
-  #sender = "0"; // the instance that recipients see
-  #seen = new Recent(SEEN_SENDERS); // by instance: message ids, and whether this client has acknowledged them
-
-  // Parts with a job of their own.
-  #link; // what they may use of this client
-  #watches;
-  #stored;
-  #inbox = null;
-  #streams = new Set();
-
-  // Timers.
-  #timer = null;
-  #wakeAt = NEVER;
-  #unhook = () => {};
-
-  constructor(config) {
-    const cfg = { ...config };
-    this.#env = { ...browser(), ...cfg.environment };
-    if (typeof this.#env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
-    checkConfig(cfg);
-    if (cfg.autoDevice) cfg.client += `/${deviceName(cfg.client)}`;
-    if (badClient(cfg.client)) throw new TypeError("client: too long for autoDevice, which adds up to 18 bytes");
-    const scheme = globalThis.location?.protocol === "https:" ? "wss" : "ws";
-    const addrs = cfg.addrs ?? (globalThis.location?.host ? [globalThis.location.host] : []);
-    if (addrs.length === 0) throw new TypeError("addrs is empty: name at least one node, as host:port or wss://host:port");
-    this.#book = new AddressBook(addrs, scheme, () => this.#env.random());
-    this.#probes = new Probes(this.#env.probe);
-    this.#cfg = {
-      ...cfg,
-      reconnect: cfg.reconnect ?? true,
-      timeout: positive(cfg, "timeout", 5_000, MAX_TIMEOUT),
-      dialTimeout: positive(cfg, "dialTimeout", 3_000),
-      loginTimeout: positive(cfg, "loginTimeout", 10_000),
-      backoffMin: positive(cfg, "backoffMin", 50),
-      backoffMax: positive(cfg, "backoffMax", 5_000),
-      queueBytes: positive(cfg, "queueBytes", 4 << 20),
-      maxInFlight: positive(cfg, "maxInFlight", 4096),
-    };
-    this.#times = new LoginTimes(this.#cfg, cfg);
-    this.#link = {
-      id: cfg.client,
-      session: () => this.#cur,
-      maxPayload: () => this.#maxPayload,
-      stopping: () => this.#stopping,
-      checkAlive: () => this.#checkAlive(),
-      ask: (frame, answered) => this.#ask(frame, answered),
-      askUrgently: (frame, answered) => this.#askUrgently(frame, answered),
-      emit: (type, event) => this.#emit(type, event),
-      followsRevisions: () => Boolean(this.#inbox || this.#listeners.get("revision")?.size),
-      message: (f) => this.#message(f),
-    };
-    this.#watches = new Watches(this.#link);
-    this.#stored = new Stored(this.#link, cfg.sync, this.#cfg.maxInFlight);
-    for (const g of cfg.groups ?? []) this.#want(this.#groups, checkTo("group", g));
-    if (this.#groups.size > MAX_GROUPS) throw new RangeError(`groups: a client may be in ${MAX_GROUPS} at most`);
-    this.#instance = randomID();
+  /** Only imroute/holder passes a connector: its ids have slots instead of WebSockets. */
+  constructor(config, connector = undefined) {
+    const given = { ...config };
+    const env = connector ? (environmentOfHeldIDs ??= browser()) : { ...browser(), ...given.environment };
+    if (!connector && typeof env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
+    this.#core = new Core(settingsOf(given), env, connector ?? ((core) => new Dialer(core, given)));
   }
 
   get id() {
-    return this.#cfg.client;
+    return this.#core.id;
   }
   get user() {
-    return userOf(this.id);
+    return this.#core.user;
   }
   get inbox() {
-    this.#inbox ??= new InboxView(this, this.#stored, this.#env);
-    return this.#inbox.api;
+    this.#core.inbox ??= new InboxView(this, this.#core.stored, this.#core.env);
+    return this.#core.inbox.api;
   }
-  connection = Object.freeze({
-    subscribe: this.#connection.subscribe,
-    getSnapshot: this.#connection.getSnapshot,
-    getServerSnapshot: this.#connection.getServerSnapshot,
-  });
+  get connection() {
+    return this.#core.events.store;
+  }
+  /** Applications may use this name for a property of their own. */
+  set connection(value) {
+    Object.defineProperty(this, "connection", { value, writable: true, enumerable: true, configurable: true });
+  }
   get state() {
-    return this.#connection.getSnapshot();
+    return this.#core.events.state;
   }
   get groups() {
-    return [...this.#groups.keys()];
+    return this.#core.groups.names;
   }
   /** Resolves when the client has ended. error then says why. */
   get done() {
-    return this.#done.promise;
+    return this.#core.connector.done;
   }
   get error() {
-    return this.#error;
+    return this.#core.sessions.error;
   }
   get pending() {
-    return this.#pending.size;
+    return this.#core.sending?.size ?? 0;
   }
   get addrs() {
-    return this.#book.all();
+    return this.#core.connector.addrs ?? [];
   }
 
-  /**
-   * Calls f for each event of a type, until the returned function is called. Unknown frame types
-   * are events too.
-   */
   on(type, f) {
-    if (typeof f !== "function") throw new TypeError("on: want a function that gets the events");
-    let set = this.#listeners.get(type);
-    if (!set) this.#listeners.set(type, (set = new Set()));
-    set.add(f);
-    return () => set.delete(f);
-  }
-
-  #emit(type, arg) {
-    return [...(this.#listeners.get(type) ?? [])].map((f) => tell(f, arg));
-  }
-
-  #checkAlive() {
-    if (this.#error) throw this.#error;
+    return this.#core.events.on(type, f);
   }
 
   connect(options) {
-    const signal = options?.signal ?? undefined;
-    if (this.#error) return quietly(Promise.reject(this.#error));
-    if (signal && typeof signal.addEventListener !== "function") return Promise.reject(new ImrouteError(codes.bad_request, "signal: want an AbortSignal"));
-    if (this.#up) return this.#up.promise;
-    this.#up = withResolvers();
-    quietly(this.#up.promise);
-    const abandon = () => {
-      const last = this.#lastClosed ?? this.state;
-      const why = last.code ? `; last: ${last.reason}${last.text ? ` (${last.text})` : ""}` : "";
-      this.#stop(ending(codes.bye, `login did not succeed in time${why}`));
-      this.#act();
-    };
-    if (signal?.aborted) {
-      abandon();
-      return this.#up.promise;
-    }
-    signal?.addEventListener("abort", abandon, { once: true });
-    const settle = () => signal?.removeEventListener("abort", abandon);
-    this.#up.promise.then(settle, settle);
-    this.#hookBrowser();
-    this.#plan = this.#book.all();
-    this.#dueAt = this.#env.now();
-    this.#act();
-    return this.#up.promise;
+    return this.#core.connector.connect(options?.signal ?? undefined);
   }
 
   send(to, payload, options = {}) {
-    return this.#send(to, payload, options, {});
-  }
-
-  /** Sends a message whose frame has further fields. */
-  #send(to, payload, options, fields) {
-    return new Promise((resolve, reject) => {
-      const data = encodeData(options.data);
-      const { kind = "client", key, keep = key !== undefined || data !== "", ack = "owner", refs = [], timeout = this.#cfg.timeout, signal, traceparent = "" } = options;
-      warnOfUnknownOptions("send", options);
-      if (refs.length > 0 && !keep) throw new ImrouteError(codes.bad_request, "only stored messages pass others on: send with keep");
-      if (keep) checkConversation({ kind, to });
-      const traced = typeof traceparent === "string" && /^[ -~]+$/.test(traceparent) && traceparent.length <= MAX_TRACE; // the node drops other invalid values
-      const more = { ...fields, ...(keep && { keep: true, refs: checkRefs(refs) }), ...(traced && { traceparent }) };
-      if (options.once && kind === "client" && !keep) more.once = true; // other messages never arrive twice
-      if (data) {
-        if (!keep || refs.length > 0) throw new ImrouteError(codes.bad_request, "data needs keep, and a message without refs");
-        more.data = data;
-      }
-      if (key !== undefined) {
-        if (!keep || typeof key !== "string" || !key) throw new ImrouteError(codes.bad_request, "key needs keep, and a text that is not empty");
-        more.instance = keyNumber(key);
-      }
-      this.#post({ kind, to, ack: keep ? "owner" : ack, timeout, signal, payload: encodePayload(payload), more, resolve, reject });
-    });
-  }
-
-  /** Queues a message. Throws if the message can never be sent, or if there is no room. */
-  #post({ kind = "client", to, ack = "owner", timeout = this.#cfg.timeout, signal, payload, more, ask, resolve, reject }) {
-    checkTo(kind, to);
-    if (!ACKS.has(ack)) throw new ImrouteError(codes.bad_request, `ack ${JSON.stringify(ack)}: want none, owner or client`);
-    checkTimeout(timeout);
-    checkSignal(signal);
-    this.#checkAlive();
-    const { size, field, value } = payload;
-    if (size > this.#maxPayload) throw new ImrouteError(codes.too_large, `payload of ${size} bytes: the cluster takes ${this.#maxPayload} at most`);
-    const cost = size + (more?.data?.length ?? 0) + byteLength(to) + COST;
-    if ((this.#bytes > 0 && this.#bytes + cost > this.#cfg.queueBytes) || (ack !== "none" && this.#inFlight >= this.#cfg.maxInFlight)) {
-      throw new ImrouteError(codes.overloaded, "too much is waiting in this client: wait for results, or raise queueBytes or maxInFlight");
-    }
-    const frame = { type: "send", id: String(++this.#counter), to };
-    if (kind !== "client") frame.kind = kind;
-    if (ack !== "none") frame.ack = ack;
-    if (more) Object.assign(frame, more);
-    frame[field] = value;
-    const now = this.#env.now();
-    const p = { id: frame.id, frame, size, cost, ack, once: kind === "service" || frame.once === true, over: null, start: now, deadline: now + timeout, tries: 0, resolve, reject, signal, onAbort: null };
-    if (signal && ack !== "none") {
-      p.onAbort = () => this.#settle(p, p.tries ? codes.timeout : codes.unavailable, { text: "aborted", cause: signal.reason });
-      signal.addEventListener("abort", p.onAbort, { once: true });
-    }
-    if (ask) this.#asks.set((ask.id = p.id), ask);
-    this.#pending.set(p.id, p);
-    this.#bytes += cost;
-    if (ack !== "none") {
-      if (this.#inFlight++ === 0) this.#askingSince = now;
-    } else {
-      resolve({ code: 0, reason: "none", id: p.id, node: "", count: 0, missed: 0, missedIds: [], seq: "", at: "", text: "", rtt: 0 });
-    }
-    this.#soonest = Math.min(this.#soonest, p.deadline);
-    this.#unsent.add(p);
-    this.#flush();
-    this.#schedule();
+    return this.#core.sender.send(to, payload, options, {});
   }
 
   request(to, payload, options = {}) {
     if (typeof to?.type === "string") return this.exchange(to, payload);
-    return new Promise((resolve, reject) => {
-      const { kind = "client", timeout = this.#cfg.timeout, signal } = options;
-      warnOfUnknownOptions("request", options);
-      if (kind !== "client" && kind !== "service") throw new ImrouteError(codes.bad_request, `a request goes to a client or a service, not to ${JSON.stringify(kind)}`);
-      if (this.#asks.size >= this.#cfg.maxInFlight) throw new ImrouteError(codes.overloaded, "too many requests wait for an answer: wait for some, or raise maxInFlight");
-      const start = this.#env.now();
-      const ask = { id: "", kind, to, start, timer: null, signal, onAbort: null, resolve, reject };
-      const had = () => {
-        if (this.#asks.get(ask.id) !== ask) return; // the answer came first
-        const give = (text, cause) => this.#answerWith(ask, new ImrouteError(codes.timeout, text, cause && { cause }));
-        const left = Math.max(0, start + timeout - this.#env.now());
-        ask.timer = this.#env.setTimeout(() => give("it was handed over, but not answered within the time-out"), Math.min(left, 2 ** 31 - 1));
-        if (!signal) return;
-        if (signal.aborted) return give("aborted", signal.reason);
-        ask.onAbort = () => give("aborted", signal.reason);
-        signal.addEventListener("abort", ask.onAbort, { once: true });
-      };
-      const oldNode = this.#cur !== null && this.#cur.revision < REQUEST_REVISION;
-      const more = kind === "client" ? { ...(!oldNode && { request: true }), ...(options.once && { once: true }) } : undefined;
-      this.#post({ kind, to, timeout, signal, payload: encodePayload(payload), more, ask, resolve: had, reject: (err) => this.#answerWith(ask, err) });
-    });
-  }
-
-  /** Ends a request with a Reply or an error. The first one counts. */
-  #answerWith(ask, outcome) {
-    if (this.#asks.get(ask.id) !== ask) return;
-    this.#asks.delete(ask.id);
-    if (ask.timer !== null) this.#env.clearTimeout(ask.timer);
-    if (ask.onAbort) ask.signal.removeEventListener("abort", ask.onAbort);
-    const p = this.#pending.get(ask.id); // its result no longer matters
-    if (p) {
-      if (p.tries) this.#late.set(p.id, true);
-      this.#drop(p);
-    }
-    if (outcome instanceof Error) ask.reject(outcome);
-    else ask.resolve(outcome);
+    return this.#core.requests.request(to, payload, options);
   }
 
   watch(ids, f, options) {
-    return this.#watches.watch(ids, f, options);
+    return this.#core.watches.watch(ids, f, options);
   }
 
   watchFriends(f, options) {
-    return this.#watches.watchFriends(f, options);
+    return this.#core.watches.watchFriends(f, options);
   }
 
   watchGroup(group, f, options) {
-    return this.#watches.watchGroup(group, f, options);
+    return this.#core.watches.watchGroup(group, f, options);
   }
 
   unwatch(ids) {
-    this.#watches.unwatch(ids);
+    this.#core.watches.unwatch(ids);
   }
 
-  async serve(name, handler, { capacity = SERVICE_LOAD } = {}) {
-    checkTo("service", name);
-    if (typeof handler !== "function") throw new TypeError("serve: want a function that answers");
-    if (!Number.isInteger(capacity) || capacity < 1 || capacity > MAX_SERVICE_LOAD) throw new ImrouteError(codes.bad_request, `capacity ${capacity}: want 1 to ${MAX_SERVICE_LOAD}`);
-    this.#checkAlive();
-    if (this.#services.has(name)) throw new ImrouteError(codes.refused, `this client serves ${name} already`);
-    const m = this.#want(this.#services, name, { handler, capacity, open: new Set() });
-    await this.#joined(m);
-    return (options) => this.#unserve(m, options);
+  serve(name, handler, options) {
+    return this.#core.services.serve(name, handler, options);
   }
 
-  async join(group) {
-    checkTo("group", group);
-    this.#checkAlive();
-    if (!this.#groups.has(group) && this.#groups.size >= MAX_GROUPS) throw new ImrouteError(codes.refused, `a client may be in ${MAX_GROUPS} groups at most`);
-    const m = this.#want(this.#groups, group);
-    if (!m.member) await this.#joined(m);
+  join(group) {
+    return this.#core.groups.join(group);
   }
 
-  async leave(group) {
-    checkTo("group", group);
-    this.#checkAlive();
-    this.#unwant(this.#groups.get(group), new ImrouteError(codes.left, "left again before it was joined"));
-    if (!this.#cur) return; // a client without a session is in no group
-    const answer = withResolvers();
-    this.#ask({ type: "leave", to: group }, answer.resolve);
-    const f = await answer.promise;
-    if (f && number(f.code) !== codes.left) throw new ImrouteError(number(f.code), text(f.text));
+  leave(group) {
+    return this.#core.groups.leave(group);
   }
 
   conversations(page) {
-    return this.#stored.list(page);
+    return this.#core.stored.list(page);
   }
 
   history(conversation, page) {
-    return this.#stored.history(conversation, page);
+    return this.#core.stored.history(conversation, page);
   }
 
   /**
@@ -4580,31 +6368,31 @@ class Client {
    * @returns {boolean}
    */
   hasKey(message, key) {
-    return message.instance === this.#stored.keys.instanceOf(key);
+    return message.instance === this.#core.stored.keys.instanceOf(key);
   }
 
   markRead(conversation, seq, options) {
-    return this.#stored.changeMessage("mark", conversation, seq, options);
+    return this.#core.stored.changeMessage("mark", conversation, seq, options);
   }
 
   recall(conversation, seq, options) {
-    return this.#stored.changeMessage("recall", conversation, seq, options);
+    return this.#core.stored.changeMessage("recall", conversation, seq, options);
   }
 
   edit(conversation, seq, payload, options) {
-    return this.#stored.edit(conversation, seq, payload, options);
+    return this.#core.stored.edit(conversation, seq, payload, options);
   }
 
   react(conversation, seq, key, options) {
-    return this.#stored.changeReaction("react", conversation, seq, key, options);
+    return this.#core.stored.changeReaction("react", conversation, seq, key, options);
   }
 
   unreact(conversation, seq, key, options) {
-    return this.#stored.changeReaction("unreact", conversation, seq, key, options);
+    return this.#core.stored.changeReaction("unreact", conversation, seq, key, options);
   }
 
   reactors(conversation, seq, key, page) {
-    return this.#stored.reactors(conversation, seq, key, page);
+    return this.#core.stored.reactors(conversation, seq, key, page);
   }
 
   async stream(conversation, options = {}) {
@@ -4613,1111 +6401,93 @@ class Client {
     const { key, data, refs, traceparent, timeout, signal } = options;
     const fields = openingOf(options);
     const sending = { kind: of.kind, keep: true, key, data, refs, traceparent, timeout, signal };
-    const { seq, claim } = await this.#send(of.to, "", sending, fields);
-    this.#checkAlive();
+    const { seq, claim } = await this.#core.sender.send(of.to, "", sending, fields);
+    this.#core.checkAlive();
     const author = fields.exclusive ? fields.author : undefined;
-    const setData = (value, call) => this.#stored.setData(of, seq, value, call, author);
+    const setData = (value, call) => this.#core.stored.setData(of, seq, value, call, author);
     const opened = { of, seq, claim, author, stoppable: Boolean(fields.stoppable_by), setData };
-    const writer = new StreamWriter(this.#link, this.#env, opened, signal);
-    this.#streams.add(writer);
-    writer.done.then(() => this.#streams.delete(writer));
+    const writer = new StreamWriter(this.#core, this.#core.env, opened, signal);
+    (this.#core.streams ??= new Set()).add(writer);
+    writer.done.then(() => this.#core.streams.delete(writer));
     return writer.api;
   }
 
   stop(conversation, seq, options) {
-    return this.#stored.stop(conversation, seq, options);
+    return this.#core.stored.stop(conversation, seq, options);
   }
 
   setData(conversation, seq, data, options) {
-    return this.#stored.setData(conversation, seq, data, options);
+    return this.#core.stored.setData(conversation, seq, data, options);
   }
 
   setMuted(conversation, muted, options) {
-    return this.#stored.setMuted(conversation, muted, options);
+    return this.#core.stored.setMuted(conversation, muted, options);
   }
 
   setOwnData(conversation, data, options) {
-    return this.#stored.setOwnData(conversation, data, options);
+    return this.#core.stored.setOwnData(conversation, data, options);
   }
 
   unread(options) {
-    return this.#stored.unread(options);
+    return this.#core.stored.unread(options);
   }
 
   roster(group, page) {
-    return this.#stored.roster(group, page);
+    return this.#core.stored.roster(group, page);
   }
 
   joinForGood(group, options) {
-    return this.#stored.changeMembership("join", group, options);
+    return this.#core.stored.changeMembership("join", group, options);
   }
 
   leaveForGood(group, options) {
-    return this.#stored.changeMembership("leave", group, options);
+    return this.#core.stored.changeMembership("leave", group, options);
   }
 
   block(user, options) {
-    return this.#stored.changeBlock("block", user, options);
+    return this.#core.stored.changeBlock("block", user, options);
   }
 
   unblock(user, options) {
-    return this.#stored.changeBlock("unblock", user, options);
+    return this.#core.stored.changeBlock("unblock", user, options);
   }
 
   blocked(options) {
-    return this.#stored.blocked(options);
+    return this.#core.stored.blocked(options);
   }
 
   exchange(frame, options) {
-    return new Promise((resolve, reject) => {
-      const timeout = options?.timeout ?? this.#cfg.timeout;
-      checkFrame(frame);
-      checkTimeout(timeout);
-      this.#checkAlive();
-      if (!this.#cur) throw new ImrouteError(codes.connection_lost, "no session at the moment");
-      if (this.#cur.stream) checkBinary(frame);
-      this.#cur.exchanged = true;
-      const t = this.#env.setTimeout(() => {
-        this.#asked.set(id, () => {}); // a late answer is ignored
-        reject(new ImrouteError(codes.timeout, "no answer within the time-out"));
-      }, Math.min(timeout, 2 ** 31 - 1));
-      const id = this.#ask(frame, (f) => {
-        this.#env.clearTimeout(t);
-        if (!f) reject(new ImrouteError(codes.connection_lost, "the session ended before the answer"));
-        else resolve({ ...f, reason: codeName(f.code) });
-      });
-    });
+    return this.#core.exchanges.exchange(frame, options?.timeout ?? this.#core.cfg.timeout);
   }
 
   move(addr) {
-    return new Promise((resolve, reject) => {
-      this.#checkAlive();
-      if (!this.#up) throw new ImrouteError(codes.bad_request, "connect first");
-      const a = parseAddress(String(addr), secure(this.#cur?.addr ?? this.#book.configured[0]) ? "wss" : "ws");
-      if (!a) throw new ImrouteError(codes.bad_request, `${JSON.stringify(addr)}: want host:port, ws://host:port or wss://host:port`);
-      if (!this.#book.all().includes(a)) this.#book.learn([a], a);
-      this.#moving?.reject(new ImrouteError(codes.superseded, "another move began"));
-      this.#moving = null;
-      if (this.#cur?.addr === a && !this.#next) return resolve(this.#cur.node);
-      const old = this.#next;
-      if (old) this.#end(old, ending(codes.superseded, "another move began"));
-      this.#moving = { resolve, reject };
-      this.#plan = [a, ...this.#plan.filter((p) => p !== a)];
-      this.#tried = [];
-      this.#dueAt = this.#env.now();
-      this.#act();
-    });
+    return this.#core.connector.move(addr);
   }
 
-  /**
-   * @param {string} token
-   * @returns {Promise<void>}
-   */
-  async renew(token) {
-    if (typeof token !== "string" || token === "" || byteLength(token) > MAX_TOKEN) throw new ImrouteError(codes.bad_token, `token: want a string of 1 to ${MAX_TOKEN} bytes`);
-    this.#checkAlive();
-    this.#cfg.token = token;
-    const s = this.#cur;
-    if (!s || s.tokenEnds === NEVER) return;
-    const f = await new Promise((resolve) => this.#ask({ type: "renew", token }, resolve));
-    if (!f || s !== this.#cur) return; // the next login has a token
-    if (number(f.code) !== codes.ok) {
-      if (this.#cfg.token === token) this.#cfg.token = s.token;
-      throw new ImrouteError(number(f.code), text(f.text));
-    }
-    s.token = token;
-    this.#tokenLasts(s, f);
-    if (!number(f.count)) return;
-    // The permissions have changed: find out which watches and conversations they allow.
-    this.#watches.askAgain();
-    this.#stored.readAgain();
+  renew(token) {
+    return renewToken(this.#core, token);
   }
 
   /** @param {boolean} background */
   setInBackground(background) {
     if (typeof background !== "boolean") throw new TypeError("setInBackground: want true or false");
-    if (background === this.#inBackground) return;
-    this.#inBackground = background;
-    if (!background) this.#resume({ type: "ping", foreground: true });
-    else if (this.#cur) this.#write(this.#cur, { type: "ping", background });
+    if (background === this.#core.inBackground) return;
+    this.#core.inBackground = background;
+    this.#core.write(background ? { type: "ping", background } : { type: "ping", foreground: true });
+    if (!background) this.#core.connector.checkNow?.();
   }
 
   close(options) {
     const timeout = options?.timeout ?? 3_000;
     if (typeof timeout !== "number" || !(timeout >= 0)) return Promise.reject(new ImrouteError(codes.bad_request, "timeout: want a number of milliseconds"));
-    if (!this.#stopping) {
-      this.#error ??= new ImrouteError(codes.bye, "the client was closed");
-      this.#stopping = true;
-      for (const s of [...this.#live]) if (s !== this.#cur) this.#end(s, ending(codes.bye, ""));
-      this.#bye = this.#cur !== null;
-      this.#byeBy = this.#env.now() + timeout;
-      this.#act();
-    }
+    this.#core.sessions.close(timeout);
     return this.done;
   }
 
   /** Says bye and waits for nothing, for a page that goes away. */
   abandon() {
-    if (!this.#stopping) {
-      this.#flush();
-      if (this.#cur?.open) this.#write(this.#cur, { type: "bye" });
-      this.#stop(ending(codes.bye, "the client was closed"));
-      this.#act();
-    }
+    this.#core.sessions.abandon();
   }
-
-  // ---- timers -----------------------------------------------------------------------------------
-
-  #act() {
-    if (this.#finished) return;
-    const now = this.#env.now();
-    this.#expire(now);
-    if (this.#dueAt <= now && !this.#next && !this.#stopping) this.#login(now);
-    for (const s of [...this.#live]) {
-      if ((s.phase !== "login" && s.phase !== "superseded") || s.deadline > now) continue;
-      if (s.phase === "superseded") this.#end(s, ending(codes.superseded, "not closed by its node"));
-      else this.#end(s, ending(codes.login_timeout, s.open ? "no answer to login in time" : "no connection in time"));
-    }
-    if (this.#cur) this.#heartbeat(this.#cur, now);
-    if (this.#cur?.renewAt <= now) this.#renewFromSource(this.#cur);
-    this.#flush();
-    if (this.#bye && this.#cur?.open && this.#unsent.size === 0) {
-      this.#bye = false;
-      this.#write(this.#cur, { type: "bye" });
-      this.#byeBy = Math.min(this.#byeBy, now + LINGER_BYE);
-    }
-    if (this.#byeBy <= now) {
-      this.#byeBy = NEVER;
-      for (const s of [...this.#live]) this.#end(s, ending(codes.bye, ""));
-    }
-    if (this.#stopping && this.#live.size === 0) this.#finish();
-    this.#schedule();
-  }
-
-  #schedule() {
-    if (this.#finished) return;
-    let at = Math.min(this.#byeBy, this.#soonest);
-    if (!this.#next && !this.#stopping) at = Math.min(at, this.#dueAt);
-    for (const s of this.#live) if (s.phase === "login" || s.phase === "superseded") at = Math.min(at, s.deadline);
-    if (this.#cur) at = Math.min(at, this.#cur.renewAt, ...this.#heartbeatTimes(this.#cur));
-    const now = this.#env.now();
-    if (this.#cur?.open && this.#unsent.size > 0) at = Math.min(at, now + DRAIN_POLL);
-    if (at === this.#wakeAt && this.#timer !== null) return;
-    if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
-    this.#timer = null;
-    this.#wakeAt = at;
-    if (at === NEVER) return;
-    const wake = () => {
-      this.#timer = null;
-      this.#act();
-    };
-    this.#timer = this.#env.setTimeout(wake, Math.min(Math.max(0, Math.ceil(at - now)), 2 ** 31 - 1));
-  }
-
-  /**
-   * Checks all timers at once: the timers of hidden pages are slow, and a network may have come
-   * back.
-   */
-  #hookBrowser() {
-    const add = globalThis.addEventListener;
-    if (typeof add !== "function" || !globalThis.document) return;
-    let stopTicker = () => {};
-    const tick = () => {
-      if (this.#wakeAt <= this.#env.now()) this.#act();
-    };
-    const visibility = () => {
-      stopTicker();
-      stopTicker = () => {};
-      if (document.visibilityState === "hidden" && this.#cfg.background) stopTicker = startTicker(tick);
-      tick();
-    };
-    const online = () => {
-      if (this.#dueAt !== NEVER && !this.#stopping) {
-        this.#dueAt = this.#env.now();
-        this.#act();
-      }
-    };
-    const hooks = new AbortController();
-    const shown = () => document.visibilityState === "visible" && this.#resume({ type: "ping" });
-    document.addEventListener("visibilitychange", visibility, { signal: hooks.signal });
-    document.addEventListener("visibilitychange", shown, { signal: hooks.signal });
-    globalThis.addEventListener("online", online, { signal: hooks.signal });
-    visibility();
-    this.#unhook = () => {
-      stopTicker();
-      hooks.abort();
-    };
-  }
-
-  /**
-   * Gets a working session without delay, because the user is back. The application may have been
-   * suspended, and its connection may have died unnoticed.
-   * @param {{type: "ping", foreground?: true}} ping
-   */
-  #resume(ping) {
-    const s = this.#cur;
-    if (s) this.#write(s, ping);
-    if (!this.#up || this.#stopping) return;
-    const now = this.#env.now();
-    this.#failures = 0;
-    if (s) {
-      const silence = Math.max(now - s.heard, Date.now() - s.heardOn);
-      s.answerBy = Math.min(s.answerBy, silence > s.idle ? now : now + ANSWER_WITHIN);
-    }
-    const dial = this.#next;
-    if (!s && dial && !dial.opened && !this.#moving && now - dial.began > ANSWER_WITHIN) {
-      this.#end(dial, ending(codes.connection_lost, "no connection while the application was away"));
-    }
-    if (this.#dueAt !== NEVER) this.#dueAt = Math.min(this.#dueAt, Math.max(now, this.#notBefore));
-    this.#act();
-  }
-
-  /**
-   * When to ping the node, when to look for another one, and when to give it up.
-   *
-   * A ping is due when nothing was sent or heard for a third of the idle time, and once a minute to
-   * hear the node's clock. Silence after it may be a dead node, or a line that stalls. So the session
-   * stays for 1.5 times the idle time: TCP may need over twice as long as the stall has lasted.
-   * Once the pong is overdue, the client tries a login beside the session, unless a large frame would
-   * have to begin again. Without reconnect it ends instead, so that the application can act. A client
-   * pings sooner if it awaits results, or if its application has just returned.
-   */
-  #heartbeatTimes(s) {
-    const third = s.idle / 3;
-    const way = (s.ahead + s.coming) / SLOWEST_WAY;
-    let ping = Math.min(Math.max(s.pinged, Math.min(s.wrote, s.heard)) + third, s.pinged + CLOCK_AGE / 2);
-    let look = NEVER;
-    const mayLook = s.open && !s.suspect && !s.insideFrame && !this.#pending.has(s.large);
-    if (mayLook && this.#inFlight > 0) {
-      const ask = Math.max(this.#askingSince, s.since, s.heard, s.busyUntil) + ASK_AFTER;
-      if (s.asked === NEVER) ping = Math.min(ping, ask);
-      look = Math.max(s.asked, ask) + ANSWER_WITHIN + way;
-    }
-    if (this.#env.pingEvery) ping = s.pinged + this.#env.pingEvery; // set by imroute/holder
-    if (mayLook) look = Math.min(look, Math.max(s.asked + s.pongWithin + way, s.busyUntil));
-    const dead = Math.max(s.asked + third, s.heard + 1.5 * s.idle) + way;
-    if (s.doubt !== NEVER) return [NEVER, NEVER, s.doubt + GRACE];
-    if (!this.#cfg.reconnect) return [ping, NEVER, Math.min(look, dead)];
-    return [ping, mayLook ? Math.min(look, s.answerBy + way) : NEVER, dead];
-  }
-
-  #heartbeat(s, now) {
-    const backlog = s.buffered;
-    if (backlog < s.backlog) { // the network still accepts bytes: the node is slow, not dead
-      s.ahead = Math.max(s.ahead, backlog);
-      if (s.asked !== NEVER) s.asked = now;
-    }
-    s.backlog = backlog;
-    const [ping, look, dead] = this.#heartbeatTimes(s);
-    if (dead <= now && s.doubt !== NEVER) return this.#end(s, ending(codes.idle_timeout, UNHEARD));
-    if (dead <= now) s.doubt = now;
-    if (look <= now) this.#suspect(s, now);
-    if (ping > now || s.doubt !== NEVER) return;
-    s.pinged = now;
-    if (s.asked === NEVER) {
-      s.asked = now;
-      s.pongWithin = this.#cfg.reconnect ? ANSWER_WITHIN + 2 * s.lag + this.#env.random() * IDLE_SPREAD : s.idle / 3;
-      s.ahead = Math.max(backlog, s.unheard); // bytes that left the browser may still be on their way
-    }
-    this.#write(s, { type: "ping" });
-  }
-
-  /** Plans a login beside a silent session. */
-  #suspect(s, now) {
-    s.suspect = true;
-    if (s.heard - s.since >= STABLE_AFTER && s.heard - s.suspected >= s.idle) this.#failures = 0;
-    s.suspected = now;
-    if (this.#next || this.#dueAt !== NEVER) return;
-    // After a suspension, the connection is more likely at fault than the node.
-    this.#plan = this.#book.plan(s.addr, s.answerBy === NEVER ? "retry-elsewhere" : "retry-here", []);
-    this.#tried = [];
-    this.#dueAt = now + Math.max(GRACE, this.#backoff(this.#failures++));
-  }
-
-  /** Calls that login off, because the node was heard. One that has been sent may have taken over. */
-  #trust(s) {
-    s.suspect = false;
-    if (s !== this.#cur || this.#leaving || this.#moving) return;
-    this.#dueAt = NEVER;
-    if (this.#next?.spare && !this.#next.opened) this.#end(this.#next, ending(codes.superseded, "the former session lives"));
-  }
-
-  // ---- tokens -----------------------------------------------------------------------------------
-
-  /**
-   * Notes how long the session's token lasts, and plans its renewal.
-   * @param {Session} s
-   * @param {{token_ms?: number}} f a welcome, or the result of a renewal
-   */
-  #tokenLasts(s, f) {
-    if (number(f.token_ms)) s.tokenEnds = this.#env.now() + f.token_ms;
-    this.#planRenewal(s);
-  }
-
-  /** @param {Session} s */
-  #planRenewal(s) {
-    if (!this.#cfg.tokenSource || s.tokenEnds === NEVER) return;
-    const now = this.#env.now();
-    s.renewAt = now + renewIn(s.tokenEnds - now);
-    this.#schedule();
-  }
-
-  /** @param {Session} s */
-  async #renewFromSource(s) {
-    this.#planRenewal(s); // the next try, should this one fail or hang
-    try {
-      const token = await this.#cfg.tokenSource({ signal: s.cancel.signal });
-      const overdue = s.tokenEnds <= this.#env.now();
-      if (s === this.#cur && (token !== s.token || overdue)) await this.renew(token);
-    } catch {
-      // If the token expires meanwhile, the next login reports the reason.
-    }
-  }
-
-  // ---- sessions ---------------------------------------------------------------------------------
-
-  #login(now) {
-    if (this.#plan.length === 0 && this.#book.balanced) this.#plan = this.#book.throughBalancer([]);
-    if (this.#plan.length === 0) {
-      this.#tried = [];
-      this.#plan = this.#welcomed ? this.#book.shuffle(this.#book.all()) : this.#book.all();
-      if (this.#cur && this.#leaving && this.#plan.length > 1) this.#plan = this.#plan.filter((a) => a !== this.#cur.addr);
-    }
-    const addr = this.#plan.shift();
-    this.#tried.push(addr);
-    this.#dueAt = NEVER;
-    const s = new Session(addr, ++this.#attempt, now + this.#times.login);
-    s.began = now;
-    s.spare = Boolean(this.#cur?.suspect) && !this.#leaving && !this.#moving;
-    // A balancer may lead to the node again that asked to go elsewhere.
-    if (this.#cur && this.#leaving && codeClass(this.#leaving) === "retry-elsewhere") s.avoid = this.#cur.node;
-    // The kernel accepts connections for a process that hangs: try the others soon. The address of a
-    // living session is only slow.
-    s.patience = this.#plan.length > 0 && (s.spare || this.#cur?.addr !== addr) ? this.#times.login / 2 : this.#times.login;
-    this.#next = s;
-    this.#live.add(s);
-    if (!this.#cur) this.#report({ kind: "connecting", addr });
-    this.#dial(s);
-  }
-
-  async #dial(s) {
-    if (this.#probes.needed(s.addr, s.began)) {
-      const { deadline } = s;
-      s.deadline = s.began + this.#times.dial;
-      if (!(await this.#probes.answers(s.addr, s.cancel.signal))) return this.#end(s, ending(codes.connection_lost, unanswered()));
-      if (s.ended) return;
-      s.deadline = deadline;
-    }
-    let token = this.#cfg.token;
-    if (this.#cfg.tokenSource) {
-      try {
-        token = await this.#cfg.tokenSource({ signal: s.cancel.signal });
-        if (token && typeof token !== "string") throw new TypeError(`it returned a value of type ${typeof token}: want the token as a string`);
-      } catch (err) {
-        const known = err instanceof ImrouteError;
-        return this.#end(s, ending(known ? err.code : codes.bad_token, `asking tokenSource: ${err?.message ?? err}`, { here: true, final: known && err.class === "final" }));
-      }
-    }
-    if (s.ended) return;
-    let ws;
-    try {
-      // JSON comes first for proxies that take the first offer.
-      ws = new this.#env.WebSocket(s.addr, this.#cfg.binary ? [SUBPROTOCOL, BINARY_SUBPROTOCOL] : SUBPROTOCOL);
-    } catch (err) {
-      return this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
-    }
-    s.ws = ws;
-    s.deadline = this.#env.now() + this.#times.dial;
-    this.#schedule();
-    let silence = unanswered(this.#env.origin);
-    ws.onopen = () => {
-      if (s.ended) return;
-      s.begin();
-      this.#probes.opened(s.addr, s.cancel.signal);
-      silence = unanswered();
-      s.deadline = this.#env.now() + s.patience;
-      this.#schedule();
-      const login = { type: "login", version: PROTOCOL_VERSION, client: this.#cfg.client, instance: this.#instance, attempt: String(s.attempt), progress: true };
-      if (this.#cfg.tenant) login.tenant = this.#cfg.tenant;
-      if (token) login.token = s.token = token;
-      if (this.#cfg.returnIfFree && this.#welcomed) login.if_free = true;
-      if (s.avoid) login.node = s.avoid;
-      s.groups = loginGroups(this.groups);
-      if (s.groups.length) login.groups = s.groups;
-      if (this.#stored.syncs) login.keep = true;
-      this.#write(s, login);
-    };
-    ws.onmessage = (e) => this.#heard(s, e.data);
-    // Node.js 20 reports no close after a failed dial, and the package ws throws without a listener.
-    ws.onerror = () => {
-      if (!s.up) this.#end(s, ending(codes.connection_lost, silence));
-    };
-    ws.onclose = (e) => {
-      // From 4000 on: the code of a kick that may have been lost.
-      if (e.code >= 4000 && e.code < 5000) this.#end(s, ending(e.code - 4000, e.reason, { told: true }));
-      else this.#end(s, ending(codes.connection_lost, e.reason || (s.up ? "the connection broke" : silence)));
-    };
-  }
-
-  #write(s, frame) {
-    if (!s.open) return;
-    try {
-      const message = s.encode(frame);
-      s.ws.send(message);
-      s.wrote = this.#env.now();
-      s.unheard += message.length;
-    } catch (err) {
-      this.#end(s, ending(codes.connection_lost, String(err?.message ?? err)));
-    }
-  }
-
-  #heard(s, data) {
-    if (s.ended) return;
-    s.heard = this.#env.now();
-    s.heardOn = Date.now();
-    s.unheard = 0;
-    if (s.asked !== NEVER) s.lag = Math.min(s.heard - s.asked, MAX_LAG);
-    s.asked = s.doubt = s.answerBy = NEVER;
-    if (s.suspect) this.#trust(s);
-    if (s.ended) return;
-    if (s.phase === "superseded") s.deadline = s.heard + DRAIN_OLD;
-    if (s.phase === "arriving") {
-      s.hold(data);
-      if (s.heldSize > MAX_HELD) for (const o of [...this.#live]) if (o.phase === "superseded") this.#end(o, ending(codes.superseded, "the new session has too much to say"));
-    } else {
-      this.#read(s, data);
-    }
-    this.#schedule();
-  }
-
-  #read(s, data) {
-    s.coming = 0;
-    try {
-      for (let f = s.frameOf(data); f; f = s.nextFrame()) {
-        if (s.up) this.#handle(s, f);
-        else this.#answerToLogin(s, f);
-      }
-    } catch (err) {
-      if (!(err instanceof Malformed) && !(err instanceof SyntaxError)) throw err;
-      this.#end(s, ending(codes.protocol_error, err.message));
-    }
-  }
-
-  #answerToLogin(s, f) {
-    switch (f.type) {
-      case "waiting": {
-        const left = Math.min(number(f.timeout_ms), MAX_AFTER);
-        s.deadline = this.#env.now() + left + this.#cfg.loginTimeout;
-        if (!this.#cur) this.#report({ kind: "waiting", addr: s.addr, leftMs: left });
-        return;
-      }
-      case "kick":
-        return this.#end(s, kicked(f));
-      case "pong":
-        return;
-      case "welcome":
-        this.#hearClock(s, f);
-        return this.#welcome(s, f);
-    }
-    throw new Malformed(`${f.type} in answer to login`);
-  }
-
-  /** Notes the node's clock. The fastest frame of the last minutes counts, as if it had taken no time. */
-  #hearClock(s, f) {
-    const now = this.#env.now();
-    const ahead = number(f.clock) - now;
-    if (!f.clock || (ahead <= s.clockAhead && now - s.clockHeard < CLOCK_AGE)) return;
-    s.clockAhead = ahead;
-    s.clockHeard = now;
-  }
-
-  #welcome(s, f) {
-    s.epoch = u64(f, "epoch");
-    if (s.epoch === 0n) throw new Malformed("welcome without an epoch");
-    if (s.epoch < this.#epoch) {
-      throw new Malformed(`welcomed with epoch ${s.epoch} although ${this.#epoch} was seen: another cluster, or one set back to old data; if that is meant, start this client anew`);
-    }
-    s.instance = u64(f, "instance").toString();
-    s.deadline = NEVER;
-    if (this.#cur?.suspect) this.#end(this.#cur, ending(codes.idle_timeout, UNHEARD)); // there is nothing to wait for
-    if (s.ended) return;
-    s.node = text(f.node);
-    s.revision = number(f.revision);
-    s.idle = Math.max(number(f.idle_ms) || DEFAULT_IDLE, MIN_IDLE);
-    s.maxPayload = number(f.max_payload) || MAX_PAYLOAD;
-    this.#book.welcomed(s.addr, text(f.addr));
-    this.#book.learn(texts(f.addrs), s.addr);
-    this.#next = null;
-    this.#dueAt = NEVER;
-    this.#leaving = 0;
-    this.#plan = [];
-    this.#tried = [];
-    this.#here = 0;
-    s.up = this.#welcomed = true;
-    this.#times.answered();
-    s.since = this.#env.now();
-    s.phase = "arriving";
-    if (this.#cur) {
-      this.#cur.phase = "superseded";
-      this.#cur.deadline = s.since + DRAIN_OLD;
-    }
-    this.#cur = s;
-    this.#maxPayload = s.maxPayload;
-    this.#sender = s.instance;
-    if (this.#inBackground) this.#write(s, { type: "ping", background: true });
-    this.#joinAll(s);
-    this.#tokenLasts(s, f);
-    const newer = this.#cfg.tokenSource ? "" : this.#cfg.token;
-    if (newer && newer !== s.token) this.renew(newer).catch(() => {}); // renew came during the login
-    for (const m of this.#services.values()) this.#askJoin(m);
-    this.#watches.welcomed();
-    this.#stored.keys.welcomed(f, { instance: this.#instance, tenant: this.#cfg.tenant });
-    this.#stored.welcomed();
-    this.#resendAll(s);
-    this.#moving?.resolve(s.node);
-    this.#moving = null;
-    this.#arrive();
-    this.#report({ kind: "connected", addr: s.addr, node: s.node, epoch: s.epoch.toString() });
-    this.#up.resolve();
-    this.#flush();
-  }
-
-  /**
-   * The new session delivers when the former one is read to its end. Otherwise messages of the
-   * former one would count as old.
-   */
-  #arrive() {
-    const s = this.#cur;
-    if (!s || s.phase !== "arriving") return;
-    for (const o of this.#live) if (o.phase === "superseded") return;
-    s.phase = "current";
-    if (s.epoch > this.#epoch) this.#epoch = s.epoch;
-    const held = s.held;
-    s.held = [];
-    for (const data of held) if (!s.ended) this.#read(s, data);
-  }
-
-  #handle(s, f) {
-    switch (f.type) {
-      case "deliver":
-        return this.#deliver(s, f);
-      case "result":
-        return this.#result(s, f);
-      case "presence":
-        if (s === this.#cur) this.#watches.saw(f); // the next session reports all states again
-        return;
-      case "members":
-        if (s === this.#cur) this.#watches.sawMembers(f); // the next session begins with a new list
-        return;
-      case "leave":
-        if (f.kind === "group") return this.#stored.changed(f); // the user has left for good, perhaps long ago
-        if (s === this.#cur) this.#left((f.kind === "service" ? this.#services : this.#groups).get(text(f.to)), f);
-        return;
-      case "head":
-        if (!f.id) return this.#stored.changed(f);
-        if (s === this.#cur) this.#stored.part(f); // of a list
-        return;
-      case "mark":
-      case "recall":
-        return this.#stored.changed(f);
-      case "edit":
-      case "append":
-      case "restart":
-      case "data":
-      case "react":
-      case "unreact":
-        return this.#stored.revised(f);
-      case "room":
-        return this.#stored.roomChanged(f);
-      case "prefer":
-        return this.#stored.preferred(f);
-      case "reset":
-        return this.#stored.reset(f);
-      case "entry":
-      case "blocked":
-      case "reactions":
-      case "roster":
-        if (s === this.#cur) this.#stored.part(f);
-        return;
-      case "pong":
-        this.#hearClock(s, f);
-        if (this.#cfg.reconnect) s.busyUntil = s.heard + Math.min(number(f.retry_ms), s.idle / 3);
-        s.coming = Math.min(number(f.count), 4 * s.maxPayload + MAX_HEADER);
-        return;
-      case "kick":
-        return this.#end(s, kicked(f));
-      case "goaway":
-        return this.#goaway(s, f);
-    }
-    if (MISPLACED.has(f.type)) throw new Malformed(`${f.type} out of place`);
-    if (!EVENTS.has(f.type)) this.#emit(f.type, f);
-    this.#emit("frame", f);
-  }
-
-  /** Looks for another node while the session continues. */
-  #goaway(s, f) {
-    if (s !== this.#cur || this.#stopping || !this.#cfg.reconnect) return;
-    const told = this.#book.learn(texts(f.addrs), s.addr);
-    const cls = codeClass(number(f.code));
-    if (cls === "final" || this.#next || this.#dueAt !== NEVER) return; // a kick follows, or a login has begun
-    let plan = this.#book.plan(s.addr, cls, told);
-    if (cls === "retry-elsewhere" && (told.length === 0 || !this.#book.balanced)) plan = plan.filter((a) => a !== s.addr);
-    if (plan.length === 0) return; // there is no other node: stay until the kick
-    if (this.#env.now() - s.since >= STABLE_AFTER) this.#failures = 0;
-    this.#plan = plan;
-    this.#tried = [];
-    this.#leaving = number(f.code);
-    this.#dueAt = this.#env.now() + this.#backoff(0);
-  }
-
-  /** Ends a session. The first reason counts. */
-  #end(s, e) {
-    if (s.ended) return;
-    s.ended = e;
-    s.cancel.abort();
-    if (s.ws) {
-      if (!s.opened) this.#probes.failed(s.addr, this.#env.now());
-      s.ws.onopen = s.ws.onmessage = s.ws.onclose = null;
-      try {
-        s.ws.close(1000);
-      } catch {
-        // The connection never opened.
-      }
-    }
-    if (this.#live.delete(s)) this.#ended(s, e);
-    this.#act();
-  }
-
-  /** Decides what follows the end of a session. */
-  #ended(s, e) {
-    const was = s === this.#cur;
-    const now = this.#env.now();
-    if (s === this.#next) this.#next = null;
-    for (const p of [...this.#pending.values()]) {
-      if (p.once && p.over === s) this.#settle(p, codes.unknown, { text: "the connection ended before it was known whether the recipient got the message" });
-    }
-    if (was) {
-      this.#cur = null;
-      if (now - s.since >= STABLE_AFTER && !s.suspect) this.#failures = 0;
-      for (const [, q] of this.#asked) q(null);
-      this.#asked.clear();
-      for (const m of this.#groups.values()) m.member = m.asking = false;
-    }
-    this.#arrive();
-    if (this.#stopping || s.phase === "superseded") return;
-    const cls = this.#classify(s, e);
-    const taken = this.#cfg.returnIfFree && e.code === codes.already_online; // so the silent session has ended too
-    if (cls === "final" && s.spare && !s.up && this.#cur && !this.#moving && !taken) return; // the session may outlast a refusal
-    if (cls === "final" || (!this.#cfg.reconnect && s.up)) {
-      this.#stop(e);
-      return this.#reportClosed(e, false, 0);
-    }
-    if (was && (this.#next || this.#dueAt !== NEVER)) {
-      // The login continues. After a goaway it needs no further delay.
-      this.#book.learn(e.addrs, s.addr);
-      if (!this.#next && !s.suspect) this.#dueAt = Math.min(this.#dueAt, now + this.#backoff(0));
-      const why = e.told && e.code === codes.superseded && this.#leaving ? ending(this.#leaving, "its node asked to connect elsewhere") : e; // by the login after a goaway
-      return this.#reportClosed(why, true, this.#next ? 0 : Math.max(0, this.#dueAt - now));
-    }
-    if (!was && this.#cur && (this.#moving || (s.spare && !this.#cur.suspect))) { // a move has failed, or is not needed: stay
-      this.#moving?.reject(new ImrouteError(e.code, e.text));
-      this.#moving = null;
-      this.#dueAt = NEVER;
-      this.#plan = [];
-      return;
-    }
-    this.#replan(s, e, cls, this.#book.learn(e.addrs, s.addr));
-    let after = this.#pause(e);
-    // The next try of a move may reach another node.
-    if (this.#cur && !s.spare && this.#book.balanced) after = Math.min(after, Math.max(MAX_MOVE_PAUSE, e.retry));
-    this.#dueAt = now + after;
-    this.#notBefore = e.retry > 0 ? this.#dueAt : 0;
-    if (!this.#cur) this.#reportClosed(e, true, after);
-  }
-
-  /** What to do after an ending: the class of its code, unless this client knows better. */
-  #classify(s, e) {
-    if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
-    if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
-    if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
-    if (e.code === codes.bad_token && !s.up && this.#plan.length > 0) return "retry-elsewhere"; // that node may lack a key
-    if (e.code === codes.token_expired && !s.up && !this.#cfg.tokenSource) return "final"; // there is no other
-    return codeClass(e.code);
-  }
-
-  #replan(s, e, cls, told) {
-    if (e.told) this.#times.answered();
-    else if (e.code === codes.login_timeout) this.#times.tooSlow(this.#book.all().length, s.opened);
-    if (s.up) {
-      this.#tried = [];
-      this.#here = cls === "retry-here" ? 1 : 0;
-      this.#plan = this.#book.plan(s.addr, cls, told);
-    } else if (cls === "retry-here" && this.#here < MAX_HERE) {
-      this.#here++;
-      this.#plan = [s.addr, ...this.#plan];
-    } else if (this.#book.balanced) {
-      this.#here = 0;
-      // A silent address gets no second try in a row, unless the session there still lives.
-      const silent = (!this.#cur || s.spare) && !e.told && this.#env.now() - s.began >= this.#cfg.dialTimeout;
-      while (silent && this.#plan[0] === s.addr) this.#plan.shift();
-    } else {
-      this.#here = 0;
-      const front = told.filter((a) => !this.#tried.includes(a));
-      this.#plan = [...front, ...this.#plan.filter((a) => !front.includes(a))];
-    }
-  }
-
-  /**
-   * How long to wait before the next login. The time of no_quorum concerns that node only, the time
-   * of busy the cluster. So does a second no_quorum beside a silent session: three nodes in trouble suggest that all are.
-   */
-  #pause(e) {
-    let after = this.#backoff(this.#failures++);
-    if (e.retry > 0 && (e.code !== codes.no_quorum || this.#plan.length === 0 || (this.#cur?.suspect && this.#tried.length > 1))) {
-      const retry = Math.min(e.retry, MAX_AFTER);
-      after = Math.max(after, retry + (this.#env.random() * retry) / 4); // spreads clients that got the same time
-    }
-    return after;
-  }
-
-  #backoff(n) {
-    const { backoffMin, backoffMax } = this.#cfg;
-    if (n === 0) return this.#env.random() * backoffMin;
-    const d = Math.min(backoffMax, backoffMin * 2 ** Math.min(n - 1, 40));
-    return d / 2 + (this.#env.random() * d) / 2;
-  }
-
-  #stop(e) {
-    this.#error ??= new ImrouteError(e.code, e.text);
-    this.#stopping = true;
-    for (const s of [...this.#live]) this.#end(s, e);
-  }
-
-  #finish() {
-    this.#finished = true;
-    if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
-    this.#timer = null;
-    this.#unhook();
-    for (const p of [...this.#pending.values()]) this.#settle(p, p.tries ? codes.unknown : codes.unavailable, { text: this.#error.message });
-    for (const m of [...this.#groups.values(), ...this.#services.values()]) {
-      this.#unwant(m, this.#error);
-      for (const r of m.open ?? []) r.cancel.abort(this.#error);
-    }
-    this.#stored.end(this.#error);
-    for (const writer of this.#streams) writer.fail(this.#error);
-    for (const a of [...this.#asks.values()]) this.#answerWith(a, new ImrouteError(codes.unknown, this.#error.message, { cause: this.#error }));
-    this.#watches.end(this.#error);
-    this.#moving?.reject(this.#error);
-    this.#up?.reject(this.#error);
-    if (this.state.kind !== "closed" || this.state.retrying) this.#report({ kind: "closed", code: this.#error.code, reason: this.#error.reason, text: this.#error.text, retrying: false, afterMs: 0 });
-    this.#done.resolve();
-  }
-
-  #reportClosed(e, retrying, afterMs) {
-    this.#report(this.#lastClosed = { kind: "closed", code: e.code, reason: codeName(e.code), text: e.text, retrying, afterMs: Math.round(afterMs) });
-  }
-
-  #report(state) {
-    this.#connection.set(state);
-    this.#emit("state", Object.freeze(state));
-  }
-
-  // ---- sending ----------------------------------------------------------------------------------
-
-  /** Writes messages to the session, unless the browser has buffered too many bytes. */
-  #flush() {
-    const s = this.#cur;
-    if (!s?.open) return;
-    for (const p of this.#unsent) {
-      if (s.buffered >= HIGH_WATER) break;
-      this.#unsent.delete(p);
-      const now = this.#env.now();
-      const left = p.deadline - now;
-      if (left <= 0) continue; // its time-out follows
-      const refusal = tooOldFor(p.frame, s);
-      if (refusal) {
-        this.#settle(p, p.tries ? codes.unknown : refusal.code, { text: refusal.text });
-        continue;
-      }
-      // The node gives up a little sooner, so that its result arrives in time.
-      this.#write(s, { ...p.frame, timeout_ms: deadline(s, now, Math.max(1, Math.ceil(left - Math.min(left / 8, 250)))) });
-      if (s.ended) break; // the message waits for the next session
-      p.tries++;
-      p.over = s;
-      if (p.size >= LARGE_UPLOAD) s.large = p.id;
-      if (p.ack === "none") this.#drop(p);
-    }
-  }
-
-  /** Writes all pending messages to the new session, in order and with their old ids. */
-  #resendAll(s) {
-    this.#unsent.clear();
-    for (const p of [...this.#pending.values()]) {
-      if (p.once && p.tries) continue; // never repeated: the session that took it reports the outcome
-      const tooLarge = `the cluster takes ${s.maxPayload} bytes at most`;
-      if (p.size <= s.maxPayload) this.#unsent.add(p);
-      else if (p.tries) this.#settle(p, codes.unknown, { text: inDoubt(codes.too_large, tooLarge) });
-      else this.#settle(p, codes.too_large, { text: tooLarge });
-    }
-  }
-
-  #drop(p) {
-    if (!this.#pending.delete(p.id)) return false;
-    this.#unsent.delete(p);
-    this.#bytes -= p.cost;
-    if (p.ack !== "none" && --this.#inFlight === 0) this.#askingSince = NEVER;
-    if (p.onAbort) p.signal.removeEventListener("abort", p.onAbort);
-    return true;
-  }
-
-  #settle(p, code, { node = "", count = 0, missed = 0, missedIds = [], seq = "", at = "", text: said = "", claim, cause } = {}) {
-    if (!this.#drop(p)) return;
-    if (p.ack !== "none" && p.tries && (code === codes.timeout || code === codes.unavailable)) this.#late.set(p.id, true);
-    const result = { code, reason: codeName(code), id: p.id, node, count, missed, missedIds, seq, at, text: said, rtt: this.#env.now() - p.start };
-    if (claim) result.claim = claim;
-    if (p.frame.keep) this.#stored.sent(p.frame, code);
-    if (p.ack === "none") return void this.#emit("refused", result);
-    if (SENT.has(code)) return p.resolve(result);
-    const err = new ImrouteError(code, said, cause === undefined ? undefined : { cause });
-    err.result = result;
-    p.reject(err);
-  }
-
-  #expire(now) {
-    if (now < this.#soonest) return;
-    this.#soonest = NEVER;
-    for (const p of [...this.#pending.values()]) {
-      if (p.deadline > now) this.#soonest = Math.min(this.#soonest, p.deadline);
-      else if (p.tries) this.#settle(p, codes.timeout, { text: "no answer within the time-out" });
-      else this.#settle(p, codes.unavailable, { text: "no connection within the time-out" });
-    }
-  }
-
-  #result(s, f) {
-    const id = u64(f, "id").toString();
-    const code = number(f.code);
-    if (id === "0" || code === 0) throw new Malformed("result without id or code");
-    const p = this.#pending.get(id);
-    // The message is repeated over the new session.
-    if (s !== this.#cur && code !== codes.delivered && code !== codes.stored && !(p?.once && p.over === s)) return;
-    const asked = this.#asked.get(id);
-    if (asked) {
-      this.#asked.delete(id);
-      asked(f);
-      return;
-    }
-    const said = { node: text(f.node), count: number(f.count), missed: number(f.missed), missedIds: texts(f.missed_ids), seq: numeral(f, "seq"), at: numeral(f, "at"), text: text(f.text) };
-    said.claim = text(f.claim);
-    if (p?.tries > 1 && hidesFirstAttempt(p.frame, code)) this.#settle(p, codes.unknown, { text: inDoubt(code, said.text) });
-    else if (p) this.#settle(p, code, said);
-    else if (this.#late.delete(id)) return;
-    else if (!SENT.has(code)) this.#emit("refused", { code, reason: codeName(code), id, ...said, rtt: 0 });
-  }
-
-  #ask(frame, answered) {
-    const id = String(++this.#counter);
-    this.#asked.set(id, answered);
-    this.#write(this.#cur, { ...frame, id });
-    return id;
-  }
-
-  /** Counts a frame as in flight, so that the heartbeat soon notices a silent node. */
-  #askUrgently(frame, answered) {
-    if (this.#inFlight++ === 0) this.#askingSince = this.#env.now();
-    this.#ask(frame, (f) => {
-      if (--this.#inFlight === 0) this.#askingSince = NEVER;
-      answered(f);
-    });
-    this.#schedule();
-  }
-
-  // ---- groups and services ----------------------------------------------------------------------
-
-  #want(all, name, more) {
-    if (!all.has(name)) all.set(name, { all, name, member: false, asking: false, waiters: [], ...more });
-    return all.get(name);
-  }
-
-  #unwant(m, why) {
-    m?.all.delete(m.name);
-    for (const w of m?.waiters.splice(0) ?? []) w.reject(why);
-  }
-
-  /** Resolves when the cluster knows of a membership. */
-  #joined(m) {
-    const answer = withResolvers();
-    m.waiters.push(answer);
-    if (this.#cur && !m.asking) this.#askJoin(m);
-    return answer.promise;
-  }
-
-  #askJoin(m) {
-    m.asking = true;
-    const frame = m.handler ? { type: "join", kind: "service", to: m.name, count: m.capacity } : { type: "join", to: m.name };
-    this.#ask(frame, (f) => {
-      if (!f || m.all.get(m.name) !== m || !m.asking) return; // the next session joins again, or the application has left
-      m.asking = false;
-      const code = number(f.code);
-      if (code === codes.joined) {
-        m.member = true;
-        for (const w of m.waiters.splice(0)) w.resolve();
-      } else if (code !== codes.unavailable) {
-        this.#left(m, f);
-      }
-    });
-  }
-
-  /** Joins the groups that the login did not name. */
-  #joinAll(s) {
-    for (const [, q] of this.#asked) q(null);
-    this.#asked.clear();
-    for (const name of s.groups) if (!this.#groups.has(name)) this.#ask({ type: "leave", to: name }, () => {}); // the application has left it
-    for (const [name, m] of this.#groups) {
-      m.member = s.groups.includes(name);
-      m.asking = false;
-      if (m.member) for (const w of m.waiters.splice(0)) w.resolve();
-      else this.#askJoin(m);
-    }
-  }
-
-  /**
-   * Handles the end of a membership, or its refusal: a pending call rejects. Without one there is a
-   * "left" event.
-   */
-  #left(m, f) {
-    if (!m || m.asking) return;
-    const error = new ImrouteError(number(f.code), text(f.text));
-    const told = m.waiters.length > 0;
-    this.#unwant(m, error);
-    if (!told) this.#emit("left", { group: "", service: "", [m.handler ? "service" : "group"]: m.name, error });
-  }
-
-  // ---- services ---------------------------------------------------------------------------------
-
-  /**
-   * Ends a service. Waits up to timeout for the requests in handlers, and then aborts their
-   * signals.
-   */
-  async #unserve(v, { timeout = 3_000 } = {}) {
-    if (this.#services.get(v.name) === v) {
-      this.#services.delete(v.name);
-      if (this.#cur && !this.#stopping) await new Promise((resolve) => this.#ask({ type: "leave", kind: "service", to: v.name }, resolve));
-    }
-    let timer;
-    const late = new Promise((resolve) => (timer = this.#env.setTimeout(resolve, timeout)));
-    await Promise.race([Promise.all([...v.open].map((r) => r.done)), late]);
-    this.#env.clearTimeout(timer);
-    for (const r of v.open) r.cancel.abort(new ImrouteError(codes.left, "the service was ended"));
-  }
-
-  /** Passes a request to its handler. */
-  #given(f) {
-    const cancel = new AbortController();
-    const ids = { instance: u64(f, "instance").toString(), id: u64(f, "id").toString() };
-    const q = Object.freeze(new Content(f, { service: text(f.to), from: f.from, ...ids, signal: cancel.signal }));
-    const v = this.#services.get(q.service);
-    if (!v) return this.#reply(q, encodePayload(`this instance does not serve ${q.service} any more`), faults.gone);
-    if (v.open.size >= v.capacity) return this.#reply(q, encodePayload("this instance has as many requests as it takes"), faults.busy);
-    const waits = Math.min(number(f.timeout_ms) || this.#cfg.timeout, 2 ** 31 - 1);
-    const timer = this.#env.setTimeout(() => cancel.abort(new ImrouteError(codes.timeout, "the time-out of the requester is over")), waits);
-    const r = { cancel, done: null };
-    v.open.add(r);
-    r.done = this.#handled(v, q).then(() => {
-      this.#env.clearTimeout(timer);
-      v.open.delete(r);
-    });
-  }
-
-  async #handled(v, q) {
-    try {
-      const payload = encodePayload((await v.handler(q)) ?? "");
-      this.#reply(q, payload, 0);
-    } catch (err) {
-      if (!(err instanceof Fault)) complain(err);
-      const fault = err instanceof Fault ? err : new Fault(faults.internal, String(err?.message ?? err));
-      this.#reply(q, encodePayload(fault.text), fault.code);
-    }
-  }
-
-  /** Answers a message or a request. The outcome is not reported: the requester has a time-out. */
-  #reply({ from, instance, id }, payload, fault) {
-    const post = (payload, fault) => this.#post({ to: from, payload, more: { re: id, re_instance: instance, ...(fault && { fault }) }, resolve() {}, reject() {} });
-    try {
-      post(payload, fault);
-    } catch (err) {
-      if (this.#error) return;
-      try { // perhaps the answer is too large: the requester learns that at once
-        post(encodePayload(`the answer could not be sent: ${err.message}`), fault || faults.internal);
-      } catch {
-        // There is no room for that either.
-      }
-    }
-  }
-
-  /**
-   * Handles an answer. It must come from the client that was asked, or name the instance that only
-   * handlers of the request have seen. A late answer is dropped.
-   */
-  #answered(f) {
-    const ask = this.#asks.get(u64(f, "re").toString());
-    const instance = u64(f, "re_instance").toString();
-    if (!ask) return;
-    if (ask.kind === "service" ? instance !== serviceInstance(this.#instance, ask.to) : instance !== this.#sender || !standsFor(f.from, ask.to)) return;
-    const reply = Object.freeze(new Content(f, { from: f.from, id: ask.id, rtt: this.#env.now() - ask.start }));
-    const fault = number(f.fault);
-    if (!fault) this.#answerWith(ask, reply);
-    else this.#answerWith(ask, ask.kind === "service" ? new Fault(fault, reply.text) : errorOfFault(fault, reply.text));
-  }
-
-  // ---- receiving --------------------------------------------------------------------------------
-
-  #deliver(s, f) {
-    const epoch = u64(f, "epoch");
-    const id = u64(f, "id");
-    const instance = u64(f, "instance");
-    if (!text(f.from) || !instance || !id || !epoch) throw new Malformed("deliver without from, instance, id or epoch");
-    if (this.#stopping || epoch < this.#epoch) return;
-    this.#epoch = epoch;
-    if (u64(f, "at") !== 0n) return this.#stored.deliver(f);
-    const seen = this.#seen.get(instance) ?? new Recent(SEEN_IDS);
-    this.#seen.set(instance, seen);
-    if (seen.has(id)) {
-      if (f.ack === "client" && seen.get(id)) this.#acknowledge(instance, id);
-      return;
-    }
-    seen.set(id, false);
-    if (u64(f, "re") !== 0n || f.kind === "service") {
-      if (f.ack === "client") this.#acknowledge(instance, id);
-      if (u64(f, "re") !== 0n) this.#answered(f);
-      else this.#given(f);
-      return;
-    }
-    const m = this.#message(f);
-    const results = this.#emit("message", m);
-    if (!m.wantsAck || this.#cfg.manualAck || results.length === 0 || results.includes(FAILED)) return;
-    if (results.some(isPromise)) Promise.all(results).then(() => m.ack(), () => {});
-    else m.ack();
-  }
-
-  #message(f) {
-    return new Message((m) => this.#acknowledge(BigInt(m.instance), BigInt(m.id)), (...args) => this.#reply(...args), f, this.user);
-  }
-
-  #acknowledge(instance, id) {
-    const seen = this.#seen.get(instance);
-    if (seen?.has(id)) seen.set(id, true); // if the message arrives again over a new session, that session acknowledges it
-    if (this.#cur?.open && this.#cur.buffered < 2 * this.#cfg.queueBytes) this.#write(this.#cur, { type: "ack", instance: instance.toString(), id: id.toString() });
-  }
-}
-
-/**
- * Lets a promise reject without a report, because applications may start a client and go on.
- * @param {Promise<void>} promise
- * @returns {Promise<void>}
- */
-function quietly(promise) {
-  promise.catch(() => {});
-  return promise;
 }
 
 // ---- index.js ----

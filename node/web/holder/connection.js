@@ -3,12 +3,15 @@
 
 /** @import { Frame, Socket } from "./types.js" */
 /** @import { Slot } from "./slot.js" */
+import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import { ImrouteError, codes } from "../imroute.js";
 import { Lease } from "./lease.js";
+import { Receipts } from "./receipts.js";
 
 const PING_EVERY = 500;
 const MAX_LOGINS = 2_000; // without an answer; further ones wait in the holder
+const FULL_FOR = 1_000; // at least, after a refusal for lack of capacity
 const PONG = '{"type":"pong"}';
 const BROKEN = "the holder's connection has ended";
 
@@ -16,7 +19,10 @@ const BROKEN = "the holder's connection has ended";
  * What a connection needs of its holder.
  * @typedef {object} Owner
  * @property {boolean} fenced
+ * @property {(node: string) => boolean} wants a connection to that node
  * @property {(c: Connection) => void} welcomed
+ * @property {() => void} full the node has no capacity for a slot
+ * @property {(c: Connection) => void} emptied its last slot has ended
  * @property {() => void} admit the connection may take further logins
  * @property {(c: Connection, id: string) => void} start the node asks for an id of a kind
  * @property {(c: Connection, why: ImrouteError, slots: number) => void} ended
@@ -39,7 +45,16 @@ export class Connection {
   /** @type {Socket["onclose"]} */
   onclose = null;
 
+  node = "";
+  advertised = ""; // the node's address
+  slotHeard = 0; // when the last frame for a slot came
+  fullUntil = 0;
+  /** @type {Receipts | undefined} if the node knows bundles */
+  receipts;
+
   #socket;
+  /** @type {import("node:net").Socket | undefined} */
+  #tcp;
   #owner;
   /** @type {"login" | "open" | "draining" | "retired" | "ended"} */
   #phase = "login";
@@ -55,6 +70,7 @@ export class Connection {
   #pongDue = false; // the client has sent a ping, and has heard nothing since
   /** @type {ImrouteError | undefined} */
   #kicked;
+  #keepsKinds = false; // retired, and the next connection has not declared them yet
 
   /**
    * @param {Socket} socket
@@ -63,8 +79,9 @@ export class Connection {
   constructor(socket, owner) {
     this.#socket = socket;
     this.#owner = owner;
+    socket.on?.("upgrade", (response) => (this.#tcp = response.socket));
     socket.onopen = () => this.onopen?.();
-    socket.onerror = () => this.onerror?.();
+    socket.onerror = (e) => this.onerror?.(e);
     socket.onmessage = (e) => this.#receive(e.data);
     socket.onclose = (e) => {
       this.onclose?.(e);
@@ -84,6 +101,14 @@ export class Connection {
     return this.#phase === "retired";
   }
 
+  get isOpen() {
+    return this.#phase === "open";
+  }
+
+  get hasCapacity() {
+    return this.isOpen && this.fullUntil <= performance.now();
+  }
+
   /** Whether a slot may log in now. */
   get admits() {
     return this.#phase === "open" && this.#logins.size < MAX_LOGINS && (this.#lease?.granted ?? true);
@@ -100,7 +125,7 @@ export class Connection {
     if (f.type !== "login") return this.write(text);
     // A second login of one id would end the first connection, whose slots must work during a move.
     const client = `${f.client}/${randomBytes(8).toString("hex")}`;
-    this.write(JSON.stringify({ ...f, client, progress: undefined, slots: true, fenced: this.#owner.fenced || undefined }));
+    this.write(JSON.stringify({ ...f, client, progress: undefined, slots: true, bundles: true, fenced: this.#owner.fenced || undefined }));
   }
 
   /** The holder's client has given this connection up. */
@@ -111,6 +136,16 @@ export class Connection {
   /** @param {string} text */
   write(text) {
     if (this.readyState === 1) this.#socket.send(text);
+  }
+
+  /** @param {() => void} work whose frames leave in one system call, if the WebSocket allows that */
+  batch(work) {
+    this.#tcp?.cork();
+    try {
+      work();
+    } finally {
+      this.#tcp?.uncork();
+    }
   }
 
   /**
@@ -129,6 +164,7 @@ export class Connection {
     this.#slots.delete(number);
     this.#answered(number);
     this.#endIfEmpty();
+    if (this.isOpen && this.#slots.size === 0) this.#owner.emptied(this);
   }
 
   /** Reports whether a handler may begin. An expired lease ends the connection, because its timer may be late. */
@@ -137,9 +173,17 @@ export class Connection {
     return this.#phase !== "ended";
   }
 
-  /** Moves the slots to the holder's next connection. */
-  retire() {
+  /**
+   * Moves the slots to the holder's next connection.
+   * @param {Promise<unknown>} [declared] the kinds there; without any instance, their ids would be offline
+   */
+  retire(declared) {
     if (this.#phase === "ended") return;
+    this.#keepsKinds = declared !== undefined;
+    declared?.then(() => {
+      this.#keepsKinds = false;
+      this.#endIfEmpty();
+    });
     this.#phase = "retired";
     this.onclose?.({ code: 4000 + codes.superseded, reason: "" });
     this.#keepPinging();
@@ -152,11 +196,29 @@ export class Connection {
     if (!this.checkLease()) return;
     const f = parse(data);
     if (!f) return this.#end(new ImrouteError(codes.protocol_error, "the node sent something that is no frame"));
-    if (!f.slot) return this.#receiveOwn(f, String(data));
+    if (!f.slot && !Array.isArray(f.to_slots)) return this.#receiveOwn(f, String(data));
     // The pong may be far behind on a busy line, and any frame shows that the node lives.
     if (this.#pongDue) this.#forward(PONG);
+    this.slotHeard = performance.now();
+    if (f.type === "deliver") this.#prepare(f);
+    if (!f.slot) {
+      for (const number of f.to_slots) this.#slots.get(number)?.receive(f);
+      return;
+    }
+    if (f.type === "kick" && f.full) {
+      this.fullUntil = this.slotHeard + Math.max(Number(f.retry_ms) || 0, FULL_FOR);
+      this.#owner.full();
+    }
     this.#answered(f.slot);
-    this.#slots.get(f.slot)?.receive(f, String(data));
+    this.#slots.get(f.slot)?.receive(f);
+  }
+
+  /** @param {Frame} f a deliver, which is decoded here once for all its slots */
+  #prepare(f) {
+    if (f.ack === "client" && f.kind) this.receipts?.expect(f, f.to_slots?.length ?? 1);
+    if (f.slot || typeof f.payload_b64 !== "string") return;
+    f.payload_b64 = Buffer.from(f.payload_b64, "base64");
+    f.payload = f.payload_b64.toString();
   }
 
   /**
@@ -195,6 +257,10 @@ export class Connection {
       return this.#end(why);
     }
     this.#phase = "open";
+    if (!this.#owner.wants(f.node)) return this.#end(new ImrouteError(codes.busy, `node ${f.node} is full`), true);
+    this.node = f.node;
+    this.advertised = f.addr;
+    if (f.bundles) this.receipts = new Receipts((frame) => this.write(JSON.stringify(frame)));
     if (this.#owner.fenced) {
       this.#lease = new Lease(() => this.#leaseLost());
       this.#keepPinging();
@@ -226,7 +292,7 @@ export class Connection {
   }
 
   #endIfEmpty() {
-    if (this.retired && this.#slots.size === 0) this.#end(new ImrouteError(codes.bye), true);
+    if (this.retired && !this.#keepsKinds && this.#slots.size === 0) this.#end(new ImrouteError(codes.bye), true);
   }
 
   /**
@@ -243,6 +309,7 @@ export class Connection {
     this.#slots.clear();
     this.#owner.ended(this, why, slots.length);
     for (const slot of slots) slot.disconnected(why);
+    this.receipts?.flushAcks();
     if (bye && welcomed) this.write('{"type":"bye"}');
     this.#socket.onopen = this.#socket.onmessage = this.#socket.onclose = null;
     this.#socket.close(1000);

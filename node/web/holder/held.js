@@ -4,9 +4,10 @@
 /** @import { Config, ImrouteError } from "../imroute.js" */
 /** @import { Holding } from "./holding.js" */
 import { Client } from "../imroute.js";
+import { Logins } from "./logins.js";
 
 /** Client has these as getters, which its types show as fields. */
-const Base = /** @type {new (config: Config) => Pick<Client, "on" | "connect" | "id" | "pending" | "state"> & {request(...args: any[]): Promise<unknown>}} */ (Client);
+const Base = /** @type {new (config: Config, connector: Function) => Pick<Client, "id" | "pending" | "state"> & {request(...args: any[]): Promise<unknown>}} */ (Client);
 
 export class Held extends Base {
   #holding;
@@ -16,7 +17,7 @@ export class Held extends Base {
    * @param {Holding} holding
    */
   constructor(config, holding) {
-    super(config);
+    super(config, (/** @type {import("../sdk/core.js").Core} */ core) => (holding.logins = new Logins(core, holding)));
     this.#holding = holding;
   }
 

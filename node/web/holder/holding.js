@@ -1,15 +1,16 @@
 // @ts-check
 // The life of one held id: its logins, its handlers, its orderly move and its loss.
 
-/** @import { Config, Message } from "../imroute.js" */
+/** @import { Config, Message, State } from "../imroute.js" */
+/** @import { Connection } from "./connection.js" */
+/** @import { Logins } from "./logins.js" */
+/** @import { Slot } from "./slot.js" */
 /** @import { Handlers, HoldOptions, KindStats } from "./index.js" */
 /** @import { Call } from "./mailbox.js" */
 /** @import { Context, Frame } from "./types.js" */
-import { Client, ImrouteError, codes, faults } from "../imroute.js";
-import { environmentOf } from "./environment.js";
+import { ImrouteError, codes, faults } from "../imroute.js";
 import { Held } from "./held.js";
 import { Mailbox } from "./mailbox.js";
-import { Slot } from "./slot.js";
 
 /** The steps of an orderly move, in the field handover. */
 const STEP = { offer: 1, paused: 2, ready: 3, failed: 4, release: 5, move: 6, finished: 7, sealed: 8, stuck: 12 };
@@ -24,28 +25,35 @@ const STUCK_AGAIN = 10_000;
 const FOREVER = 2 ** 31 - 1;
 const BACKLOG = 64 << 10; // bytes in a mailbox from which further messages wait in the node
 const BACKLOG_WHILE_ASKING = 16 << 20; // an answer may be queued after those messages
-
-// A client that gets a goaway needs another address to go to. Slots ignore both.
-const ADDRESSES = ["ws://holder/a", "ws://holder/b"];
+const LINGER = 3_000; // for the unwritten messages of an id that closes
 
 export class Holding {
   /** @type {Held} */
   held;
+  /** @type {Logins} set by Held */
+  logins = /** @type {never} */ (undefined);
+  hasHandler; // its messages go through the mailbox
+  startedBy;
+  context;
   epoch = "0";
   /** @type {ImrouteError | null} set when the id is lost; no handler begins after that */
   error = null;
   unfinished = false;
-  lastActive = performance.now();
+  lastActive = 0; // kept only for the ids of a kind
   /** @type {Frame | undefined} the deliver that the id's client is reading */
   arriving;
   /** @type {Pick<KindStats, "failedStarts" | "failures" | "handled" | "handlerTime"> | undefined} of its kind */
   counts;
   /** @type {Promise<void>} */
   ready;
-  /** @type {Promise<void>} */
-  done;
 
-  #context;
+  #heldAt = performance.now();
+  /** @type {{resolve(): void, reject(why: unknown): void, failure: string} | undefined} until the first welcome */
+  #first;
+  /** @type {Promise<void> | undefined} */
+  #done;
+  /** @type {(() => void) | undefined} */
+  #resolveDone;
   /** @type {Handlers} */
   #handlers = {};
   #finishTimeout = FINISH_TIMEOUT;
@@ -71,27 +79,22 @@ export class Holding {
    * @param {Context} context
    * @param {string} id
    * @param {HoldOptions} options
-   * @param {boolean} [opening] the id was started on demand, and waits for opened or failed
+   * @param {Connection} [startedBy] its node has started the id on demand, and the id waits for opened or failed
    */
-  constructor(context, id, options, opening = false) {
-    const { ifFree = false, holdTimeout = HOLD_TIMEOUT, groups, sync, manualAck = false } = options;
+  constructor(context, id, options, startedBy) {
+    const { ifFree = false, holdTimeout = HOLD_TIMEOUT, manualAck = false } = options;
     checkTime("holdTimeout", holdTimeout, FOREVER);
-    this.#context = context;
+    this.context = context;
     this.#manualAck = manualAck;
     this.#ifFree = ifFree;
-    this.#opening = opening;
+    this.startedBy = startedBy;
+    this.#opening = startedBy !== undefined;
     this.#setHandlers(options);
-    const queued = opening || options.onMessage !== undefined;
-    this.held = new Held({ ...this.#clientConfig(id, options), groups, sync, manualAck: manualAck || queued }, this);
-    if (queued) this.held.on("message", (m) => this.#mailbox.add({ message: m, deadline: this.#deadlineOf(m) }));
-    if (opening) this.held.on("state", (s) => s.kind === "closed" && this.#refused(new ImrouteError(s.code, s.text)));
-    this.#endAfter(holdTimeout, `the id could not be held within ${holdTimeout} ms`);
-    this.done = Reflect.get(Client.prototype, "done", this.held).then(() => this.#clientEnded());
-    this.ready = this.held.connect().catch(async () => {
-      await this.done;
-      throw this.error;
-    });
-    this.ready.catch(() => {}); // done and error tell the same
+    this.hasHandler = this.#opening || options.onMessage !== undefined;
+    this.held = new Held(this.#clientConfig(id, options), this);
+    this.#timer = setTimeout(() => this.#giveUp(holdTimeout), holdTimeout);
+    this.ready = new Promise((resolve, reject) => (this.#first = { resolve, reject, failure: "" }));
+    this.logins.login();
   }
 
   /**
@@ -99,21 +102,21 @@ export class Holding {
    * @param {HoldOptions} options
    * @returns {Config}
    */
-  #clientConfig(id, { tokenSource = this.#context.tokenSource }) {
-    const { tenant, timeout, maxInFlight, queueBytes, queue, admit } = this.#context;
+  #clientConfig(id, { tokenSource = this.context.tokenSource, resume = this.context.resume, groups, sync }) {
+    const { tenant, timeout, maxInFlight, queueBytes } = this.context;
     return {
-      client: id, addrs: ADDRESSES, tenant, timeout, maxInFlight, queueBytes,
-      tokenSource: tokenSource && ((call) => tokenSource(id, call)),
-      reconnect: !this.fenced,
+      client: id, tenant, timeout, maxInFlight, queueBytes, groups, sync, resume,
+      manualAck: this.#manualAck || this.hasHandler,
+      tokenSource: /** @type {Config["tokenSource"]} */ (tokenSource), // Logins calls it with the id
       returnIfFree: true, // the user may have moved to another server meanwhile
-      dialTimeout: FOREVER, // the wait for the holder's connection
       loginTimeout: 2 * MAX_FINISH_TIMEOUT, // the node ends a login that takes too long
-      environment: environmentOf(() => {
-        const slot = new Slot(this, queue);
-        admit();
-        return slot;
-      }, Infinity),
     };
+  }
+
+  /** @param {number} ms */
+  #giveUp(ms) {
+    const last = this.context.uplinks.failure || this.#first?.failure;
+    this.end(new ImrouteError(codes.timeout, `the id could not be held within ${ms} ms${last ? `; last: ${last}` : ""}`));
   }
 
   /** @param {Handlers} handlers */
@@ -129,7 +132,11 @@ export class Holding {
   }
 
   get fenced() {
-    return this.#context.fenced;
+    return this.context.fenced;
+  }
+
+  get done() {
+    return (this.#done ??= new Promise((resolve) => (this.#resolveDone = resolve)));
   }
 
   get signal() {
@@ -154,27 +161,33 @@ export class Holding {
 
   // ---- for its slots ----------------------------------------------------------------------------
 
+  /** With its age, a login that has waited through an outage does not replace one that the user has made since. */
   loginFields() {
-    const free = this.#ifFree ? { if_free: true } : {};
-    return this.fenced ? { ...free, handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout } : free;
+    const fields = this.fenced
+      ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
+      : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt), 2 ** 32 - 1) };
+    return this.#ifFree ? { ...fields, if_free: true } : fields;
   }
 
-  /**
-   * @param {Slot} slot
-   * @param {string} epoch
-   */
-  welcomed(slot, epoch) {
+  /** @param {Slot} slot */
+  welcomed(slot) {
     clearTimeout(this.#timer);
+    this.#first?.resolve();
+    this.#timer = this.#first = undefined;
     this.#slot = slot;
-    this.epoch = epoch;
+    this.epoch = slot.epoch;
   }
 
-  /**
-   * A fenced id is lost with its session. The client of another one decides whether it logs in again.
-   * @param {ImrouteError} why
-   */
-  sessionEnded(why) {
-    if (this.fenced) this.#lose(why);
+  /** @param {Message} m */
+  received(m) {
+    if (this.hasHandler) this.#mailbox.add({ message: m, deadline: this.#deadlineOf(m) });
+  }
+
+  /** @param {State} state */
+  stateChanged(state) {
+    if (state.kind !== "closed") return;
+    if (this.#first) this.#first.failure = `${state.reason}: ${state.text}`;
+    if (this.startedBy) this.#refused(new ImrouteError(state.code, state.text));
   }
 
   /** @param {Slot} slot */
@@ -196,8 +209,10 @@ export class Holding {
 
   // ---- for its mailbox --------------------------------------------------------------------------
 
+  /** @returns {boolean} */
   mayBegin() {
-    return this.owns() && !this.#opening && this.#leaving !== "stopped" && this.#leaving !== "finished";
+    if (!this.owns() || this.#opening || this.#leaving === "stopped" || this.#leaving === "finished") return false;
+    return this.context.turns?.admit(this.#mailbox) ?? true;
   }
 
   /**
@@ -213,38 +228,45 @@ export class Holding {
    * @param {Call} call
    * @returns {Promise<void> | undefined}
    */
-  handle({ message: m, deadline }) {
-    const acknowledge = () => void (this.#manualAck || m.ack());
-    try {
-      const result = /** @type {any} */ (this.#handlers.onMessage?.(m, { deadline }));
-      if (typeof result?.then !== "function") return acknowledge();
-      this.#stuck = setTimeout(() => this.#reportStuck(true), STUCK_AFTER).unref();
-      return Promise.resolve(result).then(acknowledge, (err) => this.#handlerFailed(m, err)).finally(() => clearTimeout(this.#stuck));
-    } catch (err) {
-      return void this.#handlerFailed(m, err);
-    }
+  handle({ message, deadline }) {
+    const result = /** @type {any} */ (this.#handlers.onMessage?.(message, { deadline }));
+    if (typeof result?.then !== "function") return undefined;
+    this.context.turns?.awaitMicrotasks();
+    if (!this.#stuck) this.#checkStuckIn(STUCK_AFTER, -1);
+    return result;
   }
 
-  /** @param {number} ms that a call of handle has taken */
-  handled(ms) {
+  /** @type {import("./mailbox.js").Recipient["handled"]} */
+  handled({ message }, failure) {
+    if (failure) this.#handlerFailed(message, failure.error);
+    else if (!this.#manualAck) message.ack();
     if (!this.counts) return;
     this.counts.handled++;
-    this.counts.handlerTime += ms;
+    this.counts.handlerTime += performance.now() - this.#mailbox.began;
   }
 
   /**
-   * Tells the log once, and the cluster's health for as long as the handler runs.
-   * @param {boolean} first
+   * Tells the log once, and the cluster's health for as long as the handler runs. One timer serves many
+   * handlers in a row, because a timer for each would cost more than most of them.
+   * @param {number} ms
+   * @param {number} logged the beginning of the last handler that the log has named
    */
-  #reportStuck(first) {
-    if (first) this.#warn(`a handler has been running for ${STUCK_AFTER / 1000} s, and later messages wait for it`);
-    if (!this.fenced || this.error) return;
-    this.#step(STEP.stuck);
-    this.#stuck = setTimeout(() => this.#reportStuck(false), STUCK_AGAIN).unref();
+  #checkStuckIn(ms, logged) {
+    this.#stuck = setTimeout(() => {
+      this.#stuck = undefined;
+      const { running, began } = this.#mailbox;
+      if (!running) return;
+      const left = began + STUCK_AFTER - performance.now();
+      if (left > 0) return this.#checkStuckIn(Math.ceil(left), logged);
+      if (began !== logged) this.#warn(`a handler has been running for ${STUCK_AFTER / 1000} s, and later messages wait for it`);
+      if (this.error) return;
+      if (this.fenced) this.#step(STEP.stuck);
+      this.#checkStuckIn(STUCK_AGAIN, began);
+    }, ms).unref();
   }
 
   progressed() {
-    this.lastActive = performance.now();
+    if (this.counts) this.lastActive = performance.now();
     this.#slot?.returnCredit();
     this.changed();
   }
@@ -258,7 +280,7 @@ export class Holding {
    */
   #handlerFailed(m, err) {
     if (this.error) return; // the loss is the likely cause
-    this.#context.log.error(`imroute: ${this.held.id} is released without saving, because its handler failed:`, err);
+    this.context.log.error(`imroute: ${this.held.id} is released without saving, because its handler failed:`, err);
     if (this.counts) this.counts.failures++;
     if (this.fenced) {
       // The request of an older SDK looks like any live message, and SDKs drop an answer that nobody waits for.
@@ -300,10 +322,10 @@ export class Holding {
   /** @param {unknown} err */
   failed(err) {
     if (this.error) return;
-    this.#context.log.error(`imroute: ${this.held.id} could not be opened:`, err);
+    this.context.log.error(`imroute: ${this.held.id} could not be opened:`, err);
     if (this.counts) this.counts.failedStarts++;
     const text = String(err instanceof Error ? err.message : err).slice(0, 200);
-    this.#lose(new ImrouteError(codes.unavailable, `the id could not be opened: ${text}`, { cause: err }));
+    this.lose(new ImrouteError(codes.unavailable, `the id could not be opened: ${text}`, { cause: err }));
     this.#step(STEP.failed, { text });
     this.#endAfter(KICK_WITHIN, "");
   }
@@ -320,7 +342,7 @@ export class Holding {
    * @param {number} [timeout] to finish, if that is more than the id has asked for
    */
   leave(timeout = 0) {
-    if (!this.fenced) return void Client.prototype.close.call(this.held);
+    if (!this.fenced) return this.logins.sessions.close(LINGER);
     if (timeout > this.#finishTimeout && this.#leaving === "no" && !this.#opening) {
       this.#finishTimeout = Math.floor(Math.min(timeout, MAX_FINISH_TIMEOUT));
       this.#step(STEP.ready, { timeout_ms: this.#finishTimeout });
@@ -366,6 +388,7 @@ export class Holding {
    */
   async #save(deadline) {
     if (!this.#handlers.onFinish) return true;
+    await this.context.turns?.next();
     if (!this.owns()) return false;
     const late = new AbortController();
     let saved = false;
@@ -376,7 +399,7 @@ export class Holding {
         this.changed();
       } catch (err) {
         if (late.signal.aborted) return;
-        this.#context.log.error(`imroute: onFinish of ${this.held.id} failed:`, err);
+        this.context.log.error(`imroute: onFinish of ${this.held.id} failed:`, err);
         if (this.counts) this.counts.failures++;
         this.#close(new ImrouteError(codes.internal, "onFinish failed", { cause: err }));
       }
@@ -391,8 +414,8 @@ export class Holding {
    * @param {ImrouteError} why
    */
   end(why) {
-    this.#lose(why);
-    Client.prototype.abandon.call(this.held);
+    this.lose(why);
+    this.logins.sessions.abandon();
   }
 
   /**
@@ -400,12 +423,12 @@ export class Holding {
    * @param {ImrouteError} why
    */
   #close(why) {
-    this.#lose(why);
-    Client.prototype.close.call(this.held);
+    this.lose(why);
+    this.logins.sessions.close(LINGER);
   }
 
   /** @param {ImrouteError} why */
-  #lose(why) {
+  lose(why) {
     if (this.error) return;
     this.error = why;
     const unsaved = this.#handlers.onFinish !== undefined && this.#slot !== undefined && this.#leaving !== "finished";
@@ -416,11 +439,16 @@ export class Holding {
   }
 
   /** An id that is not fenced still hands over what was delivered to it. */
-  async #clientEnded() {
+  async clientEnded() {
     clearTimeout(this.#timer);
     await this.#until(() => this.#mailbox.idle, performance.now() + this.#finishTimeout);
-    this.#lose(/** @type {ImrouteError} */ (Reflect.get(Client.prototype, "error", this.held)));
-    this.#context.ended(this);
+    this.lose(/** @type {ImrouteError} */ (this.logins.sessions.error));
+    if (!this.#mailbox.running) clearTimeout(this.#stuck);
+    this.context.ended(this);
+    this.#done ??= Promise.resolve();
+    this.#resolveDone?.();
+    this.ready.catch(() => {}); // done and error tell the same
+    this.#first?.reject(this.error);
   }
 
   /**
@@ -462,7 +490,7 @@ export class Holding {
 
   /** @param {string} text */
   #warn(text) {
-    this.#context.log.warn(`imroute: ${this.held.id}: ${text}`);
+    this.context.log.warn(`imroute: ${this.held.id}: ${text}`);
   }
 }
 

@@ -13,13 +13,16 @@
 
 import type { Client, Config, ImrouteError, Message, State } from "../imroute.js";
 
-/** Returns the login token for an id. It is called before each login, and before a token expires. */
-export type TokenSource = (id: string, options: { signal: AbortSignal }) => string | Promise<string>;
+/**
+ * Returns the login token for an id. It is called before each login, and before a token expires. With `slots`,
+ * the token is for the holder's connection, and nodes with `--restrict-slots` want the claim `"slots": true`.
+ */
+export type TokenSource = (id: string, options: { signal: AbortSignal; slots?: boolean }) => string | Promise<string>;
 
 export interface SignerOptions {
-  /** A secret in base64, as in the file of `--client-keys` (HS256). Or a private key in PEM: Ed25519, RSA or ECDSA. */
+  /** A secret in base64 (HS256), a private key in PEM (Ed25519, RSA or ECDSA), or the text of a file for `--client-keys`. */
   key: string;
-  /** Names the key at the nodes. */
+  /** Names the key at the nodes, and selects it among several. Default: the first that can sign. */
   kid?: string;
   /** Of each token. Default 15 minutes. */
   lifetime?: number;
@@ -27,19 +30,34 @@ export interface SignerOptions {
   claims?: object | ((id: string) => object);
 }
 
-/** Returns a token source that signs the tokens itself. Throws if the key cannot be used. */
-export function signer(options: SignerOptions): (id: string) => string;
+export interface FileSignerOptions extends Omit<SignerOptions, "key"> {
+  /**
+   * A file with what `key` takes, in UTF-8 or UTF-16. A change is noticed within a second. The former key
+   * signs for another minute if the file still has it, and for as long as the file cannot be used.
+   */
+  keyFile: string | URL;
+  /** Learns that the file cannot be used any more. Default: `console`. */
+  log?: Pick<Log, "warn">;
+}
+
+/**
+ * Returns a token source that signs the tokens itself. Only the connection's token gets the claim `slots`, so
+ * a function that wraps the source must forward its second argument. Throws if the key cannot be used.
+ */
+export function signer(options: SignerOptions | FileSignerOptions): (id: string, options?: unknown) => string;
 
 export interface Log {
   warn(text: string): unknown;
   error(text: string, error: unknown): unknown;
 }
 
-/** `timeout`, `maxInFlight` and `queueBytes` apply to each id. */
-export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxInFlight" | "queueBytes"> {
+/** `timeout`, `maxInFlight`, `queueBytes` and `resume` apply to each id. */
+export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxInFlight" | "queueBytes" | "resume"> {
   /** WebSocket addresses of nodes: `host:port`, `ws://…` or `wss://…`. */
   addrs: string[];
-  /** The user under which the connection itself logs in, with a random device. Default `holder`. */
+  /** Begins at a random one of `addrs`, so that servers with the same list spread over the nodes. */
+  spread?: boolean;
+  /** The user under which the connection itself logs in, with a random device. No real user may have this name. Default `holder`. */
   name?: string;
   /** Is called with `name` for the connection, and with each id. Nodes in development mode need none. */
   tokenSource?: TokenSource;
@@ -50,7 +68,7 @@ export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxIn
   fenced?: boolean;
   /** For Node.js 20: the class `WebSocket` of the package `ws`. */
   WebSocket?: new (url: string, protocol: string) => unknown;
-  /** Gets failed and stuck handlers, and lost leases. Default: `console`. */
+  /** Gets failed and stuck handlers, lost leases, and the causes of failures to connect. Default: `console`. */
   log?: Log;
 }
 
@@ -76,7 +94,7 @@ export interface Handlers {
   finishTimeout?: number;
 }
 
-export interface HoldOptions extends Handlers, Pick<Config, "groups" | "sync" | "manualAck"> {
+export interface HoldOptions extends Handlers, Pick<Config, "groups" | "sync" | "manualAck" | "resume"> {
   /** Fails with `already_online` instead of taking the id from its present holder. */
   ifFree?: boolean;
   /** Limits the wait for the first login. Default 30000. */
@@ -151,10 +169,11 @@ export interface KindStats {
 /**
  * One connection to a cluster, which carries up to 100,000 ids. It moves to another node when its node
  * drains, dies or falls silent. Ids that are not fenced are then held again, unless somebody has taken them.
+ * When the node is full, the holder opens a further connection at another node for its new ids.
  */
 export class Holder {
   constructor(config: HolderConfig);
-  /** Of the connection. */
+  /** Of the first connection. */
   readonly state: State;
   /** The number of ids that are held, or about to be. */
   readonly size: number;

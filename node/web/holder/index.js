@@ -3,28 +3,28 @@
 
 /** @import { Events } from "../imroute.js" */
 /** @import { HoldOptions, HolderConfig, KindOptions } from "./index.js" */
-/** @import { Context, Socket } from "./types.js" */
-import { setImmediate } from "node:timers";
-import { Client, ImrouteError, codes } from "../imroute.js";
-import { Connection } from "./connection.js";
-import { environmentOf } from "./environment.js";
+/** @import { Connection } from "./connection.js" */
+/** @import { Context } from "./types.js" */
+/** @import { Uplink } from "./uplinks.js" */
+import { ImrouteError, codes } from "../imroute.js";
 import { Holding, checkTime } from "./holding.js";
 import { Kind } from "./kind.js";
+import { SWEEP_EVERY, SeenByIDs } from "./seen.js";
+import { Turns } from "./turns.js";
+import { Uplinks } from "./uplinks.js";
 
 export { signer } from "./signer.js";
 
 const CLOSE_TIMEOUT = 10_000;
-const PING_EVERY = 1_000; // all ids depend on this connection, so a silent node must show soon
 const DECLARE_AGAIN = 1_000;
 
 export class Holder {
   #client;
   /** @type {Context} */
   #context;
-  /** @type {Connection | undefined} takes new slots */
-  #connection;
-  #wasConnected = false;
-  #admitting = false;
+  #uplinks;
+  /** @type {NodeJS.Timeout | undefined} */
+  #sweeps;
   /** @type {Set<Holding>} */
   #holdings = new Set();
   /** @type {Map<string, Kind>} by prefix */
@@ -37,23 +37,32 @@ export class Holder {
 
   /** @param {HolderConfig} config */
   constructor(config) {
-    const { addrs, name = "holder", tenant, tokenSource, fenced = false, log = console, timeout, maxInFlight, queueBytes } = config;
-    const WebSocket = /** @type {new (url: string, protocol: string) => Socket} */ (config.WebSocket ?? globalThis.WebSocket);
+    const { name = "holder", tenant, tokenSource, fenced = false, log = console, timeout, maxInFlight, queueBytes, resume } = config;
+    const WebSocket = config.WebSocket ?? globalThis.WebSocket;
     if (typeof WebSocket !== "function") throw new TypeError("WebSocket: this runtime has none, so pass the class of the package ws");
     if (typeof name !== "string" || name.includes("/")) throw new TypeError("name: want a user's id, without '/'");
     if (tokenSource !== undefined && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function, such as the result of signer");
+    const shared = { tenant, tokenSource, fenced, log, timeout, maxInFlight, queueBytes };
+    this.#uplinks = new Uplinks({ ...shared, addrs: config.addrs, spread: config.spread, name, WebSocket }, {
+      welcomed: (uplink) => this.#welcomed(uplink),
+      start: (c, id) => this.#start(c, id),
+      ended: (why, ids) => {
+        if (fenced && ids > 0 && !this.#error) log.warn(`imroute: ${ids} ids are lost: ${why.message}`);
+      },
+      refused: (why) => {
+        this.#error ??= why;
+        this.#client.abandon();
+      },
+    });
+    this.#client = this.#uplinks.client;
     this.#context = {
-      tenant, tokenSource, fenced, log, timeout, maxInFlight, queueBytes,
-      queue: new Set(),
-      admit: () => this.#admit(),
+      ...shared,
+      resume,
+      uplinks: this.#uplinks,
+      seen: new SeenByIDs(),
+      turns: fenced ? new Turns() : undefined,
       ended: (holding) => this.#holdings.delete(holding),
     };
-    this.#client = new Client({
-      client: name, addrs, tenant, timeout, maxInFlight, queueBytes,
-      tokenSource: tokenSource && ((call) => tokenSource(name, call)),
-      environment: environmentOf((url, protocol) => this.#newConnection(new WebSocket(url, protocol)), PING_EVERY),
-    });
-    this.#client.on("message", () => {}); // acknowledges a message to everybody
     this.#done = this.#client.done.then(() => this.#end(/** @type {ImrouteError} */ (this.#client.error)));
   }
 
@@ -99,7 +108,7 @@ export class Holder {
    * @param {HoldOptions} [options]
    */
   hold(id, options = {}) {
-    return this.#hold(id, options, false).held;
+    return this.#hold(id, options).held;
   }
 
   /**
@@ -113,10 +122,12 @@ export class Holder {
     this.#checkOpen();
     if (this.#kinds.has(kind.prefix)) throw new ImrouteError(codes.refused, `this holder has already declared ${pattern}`);
     this.#kinds.set(kind.prefix, kind);
+    const [first, ...further] = this.#uplinks.all;
+    for (const uplink of further) this.#keepDeclaring(kind, uplink);
     try {
-      await this.#declare(kind.declaration);
+      await this.#declare(first, kind.declaration);
     } catch (err) {
-      if (err instanceof ImrouteError && err.class !== "final") return this.#keepDeclaring(kind, this.#connection);
+      if (err instanceof ImrouteError && err.class !== "final") return this.#keepDeclaring(kind, first);
       this.#kinds.delete(kind.prefix);
       throw err;
     }
@@ -133,7 +144,7 @@ export class Holder {
   async #close(timeout) {
     this.#error ??= new ImrouteError(codes.bye, "the holder was closed");
     for (const { declaration } of this.#kinds.values()) {
-      this.#declare({ ...declaration, end: true }).catch(() => {}); // the kind ends with the connection anyway
+      for (const uplink of this.#uplinks.all) this.#declare(uplink, { ...declaration, end: true }).catch(() => {}); // the kind ends with the connection anyway
     }
     this.#kinds.clear();
     const holdings = [...this.#holdings];
@@ -151,6 +162,8 @@ export class Holder {
     this.#error ??= why;
     const holdings = [...this.#holdings];
     this.#endAll(this.#error);
+    clearInterval(this.#sweeps);
+    await this.#uplinks.close();
     await Promise.all(holdings.map((holding) => holding.done));
   }
 
@@ -166,67 +179,35 @@ export class Holder {
   /**
    * @param {string} id
    * @param {HoldOptions} options
-   * @param {boolean} opening
+   * @param {Connection} [startedBy]
    */
-  #hold(id, options, opening) {
-    const holding = new Holding(this.#context, id, options, opening);
+  #hold(id, options, startedBy) {
+    const holding = new Holding(this.#context, id, options, startedBy);
     this.#holdings.add(holding);
     if (this.#error) holding.end(this.#error);
     else this.#client.connect();
     return holding;
   }
 
-  /** Lets waiting slots log in, as far as the connection takes them, once per turn of the event loop. */
-  #admit() {
-    if (this.#admitting || this.#context.queue.size === 0) return;
-    this.#admitting = true;
-    setImmediate(() => {
-      this.#admitting = false;
-      for (const slot of this.#context.queue) {
-        if (!this.#connection?.admits) return;
-        slot.open(this.#connection);
-      }
-    });
-  }
-
-  /** @param {Socket} socket */
-  #newConnection(socket) {
-    return new Connection(socket, {
-      fenced: this.#context.fenced,
-      admit: this.#context.admit,
-      welcomed: (c) => this.#welcomed(c),
-      start: (c, id) => this.#start(c, id),
-      ended: (c, why, ids) => {
-        if (c === this.#connection) this.#connection = undefined;
-        if (this.#context.fenced && ids > 0 && !this.#error) this.#context.log.warn(`imroute: ${ids} ids are lost: ${why.message}`);
-      },
-      tooOld: (why) => {
-        if (this.#wasConnected) return void this.#context.log.warn(`imroute: ${why.text}`); // so another node is new enough
-        this.#error ??= why;
-        this.#client.abandon();
-      },
-    });
-  }
-
-  /** @param {Connection} connection */
-  #welcomed(connection) {
-    const former = this.#connection;
-    this.#connection = connection;
-    this.#wasConnected = true;
-    former?.retire();
-    for (const kind of this.#kinds.values()) this.#keepDeclaring(kind, connection);
-    this.#admit();
+  /** @type {(uplink: Uplink) => Promise<unknown> | undefined} */
+  #welcomed(uplink) {
+    // Nothing is forgotten during an outage, because the repeats come after it.
+    this.#sweeps ??= setInterval(() => this.#uplinks.connected && this.#context.seen.sweep(), SWEEP_EVERY).unref();
+    for (const holding of this.#holdings) holding.logins.capacityAdded();
+    if (this.#kinds.size === 0) return undefined;
+    return Promise.all([...this.#kinds.values()].map((kind) => this.#keepDeclaring(kind, uplink)));
   }
 
   /**
    * Declares a kind again until that succeeds, or the connection ends.
    * @param {Kind} kind
-   * @param {Connection | undefined} connection
+   * @param {Uplink} uplink
    */
-  async #keepDeclaring(kind, connection) {
-    while (connection && connection === this.#connection && !this.#error) {
+  async #keepDeclaring(kind, uplink) {
+    const { connection } = uplink;
+    while (connection && connection === uplink.connection && this.#kinds.get(kind.prefix) === kind && !this.#error) {
       try {
-        return await this.#declare({ ...kind.declaration, rebalance: false });
+        return await this.#declare(uplink, { ...kind.declaration, rebalance: false });
       } catch (err) {
         this.#context.log.warn(`imroute: ${kind.declaration.to} could not be declared; trying again: ${err}`);
         await new Promise((resolve) => setTimeout(resolve, DECLARE_AGAIN).unref());
@@ -234,9 +215,9 @@ export class Holder {
     }
   }
 
-  /** @param {{type: string, [field: string]: unknown}} frame */
-  async #declare(frame) {
-    const result = await this.#client.exchange(frame, { timeout: 30_000 });
+  /** @type {(uplink: Uplink, frame: {type: string, [field: string]: unknown}) => Promise<void>} */
+  async #declare({ client }, frame) {
+    const result = await client.exchange(frame, { timeout: 30_000 });
     if (result.code !== codes.ok) throw new ImrouteError(result.code, String(result.text ?? ""));
   }
 
@@ -246,7 +227,9 @@ export class Holder {
    */
   #start(connection, id) {
     const [kind] = [...this.#kinds.values()].filter((k) => id.startsWith(k.prefix)).sort((a, b) => b.prefix.length - a.prefix.length);
-    if (kind && connection === this.#connection) kind.start(this.#hold(id, { ifFree: true }, true));
+    // A node applies the limit only to its own connection.
+    const full = this.#uplinks.all.length > 1 && (kind?.full || (!connection.hasCapacity && this.#uplinks.hasCapacity));
+    if (kind && !connection.retired && !full) kind.start(this.#hold(id, { ifFree: true }, connection));
     else connection.write(JSON.stringify({ type: "start", to: id, code: codes.overloaded }));
   }
 }

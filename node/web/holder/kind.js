@@ -41,6 +41,10 @@ export class Kind {
     this.#freeTurns = maxOpening;
   }
 
+  get full() {
+    return this.#ids.size >= this.declaration.limit;
+  }
+
   /** @returns {KindStats} */
   get stats() {
     const waiting = [...this.#ids].reduce((sum, holding) => sum + holding.waiting, 0);
@@ -62,6 +66,7 @@ export class Kind {
     holding.done.then(() => this.#ids.delete(holding));
     const late = setTimeout(() => holding.failed(new Error(`open took longer than ${OPEN_TIMEOUT / 1000} s`)), OPEN_TIMEOUT).unref();
     await this.#takeTurn();
+    await holding.context.turns?.next();
     try {
       if (holding.owns()) await this.#load(holding);
     } catch (err) {

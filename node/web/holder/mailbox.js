@@ -14,14 +14,16 @@ const GRACE = 250; // ms after a request's deadline in which it still begins
 /**
  * What a mailbox needs of its id.
  * @typedef {object} Recipient
- * @property {() => boolean} mayBegin
- * @property {(call: Call) => unknown} handle throws no error, and returns a promise if it is not done yet
- * @property {(ms: number) => void} handled
+ * @property {() => boolean} mayBegin if not, it runs the mailbox when that changes
+ * @property {(call: Call) => PromiseLike<unknown> | undefined} handle returns a promise if it is not done yet
+ * @property {(call: Call, failure?: {error: unknown}) => void} handled
  * @property {() => void} progressed
  */
 
 /** Hands messages over one at a time and in order. Each id has its own, so one id's backlog delays no other. */
 export class Mailbox {
+  /** When the last handler began. */
+  began = 0;
   /** @type {Call[]} */
   #waiting = [];
   #bytes = 0;
@@ -52,8 +54,12 @@ export class Mailbox {
 
   /** @param {Call} call */
   add(call) {
-    this.#waiting.push(call);
-    this.#bytes += costOf(call);
+    if (this.idle && this.#recipient.mayBegin()) {
+      this.#begin(call);
+    } else {
+      this.#waiting.push(call);
+      this.#bytes += costOf(call);
+    }
     this.run();
   }
 
@@ -63,21 +69,39 @@ export class Mailbox {
     return this.#waiting.splice(0);
   }
 
-  async run() {
-    if (this.#running) return;
-    this.#running = true;
-    while (this.#waiting.length > 0 && this.#recipient.mayBegin()) {
+  run() {
+    while (!this.#running && this.#waiting.length > 0 && this.#recipient.mayBegin()) {
       const call = /** @type {Call} */ (this.#waiting.shift());
       this.#bytes -= costOf(call);
-      const began = performance.now();
-      if (call.deadline + GRACE < began) continue; // its caller has left
-      const handling = this.#recipient.handle(call);
-      if (handling) await handling;
-      this.#recipient.handled(performance.now() - began);
-      if (handling) this.#recipient.progressed();
+      this.#begin(call);
     }
-    this.#running = false;
     this.#recipient.progressed();
+  }
+
+  /** @param {Call} call */
+  #begin(call) {
+    this.began = performance.now();
+    if (call.deadline + GRACE < this.began) return; // its caller has left
+    this.#running = true;
+    let handling;
+    try {
+      handling = this.#recipient.handle(call);
+    } catch (error) {
+      return this.#end(call, { error });
+    }
+    if (!handling) return this.#end(call);
+    /** @param {{error: unknown}} [failure] */
+    const next = (failure) => {
+      this.#end(call, failure);
+      this.run();
+    };
+    Promise.resolve(handling).then(() => next(), (error) => next({ error }));
+  }
+
+  /** @type {Recipient["handled"]} */
+  #end(call, failure) {
+    this.#recipient.handled(call, failure);
+    this.#running = false;
   }
 }
 

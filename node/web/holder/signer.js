@@ -1,64 +1,80 @@
 // @ts-check
 // Signs login tokens with a key that the nodes know from --client-keys.
 
-/** @import { KeyObject } from "node:crypto" */
-/** @import { SignerOptions } from "./index.js" */
+/** @import { FileSignerOptions, Log, SignerOptions } from "./index.js" */
+/** @import { SigningKey } from "./keys.js" */
 import { Buffer } from "node:buffer";
-import { createHmac, createPrivateKey, sign } from "node:crypto";
+import { constants, createHmac, sign } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { readKeys } from "./keys.js";
 
 const LIFETIME = 900_000;
-const MIN_SECRET = 32; // bytes
-const BASE64 = /^[\w+/-]+={0,2}$/;
+const READ_EVERY = 1_000;
+const NODES_KNOW_AFTER = 60_000; // by then, all nodes should have read a changed file
 
-/** @type {Record<string, [alg: string, hash: string | null]>} by the type or the curve of a private key */
-const ALGORITHMS = {
-  ed25519: ["EdDSA", null],
-  rsa: ["RS256", "sha256"],
-  prime256v1: ["ES256", "sha256"],
-  secp384r1: ["ES384", "sha384"],
-  secp521r1: ["ES512", "sha512"],
-};
-
-/** @typedef {{alg: string, sign: (text: string) => Buffer}} Method */
+/** @typedef {(payload: object) => string} Sign */
 
 /**
- * @param {SignerOptions} options
- * @returns {(id: string) => string}
+ * @param {Partial<SignerOptions & FileSignerOptions>} options
+ * @returns {(id: string, call?: {slots?: boolean}) => string}
  */
-export function signer({ key, kid, lifetime = LIFETIME, claims }) {
-  if (typeof key !== "string") throw new TypeError("key: want a string, with a secret in base64 or a private key in PEM");
+export function signer({ key, keyFile, kid, lifetime = LIFETIME, claims, log = console }) {
+  if (typeof key !== "string" && !keyFile) throw new TypeError("key: want a string, with a secret in base64 or a private key in PEM; or give keyFile");
   if (!(Number.isFinite(lifetime) && lifetime >= 1000)) throw new RangeError(`lifetime is ${lifetime}: want at least 1000 ms`);
-  const method = key.includes("-----BEGIN") ? byPrivateKey(createPrivateKey(key)) : bySecret(key.replace(/\s/g, ""));
-  const header = encode({ alg: method.alg, kid });
-  return (id) => {
+  const signToken = keyFile && !key ? followFile(keyFile, kid, log) : signWith(readKeys(key ?? "", kid)[0]);
+  return (id, call) => {
     const own = typeof claims === "function" ? claims(id) : claims;
-    const text = `${header}.${encode({ sub: id.split("/")[0], exp: Math.ceil((Date.now() + lifetime) / 1000), ...own })}`;
-    return `${text}.${method.sign(text).toString("base64url")}`;
+    return signToken({ sub: id.split("/")[0], exp: Math.ceil((Date.now() + lifetime) / 1000), slots: call?.slots, ...own });
   };
 }
 
 /** @param {object} part */
 const encode = (part) => Buffer.from(JSON.stringify(part)).toString("base64url");
 
-/**
- * @param {string} base64
- * @returns {Method}
- */
-function bySecret(base64) {
-  const secret = Buffer.from(base64, "base64");
-  if (!BASE64.test(base64) || secret.length < MIN_SECRET) {
-    throw new TypeError(`key: want a secret of at least ${MIN_SECRET} bytes in base64, or a private key in PEM`);
-  }
-  return { alg: "HS256", sign: (text) => createHmac("sha256", secret).update(text).digest() };
+/** @type {(key: SigningKey) => Sign} */
+function signWith({ key, alg, kid }) {
+  const header = encode({ alg, kid });
+  const hash = `sha${alg.slice(2)}`;
+  const padding = alg.startsWith("PS") ? { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST } : {};
+  return (payload) => {
+    const text = `${header}.${encode(payload)}`;
+    if (key.type === "secret") return `${text}.${createHmac(hash, key).update(text).digest("base64url")}`;
+    const signature = sign(alg === "EdDSA" ? null : hash, Buffer.from(text), { key, dsaEncoding: "ieee-p1363", ...padding });
+    return `${text}.${signature.toString("base64url")}`;
+  };
 }
 
 /**
- * @param {KeyObject} key
- * @returns {Method}
+ * Follows a file through a rotation. The nodes may learn of a new key later than this process, and forget an
+ * old one sooner. So while the file has both, the former key signs for a while, and then the new one.
+ * @type {(file: string | URL, kid: string | undefined, log: Pick<Log, "warn">) => Sign}
  */
-function byPrivateKey(key) {
-  const type = key.asymmetricKeyDetails?.namedCurve ?? key.asymmetricKeyType ?? "";
-  if (!ALGORITHMS[type]) throw new TypeError(`key: nodes accept no tokens that a key of type ${type} has signed`);
-  const [alg, hash] = ALGORITHMS[type];
-  return { alg, sign: (text) => sign(hash, Buffer.from(text), { key, dsaEncoding: "ieee-p1363" }) };
+function followFile(file, kid, log) {
+  let content = readFileSync(file);
+  let keys = readKeys(content, kid);
+  let [present] = keys;
+  let signToken = signWith(present);
+  let readAt = performance.now();
+  let changedAt = 0;
+  let problem = "";
+  const reload = () => {
+    try {
+      const next = readFileSync(file);
+      if (!next.equals(content)) [keys, content, changedAt] = [readKeys(next, kid), next, readAt];
+      problem = "";
+    } catch (err) {
+      if (problem !== String(err)) log.warn(`imroute: the former key still signs, because ${file} cannot be used: ${err}`);
+      problem = String(err);
+    }
+    const kept = readAt - changedAt < NODES_KNOW_AFTER ? keys.find((k) => k.key.equals(present.key)) : undefined;
+    present = kept ?? keys[0];
+    signToken = signWith(present);
+  };
+  return (payload) => {
+    if (performance.now() - readAt >= READ_EVERY) {
+      readAt = performance.now();
+      reload();
+    }
+    return signToken(payload);
+  };
 }

@@ -1,99 +1,138 @@
 // @ts-check
 // One session of a held id.
 
-/** @import { Frame, Socket } from "./types.js" */
+/** @import { Core } from "../sdk/core.js" */
+/** @import { AnySession, Ending, MessageKey } from "../sdk/types.js" */
 /** @import { Connection } from "./connection.js" */
 /** @import { Holding } from "./holding.js" */
+/** @import { Frame } from "./types.js" */
 import { ImrouteError, codes } from "../imroute.js";
 
 const CREDIT = 64; // messages
-const TYPE = /^\{"type":"(\w+)"/; // a Client writes the type first
+const MAX_HELD = 10_000; // frames; credit limits only the messages among them
 const QUERIES = new Set(["fetch", "list", "reactions", "roster", "blocked"]); // their answers keep their order with messages
 
 /**
- * The Client of a held id takes a Slot for a WebSocket of its own, so it logs in, repeats messages and
- * syncs as any client does. A slot opens when a connection admits it, and closes with that connection.
- * @implements {Socket}
+ * A slot waits in the holder's queue until a connection admits it, and ends with that connection at the latest.
+ * @implements {AnySession}
  */
 export class Slot {
-  /** @type {Socket["onopen"]} */
-  onopen = null;
-  /** @type {Socket["onmessage"]} */
-  onmessage = null;
-  /** @type {Socket["onerror"]} */
-  onerror = null;
-  /** @type {Socket["onclose"]} */
-  onclose = null;
-  readyState = 0;
+  phase = "login";
+  /** @type {Ending | null} */
+  ended = null;
+  up = false;
+  open = false;
+  attempt = 0;
+  deadline = Infinity;
+  since = 0;
+  token = "";
+  tokenEnds = Infinity;
+  renewAt = Infinity;
+  /** @type {readonly string[]} */
+  groups = [];
+  epoch = "";
+  node = "";
+  revision = 0;
+  foundFull = false; // its node has refused it for lack of capacity
 
+  #core;
   #holding;
-  #queue;
   /** @type {Connection | undefined} */
   #connection;
   #number = 0;
-  #welcomed = false;
+  #askedForToken = false;
+  /** @type {AbortController | undefined} */
+  #cancel;
+  /** @type {Frame[] | undefined} they wait for the end of the former slot, or for a turn */
+  #held;
   #used = 0; // credit that was not returned yet
   #query = ""; // id of a query without a result
 
   /**
+   * @param {Core} core
    * @param {Holding} holding
-   * @param {Set<Slot>} queue the slots that wait for a connection
    */
-  constructor(holding, queue) {
+  constructor(core, holding) {
+    this.#core = core;
     this.#holding = holding;
-    this.#queue = queue.add(this);
   }
 
-  get bufferedAmount() {
+  /** The holder's state names the real address. */
+  get addr() {
+    return "ws://holder/a";
+  }
+
+  get buffered() {
     return this.#connection?.bufferedAmount ?? 0;
+  }
+
+  /** The frames of this slot may be behind those of others. */
+  get heard() {
+    return this.#connection?.slotHeard ?? 0;
   }
 
   get querying() {
     return this.#query !== "";
   }
 
-  /** @param {Connection} connection */
-  open(connection) {
-    this.#queue.delete(this);
-    this.#connection = connection;
-    this.#number = connection.add(this);
-    this.readyState = 1;
-    this.onopen?.();
+  get signal() {
+    this.#cancel ??= new AbortController();
+    if (this.ended) this.#cancel.abort();
+    return this.#cancel.signal;
   }
 
   /**
-   * Takes a frame of the id's client.
-   * @param {string} text
+   * Logs in. A slot that must wait for its token queues again, so that it keeps no other from logging in.
+   * @param {Connection} offered
    */
-  send(text) {
-    const type = TYPE.exec(text)?.[1] ?? "";
-    if (type === "login") return this.write({ ...JSON.parse(text), node: undefined, credit: CREDIT, ...this.#holding.loginFields() });
-    this.#connection?.write(`${text.slice(0, -1)},"slot":${this.#number}}`);
-    if (!QUERIES.has(type)) return;
-    this.#query = JSON.parse(text).id;
-    this.returnCredit();
+  admit(offered) {
+    const { sessions, cfg } = this.#core;
+    const { startedBy, context } = this.#holding;
+    const fetching = this.#askedForToken ? undefined : sessions.fetchToken(this);
+    this.#askedForToken = true;
+    if (this.ended) return;
+    this.deadline = performance.now() + cfg.loginTimeout;
+    sessions.schedule();
+    if (fetching) return void fetching.then(() => this.ended || context.uplinks.enqueue(this));
+    this.#connection = startedBy?.isOpen ? startedBy : offered;
+    this.#number = this.#connection.add(this);
+    this.open = true;
+    sessions.write(this, Object.assign(this.#core.loginOf(this), { credit: CREDIT }, this.#holding.loginFields()));
   }
 
   /** @param {Frame} f */
   write(f) {
-    if (this.readyState === 1) this.#connection?.write(JSON.stringify({ ...f, slot: this.#number }));
+    if (!this.open) return;
+    if (f.type === "bye" || f.handover) this.#connection?.receipts?.flushAcks(); // the node takes none after the slot's end
+    this.#connection?.write(`${JSON.stringify(f).slice(0, -1)},"slot":${this.#number}}`);
+    if (!QUERIES.has(f.type)) return;
+    this.#query = f.id;
+    this.returnCredit();
   }
 
-  /** The id's client has ended this session. The bye confirms a loss, so the id stops first. */
+  /** @param {MessageKey} key */
+  collectAck(key) {
+    const receipts = key.toMany ? this.#connection?.receipts : undefined;
+    receipts?.acknowledge(key, this.#number);
+    return receipts !== undefined;
+  }
+
+  /** The session has ended. The bye confirms a loss, so the id stops first. */
   close() {
-    if (this.readyState === 3) return;
-    if (this.#welcomed) this.#holding.sessionEnded(new ImrouteError(codes.connection_lost, "the id's session has ended"));
+    if (this.up) this.#lose(codes.connection_lost, "the id's session has ended");
+    this.#cancel?.abort();
     this.write({ type: "bye" });
-    this.readyState = 3;
-    this.#queue.delete(this);
+    this.open = false;
+    this.#held = undefined;
+    this.#holding.context.uplinks.dequeue(this);
     this.#connection?.remove(this.#number);
   }
 
   /** @param {ImrouteError} why */
   disconnected(why) {
-    this.readyState = 3;
-    if (this.#welcomed) this.#holding.sessionEnded(why);
-    this.onclose?.({ code: 1006, reason: why.message });
+    this.open = false;
+    if (this.up) this.#lose(why.code, why.text);
+    this.#core.sessions.fail(this, codes.connection_lost, why.message);
   }
 
   checkLease() {
@@ -102,60 +141,77 @@ export class Slot {
 
   /** The connection is retired. A slot that is still logging in moves after its welcome. */
   move() {
-    if (!this.#welcomed) return;
+    if (this !== this.#core.session()) return;
     if (this.#holding.fenced) this.#holding.leave();
-    else this.#forward({ type: "goaway", code: codes.draining });
+    else this.#holding.logins.relocate();
   }
 
   returnCredit() {
     if (this.#used < CREDIT / 2 || !this.#holding.takesMore(this)) return;
-    this.write({ type: "credit", credit: this.#used });
+    if (this.#connection?.receipts) this.#connection.receipts.returnCredit(this.#used, this.#number);
+    else this.write({ type: "credit", credit: this.#used });
     this.#used = 0;
   }
 
-  /**
-   * Takes a frame of the node.
-   * @param {Frame} f
-   * @param {string} data the same as text
-   */
-  receive(f, data) {
-    switch (f.type) {
-      case "welcome":
-        return this.#welcome(f);
-      case "pong":
-        return;
-      case "goaway":
-        return this.#holding.sealed(f);
-      case "kick":
-        if (this.#welcomed) this.#holding.sessionEnded(new ImrouteError(f.code, f.text));
-        return this.#forward({ ...f, addrs: undefined });
-      case "deliver":
-        if (!(f.re && this.#holding.fenced)) this.#used++; // there, an answer takes no credit
-        this.#holding.arriving = f;
-        break;
-      case "result":
-        if (f.id === this.#query) this.#query = "";
+  /** @param {Frame} f a frame of the node, which other slots may have too */
+  receive(f) {
+    if (f.type === "pong") return;
+    if (f.type === "kick") {
+      this.foundFull = f.full === true;
+      if (this.up) this.#lose(f.code, f.text);
     }
-    this.onmessage?.({ data });
+    if (!this.#held && this.#mayRead(f)) return this.#read(f);
+    if ((this.#held ??= []).push(f) <= MAX_HELD) return;
+    this.#core.sessions.dropSuperseded();
+    this.run();
+  }
+
+  /** Reads the frames that have waited. */
+  run() {
+    while (this.#held && (this.#held.length > MAX_HELD || this.#mayRead(this.#held[0]))) {
+      const f = /** @type {Frame} */ (this.#held.shift());
+      if (this.#held.length === 0) this.#held = undefined;
+      if (this.#connection?.checkLease()) this.#read(f);
+    }
+  }
+
+  /**
+   * The mailbox takes turns by itself. Listeners and services are called as soon as their frame is read.
+   * @param {Frame} f
+   */
+  #mayRead(f) {
+    if (this.phase === "arriving") return false;
+    const { turns } = this.#holding.context;
+    if (!turns || f.type !== "deliver" || (this.#holding.hasHandler && f.kind !== "service")) return true;
+    if (!turns.admit(this)) return false;
+    turns.awaitMicrotasks();
+    return true;
+  }
+
+  /** @param {Frame} f */
+  #read(f) {
+    if (f.type === "goaway") return void this.#holding.sealed(f);
+    if (f.type === "result" && f.id === this.#query) this.#query = "";
+    if (f.type === "deliver") {
+      if (!(f.re && this.#holding.fenced)) this.#used++; // there, an answer takes no credit
+      if (f.to_slots) f.epoch = this.epoch;
+      this.#holding.arriving = f;
+    }
+    this.#core.sessions.receive(this, f.to_slots && f.open ? { ...f } : f); // a client keeps the frame of an open message
     this.#holding.arriving = undefined;
+    if (f.type === "welcome") {
+      this.#core.sessions.schedule();
+      if (this.#connection?.retired) this.move();
+    }
     this.returnCredit();
     this.#holding.changed();
   }
 
-  /**
-   * The client learns no addresses, because the holder chooses the node. Nor does it learn the node's
-   * clock, which it could not follow without pings.
-   * @param {Frame} f
-   */
-  #welcome(f) {
-    this.#welcomed = true;
-    this.#holding.welcomed(this, String(f.epoch));
-    this.#forward({ ...f, addr: undefined, addrs: undefined, clock: undefined });
-    if (this.#connection?.retired) this.move();
-  }
-
-  /** @param {Frame} f */
-  #forward(f) {
-    this.onmessage?.({ data: JSON.stringify(f) });
+  /** @type {(code: number, text: string) => void} a fenced id is lost with its session, whatever frames still wait */
+  #lose(code, text) {
+    if (!this.#holding.fenced) return;
+    this.#holding.unfinished ||= this.#held !== undefined;
+    this.#held = undefined;
+    if (!this.#holding.error) this.#holding.lose(new ImrouteError(code, text));
   }
 }

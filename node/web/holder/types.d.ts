@@ -2,7 +2,9 @@
 
 import type { Holding } from "./holding.js";
 import type { HolderConfig, Log } from "./index.js";
-import type { Slot } from "./slot.js";
+import type { SeenByIDs } from "./seen.js";
+import type { Turns } from "./turns.js";
+import type { Uplinks } from "./uplinks.js";
 
 /** A frame of the protocol as JSON. */
 export interface Frame {
@@ -16,18 +18,21 @@ export interface Socket {
   readonly bufferedAmount: number;
   onopen: (() => void) | null;
   onmessage: ((event: { data: unknown }) => void) | null;
-  onerror: (() => void) | null;
+  onerror: ((event?: unknown) => void) | null;
   onclose: ((event: { code: number; reason: string }) => void) | null;
   send(text: string): void;
   close(code: number): void;
+  /** Only in the package ws. */
+  on?(event: "upgrade", listener: (response: import("node:http").IncomingMessage) => void): void;
 }
 
 /** What all ids of a holder share. */
-export interface Context extends Pick<HolderConfig, "tenant" | "tokenSource" | "timeout" | "maxInFlight" | "queueBytes"> {
+export interface Context extends Pick<HolderConfig, "tenant" | "tokenSource" | "timeout" | "maxInFlight" | "queueBytes" | "resume"> {
   fenced: boolean;
   log: Log;
-  /** The slots that wait for a connection, in their order. */
-  queue: Set<Slot>;
-  admit(): void;
+  uplinks: Uplinks;
+  seen: SeenByIDs;
+  /** Only a fenced holder has them. */
+  turns?: Turns;
   ended(holding: Holding): void;
 }

@@ -53,9 +53,10 @@ const table = [
 ];
 // codes end
 
+/** @type {Map<number, {name: string, class: string}>} */
 const byCode = new Map(table.map(([code, name, cls]) => [code, { name, class: cls }]));
 
-/** Numbers by name: codes.delivered is 1. */
+/** @type {Readonly<Record<string, number>>} numbers by name: codes.delivered is 1 */
 export const codes = Object.freeze(Object.fromEntries(table.map(([code, name]) => [name, code])));
 
 export const SENT = new Set([codes.delivered, codes.accepted, codes.stored]);

@@ -9,6 +9,8 @@ export class Malformed extends Error {}
 
 const DIGITS = /^\d{1,20}$/;
 export const MAX_U64 = (1n << 64n) - 1n;
+const NUMERAL = /^[1-9]\d*$/;
+const MAX_NUMERAL = String(MAX_U64);
 
 /** A 64-bit number: text, or an integer that JSON keeps exactly. Absent: 0. */
 export function u64(frame, field) {
@@ -24,7 +26,12 @@ export function u64(frame, field) {
 }
 
 /** Such a number as a decimal string. Absent: "". */
-export const numeral = (frame, field) => (u64(frame, field) || "").toString();
+export function numeral(frame, field) {
+  const v = frame[field];
+  if (v === undefined) return "";
+  if (typeof v === "string" && NUMERAL.test(v) && !isAfter(v, MAX_NUMERAL)) return v; // as nodes write it; a BigInt is slow
+  return (u64(frame, field) || "").toString();
+}
 
 export const text = (v) => (typeof v === "string" ? v : "");
 export const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
@@ -97,7 +104,7 @@ export const conversationOf = (f) => ({ kind: text(f.kind) || "client", to: text
 export const keyOf = ({ kind, to }) => `${kind} ${to}`;
 
 /** @type {(client: string) => string} */
-export const userOf = (client) => client.split("/")[0];
+export const userOf = (client) => (client.includes("/") ? client.slice(0, client.indexOf("/")) : client);
 
 /**
  * Compares two numerals without converting them: they have no leading zeros.

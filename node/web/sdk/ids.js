@@ -69,8 +69,8 @@ export function hashOf(number, bytes) {
 /** Whether from is the client `to`, or a device of the user `to`. */
 export const standsFor = (from, to) => from === to || (!to.includes("/") && from.startsWith(`${to}/`));
 
-export const SEEN_IDS = 1024; // remembered for each sender
-export const SEEN_SENDERS = 1024;
+const SEEN_IDS = 1024; // remembered for each sender
+const SEEN_SENDERS = 1024;
 
 /**
  * A Map that forgets the entry that was set first when there are too many. A forgotten message id
@@ -89,14 +89,41 @@ export class Recent extends Map {
   }
 }
 
+/** The live messages that one client has received. types.d.ts describes it as Seen. */
+export class SeenMessages {
+  #senders = new Recent(SEEN_SENDERS); // by instance: the state of each message id
+
+  /** @type {import("./types.js").Seen["add"]} */
+  add({ instance, id }) {
+    const ids = this.#senders.get(instance) ?? new Recent(SEEN_IDS);
+    this.#senders.set(instance, ids);
+    const before = ids.get(id);
+    if (!before) ids.set(id, "seen");
+    return before ?? "new";
+  }
+
+  /** @type {import("./types.js").Seen["acknowledge"]} */
+  acknowledge({ instance, id }) {
+    const ids = this.#senders.get(instance);
+    if (ids?.has(id)) ids.set(id, "acknowledged");
+  }
+}
+
+let randomPool = new DataView(new ArrayBuffer(0)); // a call for 8 bytes costs as much as one for many
+let randomUsed = 0;
+
 /**
  * A random number of 64 bits other than 0, as a decimal string.
  * @returns {string}
  */
 export function randomID() {
-  // Polyfills of getRandomValues refuse a BigUint64Array.
-  const bytes = globalThis.crypto?.getRandomValues ? crypto.getRandomValues(new Uint8Array(8)) : bytesWithoutCrypto();
-  return (new DataView(bytes.buffer).getBigUint64(0) || 1n).toString();
+  if (randomUsed === randomPool.byteLength) {
+    // Polyfills of getRandomValues refuse a BigUint64Array.
+    const bytes = globalThis.crypto?.getRandomValues ? crypto.getRandomValues(new Uint8Array(256)) : bytesWithoutCrypto();
+    [randomPool, randomUsed] = [new DataView(bytes.buffer), 0];
+  }
+  randomUsed += 8;
+  return (randomPool.getBigUint64(randomUsed - 8) || 1n).toString();
 }
 
 /** For React Native. The clocks keep two runs apart even if Math.random begins with the same seed. */

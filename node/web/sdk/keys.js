@@ -1,8 +1,7 @@
 // @ts-check
 // The keys of stored messages, and the instances under which such messages come back.
 
-/** @import { Frame } from "./types.js" */
-import { text } from "./frames.js";
+/** @import { Link } from "./types.js" */
 import { hashOf, sha256 } from "./ids.js";
 import { encoder } from "./utf8.js";
 
@@ -18,23 +17,13 @@ export function keyNumber(key) {
 }
 
 export class Keys {
-  #client;
+  #link;
   /** @type {string | null} null while it is unknown */
   #tenant = null;
 
-  /** @param {string} client id */
-  constructor(client) {
-    this.#client = client;
-  }
-
-  /**
-   * Learns the tenant. A node of 0.5.0 names none, but the instance in its welcome confirms a guess.
-   * @param {Frame} welcome
-   * @param {{instance: string, tenant?: string}} login
-   */
-  welcomed(welcome, login) {
-    const tenant = text(welcome.tenant) || login.tenant || "";
-    if (this.#sender(tenant, login.instance) === welcome.instance) this.#tenant = tenant;
+  /** @param {Link} link */
+  constructor(link) {
+    this.#link = link;
   }
 
   /**
@@ -43,6 +32,9 @@ export class Keys {
    * @returns {string}
    */
   instanceOf(key) {
+    // A node of 0.5.0 names no tenant, but the instance in its welcome confirms a guess.
+    const { tenant, instance, publicInstance } = this.#link;
+    if (this.#tenant === null && this.#sender(tenant, instance) === publicInstance) this.#tenant = tenant;
     return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
   }
 
@@ -51,6 +43,6 @@ export class Keys {
    * @param {string} number
    */
   #sender(tenant, number) {
-    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#client)]);
+    return hashOf(number, [...encoder.encode(tenant), AFTER_TENANT, ...encoder.encode(this.#link.id)]);
   }
 }

@@ -12,8 +12,10 @@ import { decodeText, encoder } from "./utf8.js";
 export class Content {
   #text;
   #bytes;
+  #shared; // bytes that a holder has decoded for many ids; each gets a copy when it asks
   constructor(f, fields) {
-    Object.assign(this, fields);
+    if (fields) Object.assign(this, fields);
+    if (f.payload_b64 instanceof Uint8Array) this.#shared = f.payload_b64;
     if (f.payload_b64 instanceof RawPayload) this.#bytes = f.payload_b64.bytes;
     else if (typeof f.payload_b64 === "string") this.#bytes = fromBase64(f.payload_b64);
     else this.#text = text(f.payload);
@@ -22,6 +24,7 @@ export class Content {
     return this.#text ?? decodeText(this.#bytes);
   }
   get bytes() {
+    if (this.#shared) this.#bytes ??= new Uint8Array(this.#shared);
     return this.#bytes ?? encoder.encode(this.#text);
   }
 }
@@ -67,9 +70,9 @@ export class Message extends Content {
     this.kind = text(f.kind) || "client";
     this.to = text(f.to);
     this.group = this.kind === "group" ? this.to : "";
-    this.instance = u64(f, "instance").toString();
-    this.id = u64(f, "id").toString();
-    this.epoch = u64(f, "epoch").toString();
+    this.instance = numeral(f, "instance") || "0";
+    this.id = numeral(f, "id") || "0";
+    this.epoch = numeral(f, "epoch") || "0";
     this.wantsAck = f.ack === "client";
     this.seq = numeral(f, "seq");
     this.at = numeral(f, "at");
@@ -85,7 +88,7 @@ export class Message extends Content {
     this.reactions = reactionsOf(state.reactions);
     this.#body = body ?? (this.open ? new Growing().with(new Content(f).bytes) : null);
     this.traceparent = text(f.traceparent);
-    this.refs = (Array.isArray(f.refs) ? f.refs : []).filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") }));
+    this.refs = Array.isArray(f.refs) ? f.refs.filter(Boolean).map((r) => ({ ...conversationOf(r), seq: numeral(r, "seq") })) : [];
     this.#ack = ack;
     this.#reply = reply;
     Object.freeze(this);

@@ -2,7 +2,7 @@
 
 import { FrameStream, encodeFrame } from "./binary.js";
 import { Malformed, number, text, texts } from "./frames.js";
-import { BINARY_SUBPROTOCOL, DEFAULT_IDLE, MAX_FRAME, MAX_PAYLOAD, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
+import { BINARY_SUBPROTOCOL, DEFAULT_IDLE, MAX_FRAME, NEVER, RENEW_AHEAD, RENEW_AT_LEAST, RENEW_OVERDUE } from "./limits.js";
 
 /** Why a session ended. told: by the node. final, here: decided by this client. */
 export const ending = (code, text, more) => ({ code, text, told: false, final: false, here: false, retry: 0, addrs: [], ...more });
@@ -11,7 +11,7 @@ const DATED = 2 ** 31; // the field timeout_ms with this bit is a deadline on th
 
 /** The field timeout_ms of a message. A deadline lets the node see how long the message was on its way. */
 export function deadline(s, now, left) {
-  if (s.clockAhead === -Infinity) return left; // a node of an earlier version
+  if (!Number.isFinite(s.clockAhead)) return left; // a node of an earlier version, or a slot, which has no pings to follow the clock
   return DATED + ((Math.ceil(now + s.clockAhead) + left) % DATED);
 }
 
@@ -29,7 +29,9 @@ export function renewIn(left) {
 export class Session {
   phase = "login"; // then arriving, current, superseded
   ended = null;
+  /** @type {WebSocket | null} */
   ws = null;
+  attempt = 0;
   opened = false;
   /** @type {FrameStream | null} null: the connection has the JSON form */
   stream = null;
@@ -63,19 +65,17 @@ export class Session {
   held = []; // frames that arrived in phase arriving
   heldSize = 0;
   groups = [];
-  epoch = 0n;
-  instance = "0"; // of this client's messages, as recipients see it
+  epoch = "";
   node = "";
   revision = 0; // of the protocol; 0: the node ends the session over frames that came later
   exchanged = false; // the application has written a frame of its own making
   idle = DEFAULT_IDLE;
-  maxPayload = MAX_PAYLOAD;
   clockAhead = -Infinity; // of the node's clock before ours
   clockHeard = 0;
 
-  constructor(addr, attempt, deadline) {
+  constructor(addr, deadline, env) {
     this.addr = addr;
-    this.attempt = attempt;
+    this.env = env;
     this.deadline = deadline;
     this.patience = 0; // time-out of the login
     this.cancel = new AbortController();
@@ -98,12 +98,12 @@ export class Session {
     this.ws.binaryType = "arraybuffer";
     this.stream = new FrameStream();
   }
-  /**
-   * @param {import("./types.js").Frame} frame
-   * @returns {string | Uint8Array} a WebSocket message
-   */
-  encode(frame) {
-    return this.stream ? encodeFrame(frame) : JSON.stringify(frame);
+  /** @param {import("./types.js").Frame} frame */
+  write(frame) {
+    const message = this.stream ? encodeFrame(frame) : JSON.stringify(frame);
+    this.ws.send(message);
+    this.wrote = this.env.now();
+    this.unheard += message.length;
   }
   /**
    * Keeps a WebSocket message until the phase arriving has ended.
@@ -158,6 +158,22 @@ export class Session {
 export function unanswered(origin) {
   if (!origin) return "no node answered there";
   return `no node answered there, or it refuses pages of origin ${origin}: is that in its --allowed-origins?`;
+}
+
+/**
+ * Adds the cause of a failed dial, as far as the runtime names it. The package ws does.
+ * @param {string} silence
+ * @param {string} addr
+ * @param {Event & {error?: any, message?: string}} [event]
+ */
+export function dialFailure(silence, addr, event) {
+  const error = event?.error?.cause ?? event?.error;
+  const said = error?.errors?.map((e) => e.message).join(", ") || error?.message || event?.message;
+  const found = `${silence} (${addr}${said ? `: ${String(said).trim()}` : ""})`;
+  const tls = addr.startsWith("wss:");
+  if (error?.code === "EPROTO" || error?.code === "ECONNRESET") return `${found}; does that port want ${tls ? "ws" : "wss"}://?`;
+  if (error?.code) return found;
+  return `${found}; check the address, ${tls ? "the certificate, and that the port has TLS" : "and whether it needs wss://"}`;
 }
 
 export function kicked(f) {

@@ -41,8 +41,8 @@ export class Stored {
   #at; // of the last change that #advance has let through
   #void = 0n; // #at at the last reset that kept it
   #synced = false; // a sync has succeeded
-  /** @type {Set<Meanwhile>} what came during each read in progress */
-  #reads = new Set();
+  /** @type {Set<Meanwhile> | undefined} what came during each read in progress */
+  #reads;
   /** @type {Call[]} without a result; the first one is on its way */
   #calls = [];
   #order = 0; // of the last call
@@ -50,7 +50,8 @@ export class Stored {
   #follower = () => {};
   #followed = false;
   #recounts = false; // the last sync has asked for the unread count after each recall
-  #unfinished = new Unfinished();
+  /** @type {Unfinished | undefined} */
+  #unfinished;
 
   /**
    * @param {Link} link
@@ -58,7 +59,7 @@ export class Stored {
    * @param {number} maxCalls
    */
   constructor(link, sync, maxCalls) {
-    this.keys = new Keys(link.id);
+    this.keys = new Keys(link);
     this.#link = link;
     this.#sync = sync ? { ...sync, limit: checkLimit(sync.limit) } : undefined;
     this.#maxCalls = maxCalls;
@@ -133,7 +134,7 @@ export class Stored {
   async #read(frame, signal, decode) {
     /** @type {Meanwhile} */
     const meanwhile = { recalls: [], revisions: [] };
-    this.#reads.add(meanwhile);
+    (this.#reads ??= new Set()).add(meanwhile);
     try {
       return decode(await this.#call(frame, signal), (f, of) => {
         const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
@@ -452,7 +453,7 @@ export class Stored {
     /** @type {Conversation} */
     const of = { kind: message.kind === "group" ? "group" : "client", to };
     this.#follower({ kind: "message", with: of, message });
-    if (message.open && this.#sync && !this.#link.followsRevisions() && this.#unfinished.hold(of, message.seq, f)) return;
+    if (message.open && this.#sync && !this.#link.followsRevisions() && (this.#unfinished ??= new Unfinished()).hold(of, message.seq, f)) return;
     this.#link.emit("message", message);
   }
 
@@ -460,9 +461,9 @@ export class Stored {
   revised(f) {
     if (!this.#advance(f)) return;
     const revision = revisionOf(f, userOf(this.#link.id));
-    for (const { revisions } of this.#reads) revisions.push(revision);
+    for (const { revisions } of this.#reads ?? []) revisions.push(revision);
     this.#follower({ kind: "revision", with: revision.with, revision });
-    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished.release(revision, f);
+    const held = (revision.kind === "end" || this.#link.followsRevisions()) && this.#unfinished?.release(revision, f);
     if (held) this.#link.emit("message", this.#link.message(held));
     this.#link.emit("revision", revision);
   }
@@ -506,8 +507,8 @@ export class Stored {
       return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
     }
     const change = changeOf(f);
-    if (change.kind === "recalled") for (const { recalls } of this.#reads) recalls.push(change);
-    if (change.kind === "recalled" || change.kind === "left") this.#unfinished.drop(change);
+    if (change.kind === "recalled") for (const { recalls } of this.#reads ?? []) recalls.push(change);
+    if (change.kind === "recalled" || change.kind === "left") this.#unfinished?.drop(change);
     this.#follower(change);
     if (this.#sync.onChange) tell(this.#sync.onChange, change);
   }

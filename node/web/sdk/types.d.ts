@@ -1,6 +1,6 @@
 // Types that the modules share. Those for applications are in ../imroute.d.ts.
 
-import type { Change, Conversation, Message, Preferences, Revision, Room } from "../imroute.js";
+import type { Change, Conversation, Message, Payload, Preferences, Revision, Room } from "../imroute.js";
 
 /** A frame of the protocol as JSON. */
 export interface Frame {
@@ -11,6 +11,11 @@ export interface Frame {
 /** What the parts of a client may use of it. */
 export interface Link {
   readonly id: string;
+  /** As far as it is known. */
+  readonly tenant: string;
+  /** Of the logins, and as recipients see it. */
+  readonly instance: string;
+  readonly publicInstance: string;
   /** The present session. */
   session(): { node: string; revision: number } | null;
   /** The largest payload of the cluster, as far as it is known. */
@@ -27,6 +32,126 @@ export interface Link {
   /** Whether the application uses the inbox, or listens for revisions. */
   followsRevisions(): boolean;
   message(f: Frame): Message;
+}
+
+export type Answered = (result: Frame | null) => void;
+export type Ending = { code: number; text: string; told: boolean; final: boolean; here: boolean; retry: number; addrs: string[] };
+
+/** One login and its session: a Session with a WebSocket, which explains the fields, or a holder's Slot. */
+export interface AnySession {
+  readonly addr: string;
+  readonly open: boolean;
+  readonly buffered: number;
+  readonly heard: number;
+  readonly suspect?: boolean;
+  readonly stream?: object | null;
+  phase: string;
+  ended: Ending | null;
+  up: boolean;
+  attempt: number;
+  deadline: number;
+  since: number;
+  token: string;
+  tokenEnds: number;
+  renewAt: number;
+  groups: readonly string[];
+  epoch: string;
+  node: string;
+  revision: number;
+  exchanged?: boolean;
+  large?: string;
+  write(frame: Frame): void;
+  /** Reports whether it will acknowledge the message together with other sessions. */
+  collectAck?(key: MessageKey): boolean;
+}
+
+/** Makes the sessions of a client: a Dialer, or the Logins of a held id. */
+export interface Connector {
+  readonly seen: Seen;
+  /** The next login is due. */
+  login(now: number): void;
+  askTokenSource(s: AnySession): unknown;
+  /** s is about to become the current session. */
+  welcomed(s: AnySession, welcome: Frame): void;
+  /** Passes on the frames that s has kept while it was arriving. */
+  readHeld(s: AnySession): void;
+  close(s: AnySession): void;
+  /** Plans the next login, or stops the client. */
+  ended(s: AnySession, e: Ending, wasCurrent: boolean): void;
+  /** The client has ended. */
+  finish(error: Error): void;
+  /** Gets each event before the application's listeners. */
+  observe(type: string, event: unknown): void;
+  readonly heartbeatAt?: number;
+  heartbeat?(now: number): void;
+  checkNow?(): void;
+}
+
+export type MessageKey = { instance: string; id: string; toMany: boolean };
+
+/** Remembers live messages, so that their repeats are dropped. */
+export interface Seen {
+  /** Returns what the message was before. */
+  add(key: MessageKey): "new" | "seen" | "acknowledged";
+  acknowledge(key: MessageKey): void;
+}
+
+export type Encoded = { size: number; field: string; value: unknown };
+
+interface Caller {
+  signal?: AbortSignal;
+  resolve(outcome: object): void;
+  reject(error: Error): void;
+}
+
+/** A message to send. */
+export interface Post extends Caller {
+  kind?: string;
+  to: string;
+  ack?: string;
+  timeout?: number;
+  payload: Encoded;
+  /** Further fields of its frame. */
+  more?: { data?: string; [field: string]: unknown };
+  /** Learns its id before it is written. */
+  numbered?(id: string): void;
+}
+
+/** A message without a result. */
+export interface Pending extends Caller {
+  id: string;
+  frame: Frame;
+  size: number;
+  cost: number;
+  ack: string;
+  once: boolean;
+  over: AnySession | null;
+  start: number;
+  deadline: number;
+  tries: number;
+  onAbort: (() => void) | null;
+}
+
+/** A request without an answer. */
+export type Ask = Caller & { id: string; kind: string; to: string; start: number; timer: unknown; onAbort: (() => void) | null };
+
+export interface Membership {
+  name: string;
+  service?: Service;
+  member: boolean;
+  asking: boolean;
+  waiter?: { promise: Promise<void>; resolve(): void; reject(error: Error): void };
+  /** The timer of the next attempt to join. */
+  retry: unknown;
+}
+
+export type ServiceCall = { service: string; from: string; instance: string; id: string; text: string; bytes: Uint8Array };
+
+export interface Service {
+  name: string;
+  handler(request: ServiceCall): Payload | undefined | Promise<Payload | undefined>;
+  capacity: number;
+  open: Set<{ cancel: AbortController; done: Promise<void> }>;
 }
 
 /** What an inbox learns about stored conversations. */

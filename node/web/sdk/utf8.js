@@ -8,7 +8,7 @@ const REPLACEMENT = 0xfffd;
 export const MAX_SPREAD = 4096; // arguments of one call; the stack of Hermes is small
 
 /** @type {(s: string) => number} */
-export const byteLength = (s) => encoder.encode(s).length;
+export const byteLength = (s) => (/^[ -~]*$/.test(s) ? s.length : encoder.encode(s).length);
 
 /**
  * Replaces each surrogate that lacks its other half with U+FFFD.

@@ -49,6 +49,7 @@ async function connect(c, report) {
   const config = { addrs: c.urls, client: c.client, timeout: 60_000, tokenSource: () => (c.tokens.length > 1 ? c.tokens.shift() : c.tokens[0]) };
   if (c.binary || process.argv.includes("--binary")) config.binary = true;
   if (c.returnIfFree) config.returnIfFree = true;
+  if (c.resume) config.resume = true;
   if (c.sync) {
     config.sync = {
       since: c.since,
@@ -62,6 +63,7 @@ async function connect(c, report) {
   client.on("message", (m) => report("message", describe(m)));
   client.on("revision", ({ kind, seq, text, key, count }) => report("revision", { kind, seq, text, key, count }));
   client.on("left", ({ group }) => report("left", { group }));
+  client.on("resume", (gap) => report("resume", { gap }));
   if (c.views) client.inbox.getSnapshot(); // its first use starts it
   await client.connect();
   client.done.then(() => report("ended", { reason: client.error?.reason }));
@@ -168,6 +170,6 @@ async function answer(c) {
   }
 }
 
-print({ offers: ["core", "inbox", "views", "if-free", "binary", "holder", "fenced", "kinds"] });
+print({ offers: ["core", "inbox", "views", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

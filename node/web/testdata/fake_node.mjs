@@ -24,6 +24,8 @@ export class Line {
   onmessage;
   /** @type {any} */
   onclose;
+  /** @type {any} */
+  onerror;
   /** @type {Frame[]} what the holder has written, except for the pings of the connection */
   written = [];
   answersPings = true;
@@ -56,12 +58,15 @@ export class Line {
     return taken;
   }
 
-  /** Opens the connection, and welcomes its own session. */
-  async open() {
+  /**
+   * Opens the connection, and welcomes its own session.
+   * @param {object} [fields]
+   */
+  async open(fields) {
     this.readyState = 1;
     this.onopen();
     const [{ slots, fenced }] = this.take("login");
-    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], slots, fenced });
+    this.say({ type: "welcome", epoch: String(++counter), node: "n1", addrs: ["n2:1"], slots, fenced, ...fields });
     await settle();
   }
 
@@ -99,8 +104,9 @@ export class Line {
  * Starts a connected holder in virtual time.
  * @param {TestContext} t
  * @param {Partial<HolderConfig>} [config]
+ * @param {object} [welcome] further fields of its first one
  */
-export async function startHolder(t, config) {
+export async function startHolder(t, config, welcome) {
   const clock = { monotonic: 1_000, wall: 1_700_000_000_000 };
   t.mock.timers.enable({ apis: ["setTimeout", "setInterval"] });
   performance.now = () => clock.monotonic; // a mock would record each call
@@ -129,15 +135,18 @@ export async function startHolder(t, config) {
     }
   }
 
-  /** Opens the connection that the holder dials next. */
-  async function nextLine() {
+  /**
+   * Opens the connection that the holder dials next.
+   * @param {object} [fields] of its welcome
+   */
+  async function nextLine(fields) {
     await pass(100);
     const line = lines.find((l) => l.readyState === 0);
     assert.ok(line, "the holder has not dialled");
-    await line.open();
+    await line.open(fields);
     return line;
   }
 
   holder.connect().catch(() => {});
-  return { holder, line: await nextLine(), nextLine, pass, clock, logged };
+  return { holder, line: await nextLine(welcome), lines, nextLine, pass, clock, logged };
 }

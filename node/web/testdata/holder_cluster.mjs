@@ -28,14 +28,18 @@ async function newCaller() {
   return caller;
 }
 
+/** @param {import("../holder/index.js").TokenSource} tokenSource */
+async function holdOne(tokenSource) {
+  const signing = new Holder({ addrs, tokenSource });
+  await signing.connect();
+  await signing.hold("bob/phone").ready;
+  await signing.close();
+}
+
 /** @type {Record<string, (...args: string[]) => Promise<unknown>>} */
 const stories = {
-  async signs(key, kid) {
-    const signing = new Holder({ addrs, tokenSource: signer({ key, kid }) });
-    await signing.connect();
-    await signing.hold("bob/phone").ready;
-    await signing.close();
-  },
+  signs: (key, kid) => holdOne(signer({ key, kid })),
+  signsWithFile: (keyFile, kid) => holdOne(signer({ keyFile, kid: kid || undefined })),
 
   async holdsMany(key) {
     holder = new Holder({ addrs, tokenSource: signer({ key }), timeout: PATIENCE });

@@ -1,12 +1,11 @@
 // @ts-check
-import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { Holder, signer } from "imroute/holder";
 import { WebSocket, WebSocketServer } from "ws";
 
 const { NODES = "127.0.0.1:7902", PORT = "8080", KEY_FILE } = process.env;
-const tokenSource = KEY_FILE ? signer({ key: readFileSync(KEY_FILE, "utf8") }) : undefined;
-const holder = new Holder({ addrs: NODES.split(","), name: "chat-server", tokenSource, WebSocket });
+const tokenSource = KEY_FILE ? signer({ keyFile: KEY_FILE }) : undefined;
+const holder = new Holder({ addrs: NODES.split(","), name: "chat-server", spread: true, resume: true, tokenSource, WebSocket });
 await holder.connect();
 
 const server = new WebSocketServer({ host: "127.0.0.1", port: Number(PORT) }, () => console.log("listening"));
@@ -18,6 +17,7 @@ server.on("connection", (socket, request) => {
   const write = promisify(socket.send.bind(socket));
   const user = holder.hold(id, { onMessage: (m) => write(JSON.stringify({ from: m.from, text: m.text })) });
   user.ready.then(() => socket.send(JSON.stringify({ online: id })), () => {});
+  user.on("resume", (gap) => gap && socket.send(JSON.stringify({ reload: true })));
   user.done.then(() => socket.close(4000, user.error?.reason));
   socket.on("close", () => user.release());
   socket.on("message", async (data) => {

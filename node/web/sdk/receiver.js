@@ -1,0 +1,64 @@
+// @ts-check
+// Takes each deliver: drops repeats, hands the rest over, and acknowledges what was handled.
+
+/** @import { Core } from "./core.js" */
+/** @import { Encoded, Frame, Link, MessageKey } from "./types.js" */
+import { FAILED, isPromise } from "./errors.js";
+import { Malformed, isAfter, numeral, text } from "./frames.js";
+import { Message } from "./message.js";
+
+const TO_MANY = new Set(["group", "all", "others", "prefix"]);
+
+export class Receiver {
+  #core;
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** @param {Frame} f */
+  deliver(f) {
+    const core = this.#core;
+    const epoch = numeral(f, "epoch");
+    const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), toMany: TO_MANY.has(f.kind) };
+    if (!text(f.from) || !key.instance || !key.id || !epoch) throw new Malformed("deliver without from, instance, id or epoch");
+    if (core.stopping() || isAfter(core.sessions.epoch, epoch)) return;
+    core.sessions.epoch = epoch;
+    if (numeral(f, "at")) return core.stored.deliver(f);
+    if (key.toMany) core.resume?.count();
+    const before = core.connector.seen.add(key);
+    if (before !== "new") {
+      if (f.ack === "client" && before === "acknowledged") this.#acknowledge(key);
+      return;
+    }
+    const isAnswer = numeral(f, "re") !== "";
+    if (isAnswer || f.kind === "service") {
+      if (f.ack === "client") this.#acknowledge(key);
+      return isAnswer ? core.requests.answered(f) : core.services.given(f);
+    }
+    const m = this.message(f);
+    const results = core.emit("message", m);
+    if (!m.wantsAck || core.cfg.manualAck || results.length === 0 || results.includes(FAILED)) return;
+    if (results.some(isPromise)) Promise.all(results).then(() => m.ack(), () => {});
+    else m.ack();
+  }
+
+  /** @type {Link["message"]} */
+  message(f) {
+    /** @type {(m: Message) => void} */
+    const ack = ({ instance, id, kind }) => this.#acknowledge({ instance, id, toMany: TO_MANY.has(kind) });
+    /** @type {(m: Message, payload: Encoded, fault: number) => void} */
+    const reply = (m, payload, fault) => this.#core.sender.reply(m, payload, fault);
+    return /** @type {import("../imroute.js").Message} */ (new Message(ack, reply, f, this.#core.user));
+  }
+
+  /** @param {MessageKey} key */
+  #acknowledge(key) {
+    const core = this.#core;
+    core.connector.seen.acknowledge(key); // if the message arrives again over a new session, that session acknowledges it
+    const s = core.session();
+    if (!s?.open || s.buffered >= 2 * core.cfg.queueBytes) return;
+    if (!s.collectAck?.(key)) core.write({ type: "ack", instance: key.instance, id: key.id });
+  }
+}

@@ -1,0 +1,66 @@
+// @ts-check
+// The option resume: each new session asks for the live messages to many that the client has missed.
+
+/** @import { Core } from "./core.js" */
+/** @import { Frame } from "./types.js" */
+import { text } from "./frames.js";
+
+/**
+ * The ticket names a place in what the node has written, and the count says how far the client has read
+ * from there. Only an answer replaces them, so a return that breaks before its answer is simply repeated.
+ * The node cannot know of a gap that no ticket covers, so the client reports that one by itself.
+ */
+export class Resume {
+  #core;
+  #ticket = "";
+  #received = 0;
+  #confirmed = false; // by the latest welcome
+  #sessions = 0;
+  #owesGap = false; // it is reported after the joins, because a reload must not precede them
+
+  /** @param {Core} core */
+  constructor(core) {
+    this.#core = core;
+  }
+
+  /** @param {Frame} welcome */
+  welcomed(welcome) {
+    this.#confirmed = welcome.resume === true;
+    if (++this.#sessions > 1 && !this.#confirmed) this.oweGap();
+  }
+
+  /** The new session has written its joins, and the former one is read to its end. */
+  ask() {
+    if (!this.#confirmed) this.#ticket = "";
+    else if (this.#ticket) this.#core.write({ type: "resume", ticket: this.#ticket, received: String(this.#received) });
+    else this.#core.write({ type: "resume" });
+  }
+
+  count() {
+    this.#received++;
+  }
+
+  /** @param {Frame} f an answer, which the node may also send unasked */
+  answered(f) {
+    const hadTicket = this.#ticket !== "";
+    const gap = f.gap === true || (!hadTicket && this.#sessions > 1);
+    this.#ticket = text(f.ticket);
+    this.#received = 0;
+    if (hadTicket || gap) this.#report(gap);
+  }
+
+  oweGap() {
+    this.#owesGap = true;
+  }
+
+  checkRejoined() {
+    if (!this.#owesGap || !this.#core.session() || this.#core.groups.all.some((m) => m.asking)) return;
+    this.#owesGap = false;
+    this.#report(true);
+  }
+
+  /** @param {boolean} gap */
+  #report(gap) {
+    if (!this.#core.stopping()) this.#core.emit("resume", gap);
+  }
+}
