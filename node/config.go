@@ -113,6 +113,11 @@ type Config struct {
 	MaxPayload   int           // bytes; default 1 MiB
 	MaxSessions  int           // default 100,000
 	LoginRate    int           // logins a second; default 0: no limit
+	// RestrictSlots lets only tokens with the claim "slots":true hold other ids over their connection.
+	RestrictSlots bool
+	// DrainTimeout is how long a drain, a leave or StepDown may go on while clients keep moving to other nodes.
+	// At least 15 s. Default: 5 minutes, and for StepDown what its context allows.
+	DrainTimeout time.Duration
 	// How often other client programs may take over one client id at this node. The limit stops two
 	// devices with the same id from replacing each other for ever.
 	TakeoverBurst int           // takeovers at once; default 5
@@ -264,6 +269,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("store-max is %d: want at least %dMiB, or 0 for no limit", c.StoreMax, minStoreMax>>20)
 	case c.Idle < 100*time.Millisecond:
 		return fmt.Errorf("idle is %v: want at least 100ms", c.Idle)
+	case c.DrainTimeout != 0 && (c.DrainTimeout < 15*time.Second || c.DrainTimeout > 24*time.Hour):
+		return fmt.Errorf("drain-timeout is %v: want 15s to 24h", c.DrainTimeout)
 	case c.LoginTimeout < 100*time.Millisecond || c.LoginTimeout > time.Hour:
 		return fmt.Errorf("login-timeout is %v: want 100ms to 1h", c.LoginTimeout)
 	case c.DiskTimeout < 100*time.Millisecond || c.DiskTimeout > time.Hour:

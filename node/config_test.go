@@ -26,6 +26,7 @@ func TestConfigValidate(t *testing.T) {
 		"max-payload":        func(c *Config) { c.MaxPayload = 1 << 30 },
 		"lanes":              func(c *Config) { c.Lanes = 1000 },
 		"store-max":          func(c *Config) { c.StoreMax = 10_000_000 },
+		"drain-timeout":      func(c *Config) { c.DrainTimeout = time.Second },
 		"login-timeout":      func(c *Config) { c.LoginTimeout = time.Millisecond },
 		"idle":               func(c *Config) { c.Idle = time.Millisecond },
 		"voters":             func(c *Config) { c.Voters = 4 },

@@ -28,6 +28,7 @@ func (n *Node) newGateway() (err error) {
 		Limits:       n.cfg.Limits,
 		Backend:      n.sessions.Backend(), Journal: n.journal, Trace: &n.trace, Logger: n.log.With("part", "gateway"),
 		TimeToLogIn: n.cfg.LoginTimeout, TLSRecordSize: n.cfg.ClientTLSOptions.RecordSize,
+		DrainTimeout: n.cfg.DrainTimeout, RestrictSlots: n.cfg.RestrictSlots,
 		Refusals: n.refusals, Now: n.wall.Now,
 	}
 	// These parts are made later.

@@ -41,6 +41,7 @@ func (n *Node) newMember() *member.Member {
 	parts := member.Parts{
 		Table: n.fsm, Mesh: n.mesh, Store: n.store, Quorum: n.quorum, Clients: sessions{n.gateway, n}, Audit: n.audit.Logger, Addrs: n.Addrs, Needed: n.keep.Needed,
 		Now: n.wall.Now, BeforeWrite: n.cfg.Host.BeforeWrite,
+		Moving: n.gateway.ClientsMove, DrainTimeout: n.cfg.DrainTimeout,
 		Elsewhere: func() bool {
 			takers := func() int { return len(n.ops.Takers(gateway.TransportTCP)) + len(n.ops.Takers(gateway.TransportWS)) }
 			return takers() > 0 || n.ops.Unreported() || takers() > 0 || // a report may arrive in between

@@ -412,7 +412,8 @@ func (n *Node) Wait() error {
 }
 
 // StepDown moves leadership and clients to other nodes. Call it before Close, so that no client is
-// away for long. It ends with ctx, or after 16 seconds at the latest. If ctx has a deadline, it also waits for
+// away for long. It ends with ctx, or after 16 seconds. While clients keep moving, it goes on for up to
+// Config.DrainTimeout, or else for two thirds of the time until the deadline of ctx. With a deadline, it also waits for
 // the program's ids whose Handler.FinishTimeout is longer.
 func (n *Node) StepDown(ctx context.Context) {
 	finished := n.program.StepDown(ctx)

@@ -12,7 +12,7 @@ import (
 	"imroute/node/admin"
 )
 
-// backTimeout replaces the default --timeout of "cluster restart". A node takes up to 16 seconds to
+// backTimeout replaces the default --timeout of "cluster restart". A node takes up to a minute to
 // move its clients, and then it has to load its data.
 const backTimeout = 2 * time.Minute
 

@@ -44,6 +44,9 @@ type startOptions struct {
 // closeTimeout bounds the orderly stop of a node.
 const CloseTimeout = 15 * time.Second
 
+// supervisorTime is what the files of "imctl deploy" give a node between SIGTERM and SIGKILL.
+const supervisorTime = 45 * time.Second
+
 func NewStartCmd(a *kit.App) *cobra.Command { return startCmd(a, startNode) }
 
 func startCmd(a *kit.App, start serverStarter) *cobra.Command {
@@ -250,7 +253,9 @@ func addressInUse(err error) bool {
 // CloseTimeout does that, too.
 func (o *startOptions) close(n server, why error) error {
 	if why == nil && !n.Dev() { // a cluster for development stops as a whole
-		n.StepDown(o.Forced)
+		ctx, cancel := context.WithTimeout(o.Forced, max(supervisorTime, o.settings.DrainTimeout))
+		defer cancel()
+		n.StepDown(ctx)
 	}
 	ctx, cancel := context.WithTimeout(o.Forced, CloseTimeout)
 	defer cancel()

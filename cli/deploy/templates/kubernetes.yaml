@@ -97,7 +97,7 @@ spec:
     metadata: {labels: {app: "[[.Name]]"}}
     spec:
       # There is no preStop hook: a node that gets SIGTERM first moves its clients and leadership to
-      # other nodes, for up to 16 seconds. Then it has 15 seconds to close.
+      # other nodes, for up to 30 seconds. Then it has 15 seconds to close.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       securityContext:

@@ -19,7 +19,7 @@ spec:
       annotations: {{ toJson . }}
       {{- end }}
     spec:
-      # A node that gets SIGTERM moves its clients for up to 16 seconds, and then has 15 seconds to close.
+      # A node that gets SIGTERM moves its clients for up to 30 seconds, and then has 15 seconds to close.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       {{- with include "imroute.serviceAccount" . }}
