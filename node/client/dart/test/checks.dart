@@ -37,6 +37,8 @@ final checks = <String, FutureOr<void> Function()>{
   'hashes are those of the protocol': hashes,
   'wrong frames are refused or harmless': fuzzFrames,
   'a private authority can be trusted': privateAuthority,
+  'a failure to connect names its cause': causes,
+  'with resume, a join outlasts its call, and a dropped message is a gap': resume,
   'checkNow replaces a dead connection': checkNow,
   'a client rests in the background, and catches up': rest,
   'the position waits for the listener, and survives a restart': position,
@@ -286,4 +288,47 @@ Future<void> groups() async {
   expect(await client.blocked(), ['mallory']);
   await client.unblock('mallory');
   expect(await client.blocked(), <String>[]);
+}
+
+Future<void> causes() async {
+  final wrong = {
+    tlsUrl: 'CERTIFICATE_VERIFY_FAILED',
+    tlsUrl.replaceFirst('wss:', 'ws:'): 'needs wss://',
+    url.replaceFirst('ws:', 'wss:'): 'that the port has TLS',
+  };
+  for (final MapEntry(key: at, value: cause) in wrong.entries) {
+    await connect(
+      'lost',
+      at: at,
+    ).states.firstWhere((state) => state is Connecting && '${state.error}'.contains(cause));
+  }
+  await connect('marked', at: tlsUrl, authorities: '\ufeff$authority').connected;
+}
+
+Future<void> resume() async {
+  final node = await FakeNode.start();
+  final gap = Completer<bool>();
+  final client = Imroute(
+    urls: [node.url],
+    id: 'bob',
+    resume: true,
+    onResume: gap.complete,
+    timeout: const Duration(milliseconds: 1),
+  );
+  clients.add(client);
+  expect((await errorOf(client.join('lobby'))).code, Code.unavailable);
+  final join = await node.next('join');
+  expect(join['to'], 'lobby');
+
+  final events = client.events.listen(null)..pause();
+  const deliver = {'type': 'deliver', 'kind': 'all', 'from': 'ann', 'instance': '5', 'epoch': '1'};
+  for (var id = 1; id <= 18; id++) {
+    node.send({...deliver, 'id': '$id', 'payload': 'x' * (1 << 20)});
+  }
+  node.send({...deliver, 'kind': 'client', 'id': '19', 're': '99', 'ack': 'client'});
+  await node.next('ack'); // so all were read
+  events.resume();
+  expect(await gap.future, true);
+  await events.cancel();
+  await node.close();
 }

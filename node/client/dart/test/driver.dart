@@ -22,7 +22,7 @@ extension type Command(Json _fields) {
 final class Driver {
   Driver(this._writeLine, {this.storageFor}) {
     _print({
-      'offers': ['core', 'inbox', 'views', 'if-free'],
+      'offers': ['core', 'inbox', 'views', 'if-free', 'resume'],
     });
   }
 
@@ -78,6 +78,8 @@ final class User {
       catchUp: c.flag('sync') ? CatchUp(since: c.big('since'), fromNow: c.flag('fromNow')) : null,
       storage: storage,
       returnIfFree: c.flag('returnIfFree'),
+      resume: c.flag('resume'),
+      onResume: (gap) => _report('resume', {'gap': gap}),
       timeout: const Duration(minutes: 1),
     );
     _client.events.listen(_onEvent);

@@ -21,11 +21,11 @@ type command struct {
 	ID      int
 	Who, Do string
 
-	Client        string
-	URLs, Tokens  []string
-	ReturnIfFree  bool
-	Sync, FromNow bool
-	Since         uint64 `json:",string"`
+	Client               string
+	URLs, Tokens         []string
+	Resume, ReturnIfFree bool
+	Sync, FromNow        bool
+	Since                uint64 `json:",string"`
 
 	To, Kind, Text, Ack, Key string
 	Keep                     bool
@@ -47,7 +47,7 @@ func printLine(line object) {
 }
 
 func main() {
-	printLine(object{"offers": []string{"core", "inbox", "if-free", "binary"}})
+	printLine(object{"offers": []string{"core", "inbox", "if-free", "binary", "resume"}})
 	users := map[string]*user{}
 	for input := json.NewDecoder(os.Stdin); ; {
 		var c command

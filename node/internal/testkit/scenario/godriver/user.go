@@ -42,6 +42,9 @@ func (u *user) connect(c command) (err error) {
 		OnMessage:   func(m client.Message) { u.report("message", describe(&m)) },
 		OnLeft:      func(group string, _ *wire.Error) { u.report("left", object{"group": group}) },
 	}
+	if c.Resume {
+		cfg.Resume, cfg.OnResume = true, func(gap bool) { u.report("resume", object{"gap": gap}) }
+	}
 	if c.Sync {
 		cfg.Sync = &client.Sync{
 			Since: c.Since, FromNow: c.FromNow, OnChange: u.changed,

@@ -44,6 +44,10 @@ final class Imroute {
   /// - [authorities] are certificates in PEM, which replace those that the system trusts. A browser
   ///   ignores them.
   /// - With [returnIfFree], a client that has lost its connection ends if another one has its id.
+  /// - With [resume], a client that was cut off for up to 30 s gets the live messages to many that
+  ///   it has missed, once and in order. [onResume] is called after each return, in order with
+  ///   [events]. Its argument is true for a gap, which can also come without a return: messages
+  ///   may be lost, so reload what they would have changed.
   /// - [timeout] bounds each call, including its wait for a connection.
   /// - [restAfter] is the time in the background without a call until the connection is closed.
   ///
@@ -57,6 +61,8 @@ final class Imroute {
     Storage? storage,
     String? authorities,
     bool returnIfFree = false,
+    bool resume = false,
+    void Function(bool gap)? onResume,
     Duration timeout = const Duration(seconds: 10),
     Duration restAfter = const Duration(seconds: 30),
   }) : _session = Session((
@@ -68,6 +74,8 @@ final class Imroute {
          storage: storage,
          authorities: authorities,
          returnIfFree: returnIfFree,
+         resume: resume,
+         onResume: onResume,
          timeout: timeout,
          restAfter: restAfter,
        )) {
@@ -251,6 +259,9 @@ final class Imroute {
       _session.services.stopServing(Recipient.service(service));
 
   /// Joins [group] for as long as this client runs.
+  ///
+  /// With `resume`, the client keeps trying after this call has failed with an error that is not
+  /// permanent, such as a time-out during an outage.
   Future<void> join(String group) => _session.memberships.join(Recipient.group(group));
 
   /// Ends a [join].

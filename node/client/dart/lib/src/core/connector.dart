@@ -142,7 +142,8 @@ final class Connector implements LinkListener {
     _attemptTimer?.cancel();
     _attemptTimer = after(millis, () {
       _timeouts = min(_timeouts + 1, 2);
-      _candidate?.fail(const ImrouteException(Code.loginTimeout, 'the node did not answer'));
+      final where = _candidate?.url.authority;
+      _candidate?.fail(ImrouteException(Code.loginTimeout, 'the node did not answer at $where'));
     });
   }
 

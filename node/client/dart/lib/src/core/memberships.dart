@@ -6,6 +6,7 @@ import '../api/recipient.dart';
 import 'calls.dart';
 import 'frame.dart';
 import 'session.dart';
+import 'timing.dart';
 
 final class _Membership {
   _Membership(this.join);
@@ -28,8 +29,14 @@ final class Memberships {
     final membership = _all[of] = _Membership(fields)..isConfirmed = _all[of]?.isConfirmed ?? false;
     try {
       await _session.call(Call(fields, onSuccess: (_) => membership.isConfirmed = true));
-    } on ImrouteException {
-      if (_all[of] == membership && !membership.isConfirmed) _all.remove(of);
+    } on ImrouteException catch (error) {
+      if (_all[of] != membership || membership.isConfirmed) rethrow;
+      if (_session.resume == null || error.isPermanent || of.kind != RecipientKind.group) {
+        _all.remove(of);
+      } else {
+        membership.isConfirmed = true;
+        if (_session.isOnline) unawaited(_rejoin(of, membership, isLate: true));
+      }
       rethrow;
     }
   }
@@ -42,17 +49,26 @@ final class Memberships {
   static Fields _fieldsOf(Recipient of) =>
       of.kind == RecipientKind.group ? {'to': of.name} : of.fields;
 
-  void restore() {
-    for (final MapEntry(key: of, value: membership) in _all.entries) {
-      if (!membership.isConfirmed) continue;
-      unawaited(
-        _session.establish(
-          membership.join,
-          isWanted: () => _all[of] == membership,
-          onRefused: (error) => _end(of, error),
-        ),
-      );
-    }
+  /// Completes when each join has had its first result.
+  Future<void> restore() => Future.wait([
+    for (final MapEntry(key: of, value: membership) in _all.entries)
+      if (membership.isConfirmed) _rejoin(of, membership),
+  ]);
+
+  /// A group that is joined late was left out of the replay, which is a gap.
+  Future<void> _rejoin(Recipient of, _Membership membership, {bool isLate = false}) {
+    final failed = Completer<void>();
+    final established = _session.establish(
+      membership.join,
+      isWanted: () => _all[of] == membership,
+      onRefused: (error) => _end(of, error),
+      onRetry: failed.completeOnce,
+      onSuccess: (_) {
+        if (of.kind != RecipientKind.group) return;
+        if (isLate || failed.isCompleted) _session.resume?.report(gap: true);
+      },
+    );
+    return Future.any([established, failed.future]);
   }
 
   void onLeave(Frame leave) {

@@ -22,6 +22,7 @@ final class Receiver {
 
   void onDeliver(Link link, Frame deliver) {
     if (deliver.big('epoch') < epoch) return;
+    final isCovered = _session.resume?.count(deliver) ?? false;
     final at = deliver.optional('at');
     if (at != null && _session.sync.isWanted) {
       // A sync that begins late in a session repeats what has come since the login.
@@ -46,7 +47,10 @@ final class Receiver {
     }
     final isAnswer = deliver.optional('re') != null;
     final isRequest = deliver.text('kind') == 'service';
-    if (!isAnswer && !isRequest && !_hasCapacity()) return;
+    if (!isAnswer && !isRequest && !_hasCapacity()) {
+      if (isCovered && _isDropping) _session.resume?.report(gap: true);
+      return;
+    }
     ids[id] = wantsAck ? link : null;
     if (ids.length > _remembered) ids.remove(ids.keys.first);
     if (isAnswer || isRequest) {

@@ -20,6 +20,7 @@ import 'memberships.dart';
 import 'receiver.dart';
 import 'renewal.dart';
 import 'rest.dart';
+import 'resume.dart';
 import 'saved.dart';
 import 'services.dart';
 import 'sync.dart';
@@ -37,6 +38,8 @@ typedef Options =
       Storage? storage,
       String? authorities,
       bool returnIfFree,
+      bool resume,
+      void Function(bool gap)? onResume,
       Duration timeout,
       Duration restAfter,
     });
@@ -63,6 +66,7 @@ final class Session implements ConnectorListener {
   late final memberships = Memberships(this);
   late final services = Services(this);
   late final watches = Watches(this);
+  late final resume = _options.resume ? Resume(this, _options.onResume) : null;
   late final _receiver = Receiver(this);
   late final rest = Rest(_options.restAfter, onRest: _rest, onWake: _wake);
   late final state = Live<ClientState>(() => _state);
@@ -143,6 +147,7 @@ final class Session implements ConnectorListener {
     Fields fields, {
     required void Function(ImrouteException) onRefused,
     void Function(Frame result)? onSuccess,
+    void Function()? onRetry,
     bool Function()? isWanted,
   }) async {
     final link = _link;
@@ -155,6 +160,7 @@ final class Session implements ConnectorListener {
         if (!applies()) return;
         final goesOnAtNode = fields['type'] == 'sync' && error.code == Code.unavailable;
         if (error.isPermanent || goesOnAtNode) return onRefused(error);
+        onRetry?.call();
         await pauseAfter(error, failures);
       }
     }
@@ -246,6 +252,7 @@ final class Session implements ConnectorListener {
     'if_free': _options.returnIfFree && _welcomed.isCompleted,
     'progress': true,
     'keep': sync.isWanted,
+    'resume': _options.resume,
   };
 
   @override
@@ -256,7 +263,8 @@ final class Session implements ConnectorListener {
     _renewal = Renewal(this, _token, welcome.integer('token_ms'));
     if (rest.isInBackground) link.ping(fields: {'background': true});
     calls.resume(link, welcome, () {
-      memberships.restore();
+      final rejoined = memberships.restore();
+      unawaited(resume?.onWelcome(rejoined));
       watches.restore();
       sync.start();
     });
@@ -270,6 +278,7 @@ final class Session implements ConnectorListener {
   void onEpoch(BigInt epoch) {
     _receiver.epoch = epoch;
     sync.onEpoch();
+    if (_link case final link?) resume?.ask(link);
   }
 
   @override
@@ -279,6 +288,8 @@ final class Session implements ConnectorListener {
         _receiver.onDeliver(link, frame);
       case 'result':
         calls.onResult(link, frame);
+      case 'resume':
+        resume?.onAnswer(frame);
       case 'entry':
         calls.onPart(link, frame.text('re'), frame);
       case 'head' || 'roster' || 'reactions' || 'blocked' when frame.optional('id') != null:

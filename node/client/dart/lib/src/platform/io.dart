@@ -9,8 +9,10 @@ import 'socket.dart';
 final class Dialer {
   Dialer(String? authorities) {
     if (authorities == null) return;
+    // Byte order marks, and what remains of UTF-16 that was read as UTF-8 or Latin-1.
+    final pem = authorities.replaceAll(RegExp(r'[^\x01-\x7f]'), '');
     try {
-      _context = SecurityContext()..setTrustedCertificatesBytes(utf8.encode(authorities));
+      _context = SecurityContext()..setTrustedCertificatesBytes(utf8.encode(pem));
     } on TlsException catch (error) {
       throw ArgumentError('authorities: want certificates in PEM: $error');
     }
@@ -41,7 +43,7 @@ final class _IoSocket implements Socket {
           );
     } on Object catch (error) {
       // Not only exceptions: a port that is out of range gives an ArgumentError.
-      return _end(0, '$error');
+      return _end(0, '$error (${url.scheme}://${url.authority}${_adviceFor(error, url)})');
     }
     socket.done.ignore();
     socket.listen(
@@ -51,6 +53,13 @@ final class _IoSocket implements Socket {
     );
     _listener == null ? close() : _listener?.onOpen();
   }
+
+  static String _adviceFor(Object error, Uri url) => switch (error) {
+    TlsException() => ': check the certificate, and that the port has TLS',
+    HttpException() ||
+    WebSocketException() when url.scheme == 'ws' => ': check the port, and whether it needs wss://',
+    _ => '',
+  };
 
   void _end(int code, String reason) {
     final listener = _listener;

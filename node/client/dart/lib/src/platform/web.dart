@@ -48,12 +48,19 @@ final class _BrowserSocket implements Socket {
     final zone = Zone.current;
     JSFunction handler(void Function(_Event) handle) =>
         ((_Event event) => zone.runUnaryGuarded(handle, event)).toJS;
+    // A browser hides why a WebSocket did not open.
+    String? failure =
+        'no node answered at ${url.scheme}://${url.authority}: check the address, '
+        'the scheme, the certificate and --allowed-origins';
     try {
       _socket =
           _WebSocket('$url', subprotocol)
-            ..onopen = handler((_) => _listener?.onOpen())
+            ..onopen = handler((_) {
+              failure = null;
+              _listener?.onOpen();
+            })
             ..onmessage = handler((event) => _receive(event.data))
-            ..onclose = handler((event) => _end(event.code, event.reason));
+            ..onclose = handler((event) => _end(event.code, failure ?? event.reason));
     } on Object catch (error) {
       // A page from https may not open ws.
       scheduleMicrotask(() => _end(0, '$error'));

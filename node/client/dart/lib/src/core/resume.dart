@@ -1,0 +1,73 @@
+import 'dart:async';
+
+import 'frame.dart';
+import 'link.dart';
+import 'session.dart';
+
+/// Lets each new session ask for the live messages to many that the client has missed.
+///
+/// The ticket names a place in what the node has written, and the count says how far the client has
+/// read from there. Only an answer replaces them, so a return that breaks before its answer is simply
+/// repeated. The node cannot know of a gap that no ticket covers, so the client reports that itself.
+final class Resume {
+  Resume(this._session, this._onResume);
+
+  static const _toMany = {'group', 'all', 'others', 'prefix'};
+
+  final Session _session;
+  final void Function(bool gap)? _onResume;
+  String? _ticket;
+  int _received = 0;
+  int _sessions = 0;
+  bool _isGapQueued = false;
+
+  bool get _isConfirmed => _session.welcome.flag('resume');
+
+  /// The gap at an older node is reported after [rejoined], because a reload must not precede that.
+  Future<void> onWelcome(Future<void> rejoined) async {
+    final number = ++_sessions;
+    if (_isConfirmed || number == 1) return;
+    await rejoined;
+    if (number == _sessions && _session.isOnline) report(gap: true);
+  }
+
+  /// The new session has sent its joins, and the former one is read to its end.
+  void ask(Link link) {
+    if (_isConfirmed) {
+      link.send({
+        'type': 'resume',
+        'ticket': _ticket,
+        if (_ticket != null) 'received': '$_received',
+      });
+    } else {
+      _ticket = null;
+    }
+  }
+
+  /// Returns whether [deliver] is a live message to many.
+  bool count(Frame deliver) {
+    final isCovered = deliver.optional('at') == null && _toMany.contains(deliver.text('kind'));
+    if (isCovered) _received++;
+    return isCovered;
+  }
+
+  /// The node may also send an answer unasked.
+  void onAnswer(Frame answer) {
+    final gap = answer.flag('gap') || _ticket == null && _sessions > 1;
+    if (gap || _ticket != null) report(gap: gap);
+    _ticket = answer.optional('ticket');
+    _received = 0;
+  }
+
+  /// Calls the app after the events that wait. A gap that still waits there covers later ones.
+  void report({required bool gap}) {
+    if (_isGapQueued) return;
+    _isGapQueued = gap;
+    void call() {
+      if (gap) _isGapQueued = false;
+      if (_onResume != null) Zone.current.runUnaryGuarded(_onResume, gap);
+    }
+
+    _session.events.add(null, onHandled: call);
+  }
+}
