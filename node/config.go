@@ -149,7 +149,7 @@ type Config struct {
 	AnyOrigin  bool          // accept WebSocket connections from web pages of any origin
 	Lanes      int           // ordered streams for each peer; default 4
 	// ResumeMemory limits the bytes of live messages that are kept for clients between two sessions. Default 64 MiB.
-	ResumeMemory int64
+	ResumeMemory int
 
 	PendingMax int64 // bytes of messages that wait for their outcome; default 64 MiB
 	// A write to the Raft log that takes longer ends the node, or closes its copy of the store. Default 10 s.
@@ -308,7 +308,7 @@ func (c *Config) validate() error {
 		{"login-rate", int64(c.LoginRate), 0},
 		{"takeover-burst", int64(c.TakeoverBurst), 1},
 		{"pending-max", c.PendingMax, 1 << 10},
-		{"resume-memory", c.ResumeMemory, 64 << 10},
+		{"resume-memory", int64(c.ResumeMemory), 64 << 10},
 	} {
 		if f.v < f.min {
 			return fmt.Errorf("%s is %d: want at least %d", f.name, f.v, f.min)

@@ -16,7 +16,7 @@ import (
 // newReplay starts the part that bridges the time between two sessions of a client.
 func (n *Node) newReplay(l *own.Life, joins *spread.Joins) *replay.Service {
 	sv := replay.New(replay.Config{
-		Self: n.id, Incarnation: l.Incarnation(), Table: n.fsm, Memory: int(n.cfg.ResumeMemory), Stats: &n.metrics.replays,
+		Self: n.id, Incarnation: l.Incarnation(), Table: n.fsm, Memory: n.cfg.ResumeMemory, Stats: &n.metrics.replays,
 		Ask: n.quorum.Ask, Connected: n.mesh.Connected,
 		AwaitFanout: n.router.AwaitFanout,
 		AwaitJoins: func(ctx context.Context) error {

@@ -8,7 +8,7 @@ import (
 )
 
 // Size is a flag with a number of bytes. The user may add a unit, such as MB or GiB.
-type Size[T uint32 | uint64 | int | int64] struct{ To *T }
+type Size[T uint32 | uint64 | int] struct{ To *T }
 
 // Set implements pflag.Value.
 func (s Size[T]) Set(text string) error {
