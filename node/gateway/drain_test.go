@@ -2,10 +2,12 @@ package gateway
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/internal/routing/ondemand"
 )
 
 func TestDrainGoesOnWhileSlotsMove(t *testing.T) {
@@ -45,5 +47,29 @@ func TestDrainGoesOnWhileSlotsMove(t *testing.T) {
 				t.Errorf("at the end: %v and %v", holder.CloseCode(), browser.CloseCode())
 			}
 		})
+	}
+}
+
+func TestKindOutlastsAHolderThatMoves(t *testing.T) {
+	r := newFencedRig(t)
+	r.c.send(&wire.Frame{Type: wire.TypeDeclare, To: "room-*", ID: 1})
+	expectIn(t, r.c, 0, wire.TypeResult, wire.OK)
+	instance, withdrawn := <-r.instances, false
+	r.holder.mu.Lock()
+	k := r.holder.carrier.kinds["room-"]
+	withdraw := k.withdraw
+	k.withdraw = sync.OnceFunc(func() {
+		withdrawn = true
+		withdraw()
+	})
+	r.holder.mu.Unlock()
+	r.holder.Goaway(wire.Draining, patience)
+	r.c.send(&wire.Frame{Type: wire.TypeBye})
+	<-r.holder.Fenced()
+	if reply := instance.Answer(ondemand.Request{Start: "room-1"}); withdrawn || reply.Code != wire.NotReady {
+		t.Errorf("withdrawn: %v; a start gets %v", withdrawn, reply.Code)
+	}
+	if r.clock.advance(redeclareTime); !withdrawn {
+		t.Error("the kind is still announced")
 	}
 }

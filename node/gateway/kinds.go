@@ -152,7 +152,7 @@ func (c *carrier) withdrawLocked(k *kind) {
 func (c *carrier) endKindsLocked() {
 	for _, k := range c.kinds {
 		if c.leaving && c.own.code == wire.Bye {
-			time.AfterFunc(redeclareTime, k.withdraw)
+			c.own.g.cfg.clock.AfterFunc(redeclareTime, k.withdraw)
 		} else {
 			k.withdraw()
 		}

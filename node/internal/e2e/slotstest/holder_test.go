@@ -10,8 +10,11 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/internal/routing/handover"
+	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
+
+func TestMain(m *testing.M) { testcluster.Main(m) }
 
 // holder is a connection with slots. Several goroutines may send, and one may receive.
 type holder struct {
@@ -33,6 +36,11 @@ func connect(t testing.TB, n *node.Node, own *wire.Frame) *holder {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return connectOver(t, conn, own)
+}
+
+func connectOver(t testing.TB, conn net.Conn, own *wire.Frame) *holder {
+	t.Helper()
 	_ = conn.SetDeadline(time.Now().Add(wait.Patience))
 	h := &holder{t: t, conn: conn, in: wire.NewFrameReader(conn, 0)}
 	own.Slots = 1

@@ -1,11 +1,14 @@
 package slotstest
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node"
 	"imroute/testdata/testcluster"
 )
 
@@ -31,4 +34,39 @@ func TestNewerLoginOfAUserKeepsTheID(t *testing.T) {
 		late.hold(aged(3, back.Client, time.Hour))
 		present.expect(1, wire.TypeKick, wire.Replaced)
 	}
+}
+
+func TestStepDownWaitsForSlotsThatKeepMoving(t *testing.T) {
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := c.Start(2, func(cfg *node.Config) { cfg.NonVoter = !cfg.Bootstrap })
+		var at [2]*holder
+		for i, n := range nodes {
+			conn, err := c.DialContext(t.Context(), "tcp", n.Addrs().ClientTCP)
+			c.Must(err)
+			at[i] = connectOver(t, conn, login(0, fmt.Sprint("server/", i)))
+		}
+		var users []*wire.Frame
+		for i := range uint32(3) {
+			users = append(users, login(i+1, fmt.Sprint("user", i)))
+			at[1].hold(users[i])
+		}
+		var stopping sync.WaitGroup
+		defer stopping.Wait()
+		stopping.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
+			defer cancel()
+			nodes[1].StepDown(ctx)
+			if err := c.Close(nodes[1]); err != nil {
+				t.Error(err)
+			}
+		})
+		at[1].expect(0, wire.TypeGoaway, wire.Draining)
+		for _, user := range users {
+			time.Sleep(8 * time.Second)
+			user.Attempt, user.IfFree = 2, 1
+			at[0].hold(user)
+			at[1].expect(user.Slot, wire.TypeKick, wire.Superseded)
+		}
+		at[1].send(&wire.Frame{Type: wire.TypeBye})
+	})
 }
