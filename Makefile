@@ -80,24 +80,27 @@ test test-long release-race race: export RAPID_SEED ?= 1
 
 # Most tests wait for clusters, so more packages run at once than there are cores. The longest begin
 # first.
-SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./node ./cli ./... $(TEST_HELPERS)"
+SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./cli ./... $(TEST_HELPERS)"
 
 # These packages take two to five times as long with the race detector, and other tests run the same
 # code under it. Virtual time may also crash it (golang/go issue 78156). The longest come first, so
 # that none runs alone at the end.
 E2E = ./node/internal/e2e
 STORE = ./node/internal/history
-PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./node/client/dart/... $(E2E)/behaviourtest ./node/history \
+PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./node/client/dart/... $(E2E)/behaviourtest $(STORE)/contracttest \
 	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
+# These run on sockets under the race detector, and once more in virtual time, as in "make test".
+VIRTUAL = $(addprefix $(E2E)/,storetest membertest accesstest livetest)
 # These tests push a large volume through one node. The rest of their packages has the race detector.
 BULK = ^Test(SmallDisk|MoreRetainedTopicsThanAQueueTakes|LimitOfSubscriptions)$$
-BULK_PACKAGES = ./node $(E2E)/fronttest $(E2E)/clustertest
+BULK_PACKAGES = $(E2E)/storetest $(E2E)/fronttest $(E2E)/clustertest
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code. By default,
 # it waits a second at the end of each process.
 RACE = GORACE=atexit_sleep_ms=0 -race -tags pebblegozstd
-LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) ./node $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) $(VIRTUAL) $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
 	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
+	"CGO_ENABLED=0 -short -timeout 20m $(VIRTUAL)" \
 	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
 test: $(if $(LONG),test-long) ## every package and the main stories; needs only Go. With LONG=1 it is test-long
@@ -256,7 +259,7 @@ release-check release-race: STRICT = 1
 release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
-		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) ./node ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
+		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) $(E2E)/livetest ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
 		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances) ./node/client/jvm/..."
 	@$(MAKE) --no-print-directory release-race
 

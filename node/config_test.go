@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -49,14 +50,25 @@ func TestConfigValidate(t *testing.T) {
 	if err := c.validate(); err != nil {
 		t.Error(err)
 	}
-	if err := fast.Validate(); err != nil {
-		t.Error(err)
-	}
 	n, err := New(ok(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Close(t.Context()); err != nil { // never opened
 		t.Error(err)
+	}
+}
+
+func TestAdminNamesAreChecked(t *testing.T) {
+	own := AdminTLS{NodeCert: true}
+	for want, cfg := range map[string]Config{
+		"add that flag":       {AdminNames: []string{"a"}},
+		"neither a host name": {AdminTLS: own, AdminNames: []string{"a:7903"}},
+		"at most 24":          {AdminTLS: own, AdminNames: slices.Repeat([]string{"a"}, 25)},
+	} {
+		cfg.Name, cfg.Data, cfg.Bootstrap = "n1", t.TempDir(), true
+		if _, err := New(cfg, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
 	}
 }

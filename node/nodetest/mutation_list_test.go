@@ -47,7 +47,7 @@ func mutations() []mutation {
 			why: "the leader would have to lose and regain its leadership within microseconds",
 		},
 		{
-			name: "log-unsynced", rule: "the disks of a majority have a message before stored is reported", standIn: [2]string{"./node/history", "TestPowerCutsOfAll"},
+			name: "log-unsynced", rule: "the disks of a majority have a message before stored is reported", standIn: [2]string{"./node/internal/history/contracttest", "TestPowerCutsOfAll"},
 			why: "a killed process does not lose files that it never synced",
 		},
 		{
@@ -55,19 +55,19 @@ func mutations() []mutation {
 			why: "a killed process does not lose files that it never synced",
 		},
 		{
-			name: "stored-by-one", rule: "a majority has a message before stored is reported", standIn: [2]string{"./node/history", "TestMinority"},
+			name: "stored-by-one", rule: "a majority has a message before stored is reported", standIn: [2]string{"./node/internal/history/contracttest", "TestMinority"},
 			why: "the leader would have to be lost before it reaches another node",
 		},
 		{
-			name: "feed-uncommitted", rule: "the feed has only what a majority has", standIn: [2]string{"./node/history", "TestMinority"},
+			name: "feed-uncommitted", rule: "the feed has only what a majority has", standIn: [2]string{"./node/internal/history/contracttest", "TestMinority"},
 			why: "the leader would have to be lost before it reaches another node",
 		},
 		{
-			name: "repeat-is-new", rule: "a repeated message is stored once", standIn: [2]string{"./node/history", "TestGroup"},
+			name: "repeat-is-new", rule: "a repeated message is stored once", standIn: [2]string{"./node/internal/history/contracttest", "TestGroup"},
 			why: "clients repeat a stored message only if its answer is lost",
 		},
 		{
-			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group", standIn: [2]string{"./node", "TestRemovalFromOpenGroup|TestPrivateGroup"},
+			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group", standIn: [2]string{"./node/internal/e2e/accesstest", "TestRemovalFromOpenGroup|TestPrivateGroup"},
 			why: "the workloads of real processes have no private groups",
 		},
 		{
@@ -85,7 +85,7 @@ func mutations() []mutation {
 		{name: "own-reaction-unknown", rule: "history says which reactions are the reader's", trouble: killWriterUnderChat},
 		{
 			name: "revision-overtakes", rule: "a late copy of a revision does not undo its sender's next one",
-			standIn: [2]string{"./node/history", "TestOvertakenRevisionChangesNothing"},
+			standIn: [2]string{"./node/internal/history/contracttest", "TestOvertakenRevisionChangesNothing"},
 			why:     "a node would have to hold a revision until its client has made the next one elsewhere",
 		},
 		{name: "mqtt-id-forgotten", rule: "a session remembers the packet id of a QoS 2 message", trouble: killWriterUnderMQTT},

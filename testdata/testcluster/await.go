@@ -1,11 +1,17 @@
 package testcluster
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
+	"imroute/node/admin"
+	"imroute/node/admin/server"
+	"imroute/raftfsm"
 	"imroute/testdata/wait"
 )
 
@@ -64,4 +70,92 @@ func (c *Cluster) Leader(nodes ...*node.Node) (leads *node.Node) {
 		return fmt.Errorf("%v leads, but is not one of the nodes or not ready", id)
 	})
 	return leads
+}
+
+// Route reads a route linearizably at a node.
+func (c *Cluster) Route(at *node.Node, id string) admin.Route {
+	c.T.Helper()
+	var r admin.Route
+	c.Until("the route of "+id+" at "+at.Name(), func() (err error) {
+		if r, err = c.TryRoute(at, id); err == nil && r.OwnerCheck == admin.OwnerUnreachable {
+			err = fmt.Errorf("%s did not answer in time", r.Node)
+		}
+		return err
+	})
+	return r
+}
+
+// TryRoute is one attempt of Route.
+func (c *Cluster) TryRoute(at *node.Node, id string) (admin.Route, error) {
+	ctx, cancel := context.WithTimeout(c.Ctx, 5*time.Second)
+	defer cancel()
+	return at.Parts().Route(ctx, server.RouteQuery{Client: wire.ClientID{ID: id}, Consistency: admin.Linearizable})
+}
+
+// AwaitNoRoute waits until nobody owns an id.
+func (c *Cluster) AwaitNoRoute(at *node.Node, id string) {
+	c.T.Helper()
+	c.Until("the route of "+id+" goes", func() error {
+		r, err := c.TryRoute(at, id)
+		if err == nil && r.Found {
+			err = fmt.Errorf("the client is at %s", r.Node)
+		}
+		return err
+	})
+}
+
+// AwaitState waits until the node at sees another node in a state.
+func (c *Cluster) AwaitState(at *node.Node, of wire.NodeID, want raftfsm.NodeState) {
+	c.T.Helper()
+	c.Until(fmt.Sprintf("%v is %v", of, want), func() error {
+		if n, ok := at.Parts().Table.Node(of); !ok || n.State != want {
+			return fmt.Errorf("the node is %v (%v)", n.State, ok)
+		}
+		return nil
+	})
+}
+
+// AwaitLeft waits until a node has left the cluster.
+func (c *Cluster) AwaitLeft(n *node.Node) {
+	c.T.Helper()
+	c.Must(c.AwaitEnd(n))
+}
+
+// AwaitEnd waits until a node ends by itself, and returns the reason.
+func (c *Cluster) AwaitEnd(n *node.Node) error {
+	c.T.Helper()
+	ended := make(chan error, 1)
+	go func() { ended <- n.Wait() }()
+	select {
+	case err := <-ended:
+		c.Stop(n)
+		return err
+	case <-time.After(wait.Patience):
+		c.T.Fatalf("%s did not end", n.Name())
+		return nil
+	}
+}
+
+// AwaitHealthy waits until the cluster of three is complete.
+func (c *Cluster) AwaitHealthy(at *node.Node) {
+	c.T.Helper()
+	c.Until("health", func() error {
+		s, err := at.Parts().ClusterStatus(c.Ctx)
+		if err == nil && (s.Health != admin.HealthOK || s.Voters != 3 || s.NodesUp != 3) {
+			err = errors.New(s.Health + ": " + strings.Join(s.Problems, "; "))
+		}
+		return err
+	})
+}
+
+// AwaitProblem waits until the cluster's health names a problem.
+func (c *Cluster) AwaitProblem(at *node.Node, text string) {
+	c.T.Helper()
+	c.Until("health says "+text, func() error {
+		s, err := at.Parts().ClusterStatus(c.Ctx)
+		if all := strings.Join(s.Problems, "; "); err == nil && !strings.Contains(all, text) {
+			err = errors.New(all)
+		}
+		return err
+	})
 }

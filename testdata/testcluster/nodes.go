@@ -2,15 +2,16 @@ package testcluster
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin/server"
+	"imroute/node/member"
 	"imroute/testdata/wait"
 )
 
@@ -85,7 +86,7 @@ func (c *Cluster) Open(cfg node.Config) (*node.Node, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	if err := n.Open(ctx); err != nil {
-		return nil, fmt.Errorf("opening the node: %w", err)
+		return nil, err
 	}
 	c.Add(n)
 	return n, nil
@@ -178,4 +179,18 @@ func (c *Cluster) StopAll() {
 		wg.Go(func() { c.Stop(n) })
 	}
 	wg.Wait()
+}
+
+// Again returns the config for a restart of the same node at the same addresses.
+func (c *Cluster) Again(name string, at wire.Addrs) node.Config {
+	cfg := c.Config(name)
+	cfg.Mesh.Bind, cfg.ClientTCP.Bind = at.Mesh, at.ClientTCP
+	return cfg
+}
+
+func OnlyVoter(names ...string) (peers []member.RecoverPeer) {
+	for _, name := range names {
+		peers = append(peers, member.RecoverPeer{Node: name, Voter: true})
+	}
+	return peers
 }

@@ -12,6 +12,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/clock"
 	"imroute/testdata/simnet"
 	"imroute/testdata/wait"
 )
@@ -179,4 +180,23 @@ func Stop(t testing.TB, n *node.Node) {
 	if err := n.Close(ctx); err != nil {
 		t.Errorf("closing %s: %v", n.Name(), err)
 	}
+}
+
+// ForBenchmark has three nodes in this process, over real sockets and real disks, with the default
+// timings.
+func ForBenchmark(b *testing.B, change ...func(*node.Config)) (c *Cluster, nodes []*node.Node) {
+	b.Helper()
+	c = New(b)
+	c.Timings = node.Timings{}
+	nodes = c.Start(3, change...)
+	c.Leader(nodes...)
+	for _, n := range nodes {
+		c.Until(n.Name()+" holds a lease", func() error {
+			if !n.Parts().Lease.Holds(clock.Now()) {
+				return errors.New("it does not")
+			}
+			return nil
+		})
+	}
+	return c, nodes
 }

@@ -30,3 +30,9 @@ func TestKilledNodeRestarts(t *testing.T) {
 		}
 	})
 }
+
+func TestFastTimingsAreValid(t *testing.T) {
+	if err := Fast.Validate(); err != nil {
+		t.Error(err)
+	}
+}

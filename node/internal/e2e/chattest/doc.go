@@ -1,3 +1,2 @@
-// Package chattest has only tests. They use a chat through the Go SDK and the HTTP API of real nodes, with
-// both stores.
+// Package chattest covers edits, reactions, rooms and streams through the Go SDK and HTTP, in both stores.
 package chattest

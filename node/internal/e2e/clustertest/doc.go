@@ -1,3 +1,2 @@
-// Package clustertest tests MQTT beside the rest of a cluster: clients of the SDK, back ends,
-// private groups and the calls of operators. It has only tests.
+// Package clustertest covers MQTT beside the SDK, back ends, private groups and the calls of operators.
 package clustertest

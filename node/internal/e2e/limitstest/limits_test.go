@@ -46,14 +46,14 @@ func merge(parts ...map[string]trial) map[string]trial {
 // elsewhere names the tests of limits that need a clock or a store of their own, or more
 // connections than one process may have.
 var elsewhere = map[string]string{
-	"how long the key of a deleted message is remembered":           "node/history TestIdleSendersAreRetired",
+	"how long the key of a deleted message is remembered":           "node/internal/history/contracttest TestIdleSendersAreRetired",
 	"pieces of a streamed message":                                  "node/internal/history TestLimitOfPieces",
 	"pieces in one call of `/v1/pieces`":                            "node/internal/e2e/pythontest TestPytest",
 	"members that a watcher of a group sees":                        "node/presence TestVeryLargeGroup",
 	"conversations in a page of the list":                           "node/web TestListLimit",
-	"removals of members in progress at a node":                     "node TestLeavesOfAnOutsiderStopNoRemoval",
+	"removals of members in progress at a node":                     "node/internal/e2e/accesstest TestLeavesOfAnOutsiderStopNoRemoval",
 	"sessions of a node":                                            "node/gateway TestMaxSessions",
-	"users that a user blocks":                                      "node TestFullBlockListSurvivesRestartAndRestore",
+	"users that a user blocks":                                      "node/internal/e2e/accesstest TestFullBlockListSurvivesRestartAndRestore",
 	"blocks of all users together":                                  "raftfsm TestLimitsOfBlocks",
 	"frames of a session that wait for a [hook](../build/hooks.md)": "node/internal/access/hook TestQueueLimits",
 	"calls of a hook at once":                                       "node/internal/access/hook TestFunctionMisbehaves",
@@ -63,7 +63,7 @@ var elsewhere = map[string]string{
 	"seconds that a request waits for a change":                     "node/admin/server TestChangeCalls",
 
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
-		"beyond that the result is `unknown`": "node/history TestRepeatBeyondSearch",
+		"beyond that the result is `unknown`": "node/internal/history/contracttest TestRepeatBeyondSearch",
 
 	"reactions of all users to one message, including removed ones": "node/internal/history TestMostReactions",
 

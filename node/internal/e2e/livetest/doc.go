@@ -1,0 +1,2 @@
+// Package livetest covers live messages: groups, presence, services, Go programs and back ends.
+package livetest
