@@ -35,44 +35,43 @@ func TestDeadLoginTakesNoID(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: waits for attempts to fence a holder")
 	}
-	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
-		n1 := c.Found("n1", testcluster.KeepLease)
-		cfg := c.Joining("n2", n1)
-		testcluster.KeepLease(&cfg)
-		n2 := c.StartNode(cfg)
-		former, life := &slowFence{fenced: make(chan struct{})}, n1.Parts().Owner.Life()
-		if _, err := life.Hold(c.Ctx, former, false, nil); err != nil {
-			t.Fatal(err)
+	c := testcluster.Parallel(t) // only a socket tells that its peer has gone before all is read
+	n1 := c.Found("n1", testcluster.KeepLease)
+	cfg := c.Joining("n2", n1)
+	testcluster.KeepLease(&cfg)
+	n2 := c.StartNode(cfg)
+	former, life := &slowFence{fenced: make(chan struct{})}, n1.Parts().Owner.Life()
+	if _, err := life.Hold(c.Ctx, former, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	for i := range uint64(2) {
+		dead := c.RawLogin(n2, "bob", 10+i, 1)
+		if i == 1 && runtime.GOOS == "linux" { // the end of the connection follows a frame that waits
+			dead.Write(&wire.Frame{Type: wire.TypePing})
 		}
-		for i := range uint64(2) {
-			dead := c.RawLogin(n2, "bob", 10+i, 1)
-			if i == 1 && runtime.GOOS == "linux" { // the end of the connection follows a frame that waits
-				dead.Write(&wire.Frame{Type: wire.TypePing})
-			}
-			dead.Want(wire.TypeWaiting)
-			_ = dead.Conn.Close()
+		dead.Want(wire.TypeWaiting)
+		_ = dead.Conn.Close()
+	}
+	living := c.RawLogin(n2, "bob", 2, 1)
+	living.Want(wire.TypeWaiting)
+	close(former.fenced)
+	life.Release(former)
+	epoch := living.Want(wire.TypeWelcome).Epoch
+	c.Until("the dead logins have ended", func() error {
+		if n2.Parts().Gateway.Stats().Connections.Load() > 1 {
+			return errors.New("some are left")
 		}
-		living := c.RawLogin(n2, "bob", 2, 1)
-		living.Want(wire.TypeWaiting)
-		close(former.fenced)
-		life.Release(former)
-		epoch := living.Want(wire.TypeWelcome).Epoch
-		c.Until("the dead logins have ended", func() error {
-			if n2.Parts().Gateway.Stats().Connections.Load() > 1 {
-				return errors.New("some are left")
-			}
-			if n2.Parts().Gateway.Stats().Logins.Read()[wire.OK] == 0 { // a login is counted after its welcome
-				return errors.New("the living one is not counted yet")
-			}
-			return nil
-		})
-		if n := n2.Parts().Gateway.Stats().Logins.Read()[wire.OK]; n != 1 {
-			t.Errorf("%d logins took the id", n)
+		if n2.Parts().Gateway.Stats().Logins.Read()[wire.OK] == 0 { // a login is counted after its welcome
+			return errors.New("the living one is not counted yet")
 		}
-		if r := c.Route(n1, "bob"); !r.Found || r.Epoch != epoch {
-			t.Errorf("route %+v, want epoch %d", r, epoch)
-		}
+		return nil
 	})
+	if n := n2.Parts().Gateway.Stats().Logins.Read()[wire.OK]; n != 1 {
+		t.Errorf("%d logins took the id", n)
+	}
+	if r := c.Route(n1, "bob"); !r.Found || r.Epoch != epoch {
+		t.Errorf("route %+v, want epoch %d", r, epoch)
+	}
 }
 
 // TestNoSendingWithoutLease: a node whose lease has run out forwards nothing. After a pause, the
