@@ -73,8 +73,8 @@ $(OPENAPI_JAVA): testdata/openapi/java/pom.xml
 
 # Tests and the programs that they start are built like "make build PGO=off", and share its cache. Their
 # seeds are fixed: see testdata/seed.
-test test-long release-check release-race race sim faults combinations mutations: export GOFLAGS += -trimpath -ldflags=-w
-test test-long release-check release-race race sim faults combinations mutations lint-go fuzz bench: export GOFLAGS += -pgo=off
+test test-long release-check release-race race sim faults fault-matrix combinations mutations: export GOFLAGS += -trimpath -ldflags=-w
+test test-long release-check release-race race sim faults fault-matrix combinations mutations lint-go fuzz bench: export GOFLAGS += -pgo=off
 scenarios pgo: PGO = off
 test test-long release-race race: export RAPID_SEED ?= 1
 
@@ -98,8 +98,8 @@ BULK_PACKAGES = $(E2E)/storetest $(E2E)/fronttest $(E2E)/clustertest
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code. By default,
 # it waits a second at the end of each process.
 RACE = GORACE=atexit_sleep_ms=0 -race -tags pebblegozstd
-LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) $(VIRTUAL) $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
-	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
+LONG_TESTS = "$(RACE) -p 3 -timeout 60m -skip $(BULK) $(E2E)/storetest $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+	"CGO_ENABLED=0 -p 3 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
 	"CGO_ENABLED=0 -short -timeout 20m $(VIRTUAL)" \
 	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
@@ -127,14 +127,26 @@ fuzz: ## run each fuzz target for FUZZTIME
 
 ##@ Test under faults
 
-faults: export GOFLAGS += -tags=pebblegozstd
-faults: combinations ## run the combinations, all faults on real processes, and the test of a split LAN; about an hour
-	IMROUTE_FAULTS=1 $(GO) test -count=1 -run TestOverloadPasses -v ./node/nodetest
-	IMROUTE_SEED=$(or $(IMROUTE_SEED),random) IMROUTE_FAULTS=1 IMROUTE_FAULTS_MINUTES=$(or $(IMROUTE_FAULTS_MINUTES),55) $(GO) test -race -count=1 -timeout 2h -run 'TestFaultMatrix|TestDiscoverSplitLAN' -v ./node/nodetest
+# The overload needs the machine for itself. Virtual time does not mind waiting for the processor, so the
+# combinations take what the real processes leave.
+BESIDE_MATRIX = $(if $(IMROUTE_FAULTS_ONLY),,$(filter 1/%,$(or $(SHARD),1/1)))
+FAULT_TEST = IMROUTE_FAULTS=1 IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 3h -v
+fault-matrix: export CGO_ENABLED = $(if $(LONG),1,0)
+faults: ## cause each fault once; SHARD=1/3 runs a part, and LONG=1 an hour with the race detector
+	$(if $(BESIDE_MATRIX),CGO_ENABLED=0 $(FAULT_TEST) -run 'TestOverloadPasses|TestDiscoverSplitLAN' ./node/nodetest)
+	@$(MAKE) --no-print-directory -j2 fault-matrix $(if $(BESIDE_MATRIX),combinations)
+
+ifdef LONG
+fault-matrix: export GOFLAGS += -race -tags=pebblegozstd
+fault-matrix: export IMROUTE_FAULTS_MINUTES ?= 55
+fault-matrix: export IMROUTE_FAULTS_AT_ONCE ?= 1
+endif
+fault-matrix: ## only the list in node/nodetest/FAULTS.md, on real processes
+	IMROUTE_FAULTS_SHARD=$(SHARD) $(FAULT_TEST) -run TestFaultMatrix ./node/nodetest
 
 combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
 	CGO_ENABLED=0 IMROUTE_SIM_SEEDS=$(or $(IMROUTE_SIM_SEEDS),200) IMROUTE_SEED=$(or $(IMROUTE_SEED),random) \
-		$(GO) test -count=1 -timeout 0 -run TestCombinations -v ./node/nodetest
+		nice -n 15 $(GO) test -count=1 -timeout 0 -run TestCombinations -v ./node/nodetest
 
 sim: export CGO_ENABLED = 0
 sim combinations: export IMROUTE_SIM_WORKERS ?= $(shell getconf _NPROCESSORS_ONLN)
@@ -155,8 +167,9 @@ model: ## run the large model check of lease, ConfirmTerm and takeover; some min
 
 ##@ Lint
 
-lint: ## run the linters of all languages, two at a time
-	@$(MAKE) --no-print-directory -j2 lint-go lint-jvm lint-dart lint-js lint-python lint-examples lint-shell
+LINTERS = $(filter-out $(EXCEPT),lint-go lint-jvm lint-dart lint-js lint-python lint-examples lint-shell)
+lint: ## run the linters of all languages, two at a time; EXCEPT names targets to leave out
+	@$(MAKE) --no-print-directory -j2 $(LINTERS)
 
 # With the flags of "make build PGO=off", the checks share its cache.
 lint-go: export GOFLAGS += -trimpath

@@ -38,7 +38,7 @@ func TestKillBehindBalancer(t *testing.T) {
 			lost := append(clientsAt(t, victim, pages), clientsAt(t, victim, programs)...)
 			killed := Now()
 			victim.Kill(t)
-			limit := slowness * served(c.Timings)
+			limit := stall + served(c.Timings)
 			for _, id := range lost {
 				c.Await(t, "a message to "+id, limit-(Now()-killed), func(context.Context) error {
 					if code, _ := sendNow(asker, id, 200*time.Millisecond); code != wire.Delivered {

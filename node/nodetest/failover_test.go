@@ -71,7 +71,7 @@ func failOver(t *testing.T, c *Cluster, tag string) (login, send time.Duration) 
 	}
 	limit := failoverPromise
 	if os.Getenv("IMROUTE_FAILOVERS") == "" {
-		limit *= slowness
+		limit += stall
 	}
 	if login > limit || send > limit {
 		t.Errorf("after the leader was killed: login after %v, send after %v, promised within %v", login, send, limit)
@@ -123,14 +123,14 @@ func TestIdleClientsAfterFailover(t *testing.T) {
 	leader.Kill(t)
 	for _, n := range others {
 		for _, name := range at[n] {
-			code, took := sendNow(ask, name, slowness*failoverPromise)
+			code, took := sendNow(ask, name, stall+failoverPromise)
 			if code != wire.Delivered {
 				t.Errorf("the first message to %s, connected to %s: %v after %v", name, n.Name, code, took)
 			}
 		}
 	}
 	t.Logf("all %d idle clients of the other nodes were reached within %s", 2*each, seconds(Now()-killed))
-	limit := slowness * servedLeader(c.Timings)
+	limit := stall + servedLeader(c.Timings)
 	for _, name := range at[leader] {
 		code := wire.None
 		for code != wire.Delivered && Now()-killed < limit {

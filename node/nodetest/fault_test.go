@@ -5,10 +5,27 @@ import (
 	"time"
 )
 
-// slowness is the allowed factor between measured and promised recovery time in these tests.
-// They run on busy machines under the race detector, so they only detect a missing recovery.
-// TestFaultMatrix checks the promised times.
-const slowness = 20
+// stall is the time that a busy machine may add to a recovery of real processes. The tests TestFailoverOf… in
+// node/internal/e2e/membertest assert the promised times themselves, in virtual time.
+const stall = 20 * time.Second
+
+func checkRecovery(t *testing.T, f Fault, took time.Duration, ti Timings) {
+	t.Helper()
+	if f.Bound != nil && took > f.Bound(ti)+stall {
+		t.Errorf("%s: recovered after %v, promised within %v", f.Name, took, f.Bound(ti))
+	}
+}
+
+// forBusyMachine replaces FastTimings, which would cause constant elections there.
+func forBusyMachine(f Fault) Fault {
+	switch {
+	case f.Orderly: // here even one election would break the promise
+		f.Options.Timings, f.Load.Timeout = PatientTimings(), 30*time.Second
+	case f.Options.Timings == (Timings{}):
+		f.Options.Timings = CalmTimings()
+	}
+	return f
+}
 
 func faultNamed(t *testing.T, name string) Fault {
 	t.Helper()
@@ -28,26 +45,17 @@ func underLoad(t *testing.T, faults ...string) {
 	if testing.Short() {
 		t.Skip("real processes take seconds")
 	}
-	first := faultNamed(t, faults[0])
+	first := forBusyMachine(faultNamed(t, faults[0]))
 	if first.Skip != nil {
 		if why := first.Skip(); why != "" {
 			t.Skip(why)
 		}
 	}
-	switch { // on a busy machine, FastTimings would cause constant elections
-	case first.Orderly: // here even one election would break the promise
-		first.Options.Timings, first.Load.Timeout = PatientTimings(), 30*time.Second
-	case first.Options.Timings == (Timings{}):
-		first.Options.Timings = CalmTimings()
-	}
 	c := Start(t, first.Options)
 	w := c.Load(t, first.Load)
 	for _, name := range faults {
 		f := faultNamed(t, name)
-		took := w.Inject(t, f)
-		if f.Bound != nil && took > slowness*f.Bound(c.Timings) {
-			t.Errorf("%s: recovered after %v, promised within %v", name, took, f.Bound(c.Timings))
-		}
+		checkRecovery(t, f, w.Inject(t, f), c.Timings)
 	}
 	w.Finish(t)
 	c.AwaitAgreement(t, startWait)

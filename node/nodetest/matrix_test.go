@@ -4,19 +4,20 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"imroute/testdata/seed"
 )
 
 // matrixLine is the row of one fault in the table.
 type matrixLine struct {
-	name       string
-	story      bool // see Fault.story
+	Fault
 	runs       int
 	operations int
 	violations int
@@ -30,67 +31,44 @@ func matrixFaults() []Fault {
 	return slices.Concat(Faults(), lineFaults(), clockFaults(), pathFaults(), holderFaults())
 }
 
-// TestFaultMatrix causes every fault again and again, each time in a new cluster with its own seed.
-// It writes .results/faults.md:
-//
-//	IMROUTE_FAULTS=1 go test -race -timeout 2h -run TestFaultMatrix -v ./node/nodetest
-//
-// The first round runs every fault, however long that takes. Further runs start until
-// IMROUTE_FAULTS_MINUTES (default 20) have passed. IMROUTE_FAULTS_ONLY selects faults by a part of
-// their name. IMROUTE_SEED seeds the first run. A run repeats its fault for some seconds, or for less
-// if the time would not be enough for every fault.
+// TestFaultMatrix causes every fault once, each in a new cluster with its own seed. It writes
+// .results/faults.md. FAULTS.md explains the variables.
 func TestFaultMatrix(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" {
-		t.Skip("make faults runs it, in about an hour")
+		t.Skip("make faults runs it")
 	}
-	minutes := 20.0
-	if v := os.Getenv("IMROUTE_FAULTS_MINUTES"); v != "" {
-		var err error
-		if minutes, err = strconv.ParseFloat(v, 64); err != nil {
-			t.Fatalf("IMROUTE_FAULTS_MINUTES %q: %v", v, err)
-		}
-	}
-	until := Now() + time.Duration(minutes*float64(time.Minute))
+	lines, file := chosenLines(t)
+	until := Now() + time.Duration(envFloat(t, "IMROUTE_FAULTS_MINUTES", 0)*float64(time.Minute))
 	next := seed.Of(t)
 	seeds := rand.New(rand.NewPCG(next, 3))
-	only := os.Getenv("IMROUTE_FAULTS_ONLY")
-	var lines []*matrixLine
-	var faults []Fault
-	for _, f := range matrixFaults() {
-		if strings.Contains(f.Name, only) {
-			faults = append(faults, f)
-			lines = append(lines, &matrixLine{name: f.Name, story: f.story != nil})
-		}
-	}
-	if len(faults) == 0 {
-		t.Fatalf("IMROUTE_FAULTS_ONLY: no fault has %q in its name", only)
-	}
-	ran := func(l *matrixLine) bool { return l.runs > 0 && !l.story }
-	for round := 1; round == 1 || Now() < until && slices.ContainsFunc(lines, ran); round++ {
+	var runs errgroup.Group // a cluster mostly waits for its fault to pass
+	runs.SetLimit(max(countOf(t, "IMROUTE_FAULTS_AT_ONCE", runtime.NumCPU()+1), 1))
+	repeats := func(l *matrixLine) bool { return l.runs > 0 && l.story == nil && Now() < until }
+	for round := 1; round == 1 || slices.ContainsFunc(lines, repeats); round++ {
 		began := Now()
-		for i, f := range faults {
-			if round > 1 && Now() >= until {
-				break
-			}
-			if round > 1 && f.story != nil {
+		for _, l := range lines {
+			if round > 1 && !repeats(l) {
 				continue
 			}
-			// The runs left in this round share the remaining time.
-			share := min((until-Now())/time.Duration(len(faults)-i)-overhead, repeatFor)
-			t.Run(fmt.Sprintf("%d/%s", round, f.Name), func(t *testing.T) { lines[i].run(t, f, next, share) })
+			seed := next
+			runs.Go(func() error {
+				t.Run(fmt.Sprintf("%d/%s", round, l.Name), func(t *testing.T) { l.run(t, seed, until) })
+				return nil
+			})
 			next = seeds.Uint64()>>32 + 1
 		}
+		_ = runs.Wait() // t has the failures
 		t.Logf("round %d took %v", round, (Now() - began).Round(time.Second))
 	}
-	table := results{file: "faults.md", title: "Real processes under faults", command: "make faults"}
-	table.method = fmt.Sprintf("Most faults run with a lease of %v instead of the default %v, and with shorter elections. "+
-		"[Guarantees](../docs/reference/guarantees.md#failover-time) has the times for default settings.", FastTimings().Lease, DefaultTimings().Lease)
+	table := results{file: file, title: "Real processes under faults", command: "make faults"}
+	table.method = "Several clusters share the machine, and planned operations run with long time-outs. " +
+		"[Guarantees](../docs/reference/guarantees.md#failover-time) has the times for default settings."
 	table.row("fault", "runs", "operations", "violations", "recovery, median", "worst", "promised")
 	for _, l := range lines {
 		switch {
 		case l.skipped != "":
-			t.Logf("NOT RUN: %s: %s", l.name, l.skipped)
-			table.row(l.name, "skipped: "+l.skipped, "", "", "", "", "")
+			t.Logf("NOT RUN: %s: %s", l.Name, l.skipped)
+			table.row(l.Name, "skipped: "+l.skipped, "", "", "", "", "")
 		case l.runs > 0:
 			l.write(&table)
 		}
@@ -98,22 +76,46 @@ func TestFaultMatrix(t *testing.T) {
 	table.publish(t)
 }
 
-const (
-	// repeatFor limits the time for which one run repeats its fault.
-	repeatFor = 7 * time.Second
-	// overhead is the approximate time to start a cluster, check the history and stop the
-	// cluster.
-	overhead = 6 * time.Second
-)
-
-// run repeats a fault until share has passed.
-func (l *matrixLine) run(t *testing.T, f Fault, seed uint64, share time.Duration) {
-	if f.Skip != nil {
-		if why := f.Skip(); why != "" {
-			l.skipped = why
-			t.Skip(why)
+// chosenLines returns the faults that the environment selects, and the file for their results. It builds
+// the binaries first, because a compiler would starve the clusters.
+func chosenLines(t *testing.T) (lines []*matrixLine, file string) {
+	shard, shards, file := 1, 1, "faults.md"
+	if v := os.Getenv("IMROUTE_FAULTS_SHARD"); v != "" {
+		if _, err := fmt.Sscanf(v+"\n", "%d/%d\n", &shard, &shards); err != nil || shard < 1 || shard > shards {
+			t.Fatalf("the shard is %q: want its number and the count of all, such as 1/3", v)
 		}
+		file = fmt.Sprintf("faults-%d-of-%d.md", shard, shards)
 	}
+	only := os.Getenv("IMROUTE_FAULTS_ONLY")
+	for i, f := range matrixFaults() {
+		if i%shards != shard-1 || !strings.Contains(f.Name, only) {
+			continue
+		}
+		l := &matrixLine{Fault: forBusyMachine(f)}
+		if f.Skip != nil {
+			l.skipped = f.Skip()
+		}
+		if slices.ContainsFunc(clockFaults(), func(other Fault) bool { return other.Name == f.Name }) {
+			binary(t, builtShiftable)
+		}
+		lines = append(lines, l)
+	}
+	if len(lines) == 0 {
+		t.Fatalf("no fault of this shard has %q in its name", only)
+	}
+	Binary(t)
+	return lines, file
+}
+
+// repeatFor limits the time for which one cluster gets its fault again in a long run.
+const repeatFor = 7 * time.Second
+
+// run causes the fault in a new cluster. It repeats it only before until.
+func (l *matrixLine) run(t *testing.T, seed uint64, until time.Duration) {
+	if l.skipped != "" {
+		t.Skip(l.skipped)
+	}
+	f := l.Fault
 	// A run counts even if the test ends during the run.
 	l.runs++
 	before := l.violations
@@ -138,9 +140,9 @@ func (l *matrixLine) run(t *testing.T, f Fault, seed uint64, share time.Duration
 		l.recoveries = append(l.recoveries, took)
 		if l.bound != 0 && took > l.bound {
 			l.late++
-			t.Logf("recovered after %v, promised within %v", took, l.bound)
 		}
-		if f.once || Now()-began > share {
+		checkRecovery(t, f, took, c.Timings)
+		if f.once || Now() > min(began+repeatFor, until) {
 			break
 		}
 	}
@@ -162,7 +164,7 @@ func (l *matrixLine) write(table *results) {
 			promised += fmt.Sprintf(" (missed %d of %d)", l.late, len(l.recoveries))
 		}
 	}
-	table.row(l.name, l.runs, l.operations, l.violations, median, worst, promised)
+	table.row(l.Name, l.runs, l.operations, l.violations, median, worst, promised)
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }

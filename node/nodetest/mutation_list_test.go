@@ -26,6 +26,11 @@ func mutations() []mutation {
 		{name: "no-grace", rule: "a new leader treats every node as renewed", trouble: cutLeader},
 		{name: "lease-from-answer", rule: "a lease starts when the node sends the renewal", trouble: cutSlow},
 		{name: "expire-early", rule: "the leader waits until a lease has expired", trouble: cutFollower},
+		{
+			name: "expire-late", rule: "a silent node's ids are free within the promised time",
+			standIn: [2]string{"./node/internal/e2e/membertest", "TestFailoverOfSilentNodes"},
+			why:     "real processes may be late because of the machine",
+		},
 		{name: "unreachable-is-fenced", rule: "the leader waits for the lease of an unreachable owner", trouble: cutFollower},
 		{name: "revoke-without-fence", rule: "a Revoke is answered after its session is fenced", trouble: moves},
 		{name: "register-over-live", rule: "only its own node or a fence may replace a live row", trouble: moves},

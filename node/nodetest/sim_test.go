@@ -34,7 +34,7 @@ import (
 //	IMROUTE_SIM_WORKERS=2   processes that share the seeds; default 1, and one per core in make sim
 //
 // Under the race detector, the test runs only if one of these variables is set. The detector
-// itself may crash with virtual time (golang/go issue 78156). The tests of package node find the
+// itself may crash with virtual time (golang/go issue 78156). The suites of e2e find the
 // same data races.
 func TestSimulation(t *testing.T) {
 	now := virtualClock(t)

@@ -1,5 +1,4 @@
-// Package conformance tests a cluster as an MQTT server, from outside: against the normative
-// statements of 3.1.1 and 5.0, and with the clients that people use.
+// Package conformance covers the standards MQTT 3.1.1 and 5.0, and the clients that people use.
 //
 // Each check names the statements that it shows, and runs with clients on two nodes.
 // TestEveryStatementIsCovered fails for a statement that has neither a check nor a line in

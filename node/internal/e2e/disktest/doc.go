@@ -1,3 +1,2 @@
-// Package disktest damages the files of whole nodes. It checks that a cluster heals itself, and runs
-// the remedies that its messages name.
+// Package disktest covers damaged files: a cluster heals itself, or the remedy that it names works.
 package disktest

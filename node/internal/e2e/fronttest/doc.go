@@ -1,3 +1,2 @@
-// Package fronttest tests what imroute adds to MQTT, on whole nodes: logins, permissions, direct
-// messages, presence, limits and operation. Package conformance tests the standards.
+// Package fronttest covers what imroute adds to MQTT: logins, permissions, direct messages, presence and limits.
 package fronttest

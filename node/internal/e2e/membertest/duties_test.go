@@ -18,6 +18,7 @@ import (
 	"imroute/node/datadir"
 	"imroute/raftfsm"
 	"imroute/testdata/testcluster"
+	"imroute/testdata/wait"
 )
 
 // alone waits until the node at no longer leads.
@@ -436,5 +437,17 @@ func TestLeaveGoesOn(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+// This is the example in docs/develop/contributing.md.
+func TestMessageAfterStop(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		n1, n2, n3 := c.Three() // returns when all three vote
+		alice, bob := c.Dial("alice", n2), c.Dial("bob", n1, n3)
+		c.Stop(n1)
+		bob.Sees("another node", testcluster.ConnectedElsewhere(n1))
+		alice.Sends("bob", "hi", wire.AckOwner, wire.Delivered, wait.Patience)
+		bob.Hears("hi")
 	})
 }

@@ -1,4 +1,3 @@
-// Package pythontest runs the tests and benchmarks of the Python package against real nodes.
 package pythontest
 
 import (

@@ -2,6 +2,7 @@
 package release
 
 import (
+	"crypto/rand"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,7 +23,7 @@ const (
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
 // with a file imctl-COMMIT, that is the binary. Otherwise Binary builds it from the git history,
-// and skips the test if the history lacks the commit.
+// once for all tests, and skips the test if the history lacks the commit.
 func Binary(t testing.TB, commit string) string {
 	t.Helper()
 	if testing.Short() {
@@ -35,10 +36,20 @@ func Binary(t testing.TB, commit string) string {
 			return path
 		}
 	}
-	dir := Source(t, commit)
-	path := filepath.Join(dir, "imctl-"+commit)
-	// With -trimpath the build cache serves the next test, although its folder is another one.
-	run(t, dir, "go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", path, "./cli/imctl")
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = t.TempDir()
+	}
+	path := filepath.Join(cache, "imroute", "releases", "imctl-"+commit)
+	if _, err := os.Stat(path); err == nil {
+		return path
+	}
+	partial := path + "." + rand.Text() // other tests may build it at the same time
+	// With -trimpath the build cache serves the packages that have not changed since.
+	run(t, Source(t, commit), "go", "build", "-pgo=off", "-trimpath", "-buildvcs=false", "-o", partial, "./cli/imctl")
+	if err := os.Rename(partial, path); err != nil {
+		t.Fatal(err)
+	}
 	return path
 }
 
