@@ -5,10 +5,11 @@ from typing import Any, get_args
 from ._client import AsyncClient
 from ._errors import Error, UnavailableError
 from ._parts import files_of, log_of, parts_of_answer, text_parts
-from ._turns import Format, alternating, in_format, within, without_steps
+from ._turns import Format, alternating, in_format, reduced, within, without_steps
 from ._types import Change, Conversation, Fields, Message, direct, in_room
 
 _MAX_SKIPPED = 1000  # a prompt gives up its search after this many unusable messages
+_REDUCE = "reducePrompts"  # in the data of a failed answer whose prompt may have been refused
 
 
 def data_field(data: Any, name: str) -> Any:
@@ -57,7 +58,7 @@ def _usable(newest_first: list[Message | Change], assistant: str) -> list[Messag
 
 
 def _without_failed(
-    context: list[Message | Change], read: list[Message | Change], assistant: str
+    context: list[Message | Change], read: list[Message | Change], assistant: str, up_to: int
 ) -> list[Message | Change]:
     """Leaves out the questions whose answer failed, or was stopped before its first word.
 
@@ -65,12 +66,16 @@ def _without_failed(
     against the prompt's limit, so a history that has become too long shrinks with each failure.
     """
     answers = [m for m in read if m.user == assistant]
-    failed = {_question_of(m) for m in answers if m.incomplete or (m.stopped and not m.payload)}
+    failed = {_question_of(m) for m in answers if _has_failed(m) and _question_of(m) <= up_to}
     failed -= {_question_of(m) for m in context if m.user == assistant}
     kept = context[:1] + [m for m in context[1:] if m.seq not in failed]
     if len(kept) < len(context) and kept[-1].user == assistant and _question_of(kept[-1]):
         kept.pop()  # the limit has cut off its question
     return kept
+
+
+def _has_failed(answer: Message | Change) -> bool:
+    return answer.incomplete or (answer.stopped and not answer.payload)
 
 
 def _question_of(answer: Message | Change) -> int:
@@ -104,8 +109,14 @@ class Question:
         self._client = client
         self._assistant = assistant
         self._change = change
-        self._keeps_failed = True  # the default of keep_failed, until the handler has failed
-        self._had_failed_turn = False  # in a prompt, because of that default
+        # Prompts set the first two, and the worker the others: see Worker._call_handler.
+        self._may_repeat = False  # a second call would get another prompt
+        self._may_be_stuck = False  # a prompt could be reduced, and the last answer has failed
+        self._is_repeated = False
+        self._maybe_refused = False
+
+    def _failure_fields(self) -> Fields:
+        return {_REDUCE: True} if self._may_be_stuck and self._maybe_refused else {}
 
     async def prompt(
         self,
@@ -124,8 +135,8 @@ class Question:
         begins, and neighbours of one role are joined.
 
         `keep_failed` decides on earlier questions whose answer failed. By default they stay. If the
-        handler then raises what may be a refusal, before it has written anything, it is called
-        once more without them.
+        handler then raises an error with the HTTP status 400, 413 or 422, before it has written
+        anything, it is called once more: without them, and without earlier reasoning and images.
 
         Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
         "text" has only strings as content, and "parts" has the AI SDK's "parts" in its place.
@@ -134,15 +145,29 @@ class Question:
             raise ValueError(f"format is one of {get_args(Format)}, not {format!r}")
         read = await self._read(limit)
         context = _usable(read, self._assistant)[: limit + 1]
-        answered = _without_failed(context, read, self._assistant)
+        answers = [m for m in read if m.user == self._assistant and _question_of(m)]
+        marked = [_question_of(m) for m in answers if data_field(m.data, _REDUCE) is True]
+        reduce_to = self.seq - 1 if self._is_repeated else max(marked, default=0)
+        answered = _without_failed(context, read, self._assistant, self.seq)
         if keep_failed is None:
-            keep_failed = self._keeps_failed
-            self._had_failed_turn |= len(answered) < len(context)
-        turns = await self._turns(context if keep_failed else answered, read)
+            context = _without_failed(context, read, self._assistant, reduce_to)
+        elif not keep_failed:
+            context = answered
+
+        turns = await self._turns(context, read)
         if format == "text":
             turns = [without_steps(turn) for turn in turns]
         if max_chars is not None:
             turns = within(turns, max_chars - len(system))
+        if reduce_to:
+            pairs = zip(turns, context, strict=False)
+            turns = [reduced(turn, format, files=m.seq <= reduce_to) for turn, m in pairs]
+
+        has_failed = keep_failed is None and len(answered) < len(context)
+        if has_failed or any(reduced(turn, format, files=True) != turn for turn in turns[1:]):
+            self._may_repeat |= keep_failed is None
+            self._may_be_stuck |= bool(answers) and _has_failed(answers[0])
+
         turns = alternating(turns[::-1]) if alternate else turns[::-1]
         instructions = [{"role": "system", "content": system}] if system else []
         return instructions + [message for turn in turns for message in in_format(turn, format)]

@@ -25,6 +25,10 @@ def _of_type(parts: list[Fields], *types: str) -> list[Fields]:
     return [part for part in parts if part["type"] in types]
 
 
+def _images(parts: list[Fields]) -> list[Fields]:
+    return [part for part in _of_type(parts, "file") if part["mediaType"].startswith("image/")]
+
+
 def _joined(parts: list[Fields], kind: str) -> str:
     return "".join(part["text"] for part in _of_type(parts, kind))
 
@@ -32,6 +36,15 @@ def _joined(parts: list[Fields], kind: str) -> str:
 def without_steps(turn: Fields) -> Fields:
     """Leaves out reasoning and tools."""
     return turn | {"parts": _of_type(turn["parts"], "text", "file", "source-url")}
+
+
+def reduced(turn: Fields, form: Format, *, files: bool) -> Fields:
+    """Leaves out reasoning. With `files`, those that a model would fetch become lines of text."""
+    parts = [part for part in turn["parts"] if part["type"] != "reasoning"]
+    fetched = {"openai": _images(parts), "parts": _of_type(parts, "file"), "text": []}[form]
+    if files and fetched and turn["role"] == "user":
+        parts = text_parts(_with_references(_joined(parts, "text"), parts))
+    return turn | {"parts": parts or text_parts(_NO_TEXT)} if parts != turn["parts"] else turn
 
 
 def within(newest_first: list[Fields], max_chars: int) -> list[Fields]:
@@ -77,7 +90,7 @@ def _with_references(text: str, parts: list[Fields]) -> str:
 
 
 def _openai_question(parts: list[Fields]) -> Fields:
-    images = [part for part in _of_type(parts, "file") if part["mediaType"].startswith("image/")]
+    images = _images(parts)
     text = _with_references(_joined(parts, "text"), [part for part in parts if part not in images])
     urls = [{"type": "image_url", "image_url": {"url": image["url"]}} for image in images]
     return {"role": "user", "content": text_parts(text) + urls if urls else text}

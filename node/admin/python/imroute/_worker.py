@@ -7,16 +7,16 @@ import signal
 from collections.abc import Awaitable, Callable, Container
 from contextlib import suppress
 
-import httpx
-
 from ._answer import Answer
 from ._backlog import Backlog
 from ._client import AsyncClient
 from ._errors import AnswerError, Error, NotAuthorError, StoppedError, UnavailableError
 from ._question import Question, answer_fields
 from ._queue import Pending, Queue
+from ._refusal import is_refusal
 from ._stream import AsyncStream
 from ._text import well_formed
+from ._types import Fields
 
 _log = logging.getLogger("imroute")
 
@@ -28,20 +28,9 @@ _RECHECK = 60.0  # seconds; the feed usually reports sooner what became of anoth
 _MAX_FAILURE = 200  # bytes of the message that readers get
 
 
-def _may_be_refusal(error: BaseException) -> bool:
-    """Whether a model may have refused the prompt. The models' SDKs wrap the errors of httpx."""
-    for source in (error, getattr(error, "response", None)):
-        for name in ("status_code", "status"):
-            if isinstance(status := getattr(source, name, None), int) and status:
-                return status in (400, 413, 422)
-    if error.__cause__ and not isinstance(error, (OSError, httpx.TransportError)):
-        return _may_be_refusal(error.__cause__)
-    return not isinstance(error, (Error, OSError, httpx.TransportError))
-
-
-async def _fail(stream: AsyncStream, error: AnswerError) -> None:
+async def _fail(stream: AsyncStream, error: AnswerError, more: Fields) -> None:
     message = well_formed(str(error.message)).encode()[:_MAX_FAILURE].decode(errors="ignore")
-    await stream._fail_with({"failure": {"reason": str(error.reason), "message": message}})
+    await stream._fail_with({"failure": {"reason": str(error.reason), "message": message}} | more)
 
 
 def _for_readers(error: Exception) -> AnswerError:
@@ -258,30 +247,34 @@ class Worker:
         except Exception as error:
             if not stream.error and not isinstance(error, StoppedError):
                 _log.exception("answer %d of %s failed", stream.seq, question.conversation)
-                await _fail(stream, _for_readers(error))
+                await _fail(stream, _for_readers(error), question._failure_fields())
         finally:
             await stream.fail()
 
     async def _call_handler(self, question: Question, answer: Answer, stream: AsyncStream) -> None:
-        """A prompt keeps a question whose answer failed, because the user may say "try again".
+        """Keeps a conversation going whose history makes the model refuse every prompt.
 
-        That question may also make the model refuse every later prompt: by its length or content,
-        or because two turns of the user follow each other. Only the model can tell these cases
-        apart, so the question is left out after a refusal.
+        The cause may be a failed question, reasoning, or an image whose URL has expired. Prompts
+        keep all three, because most models accept them and the user may say "try again". After a
+        proven refusal, the handler is called once more with a reduced prompt. After an unexplained
+        error it is not, because it may already have run a tool: only later prompts are reduced.
         """
         try:
             await self._handler(question, answer)
         except Exception as error:
             task = asyncio.current_task()
             is_over = stream.error or (task and task.cancelling())
-            may_repeat = question._had_failed_turn and answer._writer.is_empty
-            if is_over or not (may_repeat and _may_be_refusal(error)):
+            refused = is_refusal(error)
+            if is_over or not answer._writer.is_empty or refused is False:
+                raise
+            if not (refused and question._may_repeat):
+                question._maybe_refused = True
                 raise
             _log.warning(
-                "answer %d of %s is tried again without earlier failed questions, after %r",
+                "answer %d of %s is tried again with a reduced prompt, after %r",
                 stream.seq,
                 question.conversation,
                 error,
             )
-            question._keeps_failed = False
+            question._is_repeated = True
             await self._handler(question, answer)

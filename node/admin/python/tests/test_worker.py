@@ -296,7 +296,7 @@ async def test_refusal_of_a_failed_question(pool, refusal, keep_failed, prompts,
         if refusal == "after a part":
             answer.add_tool_call("pay", {})
         if prompt == "bad" or refusal == "always" or (refusal and "bad" in prompt):
-            raise RuntimeError("400")
+            raise http_error(400)
 
     pool.reply = reply
     pool.start()
@@ -312,6 +312,13 @@ def http_error(status):
     return error
 
 
+def error_with(**attributes):
+    error = RuntimeError()
+    for name, value in attributes.items():
+        setattr(error, name, value)
+    return error
+
+
 def explained(cause):
     error = imroute.AnswerError("The model has failed.")
     error.__cause__ = cause
@@ -323,6 +330,11 @@ def explained(cause):
     [
         (explained(http_error(400)), 2),
         (http_error(400), 2),
+        (error_with(code=400, status="INVALID_ARGUMENT"), 2),
+        (error_with(response={"ResponseMetadata": {"HTTPStatusCode": 400}}), 2),
+        (error_with(__context__=http_error(413)), 2),
+        (KeyError("ticket"), 1),
+        (explained(ValueError("400")), 1),
         (http_error(429), 1),
         (http_error(503), 1),
         (TimeoutError(), 1),
@@ -341,6 +353,53 @@ async def test_only_a_refusal_calls_the_handler_again(pool, error, calls):
     await pool.ask("first")
     await pool.ask("again")
     assert pool.calls == ["first"] + ["again"] * calls
+
+
+IMAGE = {"type": "file", "url": "https://example.com/a.png", "mediaType": "image/png"}
+
+
+@pytest.mark.parametrize("refused", ["reasoning_content", "image_url"])
+@pytest.mark.parametrize(
+    ("error", "keep_failed", "calls", "failed"),
+    [
+        (http_error(400), None, "abbccddee", ""),
+        (http_error(400), False, "abcde", "bc"),
+        (ValueError(), None, "abcde", "bc"),
+        (http_error(503), None, "abcde", "bcde"),
+    ],
+)
+async def test_refusal_of_earlier_parts(pool, refused, error, keep_failed, calls, failed):
+    async def reply(question, answer):
+        *earlier, last = await question.prompt(keep_failed=keep_failed)
+        pool.calls.append(question.text)
+        if refused in str(earlier):
+            raise error
+        assert ("image_url" in str(last)) == bool(question.files)
+        assert IMAGE["url"] in str([earlier, last])
+        answer.write_reasoning("Hm.")
+        answer.write("Fine.")
+
+    pool.reply = reply
+    pool.start()
+    for text in "abcde":
+        await pool.ask(text, data={"fileParts": [IMAGE] if text in "ae" else []})
+    assert "".join(pool.calls) == calls
+    assert [a.incomplete for a in await pool.answers()] == [text in failed for text in "abcde"]
+
+
+async def test_refusal_without_a_status_ends_after_two_failures(pool):
+    async def reply(question, answer):
+        prompt = "|".join(m["content"] for m in await question.prompt())
+        pool.calls.append(prompt)
+        if "bad" in prompt:
+            raise ValueError("too many tokens")
+        answer.write("ok")
+
+    pool.reply = reply
+    pool.start()
+    for text in "bad", "a", "b", "c":
+        await pool.ask(text)
+    assert pool.calls == ["bad", "bad|a", "b", "b|ok|c"]
 
 
 async def test_replaced_messages_do_not_use_up_the_prompt(aclient):
