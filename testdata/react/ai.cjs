@@ -16,9 +16,9 @@ async function conversation(bot, user) {
   return {
     ...botSide(bot, user),
     client,
-    async openPage(options) {
+    async openPage(options, init) {
       const transport = new ImrouteTransport(client, "bot", options);
-      return new Chat({ transport, messages: await transport.load() });
+      return new Chat({ transport, messages: await transport.load(), ...init });
     },
   };
 }
@@ -125,6 +125,8 @@ async function streamsParts({ openPage, answer }) {
   const chat = await openPage();
   chat.sendMessage({ text: "Hi" });
   const stream = await answer(0, "");
+  await eventually(() => assert.deepEqual(plain(chat.messages[1].parts), [{ type: "text", text: "", state: "streaming" }]));
+  const keepsPlaceholder = require("ai/package.json").version.startsWith("6.");
   const entries = [];
   const add = (type, at, content, more) => {
     entries.push(...(type ? [{ type, at }] : []), typeof content === "string" ? content : JSON.stringify(content));
@@ -137,7 +139,7 @@ async function streamsParts({ openPage, answer }) {
   await shows(chat, "streaming", "Hi", "Hmm.");
   stream.write("🌍 ");
   await add("tool-call", 3, { toolCallId: "b", toolName: "fetch", input: null });
-  await eventually(() => assert.equal(chat.messages[1].parts[3].state, "input-available"));
+  await eventually(() => assert.equal(chat.messages[1].parts.at(-1).toolCallId, "b"));
   const resumed = await openPage();
   resumed.resumeStream();
   await shows(resumed, "streaming", "Hi", "Hmm.🌍 ");
@@ -152,15 +154,34 @@ async function streamsParts({ openPage, answer }) {
   const parts = [
     { type: "reasoning", text: "Hmm.", state: "done" },
     { type: "text", text: "🌍 ", state: "done" },
-    { type: "tool-search", toolCallId: "a", state: "output-available", input: { q: 1 }, output: [1], providerExecuted: true },
-    { type: "tool-fetch", toolCallId: "b", state: "output-error", input: null, errorText: "404", providerExecuted: true },
+    { type: "tool-search", toolCallId: "a", state: "output-available", input: { q: 1 }, output: [1], providerExecuted: false },
+    { type: "tool-fetch", toolCallId: "b", state: "output-error", input: null, errorText: "404", providerExecuted: false },
     { type: "source-url", sourceId: "4", url: FILE.url, title: "A" },
     { type: "file", url: FILE.url, mediaType: FILE.mediaType },
     { type: "text", text: "So", state: "done" },
   ];
   for (const { messages } of [chat, resumed, await openPage()]) {
-    assert.deepEqual(plain(messages[1].parts.map((part) => ({ ...part, id: undefined }))), parts);
+    const shown = messages[1].parts.slice(keepsPlaceholder && messages === chat.messages ? 1 : 0);
+    assert.deepEqual(plain(shown.map((part) => ({ ...part, id: undefined }))), parts);
     assert.equal(messages[1].metadata.failure.reason, "error");
+  }
+}
+
+async function convertsToolResults({ openPage, answer, client }) {
+  const { convertToModelMessages, lastAssistantMessageIsCompleteWithToolCalls } = await import("ai");
+  const onToolCall = mock.fn();
+  const send = mock.method(client, "send");
+  const chat = await openPage({}, { onToolCall, sendAutomaticallyWhen: lastAssistantMessageIsCompleteWithToolCalls });
+  const request = chat.sendMessage({ text: "Hi" });
+  const stream = await answer(0, "");
+  const call = JSON.stringify({ toolCallId: "a", toolName: "search", input: {}, output: "42" });
+  await stream.setData({ question: "1", partsLog: { entries: [{ type: "tool-call" }, call, { type: "tool-result" }, call] } });
+  await stream.end();
+  await request;
+  assert.deepEqual([chat.status, onToolCall.mock.callCount(), send.mock.callCount()], ["ready", 0, 1]);
+  for (const { messages } of [chat, await openPage()]) {
+    const { role, content } = (await convertToModelMessages(messages)).at(-1);
+    assert.deepEqual([role, content[0].toolCallId, content[0].output.value], ["tool", "a", "42"]);
   }
 }
 
@@ -223,6 +244,7 @@ run(async () => {
   const stories = [
     resumesTwiceWithoutStopping, stopsBeforeTheAnswer, editsAQuestion, reportsTextThatIsTakenBack, refusesFiles,
     keepsWhatAQuestionHas, keepsMetadataInThePage, keepsTheBodyOfAQuestionThatWasNotStored, streamsParts, readsContinuations,
+    convertsToolResults,
   ];
   for (const story of stories) await story(await conversation(bot, story.name), bot);
 });

@@ -16,7 +16,7 @@ async function openPage(client) {
   function Chat({ to }) {
     useSyncExternalStore(client.inbox.subscribe, client.inbox.getSnapshot); // as a list of conversations does
     Object.assign(page, useImrouteChat(client, to));
-    return null;
+    return page.messages.map((m) => m.parts[0].text).join();
   }
   page.open("bot");
   await eventually(() => assert.equal(page.thread.getSnapshot().loading, false));
@@ -45,6 +45,19 @@ async function onlyStopStops(client, { answer, stored }) {
   await page.stop();
   await eventually(() => assert.ok(stored(1).stopped && page.messages[1].metadata.stopped));
   await shows(page, "ready", "Hi", "12");
+}
+
+async function replacesThePlaceholder(client, { answer }) {
+  const page = await openPage(client);
+  const hasParts = (...types) => eventually(() => assert.deepEqual(page.messages[1].parts.map((part) => part.type), types));
+  page.sendMessage({ text: "Hi" });
+  const stream = await answer(0, "");
+  await hasParts("text");
+  await stream.setData({ question: "1", partsLog: { entries: [{ type: "reasoning" }, "Hm. "] } });
+  await hasParts("reasoning");
+  stream.write("Yes.");
+  await shows(page, "streaming", "Hi", "Hm. Yes.");
+  await hasParts("reasoning", "text");
 }
 
 async function stopsAQuestionOnItsWay(client, { stored }) {
@@ -108,7 +121,7 @@ class BusyPageSocket extends WebSocket {
 
 run(async () => {
   const complaints = mock.method(console, "error");
-  const stories = [onlyStopStops, stopsAQuestionOnItsWay, editStopsTheAnswer, survivesABurst];
+  const stories = [onlyStopStops, replacesThePlaceholder, stopsAQuestionOnItsWay, editStopsTheAnswer, survivesABurst];
   const bot = await connect("bot");
   const users = await Promise.all(stories.map((story) => connect(story.name, { environment: { WebSocket: BusyPageSocket } })));
   const { window, document } = parseHTML("<html><body></body></html>");

@@ -5,6 +5,10 @@
 /** @import { Message } from "imroute" */
 /** @import { Part } from "./parts.js" */
 import { fieldsOf, metadataOf } from "./messages.js";
+import { isPlaceholder } from "./parts.js";
+
+// Removes the parts so far. `ai` 6 does not know this chunk, and ignores it.
+const RESET = /** @type {UIMessageChunk} */ ({ type: /** @type {string} */ ("reset-step") });
 
 export class Chunker {
   /** @type {Message | undefined} */
@@ -35,10 +39,14 @@ export class Chunker {
     this.#shown = answer;
     this.#parts = parts;
     if (!former) yield { type: "start", messageId: answer.seq, messageMetadata };
-    if (!former || former.data !== answer.data || !answer.open) yield { type: "message-metadata", messageMetadata };
+    else if (former.data !== answer.data || !answer.open) yield { type: "message-metadata", messageMetadata };
+    if (isPlaceholder(formerParts[0]) && parts[0].type !== "text") {
+      formerParts.pop();
+      yield { type: "text-end", id: "0" };
+      yield RESET;
+    }
     for (const [i, part] of parts.entries()) yield* changesOf(String(i), formerParts[i], part);
     if (answer.open) return;
-    if (parts.length === 0) yield* changesOf("0", undefined, { type: "text", text: "", state: "done" });
     if (answer.incomplete) yield { type: "error", errorText: messageMetadata.failure?.message ?? "The answer is incomplete." };
     else yield { type: "finish", finishReason: answer.stopped ? "other" : "stop" };
   }
@@ -49,6 +57,7 @@ export class Chunker {
  * @param {Part | undefined} part
  */
 function grewInto(former, part) {
+  if (isPlaceholder(former)) return true;
   if (part?.type !== former.type) return false;
   if (!("text" in former && "text" in part)) return true;
   return former.state === "done" ? part.text === former.text : part.text.startsWith(former.text);
@@ -68,8 +77,9 @@ function* changesOf(id, former, part) {
     if (delta) yield { type: `${part.type}-delta`, id, delta };
     if (part.state === "done" && formerState !== "done") yield { type: `${part.type}-end`, id };
   } else if ("toolCallId" in part) {
-    const call = { toolCallId: part.toolCallId, providerExecuted: true };
-    if (!former) yield { type: "tool-input-available", ...call, toolName: part.type.slice("tool-".length), input: part.input };
+    const call = { toolCallId: part.toolCallId, providerExecuted: part.providerExecuted };
+    const toolName = part.type.slice("tool-".length);
+    if (!former) yield { type: "tool-input-available", ...call, toolName, input: part.input, providerExecuted: true };
     if (part.state === formerState) return;
     if (part.state === "output-available") yield { type: "tool-output-available", ...call, output: part.output };
     if (part.state === "output-error") yield { type: "tool-output-error", ...call, errorText: part.errorText };

@@ -58,8 +58,9 @@ export class ImrouteTransport {
     return question && !this.#failure() && this.#isPending(question.seq) ? question.seq : undefined;
   }
 
-  /** @param {{messages: ChatMessage[], abortSignal?: AbortSignal} & RequestOptions} request */
-  async sendMessages({ messages, abortSignal, body, metadata, headers }) {
+  /** @param {{messages: ChatMessage[], messageId?: string, abortSignal?: AbortSignal} & RequestOptions} request */
+  async sendMessages({ messages, messageId, abortSignal, body, metadata, headers }) {
+    if (submitsToolResults(messages.at(-1), messageId)) throw errorNamed("AbortError", "The worker has these results already.");
     const question = messages.findLast((m) => m.role === "user");
     if (!question) throw new TypeError("there is no question to send");
     const text = textOf(question);
@@ -282,6 +283,16 @@ export class ImrouteTransport {
  */
 function errorNamed(name, message) {
   return Object.assign(new Error(message), { name });
+}
+
+/**
+ * `sendAutomaticallyWhen` takes the worker's results for the page's own, and would repeat the question endlessly.
+ * @param {ChatMessage | undefined} last
+ * @param {string | undefined} messageId of the request
+ */
+function submitsToolResults(last, messageId) {
+  if (!last || last.id !== messageId || last.metadata?.incomplete) return false;
+  return last.parts.some((part) => "toolCallId" in part);
 }
 
 /** @param {{messages: readonly Message[], more: boolean}} snapshot of a thread */

@@ -51,12 +51,11 @@ export function metadataOf({ seq, user, stopped, incomplete, data }) {
  * @returns {ChatMessage}
  */
 export function toChatMessage(m, loaded) {
-  const parts = partsOf(m, loaded);
   return {
     id: idOf(m),
     role: m.mine ? "user" : "assistant",
     metadata: metadataOf(m),
-    parts: parts.length > 0 ? parts : [{ type: "text", text: m.text, state: m.open ? "streaming" : "done" }],
+    parts: partsOf(m, loaded),
   };
 }
 

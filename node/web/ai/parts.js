@@ -14,6 +14,20 @@
  * @typedef {{type: unknown, at: number, content: string}} LogRecord
  */
 
+/**
+ * The only part of a message without content, so that pages can rely on `parts[0]`.
+ * @param {boolean} open
+ * @returns {Part}
+ */
+export function placeholder(open) {
+  return { type: "text", text: "", state: open ? "streaming" : "done" };
+}
+
+/** @param {Part | undefined} part */
+export function isPlaceholder(part) {
+  return part?.type === "text" && part.text === "";
+}
+
 /** @param {Message} m */
 export function isContinuation(m) {
   return m.imported && m.text === "" && (m.data === undefined || "partsOf" in Object(m.data)); // its data follows it
@@ -31,7 +45,7 @@ export function filesOf(m) {
 /**
  * @param {Message} m
  * @param {readonly Message[]} loaded has the message's continuations
- * @returns {Part[]} empty if the message has no content
+ * @returns {Part[]} at least one
  */
 export function partsOf(m, loaded) {
   const { text } = m;
@@ -52,7 +66,7 @@ export function partsOf(m, loaded) {
   addText(text.length);
   const last = parts.at(-1);
   if (m.open && (last?.type === "text" || last?.type === "reasoning")) last.state = "streaming";
-  return parts;
+  return parts.length > 0 ? parts : [placeholder(m.open)];
 }
 
 /**
@@ -101,7 +115,9 @@ function addRecord(parts, { type, content }) {
   } else if (type === "tool-call" && call < 0 && typeof toolCallId === "string" && typeof toolName === "string") {
     parts.push({ type: `tool-${toolName}`, toolCallId, state: "input-available", input, providerExecuted: true });
   } else if (type === "tool-result" && call >= 0) {
-    Object.assign(parts[call], typeof errorText === "string" ? { state: "output-error", errorText } : { state: "output-available", output });
+    // providerExecuted keeps the page from running an open call. Providers would drop a result that has it.
+    const result = typeof errorText === "string" ? { state: "output-error", errorText } : { state: "output-available", output };
+    Object.assign(parts[call], result, { providerExecuted: false });
   }
 }
 

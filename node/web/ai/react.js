@@ -8,6 +8,7 @@ import { Chat, useChat } from "@ai-sdk/react";
 import { generateId } from "ai";
 import { useEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import { ImrouteTransport } from "./index.js";
+import { isPlaceholder, placeholder } from "./parts.js";
 import { ALL_FILES } from "./questions.js";
 
 /** @type {typeof import("./react.js").useImrouteChat} */
@@ -23,8 +24,20 @@ export const useImrouteChat = (client, conversation, { assistant, storeMetadata,
   const helpers = useChat({ ...options, chat });
   const threadError = useSyncExternalStore(thread.subscribe, () => thread.getSnapshot().error, () => null);
   useEffect(() => stored.follow(), [stored]);
-  return { ...helpers, sendMessage, regenerate, error: helpers.error ?? threadError ?? undefined, thread };
+  const messages = useMemo(() => helpers.messages.map(asStored), [helpers.messages]);
+  return { ...helpers, messages, sendMessage, regenerate, error: helpers.error ?? threadError ?? undefined, thread };
 };
+
+/**
+ * A streamed answer has no parts between two chunks, and with `ai` 6 it keeps its placeholder.
+ * @param {ChatMessage} m
+ * @returns {ChatMessage}
+ */
+function asStored(m) {
+  if (m.role !== "assistant" || !m.metadata) return m;
+  if (m.parts.length === 0) return { ...m, parts: [placeholder(true)] };
+  return m.parts.length > 1 && isPlaceholder(m.parts[0]) ? { ...m, parts: m.parts.slice(1) } : m;
+}
 
 /**
  * A Chat whose messages are those of the thread, except during a request.
@@ -52,7 +65,7 @@ class StoredChat {
       onFinish: (outcome) => {
         // The request ends when this returns. Resuming it after an error could repeat that error endlessly.
         Promise.resolve().then(() => this.#update({ resume: !outcome.isError }));
-        options.current.onFinish?.(outcome);
+        options.current.onFinish?.({ ...outcome, message: asStored(outcome.message), messages: outcome.messages.map(asStored) });
       },
     });
   }
