@@ -99,6 +99,15 @@ func TestValuesOfTheChart(t *testing.T) {
 		"tls: {host: a.example, existingSecret: cert}":   {`secretName: "cert"`},
 		"backups: {to: s3://acme, existingSecret: keys}": {`secretRef: {name: "keys"}`},
 		"serviceMonitor: {enabled: true}":                {"kind: ServiceMonitor", `name: "chat-metrics", key: ca.crt`},
+
+		"{nameSuffix: im, priorityClassName: high, podLabels: {tier: 1}}": {
+			`labels: {"app":"chat-im","tier":"1"}`, `priorityClassName: "high"`, "helm.sh/resource-policy: keep",
+		},
+		"{podSecurityContext: {runAsGroup: null, runAsUser: 7}, securityContext: {readOnlyRootFilesystem: false}}": {
+			`"OnRootMismatch","runAsNonRoot":true,"runAsUser":7`, `"readOnlyRootFilesystem":false`,
+		},
+		"ingress: {enabled: true, host: a.example}":       {"kind: Ingress", `host: "a.example"`, "port: {name: websocket}"},
+		"{replicaCount: 5, flags: {bootstrap-expect: 4}}": {",chat-4.chat-nodes"},
 	} {
 		out, err := rendered(t, "chat", "prod", values)
 		if err != nil {
@@ -127,6 +136,50 @@ func TestValuesOfTheChart(t *testing.T) {
 	} {
 		if out, err := rendered(t, "chat", "prod", values); err == nil || !strings.Contains(out, want) {
 			t.Errorf("%s: %v\n%s", values, err, out)
+		}
+	}
+}
+
+func mustRender(t *testing.T, values string) string {
+	t.Helper()
+	out, err := rendered(t, "chat", "prod", values)
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", values, err, out)
+	}
+	return out
+}
+
+func TestChartNamesMistakes(t *testing.T) {
+	out := mustRender(t, `
+backup: {to: s3://acme}
+backups: {to: s3://acme, every: "0 3 * * *", s3: {region: eu}}
+resources: {limit: {memory: 2Gi}}
+flags: {client-rat: 20, idle: 30, last-seen: maybe}
+mqtt: {enabled: "false"}
+ingress: {enabled: true, hosts: [a]}
+podLabels: {app: mine}
+securityContext: true
+`)
+	for name := range strings.FieldsSeq(`backup backups.every backups.s3.region resources.limit flags.client-rat flags.idle
+		flags.last-seen mqtt.enabled ingress.hosts ingress.host podLabels.app securityContext`) {
+		if !strings.Contains(out, "WARNING: "+name+" ") {
+			t.Errorf("%s is not named in\n%s", name, out)
+		}
+	}
+	const right = `{global: {a: 1}, flags: {--idle: 1m30s, max-sessions: 1000000}, resources: {limits: {cpu: 1}}, backups: {to: /b, encryptTo: age1x}}`
+	if out := mustRender(t, right); strings.Contains(out, "WARNING") || !strings.Contains(out, "--backup-encrypt-to=age1x") {
+		t.Errorf("%s:\n%s", right, out)
+	}
+}
+
+func TestChartMakesTheSamePods(t *testing.T) {
+	pod := func(values string) any {
+		return objects(t, mustRender(t, values))["StatefulSet chat"].(map[string]any)["spec"].(map[string]any)["template"]
+	}
+	want := pod("")
+	for _, values := range []string{"replicaCount: 5", "{restore: {from: }, backups: , tls: , image: {repository: }, flags: , ingress: true}"} {
+		if diff := cmp.Diff(want, pod(values)); diff != "" {
+			t.Errorf("%s:\n%s", values, diff)
 		}
 	}
 }

@@ -1,5 +1,7 @@
 # The name of the cluster and its objects. Default: the name of the release.
 fullnameOverride: ""
+# Makes that name RELEASE-SUFFIX, to keep it apart from a parent chart's. Another name means a new, empty cluster.
+nameSuffix: ""
 
 # Change it as "Grow and shrink a cluster" in the manual says: pods that go away keep their votes.
 replicaCount: 3
@@ -25,7 +27,7 @@ serviceAccount:
   name: "" # default: the cluster's name if create is true, and otherwise the namespace's account
   annotations: {} # such as eks.amazonaws.com/role-arn
 
-# A Secret whose key "secret" the nodes share. Default: the chart makes one, and keeps it across upgrades.
+# A Secret whose key "secret" the nodes share. Default: the chart makes one, and never deletes it.
 # Name your own with "helm template" or Argo CD, where the chart cannot look up the former one.
 existingSecret: ""
 
@@ -36,6 +38,14 @@ tls:
 
 service:
   type: "" # default: see tls. Without tls.host, LoadBalancer and NodePort need a balancer that ends TLS
+  annotations: {}
+
+# For WebSocket clients, at wss://HOST/v1/ws. The Ingress ends TLS, so leave tls.host empty.
+ingress:
+  enabled: false
+  host: ""
+  className: ""
+  existingSecret: "" # of the type kubernetes.io/tls; default: the controller's certificate
   annotations: {}
 
 mqtt:
@@ -69,7 +79,7 @@ serviceMonitor:
   enabled: false
   interval: 30s
   labels: {}
-  # Its key "key" has an API key with the scope metrics, and "ca.crt" has identity/ca.crt of a data folder.
+  # Its key "key" has an API key with the scope metrics, and "ca.crt" has the output of "imctl context ca".
   existingSecret: "" # default: NAME-metrics
 
 # Any further flags of "imctl node start", by name. A list repeats the flag.
@@ -85,6 +95,12 @@ envFrom: []
 volumes: []
 volumeMounts: []
 
+# By default, pods meet the profile "restricted", as the user 65532. Each key replaces its default, and null removes it.
+podSecurityContext: {}
+securityContext: {} # of the container
+
+priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

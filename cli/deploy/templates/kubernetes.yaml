@@ -90,7 +90,7 @@ metadata: {name: "[[.Name]]", namespace: "[[.Namespace]]"}
 spec:
   serviceName: [[.Name]]-nodes
   replicas: [[.Nodes]]
-  podManagementPolicy: Parallel # more than half of the nodes found the cluster together
+  podManagementPolicy: Parallel # the first pods found the cluster together
   minReadySeconds: 5
   selector: {matchLabels: {app: "[[.Name]]"}}
   template:
@@ -118,9 +118,7 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GOMEMLIMIT, value: 900MiB} # Go does not see the memory limit below: change both together
-[[- if eq .Nodes 1]]
-            - {name: IMROUTE_FOUNDERS, value: listed} # pods that "kubectl scale" adds only join
-[[- end]]
+            - {name: IMROUTE_FOUNDERS, value: listed} # further pods only join
 [[- if .Backup.S3]]
           envFrom: [{secretRef: {name: [[.Name]]-backup, optional: true}}] # not needed if the pod has a role
 [[- end]]
@@ -131,7 +129,7 @@ spec:
             - --data=/home/nonroot/data
             - --cluster=[[.Name]]
             - --secret-file=/etc/imroute/secret
-            - --join=[[range $i := .Nodes]][[if $i]],[[end]][[$.Name]]-[[$i]].[[$.Name]]-nodes.[[$.Namespace]].svc:7900[[end]]
+            - --join=[[range $i := .Nodes]][[if eq $i 3]][[break]][[end]][[if $i]],[[end]][[$.Name]]-[[$i]].[[$.Name]]-nodes.[[$.Namespace]].svc:7900[[end]]
 [[- if eq .Nodes 1]]
             - --bootstrap-expect=1
 [[- end]]

@@ -1,7 +1,7 @@
 {{/* The chart makes the same objects as "imctl deploy kubernetes". TestChartEqualsDeploy compares the two. */}}
 
 {{- define "imroute.name" -}}
-{{- $name := .Values.fullnameOverride | default .Release.Name -}}
+{{- $name := .Values.fullnameOverride | default (list .Release.Name .Values.nameSuffix | compact | join "-") -}}
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) -}}
 {{- fail (printf "the name %q needs at most 52 lower-case letters, digits and hyphens, with a letter first: set fullnameOverride" $name) -}}
 {{- end -}}
@@ -47,6 +47,33 @@ labels:
 {{- if and (kindIs "float64" .) (eq (floor .) .) }}{{ int64 . }}{{ else }}{{ . }}{{ end -}}
 {{- end -}}
 
+{{/* A map as JSON whose values are all strings, as labels and annotations need them. */}}
+{{- define "imroute.strings" -}}
+{{- $strings := dict -}}
+{{- range $key, $value := kindIs "map" . | ternary . dict }}{{ $_ := set $strings $key (include "imroute.word" $value) }}{{ end -}}
+{{- toJson $strings -}}
+{{- end -}}
+
+{{/* It takes a security context of the values, and the defaults. Unlike a merge, it lets false and null win. */}}
+{{- define "imroute.securityContext" -}}
+{{- $context := index . 1 -}}
+{{- range $key, $value := kindIs "map" (first .) | ternary (first .) dict -}}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $context $key }}{{ else }}{{ $_ := set $context $key $value }}{{ end -}}
+{{- end -}}
+{{- toJson (omit $context "enabled") -}}
+{{- end -}}
+
+{{/*
+Only the first three pods are listed in --join, and only they may found the cluster. So from three on, replicaCount
+is not part of the pods' template, and changing it restarts no pod. Values that decide on the founding themselves
+get a list of all pods; this returns text for those.
+*/}}
+{{- define "imroute.ownFounding" -}}
+{{- $pattern := "^(--|imroute-)?(advertise|advertise-mesh|mesh|join|discover|founders|bootstrap-expect)$" -}}
+{{- range $flag, $value := .Values.flags }}{{ if ne (toString $value) "none" }}{{ regexFind $pattern $flag }}{{ end }}{{ end -}}
+{{- range .Values.env }}{{ regexFind $pattern (toString .name | lower | replace "_" "-") }}{{ end -}}
+{{- end -}}
+
 {{/* The folder that needs the claim for backups, if any. */}}
 {{- define "imroute.backupFolder" -}}
 {{- $to := .Values.backups.to -}}
@@ -62,7 +89,7 @@ labels:
 {{- $namespace := .Release.Namespace -}}
 {{- $nodes := int .Values.replicaCount -}}
 {{- $join := list -}}
-{{- range until $nodes -}}
+{{- range until (empty (include "imroute.ownFounding" .) | ternary (min $nodes 3) $nodes | int) -}}
 {{- $join = append $join (printf "%s-%d.%s-nodes.%s.svc:7900" $name . $name $namespace) -}}
 {{- end -}}
 {{- $names := list -}}

@@ -1,3 +1,4 @@
+{{- include "imroute.defaults" . -}}
 # A drained machine takes away one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

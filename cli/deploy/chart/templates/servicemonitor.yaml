@@ -1,3 +1,4 @@
+{{- include "imroute.defaults" . -}}
 {{- if .Values.serviceMonitor.enabled }}
 {{- $name := include "imroute.name" . }}
 {{- $secret := .Values.serviceMonitor.existingSecret | default (print $name "-metrics") }}
@@ -25,6 +26,7 @@ spec:
   jobLabel: app.kubernetes.io/name # the printed alerts expect the job imroute
   selector:
     matchLabels:
+      app.kubernetes.io/name: imroute
       app.kubernetes.io/instance: {{ quote .Release.Name }}
       app.kubernetes.io/component: metrics
   endpoints:

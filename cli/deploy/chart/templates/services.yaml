@@ -1,3 +1,4 @@
+{{- include "imroute.defaults" . -}}
 {{- $name := include "imroute.name" . -}}
 # A DNS name for each pod. Nodes need each other's names before they are ready.
 apiVersion: v1

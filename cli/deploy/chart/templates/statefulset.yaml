@@ -1,7 +1,11 @@
+{{- include "imroute.defaults" . -}}
 {{- include "imroute.check" . -}}
 {{- $name := include "imroute.name" . -}}
 {{- $folder := include "imroute.backupFolder" . -}}
 {{- $s3 := or (hasPrefix "s3://" .Values.backups.to) (hasPrefix "s3://" .Values.restore.from) -}}
+{{- range include "imroute.mistakes" . | splitList "\n" | compact }}
+# WARNING: {{ . }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -9,12 +13,12 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ int .Values.replicaCount }}
-  podManagementPolicy: Parallel # more than half of the nodes found the cluster together
+  podManagementPolicy: Parallel # the first pods found the cluster together
   minReadySeconds: 5
   selector: {matchLabels: {app: {{ quote $name }}}}
   template:
     metadata:
-      labels: {app: {{ quote $name }}}
+      labels: {{ set (include "imroute.strings" .Values.podLabels | fromJson) "app" $name | toJson }}
       {{- with .Values.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}
@@ -25,18 +29,14 @@ spec:
       {{- with include "imroute.serviceAccount" . }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+      {{- $user := dict "runAsNonRoot" true "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532
+        "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+      securityContext: {{ include "imroute.securityContext" (list .Values.podSecurityContext $user) }}
       topologySpreadConstraints: # a machine that dies should take one node with it
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -53,8 +53,8 @@ spec:
             {{- with include "imroute.goMemLimit" . }}
             - {name: GOMEMLIMIT, value: {{ . }}}
             {{- end }}
-            {{- if eq (int .Values.replicaCount) 1 }}
-            - {name: IMROUTE_FOUNDERS, value: listed} # pods that "kubectl scale" adds only join
+            {{- if or (eq (int .Values.replicaCount) 1) (not (include "imroute.ownFounding" .)) }}
+            - {name: IMROUTE_FOUNDERS, value: listed} # further pods only join
             {{- end }}
             {{- if .Values.postgresql.existingSecret }}
             - {name: IMROUTE_STORE_FILE, value: /etc/imroute-store/url} # a file, so that the password can be rotated
@@ -107,10 +107,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          {{- $rights := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
+          securityContext: {{ include "imroute.securityContext" (list .Values.securityContext $rights) }}
           volumeMounts:
             - {name: data, mountPath: /home/nonroot}
             - {name: secret, mountPath: /etc/imroute, readOnly: true}
