@@ -1,0 +1,42 @@
+# The steps of .ci/run, one job each. actionlint accepts this file, but no hosted service has run it.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  check:
+    name: ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target:
+          - dist TARGETS=linux/amd64
+          - lint
+          - test LONG=1
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    container: # "make tools" needs Debian, and tests make namespaces and mount loop devices
+      image: golang:1.26-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # tests build the earlier releases
+          persist-credentials: false
+      - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: make tools STRICT=1
+      - run: make ${{ matrix.target }} STRICT=1
