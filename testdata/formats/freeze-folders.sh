@@ -7,6 +7,7 @@
 #   testdata/formats/freeze-folders.sh 9e2e7384 3 8 9
 #   testdata/formats/freeze-folders.sh fabf2ef8 4 10 11
 #   testdata/formats/freeze-folders.sh 77d2bdaa 5 12
+#   testdata/formats/freeze-folders.sh f95d405c 6 13
 #
 # Run it once for a release, from the root of a clone. Never run it to make a test pass. The keys in
 # the samples protect nothing. It needs git, go, jq and zip.

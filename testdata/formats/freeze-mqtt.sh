@@ -44,6 +44,19 @@ authors_and_order() {
 	api PUT cursors/search -d '{"position":"1798284200365015"}'
 }
 
+# Retention deletes the first of two ended memberships, which gives the embedded store rows of version 8.
+pruned_membership() {
+	ctl group add shift erin
+	for text in first second; do
+		ctl group add shift frank
+		say --as erin --group shift $text
+		ctl group remove shift frank
+	done
+	say --as erin --group shift last
+	ctl store keep --group shift --count 1
+	until [ "$(ctl store changes | grep -c frank)" -lt 4 ]; do sleep 1; done
+}
+
 story() {
 	# Persistent sessions, whose clients leave at once.
 	sub -V 311 -i meter -c -E -q 1 -t 'plant/#'
@@ -66,6 +79,7 @@ story() {
 	ctl user block bob mallory
 	[ "$format" -lt 4 ] || revisions
 	[ "$format" -lt 5 ] || authors_and_order
+	[ "$format" -lt 6 ] || pruned_membership
 
 	# This client is connected when its node dies, so its will is due at the next start.
 	mosquitto_sub -h "${mqtt%:*}" -p "${mqtt#*:}" -V 5 -i pump -t home/küche -C 2 \

@@ -39,6 +39,8 @@ json {"type":"presence","client":"alice","last_seen":"1700000000000"}
 json {"type":"edit","to":"alice","id":"23","seq":"415","order":"9","if_version":"90260","payload":"hello"}
 json {"type":"entry","to":"alice","from":"bob","id":"2","re":"3","seq":"415","at":"90260","stopped":true}
 json {"type":"ping","id":"1","handover":1}
+json {"type":"send","to":"room-7","id":"24","request":true,"once":true,"payload":"book"}
+json {"type":"login","client":"bob","instance":"1","attempt":"1","version":1,"wait_ms":5000}
 `
 
 func main() {

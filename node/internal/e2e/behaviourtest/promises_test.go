@@ -1,6 +1,8 @@
 package behaviourtest
 
 import (
+	"bytes"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -25,8 +27,12 @@ func TestPromisesWereMade(t *testing.T) {
 	for number, commit := range map[string]string{"0.2.0": release.Format2, "0.3.0": release.Format3} {
 		t.Run(number, func(t *testing.T) {
 			source := release.Source(t, commit)
+			check(t, os.Mkdir(filepath.Join(source, "promises"), 0o755))
 			for _, file := range []string{"cluster_test.go", number + "_test.go"} {
-				copyFile(t, filepath.Join(today, promises, file), filepath.Join(source, "promises", file))
+				code, err := os.ReadFile(filepath.Join(today, promises, file))
+				check(t, err)
+				code = bytes.ReplaceAll(code, []byte(todaysImport), []byte(`"imroute`+"/")) // undoes "make module"
+				check(t, os.WriteFile(filepath.Join(source, "promises", file), code, 0o644))
 			}
 			goTest(t, source, "./promises")
 		})

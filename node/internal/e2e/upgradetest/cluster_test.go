@@ -221,6 +221,10 @@ func TestClusterOfFormat5(t *testing.T) {
 	upgradeWithMQTT(t, release.Format5, raftfsm.DeliveryFeatureLevel)
 }
 
+func TestClusterOfFormat6(t *testing.T) {
+	upgradeWithMQTT(t, release.Format6, raftfsm.ClockFeatureLevel)
+}
+
 // upgradeWithMQTT upgrades a cluster node by node, with a persistent MQTT session and a retained
 // message that the old release stored.
 func upgradeWithMQTT(t *testing.T, commit string, level uint32) {

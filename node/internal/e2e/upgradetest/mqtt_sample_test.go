@@ -22,7 +22,7 @@ import (
 // eachMQTTSample runs a test that opens the files in a folder of samples, and then checks the story
 // of testdata/formats/freeze-mqtt.sh.
 func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *running) {
-	for _, format := range []int{3, 4, 5} {
+	for _, format := range []int{3, 4, 5, 6} {
 		t.Run(fmt.Sprint("format", format), func(t *testing.T) {
 			t.Parallel()
 			r := open(t, fmt.Sprintf("../../../../testdata/formats/%d/mqtt/", format))
@@ -32,6 +32,9 @@ func eachMQTTSample(t *testing.T, open func(t *testing.T, samples string) *runni
 			}
 			if format >= 5 {
 				r.hasAuthorsAndOrder()
+			}
+			if format >= 6 {
+				r.hasPrunedMembership()
 			}
 		})
 	}
@@ -207,4 +210,20 @@ func (r *running) hasAuthorsAndOrder() {
 	var cursor struct{ Position string }
 	check(t, json.NewDecoder(response.Body).Decode(&cursor))
 	same(t, "the cursor's position", cursor.Position, "1798284200365015")
+}
+
+// hasPrunedMembership checks what retention has left of a group that a user joined and left twice.
+func (r *running) hasPrunedMembership() {
+	t := r.t
+	t.Helper()
+	page, err := r.as("").Changes(t.Context(), admin.ChangeQuery{})
+	check(t, err)
+	count := map[string]int{}
+	for _, c := range page.Changes {
+		if c.To == "shift" {
+			count[c.Type]++
+		}
+	}
+	same(t, "messages", count[admin.ChangeMessage], 1)
+	same(t, "leaves", count[admin.ChangeLeave], 1)
 }

@@ -30,7 +30,7 @@ type sample struct {
 }
 
 // lastFrozenLevel is the feature level of the last release.
-const lastFrozenLevel = 12
+const lastFrozenLevel = 13
 
 // eachSample runs a test for the sample of each feature level.
 func eachSample(t *testing.T, test func(*testing.T, *sample)) {
@@ -56,6 +56,9 @@ func thaw(t *testing.T, level uint32) *sample {
 	}
 	if level >= raftfsm.DeliveryFeatureLevel {
 		format = 5
+	}
+	if level >= raftfsm.ClockFeatureLevel {
+		format = 6
 	}
 	base := fmt.Sprintf("../../../../testdata/formats/%d/folder-level%d", format, level)
 	s := unzip(t, base+".zip")

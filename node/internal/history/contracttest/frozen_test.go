@@ -69,6 +69,9 @@ func (s sample) unzip(t *testing.T) string {
 func TestFrozenFolder(t *testing.T) {
 	eachSample(t, func(t *testing.T, s sample) {
 		for _, from := range []string{"state", "snapshot"} {
+			if from == "snapshot" && filepath.Base(filepath.Dir(string(s))) >= "6" {
+				continue // since then, a restore's snapshot is only a mark, like all others
+			}
 			t.Run(from, func(t *testing.T) {
 				dir := s.unzip(t)
 				if from == "snapshot" {

@@ -17,8 +17,9 @@ const (
 	Format3 = "9e2e7384" // 0.3.0
 	Format4 = "fabf2ef8" // 0.4.0
 	Format5 = "77d2bdaa" // 0.5.0
+	Format6 = "f95d405c" // 0.6.0
 
-	Last = Format5
+	Last = Format6
 )
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
@@ -72,8 +73,16 @@ func Source(t testing.TB, commit string) string {
 // skipEarlier leaves the releases before the last one to "make release-check".
 func skipEarlier(t testing.TB, commit string) {
 	t.Helper()
-	if commit != Last && os.Getenv("IMROUTE_RELEASE_CHECK") == "" {
-		t.Skip("make release-check runs the releases before the last one")
+	if commit != Last {
+		OnlyInReleaseCheck(t)
+	}
+}
+
+// OnlyInReleaseCheck skips a test outside of "make release-check".
+func OnlyInReleaseCheck(t testing.TB) {
+	t.Helper()
+	if os.Getenv("IMROUTE_RELEASE_CHECK") == "" {
+		t.Skip("make release-check runs the earlier releases and their SDKs")
 	}
 }
 
