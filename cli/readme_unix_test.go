@@ -200,7 +200,14 @@ func TestRenameModule(t *testing.T) {
 	if err := rename.wait(); err != nil { // the make target checks that all imports are found
 		t.Fatalf("%v\n%s", err, rename.said())
 	}
-	if b, err := os.ReadFile(filepath.Join(dir, "cli/imctl/main.go")); err != nil || !strings.Contains(string(b), `"example.org/acme/imroute/cli"`) {
-		t.Errorf("imctl's main has the old import: %s %v", b, err)
+	for file, want := range map[string]string{
+		"cli/imctl/main.go":          `"example.org/acme/imroute/cli"`,
+		"docs/start/first-client.md": "-require example.org/acme/imroute@",
+		"docs/build/use-chat.md":     `from "imroute/ai/react"`,
+		"cli/internal/dist/wheel.go": `"imroute/py.typed"`,
+	} {
+		if !strings.Contains(readText(t, filepath.Join(dir, file)), want) {
+			t.Errorf("%s lacks %s", file, want)
+		}
 	}
 }

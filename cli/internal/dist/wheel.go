@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -55,7 +56,7 @@ func wheelFiles(source, version string) (map[string][]byte, error) {
 		info + "WHEEL":     []byte(wheelFormat),
 	}
 	for _, module := range modules {
-		if files["imroute/"+filepath.Base(module)], err = os.ReadFile(module); err != nil {
+		if files[path.Join("imroute", filepath.Base(module))], err = os.ReadFile(module); err != nil {
 			return nil, err
 		}
 	}
