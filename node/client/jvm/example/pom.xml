@@ -50,6 +50,16 @@
       <artifactId>netty-codec-http</artifactId>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-webflux</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.security</groupId>
+      <artifactId>spring-security-messaging</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -39,6 +39,16 @@
       <artifactId>spring-websocket</artifactId>
     </dependency>
     <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-messaging</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
+      <groupId>io.micrometer</groupId>
+      <artifactId>micrometer-core</artifactId>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <!-- The health indicator of Spring Boot 3. -->
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-actuator</artifactId>

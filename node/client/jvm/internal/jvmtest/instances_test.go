@@ -34,13 +34,18 @@ type instance struct {
 
 func startInstance(t *testing.T, jar, keyFile string, nodes ...*nodetest.Node) *instance {
 	t.Helper()
+	return startApp(t, java("-Xmx1g", "-jar", jar), keyFile, nodes...)
+}
+
+func startApp(t testing.TB, command []string, keyFile string, nodes ...*nodetest.Node) *instance {
+	t.Helper()
 	i := &instance{addr: ports.Free(t), exited: make(chan struct{})}
 	var urls []string
 	for _, n := range nodes {
 		urls = append(urls, url(n))
 	}
 	host, port, _ := strings.Cut(i.addr, ":")
-	command := java("-Xmx1g", "-jar", jar, "--server.address="+host, "--server.port="+port,
+	command = append(command, "--server.address="+host, "--server.port="+port,
 		"--imroute.urls="+strings.Join(urls, ","), "--imroute.key-file="+keyFile,
 		"--management.endpoint.health.show-details=always")
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
@@ -66,7 +71,7 @@ func startInstance(t *testing.T, jar, keyFile string, nodes ...*nodetest.Node) *
 	return i
 }
 
-func (i *instance) stop(t *testing.T, signal os.Signal) {
+func (i *instance) stop(t testing.TB, signal os.Signal) {
 	t.Helper()
 	_ = i.cmd.Process.Signal(signal) // it may have exited
 	select {
@@ -76,8 +81,8 @@ func (i *instance) stop(t *testing.T, signal os.Signal) {
 	}
 }
 
-// await repeats a request until its answer has the wanted text.
-func (i *instance) await(t *testing.T, path, want string) {
+// await repeats a request until its answer has the wanted text, and returns that answer.
+func (i *instance) await(t testing.TB, path, want string) (text string) {
 	t.Helper()
 	client := &http.Client{Timeout: wait.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
 	wait.For(t, path, func() error {
@@ -90,8 +95,10 @@ func (i *instance) await(t *testing.T, path, want string) {
 		if err != nil || !strings.Contains(string(body), want) {
 			return fmt.Errorf("%s, want %s: %v", body, want, err)
 		}
+		text = string(body)
 		return nil
 	})
+	return text
 }
 
 func (i *instance) awaitHealth(t *testing.T) {

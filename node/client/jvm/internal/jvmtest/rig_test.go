@@ -93,7 +93,7 @@ func java(args ...string) []string {
 }
 
 // startCluster starts nodes that require tokens, and returns the file of their keys too.
-func startCluster(t *testing.T, nodes int, timings nodetest.Timings) (*nodetest.Cluster, string) {
+func startCluster(t testing.TB, nodes int, timings nodetest.Timings) (*nodetest.Cluster, string) {
 	t.Helper()
 	keyFile := filepath.Join(t.TempDir(), "keys.json")
 	secret := base64.StdEncoding.EncodeToString([]byte("the secret of the tests of the JVM"))

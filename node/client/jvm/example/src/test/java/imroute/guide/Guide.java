@@ -3,18 +3,27 @@ package imroute.guide;
 import static java.util.Objects.requireNonNull;
 
 import imroute.client.*;
-import imroute.spring.ImrouteSockets;
+import imroute.spring.*;
 import io.netty.channel.Channel;
 import io.netty.handler.codec.http.websocketx.TextWebSocketFrame;
+import jakarta.websocket.OnClose;
+import jakarta.websocket.OnOpen;
+import jakarta.websocket.Session;
+import jakarta.websocket.server.ServerEndpoint;
+import java.io.IOException;
 import java.security.Principal;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.SpringApplication;
+import org.springframework.context.event.EventListener;
 import org.springframework.http.ResponseEntity;
 import org.springframework.stereotype.Component;
 import org.springframework.web.bind.annotation.*;
 import org.springframework.web.socket.*;
 import org.springframework.web.socket.handler.TextWebSocketHandler;
+import reactor.core.publisher.Mono;
 
 /** The code of docs/build/spring.md. A test checks that the guide's blocks are in this file. */
 final class Guide {
@@ -87,12 +96,91 @@ final class Guide {
     tab.join("lobby");
   }
 
+  static class Reloads {
+    @Autowired ImrouteSockets sockets;
+
+    @EventListener
+    void onGap(SocketGapEvent gap) {
+      sockets.write(requireNonNull(gap.session()), new TextMessage("reload"));
+    }
+  }
+
+  static Mono<Void> webFlux(
+      ImrouteSockets sockets,
+      String user,
+      org.springframework.web.reactive.socket.WebSocketSession ws) {
+    Held id =
+        sockets.attachAsync(user, m -> ws.send(Mono.just(ws.textMessage(m.getText()))).toFuture());
+    id.ended().thenRun(() -> ws.close().subscribe());
+    return ws.receive()
+        .doOnNext(in -> id.send(Recipient.group("lobby"), in.getPayloadAsText()))
+        .doFinally(signal -> id.release())
+        .then();
+  }
+
+  @Component
+  @ServerEndpoint("/chat")
+  public static class ChatEndpoint {
+    private static @Nullable ImrouteSockets
+        sockets; // the container makes an object for each socket
+
+    @Autowired
+    void setSockets(ImrouteSockets bean) {
+      sockets = bean;
+    }
+
+    @OnOpen
+    public void open(Session ws) {
+      Held id =
+          requireNonNull(sockets)
+              .attach(
+                  ws.getUserPrincipal().getName(),
+                  new UserSocket() {
+                    public void write(Message message) throws IOException {
+                      ws.getBasicRemote().sendText(message.getText());
+                    }
+
+                    public void close(ImrouteException reason) throws IOException {
+                      ws.close();
+                    }
+                  });
+      ws.getUserProperties().put("id", id);
+    }
+
+    @OnClose
+    public void close(Session ws) {
+      if (ws.getUserProperties().get("id") instanceof Held id) {
+        id.release();
+      }
+    }
+  }
+
   static void netty(ImrouteSockets sockets, String user, Channel channel) {
     Held id =
-        sockets.attach(
-            user, m -> channel.writeAndFlush(new TextWebSocketFrame(m.getText())).sync());
+        sockets.attachAsync(
+            user,
+            m -> {
+              var written = new CompletableFuture<Boolean>();
+              channel
+                  .writeAndFlush(new TextWebSocketFrame(m.getText()))
+                  .addListener(
+                      write -> {
+                        if (write.isSuccess()) {
+                          written.complete(true);
+                        } else {
+                          written.completeExceptionally(write.cause());
+                        }
+                      });
+              return written;
+            });
     id.ended().thenRun(channel::close);
     channel.closeFuture().addListener(closed -> id.release());
+  }
+
+  static class Job {
+    public static void main(String[] args) {
+      System.exit(SpringApplication.exit(SpringApplication.run(Job.class, args)));
+    }
   }
 
   interface Room {

@@ -4,33 +4,52 @@ import imroute.client.Holder;
 import imroute.client.IdTokens;
 import imroute.client.TokenSigner;
 import imroute.client.WebhookVerifier;
+import java.io.File;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.util.Base64;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 
 /** Makes the starter's beans from the properties. */
 @AutoConfiguration
 @ConditionalOnProperty(name = "imroute.enabled", matchIfMissing = true)
-@EnableConfigurationProperties(ImrouteProperties.class)
-@Import({ImrouteHealth.ForBoot3.class, ImrouteHealth.ForBoot4.class})
+@EnableConfigurationProperties({ImrouteProperties.class, ImrouteOptions.class})
+@Import({ImrouteHealth.ForBoot3.class, ImrouteHealth.ForBoot4.class, ImrouteMetrics.class})
 public class ImrouteAutoConfiguration {
+  /** A class of its own, because other apps need not have spring-messaging. */
+  @ConditionalOnProperty("imroute.stomp.enabled")
+  static class Stomp {
+    @Bean
+    StompBridge imrouteStomp(
+        ApplicationContext context,
+        ImrouteSockets sockets,
+        ImrouteProperties properties,
+        ImrouteOptions options) {
+      return new StompBridge(context, sockets, properties, options);
+    }
+  }
+
   @Bean
   @ConditionalOnProperty("imroute.key-file")
   @ConditionalOnMissingBean(IdTokens.class)
-  TokenSigner imrouteTokenSigner(ImrouteProperties properties) {
+  TokenSigner imrouteTokenSigner(ImrouteProperties properties, ImrouteOptions options) {
+    TokenSigner key =
+        lacksFile(options, properties.keyFile())
+            ? TokenSigner.of(randomSecret())
+            : open("imroute.key-file", properties.keyFile(), TokenSigner::ofFile);
     TokenSigner signer =
-        TokenSigner.of(read("imroute.key-file", properties.keyFile()))
-            .lifetimeMillis(properties.tokenLifetime().toMillis())
+        key.lifetimeMillis(properties.tokenLifetime().toMillis())
             .claim("tenant", properties.tenant());
     for (Map.Entry<String, String> claim : properties.tokenClaims().entrySet()) {
       signer = signer.claim(claim.getKey(), claim.getValue());
@@ -41,13 +60,18 @@ public class ImrouteAutoConfiguration {
   @Bean
   @ConditionalOnProperty("imroute.webhook-secret-file")
   @ConditionalOnMissingBean
-  WebhookVerifier imrouteWebhookVerifier(ImrouteProperties properties) {
-    return new WebhookVerifier(read("imroute.webhook-secret-file", properties.webhookSecretFile()));
+  WebhookVerifier imrouteWebhookVerifier(ImrouteProperties properties, ImrouteOptions options) {
+    String file = properties.webhookSecretFile();
+    return lacksFile(options, file)
+        ? new WebhookVerifier(randomSecret())
+        : open("imroute.webhook-secret-file", file, WebhookVerifier::ofFile);
   }
 
   @Bean
   ImrouteSockets imrouteSockets(
       ImrouteProperties properties,
+      ImrouteOptions options,
+      ApplicationContext context,
       ObjectProvider<IdTokens> tokens,
       ObjectProvider<ImrouteCustomizer> customizers) {
     Holder.Builder builder =
@@ -59,8 +83,27 @@ public class ImrouteAutoConfiguration {
             .ack(properties.ack())
             .onError(ImrouteAutoConfiguration::log);
     tokens.ifAvailable(source -> builder.tokens(withServerRights(source, properties.name())));
+    if (options.resume()) {
+      builder.resume();
+    }
+    String bundle = options.ssl().bundle();
+    if (bundle != null && !bundle.isEmpty() && !options.offline()) {
+      builder.okHttp(ImrouteTls.client(context, bundle, properties.urls()));
+    }
     customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
-    return new ImrouteSockets(builder.start(), properties);
+    if (options.offline()) {
+      keepOffline(builder);
+    }
+    return new ImrouteSockets(builder.start(), properties, options.offline(), context);
+  }
+
+  /** A holder dials only once it has a token. */
+  private static void keepOffline(Holder.Builder builder) {
+    builder.timeoutMillis(1).onError(error -> {});
+    builder.token(
+        () -> {
+          throw new IOException("imroute.offline is set");
+        });
   }
 
   /** The app itself may also send to all, and to a prefix. */
@@ -69,7 +112,17 @@ public class ImrouteAutoConfiguration {
       return tokens;
     }
     TokenSigner forServer = signer.allow("send", List.of("*"));
-    return id -> (id.startsWith(name + "/") ? forServer : signer).token(id);
+    return new IdTokens() {
+      @Override
+      public String token(String id) {
+        return (id.startsWith(name + "/") ? forServer : signer).token(id);
+      }
+
+      @Override
+      public String connectionToken(String id) {
+        return signer.connectionToken(id);
+      }
+    };
   }
 
   private static void log(Throwable error) {
@@ -80,10 +133,21 @@ public class ImrouteAutoConfiguration {
     }
   }
 
-  private static String read(String property, @Nullable String file) {
+  /** Tests need none of production's secrets. */
+  private static boolean lacksFile(ImrouteOptions options, @Nullable String file) {
+    return options.offline() && (file == null || !new File(file).canRead());
+  }
+
+  private static String randomSecret() {
+    byte[] secret = new byte[32];
+    new SecureRandom().nextBytes(secret);
+    return Base64.getEncoder().encodeToString(secret);
+  }
+
+  private static <T> T open(String property, @Nullable String file, Function<File, T> reader) {
     try {
-      return Files.readString(Path.of(file == null ? "" : file));
-    } catch (IOException e) {
+      return reader.apply(new File(file == null ? "" : file));
+    } catch (IllegalArgumentException e) {
       throw new IllegalStateException("cannot read " + property + "=" + file, e);
     }
   }

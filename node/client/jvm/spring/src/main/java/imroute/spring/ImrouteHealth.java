@@ -10,8 +10,8 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.context.annotation.Bean;
 
 /**
- * The health indicator "imroute": up while the app has a connection to a node. Spring Boot 3 and 4
- * have the same types for it, in different packages.
+ * The health indicator "imroute": up while the app has a connection to a node that accepts its
+ * tokens. Spring Boot 3 and 4 have the same types for it, in different packages.
  */
 final class ImrouteHealth {
   private static final String ENABLED = "management.health.imroute.enabled";
@@ -19,16 +19,23 @@ final class ImrouteHealth {
   private ImrouteHealth() {}
 
   private static String status(Map<String, Object> details) {
-    return details.containsKey("node") ? "UP" : "DOWN";
+    if (details.containsKey("offline")) {
+      return "UNKNOWN";
+    }
+    return details.containsKey("node") && !details.containsKey("error") ? "UP" : "DOWN";
   }
 
-  private static Map<String, Object> details(ImrouteSockets sockets) {
+  private static Map<String, Object> details(ImrouteSockets sockets, ImrouteOptions options) {
+    if (options.offline()) {
+      return Map.of("offline", true);
+    }
     Map<String, Object> details = new LinkedHashMap<>();
     String node = sockets.holder().getNode();
-    ImrouteException error = sockets.holder().getLastError();
+    ImrouteException error = node == null ? sockets.holder().getLastError() : sockets.refusal();
     if (node != null) {
       details.put("node", node);
-    } else if (error != null) {
+    }
+    if (error != null) {
       details.put("error", String.valueOf(error.getMessage()));
     }
     details.put("sockets", sockets.count());
@@ -39,9 +46,9 @@ final class ImrouteHealth {
   @ConditionalOnProperty(name = ENABLED, matchIfMissing = true)
   static class ForBoot3 {
     @Bean
-    HealthIndicator imrouteHealthIndicator(ImrouteSockets sockets) {
+    HealthIndicator imrouteHealthIndicator(ImrouteSockets sockets, ImrouteOptions options) {
       return () -> {
-        Map<String, Object> details = details(sockets);
+        Map<String, Object> details = details(sockets, options);
         return Health.status(status(details)).withDetails(details).build();
       };
     }
@@ -52,9 +59,9 @@ final class ImrouteHealth {
   static class ForBoot4 {
     @Bean
     org.springframework.boot.health.contributor.HealthIndicator imrouteHealthContributor(
-        ImrouteSockets sockets) {
+        ImrouteSockets sockets, ImrouteOptions options) {
       return () -> {
-        Map<String, Object> details = details(sockets);
+        Map<String, Object> details = details(sockets, options);
         return org.springframework.boot.health.contributor.Health.status(status(details))
             .withDetails(details)
             .build();

@@ -1,12 +1,12 @@
 package imroute.spring;
 
+import imroute.client.AsyncListener;
 import imroute.client.Code;
 import imroute.client.Endpoint;
 import imroute.client.Held;
 import imroute.client.HoldOptions;
 import imroute.client.Holder;
 import imroute.client.ImrouteException;
-import imroute.client.Listener;
 import imroute.client.Message;
 import imroute.client.Recipient;
 import imroute.client.Result;
@@ -14,14 +14,18 @@ import java.io.IOException;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.jspecify.annotations.Nullable;
+import org.springframework.context.ApplicationEventPublisher;
 import org.springframework.context.SmartLifecycle;
 import org.springframework.web.socket.TextMessage;
 import org.springframework.web.socket.WebSocketMessage;
@@ -48,6 +52,15 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
   private static final long STOP_SECONDS = 15;
 
+  final LongAdder written = new LongAdder();
+  final LongAdder failed = new LongAdder();
+
+  private final BiConsumer<@Nullable Object, @Nullable Throwable> countWrite =
+      (done, error) -> (error == null ? written : failed).increment();
+  private final BlockingCalls blocking = new BlockingCalls();
+  private final ApplicationEventPublisher events;
+  private final TokenCheck tokenCheck;
+  private final boolean offline;
   private final Holder holder;
   private final String name;
   private final long timeoutMillis;
@@ -60,42 +73,69 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
   private record Attached(Held held, AttachedSession socket) {}
 
-  private final class Attachment implements Listener {
-    private final UserSocket socket;
+  private final class Attachment implements AsyncListener {
+    private final String id;
+    private final AsyncUserSocket socket;
+    private final @Nullable WebSocketSession session;
     final CompletableFuture<@Nullable Void> closed = new CompletableFuture<>();
     volatile @Nullable Held held;
 
-    Attachment(UserSocket socket) {
+    Attachment(String id, AsyncUserSocket socket, @Nullable WebSocketSession session) {
+      this.id = id;
       this.socket = socket;
+      this.session = session;
     }
 
     @Override
-    public void onMessage(Message message) throws Exception {
-      socket.write(message);
+    public CompletionStage<?> onMessageAsync(Message message) {
+      CompletionStage<?> write;
+      try {
+        write = socket.write(message);
+      } catch (Exception e) {
+        write = CompletableFuture.failedFuture(e);
+      }
+      write.whenComplete(countWrite);
+      return write;
+    }
+
+    @Override
+    public void onResume(boolean gap) {
+      if (gap) {
+        events.publishEvent(new SocketGapEvent(id, session));
+      }
     }
 
     @Override
     public void onEnded(ImrouteException reason) {
-      try {
-        socket.close(reason);
-      } catch (Exception e) {
-        LOG.debug("cannot close a socket", e);
-      } finally {
-        attachments.remove(this);
-        closed.complete(null);
+      tokenCheck.idEnded(reason);
+      blocking.run(() -> socket.close(reason)).whenComplete((done, error) -> finish(error));
+    }
+
+    private void finish(@Nullable Throwable error) {
+      if (error != null) {
+        LOG.debug("cannot close a socket", error);
       }
+      attachments.remove(this);
+      closed.complete(null);
     }
 
     CompletableFuture<@Nullable Void> release() {
-      Held id = held;
-      if (id != null) {
-        id.release();
+      Held own = held;
+      if (own != null) {
+        own.release();
       }
       return closed;
     }
   }
 
-  ImrouteSockets(Holder holder, ImrouteProperties properties) {
+  ImrouteSockets(
+      Holder holder,
+      ImrouteProperties properties,
+      boolean offline,
+      ApplicationEventPublisher events) {
+    this.events = events;
+    this.tokenCheck = new TokenCheck(holder, properties.name());
+    this.offline = offline;
     this.holder = holder;
     this.name = properties.name();
     this.timeoutMillis = properties.timeout().toMillis();
@@ -137,7 +177,7 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
       Function<Message, WebSocketMessage<?>> format) {
     detach(session);
     AttachedSession socket = new AttachedSession(session, format);
-    Held held = attach(id, options, socket);
+    Held held = hold(id, options, blocking.adapt(socket), session);
     session.getAttributes().put(ATTRIBUTE, new Attached(held, socket));
     if (!session.isOpen()) {
       detach(session); // its close came first, on another thread
@@ -152,10 +192,25 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
   /** Attaches a socket of another library, with options. */
   public Held attach(String id, HoldOptions options, UserSocket socket) {
+    return attachAsync(id, options, blocking.adapt(socket));
+  }
+
+  /** Attaches a socket whose writes do not block. Call {@link Held#release} when it has closed. */
+  public Held attachAsync(String id, AsyncUserSocket socket) {
+    return attachAsync(id, HoldOptions.defaults(), socket);
+  }
+
+  /** Attaches a socket whose writes do not block, with options. */
+  public Held attachAsync(String id, HoldOptions options, AsyncUserSocket socket) {
+    return hold(id, options, socket, null);
+  }
+
+  private Held hold(
+      String id, HoldOptions options, AsyncUserSocket socket, @Nullable WebSocketSession session) {
     if (id.isEmpty() || id.equals(name) || id.startsWith(name + "/")) {
       throw new IllegalArgumentException("the id \"" + id + "\" is empty, or is imroute.name");
     }
-    Attachment attachment = new Attachment(socket);
+    Attachment attachment = new Attachment(id, socket, session);
     attachments.add(attachment);
     Held held = holder.hold(id, options, attachment);
     attachment.held = held;
@@ -228,6 +283,11 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
     return server.held();
   }
 
+  /** Returns why the nodes refuse the app's tokens, or null. */
+  @Nullable ImrouteException refusal() {
+    return tokenCheck.refusal();
+  }
+
   Holder holder() {
     return holder;
   }
@@ -236,6 +296,13 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
   @Override
   public void start() {
     stopping = false;
+    if (!offline) {
+      awaitConnection();
+    }
+    running = true;
+  }
+
+  private void awaitConnection() {
     try {
       holder.connected().get(timeoutMillis, TimeUnit.MILLISECONDS);
       LOG.info("connected to the imroute node " + holder.getNode());
@@ -247,7 +314,6 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    running = true;
   }
 
   @Override

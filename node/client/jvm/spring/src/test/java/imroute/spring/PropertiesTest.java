@@ -2,18 +2,26 @@ package imroute.spring;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import imroute.client.Code;
+import imroute.client.ImrouteException;
 import imroute.client.TokenSigner;
 import imroute.client.WebhookVerifier;
+import io.micrometer.core.instrument.binder.MeterBinder;
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
+import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -44,6 +52,39 @@ final class PropertiesTest {
   }
 
   @Test
+  void anOfflineAppNeedsNeitherNodesNorKeys(@TempDir Path folder) {
+    try (ConfigurableApplicationContext app =
+        Apps.start(
+            "--imroute.offline=true",
+            "--imroute.timeout=1h",
+            "--imroute.key-file=" + folder.resolve("none"))) {
+      ImrouteSockets sockets = app.getBean(ImrouteSockets.class);
+      var sent = sockets.attach("ann", message -> {}).send("bob", "hello");
+      Throwable error = assertThrows(ExecutionException.class, () -> Apps.await(sent)).getCause();
+      assertEquals(Code.UNAVAILABLE, assertInstanceOf(ImrouteException.class, error).getCode());
+      assertEquals(Status.UNKNOWN, app.getBean(HealthIndicator.class).health().getStatus());
+
+      SimpleMeterRegistry meters = new SimpleMeterRegistry();
+      app.getBean(MeterBinder.class).bindTo(meters);
+      app.publishEvent(new SocketGapEvent("ann", null));
+      assertEquals(1, meters.get("imroute.sockets").gauge().value());
+      assertEquals(1, meters.get("imroute.gaps").functionCounter().count());
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "--imroute.stomp.enabled=true, simple broker, true",
+    "--imroute.ssl.bundle=nodes, wss://, false"
+  })
+  void aSettingThatCannotWorkIsNamed(String setting, String need, boolean offline) {
+    Exception error =
+        assertThrows(
+            RuntimeException.class, () -> Apps.start(setting, "--imroute.offline=" + offline));
+    assertTrue(String.valueOf(error.getCause()).contains(need), error::toString);
+  }
+
+  @Test
   void aMissingKeyFileIsNamed(@TempDir Path folder) {
     String argument = "--imroute.key-file=" + folder.resolve("none");
     Exception error = assertThrows(RuntimeException.class, () -> Apps.start(argument));
@@ -65,7 +106,8 @@ final class PropertiesTest {
     String metadata =
         Files.readString(classes.resolve("META-INF/spring-configuration-metadata.json"));
     assertTrue(metadata.contains("\"imroute.key-file\""));
-    int properties = ImrouteProperties.class.getRecordComponents().length;
-    assertEquals(properties, metadata.split("\"description\"").length - 1);
+    assertTrue(metadata.contains("\"imroute.stomp.enabled\""));
+    String properties = metadata.substring(metadata.indexOf("\"properties\""));
+    assertEquals(properties.split("\"name\"").length, properties.split("\"description\"").length);
   }
 }

@@ -22,9 +22,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.springframework.boot.actuate.health.HealthIndicator;
+import org.springframework.boot.actuate.health.Status;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /** The starter against a real node. A test in Go starts it, and sets the system properties. */
@@ -97,6 +100,50 @@ final class SocketsIT {
     Exception error =
         assertThrows(RuntimeException.class, () -> Apps.start("--imroute.key-file=" + key));
     assertTrue(String.valueOf(error.getCause()).contains("check imroute.key-file"));
+  }
+
+  @Test
+  void healthIsDownWhileTheKeyIsRefused(@TempDir Path folder) throws Exception {
+    String right = Files.readString(Path.of(System.getProperty("imroute.key-file", "")));
+    Path key = Files.writeString(folder.resolve("key"), right);
+    try (ConfigurableApplicationContext app = Apps.start("--imroute.key-file=" + key)) {
+      HealthIndicator indicator = app.getBean(HealthIndicator.class);
+      Files.writeString(key, Base64.getEncoder().encodeToString(new byte[32]));
+      Apps.until(
+          () -> {
+            sockets(app)
+                .attach("rotated", message -> {})
+                .connected()
+                .handle((done, error) -> true)
+                .join();
+            return indicator.health().getStatus().equals(Status.DOWN);
+          });
+      Files.writeString(key, right);
+      Apps.until(() -> indicator.health().getStatus().equals(Status.UP));
+    }
+  }
+
+  @Test
+  void stalledSocketsDelayNoOther() throws Exception {
+    CompletableFuture<Boolean> unblock = new CompletableFuture<>();
+    try (ConfigurableApplicationContext app = Apps.start("--imroute.tenant=stalled")) {
+      AtomicInteger writing = new AtomicInteger();
+      UserSocket stalled =
+          message -> {
+            writing.incrementAndGet();
+            await(unblock);
+          };
+      List<CompletableFuture<?>> joins = new ArrayList<>();
+      for (int i = 0; i < 1100; i++) {
+        joins.add(sockets(app).attach("user-" + i, stalled).join("feed"));
+      }
+      await(CompletableFuture.allOf(joins.toArray(CompletableFuture<?>[]::new)));
+      sockets(app).send(Recipient.group("feed"), "news");
+      Apps.until(() -> writing.get() == joins.size());
+      Held ann = sockets(app).attachAsync("ann", CompletableFuture::completedFuture);
+      assertEquals(1, await(ann.send("ann", "hello")).getCount());
+      unblock.complete(true);
+    }
   }
 
   private static long heap() {

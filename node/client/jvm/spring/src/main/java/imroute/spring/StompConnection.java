@@ -1,0 +1,150 @@
+package imroute.spring;
+
+import static imroute.spring.ImrouteSockets.LOG;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
+import imroute.client.Ack;
+import imroute.client.Held;
+import imroute.client.Holder;
+import imroute.client.Message;
+import imroute.client.Recipient;
+import imroute.client.SendOptions;
+import java.io.IOException;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
+
+/**
+ * Connects a router to those of the other instances.
+ *
+ * <p>Each instance is a device of the app's own user, and finds the others with an empty message to
+ * that user. No group is involved that another client could join, and the nodes vouch for each
+ * sender. So only somebody with a token for {@code imroute.name} can read or inject messages.
+ */
+final class StompConnection implements StompRouter.Host {
+  private static final long TICK_MILLIS = 200;
+  private static final long HELLO_MILLIS = 10_000;
+  private static final long ANSWER_MILLIS = 5000;
+  private static final SendOptions OPTIONS =
+      SendOptions.live().ack(Ack.CLIENT).timeoutMillis(ANSWER_MILLIS);
+
+  final StompRouter router;
+
+  private final long origin = System.nanoTime();
+  private final String name;
+  private final String prefix;
+  private final String id;
+  private final Consumer<byte[]> onMessage;
+  private final Consumer<StompGapEvent> onGap;
+  private final CompletableFuture<Boolean> firstHello = new CompletableFuture<>();
+
+  /** The second thread keeps the ticks going while the app handles a gap. */
+  private final ScheduledThreadPoolExecutor timer;
+
+  private volatile @Nullable Held held;
+  private volatile long holdAt;
+  private volatile long helloAt;
+  private long helloEpoch;
+
+  StompConnection(String name, Consumer<byte[]> onMessage, Consumer<StompGapEvent> onGap) {
+    this.name = name;
+    this.prefix = name + "/stomp-";
+    this.id = prefix + UUID.randomUUID();
+    this.onMessage = onMessage;
+    this.onGap = onGap;
+    CustomizableThreadFactory threads = new CustomizableThreadFactory("imroute-stomp-");
+    threads.setDaemon(true);
+    timer = new ScheduledThreadPoolExecutor(2, threads, new ThreadPoolExecutor.DiscardPolicy());
+    router = new StompRouter(this);
+  }
+
+  /** If a node is connected, waits until the users of the other instances are known. */
+  void open(Holder holder) {
+    LOG.info("sharing STOMP messages with the other instances as " + id);
+    timer.scheduleWithFixedDelay(() -> tick(holder), 0, TICK_MILLIS, MILLISECONDS);
+    if (holder.getNode() != null) {
+      firstHello.completeOnTimeout(false, ANSWER_MILLIS, MILLISECONDS).join();
+      router.awaitKeys(ANSWER_MILLIS);
+    }
+  }
+
+  private void tick(Holder holder) {
+    if (now() >= holdAt) {
+      hold(holder);
+    }
+    Held own = held;
+    if (own != null && own.isHeld() && (own.getEpoch() != helloEpoch || now() >= helloAt)) {
+      helloEpoch = own.getEpoch();
+      helloAt = now() + HELLO_MILLIS;
+      own.send(Recipient.user(name), "", OPTIONS)
+          .whenComplete(
+              (result, error) -> {
+                if (error != null && holder.getNode() != null) {
+                  LOG.warn("cannot look for other STOMP instances: " + error.getMessage());
+                }
+                // Their requests have left before their acknowledgements, but may arrive later.
+                firstHello.completeOnTimeout(true, TICK_MILLIS, MILLISECONDS);
+              });
+    }
+    router.tick();
+  }
+
+  private void hold(Holder holder) {
+    holdAt = Long.MAX_VALUE;
+    Held own = holder.hold(id, this::receive);
+    held = own;
+    own.ended()
+        .thenAccept(
+            why -> {
+              if (!timer.isShutdown()) {
+                LOG.warn("STOMP messages cannot reach other instances: " + why.getMessage());
+                holdAt = now() + ANSWER_MILLIS;
+              }
+            });
+  }
+
+  /** The lock keeps the order when a new hold begins before the former one has finished. */
+  private synchronized void receive(Message packet) throws IOException {
+    String from = packet.getFrom();
+    if (!from.startsWith(prefix) || from.equals(id)) {
+      return;
+    }
+    if (packet.isRequest()) {
+      StompRouter.Received received = router.receive(from, packet.getBytes());
+      received.messages().forEach(onMessage);
+      packet.reply(received.answer());
+    } else {
+      router.discovered(from);
+    }
+  }
+
+  @Override
+  public long now() {
+    return (System.nanoTime() - origin) / 1_000_000;
+  }
+
+  @Override
+  public CompletableFuture<byte[]> request(String instance, byte[] packet) {
+    Held own = held;
+    return own == null
+        ? CompletableFuture.failedFuture(new IOException("not connected"))
+        : own.request(Recipient.client(instance), packet, OPTIONS).thenApply(Message::getBytes);
+  }
+
+  @Override
+  public void report(StompGapEvent gap) {
+    LOG.warn("STOMP messages to or from " + gap.instance() + " may be lost: " + gap.reason());
+    timer.execute(() -> onGap.accept(gap));
+  }
+
+  void close(long millis) {
+    if (!router.leave(millis)) {
+      LOG.warn("this instance stops before all others have confirmed its STOMP messages");
+    }
+    timer.shutdown();
+  }
+}

@@ -1,0 +1,44 @@
+package imroute.spring;
+
+import static imroute.spring.Apps.await;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import imroute.client.Held;
+import imroute.client.Message;
+import imroute.client.Recipient;
+import imroute.client.SendOptions;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import org.junit.jupiter.api.Test;
+import org.springframework.context.ConfigurableApplicationContext;
+
+/** The connection between STOMP instances, against a real node. */
+final class StompIT {
+  @Test
+  void onlyTheAppsOwnUserCanBeAnInstance() throws Exception {
+    try (ConfigurableApplicationContext app = Apps.start("--imroute.tenant=stomp")) {
+      ImrouteSockets sockets = app.getBean(ImrouteSockets.class);
+      CompletableFuture<Message> hello = new CompletableFuture<>();
+      Held own = sockets.holder().hold("server/stomp-test", hello::complete);
+      List<Message> overheard = new CopyOnWriteArrayList<>();
+      Held stranger = sockets.attach("server2/stomp-test", overheard::add);
+      await(CompletableFuture.allOf(own.connected(), stranger.connected()));
+      StompConnection connection = new StompConnection("server", bytes -> {}, gap -> {});
+      connection.open(sockets.holder());
+      Recipient instance = Recipient.client(await(hello).getFrom());
+      StompLink link = new StompLink(1, () -> {});
+      link.begin(new byte[0]);
+
+      CompletableFuture<Message> refused =
+          stranger.request(instance, link.request(0), SendOptions.live().timeoutMillis(500));
+      await(stranger.send(instance, ""));
+      assertThrows(ExecutionException.class, () -> await(refused));
+      await(own.request(instance, link.request(0), SendOptions.live()));
+      assertEquals(List.of(), overheard);
+      connection.close(0);
+    }
+  }
+}
