@@ -11,7 +11,7 @@ const require = createRequire(new URL("../../../../../../testdata/jslint/", impo
 /** @type {typeof import("@stomp/stompjs")} */
 const { Client } = require("@stomp/stompjs");
 const SockJS = require("sockjs-client");
-const Socket = require("ws");
+const { WebSocket: Socket } = require("ws");
 
 /** @typedef {import("@stomp/stompjs").IMessage} Message */
 /** @typedef {import("@stomp/stompjs").Client} StompClient */
