@@ -68,7 +68,7 @@ func confirmOf(ack wire.AckMode) front.Confirm {
 func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 	epoch := cmp.Or(s.epoch, o.epoch)
 	if s.closing || epoch == 0 || o.epoch != 0 && o.epoch != epoch {
-		if !o.stored {
+		if !o.stored && (o.cast == nil || s.listLocked() == nil) {
 			s.g.st.drop(DropClosed, 1)
 		}
 		return wire.NotOwner, false
@@ -123,6 +123,9 @@ func (s *Session) hasRoomLocked(o *offer) bool {
 		most *= ampleTimes
 	case front.Wide:
 		return s.fitsLocked(o.size, ampleTimes*most/2)
+	}
+	if s.replay != nil {
+		most += s.replay.backlog
 	}
 	return s.fitsLocked(o.size, most+s.burstRoomLocked(o))
 }

@@ -294,5 +294,8 @@ func (s *Session) giveBackLocked() {
 	if s.borrowed > 0 && s.dlv.cost <= s.g.cfg.queueBytes {
 		s.g.reserve.Give(s.borrowed)
 		s.borrowed = 0
+		if s.replay != nil {
+			s.replay.backlog = 0
+		}
 	}
 }

@@ -28,6 +28,7 @@ type replayState struct {
 	list    *replay.List   // nil: there is none
 
 	overflowed bool // a message was dropped during the hold
+	backlog    int  // bytes of the replay, by which the queue may be longer until it has caught up
 }
 
 // gapDelay lets the messages that a full queue drops in a row share one report.
@@ -84,6 +85,9 @@ func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if list != nil && list.Expected() || !s.closing { // the latter is handing its id over
 		s.traceAbsent(o.trace, list != nil)
 		return wire.Unavailable // it counts as missed
+	}
+	if list != nil {
+		return wire.Gone // the list is no recipient any more
 	}
 	return code
 }
@@ -180,13 +184,13 @@ func (q *replayQueue) ReportGap() {
 	}
 }
 
-func (q *replayQueue) Release(missed []*own.Cast, gap bool) {
+func (q *replayQueue) Release(missed []*own.Cast, gap bool) (taken bool) {
 	s := (*Session)(q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.replay
 	if !r.holding {
-		return
+		return false
 	}
 	items, complete := s.admitMissedLocked(missed)
 	if len(items) > 0 {
@@ -196,8 +200,12 @@ func (q *replayQueue) Release(missed []*own.Cast, gap bool) {
 		r.list = s.replays.NewList()
 		s.queueTicketLocked(gap || !complete || r.overflowed)
 	}
+	for _, it := range items {
+		r.backlog += it.end + itemCost
+	}
 	s.endHoldLocked(items)
 	s.wakeTogetherLocked(nil)
+	return true
 }
 
 // admitMissedLocked counts the missed messages like held ones. It leaves out those that are held too, because the held

@@ -50,6 +50,7 @@ func (s *Session) withdrawLocked(c *chunk, it *item) {
 	f := *it.shared.Frame()
 	if f.Seq == 0 {
 		it.expires, c.expires = longAgo, longAgo
+		it.cast = nil // no replay list may get it
 		s.voidTicketLocked()
 		return
 	}

@@ -98,9 +98,10 @@ type fanoutMessage struct {
 	ref   uint64            // identifies the message on the sender's node
 
 	// tally adds up the sessions. It has one extra part until every session got the message. Its mu
-	// also guards done, undecided and timer.
+	// also guards the fields after it.
 	tally
 	done      bool
+	offered   int    // to so many recipients
 	undecided bool   // the store did not tell whether some sessions may read the group
 	timer     uint64 // ref of the entry in this node's inFlight table
 }
@@ -314,7 +315,7 @@ func (m *fanoutMessage) Ended(uint64, wire.Outcome) { m.answer() }
 // answer tells the sender's node once how many sessions were reached.
 func (m *fanoutMessage) answer() {
 	m.mu.Lock()
-	first, done, open, found, sum, timer := !m.closed, m.done, m.open, m.found, m.sum, m.timer
+	first, done, open, found, sum, timer := !m.closed, m.done, m.open, m.offered > 0, m.sum, m.timer
 	undecided := m.undecided
 	m.closed = true
 	m.mu.Unlock()

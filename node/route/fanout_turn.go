@@ -142,7 +142,7 @@ func (m *fanoutMessage) giveTo(s Session) bool {
 		return seam.SessionOf(s).QueueShared(m.cast.Frame) == wire.None
 	}
 	if m.reply != nil {
-		m.expect()
+		m.addRecipients(1)
 	}
 	code := s.DeliverCast(m.cast)
 	switch {
@@ -152,10 +152,19 @@ func (m *fanoutMessage) giveTo(s Session) bool {
 	case code == wire.None:
 	case code == wire.NotOwner: // the client is logging in, or has left and is not expected back
 		m.receipt(wire.Outcome{Code: code})
+	case code == wire.Gone: // a replay list that its client has fetched
+		m.addRecipients(-1)
 	default:
 		m.Receipt(s.Client(), 0, code)
 	}
 	return code == wire.None
+}
+
+func (m *fanoutMessage) addRecipients(n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.open += n
+	m.offered += n
 }
 
 // given notes that every session got the message.

@@ -111,7 +111,7 @@ func (r *Router) deliverDirectly(l *Life, m *wire.Forward, reply func(wire.Statu
 		if code == wire.None {
 			st.Index++
 		}
-		if code != wire.NotOwner {
+		if code != wire.NotOwner && code != wire.Gone {
 			st.Code = wire.Delivered
 		}
 	})

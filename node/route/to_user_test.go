@@ -123,7 +123,7 @@ func TestTextBelongsToCode(t *testing.T) {
 	for _, o := range []wire.Outcome{
 		{Code: wire.Timeout, Text: "it may have been delivered"}, {Code: wire.Overloaded, Text: "no room"}, {Code: wire.Offline},
 	} {
-		(&device{all, "eve/phone"}).Ended(1, o)
+		(&device{userMessage: all, id: "eve/phone"}).Ended(1, o)
 	}
 	if told.Code != wire.Timeout || told.Text != "it may have been delivered" || told.Missed.Count != 2 {
 		t.Errorf("told %+v", told)

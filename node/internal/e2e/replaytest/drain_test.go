@@ -1,7 +1,9 @@
 package replaytest
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strconv"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"imroute/node/hold"
 	"imroute/node/internal/testkit/livecheck"
 	"imroute/testdata/simnet"
+	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
 
@@ -119,6 +122,29 @@ func TestSuccessorOfAProgramGetsItsGroups(t *testing.T) {
 		stop()
 		program.sees(sent...)
 	})
+}
+
+func TestSilentNodeCostsNoReplay(t *testing.T) {
+	three(t, func(_ *testing.T, r *rig) {
+		cfg := r.config("bob", 1, false, "room")
+		cfg.BackoffMax = 100 * time.Millisecond
+		cfg.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if addr == r.Nodes[2].Addrs().ClientTCP {
+				return nil, net.ErrClosed
+			}
+			return r.DialContext(ctx, network, addr)
+		}
+		ann, bob := r.app(r.config("ann", 0, false)), r.app(cfg)
+		bob.Deafen()
+		_, err := r.Admin.Drain(r.Ctx, "n2", false)
+		r.Must(err)
+		time.Sleep(time.Second)
+		bob.leave()
+		time.Sleep(5 * time.Second)
+		r.Net.Isolate(r.Host("n3"))
+		ann.say(room, "hello")
+		bob.sees("hello")
+	}, testcluster.KeepLease)
 }
 
 func TestOnlyResumeReplaysAfterTheTimeout(t *testing.T) {

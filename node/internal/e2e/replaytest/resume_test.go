@@ -72,7 +72,7 @@ func TestAbsentMember(t *testing.T) {
 		wantResult(t, ann.say(room, "3"), wire.Delivered, 1, 0)
 
 		r.Must(bob.Close(r.Ctx))
-		time.Sleep(10 * time.Second)
+		time.Sleep(time.Second)
 		wantResult(t, ann.say(room, "4"), wire.Offline, 0, 0)
 	})
 }
@@ -178,6 +178,22 @@ func TestListsGiveWayToLogins(t *testing.T) {
 		r.app(r.config("ann", 1, false))
 		bob.sees("gap")
 	}, func(cfg *node.Config) { cfg.MaxSessions = 1 })
+}
+
+func TestLargeReplayLeavesRoomForNewMessages(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann, bob := r.app(r.config("ann", 1, false)), r.app(r.config("bob", 1, true, "room"))
+		bob.leave()
+		for range 15 {
+			ann.say(room, strings.Repeat("x", 512<<10))
+		}
+		defer every(time.Millisecond, func() { _, _ = ann.SendTo(r.Ctx, room, nil, client.WithAck(wire.AckNone)) })()
+		bob.Restore()
+		time.Sleep(4 * time.Second)
+		if got := bob.seen(); len(got) < 100 || slices.Contains(got, "gap") {
+			t.Errorf("%d events, with a gap at %d", len(got), slices.Index(got, "gap"))
+		}
+	})
 }
 
 func TestFullQueueIsAGap(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 // This file has the life of a list after the end of its session.
 
 const (
-	// resumeTime covers a line that is broken for 30 s, and the client's pause before its next login.
-	resumeTime = 40 * time.Second
+	// absenceTime covers a line that is broken for 30 s, and the client's pause before its next login.
+	absenceTime = 40 * time.Second
 	// loginTime is how long a drain waits for a client that has not logged in elsewhere yet.
 	loginTime = 2 * time.Second
 
@@ -30,6 +30,7 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	sv.mu.Lock()
 	defer sv.mu.Unlock()
 	delete(sv.connected, l)
+	sv.memory.connected.Store(int64(len(sv.connected)))
 	if !c.mayReturn(code) {
 		l.free()
 		return false
@@ -41,10 +42,10 @@ func (l *List) Close(epoch wire.Epoch, code wire.Code) (kept bool) {
 	if code == wire.Superseded {
 		l.awaitedUntil = now + resumeHold
 	}
-	l.keptUntil = l.awaitedUntil
-	if c.Resumes() {
-		l.keptUntil = now + resumeTime
-	} else {
+	if l.keptUntil = now + absenceTime; c.handsOver {
+		l.keptUntil = l.awaitedUntil
+	}
+	if !c.Resumes() {
 		sv.startAnnouncingLocked()
 	}
 	l.expectedUntil.Store(int64(l.keptUntil))
@@ -205,6 +206,9 @@ func (sv *Service) review(l *List, now time.Duration) (keep bool) {
 			return false
 		}
 		l.expectedUntil.Store(min(l.expectedUntil.Load(), int64(now+resumeHold)))
+		if !l.client.Resumes() {
+			l.keptUntil = min(l.keptUntil, now+moveHold)
+		}
 	}
 	lists := sv.absent[m.Client()]
 	return now < l.keptUntil && slices.Contains(lists[max(0, len(lists)-maxListsOfClient):], l)

@@ -15,6 +15,7 @@ const (
 	stepDescribe step = 2 // the groups of the lists
 	stepFetch    step = 3 // their groups and messages
 	stepDone     step = 4 // the caller has them
+	stepSalvage  step = 5 // stepFetch without a flush, so the last messages may be missing
 )
 
 const (
@@ -84,7 +85,7 @@ func (sv *Service) Handle(ctx context.Context, from wire.NodeID, q *Request) (*R
 		case l == nil:
 		case q.Step == stepDone:
 			sv.fetched(l)
-		case q.Step == stepFetch:
+		case q.Step == stepFetch, q.Step == stepSalvage:
 			b.addMessages(&r, l, k.Received)
 			fallthrough
 		default:

@@ -23,8 +23,8 @@ type Member interface {
 // Queue is the gateway's side of a session that holds back its live messages to many.
 type Queue interface {
 	// Release queues the missed messages together with those that were held back, and ends the hold. With resume, a
-	// ticket precedes them.
-	Release(missed []*own.Cast, gap bool)
+	// ticket precedes them. It returns false if the session has begun to end.
+	Release(missed []*own.Cast, gap bool) (taken bool)
 	// ReportGap gives a client with resume a new ticket with a gap.
 	ReportGap()
 	// Paused reports whether a program is still opening the id.
@@ -86,6 +86,7 @@ func (c *Client) NewList() *List {
 	l.expectedUntil.Store(math.MaxInt64) // during a handover
 	sv.mu.Lock()
 	sv.connected[l] = struct{}{}
+	sv.memory.connected.Store(int64(len(sv.connected)))
 	sv.mu.Unlock()
 	work.Wake(sv.wake)
 	return l

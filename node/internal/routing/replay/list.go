@@ -49,7 +49,11 @@ func (l *List) Add(c *own.Cast) {
 	if l.ended {
 		return
 	}
-	if l.count == len(l.numbers) && (l.count == maxMessages || !l.resizeLocked(max(2*l.count, minMessages))) {
+	switch larger := max(2*l.count, minMessages); {
+	case l.count < len(l.numbers):
+	case larger > l.limitLocked():
+		l.dropOldestLocked(1)
+	case !l.resizeLocked(larger):
 		l.dropOldestLocked(l.count / minMessages) // several, so that the list does not ask for memory each time
 	}
 	*l.atLocked(l.count) = number
@@ -78,10 +82,14 @@ func (l *List) Void() (was bool) {
 
 func (l *List) atLocked(i int) *uint32 { return &l.numbers[(l.head+i)&(len(l.numbers)-1)] }
 
-func (l *List) dropOldestLocked(n int) {
-	if l.count == maxMessages {
-		n = 1
+func (l *List) limitLocked() int {
+	if l.absent {
+		return maxMessages
 	}
+	return min(maxMessages, l.client.sv.memory.connectedShare())
+}
+
+func (l *List) dropOldestLocked(n int) {
 	l.head = (l.head + n) & (len(l.numbers) - 1)
 	l.count -= n
 	l.dropped += uint64(n)
@@ -89,7 +97,7 @@ func (l *List) dropOldestLocked(n int) {
 
 func (l *List) resizeLocked(size int) bool {
 	growth := max(size, minMessages) - max(len(l.numbers), minMessages)
-	if growth != 0 && !l.client.sv.memory.resizeList(l.ring, growth*numberBytes, l.absent) {
+	if growth != 0 && !l.client.sv.memory.resizeList(l.ring, growth*numberBytes) {
 		return false
 	}
 	numbers := make([]uint32, size)
@@ -110,10 +118,13 @@ func (l *List) trim() {
 		}
 		l.dropOldestLocked(1)
 	}
-	if l.count == 0 {
-		l.resizeLocked(0)
-	} else if half := len(l.numbers) / 2; half >= minMessages && l.count <= half/2 {
-		l.resizeLocked(half)
+	size := len(l.numbers)
+	for size > minMessages && (size > l.limitLocked() || l.count <= size/4) {
+		size /= 2
+	}
+	if size < len(l.numbers) {
+		l.dropOldestLocked(max(l.count-size, 0))
+		l.resizeLocked(size)
 	}
 }
 

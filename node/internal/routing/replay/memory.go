@@ -2,6 +2,7 @@ package replay
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -16,10 +17,11 @@ const (
 	entryCost = 96          // bytes that a message takes in addition to its frame
 )
 
-// memory has each message once, however many lists name it. Three quarters of the limit are for messages, and the
-// rest is for the numbers in lists. When messages fill their part, the tenant with the most loses its oldest ones.
+// memory has each message once, however many lists name it. The numbers in lists take up to half of the limit. When
+// messages fill the rest, the tenant with the most loses its oldest ones.
 type memory struct {
-	limit int
+	limit     int
+	connected atomic.Int64 // lists of open sessions
 
 	mu           sync.Mutex
 	rings        map[string]*ring // by tenant
@@ -75,7 +77,7 @@ func (m *memory) countLocked(r *ring, bytes int) {
 }
 
 func (m *memory) evictLocked() {
-	for m.messageBytes > m.limit-m.limit/4 {
+	for m.messageBytes+m.listBytes > m.limit {
 		var largest *ring
 		for _, r := range m.rings {
 			if largest == nil || r.messageBytes > largest.messageBytes {
@@ -133,13 +135,9 @@ func (m *memory) withdraw(gone *removed.Set) {
 	}
 }
 
-// resizeList reports whether a list may change its size by these bytes. A connected client has received most of its
-// list, and an absent one needs all of it. So the lists of connected clients stop growing at half of the limit.
-func (m *memory) resizeList(r *ring, bytes int, absent bool) bool {
-	limit := fair.Limit(m.limit / 6) // with its reserve, that is a quarter
-	if !absent {
-		limit /= 2
-	}
+// resizeList reports whether a list may change its size by these bytes.
+func (m *memory) resizeList(r *ring, bytes int) bool {
+	limit := fair.Limit(m.limit / 3) // with its reserve, that is half
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if bytes > 0 && !limit.Fits(m.listBytes, r.listBytes, bytes) {
@@ -147,5 +145,13 @@ func (m *memory) resizeList(r *ring, bytes int, absent bool) bool {
 	}
 	r.listBytes += bytes
 	m.listBytes += bytes
+	m.evictLocked()
 	return true
+}
+
+// connectedShare returns how many messages the list of an open session may have. In a busy group such a list is always
+// full, mostly of messages that its client has. Equal shares keep the first sessions from taking everything, and leave
+// memory for absent clients.
+func (m *memory) connectedShare() int {
+	return max(m.limit/4/numberBytes/int(max(m.connected.Load(), 1)), minMessages)
 }

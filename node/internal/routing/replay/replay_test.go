@@ -57,6 +57,29 @@ func TestListIsCompleteOrSaysSo(t *testing.T) {
 	})
 }
 
+func TestOpenSessionsGetEqualShares(t *testing.T) {
+	sv := &Service{memory: memory{limit: 1 << 20, rings: map[string]*ring{}}}
+	var lists []*List
+	for _, sessions := range []int{16, 256} {
+		for len(lists) < sessions {
+			lists = append(lists, &List{client: &Client{sv: sv}, ring: sv.memory.ringOf("")})
+		}
+		sv.memory.connected.Store(int64(sessions))
+		for _, l := range lists {
+			l.trim()
+		}
+		for i := range maxMessages {
+			c := cast(uint64(i+1), 0)
+			for _, l := range lists {
+				l.Add(c)
+			}
+		}
+		if first, last := lists[0].count, lists[sessions-1].count; first != last || last != (1<<16)/sessions {
+			t.Errorf("of %d lists, the first has %d messages and the last %d", sessions, first, last)
+		}
+	}
+}
+
 var (
 	sampleRequest = Request{stepFetch, 5, []listKey{{wire.ClientID{Tenant: "acme", ID: "bob"}, 7, 8, 9}}}
 	sampleReply   = Reply{

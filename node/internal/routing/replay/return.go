@@ -12,10 +12,11 @@ import (
 )
 
 const (
-	resumeHold = 10 * time.Second // the longest time for which a session with resume holds messages back
-	moveHold   = 4 * time.Second  // the same without resume
-	rejoinTime = 2 * time.Second  // for joins that may never come
-	lateTime   = time.Minute      // for joins after a gap
+	resumeHold  = 10 * time.Second       // the longest time for which a session with resume holds messages back
+	moveHold    = 4 * time.Second        // the same without resume
+	rejoinTime  = 2 * time.Second        // for joins that may never come
+	salvageTime = 500 * time.Millisecond // of moveHold, in case a stalled node holds up the flush
+	lateTime    = time.Minute            // for joins after a gap
 )
 
 var joinPauses = backoff.Policy{First: 2 * time.Millisecond, Max: 100 * time.Millisecond}
@@ -32,19 +33,28 @@ func (c *Client) holdTime() time.Duration {
 func (c *Client) arrive(q Queue, sources []source) {
 	ctx, cancel := context.WithTimeout(c.sv.ctx, moveHold)
 	defer cancel()
+	inTime, cancel := context.WithTimeout(ctx, moveHold-salvageTime)
+	defer cancel()
 	key := listKey{Client: c.member.Client(), Instance: c.instance()}
 	var missed []*own.Cast
+	var found []source
 	for _, s := range sources {
 		list := c.sv.ask(ctx, s, stepDescribe, key)
 		if !list.Found {
 			continue
 		}
-		c.await(ctx, rejoinTime, func() bool { return c.isIn(list.Joined) && c.isIn(list.Followed) && !q.Paused() })
-		c.await(ctx, moveHold, c.joined)
-		missed = append(missed, c.allowed(c.sv.ask(ctx, s, stepFetch, key))...)
-		defer c.finish(s, key)
+		c.await(inTime, rejoinTime, func() bool { return c.isIn(list.Joined) && c.isIn(list.Followed) })
+		c.await(inTime, moveHold, func() bool { return c.joined() && !q.Paused() })
+		if list = c.sv.ask(inTime, s, stepFetch, key); !list.Found {
+			list = c.sv.ask(ctx, s, stepSalvage, key)
+		}
+		missed, found = append(missed, c.allowed(list)...), append(found, s)
 	}
-	q.Release(missed, false)
+	if q.Release(missed, false) { // otherwise the next session needs the same lists
+		for _, s := range found {
+			c.sv.start(s, stepDone, key)
+		}
+	}
 }
 
 // resumeRequest is the client's frame resume.
@@ -79,12 +89,17 @@ func (c *Client) resume(q Queue, crashes uint64) {
 		c.reportLateJoins(q, nil)
 		return
 	case r.ticket == "":
+		// A client that has had a session before reports a gap by itself.
+		if c.member.ID().Attempt > 1 {
+			c.awaitGroups(ctx, rejoinTime, r)
+		}
 		q.Release(nil, false)
 		return
 	}
 	var list answer
-	if t, valid := parseTicket(r.ticket); valid && sv.lives(t.source) {
-		key := listKey{Client: c.member.Client(), Instance: c.instance(), Serial: t.serial, Received: r.received}
+	t, valid := parseTicket(r.ticket)
+	key := listKey{Client: c.member.Client(), Instance: c.instance(), Serial: t.serial, Received: r.received}
+	if valid && sv.lives(t.source) {
 		if !c.await(ctx, rejoinTime, func() bool { return !r.syncing() }) { // only persistent members wait for a slow store
 			followed := sv.ask(ctx, t.source, stepDescribe, key).Followed
 			c.await(ctx, resumeHold, func() bool { return !r.syncing() || c.isIn(followed) })
@@ -92,7 +107,6 @@ func (c *Client) resume(q Queue, crashes uint64) {
 		if c.await(ctx, resumeHold, c.joined) {
 			list = sv.ask(ctx, t.source, stepFetch, key)
 		}
-		defer c.finish(t.source, key)
 	}
 	listed := list.groups()
 	unlisted := func(t wire.Topic) bool {
@@ -100,9 +114,11 @@ func (c *Client) resume(q Queue, crashes uint64) {
 	}
 	gap := !list.Complete || slices.ContainsFunc(groupsOf(c.member), unlisted) || sv.crashes.Load() != crashes
 	late := gap && !c.awaitGroups(ctx, rejoinTime, r)
-	q.Release(c.allowed(list), gap)
+	if q.Release(c.allowed(list), gap) && list.Found {
+		sv.start(t.source, stepDone, key)
+	}
 	if late {
-		sv.tasks.Go(func() { c.reportLateJoins(q, r) })
+		c.reportLateJoins(q, r)
 	}
 }
 
@@ -150,13 +166,6 @@ func (c *Client) ended() bool {
 		return true
 	default:
 		return false
-	}
-}
-
-// finish tells a source that the client is back, unless it has gone again. Its next session then needs the same list.
-func (c *Client) finish(s source, key listKey) {
-	if !c.ended() && c.sv.lives(s) {
-		c.sv.start(s, stepDone, key)
 	}
 }
 
