@@ -90,7 +90,10 @@ func (d *dedupe) add(instance, counter uint64) (fresh, acked bool) {
 
 // markAcked notes that the application has acknowledged a message.
 func (d *dedupe) markAcked(instance, counter uint64) {
-	s := d.sender(instance)
+	s, known := d.senders.Get(instance)
+	if !known {
+		return
+	}
 	if _, found := slices.BinarySearch(s.ids, counter); !found {
 		return
 	}

@@ -147,5 +147,6 @@ func (s *session) parkReader() bool {
 	}
 	t.frame = wire.Frame{} // it shares the buffer
 	t.frames.Close()
+	s.slab, s.slabSize = nil, 0
 	return s.slot.Park(func() { s.end(s.read()) })
 }

@@ -35,6 +35,7 @@ type inbox struct {
 	at          uint64 // the last stored message
 	void        uint64 // the position at the last reset that kept it
 	seen        dedupe
+	toMany      *heldDedupe // nil until a held id gets a live message to many
 }
 
 // block holds messages in order: m[from:to].
@@ -59,6 +60,8 @@ func (q *inbox) admit(f *wire.Frame) (fresh, acked bool) {
 		fresh = f.At > q.at
 		q.at = max(q.at, f.At)
 		return fresh, false
+	case f.Kind.Cast() && q.slot.Load() != nil:
+		return q.admitHeldLocked(f)
 	case f.Ack == wire.AckNone:
 		return q.seen.pass(f.Instance, f.ID), false
 	}

@@ -103,6 +103,7 @@ func (c *Client) acknowledge(id wire.MessageID) {
 	// Marked first: if the message arrives again over a new session, that session acknowledges it.
 	c.in.mu.Lock()
 	c.in.seen.markAcked(id.Instance, id.Counter)
+	c.in.toMany.markAcked(id)
 	c.in.mu.Unlock()
 	c.writeAck(id)
 }

@@ -139,6 +139,7 @@ func (s *session) end(e *ending) {
 		e = cause // e is only a consequence
 	}
 	s.cancel(e)
+	s.c.in.stopAging()
 	s.c.retire(s)
 	s.c.post(func() { s.c.sessionEnded(s, e) })
 }
@@ -462,6 +463,9 @@ func (s *session) name(from string) string {
 }
 
 func (s *session) lookUp(from string) string {
+	if s.slot != nil { // thousands of slots would each keep the same names
+		return strings.Clone(from)
+	}
 	if n, ok := s.names[from]; ok {
 		return n
 	}

@@ -1,0 +1,36 @@
+package client
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/front/slotmux"
+)
+
+func TestMemoryOfAHeldIDDoesNotGrowWithAChat(t *testing.T) {
+	for _, messages := range []uint64{200, 2000} {
+		synctest.Test(t, func(t *testing.T) {
+			q := newInbox(1 << 20)
+			q.slot.Store(new(slotmux.Conn))
+			for n := range messages {
+				f := &wire.Frame{Kind: wire.ToGroup, Ack: wire.AckClient, Instance: n%20 + 1, ID: n + 1}
+				first, _ := q.admit(f)
+				q.seen.markAcked(f.Instance, f.ID)
+				q.toMany.markAcked(wire.MessageID{Instance: f.Instance, Counter: f.ID})
+				if again, acked := q.admit(f); !first || again || !acked {
+					t.Fatalf("message %d: new %v, then %v; acknowledged: %v", n, first, again, acked)
+				}
+			}
+			if n := q.toMany.senders.Len() + q.seen.senders.Len(); n != 20 {
+				t.Errorf("%d entries after %d messages", n, messages)
+			}
+			time.Sleep(2 * senderAge)
+			synctest.Wait()
+			if n := q.toMany.senders.Len(); n > 0 || q.toMany.aging != nil {
+				t.Errorf("%d senders are left; a timer runs: %v", n, q.toMany.aging != nil)
+			}
+		})
+	}
+}
