@@ -10,6 +10,7 @@ import { Lease } from "./lease.js";
 import { Receipts } from "./receipts.js";
 
 const PING_EVERY = 500;
+const MAX_RENEW_EVERY = 30_000;
 const MAX_LOGINS = 2_000; // without an answer; further ones wait in the holder
 const FULL_FOR = 1_000; // at least, after a refusal for lack of capacity
 const PONG = '{"type":"pong"}';
@@ -19,6 +20,7 @@ const BROKEN = "the holder's connection has ended";
  * What a connection needs of its holder.
  * @typedef {object} Owner
  * @property {boolean} fenced
+ * @property {(signal: AbortSignal) => string | Promise<string>} token
  * @property {(node: string) => boolean} wants a connection to that node
  * @property {(c: Connection) => void} welcomed
  * @property {() => void} full the node has no capacity for a slot
@@ -67,6 +69,9 @@ export class Connection {
   #lease;
   /** @type {NodeJS.Timeout | undefined} */
   #pings;
+  /** @type {NodeJS.Timeout | undefined} */
+  #renewals;
+  #tokenLifetime = 0;
   #pongDue = false; // the client has sent a ping, and has heard nothing since
   /** @type {ImrouteError | undefined} */
   #kicked;
@@ -187,6 +192,7 @@ export class Connection {
     this.#phase = "retired";
     this.onclose?.({ code: 4000 + codes.superseded, reason: "" });
     this.#keepPinging();
+    this.#keepRenewing();
     for (const slot of [...this.#slots.values()]) slot.move();
     this.#endIfEmpty();
   }
@@ -258,6 +264,7 @@ export class Connection {
     }
     this.#phase = "open";
     if (!this.#owner.wants(f.node)) return this.#end(new ImrouteError(codes.busy, `node ${f.node} is full`), true);
+    this.#tokenLifetime = Number(f.token_ms) || 0;
     this.node = f.node;
     this.advertised = f.addr;
     if (f.bundles) this.receipts = new Receipts((frame) => this.write(JSON.stringify(frame)));
@@ -287,6 +294,20 @@ export class Connection {
     ping();
   }
 
+  /** A drain can outlast the token, of which the client has left a third, or two minutes. */
+  #keepRenewing() {
+    if (!this.#tokenLifetime) return;
+    const every = Math.ceil(Math.min(Math.max(this.#tokenLifetime / 8, PING_EVERY), MAX_RENEW_EVERY));
+    this.#renewals = setInterval(async () => {
+      try {
+        const token = await this.#owner.token(AbortSignal.timeout(MAX_RENEW_EVERY));
+        if (token) this.write(JSON.stringify({ type: "renew", id: String(Date.now()), token }));
+      } catch {
+        // The next attempt follows.
+      }
+    }, every);
+  }
+
   #leaseLost() {
     this.#end(new ImrouteError(codes.lease_lost, "the lease was not renewed in time: the node is out of reach, or this process was paused or blocked"));
   }
@@ -304,6 +325,7 @@ export class Connection {
     const welcomed = this.#phase !== "login";
     this.#phase = "ended";
     clearInterval(this.#pings);
+    clearInterval(this.#renewals);
     this.#lease?.end();
     const slots = [...this.#slots.values()];
     this.#slots.clear();

@@ -15,7 +15,7 @@ const SEARCH_FOR = 30_000; // a node with capacity
 
 /**
  * A client that keeps one connection, at whatever node.
- * @typedef {{client: Client, connection?: Connection, wasConnected: boolean, connecting: boolean}} Uplink
+ * @typedef {{client: Client, connection?: Connection, wasConnected: boolean, dialing: string}} Uplink
  *
  * What the uplinks need of their holder.
  * @typedef {object} Listener
@@ -117,15 +117,21 @@ export class Uplinks {
     const dial = (url, protocol) => this.#newConnection(uplink, /** @type {Socket} */ (new this.#config.WebSocket(url, protocol)));
     const client = new Client({
       client: name, addrs, tenant, timeout, maxInFlight, queueBytes,
-      tokenSource: tokenSource && (({ signal }) => tokenSource(name, { signal, slots: true })),
+      tokenSource: tokenSource && (({ signal }) => this.#token(signal)),
       environment: environmentOf(dial),
     });
     /** @type {Uplink} */
-    const uplink = { client, wasConnected: false, connecting: false };
+    const uplink = { client, wasConnected: false, dialing: "" };
     client.on("message", () => {}); // acknowledges a message to everybody
     client.on("state", (state) => this.#logFailure(uplink, state));
     this.all.push(uplink);
     return uplink;
+  }
+
+  /** @param {AbortSignal} signal */
+  #token(signal) {
+    const { tokenSource, name } = this.#config;
+    return tokenSource?.(name, { signal, slots: true }) ?? "";
   }
 
   /** Looks for a node with capacity, unless the holder has one or is looking. */
@@ -146,6 +152,7 @@ export class Uplinks {
   #newConnection(uplink, socket) {
     return new Connection(socket, {
       fenced: this.#config.fenced,
+      token: (signal) => this.#token(signal),
       admit: () => this.#admit(),
       wants: (node) => uplink.wasConnected || !this.all.some((u) => u.connection?.node === node),
       welcomed: (c) => this.#welcomed(uplink, c),
@@ -180,10 +187,11 @@ export class Uplinks {
 
   /** @type {(uplink: Uplink, state: State) => void} logs each cause of a failed attempt once */
   #logFailure(uplink, state) {
-    const failed = uplink.connecting && state.kind === "closed" && state.code !== codes.bye;
-    uplink.connecting = state.kind === "connecting" || state.kind === "waiting";
-    if (!failed || (uplink.client !== this.client && !uplink.wasConnected)) return;
-    this.failure = `${state.reason}: ${state.text}`;
+    const addr = uplink.dialing;
+    uplink.dialing = state.kind === "connecting" || state.kind === "waiting" ? state.addr : "";
+    const searching = uplink.client !== this.client && !uplink.wasConnected;
+    if (!addr || state.kind !== "closed" || state.code === codes.bye || searching) return;
+    this.failure = `${state.reason}: ${state.text}${state.text.includes(addr) ? "" : ` (${addr})`}`;
     if (this.#logged.has(this.failure) || this.#logged.size >= 100) return;
     this.#logged.add(this.failure);
     this.#config.log.warn(`imroute: the holder cannot connect: ${this.failure}`);

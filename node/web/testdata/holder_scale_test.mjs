@@ -211,6 +211,16 @@ test("in a drain, the old connection lasts until the kinds are declared on the n
   assert.equal(line.readyState, 3);
 });
 
+test("the old connection renews its token during a long drain", async (t) => {
+  const { holder, line, nextLine, pass } = await startHolder(t, { tokenSource: (id, { slots }) => `${id} ${slots}` }, { token_ms: 8_000 });
+  holder.hold("bob");
+  await line.welcome();
+  line.say({ type: "goaway", code: codes.draining, addrs: ["n2:1"] });
+  await nextLine();
+  await pass(1_000);
+  assert.deepEqual(line.take("renew").map((f) => f.token), ["holder true"]);
+});
+
 test("a former slot is read for as long as its connection brings frames", async (t) => {
   /** @type {string[]} */
   const got = [];
