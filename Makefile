@@ -267,14 +267,21 @@ baselines: ## at a release: record its Go names, commands, routes, fields and me
 	$(GO) test -count=1 -run '^TestCompat' ./cli -write-baselines
 
 # These tests run earlier releases. Elsewhere they skip all but the last one.
-RELEASE_TESTS = ^Test(ClusterOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
-release-check release-race: STRICT = 1
-release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, and release-race
+RELEASE_TESTS = ^Test(ClusterOfFormat|CopiesBetweenReleases|GuestAtANodeOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
+release-check release-rename release-race: STRICT = 1
+release-check: tools-gradle ## what only a release needs beside CI: the builds for all systems, all earlier releases, release-rename and release-race
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
 		"CGO_ENABLED=0 -timeout 60m -run $(RELEASE_TESTS) $(E2E)/livetest ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
-		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances) ./node/client/jvm/..."
+		"CGO_ENABLED=0 -timeout 60m -run ^Test(Outside|ThreeInstances|Released) ./node/client/jvm/... ./node/client/dart/... ./node/web"
+	@$(MAKE) --no-print-directory release-rename
 	@$(MAKE) --no-print-directory release-race
+
+release-rename: tools-gradle ## rename the module in a clone, build all its packages, and use each from outside
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git clone -q . "$$dir" && cd "$$dir" && \
+	$(MAKE) module $(JS_TOOLS) tools-react MODULE=example.org/acme/imroute && $(GO) vet -pgo=off ./... && \
+	IMROUTE_RELEASE_CHECK=1 $(TESTALL) "CGO_ENABLED=0 -timeout 60m ./cli/internal/dist" \
+		"CGO_ENABLED=0 -timeout 60m -run ^TestOutside ./node/client/jvm/..."
 
 # The tests in virtual time skip themselves here. The tag also reaches the programs that tests build.
 release-race: export GOFLAGS += -tags=pebblegozstd
@@ -286,6 +293,4 @@ release-check release-race: $(JS_TOOLS) tools-react tools-openapi
 
 module: ## rename the Go module before publishing: make module MODULE=example.org/you/imroute
 	@test -n "$(MODULE)" || { echo "usage: make module MODULE=example.org/you/imroute"; exit 1; }
-	old=$$($(GO) list -m) && $(GO) mod edit -module "$(MODULE)" && \
-	find . -name '*.go' -o -name '*.md' | xargs perl -pi -e "s{\"\Q$$old\E/}{\"$(MODULE)/}g"
-	$(GO) list -deps ./... >/dev/null
+	GO=$(GO) bash testdata/rename-module.sh "$(MODULE)"
