@@ -88,7 +88,7 @@ SHORT_TESTS = "CGO_ENABLED=0 -short -p 3 -timeout 20m ./cli ./... $(TEST_HELPERS
 E2E = ./node/internal/e2e
 STORE = ./node/internal/history
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./node/client/dart/... $(E2E)/behaviourtest $(STORE)/contracttest \
-	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest) \
+	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest replaytest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
 # These run on sockets under the race detector, and once more in virtual time, as in "make test".
 VIRTUAL = $(addprefix $(E2E)/,storetest membertest accesstest livetest)

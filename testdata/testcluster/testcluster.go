@@ -84,8 +84,9 @@ func (c *Cluster) Start(size int, changes ...func(*node.Config)) []*node.Node {
 		others = append(others, cfg)
 	}
 	c.Nodes = append([]*node.Node{first}, c.StartAll(others...)...)
-	voters := min(candidates, int(first.Parts().Table.Settings().Voters))
-	c.AwaitVoters((voters-1)|1, c.Nodes...) // an odd number
+	if voters := min(candidates, int(first.Parts().Table.Settings().Voters)); voters >= 3 {
+		c.AwaitVoters((voters-1)|1, c.Nodes...) // an odd number
+	}
 	if first.Addrs().Admin != "" {
 		c.Admin = c.API(first)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"runtime/pprof"
 	"slices"
 	"testing"
 	"time"
@@ -119,6 +120,7 @@ func (c *Client) NextOrEnd() packet.Packet {
 	}
 	p, err := c.read()
 	if errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = pprof.Lookup("goroutine").WriteTo(c.t.Output(), 1) // shows what nodes in this process wait for
 		c.t.Fatalf("%q waited for a packet or the end: %v", c.hello.ClientID, err)
 	}
 	if err != nil {
