@@ -20,6 +20,7 @@ export class Keys {
   #link;
   /** @type {string | null} null while it is unknown */
   #tenant = null;
+  #guess = ""; // the last one that was checked
 
   /** @param {Link} link */
   constructor(link) {
@@ -34,7 +35,9 @@ export class Keys {
   instanceOf(key) {
     // A node of 0.5.0 names no tenant, but the instance in its welcome confirms a guess.
     const { tenant, instance, publicInstance } = this.#link;
-    if (this.#tenant === null && this.#sender(tenant, instance) === publicInstance) this.#tenant = tenant;
+    const guess = `${publicInstance} ${tenant}`;
+    if (guess !== this.#guess && this.#sender(tenant, instance) === publicInstance) this.#tenant = tenant;
+    this.#guess = guess;
     return this.#tenant === null ? "" : this.#sender(this.#tenant, keyNumber(key));
   }
 
