@@ -16,17 +16,18 @@ func (s *settings) mqttFlags(f *pflag.FlagSet) {
 	flagkind.Addresses(f, &o.Listeners, "mqtt-listener",
 		"listeners for MQTT beside --mqtt or in its place: mqtt://:1883 (plain, also on a network), mqtts://:8883, ws://:9001 or "+
 			"wss://:9443. Options follow as ?cert=FILE&key=FILE&client-cert=required")
-	flagkind.Text(f, &s.MQTT.Advertise, "advertise-mqtt", "", "as --advertise, for MQTT clients only: host or host:port")
+	flagkind.Text(f, &s.MQTT.Advertise, "advertise-mqtt", "",
+		"address that MQTT clients dial, in place of --advertise: host or host:port")
 	flagkind.File(f, &o.ClientCA, "mqtt-client-ca", "file with the authorities (PEM) whose certificates log MQTT clients in. The common name is the client id")
 	flagkind.File(f, &o.ClientCRL, "mqtt-client-crl",
-		"file with revocation lists (PEM or DER) for such certificates. A change also ends open connections")
+		"file with revocation lists (PEM or DER) for the certificates of MQTT clients. A change also ends open connections")
 	flagkind.Names(f, &o.CertTopics, "mqtt-cert-topics",
 		"topic filters that confine clients with a certificate of --mqtt-client-ca, such as devices/%c/#; %c is the client id (default: all that "+
 			"--login-webhook allows)")
 	flagkind.File(f, &o.PasswordFile, "mqtt-password-file",
 		"Mosquitto password file with the users of MQTT clients; read again when it changes. Tokens keep working beside it")
 	flagkind.File(f, &o.ACLFile, "mqtt-acl-file",
-		"Mosquitto ACL file with the topics of these users and of anonymous clients; read again when it changes (default: all topics)")
+		"Mosquitto ACL file with the topics of MQTT users and of anonymous clients; read again when it changes (default: all topics)")
 	f.BoolVar(&o.Anonymous, "mqtt-anonymous", false,
 		"let MQTT clients without a user name in; without --mqtt-password-file, also those with any name")
 	flagkind.Text(f, &o.Tenant, "mqtt-tenant", "",

@@ -78,11 +78,14 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	_ = f.MarkHidden("client-tcp") // the flag exists
 	flagkind.Text(f, &s.advertise, "advertise", "", "host name or address that others use to reach this node. "+
 		"Without --mesh, the node listens there for other nodes (default: where it listens)")
-	flagkind.Text(f, &s.Mesh.Advertise, "advertise-mesh", "", "the same for other nodes only: host or host:port")
-	flagkind.Text(f, &s.ClientTCP.Advertise, "advertise-client-tcp", "", "the same for clients only: host or host:port")
+	flagkind.Text(f, &s.Mesh.Advertise, "advertise-mesh", "",
+		"address that other nodes dial, in place of --advertise: host or host:port")
+	flagkind.Text(f, &s.ClientTCP.Advertise, "advertise-client-tcp", "",
+		"address that TCP clients dial, in place of --advertise: host or host:port")
 	flagkind.Text(f, &s.ClientWS.Advertise, "advertise-client-ws", "",
-		"the same for WebSocket clients only: host, host:port, or a proxy's URL such as wss://example.com/chat/v1/ws")
-	flagkind.Text(f, &s.Admin.Advertise, "advertise-admin", "", "the same for the admin API only: host or host:port")
+		"address that WebSocket clients dial, in place of --advertise: host, host:port, or a proxy's URL such as wss://example.com/chat/v1/ws")
+	flagkind.Text(f, &s.Admin.Advertise, "advertise-admin", "",
+		"address that callers of the admin API dial, in place of --advertise: host or host:port")
 
 	flagkind.File(f, &s.AdminTLS.CertFile, "admin-cert", "certificate of the admin API (PEM)")
 	flagkind.File(f, &s.AdminTLS.KeyFile, "admin-key", "key of the admin API (PEM)")

@@ -55,6 +55,7 @@ func startCmd(a *kit.App, start serverStarter) *cobra.Command {
 		Use: "start --data DIR (--name NAME --bootstrap | --name NAME --join ADDR --token TOKEN | --join ADDR,ADDR,… --cluster NAME --secret SECRET)", SuggestFor: []string{"join", "run", "server", "bootstrap", "up"}, Short: "Run a node until it is stopped",
 		Long: `Start runs a node in the foreground until SIGINT or SIGTERM, or until it leaves the cluster. After
 the signal, the node first moves its clients to other nodes. A second signal ends it at once.
+A node with --dev does not drain: it stops without moving its clients.
 
 Every flag can also come from the environment (IMROUTE_CLIENT_WS for --client-ws) or from a YAML file
 (--config, one "flag: value" per line). The command line wins, then the environment.`,
