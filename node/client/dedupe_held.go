@@ -14,26 +14,41 @@ const (
 )
 
 // heldDedupe is dedupe for the live messages to many of a held id. A program may have thousands of members of one
-// busy group, so it stores no message ids. Two counters for each sender are enough, because the id has only one
-// session, and handles its messages in order. Guarded by inbox.mu.
+// busy group, so each sender gets a window of fixed size. That can be short, because the id has only one session,
+// in which its node drops repeats too. Guarded by inbox.mu.
 type heldDedupe struct {
-	senders recent.Map[uint64, highestCounters]
+	senders recent.Map[uint64, counterWindow]
 	aging   *time.Timer // nil: it does not run
 }
 
-type highestCounters struct{ received, acked uint64 }
+// counterWindow knows the 64 counters up to top. Lower ones count as new, unless they are at most passed.
+type counterWindow struct {
+	top, passed     uint64 // as in seenIDs
+	received, acked uint64 // see bit
+}
+
+// bit returns 0 for a counter outside the window.
+func (w counterWindow) bit(counter uint64) uint64 { return 1 << (w.top - counter) }
 
 func (q *inbox) admitHeldLocked(f *wire.Frame) (fresh, acked bool) {
 	if q.toMany == nil {
 		q.toMany = new(heldDedupe)
 		q.toMany.senders.Limit = dedupeSenders
 	}
-	highest, _ := q.toMany.senders.Get(f.Instance)
-	if f.ID <= highest.received {
-		return false, f.ID == highest.acked // a lower one may never have arrived
+	w, _ := q.toMany.senders.Get(f.Instance)
+	if f.ID > w.top {
+		ahead := f.ID - w.top
+		w.top, w.received, w.acked = f.ID, w.received<<ahead, w.acked<<ahead
+	} else if f.Ack == wire.AckNone {
+		return false, false
 	}
-	highest.received = f.ID
-	q.toMany.senders.Put(f.Instance, highest)
+	if f.ID <= w.passed || w.received&w.bit(f.ID) != 0 {
+		return false, w.acked&w.bit(f.ID) != 0
+	}
+	if w.received |= w.bit(f.ID); f.Ack == wire.AckNone {
+		w.passed = f.ID
+	}
+	q.toMany.senders.Put(f.Instance, w)
 	q.ageLocked()
 	return true, false
 }
@@ -43,9 +58,9 @@ func (d *heldDedupe) markAcked(id wire.MessageID) {
 	if d == nil {
 		return
 	}
-	if highest, known := d.senders.Get(id.Instance); known {
-		highest.acked = id.Counter
-		d.senders.Put(id.Instance, highest)
+	if w, known := d.senders.Get(id.Instance); known {
+		w.acked |= w.received & w.bit(id.Counter)
+		d.senders.Put(id.Instance, w)
 	}
 }
 

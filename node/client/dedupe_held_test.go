@@ -1,12 +1,14 @@
 package client
 
 import (
+	"math/rand/v2"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/internal/front/slotmux"
+	"imroute/testdata/seed"
 )
 
 func TestMemoryOfAHeldIDDoesNotGrowWithAChat(t *testing.T) {
@@ -32,5 +34,25 @@ func TestMemoryOfAHeldIDDoesNotGrowWithAChat(t *testing.T) {
 				t.Errorf("%d senders are left; a timer runs: %v", n, q.toMany.aging != nil)
 			}
 		})
+	}
+}
+
+func TestHeldIDFindsTheSameRepeatsAsAClient(t *testing.T) {
+	random := rand.New(rand.NewPCG(seed.Of(t), 0))
+	held, plain := newInbox(1<<20), newInbox(1<<20)
+	held.slot.Store(new(slotmux.Conn))
+	for n := range uint64(5000) {
+		f := &wire.Frame{Kind: wire.ToGroup, Ack: wire.AckClient, Instance: 7, ID: 1 + n + random.Uint64N(64)}
+		if random.IntN(20) == 0 {
+			f.Ack = wire.AckNone
+		}
+		fresh, acked := held.admit(f)
+		if wantFresh, wantAcked := plain.admit(f); fresh != wantFresh || acked != wantAcked {
+			t.Fatalf("message %d: new %v, acknowledged %v; want %v, %v", f.ID, fresh, acked, wantFresh, wantAcked)
+		}
+		if fresh && f.Ack == wire.AckClient && random.IntN(2) == 0 {
+			plain.seen.markAcked(f.Instance, f.ID)
+			held.toMany.markAcked(wire.MessageID{Instance: f.Instance, Counter: f.ID})
+		}
 	}
 }
