@@ -59,6 +59,7 @@ type Backends struct {
 	loginURL string
 	friends  *webhook.Friends // nil: no back end names friends
 
+	loginsQueued  atomic.Bool // that was logged
 	loginFails    atomic.Bool // the last answer of the login webhook was unusable
 	loginFailures atomic.Uint64
 	dropped       atomic.Uint64 // events, when Problems last looked
@@ -180,6 +181,9 @@ func (b *Backends) grantsOf(ctx context.Context, client wire.ClientID, allowed a
 	case err != nil && context.Cause(ctx) != nil:
 		return nil, err // the client has gone
 	case err != nil && wire.ErrorOf(err, wire.None).Code == wire.Overloaded: // the back end was not asked
+		if !b.loginsQueued.Swap(true) {
+			b.log.Warn("logins arrive faster than the login webhook answers, so some must try again", "url", b.loginURL)
+		}
 		return nil, wire.Errorf(wire.Busy, "too many logins wait for the operator's login webhook: wait for retry_ms")
 	}
 	var grants *auth.Grants

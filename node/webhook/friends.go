@@ -56,6 +56,9 @@ func (f *Friends) Friends(ctx context.Context, client wire.ClientID) ([]string, 
 		}
 		return nil
 	})
+	if err != nil && wire.ErrorOf(err, wire.None).Code == wire.Overloaded {
+		return nil, fmt.Errorf("the back end that knows friend lists was not asked: %w", err)
+	}
 	denied, _ := errors.AsType[*Denied](err)
 	failed := denied == nil && (err != nil || friends == nil)
 	f.failing.Store(failed)
