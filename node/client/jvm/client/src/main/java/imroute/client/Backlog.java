@@ -4,7 +4,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Counts the bytes that wait for the application, so that the reader stops at a limit. */
 final class Backlog {
-  private final long limit;
+  final long limit;
   private final AtomicLong bytes = new AtomicLong();
 
   Backlog(long limit) {

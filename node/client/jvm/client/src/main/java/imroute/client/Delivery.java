@@ -22,6 +22,7 @@ final class Delivery {
   final boolean isStored;
   final long sender;
   final long id;
+  final int weight;
 
   /** The kind and name of the recipient of a message to many. Null for a direct message. */
   final @Nullable String audience;
@@ -47,8 +48,9 @@ final class Delivery {
     sender = isStored ? 0 : frame.getLong("instance");
     id = frame.getLong(isStored ? "at" : "id");
     audience = audienceOf(frame);
+    weight = frame.weight();
     unfinished = 1;
-    shared.incoming.add(frame.weight());
+    shared.incoming.add(weight);
   }
 
   private static @Nullable String audienceOf(Frame frame) {
@@ -104,7 +106,7 @@ final class Delivery {
         return;
       }
     }
-    shared.incoming.remove(frame.weight());
+    shared.incoming.remove(weight);
     if (receipts != null) {
       shared.loop.dispatch(this::flush);
     }

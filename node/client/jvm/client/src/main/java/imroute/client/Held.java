@@ -28,7 +28,6 @@ public final class Held extends Endpoint {
   /** A kick is confirmed after this time even if the application's reaction blocks. */
   private static final long CONFIRM_MILLIS = 1000;
 
-  private static final long STALLED_MILLIS = 1000;
   private static final long MAX_AGE_MILLIS = 0xffffffffL;
 
   /** The id as the application has named it. */
@@ -122,14 +121,6 @@ public final class Held extends Endpoint {
     reportedStuck = isStuck;
   }
 
-  /** Frees the messages that wait for a write which does not complete. */
-  void endIfStalled() {
-    if (session.receiver.isStalled(STALLED_MILLIS)) {
-      session.receiver.abandon();
-      end(new ImrouteException(Code.SLOW_READER, "too many messages wait for stalled listeners"));
-    }
-  }
-
   void begin() {
     timer =
         loop.after(
@@ -171,7 +162,7 @@ public final class Held extends Endpoint {
       frame.putInt("timeout_ms", options.finishMillis);
     } else {
       // A first login may have waited out an outage. The node lets it replace only older ones.
-      frame.putInt("age_ms", Math.min(Loop.now() - heldAt, MAX_AGE_MILLIS));
+      frame.putInt("age_ms", Math.min(Math.max(1, Loop.now() - heldAt), MAX_AGE_MILLIS));
     }
     return frame.putInt("credit", Channel.CREDIT);
   }

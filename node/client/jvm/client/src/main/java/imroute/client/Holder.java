@@ -1,7 +1,10 @@
 package imroute.client;
 
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -25,6 +28,7 @@ public final class Holder implements AutoCloseable {
   private static final long FORGET_MILLIS = 120_000;
   private static final long JOIN_MILLIS = 65_000;
   private static final long BACKLOG_MILLIS = 500;
+  private static final long STALLED_MILLIS = 1000;
   private static final Listener DEAF = message -> {};
 
   final boolean fenced;
@@ -248,7 +252,7 @@ public final class Holder implements AutoCloseable {
     }
   }
 
-  /** No sender repeats a message for longer, and many ids with many senders would fill the heap. */
+  /** Many ids with many senders would otherwise fill the heap. */
   private void forgetOldMessages(long round) {
     all.forEach(held -> held.session.receiver.forgetOldMessages(round));
     shared.forgetOldMessages(round);
@@ -258,9 +262,29 @@ public final class Holder implements AutoCloseable {
   /** A full backlog would stop the connection's reader, and so all ids. */
   private void checkBacklog() {
     if (shared.incoming.isNearlyFull()) {
-      new ArrayList<>(all).forEach(Held::endIfStalled);
+      endStalledIds();
     }
     loop.after(BACKLOG_MILLIS, this::checkBacklog);
+  }
+
+  /** Begins with the largest queue. The small ones, which stay, take at most a quarter in all. */
+  private void endStalledIds() {
+    Map<Held, Long> bytes = new HashMap<>();
+    for (Held held : all) {
+      Receiver receiver = held.session.receiver;
+      boolean isLarge = receiver.unsettledBytes() > shared.incoming.limit / 4 / all.size();
+      if (isLarge && receiver.isStalled(STALLED_MILLIS)) {
+        bytes.put(held, receiver.unsettledBytes());
+      }
+    }
+    List<Held> stalled = new ArrayList<>(bytes.keySet());
+    stalled.sort(Comparator.comparingLong(held -> -bytes.getOrDefault(held, 0L)));
+    for (Held held : stalled) {
+      if (shared.incoming.isNearlyFull()) {
+        held.session.receiver.dropQueue();
+        held.end(new ImrouteException(Code.SLOW_READER, "too many messages wait for the listener"));
+      }
+    }
   }
 
   private void checkStuck() {
@@ -407,10 +431,7 @@ public final class Holder implements AutoCloseable {
       holder.loop.start();
       holder.loop.post(holder.connector::start);
       holder.loop.post(() -> holder.forgetOldMessages(1));
-      holder.loop.post(holder::checkBacklog);
-      if (fenced) {
-        holder.loop.post(holder::checkStuck);
-      }
+      holder.loop.post(fenced ? holder::checkStuck : holder::checkBacklog);
       return holder;
     }
   }

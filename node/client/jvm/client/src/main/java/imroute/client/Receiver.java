@@ -46,6 +46,10 @@ final class Receiver {
   /** Owned by the loop. What was handled, by audience. The key null has all other messages. */
   private final Map<@Nullable String, Repeats.Reader> repeats = new HashMap<>(2);
 
+  // The loop writes the first, and the listener's queue the second.
+  private long receivedBytes;
+  private volatile long settledBytes;
+
   private final Session session;
   private final Shared shared;
   private final Serial queue;
@@ -104,13 +108,13 @@ final class Receiver {
   void deliver(Channel from, Delivery delivery) {
     Repeats.Reader seen = repeatsOf(from.slot == 0 ? null : delivery.audience);
     Message message = new Message(delivery.frame, delivery.payload, session);
-    delivery.retain();
+    retain(delivery);
     queue.execute(() -> deliverOnce(from, delivery, message, seen));
   }
 
   private void deliverOnce(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
     if (seen.contains(delivery.sender, delivery.id)) {
-      delivery.settle(from, message.wantsAck());
+      settle(from, delivery, message.wantsAck());
     } else if (admits(message)) {
       handle(
           message,
@@ -120,33 +124,48 @@ final class Receiver {
             } else {
               failed(message);
             }
-            delivery.settle(from, handled && message.wantsAck());
+            settle(from, delivery, handled && message.wantsAck());
           });
     } else {
       if (message.isRequest() && !message.isExpired()) {
         message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
       }
-      delivery.settle(from, false);
+      settle(from, delivery, false);
     }
   }
 
   /** Takes a stored message for a session with sync. {@code then} runs if the listener got it. */
   void deliverStored(Channel from, Delivery delivery, Runnable then) {
     Message message = new Message(delivery.frame, delivery.payload, session);
-    delivery.retain();
+    retain(delivery);
     queue.execute(
         () -> {
           if (!admits(message)) {
-            delivery.settle(from, false);
+            settle(from, delivery, false);
             return;
           }
           handle(
               message,
               handled -> {
-                delivery.settle(from, false);
+                settle(from, delivery, false);
                 then.run();
               });
         });
+  }
+
+  private void retain(Delivery delivery) {
+    receivedBytes += delivery.weight;
+    delivery.retain();
+  }
+
+  private void settle(Channel from, Delivery delivery, boolean acknowledge) {
+    settledBytes += delivery.weight;
+    delivery.settle(from, acknowledge);
+  }
+
+  /** Returns the bytes of the messages that the listener has not finished, shared ones included. */
+  long unsettledBytes() {
+    return receivedBytes - settledBytes;
   }
 
   private Repeats.Reader repeatsOf(@Nullable String audience) {
@@ -217,10 +236,20 @@ final class Receiver {
         });
   }
 
-  /** Returns whether an {@link AsyncListener} has left its stage open for so long. */
+  /** Returns whether an {@link AsyncListener} has had its present message for so long. */
   boolean isStalled(long millis) {
     CompletableFuture<Boolean> outcome = awaited;
-    return outcome != null && !outcome.isDone() && handlingMillis() >= millis;
+    boolean isOpen = outcome == null || !outcome.isDone();
+    return listener instanceof AsyncListener && isOpen && handlingMillis() >= millis;
+  }
+
+  /**
+   * Abandons an id that has not ended yet, and frees its messages at once, even if the listener
+   * blocks. The tasks of a closed receiver call no listener, so the loop may run them.
+   */
+  void dropQueue() {
+    abandon();
+    queue.takeWaiting().forEach(Runnable::run);
   }
 
   /** Stops waiting for an {@link AsyncListener}, and drops all that precedes onEnded. */

@@ -1,5 +1,6 @@
 package imroute.client;
 
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -62,7 +63,10 @@ final class Repeats {
     }
   }
 
-  /** Forgets the messages from before the previous round, and returns whether none is left. */
+  /**
+   * Forgets the senders that have been silent since the previous round, and returns whether none is
+   * left.
+   */
   synchronized boolean age(long round) {
     if (senders != null && round != agedInRound) {
       senders.values().removeIf(Ids::age);
@@ -78,9 +82,7 @@ final class Repeats {
     private int size;
     private int next;
     private long highest;
-
-    /** How many were added in this round. */
-    private int young;
+    private boolean silent;
 
     long readersOf(long id) {
       int at = find(id);
@@ -106,37 +108,26 @@ final class Repeats {
     }
 
     void mark(long id, long bit) {
+      silent = false;
       int at = find(id);
       if (at >= 0) {
         ring[at + 1] |= bit;
         return;
       }
       if (2 * size == ring.length && size < LIMIT) {
-        resize(Math.min(2 * size, LIMIT));
+        ring = Arrays.copyOf(ring, 2 * ring.length);
       }
       next %= ring.length;
       ring[next++] = id;
       ring[next++] = bit;
       size = Math.min(size + 1, LIMIT);
-      young = Math.min(young + 1, LIMIT);
       highest = Unsigned.max(highest, id);
     }
 
-    /** Keeps the latest pairs that fit. */
-    private void resize(int capacity) {
-      long[] resized = new long[2 * capacity];
-      size = Math.min(size, capacity);
-      for (int n = 1; n <= size; n++) {
-        System.arraycopy(ring, latest(n), resized, 2 * (size - n), 2);
-      }
-      ring = resized;
-      next = 2 * size;
-    }
-
     boolean age() {
-      resize(young);
-      young = 0;
-      return size == 0;
+      boolean wasSilent = silent;
+      silent = true;
+      return wasSilent;
     }
   }
 }

@@ -1,6 +1,8 @@
 package imroute.client;
 
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -45,6 +47,15 @@ final class Serial implements Executor {
   synchronized void pauseUntil(CompletableFuture<?> future, Runnable rest) {
     Objects.requireNonNull(tasks).addFirst(rest);
     pause = future;
+  }
+
+  /** Removes the tasks that have not begun. */
+  synchronized List<Runnable> takeWaiting() {
+    List<Runnable> waiting = new ArrayList<>();
+    while (tasks != null && !tasks.isEmpty()) {
+      waiting.add(tasks.remove());
+    }
+    return waiting;
   }
 
   boolean isCurrentThread() {

@@ -15,6 +15,10 @@ import org.jspecify.annotations.Nullable;
 final class Session {
   private static final long FORMER_SILENCE_MILLIS = 2000;
 
+  // Other slots keep a former slot's link from falling silent, so the wait for it has these limits.
+  private static final long FORMER_SLOT_MILLIS = 60_000;
+  private static final int MAX_DEFERRED = 10_000;
+
   final Shared shared;
   final @Nullable TokenSource tokenSource;
   final long instance = Shared.random();
@@ -151,7 +155,7 @@ final class Session {
     channel = null;
     if (former != null) {
       calls.withdraw(former);
-      awaitEndOf(former);
+      awaitEndOf(former, former.slot == 0 ? Long.MAX_VALUE : Loop.now() + FORMER_SLOT_MILLIS);
     }
     id = welcome.has("client") ? welcome.getString("client") : id;
     tenant = welcome.has("tenant") ? welcome.getString("tenant") : tenant;
@@ -193,15 +197,15 @@ final class Session {
         Code.UNAVAILABLE, cause == null ? text : text + " (" + cause.getMessage() + ")", cause);
   }
 
-  private void awaitEndOf(Channel old) {
+  private void awaitEndOf(Channel old, long deadline) {
     shared.loop.after(
         FORMER_SILENCE_MILLIS,
         () -> {
           if (old != former) {
             return;
           }
-          if (old.link.silenceMillis() < FORMER_SILENCE_MILLIS) {
-            awaitEndOf(old);
+          if (old.link.silenceMillis() < FORMER_SILENCE_MILLIS && Loop.now() < deadline) {
+            awaitEndOf(old, deadline);
           } else if (old.slot == 0) {
             old.link.end(new ImrouteException(Code.SUPERSEDED, ""));
           } else {
@@ -265,6 +269,9 @@ final class Session {
         deferred = new ArrayList<>();
       }
       deferred.add(frame);
+      if (from.slot != 0 && deferred.size() >= MAX_DEFERRED) {
+        finishFormer();
+      }
     } else if (from == channel || from == former) {
       handle(from, frame);
     }

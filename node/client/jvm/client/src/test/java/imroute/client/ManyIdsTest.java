@@ -177,6 +177,29 @@ final class ManyIdsTest {
   }
 
   @Test
+  void aBlockedCallLosesItsQueueAndASmallQueueStays() throws Exception {
+    Holder.Builder builder = builder();
+    builder.maxIncoming = 40_000;
+    CompletableFuture<String> written = new CompletableFuture<>();
+    AsyncListener slow = message -> written;
+    AsyncListener blocked = message -> CompletableFuture.completedFuture(written.get());
+    try (Holder holder = builder.start()) {
+      FakeNode.Peer peer = node.accept();
+      peer.write(bundle(1, hold(holder, peer, 1, slow)));
+      int[] large = hold(holder, peer, 1, blocked);
+      int[] healthy = hold(holder, peer, 1, message -> {});
+      for (int id = 2; id <= 40; id++) {
+        peer.write(bundle(id, large));
+      }
+      peer.write(bundle(41, healthy));
+      assertEquals(41, peer.read("ack").getLong("id"));
+      assertEquals(2, holder.size());
+      written.complete("");
+      peer.read(frame -> frame.type().equals("ack") && frame.getLong("id") == 1);
+    }
+  }
+
+  @Test
   void aStalledWriteDoesNotHideTheEndOfItsId() throws Exception {
     Stalled socket = new Stalled();
     try (Holder holder = builder().start()) {
@@ -206,19 +229,19 @@ final class ManyIdsTest {
   }
 
   @Test
-  void theMessagesOfAnActiveSenderAgeToo() {
+  void aSharedRecordKeepsItsActiveSenders() {
     Repeats.Reader seen = new Repeats().newReader();
     Random random = new Random(1);
     long last = 0;
     for (int round = 1; round <= 20; round++) {
       long before = last;
-      for (int i = random.nextInt(1500); i > 0; i--) {
+      for (int i = 1 + random.nextInt(1500); i > 0; i--) {
         seen.add(7, ++last);
       }
       seen.record().age(round);
       seen.record().age(round); // as each of its readers does
       for (long id = Math.max(1, before - 5); id <= last; id++) {
-        assertEquals(id > Math.max(before, last - 1024), seen.contains(7, id));
+        assertEquals(id > last - 1024, seen.contains(7, id));
       }
     }
   }
