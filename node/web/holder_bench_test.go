@@ -19,7 +19,7 @@ func BenchmarkHold(b *testing.B) {
 		b.Fatal(err)
 	}
 	addr := nodetest.Start(b, nodetest.Options{Nodes: 1, Args: []string{"--dev=false", "--client-keys", keys}}).Nodes[0].ClientWS
-	released := filepath.Join(release.Source(b, "f95d405c"), "node/web")
+	released := filepath.Join(release.Source(b, release.Format6), "node/web")
 	var then, now holdCost
 	for b.Loop() {
 		then.measure(b, released, addr)

@@ -2020,8 +2020,23 @@ function sameMessage(a, b) {
 
 const TO_MANY = new Set(["group", "all", "others", "prefix"]);
 
+/** @type {WeakMap<Frame, MessageKey>} of the frames that a holder gives to many ids */
+const checkedKeys = new WeakMap();
+
+/** @type {(f: Frame) => MessageKey} */
+function checkDeliver(f) {
+  const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), toMany: TO_MANY.has(f.kind) };
+  if (!text(f.from) || !key.instance || !key.id || !numeral(f, "epoch")) throw new Malformed("deliver without from, instance, id or epoch");
+  if (f.to_slots) checkedKeys.set(f, key);
+  return key;
+}
+
 class Receiver {
   #core;
+  /** @type {(m: Message) => void} */
+  #ack = ({ instance, id, kind }) => this.#acknowledge({ instance, id, toMany: TO_MANY.has(kind) });
+  /** @type {(m: Message, payload: Encoded, fault: number) => void} */
+  #reply = (m, payload, fault) => this.#core.sender.reply(m, payload, fault);
 
   /** @param {Core} core */
   constructor(core) {
@@ -2031,11 +2046,12 @@ class Receiver {
   /** @param {Frame} f */
   deliver(f) {
     const core = this.#core;
-    const epoch = numeral(f, "epoch");
-    const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), toMany: TO_MANY.has(f.kind) };
-    if (!text(f.from) || !key.instance || !key.id || !epoch) throw new Malformed("deliver without from, instance, id or epoch");
-    if (core.stopping() || isAfter(core.sessions.epoch, epoch)) return;
-    core.sessions.epoch = epoch;
+    const key = checkedKeys.get(f) ?? checkDeliver(f);
+    if (core.stopping()) return;
+    if (f.epoch !== core.sessions.epoch) {
+      if (isAfter(core.sessions.epoch, numeral(f, "epoch"))) return;
+      core.sessions.epoch = numeral(f, "epoch");
+    }
     if (numeral(f, "at")) return core.stored.deliver(f);
     if (key.toMany) core.resume?.count();
     const before = core.connector.seen.add(key);
@@ -2057,11 +2073,7 @@ class Receiver {
 
   /** @type {Link["message"]} */
   message(f) {
-    /** @type {(m: Message) => void} */
-    const ack = ({ instance, id, kind }) => this.#acknowledge({ instance, id, toMany: TO_MANY.has(kind) });
-    /** @type {(m: Message, payload: Encoded, fault: number) => void} */
-    const reply = (m, payload, fault) => this.#core.sender.reply(m, payload, fault);
-    return /** @type {import("../imroute.js").Message} */ (new Message(ack, reply, f, this.#core.user));
+    return /** @type {import("../imroute.js").Message} */ (new Message(this.#ack, this.#reply, f, this.#core.user));
   }
 
   /** @param {MessageKey} key */

@@ -165,7 +165,7 @@ export class Holding {
   loginFields() {
     const fields = this.fenced
       ? { handover: this.#opening ? STEP.paused : STEP.offer, timeout_ms: this.#finishTimeout }
-      : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt), 2 ** 32 - 1) };
+      : { age_ms: Math.min(Math.floor(performance.now() - this.#heldAt) || 1, 2 ** 32 - 1) };
     return this.#ifFree ? { ...fields, if_free: true } : fields;
   }
 

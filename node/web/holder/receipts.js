@@ -6,11 +6,15 @@
 const ACK_WITHIN = 10; // ms that a slot waits for the other recipients
 const MAX_SLOTS = 4096; // of one frame
 
+/** @typedef {{frame: Frame, slots: number[], expected: number}} Ack */
+
 export class Receipts {
   #write;
-  /** @type {Map<string, {frame: Frame, slots: number[], expected: number}>} by message */
+  /** @type {Map<string, Ack>} by message */
   #acks = new Map();
-  /** @type {Map<number, number[]>} slots by amount */
+  /** @type {Ack | undefined} the next slot most often acknowledges the same message */
+  #last;
+  /** @type {Map<number, number>} by slot */
   #credit = new Map();
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
@@ -35,20 +39,24 @@ export class Receipts {
   /** @type {(credit: number, slot: number) => void} */
   returnCredit(credit, slot) {
     if (this.#credit.size === 0) queueMicrotask(() => this.#flushCredit());
-    const slots = this.#credit.get(credit);
-    if (slots) slots.push(slot);
-    else this.#credit.set(credit, [slot]);
+    this.#credit.set(slot, credit + (this.#credit.get(slot) ?? 0));
   }
 
   flushAcks() {
     clearTimeout(this.#timer);
-    this.#timer = undefined;
+    this.#timer = this.#last = undefined;
     for (const { frame, slots } of this.#acks.values()) this.#send(frame, slots);
     this.#acks.clear();
   }
 
   #flushCredit() {
-    for (const [credit, slots] of this.#credit) this.#send({ type: "credit", credit }, slots);
+    /** @type {Map<number, number[]>} */
+    const byAmount = new Map();
+    for (const [slot, credit] of this.#credit) {
+      if (!byAmount.has(credit)) byAmount.set(credit, []);
+      byAmount.get(credit)?.push(slot);
+    }
+    for (const [credit, slots] of byAmount) this.#send({ type: "credit", credit }, slots);
     this.#credit.clear();
   }
 
@@ -57,11 +65,12 @@ export class Receipts {
    * @param {string} id
    */
   #ackOf(instance, id) {
+    if (this.#last?.frame.id === id && this.#last.frame.instance === instance) return this.#last;
     const key = `${instance} ${id}`;
     let ack = this.#acks.get(key);
     if (!ack) this.#acks.set(key, (ack = { frame: { type: "ack", instance, id }, slots: [], expected: 0 }));
     this.#timer ??= setTimeout(() => this.flushAcks(), ACK_WITHIN);
-    return ack;
+    return (this.#last = ack);
   }
 
   /** @type {(frame: Frame, slots: number[]) => void} empties slots */

@@ -4,7 +4,10 @@
 /** @import { MessageKey, Seen } from "../sdk/types.js" */
 
 export const SWEEP_EVERY = 2_000;
-const SWEEPS = 60_000 / SWEEP_EVERY; // a node repeats a message for a minute at most
+const MINUTE = 60_000 / SWEEP_EVERY; // in sweeps; a node repeats a message for so long at most
+const TO_MANY_AGE = 2 * MINUTE;
+const DIRECT_AGE = 10 * MINUTE; // a sender repeats for as long as its own time-out lasts
+const CROWDED = 50_000; // messages; beyond them, a minute must do
 const MAX_MESSAGES = 1024; // of one sender to one address
 const MAX_SENDERS = 1 << 20;
 const PER_WORD = 15; // two bits for each id, in an integer that V8 need not box
@@ -23,7 +26,7 @@ const ACKNOWLEDGED = 2;
 /**
  * A message to many has one entry for all ids, with a bit set of its recipients. Most messages of a room
  * reach the same ids, so each sweep lets the entries with equal sets share one. Memory therefore grows with
- * members plus messages, and is free again after a minute. The number of an id that has ended is given out
+ * members plus messages, and is free again after minutes. The number of an id that has ended is given out
  * again only when all entries that could name it are gone.
  */
 export class SeenByIDs {
@@ -31,6 +34,9 @@ export class SeenByIDs {
   #senders = new Map();
   /** @type {Entry[]} whose recipients have changed since the last sweep */
   #changed = [];
+  /** @type {Map<number, {recipients: Recipients, sweep: number}>} the sets of the last minute, by their hash */
+  #sets = new Map();
+  #size = 0; // of all entries
   #sweep = 0;
   #numbers = 0;
   /** @type {number[]} */
@@ -53,7 +59,10 @@ export class SeenByIDs {
     let entries = this.#senders.get(sender);
     if (!entries) this.#senders.set(sender, (entries = new Map()));
     let entry = entries.get(id);
-    if (!entry) entries.set(id, (entry = { sweep: this.#sweep, state: 0, recipients: undefined, shared: false }));
+    if (!entry) {
+      entries.set(id, (entry = { sweep: this.#sweep, state: 0, recipients: undefined, shared: false }));
+      this.#size++;
+    }
     if (!toMany) {
       const before = entry.state;
       entry.state |= bits;
@@ -76,25 +85,27 @@ export class SeenByIDs {
     this.#share();
     for (const [sender, entries] of this.#senders) {
       for (const [id, entry] of entries) {
-        if (entries.size <= MAX_MESSAGES && this.#sweep - entry.sweep <= SWEEPS) break;
+        const usual = entry.recipients ? TO_MANY_AGE : DIRECT_AGE;
+        const young = this.#sweep - entry.sweep <= (this.#size > CROWDED ? MINUTE : usual);
+        if (young && entries.size <= MAX_MESSAGES && this.#senders.size <= MAX_SENDERS) break;
         entries.delete(id);
+        this.#size--;
       }
-      if (entries.size === 0 || this.#senders.size > MAX_SENDERS) this.#senders.delete(sender);
+      if (entries.size === 0) this.#senders.delete(sender);
     }
     this.#ended.unshift([]);
-    for (const number of this.#ended.splice(SWEEPS + 1).flat()) this.#free.push(number);
+    for (const number of this.#ended.splice(DIRECT_AGE + 1).flat()) this.#free.push(number);
   }
 
   #share() {
-    /** @type {Map<number, Recipients>} */
-    const byHash = new Map();
+    for (const [hash, { sweep }] of this.#sets) if (this.#sweep - sweep > MINUTE) this.#sets.delete(hash);
     for (const entry of this.#changed.splice(0)) {
       const own = /** @type {Recipients} */ (entry.recipients);
       let hash = 0;
       for (const [index, word] of own) hash = (hash + Math.imul(word ^ (word >> 15), 2 * index + 0x9e3779b1)) | 0;
-      const other = byHash.get(hash);
-      if (other?.size === own.size && [...own].every(([index, word]) => other.get(index) === word)) entry.recipients = other;
-      else byHash.set(hash, own);
+      const other = this.#sets.get(hash)?.recipients;
+      entry.recipients = other?.size === own.size && [...own].every(([index, word]) => other.get(index) === word) ? other : own;
+      this.#sets.set(hash, { recipients: entry.recipients, sweep: this.#sweep });
       entry.shared = true;
     }
   }

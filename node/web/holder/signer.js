@@ -10,7 +10,7 @@ import { readKeys } from "./keys.js";
 
 const LIFETIME = 900_000;
 const READ_EVERY = 1_000;
-const NODES_KNOW_AFTER = 60_000; // by then, all nodes should have read a changed file
+const NODES_KNOW_AFTER = 120_000; // Kubernetes can take over a minute to update a mounted secret
 
 /** @typedef {(payload: object) => string} Sign */
 

@@ -12,6 +12,7 @@ import { Connection } from "./connection.js";
 const PING_EVERY = 1_000; // all ids depend on this connection, so a silent node must show soon
 const ADMIT_FOR = 10; // ms of one turn of the event loop; signing a token takes time
 const SEARCH_FOR = 30_000; // a node with capacity
+const SEARCH_PAUSE = 10_000; // after that has failed
 
 /**
  * A client that keeps one connection, at whatever node.
@@ -43,6 +44,7 @@ export class Uplinks {
   /** @type {Set<Slot>} */
   #queue = new Set();
   #admitting = false;
+  #searchFrom = 0;
   /** @type {Set<string>} failures since the last welcome */
   #logged = new Set();
 
@@ -137,6 +139,7 @@ export class Uplinks {
   /** Looks for a node with capacity, unless the holder has one or is looking. */
   #grow() {
     if (this.hasCapacity || this.client.error || this.all.some((u) => !u.wasConnected)) return;
+    if (performance.now() < this.#searchFrom) return;
     const used = this.all.map((u) => u.connection?.advertised);
     const unused = this.client.addrs.filter((addr) => !used.includes(new URL(addr).host));
     const uplink = this.#add(unused.length > 0 ? unused : [...this.client.addrs]); // nodes may share a balancer's address
@@ -144,7 +147,8 @@ export class Uplinks {
     uplink.client.done.then(() => {
       this.all = this.all.filter((u) => u !== uplink);
       const why = /** @type {ImrouteError} */ (uplink.client.error);
-      if (uplink.wasConnected && why.code !== codes.bye) this.#listener.refused(why);
+      if (!uplink.wasConnected) this.#searchFrom = performance.now() + SEARCH_PAUSE;
+      else if (why.code !== codes.bye) this.#listener.refused(why);
     });
   }
 

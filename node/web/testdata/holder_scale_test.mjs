@@ -9,6 +9,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { codes } from "../imroute.js";
 import { Holder } from "../holder/index.js";
+import { SWEEP_EVERY, SeenByID, SeenByIDs } from "../holder/seen.js";
 import { settle, startHolder } from "./fake_node.mjs";
 
 const FULL = { type: "kick", code: codes.busy, full: true, retry_ms: 5_000 };
@@ -71,6 +72,23 @@ for (const count of [100, 1_000]) {
   });
 }
 
+test("credit that a slot returns twice in one tick adds up", async (t) => {
+  const { line } = await holdMany(t, 1, () => ({ onMessage() {} }));
+  for (const id of upTo(64)) broadcast(line, id, [1]);
+  await settle();
+  assert.deepEqual(line.written, [{ type: "credit", credit: 64, to_slots: [1] }]);
+});
+
+test("a direct message is remembered for ten minutes", () => {
+  const all = new SeenByIDs();
+  const [bob, key] = [new SeenByID(all), { instance: "5", id: "1", toMany: false }];
+  bob.add(key);
+  for (let ms = 0; ms < 600_000; ms += SWEEP_EVERY) all.sweep();
+  assert.equal(bob.add(key), "seen");
+  all.sweep();
+  assert.equal(bob.add(key), "new");
+});
+
 test("an ack names at most 4,096 slots", async (t) => {
   const { line, slots } = await holdMany(t, 4_100, () => ({ async onMessage() {} }));
   for (const part of [slots.slice(0, 100), slots.slice(100)]) broadcast(line, 1, part, { ack: "client" });
@@ -122,13 +140,13 @@ test("each id gets each message once, however the copies are spread", async (t) 
   assert.deepEqual(got, [...want]);
 });
 
-test("a message is remembered for a minute of being connected, and only for those who got it", async (t) => {
+test("a message is remembered for two minutes of being connected, and only for those who got it", async (t) => {
   const onMessage = t.mock.fn();
   const { holder, line, ids, pass, nextLine } = await holdMany(t, 2, () => ({ onMessage }));
   broadcast(line, 1, [1, 2], { ack: "client" });
   line.say({ type: "kick", slot: 2, code: codes.replaced });
   await ids[1].done;
-  await pass(50_000);
+  await pass(110_000);
   line.break();
   await pass(20_000);
   let next;

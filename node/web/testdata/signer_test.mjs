@@ -87,7 +87,7 @@ test("a signer follows a rotation", async (t) => {
   /** @type {[content: string, wait: number, kid: string][]} */
   const steps = [
     [list("new", "old"), 1_000, "old"],
-    [list("new", "old"), 60_000, "new"],
+    [list("new", "old"), 120_000, "new"],
     ["[{", 1_000, "new"],
     ["[{", 1_000, "new"],
     [list("third"), 1_000, "third"],
