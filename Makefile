@@ -133,7 +133,7 @@ BESIDE_MATRIX = $(if $(IMROUTE_FAULTS_ONLY),,$(filter 1/%,$(or $(SHARD),1/1)))
 FAULT_TEST = IMROUTE_FAULTS=1 IMROUTE_SEED=$(or $(IMROUTE_SEED),random) $(GO) test -count=1 -timeout 3h -v
 fault-matrix: export CGO_ENABLED = $(if $(LONG),1,0)
 faults: ## cause each fault once; SHARD=1/3 runs a part, and LONG=1 an hour with the race detector
-	$(if $(BESIDE_MATRIX),CGO_ENABLED=0 $(FAULT_TEST) -run 'TestOverloadPasses|TestDiscoverSplitLAN' ./node/nodetest)
+	$(if $(BESIDE_MATRIX),CGO_ENABLED=0 $(FAULT_TEST) -run TestOverloadPasses ./node/nodetest)
 	@$(MAKE) --no-print-directory -j2 fault-matrix $(if $(BESIDE_MATRIX),combinations)
 
 ifdef LONG
@@ -141,8 +141,8 @@ fault-matrix: export GOFLAGS += -race -tags=pebblegozstd
 fault-matrix: export IMROUTE_FAULTS_MINUTES ?= 55
 fault-matrix: export IMROUTE_FAULTS_AT_ONCE ?= 1
 endif
-fault-matrix: ## only the list in node/nodetest/FAULTS.md, on real processes
-	IMROUTE_FAULTS_SHARD=$(SHARD) $(FAULT_TEST) -run TestFaultMatrix ./node/nodetest
+fault-matrix: ## only the list in node/nodetest/FAULTS.md and the split LAN, on real processes
+	IMROUTE_FAULTS_SHARD=$(SHARD) $(FAULT_TEST) -run 'TestFaultMatrix$(if $(BESIDE_MATRIX),|TestDiscoverSplitLAN)' ./node/nodetest
 
 combinations: ## draw IMROUTE_SIM_SEEDS (default 200) combinations of two faults and a command, in virtual time
 	CGO_ENABLED=0 IMROUTE_SIM_SEEDS=$(or $(IMROUTE_SIM_SEEDS),200) IMROUTE_SEED=$(or $(IMROUTE_SEED),random) \

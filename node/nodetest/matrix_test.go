@@ -38,11 +38,17 @@ func TestFaultMatrix(t *testing.T) {
 		t.Skip("make faults runs it")
 	}
 	lines, file := chosenLines(t)
+	atOnce := max(countOf(t, "IMROUTE_FAULTS_AT_ONCE", runtime.NumCPU()+1), 1)
+	if atOnce > 1 {
+		for _, l := range lines {
+			l.Fault = forBusyMachine(l.Fault)
+		}
+	}
 	until := Now() + time.Duration(envFloat(t, "IMROUTE_FAULTS_MINUTES", 0)*float64(time.Minute))
 	next := seed.Of(t)
 	seeds := rand.New(rand.NewPCG(next, 3))
 	var runs errgroup.Group // a cluster mostly waits for its fault to pass
-	runs.SetLimit(max(countOf(t, "IMROUTE_FAULTS_AT_ONCE", runtime.NumCPU()+1), 1))
+	runs.SetLimit(atOnce)
 	repeats := func(l *matrixLine) bool { return l.runs > 0 && l.story == nil && Now() < until }
 	for round := 1; round == 1 || slices.ContainsFunc(lines, repeats); round++ {
 		began := Now()
@@ -61,7 +67,7 @@ func TestFaultMatrix(t *testing.T) {
 		t.Logf("round %d took %v", round, (Now() - began).Round(time.Second))
 	}
 	table := results{file: file, title: "Real processes under faults", command: "make faults"}
-	table.method = "Several clusters share the machine, and planned operations run with long time-outs. " +
+	table.method = fmt.Sprintf("Clusters at once: %d. The promised times follow from the timings of each run. ", atOnce) +
 		"[Guarantees](../docs/reference/guarantees.md#failover-time) has the times for default settings."
 	table.row("fault", "runs", "operations", "violations", "recovery, median", "worst", "promised")
 	for _, l := range lines {
@@ -91,7 +97,7 @@ func chosenLines(t *testing.T) (lines []*matrixLine, file string) {
 		if i%shards != shard-1 || !strings.Contains(f.Name, only) {
 			continue
 		}
-		l := &matrixLine{Fault: forBusyMachine(f)}
+		l := &matrixLine{Fault: f}
 		if f.Skip != nil {
 			l.skipped = f.Skip()
 		}

@@ -143,7 +143,7 @@ func TestOldLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg, u := testcluster.DialConfig("bob", n)
-		bob := &testcluster.Reader{u, make(chan client.Change, 10)}
+		bob := &testcluster.Reader{User: u, Changes: make(chan client.Change, 10)}
 		cfg.Groups, cfg.Sync = []string{"team"}, &client.Sync{Since: since, OnChange: func(c client.Change) { bob.Changes <- c }}
 		cfg.OnLeft = func(group string, why *wire.Error) { t.Errorf("bob is told that he left %s: %v", group, why) }
 		if err := c.TryDial(cfg, u); err != nil {
