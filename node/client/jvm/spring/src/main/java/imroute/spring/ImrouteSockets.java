@@ -207,7 +207,8 @@ public final class ImrouteSockets implements SmartLifecycle, AutoCloseable {
 
   private Held hold(
       String id, HoldOptions options, AsyncUserSocket socket, @Nullable WebSocketSession session) {
-    if (id.isEmpty() || id.equals(name) || id.startsWith(name + "/")) {
+    String user = id.split("/", 2)[0];
+    if (id.isEmpty() || user.equals(name) || user.equals(name + StompConnection.USER_SUFFIX)) {
       throw new IllegalArgumentException("the id \"" + id + "\" is empty, or is imroute.name");
     }
     Attachment attachment = new Attachment(id, socket, session);

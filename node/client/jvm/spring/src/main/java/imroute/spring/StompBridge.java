@@ -29,7 +29,6 @@ import org.springframework.messaging.simp.user.UserDestinationMessageHandler;
 import org.springframework.messaging.support.ExecutorChannelInterceptor;
 import org.springframework.messaging.support.InterceptableChannel;
 import org.springframework.web.socket.messaging.AbstractSubProtocolEvent;
-import org.springframework.web.socket.messaging.SessionConnectEvent;
 import org.springframework.web.socket.messaging.SessionConnectedEvent;
 import org.springframework.web.socket.messaging.SessionDisconnectEvent;
 
@@ -99,9 +98,6 @@ final class StompBridge
       if (event instanceof SessionDisconnectEvent) {
         sessions.getOrDefault(id, Set.of()).forEach(router::unwant);
         sessions.remove(id);
-      } else if (event instanceof SessionConnectEvent || event instanceof SessionConnectedEvent) {
-        sessions.putIfAbsent(id, new HashSet<>(4));
-        want(id, StompKeys.session(id, id));
       }
       Principal user = event.getUser();
       if (event instanceof SessionConnectedEvent && user != null) {
@@ -213,6 +209,22 @@ final class StompBridge
       this.keys = new StompKeys(names.getDestinationPrefix());
     }
 
+    /**
+     * A session begins on its socket's thread, because SessionConnectedEvent can follow its end.
+     */
+    @Override
+    public Message<?> preSend(Message<?> message, MessageChannel channel) {
+      String id = SimpMessageHeaderAccessor.getSessionId(message.getHeaders());
+      SimpMessageType type = SimpMessageHeaderAccessor.getMessageType(message.getHeaders());
+      if (id != null && type == SimpMessageType.CONNECT) {
+        synchronized (sessions) {
+          sessions.putIfAbsent(id, new HashSet<>(4));
+          want(id, StompKeys.session(id, id));
+        }
+      }
+      return message;
+    }
+
     @Override
     public @Nullable Message<?> beforeHandle(
         Message<?> message, MessageChannel channel, MessageHandler handler) {
@@ -268,9 +280,7 @@ final class StompBridge
 
     private boolean isForBroker(String destination) {
       Collection<String> prefixes = broker.getDestinationPrefixes();
-      return prefixes.isEmpty()
-          ? !destination.startsWith(keys.userPrefix())
-          : prefixes.stream().anyMatch(destination::startsWith);
+      return prefixes.isEmpty() || prefixes.stream().anyMatch(destination::startsWith);
     }
 
     /** Returns whether Spring has made this message from a user's, for one local session. */

@@ -12,20 +12,25 @@ import imroute.client.SendOptions;
 import java.io.IOException;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.scheduling.concurrent.CustomizableThreadFactory;
+import org.springframework.scheduling.support.TaskUtils;
 
 /**
  * Connects a router to those of the other instances.
  *
- * <p>Each instance is a device of the app's own user, and finds the others with an empty message to
+ * <p>Each instance is a device of one reserved user, and finds the others with an empty message to
  * that user. No group is involved that another client could join, and the nodes vouch for each
- * sender. So only somebody with a token for {@code imroute.name} can read or inject messages.
+ * sender. So only somebody with a token for that user can read or inject messages.
  */
 final class StompConnection implements StompRouter.Host {
+  /** Follows imroute.name. With --client-sub-is-user, no provider's user can have such a name. */
+  static final String USER_SUFFIX = "%stomp";
+
   private static final long TICK_MILLIS = 200;
   private static final long HELLO_MILLIS = 10_000;
   private static final long ANSWER_MILLIS = 5000;
@@ -35,15 +40,17 @@ final class StompConnection implements StompRouter.Host {
   final StompRouter router;
 
   private final long origin = System.nanoTime();
-  private final String name;
+  private final String user;
   private final String prefix;
   private final String id;
   private final Consumer<byte[]> onMessage;
   private final Consumer<StompGapEvent> onGap;
   private final CompletableFuture<Boolean> firstHello = new CompletableFuture<>();
 
-  /** The second thread keeps the ticks going while the app handles a gap. */
   private final ScheduledThreadPoolExecutor timer;
+
+  /** Runs the app's listeners, which must not delay the ticks. */
+  private final ThreadPoolExecutor events;
 
   private volatile @Nullable Held held;
   private volatile long holdAt;
@@ -51,21 +58,31 @@ final class StompConnection implements StompRouter.Host {
   private long helloEpoch;
 
   StompConnection(String name, Consumer<byte[]> onMessage, Consumer<StompGapEvent> onGap) {
-    this.name = name;
-    this.prefix = name + "/stomp-";
+    this.user = name + USER_SUFFIX;
+    this.prefix = user + "/";
     this.id = prefix + UUID.randomUUID();
     this.onMessage = onMessage;
     this.onGap = onGap;
     CustomizableThreadFactory threads = new CustomizableThreadFactory("imroute-stomp-");
     threads.setDaemon(true);
-    timer = new ScheduledThreadPoolExecutor(2, threads, new ThreadPoolExecutor.DiscardPolicy());
+    timer = new ScheduledThreadPoolExecutor(1, threads);
+    events =
+        new ThreadPoolExecutor(
+            0,
+            1,
+            ANSWER_MILLIS,
+            MILLISECONDS,
+            new LinkedBlockingQueue<>(1024),
+            threads,
+            new ThreadPoolExecutor.DiscardOldestPolicy());
     router = new StompRouter(this);
   }
 
   /** If a node is connected, waits until the users of the other instances are known. */
   void open(Holder holder) {
     LOG.info("sharing STOMP messages with the other instances as " + id);
-    timer.scheduleWithFixedDelay(() -> tick(holder), 0, TICK_MILLIS, MILLISECONDS);
+    Runnable logsErrors = TaskUtils.decorateTaskWithErrorHandler(() -> tick(holder), null, true);
+    timer.scheduleWithFixedDelay(logsErrors, 0, TICK_MILLIS, MILLISECONDS);
     if (holder.getNode() != null) {
       firstHello.completeOnTimeout(false, ANSWER_MILLIS, MILLISECONDS).join();
       router.awaitKeys(ANSWER_MILLIS);
@@ -80,7 +97,7 @@ final class StompConnection implements StompRouter.Host {
     if (own != null && own.isHeld() && (own.getEpoch() != helloEpoch || now() >= helloAt)) {
       helloEpoch = own.getEpoch();
       helloAt = now() + HELLO_MILLIS;
-      own.send(Recipient.user(name), "", OPTIONS)
+      own.send(Recipient.user(user), "", OPTIONS)
           .whenComplete(
               (result, error) -> {
                 if (error != null && holder.getNode() != null) {
@@ -138,7 +155,7 @@ final class StompConnection implements StompRouter.Host {
   @Override
   public void report(StompGapEvent gap) {
     LOG.warn("STOMP messages to or from " + gap.instance() + " may be lost: " + gap.reason());
-    timer.execute(() -> onGap.accept(gap));
+    events.execute(() -> onGap.accept(gap));
   }
 
   void close(long millis) {
@@ -146,5 +163,6 @@ final class StompConnection implements StompRouter.Host {
       LOG.warn("this instance stops before all others have confirmed its STOMP messages");
     }
     timer.shutdown();
+    events.shutdown();
   }
 }

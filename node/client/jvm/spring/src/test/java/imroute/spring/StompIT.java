@@ -18,13 +18,15 @@ import org.springframework.context.ConfigurableApplicationContext;
 /** The connection between STOMP instances, against a real node. */
 final class StompIT {
   @Test
-  void onlyTheAppsOwnUserCanBeAnInstance() throws Exception {
+  void onlyTheReservedUserCanBeAnInstance() throws Exception {
     try (ConfigurableApplicationContext app = Apps.start("--imroute.tenant=stomp")) {
       ImrouteSockets sockets = app.getBean(ImrouteSockets.class);
       CompletableFuture<Message> hello = new CompletableFuture<>();
-      Held own = sockets.holder().hold("server/stomp-test", hello::complete);
+      Held own = sockets.holder().hold("server%stomp/test", hello::complete);
       List<Message> overheard = new CopyOnWriteArrayList<>();
-      Held stranger = sockets.attach("server2/stomp-test", overheard::add);
+      assertThrows(
+          IllegalArgumentException.class, () -> sockets.attach(own.getId(), message -> {}));
+      Held stranger = sockets.holder().hold("server/stomp", overheard::add);
       await(CompletableFuture.allOf(own.connected(), stranger.connected()));
       StompConnection connection = new StompConnection("server", bytes -> {}, gap -> {});
       connection.open(sockets.holder());
