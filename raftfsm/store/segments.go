@@ -43,13 +43,16 @@ func openSegments(dir string, cfg Config) (db, error) {
 	if err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
-	meta.files = segment.NewFiler(dir, meta.fs)
+	meta.files = segment.NewFiler(dir, rotationFS{meta.fs, &meta.rotation})
 	var w *wal.WAL
 	err = guard(func() (err error) {
 		w, err = wal.Open(dir, wal.WithMetaStore(meta), wal.WithSegmentFiler(endFiler{lightFiler{meta.files}, end}),
 			wal.WithSegmentSize(cfg.SegmentBytes), wal.WithLogger(newRaftLog(cfg.Logger)))
 		return err
 	})
+	if cause := meta.rotation.failure.Load(); err != nil && cause != nil && !errors.Is(*cause, os.ErrExist) {
+		return nil, errors.Join(fmt.Errorf("begin a new file of the Raft log %s: %w", dir, *cause), b.Close(), end.file.Close())
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("the Raft log %s cannot be used: %w: %w; %s", dir, ErrDamaged, err, Advice), b.Close(), end.file.Close())
 	}
@@ -59,9 +62,12 @@ func openSegments(dir string, cfg Config) (db, error) {
 func (s *segments) FirstIndex() (uint64, error)            { return s.log.FirstIndex() }
 func (s *segments) LastIndex() (uint64, error)             { return s.log.LastIndex() }
 func (s *segments) GetLog(index uint64, l *raft.Log) error { return s.log.GetLog(index, l) }
-func (s *segments) StoreLog(l *raft.Log) error             { return s.log.StoreLog(l) }
-func (s *segments) StoreLogs(logs []*raft.Log) error       { return s.log.StoreLogs(logs) }
+func (s *segments) StoreLog(l *raft.Log) error             { return s.StoreLogs([]*raft.Log{l}) }
 func (s *segments) DeleteRange(low, high uint64) error     { return s.log.DeleteRange(low, high) }
+
+func (s *segments) StoreLogs(logs []*raft.Log) error {
+	return s.list.rotation.explain(s.log.StoreLogs(logs))
+}
 
 func (s *segments) Close() error {
 	return errors.Join(s.log.Close(), s.db.Close(), s.end.file.Close())
@@ -102,6 +108,8 @@ type segmentList struct {
 	files   types.SegmentFiler
 	salvage bool // see Config
 	log     *slog.Logger
+
+	rotation rotation
 }
 
 const keySegments = "Segments"
@@ -185,7 +193,7 @@ func (l *segmentList) CommitState(state types.PersistentState) error {
 	if err != nil {
 		return err
 	}
-	return l.Set([]byte(keySegments), sealValue(keySegments, b))
+	return l.rotation.note(l.Set([]byte(keySegments), sealValue(keySegments, b)))
 }
 
 // The store keeps terms and votes itself, so the library is never asked for them.
