@@ -79,6 +79,7 @@ type Summary struct {
 	Nodes   int   `cbor:"2,keyasint,omitempty"`
 	Clients int   `cbor:"3,keyasint,omitempty"`
 	Stores  bool  `cbor:"4,keyasint,omitempty"` // something was stored
+	Empty   bool  `cbor:"5,keyasint,omitempty"` // a node that is up to date knows that nothing was
 }
 
 // Why an announcement is not accepted. The texts are label values of a metric.

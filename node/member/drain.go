@@ -52,6 +52,7 @@ type admission struct {
 
 // Leased says whether this node has a lease, so that clients may log in.
 func (m *Member) Leased(leased bool) {
+	m.self.leased.Store(leased)
 	m.admitClients(func(a *admission) { a.leased = leased })
 }
 

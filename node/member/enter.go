@@ -61,6 +61,7 @@ type Self struct {
 
 	cfg      Config
 	lan      lan
+	leased   atomic.Bool // see Member.Leased
 	identity atomic.Pointer[identity.Identity]
 	secrets  atomic.Pointer[Secrets]
 	cas      atomic.Pointer[[]*identity.CA] // whose keys this node holds; nil on a node that is no voter

@@ -46,14 +46,20 @@ func (s *Self) founded() (unix int64) {
 }
 
 // summary describes this node's cluster. Call it only after Announce.
+//
+// Without a lease the table proves nothing: a node that has started without a majority has not even applied its log.
 func (s *Self) summary() discover.Summary {
 	table := s.cfg.Table
+	current := s.leased.Load() // first, so that the table is at least as new
 	settings := table.Settings()
+	stores := len(settings.History) > 0 || settings.Database || s.cfg.Dir.HasSecret(datadir.History) ||
+		len(table.APIKeys())+len(table.Bans()) > 0 || table.HasBlocks()
 	return discover.Summary{
 		Founded: s.lan.founded,
-		Nodes:   len(table.Nodes()),
+		Nodes:   max(len(table.Nodes()), len(s.Peers.Others())+1),
 		Clients: int(table.Stats().Routes),
-		Stores:  len(settings.History) > 0 || settings.Database,
+		Stores:  stores,
+		Empty:   current && !stores,
 	}
 }
 
@@ -78,7 +84,8 @@ func (s *Self) OtherClusters() (problems []string) {
 	return problems
 }
 
-// earliest gives a summary the earliest founding time that a member of the cluster announces.
+// earliest gives a summary the earliest founding time that a member of the cluster announces, and the data
+// that any of them knows of.
 func earliest(sum discover.Summary, cluster uint64, members []discover.Announcement) discover.Summary {
 	for _, m := range members {
 		switch {
@@ -87,6 +94,7 @@ func earliest(sum discover.Summary, cluster uint64, members []discover.Announcem
 			sum = m.Summary
 		default:
 			sum.Founded = min(sum.Founded, m.Summary.Founded)
+			sum.Stores, sum.Empty = sum.Stores || m.Summary.Stores, sum.Empty || m.Summary.Empty
 		}
 	}
 	return sum
@@ -104,9 +112,11 @@ func describeCluster(sum discover.Summary, now time.Time) string {
 	} else if hours >= 2 {
 		age = fmt.Sprintf("%d hours", hours)
 	}
-	stored := "no stored data"
+	stored := "perhaps stored data"
 	if sum.Stores {
 		stored = "stored data"
+	} else if sum.Empty {
+		stored = "no stored data"
 	}
 	return fmt.Sprintf("is %s old (founded %s) and has %d node(s), %d client(s) and %s",
 		age, founded.Format(time.RFC3339), sum.Nodes, sum.Clients, stored)
