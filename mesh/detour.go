@@ -139,7 +139,7 @@ func (m *Mesh) relayTunnel(kind connKind, req []byte) (serve func(net.Conn), err
 func (m *Mesh) serveTunnel(stream net.Conn, relay wire.NodeID) {
 	t := newTunnel(stream, relay)
 	defer t.close()
-	listener, err := t.transport.Listen(serverTLS(m.identity.Load), &quic.Config{GetConfigForClient: m.configFor})
+	listener, err := t.transport.Listen(m.serverTLS(), &quic.Config{GetConfigForClient: m.configFor})
 	if err != nil {
 		return
 	}

@@ -45,6 +45,7 @@ type Mesh struct {
 
 	identity atomic.Pointer[identity.Identity]
 	peers    atomic.Pointer[map[wire.NodeID]*peer] // replaced under mu; a map never changes
+	foreign  atomic.Pointer[foreignDial]           // the latest
 
 	wg sync.WaitGroup // all goroutines; they begin under mu, see openLocked
 
@@ -132,7 +133,7 @@ func (m *Mesh) bindLocked() (err error) {
 		VerifySourceAddress: func(net.Addr) bool { return !handshakes.Allow() },
 		ConnContext:         noteArrival,
 	}
-	m.listener, err = m.transport.Listen(serverTLS(m.identity.Load), &quic.Config{GetConfigForClient: m.configFor})
+	m.listener, err = m.transport.Listen(m.serverTLS(), &quic.Config{GetConfigForClient: m.configFor})
 	if err != nil {
 		_ = m.udp.Close()
 		return fmt.Errorf("mesh: listen on %s: %w", m.cfg.Bind, err)

@@ -69,15 +69,16 @@ func (m *Mesh) configFor(from *quic.ClientInfo) (*quic.Config, error) {
 // serverTLS asks members for a certificate, and new nodes for none. The handshake proves only that
 // the dialler has the certificate's key. admitMember checks the certificate right after the
 // handshake, because a refusal can give its reason there. A TLS alert cannot.
-func serverTLS(current func() *identity.Identity) *tls.Config {
+func (m *Mesh) serverTLS() *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: append([]string{alpnJoin, alpnGuest}, memberALPN...),
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+			m.noteDial(h)
 			conf := &tls.Config{
 				MinVersion:             tls.VersionTLS13,
 				NextProtos:             memberALPN,
-				Certificates:           []tls.Certificate{current().Cert},
+				Certificates:           []tls.Certificate{m.identity.Load().Cert},
 				ClientAuth:             tls.RequestClientCert,
 				SessionTicketsDisabled: true, // a resumed session would show no certificate
 			}
@@ -101,11 +102,14 @@ type serverCheck struct {
 // clientTLS shows this node's certificate. It accepts only the server want, or any member if want
 // is 0.
 func clientTLS(id *identity.Identity, alpn string, want wire.NodeID) (*tls.Config, *serverCheck) {
-	check := &serverCheck{}
+	check, name := &serverCheck{}, "imroute"
+	if want != 0 {
+		name = serverName(id.Cluster)
+	}
 	return &tls.Config{
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{alpn},
-		ServerName:         "imroute",
+		ServerName:         name,
 		InsecureSkipVerify: true, // nodes have no host names: VerifyConnection checks the certificate
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &id.Cert, nil

@@ -95,6 +95,9 @@ func (n *Node) backupPeers() map[wire.NodeID]bool {
 func (n *Node) newRestoreGate() (*firstrestore.Gate, error) {
 	return firstrestore.New(firstrestore.Config{
 		Dir: n.dir, Source: n.cfg.RestoreFrom, Founder: len(n.self.Peers.Others()) == 0, Log: n.log.With("part", "backup"),
+		Name: n.name, Now: n.wall.Now, SourceHints: n.cfg.RestoreHints,
+		Restored:   func() bool { return n.fsm.Generation() >= raftfsm.RestoredGeneration },
+		ExpectedBy: func() (uint64, string) { return n.mesh.ExpectedBy() },
 		Admit: func(admit bool) {
 			if n.member.Leased(admit); admit {
 				n.becameReady()

@@ -172,6 +172,9 @@ type Config struct {
 	// RestoreFrom opens the backup that a new cluster restores before it admits clients or other nodes. Only the
 	// founder calls it, once for each attempt, and no longer after a success. An error ends the node. Nil: none.
 	RestoreFrom func(context.Context, *slog.Logger) (io.ReadCloser, error)
+	// RestoreHints returns what the cluster's health should add about the backup that RestoreFrom has opened. The
+	// goroutine that has called RestoreFrom calls it once after the restore. It may be nil.
+	RestoreHints func() []string
 
 	// For tests: the feature level that this node claims, and how long certificates are valid.
 	FeatureLevel uint32        // default raftfsm.MaxFeatureLevel

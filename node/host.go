@@ -26,6 +26,15 @@ type Host struct {
 	Now func() time.Time
 	// BeforeWrite precedes each write to a Raft log, and each probe of the disk. It may block or fail.
 	BeforeWrite func() error
+	// FreeDisk returns the free bytes on the disk of the data folder.
+	FreeDisk func() (uint64, error)
+}
+
+func (n *Node) freeDisk() (uint64, error) {
+	if n.cfg.Host.FreeDisk != nil {
+		return n.cfg.Host.FreeDisk()
+	}
+	return n.dir.Free()
 }
 
 func (h *Host) listen() func(ctx context.Context, network, addr string) (net.Listener, error) {
@@ -49,17 +58,24 @@ func CheckMachine(clients int, folder string) (files, buffers, disk string, err 
 	return files, buffers, disk, err
 }
 
-const correctionsFile datadir.Secret = "corrections.json"
+const (
+	correctionsFile datadir.Secret = "corrections.json"
+	agreementFile   datadir.Secret = "agreed-time.json"
+)
 
 // attachClock lets the node's clock compare itself with those of the voters, once Raft and the mesh run.
 func (n *Node) attachClock(lastRun time.Time) {
 	if !walltime.IsSet(n.self.Identity().NotAfter()) { // the node has never known the time
 		lastRun = time.Time{}
 	}
-	saved, _ := n.dir.Secret(correctionsFile) // most folders have none
+	saved, _ := n.dir.Secret(correctionsFile)   // most folders have none
+	agreement, _ := n.dir.Secret(agreementFile) // a new folder has none
 	n.wall.Attach(walltime.Cluster{
-		Log: n.log, LastRun: lastRun, Saved: saved,
-		Save: func(b []byte) error { return n.dir.SetSecret(correctionsFile, b) },
+		Log: n.log, Saved: saved, SavedAgreement: agreement,
+		LastRun:       lastRun.Add(time.Second), // the node notes it once a second, and may have made stamps since
+		Index:         func() uint64 { return n.store.LastIndex() },
+		SaveAgreement: func(b []byte) error { return n.dir.SetSecret(agreementFile, b) },
+		Save:          func(b []byte) error { return n.dir.SetSecret(correctionsFile, b) },
 		Ask: func(ctx context.Context, voter wire.NodeID) (walltime.Reading, error) {
 			return walltime.Ask(ctx, n.quorum, voter)
 		},

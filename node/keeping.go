@@ -17,10 +17,10 @@ import (
 
 func (n *Node) newKeeper() *keep.Keeper {
 	t := n.cfg.Timings
-	room := access.Room{Max: n.cfg.StoreMax, MinFree: n.cfg.MinFreeDisk, Free: n.dir.Free}
+	room := access.Room{Max: n.cfg.StoreMax, MinFree: n.cfg.MinFreeDisk, Free: n.freeDisk}
 	return keep.New(n.ctx, keep.Config{
 		Reviewer: laterParts{n},
-		HasRoom:  room.MayGrow, Reserve: room.Reserve(),
+		HasRoom:  room.MayGrow, Reserve: room.Reserve(), FreeDisk: n.freeDisk,
 		Webhook: n.backends.Sender(), Unnoticed: n.cfg.Idle + 5*t.Lease,
 		Self: n.id, Dir: n.dir.HistoryDir(), Database: n.cfg.Store, DatabaseFile: n.cfg.StoreFile, Log: n.log.With("part", "history"),
 		Table: n.fsm, Mesh: n.mesh, Quorum: n.quorum, Routing: n.store,
@@ -33,6 +33,8 @@ func (n *Node) newKeeper() *keep.Keeper {
 		WasMember:      func() bool { return n.dir.HasSecret(datadir.History) },
 		NoteMember:     func() error { return n.dir.SetSecret(datadir.History, []byte("yes\n")) },
 		CopyNeeded:     func(ctx context.Context, id wire.NodeID) bool { return n.ops.NeededAsCopy(ctx, id) },
+		CopiesSuffice:  func(copies []keep.Copy) bool { return n.ops.CopiesSuffice(copies) },
+		MustStay:       func(ctx context.Context) bool { return n.ops.MustStay(ctx) },
 		MaxOpenStreams: n.cfg.MaxOpenStreams,
 		Hides:          n.accounts.Hides,
 		Life:           n.routed,

@@ -7,6 +7,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/admin/server"
+	"imroute/node/datadir"
 	"imroute/node/internal/api/chat"
 	"imroute/node/internal/base/fair"
 	"imroute/node/internal/mqtt/backends"
@@ -28,7 +29,7 @@ func (n *Node) newOps() *ops.Ops {
 		Table: n.fsm, Store: n.store, Quorum: n.quorum, Mesh: n.mesh, Gateway: n.gateway, Router: n.router, Picker: n.picker,
 		Owner: n.own, Lease: n.lease, Member: n.member, Secrets: n.self, Keeper: n.keep, Access: n.policy.Guard, Stored: n.stored, Steps: &n.trace,
 		TakesClients: func() bool { return !n.closedToClients() },
-		FreeDisk:     n.dir.Free, CheckFiles: n.files.Err, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
+		FreeDisk:     n.freeDisk, CheckFiles: n.files.Err, Problems: n.problems, Hints: n.hints, Topics: n.topics, Webhooks: n.webhooks, Joined: session.TopicsOf,
 		Now: n.wall.Now, Timings: n.cfg.Timings, MinFreeDisk: n.cfg.MinFreeDisk,
 		ProxyTLS:    n.cfg.encryptedTransports(),
 		LoginTokens: ops.LoginTokens{Own: n.cfg.ClientKeys+n.cfg.ClientJWKS != "", Issued: n.issued()},
@@ -36,12 +37,13 @@ func (n *Node) newOps() *ops.Ops {
 		RefusesAudiences: func() bool { return n.lacksAudience() && n.audienceRule().Refuses() },
 		UnsetFlags:       n.cfg.unsetFlags(),
 		Restoring:        n.restore.Pending,
+		Restored:         n.restore.Record,
 	})
 }
 
 func (n *Node) hints() []string {
 	return slices.Concat(n.loginHints(), n.cfg.mqttListeners().Hints(n.revoked), n.accountHints(), n.stored.Hints(), n.sessions.Hints(),
-		n.keep.Hints(), n.roomHints(), n.certificateHints(), n.backups.Status().Hints, n.stuck.Hints(), n.hooks.Hints())
+		n.keep.Hints(), n.roomHints(), n.certificateHints(), n.backups.Status().Hints, n.stuck.Hints(), n.hooks.Hints(), n.restore.Hints())
 }
 
 // wholeBackend has every call of the API. The server would answer a missing one with "not found".
@@ -105,7 +107,10 @@ func (n *Node) openAdmin() (err error) {
 
 // problems lists the problems of this node, each with a remedy.
 func (n *Node) problems() (out []string) {
-	out = n.self.OtherClusters()
+	out = append(n.self.OtherClusters(), n.restore.Problems()...)
+	if datadir.LacksInodes(n.dir.Path()) {
+		out = append(out, "node "+n.name+": its disk has almost no free inodes, so it counts as full: delete other files there; `df -i` shows the number")
+	}
 	for _, p := range slices.Concat(n.wall.Problems(), n.files.Problems(), n.loginProblems(), n.stored.TapProblems()) {
 		out = append(out, "node "+n.name+": "+p)
 	}
@@ -132,7 +137,7 @@ func (n *Node) closedToClients() bool {
 	if n.member.Draining() || n.member.Leaving() || n.own.Stopping() || n.gateway.Count() >= n.gateway.Capacity() {
 		return true
 	}
-	free, err := n.dir.Free()
+	free, err := n.freeDisk()
 	full := err != nil || free < n.cfg.MinFreeDisk
 	if was := n.diskFull.Swap(full); full && !was {
 		if err != nil {
@@ -165,7 +170,7 @@ func (n *Node) roomHints() (hints []string) {
 			hints = append(hints, x.limit.Warning(x.what+" at node "+n.name, x.used, x.remedy))
 		}
 	}
-	if free, err := n.dir.Free(); err == nil && store.Copy && !store.Full && !n.keep.InDatabase() && free < diskWarning*n.cfg.MinFreeDisk {
+	if free, err := n.freeDisk(); err == nil && store.Copy && !store.Full && !n.keep.InDatabase() && free < diskWarning*n.cfg.MinFreeDisk {
 		hints = append(hints, fmt.Sprintf("the disk of node %s has %d MiB left, and below %d MiB no message is stored; "+
 			"free disk space, or delete messages", n.name, free>>20, diskWarning/2*n.cfg.MinFreeDisk>>20))
 	}

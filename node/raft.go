@@ -17,6 +17,10 @@ import (
 	"imroute/raftfsm/store"
 )
 
+// routingSnapshotBytes is the routing log between two snapshots. Its file holds three such spans, takes several times
+// the size of small entries, and never shrinks. It must fit into the disk space that a full store leaves.
+const routingSnapshotBytes = 2 << 20
+
 // openRouting starts the Raft group of the routing table, with an empty log in place of a damaged one.
 func (n *Node) openRouting(ctx context.Context) error {
 	log, isNew := n.log.With("part", "raft"), n.dir.LastBoot() == 0
@@ -28,7 +32,7 @@ func (n *Node) openRouting(ctx context.Context) error {
 		n.store, err = store.Open(store.Config{
 			Dir: n.dir.RaftDir(), Local: n.id, FSM: n.fsm, Layer: n.lineage, Await: n.mesh.AwaitRaft, Logger: log,
 			Heartbeat: n.cfg.Timings.Heartbeat, Election: n.cfg.Timings.Election, Fatal: n.fatal, StoreDeadline: n.cfg.DiskTimeout,
-			RequireState: !isNew && floor == 0, VoteFloor: floor, BeforeWrite: n.cfg.Host.BeforeWrite,
+			RequireState: !isNew && floor == 0, VoteFloor: floor, BeforeWrite: n.cfg.Host.BeforeWrite, SnapshotBytes: routingSnapshotBytes,
 		})
 		return err
 	}

@@ -19,7 +19,9 @@ func (o *startOptions) planBackups() error {
 		if err != nil {
 			return err
 		}
-		o.RestoreFrom = source.Open
+		var choice []string // one goroutine of the node opens the source and then asks
+		source.Chosen = func(hints []string) { choice = hints }
+		o.RestoreFrom, o.RestoreHints = source.Open, func() []string { return choice }
 	}
 	var hints []string
 	switch {
@@ -28,6 +30,7 @@ func (o *startOptions) planBackups() error {
 	case b.To != "" && len(b.EncryptTo) == 0 && o.sources.mentions("backup-encrypt-to"):
 		hints = []string{"--backup-encrypt-to is empty in the file or the environment, so backups are not encrypted: set its variable, or remove the setting"}
 	}
+	hints = append(hints, b.RestoreHints(o.sources.mentions)...)
 	o.BackupHints = func() []string { return hints }
 	if b.To == "" {
 		return nil

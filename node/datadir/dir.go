@@ -292,11 +292,31 @@ func (d *Dir) CheckCopy() error {
 // Free returns how many bytes this process can still write on the folder's file system.
 func (d *Dir) Free() (uint64, error) { return Free(d.path) }
 
-// Free does the same for any folder.
+// A disk with fewer than fewInodes has at most inodeBytes for each. So it passes the same limits as one that runs
+// out of blocks, while the node can still create files. Below lastInodes it is full for any limit.
+const (
+	fewInodes  = 64
+	lastInodes = 16
+	inodeBytes = 4 << 20
+)
+
+// LacksInodes tells whether the disk of a folder can hold only a few more files.
+func LacksInodes(path string) bool {
+	_, inodes, err := free(path)
+	return err == nil && inodes < fewInodes
+}
+
+// Free is Dir.Free for any folder.
 func Free(path string) (uint64, error) {
-	n, err := free(path)
+	n, inodes, err := free(path)
 	if err != nil {
 		return 0, fmt.Errorf("free space of %s: %w", path, err)
+	}
+	if inodes < lastInodes {
+		return 0, nil
+	}
+	if inodes < fewInodes {
+		n = min(n, inodes*inodeBytes)
 	}
 	return n, nil
 }

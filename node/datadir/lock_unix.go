@@ -4,6 +4,7 @@ package datadir
 
 import (
 	"errors"
+	"math"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -26,11 +27,24 @@ func Lock(f *os.File) error {
 	}
 }
 
-// free returns the bytes that an ordinary user may still use.
-func free(path string) (uint64, error) {
+// free returns the bytes and the inodes that an ordinary user may still use.
+func free(path string) (bytes, inodes uint64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return st.Bavail * uint64(st.Bsize), nil //nolint:unconvert // Bsize is signed on linux and 32 bits wide on darwin
+	inodes = st.Ffree
+	if st.Files == 0 || inodes == 0 && canCreate(path) { // btrfs and some network disks do not count them
+		inodes = math.MaxUint64
+	}
+	return st.Bavail * uint64(st.Bsize), inodes, nil //nolint:unconvert // Bsize is signed on linux and 32 bits wide on darwin
+}
+
+// canCreate is false if the disk is too full for an empty file.
+func canCreate(dir string) bool {
+	f, err := os.CreateTemp(dir, "probe-*.tmp")
+	if err == nil {
+		_, _ = f.Close(), os.Remove(f.Name()) // it is empty
+	}
+	return !IsFull(err)
 }

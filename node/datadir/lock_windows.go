@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"errors"
+	"math"
 	"os"
 
 	"golang.org/x/sys/windows"
@@ -22,11 +23,11 @@ func Lock(f *os.File) error {
 	return err
 }
 
-func free(path string) (n uint64, err error) {
+func free(path string) (n, inodes uint64, err error) {
 	p, err := windows.UTF16PtrFromString(path)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	err = windows.GetDiskFreeSpaceEx(p, &n, nil, nil)
-	return n, err
+	return n, math.MaxUint64, err
 }

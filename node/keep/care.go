@@ -34,6 +34,8 @@ type careRequest struct {
 	Inspect bool `cbor:"5,keyasint,omitempty"`
 	// Resign asks the writer to dismiss the caller's damaged copy.
 	Resign bool `cbor:"6,keyasint,omitempty"`
+	// Compact asks for history.Home.Compact.
+	Compact bool `cbor:"7,keyasint,omitempty"`
 }
 
 // problem returns Copy.Problem.
@@ -54,6 +56,9 @@ func (k *Keeper) handleCare(ctx context.Context, from wire.NodeID, q *careReques
 	if q.Resign {
 		entry, err := k.home.Dismiss(ctx, from)
 		return &Copy{Dismissed: entry}, err
+	}
+	if q.Compact {
+		k.home.Compact()
 	}
 	if q.Inspect {
 		if err := k.home.Inspect(ctx); err != nil {

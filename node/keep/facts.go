@@ -60,6 +60,9 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
 		facts.Corrections = walltime.ReadCorrections(w.k.cfg.Corrections)
 	}
+	if w.k.cfg.Table.FeatureLevel() < raftfsm.ReplayFeatureLevel { // all copies must decide alike
+		facts.Corrections = facts.Corrections.ForAllStamps()
+	}
 	return append(ops, history.FactsOp(facts)), nil
 }
 

@@ -2,6 +2,7 @@ package keep
 
 import (
 	"context"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
@@ -18,6 +19,7 @@ func (k *Keeper) host() history.Host {
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
 		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded,
+		CopiesSuffice: cfg.CopiesSuffice, AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
 		Started:     func() bool { return cfg.Life() != nil },
 		FullChanged: func() { k.line.Wake() },
 		Position:    func() history.At { return history.At(k.position.Load()) },
@@ -37,6 +39,12 @@ func (k *Keeper) resign(ctx context.Context, writer wire.NodeID) (uint64, error)
 	var r Copy
 	err := k.cfg.Quorum.Ask(ctx, writer, wire.CallStore, &careRequest{Resign: true}, &r)
 	return r.Dismissed, err
+}
+
+func (k *Keeper) askToCompact(ctx context.Context, id wire.NodeID) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_ = k.cfg.Quorum.Ask(ctx, id, wire.CallStore, &careRequest{Compact: true}, &Copy{}) // the caller repeats it
 }
 
 // keepHome opens the store, and looks after it.
@@ -92,8 +100,8 @@ func (k *Keeper) DatabaseGeneration(ctx context.Context) (uint16, error) {
 // Copied returns the last change in this node's copy. It is 0 without one, and with a database.
 func (k *Keeper) Copied() history.At { return k.home.Copied() }
 
-// Needed tells whether the others need this node's copy. A node must not leave before.
-func (k *Keeper) Needed() bool { return k.home.Needed() }
+// Needed tells whether the others need this node's copy. A node must not leave before. It asks the nodes.
+func (k *Keeper) Needed() bool { return k.home.OnNodes() && k.cfg.MustStay(k.ctx) }
 
 // GoesOnWithout tells whether the store can do without a node that is down. If no other node
 // writes, that node may have the only complete copy.

@@ -60,6 +60,12 @@ type Config struct {
 	Webhook *webhook.Sender // hears of messages to users who are away; nil: no back end does
 	// CopyNeeded tells whether a node must keep its vote in the store. It may ask other nodes.
 	CopyNeeded func(context.Context, wire.NodeID) bool
+	// CopiesSuffice tells whether the store continues with only these copies.
+	CopiesSuffice func([]Copy) bool
+	// MustStay answers Keeper.Needed. It may ask other nodes.
+	MustStay func(context.Context) bool
+	// FreeDisk returns the free bytes on the disk of Dir.
+	FreeDisk func() (uint64, error)
 	// Unnoticed is how long a route can outlive the connection of its client.
 	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.

@@ -13,6 +13,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/datadir"
+	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/seam"
 	"imroute/node/quorum"
 	"imroute/raftfsm"
@@ -36,6 +37,11 @@ func (m *Member) Leave(by wire.NodeID) error {
 		return nil
 	}
 	m.log.Info("this node was asked to leave the cluster", "asked_at", by)
+	if !m.leave.force.Load() {
+		if err := m.self.cfg.Dir.RemoveSecret(forcedFile); err != nil {
+			return m.fail(fmt.Errorf("forgetting an earlier --force: %w", err))
+		}
+	}
 	if err := m.self.cfg.Dir.SetLeaving(datadir.AskedLeave); err != nil {
 		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
 	}
@@ -43,11 +49,21 @@ func (m *Member) Leave(by wire.NodeID) error {
 	return nil
 }
 
-// ForceLeave is Leave, but the node does not wait until the others have its stored conversations. After a
-// restart it waits again.
+// forcedFile exists if the latest leave was forced.
+const forcedFile datadir.Secret = "forced.txt"
+
+// ForceLeave is Leave, and sets LeavesByForce for this leave, also after a restart.
 func (m *Member) ForceLeave(by wire.NodeID) error {
 	m.leave.force.Store(true)
+	if err := m.self.cfg.Dir.SetSecret(forcedFile, []byte("yes\n")); err != nil {
+		m.log.Warn("after a restart, this node needs --force again", "err", err)
+	}
 	return m.Leave(by)
+}
+
+// LeavesByForce tells whether the operator wants this node to leave even if it cannot be spared.
+func (m *Member) LeavesByForce() bool {
+	return m.leave.force.Load() || m.self.cfg.Dir.HasSecret(forcedFile)
 }
 
 // ResumeLeaving continues a leave that a restart interrupted, unless the drain was cancelled
@@ -139,14 +155,15 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	stay := func() error {
 		return cmp.Or(m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: was.Role}), errStays)
 	}
-	if m.Needed() {
+	if !m.LeavesByForce() && m.Needed() {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
-	for m.isVoter(m.self.ID) || !m.leave.force.Load() && m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil {
+	pauses := backoff.Policy{First: 50 * time.Millisecond, Max: 500 * time.Millisecond} // Needed asks all nodes
+	for try := 0; m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil; try++ {
 		if !m.drains() {
 			return stay()
 		}
-		if !clock.Sleep(ctx, 50*time.Millisecond) {
+		if !clock.Sleep(ctx, pauses.Pause(try)) {
 			return context.Cause(ctx)
 		}
 	}

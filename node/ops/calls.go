@@ -18,6 +18,8 @@ type nothing struct{}
 
 type stopCall struct {
 	Force bool `cbor:"1,keyasint,omitempty"`
+	// Insist is Force for a node that can be spared at the moment. With Force, release 0.6.0 would skip the handover.
+	Insist bool `cbor:"2,keyasint,omitempty"`
 }
 
 type transferCall struct {

@@ -171,7 +171,7 @@ func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, er
 	if _, err := o.Quorum.Prove(ctx); err != nil {
 		return admin.Node{}, err
 	}
-	var q stopCall
+	q := stopCall{Insist: force}
 	switch {
 	case force: // a node that can be spared hands its copy over as usual
 		q.Force = o.awaitSpare(ctx, node, o.election()) != nil
@@ -191,7 +191,7 @@ func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, er
 }
 
 func (o *Ops) leaveHere(_ context.Context, from wire.NodeID, q *stopCall) (*nothing, error) {
-	if q.Force {
+	if q.Force || q.Insist {
 		return &nothing{}, o.Member.ForceLeave(from)
 	}
 	return &nothing{}, o.Member.Leave(from)

@@ -32,6 +32,7 @@ type replication struct {
 	Starting bool          `cbor:"4,keyasint,omitempty"` // see rollout
 	Disk     string        `cbor:"5,keyasint,omitempty"` // see member.Member.DiskFault
 	Damage   string        `cbor:"6,keyasint,omitempty"` // see member.Member.Damage
+	Changing bool          `cbor:"7,keyasint,omitempty"` // the members in Store may not be committed
 }
 
 func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*replication, error) {
@@ -42,6 +43,7 @@ func (o *Ops) replication(ctx context.Context, _ wire.NodeID, _ *nothing) (*repl
 	wg.Go(func() { r.Store = o.Keeper.Backlog(ctx) })
 	r.Table = o.Store.Backlog(ctx)
 	wg.Wait()
+	r.Changing = r.Store != nil && o.Keeper.Status().Changing
 	r.Indirect = slices.DeleteFunc(o.voters(), func(id wire.NodeID) bool { return id == o.Self || o.Mesh.DirectAddr(id) != "" })
 	r.Indirect = append(r.Indirect, o.Mesh.Stuck(o.Timings.Lease)...)
 	r.Starting = o.rollout.obstacle() != ""
@@ -61,17 +63,27 @@ type survey struct {
 	store   backlog                     // likewise
 	copies  []keep.Copy
 	onNodes bool // the store exists, and is no database
+
+	founders []wire.NodeID // of the store
+	changing bool          // see replication.Changing
+}
+
+// newSurvey returns what this node knows without asking.
+func (o *Ops) newSurvey() *survey {
+	s := &survey{voters: o.voters(), up: o.upNodes(), name: o.Table.NameOf, answers: map[wire.NodeID]replication{}}
+	s.able, s.loads = nostore.Able(o.Table, s.voters), o.heard.Load().loads
+	s.founders = o.Table.Settings().History
+	return s
 }
 
 func (o *Ops) survey(ctx context.Context) *survey {
-	s := &survey{voters: o.voters(), up: o.upNodes(), name: o.Table.NameOf, answers: map[wire.NodeID]replication{}}
-	s.able, s.loads = nostore.Able(o.Table, s.voters), o.heard.Load().loads
+	s := o.newSurvey()
 	asked := slices.DeleteFunc(slices.Clone(s.up), func(n raftfsm.Node) bool { return n.ID != o.Self && !o.Mesh.Connected(n.ID) })
 	var wg sync.WaitGroup
 	wg.Go(func() { s.copies = o.Keeper.Nodes(ctx) })
 	replies, errs := askAll[replication](ctx, o, asked, wire.CallReplication, nothing{})
 	wg.Wait()
-	s.onNodes = len(s.copies) > 0 && len(o.Table.Settings().History) > 0
+	s.onNodes = len(s.copies) > 0 && len(s.founders) > 0
 	for i, r := range replies {
 		if errs[i] == nil || wire.ErrorOf(errs[i], wire.Unavailable).Code == wire.Refused {
 			s.answers[asked[i].ID] = r
@@ -80,7 +92,7 @@ func (o *Ops) survey(ctx context.Context) *survey {
 			s.table = r.Table
 		}
 		if r.Store != nil {
-			s.store = r.Store
+			s.store, s.changing = r.Store, r.Changing
 		}
 	}
 	return s
@@ -178,6 +190,10 @@ func (s *survey) copyFault(id wire.NodeID, l loss) string {
 	switch why := s.storeFault(id); {
 	case why != "":
 		return why
+	case c.Transfer.ShortBy > 0:
+		return "it lacks the disk space for a copy of the store"
+	case c.Votes && l == closesCopy: // one that lags catches up before the next commit
+		return ""
 	case c.Votes && (listed || s.store == nil):
 		return s.storeLag(id)
 	case l == leaves:

@@ -33,6 +33,15 @@ func (o *Ops) RestoreAfter(ctx context.Context, backup io.Reader, replace bool, 
 	if err != nil {
 		return err
 	}
+	err = o.restore(ctx, h, backup, replace, begin)
+	if info := h.info(); err == nil && o.Restored != nil {
+		o.Restored(info.Cluster, info.Made)
+	}
+	return err
+}
+
+// restore reads the rest of a backup after its head.
+func (o *Ops) restore(ctx context.Context, h *backupHead, backup io.Reader, replace bool, begin func() error) error {
 	saved := access.NewSavedRules(h.GroupRules)
 	if err := o.mayRestore(ctx, h, saved, replace); err != nil {
 		return err

@@ -11,11 +11,12 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/clock"
+	"imroute/node/keep"
 	"imroute/raftfsm"
 )
 
-// This file decides whether the cluster can do without a node. Health, readiness, the operator's commands and
-// both planners of membership ask here.
+// This file decides whether the cluster can do without a node. Health, readiness, the operator's commands,
+// both planners of membership, a node that leaves and one that gives up its copy ask here.
 //
 // A cluster has several needs, such as a majority of sound copies. The margin of a need is how many more sound
 // members it has than it requires. A node can be spared if no margin is negative without it, and the smallest
@@ -26,10 +27,11 @@ import (
 type loss int
 
 const (
-	stops     loss = iota // everything, until the node starts again
-	leaves                // everything, permanently
-	losesVote             // its vote in the routing table
-	losesCopy             // its vote in the store
+	stops      loss = iota // everything, until the node starts again
+	leaves                 // everything, permanently
+	losesVote              // its vote in the routing table
+	losesCopy              // its vote in the store
+	closesCopy             // its copy, until that has caught up or is replaced
 )
 
 // need is something that a majority of its members must provide, or with anyOne a single member.
@@ -46,8 +48,7 @@ func (s *survey) needs(l loss) (all []need) {
 		all = append(all, need{what: "majority of the voters", members: s.voters, fault: s.tableLag})
 	}
 	if l != losesVote && s.onNodes {
-		fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
-		all = append(all, need{what: "majority of sound copies of the store", members: s.holders(), fault: fault})
+		all = append(all, s.soundCopies(l))
 	}
 	if l == losesVote || l == losesCopy {
 		return all
@@ -58,6 +59,11 @@ func (s *survey) needs(l loss) (all []need) {
 	return append(all,
 		need{what: "majority of voters that can start again", members: s.voters, fault: s.startFault},
 		need{what: "voter with the key of the CA", members: s.voters, anyOne: true, fault: s.keyFault})
+}
+
+func (s *survey) soundCopies(l loss) need {
+	fault := func(id wire.NodeID) string { return s.copyFault(id, l) }
+	return need{what: "majority of sound copies of the store", members: s.holders(), fault: fault}
 }
 
 // margin returns that of a need without the node lost, which may be 0 for none. faults explains each other
@@ -77,7 +83,7 @@ func (s *survey) margin(n need, lost wire.NodeID, l loss) (margin int, faults []
 	switch {
 	case n.anyOne:
 		return len(sound) - 1, faults
-	case l == stops:
+	case l == stops, l == closesCopy:
 		return len(sound) - (len(n.members)/2 + 1), faults
 	}
 	return len(sound) - ((len(n.members)-1)/2 + 1), faults
@@ -142,6 +148,51 @@ func (o *Ops) NeededAsVoter(ctx context.Context, id wire.NodeID) bool {
 func (o *Ops) NeededAsCopy(ctx context.Context, id wire.NodeID) bool {
 	why, _ := o.survey(ctx).needed(id, losesCopy)
 	return why != ""
+}
+
+// CopiesSuffice tells whether the store continues with only these copies. The caller has asked the nodes, so that
+// it can have them check their files first.
+func (o *Ops) CopiesSuffice(copies []keep.Copy) bool { return o.newSurvey().suffice(copies) }
+
+func (s *survey) suffice(copies []keep.Copy) bool {
+	s.copies, s.up = copies, nil
+	for _, c := range copies { // a copy counts even before its node has come up in the table
+		s.up, s.answers[c.Node.ID] = append(s.up, c.Node), replication{}
+	}
+	margin, _ := s.margin(s.soundCopies(closesCopy), 0, closesCopy)
+	return margin >= 0 && len(s.able) > 0 // a node that closes knows no voters
+}
+
+// MustStay tells whether this node, which leaves, must still wait until the writer has taken its vote in the store.
+// With force it waits only for a handover that the store depends on and that nothing obstructs, as from a sole voter
+// to its successor.
+func (o *Ops) MustStay(ctx context.Context) bool {
+	s := o.survey(ctx)
+	if votes := s.votesInStore(o.Self); !votes || !o.Member.LeavesByForce() {
+		return votes
+	}
+	if margin, _ := s.margin(s.soundCopies(stops), o.Self, stops); margin >= 0 {
+		return false
+	}
+	wait := o.election()
+	if len(s.store) == 1 { // the only copy outlasts a restart of its successor
+		wait = spareWait
+	}
+	refusal := o.awaitSpare(ctx, raftfsm.Node{ID: o.Self, Name: o.Name}, wait)
+	if refusal != nil && ctx.Err() == nil {
+		o.Log.Warn("leaving by force", "reason", refusal.Text, "hint", "keep the data folder, which may have the last copy of the store")
+	}
+	return refusal == nil || ctx.Err() != nil
+}
+
+// votesInStore tells whether the store's majority may still count on a node. The writer knows that, whereas a copy
+// that is closed or far behind never learns that it has lost its vote.
+func (s *survey) votesInStore(id wire.NodeID) bool {
+	if _, listed := s.store[id]; s.store != nil {
+		return listed || s.changing
+	}
+	c := s.copyOf(id)
+	return c.Err != nil || c.Votes || c.Changing || c.Opening || !c.Copy && slices.Contains(s.founders, id)
 }
 
 // spareWait is how long a command waits until a node can be spared.

@@ -1,10 +1,13 @@
 package ops
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/keep"
 )
 
 func TestNeeded(t *testing.T) {
@@ -62,6 +65,45 @@ func TestNeeded(t *testing.T) {
 		}
 		if len(c.stop) > 0 && s.mayFail() > 0 {
 			t.Errorf("%s: a node may fail, although %v are needed", name, c.stop)
+		}
+	}
+}
+
+func TestCopiesSuffice(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*keep.Copy) // the second of three copies; the third is closed
+		want   bool
+	}{
+		"sound":         {func(*keep.Copy) {}, true},
+		"lagging":       {func(c *keep.Copy) { c.Behind = time.Minute }, true},
+		"damaged":       {func(c *keep.Copy) { c.Damaged = true }, false},
+		"being filled":  {func(c *keep.Copy) { c.Votes = false }, false},
+		"without space": {func(c *keep.Copy) { c.Transfer.ShortBy = 1 }, false},
+		"silent":        {func(c *keep.Copy) { c.Err = context.DeadlineExceeded }, false},
+	} {
+		s := soundSurvey(3)
+		s.store, s.copies[2].Status = nil, keep.Status{Damaged: true}
+		if c.change(&s.copies[1]); s.suffice(s.copies) != c.want {
+			t.Errorf("%s: want %v", name, c.want)
+		}
+	}
+}
+
+func TestWriterSaysWhoVotesInTheStore(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*survey)
+		want   bool
+	}{
+		"listed":          {func(*survey) {}, true},
+		"demoted":         {func(s *survey) { delete(s.store, 3) }, false},
+		"not committed":   {func(s *survey) { delete(s.store, 3); s.changing = true }, true},
+		"no writer":       {func(s *survey) { s.store = nil }, true},
+		"nor a copy here": {func(s *survey) { s.store, s.copies[2].Status = nil, keep.Status{} }, false},
+	} {
+		s := soundSurvey(3)
+		s.copies[2].Status = keep.Status{Opening: true, Damaged: true}
+		if c.change(s); s.votesInStore(3) != c.want {
+			t.Errorf("%s: want %v", name, c.want)
 		}
 	}
 }

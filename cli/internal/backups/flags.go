@@ -56,7 +56,7 @@ func (b *Flags) Define(f *pflag.FlagSet) {
 	flagkind.Text(f, &b.Encryption, "backup-s3-encryption", "", EncryptionUsage)
 	flagkind.Folder(f, &b.RestoreFrom, "restore-from", "",
 		"when this node founds the cluster, restore the newest whole backup in this `place`, or this backup, before any client is admitted. "+
-			"Later starts ignore it")
+			"Remove it afterwards")
 	flagkind.File(f, &b.RestoreIdentity, "restore-identity", "file with the private key for --restore-from; read only for that restore")
 }
 
@@ -79,6 +79,18 @@ func (b *Flags) Check() error {
 		return kit.Usage("", "--backup-s3-endpoint needs --backup-to s3://BUCKET/PREFIX")
 	case b.Addressing+b.Encryption != "" && !usesS3:
 		return kit.Usage("", "--backup-s3-addressing and --backup-s3-encryption need --backup-to s3://BUCKET/PREFIX")
+	}
+	return nil
+}
+
+// RestoreHints names flags that ask for a restore in vain. mentioned tells whether a file or the environment has a flag.
+func (b *Flags) RestoreHints(mentioned func(flag string) bool) []string {
+	switch {
+	case b.RestoreFrom != "":
+	case mentioned("restore-from") || b.set != nil && b.set.Changed("restore-from"):
+		return []string{"--restore-from is empty, so the node restores nothing: set its variable, or remove the setting"}
+	case b.RestoreIdentity != "":
+		return []string{"--restore-identity restores nothing without --restore-from: add that, or take the key off the node"}
 	}
 	return nil
 }

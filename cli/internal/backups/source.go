@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"filippo.io/age"
 	"github.com/minio/minio-go/v7"
@@ -24,6 +25,8 @@ type Source struct {
 	From     string
 	Identity string // file with the private key; may be empty
 	Options  Options
+	// Chosen gets the hints about each choice that Open makes. It may be nil.
+	Chosen func(hints []string)
 }
 
 // Open returns the decrypted backup, after it has read it once to check it. It implements node.Config.RestoreFrom.
@@ -43,6 +46,13 @@ func (s Source) Open(ctx context.Context, log *slog.Logger) (_ io.ReadCloser, er
 	}
 	log.Info("restoring a backup", "file", place.Path(name), "cluster", d.Cluster)
 	log.Warn(Missing(d.BackupInfo))
+	hints := newerThan(ctx, place, name, d.Made)
+	for _, hint := range hints {
+		log.Warn(hint)
+	}
+	if s.Chosen != nil {
+		s.Chosen(hints)
+	}
 	file, _, err := place.Get(ctx, name)
 	if err != nil {
 		return nil, err
@@ -52,6 +62,20 @@ func (s Source) Open(ctx context.Context, log *slog.Logger) (_ io.ReadCloser, er
 		return nil, errors.Join(err, file.Close())
 	}
 	return &opened{plain, file, place}, nil
+}
+
+// newerThan returns a hint if the place has automatic backups that are newer than the chosen one.
+func newerThan(ctx context.Context, place Place, name string, made time.Time) []string {
+	if e, automatic := parseName(name); automatic {
+		made = e.Made
+	}
+	entries, _ := List(ctx, place, "") // one object may be readable without the right to list
+	newer := slices.DeleteFunc(entries, func(e Entry) bool { return !e.Made.After(made) })
+	if len(newer) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("--restore-from took %s, although %d newer backup(s) were beside it, the newest being %s: "+
+		"`imctl backup check` shows whether that is whole, and what it has", place.Path(name), len(newer), newer[len(newer)-1].File)}
 }
 
 type opened struct {

@@ -58,14 +58,14 @@ type Home interface {
 	Verifiable() error
 	// Copied returns the last change in this node's copy, or 0.
 	Copied() At
-	// Needed tells whether the others need this node's copy. A node must not leave before.
-	Needed() bool
+	// Compact has the copy give back the space of deleted messages soon, because another node lacks room for it.
+	Compact()
 	// Filling tells whether this node votes on routes while its copy is still being filled. Until
 	// then, the loss of another copy can end the store.
 	Filling() bool
 	// Inspect reads all files of this node's copy, which may take long. Damage is an error.
 	Inspect(ctx context.Context) error
-	// Dismiss takes the vote of a node that has closed its damaged copy, and lets it join anew. It
+	// Dismiss takes the vote of a node that has closed its damaged or outdated copy, and lets it join anew. It
 	// blocks until that is committed, and returns the entry of the log. Only the writer can do it.
 	Dismiss(ctx context.Context, id wire.NodeID) (uint64, error)
 }
@@ -103,6 +103,8 @@ type Host struct {
 	FullChanged func()
 	// Reserve is the free disk space in bytes that HasRoom requires.
 	Reserve uint64
+	// FreeDisk returns the free disk space in bytes.
+	FreeDisk func() (uint64, error)
 	// Position returns the last change that the node's sessions have got.
 	Position func() At
 	// Survey asks all nodes for their part in the store.
@@ -111,6 +113,10 @@ type Host struct {
 	InspectAll func(context.Context) []Copy
 	// CopyNeeded tells whether a node must keep its vote in the store. It asks the other nodes.
 	CopyNeeded func(context.Context, wire.NodeID) bool
+	// CopiesSuffice tells whether the store continues with only these copies. Package ops decides that.
+	CopiesSuffice func([]Copy) bool
+	// AskToCompact calls Home.Compact at another node, if that answers.
+	AskToCompact func(context.Context, wire.NodeID)
 	// Resign calls Home.Dismiss for this node at the writer. It returns 0 if that runs an older release.
 	Resign func(ctx context.Context, writer wire.NodeID) (uint64, error)
 	// Reached asks another node whether its copy has a change.

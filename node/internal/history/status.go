@@ -30,6 +30,8 @@ type Status struct {
 	Damaged bool `cbor:"20,keyasint,omitempty"`
 	// The node has replaced a damaged copy, and still has its files.
 	Replaced bool `cbor:"21,keyasint,omitempty"`
+	// The latest change of the members that the copy knows is not committed, so a new writer could undo it.
+	Changing bool `cbor:"22,keyasint,omitempty"`
 	// The whole copy that the node is receiving.
 	Transfer Transfer `cbor:"30,keyasint,omitzero"`
 }

@@ -12,6 +12,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -56,12 +57,21 @@ func hasBegun(dir *datadir.Dir) bool {
 	return string(content) != due
 }
 
-// Config is what a Gate works with. Every field but Source is required.
+// Config is what a Gate works with. Every field but Source and SourceHints is required.
 type Config struct {
 	Dir     *datadir.Dir
 	Source  Source
-	Founder bool // the node knows no other member
+	Founder bool   // the node knows no other member
+	Name    string // of the node
 	Log     *slog.Logger
+	Now     func() time.Time // the cluster's time
+
+	// SourceHints is node.Config.RestoreHints.
+	SourceHints func() []string
+	// Restored tells whether the cluster has restored the backup of another one.
+	Restored func() bool
+	// ExpectedBy is mesh.Mesh.ExpectedBy.
+	ExpectedBy func() (cluster uint64, from string)
 
 	// Admit lets clients in, or keeps them out.
 	Admit func(bool)
@@ -71,7 +81,9 @@ type Config struct {
 
 // Gate keeps clients out while a restore is due. Its methods are safe for concurrent use.
 type Gate struct {
-	cfg Config
+	cfg     Config
+	skipped bool // there is a Source, and no restore was due at the start
+	last    atomic.Pointer[record]
 
 	mu      sync.Mutex
 	pending bool
@@ -85,7 +97,12 @@ func New(cfg Config) (*Gate, error) {
 			return nil, err
 		}
 	}
-	return &Gate{cfg: cfg, pending: cfg.Dir.HasSecret(markFile)}, nil
+	g := &Gate{cfg: cfg, pending: cfg.Dir.HasSecret(markFile)}
+	g.last.Store(new(loadRecord(cfg.Dir)))
+	if g.skipped = cfg.Source != nil && !g.pending; g.skipped {
+		cfg.Log.Warn(skipped, "hint", skippedHint)
+	}
+	return g, nil
 }
 
 // Pending reports whether the restore is still due.

@@ -14,7 +14,7 @@ import (
 const (
 	tick         = 250 * time.Millisecond // between two looks at the machine's clock
 	compareEvery = 5 * time.Second
-	disputeEvery = time.Second // while the machine's clock is contradicted
+	disputeEvery = time.Second // while the machine's clock is contradicted, or no majority agrees
 	askTimeout   = 3 * time.Second
 )
 
@@ -24,17 +24,18 @@ type Reading struct {
 	Confirmed int64 `cbor:"2,keyasint,omitempty"` // the cluster's time; 0: no majority has confirmed it
 
 	Corrections Corrections `cbor:"3,keyasint,omitempty"`
+	Agreement   agreement   `cbor:"4,keyasint,omitzero"`
 }
 
 // Reading returns this node's clocks.
 func (c *Clock) Reading() Reading {
-	confirmed := c.estimate.Load().confirmed
+	e := c.estimate.Load()
 	system, cluster := c.read()
-	r := Reading{Corrections: c.Corrections()}
+	r := Reading{Corrections: c.Corrections(), Agreement: e.agreement}
 	if c.credible(system) || system.Equal(cluster) {
 		r.System = system.UnixMilli()
 	}
-	if confirmed {
+	if e.confirmed {
 		r.Confirmed = cluster.UnixMilli()
 	}
 	return r
@@ -42,15 +43,10 @@ func (c *Clock) Reading() Reading {
 
 // Run compares clocks until ctx ends.
 func (c *Clock) Run(ctx context.Context) {
-	saved := c.Corrections()
+	saved := estimate{agreement: decodeAgreement(c.cluster.SavedAgreement), corrections: decodeCorrections(c.cluster.Saved)}
 	for logged := false; ctx.Err() == nil; {
 		c.compare(ctx, false)
-		if known := c.Corrections(); !slices.Equal(known, saved) {
-			encoded, _ := json.Marshal(known)   // numbers cannot fail to encode
-			if c.cluster.Save(encoded) == nil { // otherwise after the next comparison
-				saved = known
-			}
-		}
+		c.save(c.estimate.Load(), &saved)
 		skew := c.skew()
 		switch problems := c.Problems(); {
 		case !logged && problems != nil:
@@ -64,12 +60,28 @@ func (c *Clock) Run(ctx context.Context) {
 	}
 }
 
+// save writes what has changed since saved, and updates that. After a failure, the next call tries again.
+func (c *Clock) save(e, saved *estimate) {
+	if !slices.Equal(e.corrections, saved.corrections) {
+		encoded, _ := json.Marshal(e.corrections) // numbers cannot fail to encode
+		if c.cluster.Save(encoded) == nil {
+			saved.corrections = e.corrections
+		}
+	}
+	if e.agreement.outdates(saved.agreement) {
+		encoded, _ := json.Marshal(e.agreement) // likewise
+		if c.cluster.SaveAgreement(encoded) == nil {
+			saved.agreement = e.agreement
+		}
+	}
+}
+
 // pause waits for the next comparison. That is due at once when the skew changes.
 func (c *Clock) pause(ctx context.Context, skew time.Duration) {
 	end := clock.Now() + compareEvery
 	if !c.Settled() {
 		end = 0
-	} else if skew != 0 {
+	} else if skew != 0 || !c.estimate.Load().confirmed {
 		end = clock.Now() + disputeEvery
 	}
 	for clock.Tick(ctx, tick) {
@@ -124,12 +136,28 @@ func (c *Clock) ask(ctx context.Context, voter wire.NodeID, p *poll) {
 	next := p.decide(was)
 	from, to := was.origin.Add(clock.Now()), next.origin.Add(clock.Now())
 	if was.settled && to.Sub(from) > reportedSkew {
-		p.corrections = append(p.corrections, Correction{max(from.UnixMilli(), 0), to.UnixMilli()})
+		p.corrections = append(p.corrections, Correction{
+			From: max(from.UnixMilli(), 0), To: to.UnixMilli(),
+			Since: was.agreement.firstWrongStamp(), Attested: !was.confirmed && agree(was.latest, next.origin),
+		})
+	}
+	if next.confirmed {
+		next.agreement = agreement{Index: c.cluster.Index(), Time: to.UnixMilli(), Disputed: Read(c.system).Sub(to) > reportedSkew}
+	} else if next.settled {
+		next.agreement = next.agreement.guess(to.UnixMilli())
 	}
 	if next.settled {
 		next.corrections = was.corrections.merge(p.corrections, to)
 	}
 	c.estimate.Store(&next)
+	for _, jump := range next.corrections {
+		if !slices.ContainsFunc(was.corrections, jump.overlaps) {
+			c.cluster.Log.Warn("the cluster's time was corrected", "detail", jump.String())
+		}
+	}
+	if was.settled && from.Sub(to) > reportedSkew {
+		c.cluster.Log.Warn("the cluster's time was corrected", "detail", "back from "+format(from.UnixMilli())+" to "+format(to.UnixMilli()))
+	}
 }
 
 // poll has the answers of one comparison. Its times are origins, see originOf.
@@ -139,12 +167,14 @@ type poll struct {
 	answers     int
 	clocks      []time.Time // of the machines, in order; one that is not set has no vote
 	confirmed   []time.Time
+	agreement   agreement
 	corrections []Correction
 }
 
 // add notes a reading that was taken at a moment of clock.Now.
 func (p *poll) add(r Reading, at time.Duration) {
 	p.answers++
+	p.agreement = p.agreement.merge(r.Agreement)
 	p.corrections = append(p.corrections, r.Corrections...)
 	if system := time.UnixMilli(r.System); IsSet(system) {
 		p.clocks = append(p.clocks, system.Add(-at))
@@ -160,6 +190,10 @@ func (p *poll) decide(e estimate) estimate {
 	if p.answers < p.majority {
 		return e
 	}
+	e.agreement = e.agreement.merge(p.agreement)
+	if !e.settled && len(p.clocks) > 0 {
+		e.floor, e.latest = originOf(time.UnixMilli(e.agreement.Time)).Add(-tolerance), p.clocks[len(p.clocks)-1]
+	}
 	e.settled = true
 	switch origin, found := p.agreed(); {
 	case found:
@@ -168,9 +202,15 @@ func (p *poll) decide(e estimate) estimate {
 	case len(p.confirmed) > 0:
 		e.origin, e.confirmed = slices.MinFunc(p.confirmed, time.Time.Compare), true
 	case len(p.clocks) > 0: // a clock that is ahead deletes at once; for one that is behind, see Corrections
-		e.origin = p.clocks[0]
+		e.origin = p.earliestAfter(e.floor)
 	}
 	return e
+}
+
+// earliestAfter returns the earliest clock, and prefers those after floor. A machine that was
+// switched off before the others cannot tell from its own last run that it is behind.
+func (p *poll) earliestAfter(floor time.Time) time.Time {
+	return p.clocks[max(slices.IndexFunc(p.clocks, floor.Before), 0)]
 }
 
 // agreed returns the middle one of a majority of clocks that agree.

@@ -3,24 +3,48 @@ package walltime
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"math"
 	"slices"
 	"time"
 )
 
 // Correction is a forward jump of the cluster's time while the cluster ran, in milliseconds since 1970.
-// The time between From and To has not passed, so it counts for no expiry.
+// For what was stamped with the wrong time, the time between From and To has not passed.
 type Correction struct {
 	From int64 `cbor:"1,keyasint" json:"from"`
 	To   int64 `cbor:"2,keyasint" json:"to"`
+	// Since is the first stamp with the wrong time: see agreement. It is 0 if a majority had confirmed the wrong
+	// time, because all earlier stamps may have it too.
+	Since int64 `cbor:"3,keyasint,omitempty" json:"since,omitempty"`
+	// Attested says that a voter's clock had the new time from the start. Otherwise the cluster may never have known
+	// the right time. That is no reason to keep a deadline open after an outage, but one to keep
+	// stored messages and the queues of sessions.
+	Attested bool `cbor:"4,keyasint,omitempty" json:"attested,omitempty"`
 }
+
+// String describes the correction for the log.
+func (c Correction) String() string {
+	stamps := "before"
+	if c.Since != 0 {
+		stamps = "since " + format(c.Since)
+	}
+	return fmt.Sprintf("forward from %s to %s; what began %s expires later by the difference", format(c.From), format(c.To), stamps)
+}
+
+func format(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339) }
+
+// spares reports whether a stamp is from before the time went wrong.
+func (c Correction) spares(stamp int64) bool { return c.Since != 0 && stamp < c.Since }
+
+func (c Correction) overlaps(other Correction) bool { return c.From < other.To && other.From < c.To }
 
 // Corrections are in the order of their times, and never change.
 //
 // Stamps stay as they were made. Whoever compares one with the present asks Cutoff or Deadline. Both take a
-// stamp up to From for one that is late by the jump, and a stamp between From and To, which can only be from
-// a clock that was right earlier, for To. So nothing expires early, and nothing later than its whole period
-// after the jump.
+// stamp between Since and From for one that is late by the jump, and a stamp between From and To, which can only
+// be from a clock that was right earlier, for To. So nothing expires early, and nothing later than its whole
+// period after the jump.
 type Corrections []Correction
 
 // maxCorrections bounds what a node remembers, and what each batch of the store carries.
@@ -43,13 +67,36 @@ func (all Corrections) Latest() int64 {
 	return all[len(all)-1].To
 }
 
+// Restart returns the end of the last jump that concerns a stamp, or else the stamp.
+func (all Corrections) Restart(stamp int64) int64 {
+	for _, c := range all {
+		if !c.Attested || !c.spares(stamp) {
+			stamp = max(stamp, c.To)
+		}
+	}
+	return stamp
+}
+
+// ForAllStamps returns the corrections as nodes read them that know only From and To.
+func (all Corrections) ForAllStamps() (plain Corrections) {
+	for _, c := range all {
+		plain = append(plain, Correction{From: c.From, To: c.To})
+	}
+	return plain
+}
+
 // Cutoff returns the time before which a stamp is older than age.
 func (all Corrections) Cutoff(now time.Time, age time.Duration) time.Time {
 	cutoff := now.Add(-age)
 	for _, c := range slices.Backward(all) {
-		if cutoff.UnixMilli() <= c.To {
-			cutoff = cutoff.Add(-time.Duration(c.To-c.From) * time.Millisecond)
+		if cutoff.UnixMilli() > c.To {
+			continue
 		}
+		jump := c.To - c.From
+		if c.Attested && c.Since != 0 {
+			jump = min(jump, max(cutoff.UnixMilli()-c.Since, 0))
+		}
+		cutoff = cutoff.Add(-time.Duration(jump) * time.Millisecond)
 	}
 	return cutoff
 }
@@ -64,6 +111,9 @@ func (all Corrections) Deadline(start, end int64) int64 {
 	for _, c := range all {
 		if end <= c.From {
 			break
+		}
+		if c.spares(start) {
+			continue
 		}
 		jump := c.To - c.From
 		if unknown := start-end > reportedSkew.Milliseconds(); !unknown || end >= c.To {
@@ -86,8 +136,13 @@ func (all Corrections) merge(more Corrections, now time.Time) (merged Correction
 	}
 	slices.SortFunc(sorted, func(a, b Correction) int { return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.From, b.From)) })
 	for _, c := range sorted {
-		if merged.Latest() <= c.From && c.From < c.To && c.To <= now.Add(tolerance).UnixMilli() {
+		switch {
+		case c.From < 0 || c.From >= c.To || c.To > now.Add(tolerance).UnixMilli():
+		case merged.Latest() <= c.From:
 			merged = append(merged, c)
+		default: // any of the nodes may have made stamps
+			same := &merged[len(merged)-1]
+			same.Since, same.Attested = min(same.Since, c.Since), same.Attested || c.Attested
 		}
 	}
 	return merged[max(len(merged)-maxCorrections, 0):]

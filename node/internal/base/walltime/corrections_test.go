@@ -14,7 +14,7 @@ import (
 const hour = int64(time.Hour / time.Millisecond)
 
 // twoJumps skip 90 hours, and later 2.
-var twoJumps = Corrections{{10 * hour, 100 * hour}, {110 * hour, 112 * hour}}
+var twoJumps = Corrections{{From: 10 * hour, To: 100 * hour}, {From: 110 * hour, To: 112 * hour}}
 
 func TestDeadline(t *testing.T) {
 	for _, row := range []struct {

@@ -49,6 +49,11 @@ type Cluster struct {
 	// Save keeps the corrections for the next start, which passes them as Saved.
 	Save  func([]byte) error
 	Saved []byte
+	// SaveAgreement and SavedAgreement do the same for the last time that a majority has confirmed.
+	SaveAgreement  func([]byte) error
+	SavedAgreement []byte
+	// Index returns the end of the routing log.
+	Index func() uint64
 }
 
 // Clock is one node's view of the cluster's time. Its methods are safe for concurrent use after Attach.
@@ -69,6 +74,10 @@ type estimate struct {
 	settled   bool      // most voters have answered since the start
 	confirmed bool      // it goes back to a majority that agreed
 
+	// Origins of the moment at which it was settled: of the last agreement, and of the latest clock.
+	floor, latest time.Time
+
+	agreement   agreement
 	corrections Corrections
 }
 
@@ -92,7 +101,9 @@ func (c *Clock) Attach(cluster Cluster) {
 	if IsSet(cluster.LastRun) && cluster.LastRun.Sub(start) > reportedSkew {
 		c.disproved, start = originOf(start), cluster.LastRun
 	}
-	c.estimate.Store(&estimate{origin: originOf(start), corrections: decodeCorrections(cluster.Saved)})
+	c.estimate.Store(&estimate{
+		origin: originOf(start), agreement: decodeAgreement(cluster.SavedAgreement), corrections: decodeCorrections(cluster.Saved),
+	})
 }
 
 // Now returns the cluster's time. It may jump, so do not measure durations with it.

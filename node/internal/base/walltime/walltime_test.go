@@ -2,6 +2,7 @@ package walltime
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 	"os"
@@ -30,10 +31,17 @@ type voters struct {
 }
 
 func (v *voters) start(i int) {
+	var agreement []byte
+	if former := v.clocks[i]; former != nil {
+		agreement, _ = json.Marshal(former.Reading().Agreement)
+	}
 	v.clocks[i] = New(func() time.Time { return trueTime().Add(v.offsets[i]) })
 	v.clocks[i].Attach(Cluster{
-		Log:     slog.New(slog.DiscardHandler),
-		LastRun: trueTime().Add(max(v.offsets[i], 0) - time.Hour),
+		Log:            slog.New(slog.DiscardHandler),
+		LastRun:        trueTime().Add(max(v.offsets[i], 0) - time.Hour),
+		SavedAgreement: agreement,
+		SaveAgreement:  func([]byte) error { return nil },
+		Index:          func() uint64 { return uint64(time.Now().Unix()) },
 		Voters: func() (all []wire.NodeID, _ error) {
 			for id := range v.clocks {
 				all = append(all, wire.NodeID(id))

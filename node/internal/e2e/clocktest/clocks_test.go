@@ -3,6 +3,7 @@ package clocktest
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"imroute/node/auth"
 	"imroute/node/internal/mqtt/mqtttest"
 	"imroute/node/internal/mqtt/packet"
+	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
 
@@ -151,6 +153,54 @@ func TestNothingExpiresByACorrection(t *testing.T) {
 			bans, err := m.api.Bans(t.Context(), nil)
 			return err == nil && len(bans) == 0
 		})
+	})
+}
+
+func TestOutageCountsDespiteOneMachineWithoutBattery(t *testing.T) {
+	inBothStores(t, func(t *testing.T, store string) {
+		first := newMachine(t, store)
+		first.cfg.Mesh.Bind = ports.Free(t)
+		first.start()
+		late, slow := first.invite("n2").start(), first.invite("n3").start()
+		first.store("", 2)
+		wait.Until(t, "a node that may fail", func() bool {
+			st, err := first.api.ClusterStatus(t.Context())
+			return err == nil && st.MayFail == 1
+		})
+		hello := packet.Connect{Version: packet.V5, ClientID: "door"}
+		hello.SessionExpiry = uint32(100 * day / time.Second)
+		door := mqtttest.Connect(t, first.node.MQTTAddr(), hello)
+		door.Subscribe("commands", 1)
+		door.Disconnect()
+		wait.Until(t, "an absent session", func() bool {
+			page, err := first.api.MQTTSessions(t.Context(), admin.GroupQuery{})
+			return err == nil && len(page.Sessions) == 1 && page.Sessions[0].Left != nil
+		})
+		command := func(text string) {
+			q := admin.PublishRequest{Topic: "commands", Payload: &text, QoS: 1}
+			q.Properties = &admin.MQTTProperties{MessageExpiryInterval: new(uint32(3600))}
+			wait.For(t, "a queued command", func() error { _, err := first.api.Publish(t.Context(), q); return err })
+		}
+		command("stale")
+
+		late.stop()
+		slow.stop()
+		first.stop()
+		first.shift(40 * day)
+		late.shift(40 * day)
+		slow.shift(10 * time.Second) // it continues from where it stopped, and takes a while to boot
+		var booting sync.WaitGroup
+		booting.Go(func() { slow.start() })
+		first.start()
+		booting.Wait()
+		first.store("", 1)
+		command("fresh")
+
+		late.start().awaitHealth("node n3: its clock is 40 days behind")
+		slow.shift(40 * day)
+		first.awaitHealth("")
+		mqtttest.Connect(t, first.node.MQTTAddr(), hello).Take("commands", "fresh")
+		first.wantKept(1)
 	})
 }
 

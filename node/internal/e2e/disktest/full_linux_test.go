@@ -1,8 +1,10 @@
 package disktest
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -16,7 +18,7 @@ import (
 // smallDisk restarts a node on a disk of its own. The result sets the free space of that disk, in MiB.
 func (m *machine) smallDisk() (leave func(free uint64)) {
 	disk := m.t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=1g"); err != nil {
+	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=1g,nr_inodes=1000"); err != nil {
 		m.t.Skipf("mounting a small disk needs root: %v", err)
 	}
 	m.t.Cleanup(func() { _ = syscall.Unmount(disk, syscall.MNT_DETACH) })
@@ -57,4 +59,53 @@ func TestOneFullDiskDoesNotStopTheStore(t *testing.T) {
 	sound.store("free")
 	all[1].start()
 	sound.awaitSound()
+}
+
+func TestDiskWithoutInodesIsFull(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	sound := all[0]
+	all[2].smallDisk()
+	sound.awaitSound()
+
+	other := filepath.Join(all[2].cfg.Data, "..", "other")
+	var st syscall.Statfs_t
+	must(t, errors.Join(os.Mkdir(other, 0o700), syscall.Statfs(other, &st)))
+	for i := range st.Ffree - 10 {
+		must(t, os.WriteFile(filepath.Join(other, fmt.Sprint(i)), nil, 0o600))
+	}
+	sound.awaitHealth("n3: its disk has almost no free inodes", "n3: its copy is closed", "MayFail:0")
+	sound.store("closed")
+	must(t, os.RemoveAll(other))
+	sound.awaitSound()
+}
+
+func TestDeletingMessagesCuresAFullDisk(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	sound, small := all[0], all[2]
+	leave := small.smallDisk()
+	small.stop()
+	small.cfg.MinFreeDisk = 2 << 20 // the copy closes below 4 MiB, and needs 8 MiB to open
+	small.start()
+	noise, payload := rand.NewChaCha8([32]byte{}), make([]byte, 256<<10)
+	store := func(count int) {
+		for range count {
+			_, _ = noise.Read(payload) // it cannot fail
+			q := admin.SendRequest{To: "archive", Keep: true}
+			q.PayloadB64 = new(base64.StdEncoding.EncodeToString(payload))
+			wait.For(t, "a stored message", func() error {
+				r, err := sound.api.Send(t.Context(), q)
+				return errors.Join(err, mentions(r, "stored"))
+			})
+		}
+	}
+	store(40)
+	sound.awaitSound()
+	leave(3)
+	store(100)
+	sound.awaitHealth("n3: its copy is closed", "delete messages")
+	must(t, sound.api.SetStoreRule(t.Context(), admin.StoreRule{Count: 1}))
+	sound.awaitSound()
+	sound.awaitHealth("MayFail:1")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/member"
@@ -87,6 +88,46 @@ func TestForcedLeaveOfASpareNodeKeepsTheStore(t *testing.T) {
 	must(t, all[0].ends())
 	all[1].store("later")
 	all[2].has("precious later")
+}
+
+func TestForcedLeaveOfTheOnlyVoterHandsTheStoreOver(t *testing.T) {
+	long(t)
+	n1 := found(t, 1)[0]
+	n2 := n1.add("n2")
+	_, err := n2.api.ForceLeave(t.Context(), "n1")
+	must(t, err)
+	must(t, n1.ends())
+	n2.store("later")
+	n2.has("precious later")
+}
+
+// The node can be spared when the command is given. Only then does its successor turn out to get no copy.
+func TestForceOutlastsALaterFault(t *testing.T) {
+	long(t)
+	n1 := found(t, 1)[0]
+	n2 := n1.add("n2")
+	n2.write("history", "")
+	_, err := n2.api.ForceLeave(t.Context(), "n1")
+	must(t, err)
+	must(t, n1.ends())
+	if len(n1.files("left.txt")) == 0 {
+		t.Error("n1 has not left")
+	}
+}
+
+func TestNodeWithoutAWorkingCopyLeaves(t *testing.T) {
+	long(t)
+	all := found(t, 3)
+	n1, n3 := all[0], all[2]
+	n3.stop()
+	n3.remove("history/raft")
+	n3.cfg.MinFreeDisk, n3.cfg.Host = 64<<20, &node.Host{FreeDisk: func() (uint64, error) { return 200 << 20, nil }}
+	n3.start()
+	n1.awaitHealth("n3: its copy is damaged", "free some")
+	n1.add("n4")
+	_, err := n1.api.Leave(t.Context(), "n3")
+	must(t, err)
+	n1.awaitHealth("Health:ok", "MayFail:1", "NodesUp:3")
 }
 
 func TestNodeThatMayNotStartAgainIsNotRestarted(t *testing.T) {

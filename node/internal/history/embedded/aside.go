@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,8 +16,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"imroute/node/clock"
-	"imroute/node/datadir"
-	"imroute/node/internal/history"
 )
 
 // This file keeps the files of damaged copies.
@@ -31,30 +28,6 @@ const (
 	// asideLasts is how long the files of setAside stay beside a sound copy. They have texts that users delete.
 	asideLasts = 24 * time.Hour
 )
-
-// checkSpace refuses a new copy that would use the reserve.
-func (h *home) checkSpace(others []history.Copy) error {
-	size := largest(others)
-	if need := size + size/5 + h.Reserve; h.freeSpace() < need {
-		return fmt.Errorf("a new one needs %d MiB of free disk space: free some, or move %s to another disk", need>>20, h.Dir)
-	}
-	return nil
-}
-
-func largest(copies []history.Copy) (size uint64) {
-	for _, c := range copies {
-		size = max(size, c.Bytes)
-	}
-	return size
-}
-
-// freeSpace counts a disk that cannot be measured as large enough.
-func (h *home) freeSpace() uint64 {
-	if free, err := datadir.Free(h.Dir); err == nil {
-		return free
-	}
-	return math.MaxUint64
-}
 
 // setAside moves the closed copy into a new folder. If the process ends before a new copy has begun,
 // the next one misses the log, and repeats all steps.
@@ -70,7 +43,7 @@ func (h *home) setAside() error {
 		return fmt.Errorf("its files cannot be set aside: %w", err)
 	}
 	h.soundSince = 0
-	h.Log.Warn("the damaged copy of the stored conversations is set aside; fetching a new one", "file", aside)
+	h.Log.Warn("the old copy of the stored conversations is set aside; fetching a new one", "file", aside)
 	return nil
 }
 
@@ -144,15 +117,19 @@ func (h *home) noteAside() {
 // needs a majority of sound copies, as setting them aside did. It deletes nothing that a recovery has kept.
 func (h *home) tidyAside(ctx context.Context) {
 	h.noteAside()
-	folders := slices.DeleteFunc(listAside(h.Dir, asidePrefix), hasDamagedSegment)
 	h.soundSince = cmp.Or(h.soundSince, clock.Now())
-	if len(folders) == 0 || clock.Now()-h.soundSince < asideLasts && h.HasRoom(0) {
-		return
+	due := clock.Now()-h.soundSince >= asideLasts || !h.HasRoom(0)
+	if due && len(h.deletableAside()) > 0 && h.CopiesSuffice(h.Survey(ctx)) {
+		h.deleteAside()
 	}
-	if _, err := h.soundMajority(h.Survey(ctx)); err != nil {
-		return
-	}
-	for _, folder := range folders {
+}
+
+func (h *home) deletableAside() []string {
+	return slices.DeleteFunc(listAside(h.Dir, asidePrefix), hasDamagedSegment)
+}
+
+func (h *home) deleteAside() {
+	for _, folder := range h.deletableAside() {
 		if err := os.RemoveAll(folder); err != nil {
 			h.Seldom.Write(slog.LevelWarn, "aside", "the files of a damaged copy cannot be deleted", "err", err)
 		}

@@ -42,6 +42,8 @@ type GroupConfig struct {
 	WasMember bool
 	// FS has the state. Default (nil): the operating system. Tests cut the power of others.
 	FS vfs.FS
+	// FreeDisk returns the free disk space in bytes. Default (nil): as FS reports it.
+	FreeDisk func() (uint64, error)
 
 	Raft store.Config // all fields but Dir, FSM, Copier and RequireState
 }
@@ -73,7 +75,7 @@ func openGroup(cfg GroupConfig, report func(error) error, leastFree uint64) (*Gr
 	if err != nil {
 		return nil, errors.Join(err, cfg.Raft.Layer.Close())
 	}
-	m.report, m.leastFree = report, leastFree
+	m.report, m.leastFree, m.freeDisk = report, leastFree, cfg.FreeDisk
 	g := &Group{machine: m}
 	if g.Store, err = store.Open(cfg.Raft); err != nil {
 		return nil, errors.Join(err, m.closeState())
@@ -159,7 +161,8 @@ type machine struct {
 	self   wire.NodeID
 	report func(error) error // gets damage, and returns the error for users; may be nil
 
-	leastFree uint64 // with less free disk space, the member may be closed
+	leastFree uint64                 // with less free disk space, the member may be closed
+	freeDisk  func() (uint64, error) // see GroupConfig
 
 	mu       sync.RWMutex // held to replace state; readers hold it while they read
 	state    *State

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -19,8 +20,9 @@ import (
 )
 
 // This file decides what a node does with a copy whose disk it cannot trust. It closes the copy, and
-// the others continue without it. A damaged copy is then replaced, and any other one is opened again
-// and catches up. DESIGN.md says why the steps have this order.
+// the others continue without it. An intact copy is opened again once it has room to catch up. A damaged
+// one is replaced, and so is an intact one that only takes the room of its successor. DESIGN.md says why
+// the steps have this order.
 
 // phase is how far that has come.
 type phase int
@@ -41,6 +43,7 @@ type condition struct {
 	floor    uint64 // while filling: see store.Config.VoteFloor
 	intact   bool   // the disk is full, hung or failing, and the files are not damaged
 	size     uint64 // of an intact copy when it was closed; 0: unknown
+	outdated bool   // the intact copy cannot catch up from the log
 }
 
 // repair guards a condition.
@@ -147,31 +150,54 @@ func (h *home) setFull(full bool) {
 // othersSuffice tells whether a majority is sound and has room.
 func (h *home) othersSuffice(all []history.Copy) bool {
 	others := slices.DeleteFunc(slices.Clone(all), func(c history.Copy) bool { return c.Full || c.Node.ID == h.Self })
-	_, err := h.soundMajority(others)
-	return err == nil
+	return h.CopiesSuffice(others)
 }
 
 // resumePauses spaces the attempts to use a disk that keeps failing.
 var resumePauses = backoff.Policy{First: healEvery, Max: time.Minute}
 
 // resume lets Tend open an intact copy again once the disk has room for what the copy has missed. A copy
-// that the others need may use the reserve.
-func (h *home) resume(ctx context.Context, now condition) {
+// that the others need may use the reserve. A closed copy applies no deletions, so one that lacks the room
+// is replaced as soon as the writer's fits in its place. The error says why it stays closed.
+func (h *home) resume(ctx context.Context, now condition) error {
 	all := h.Survey(ctx)
-	spared, size := h.othersSuffice(all), largest(all)
+	spared, size := h.othersSuffice(all), incomingSize(all)
 	h.spared.Store(spared)
 	missed := size - min(size, cmp.Or(now.size, size))
 	free := h.freeSpace()
-	if fits := free >= h.Reserve+missed || !spared && free/2 > missed; !fits || clock.Now() < h.nextResume {
-		return
+	need := h.Reserve + missed
+	if now.outdated {
+		need = h.spaceNeeded(all)
+	}
+	if spared && free < need {
+		if err := h.checkSpace(ctx, all); err != nil { // before the others read all their files
+			return err
+		}
+		return h.heal(ctx, closed)
+	}
+	if free < need && free/2 <= missed || clock.Now() < h.nextResume {
+		return nil
 	}
 	h.nextResume = clock.Now() + resumePauses.Pause(h.resumes)
 	h.resumes++
 	next := condition{phase: sound}
 	if now.floor > 0 {
-		next = condition{phase: filling, cause: now.cause, floor: now.floor}
+		next = condition{phase: filling, cause: now.cause, floor: now.floor, intact: true}
 	}
 	h.repair.in(func(c *condition) { *c = next }, closed)
+	return nil
+}
+
+// noteRefusedCopy closes an open copy if the writer's does not fit beside it, but would in its place.
+func (h *home) noteRefusedCopy(ctx context.Context) {
+	c := h.copy.Load()
+	if c == nil || c.machine.incoming.progress().ShortBy == 0 {
+		return
+	}
+	if all := h.Survey(ctx); h.othersSuffice(all) && h.freeSpace() < h.spaceNeeded(all) && h.checkSpace(ctx, all) == nil {
+		h.suspend("it is outdated, and a new one does not fit beside it", c.Size())
+		h.repair.in(func(c *condition) { c.outdated = true }, unusable, closed)
+	}
 }
 
 // tendRepair does the steps that belong to Tend. It tells whether the node may have an open copy.
@@ -184,7 +210,10 @@ func (h *home) tendRepair(voters []wire.NodeID) bool {
 	case now.phase == closed:
 		return false
 	case now.phase == filling && c != nil && c.CommitIndex() >= now.floor:
-		if (h.Status().Votes || !slices.Contains(voters, h.Self)) && h.repair.in(func(c *condition) { *c = condition{} }, filling) {
+		done := (h.Status().Votes || !slices.Contains(voters, h.Self)) && h.repair.in(func(c *condition) { *c = condition{} }, filling)
+		if done && now.intact {
+			h.Log.Info("the outdated copy of the stored conversations is replaced")
+		} else if done {
 			h.Log.Info("the damaged copy of the stored conversations is replaced")
 		}
 	}
@@ -225,17 +254,24 @@ func (h *home) keepHealing(ctx context.Context) {
 				h.failed(err)
 			}
 		}
-		switch now := h.repair.now(); {
+		var err error
+		now := h.repair.now()
+		switch {
 		case now.phase == sound:
 			h.tidyAside(ctx)
+			h.noteRefusedCopy(ctx)
+		case now.phase == filling:
+			h.noteRefusedCopy(ctx)
 		case now.phase == closed && now.intact:
-			h.resume(ctx, now)
-		case now.phase == suspect, now.phase == closed:
-			err := h.heal(ctx, now.phase)
-			if err != nil && ctx.Err() == nil && err.Error() != now.obstacle {
-				h.repair.in(func(c *condition) { c.obstacle = err.Error() }, now.phase)
-				h.Log.Warn("the damaged copy of the stored conversations is not replaced yet", "err", err)
+			if err = h.resume(ctx, now); err == nil {
+				h.repair.in(func(c *condition) { c.obstacle = "" }, closed)
 			}
+		case now.phase == suspect, now.phase == closed:
+			err = h.heal(ctx, now.phase)
+		}
+		if err != nil && ctx.Err() == nil && err.Error() != now.obstacle {
+			h.repair.in(func(c *condition) { c.obstacle = err.Error() }, now.phase)
+			h.Seldom.Write(slog.LevelWarn, "obstacle", "the copy of the stored conversations is not replaced yet", "err", err)
 		}
 	}
 }
@@ -246,13 +282,14 @@ var errNoMajority = errors.New("no majority of sound copies is up, so nothing is
 
 var errOthersBehind = errors.New("it stays in use until a majority of sound copies has caught up")
 
-// heal takes the next step with a damaged copy.
+// heal takes the next step towards a new copy.
 func (h *home) heal(ctx context.Context, now phase) error {
 	changes := h.Status().Changes
 	if !clock.Sleep(ctx, history.Tick) { // see caughtUp
 		return ctx.Err()
 	}
-	others, err := h.soundMajority(h.Survey(ctx))
+	others := h.Survey(ctx)
+	err := h.checkMajority(others)
 	if now == suspect {
 		current, obstacle := h.successors(others, changes)
 		h.stopWriting(current)
@@ -261,10 +298,10 @@ func (h *home) heal(ctx context.Context, now phase) error {
 	if err != nil {
 		return err
 	}
-	if clock.Now() >= h.inspectedUntil {
+	if clock.Now() >= h.inspectedUntil || !h.CopiesSuffice(h.passedInspection(others)) {
 		return h.inspectOthers(ctx) // that may take hours, so the next step surveys again
 	}
-	if err := h.checkSpace(others); err != nil {
+	if err := h.checkSpace(ctx, others); err != nil {
 		return err
 	}
 	if now == suspect {
@@ -278,8 +315,13 @@ func (h *home) heal(ctx context.Context, now phase) error {
 	if err != nil {
 		return err
 	}
+	intact := h.repair.now().intact
+	if intact || h.freeSpace() < h.spaceNeeded(others) {
+		h.deleteAside()
+		h.Log.Warn("the old copy of the stored conversations is deleted to make room for the new one")
+	}
 	h.inspectedUntil = 0
-	h.repair.in(func(c *condition) { *c = condition{phase: filling, cause: c.cause, floor: floor} }, closed)
+	h.repair.in(func(c *condition) { *c = condition{phase: filling, cause: c.cause, floor: floor, intact: intact} }, closed)
 	return nil
 }
 
@@ -288,13 +330,14 @@ func (h *home) heal(ctx context.Context, now phase) error {
 func (h *home) successors(others []history.Copy, changes uint64) (current []history.Copy, err error) {
 	for _, c := range others {
 		switch {
+		case c.Err != nil || !c.Votes || c.Damaged:
 		case !c.Heals: // it checks no files, and may be the next writer
 			err = fmt.Errorf("it stays in use while node %s runs a release that cannot replace it: upgrade that node", c.Node.Name)
 		case c.Changes >= changes:
 			current = append(current, c)
 		}
 	}
-	if _, tooFew := h.soundMajority(current); err == nil && tooFew != nil {
+	if err == nil && !h.CopiesSuffice(current) {
 		err = errOthersBehind
 	}
 	return current, err
@@ -308,14 +351,12 @@ func (h *home) stopWriting(successors []history.Copy) {
 	}
 }
 
-// soundMajority returns the copies that vote and know of no damage, with an error if they are too few.
-func (h *home) soundMajority(all []history.Copy) ([]history.Copy, error) {
-	all = slices.DeleteFunc(all, func(c history.Copy) bool { return c.Err != nil || !c.Votes || c.Damaged })
-	voters, err := h.Voters()
-	if err == nil && len(all) <= len(voters)/2 {
-		err = errNoMajority
+// checkMajority fails unless the store continues without the copies that are damaged or closed, such as this one.
+func (h *home) checkMajority(all []history.Copy) error {
+	if !h.CopiesSuffice(all) {
+		return errNoMajority
 	}
-	return all, err
+	return nil
 }
 
 // inspectOthers requires a sound majority after all nodes have read their files. They may have the same fault.
@@ -323,11 +364,19 @@ func (h *home) inspectOthers(ctx context.Context) error {
 	h.repair.in(func(c *condition) { c.obstacle = "" }, suspect, closed)
 	ctx, cancel := context.WithTimeout(ctx, inspectWait)
 	defer cancel()
-	_, err := h.soundMajority(h.InspectAll(ctx))
+	h.inspected = h.InspectAll(ctx)
+	err := h.checkMajority(h.inspected)
 	if err == nil {
 		h.inspectedUntil = clock.Now() + inspectionLasts
 	}
 	return err
+}
+
+// passedInspection leaves out the copies that were away or damaged during the last inspection.
+func (h *home) passedInspection(all []history.Copy) []history.Copy {
+	return slices.DeleteFunc(slices.Clone(all), func(c history.Copy) bool {
+		return !slices.ContainsFunc(h.inspected, func(was history.Copy) bool { return was.Node.ID == c.Node.ID && was.Err == nil && !was.Damaged })
+	})
 }
 
 // Inspect implements history.Home.
@@ -344,7 +393,7 @@ func (h *home) checkFiles(ctx context.Context, pace func(int) error) error {
 
 // resign has the writer dismiss this node, and returns the entry that did it.
 func (h *home) resign(ctx context.Context, others []history.Copy) (uint64, error) {
-	i := slices.IndexFunc(others, func(c history.Copy) bool { return c.Writes })
+	i := slices.IndexFunc(others, func(c history.Copy) bool { return c.Writes && !c.Damaged })
 	if i < 0 {
 		return 0, errors.New("the other nodes have not elected a writer yet")
 	}
@@ -364,6 +413,10 @@ func (h *home) resign(ctx context.Context, others []history.Copy) (uint64, error
 // Problem implements history.Home.
 func (h *home) Problem(context.Context) string {
 	switch now, c := h.repair.now(), h.copy.Load(); {
+	case now.intact && now.phase == filling:
+		return fmt.Sprintf("its copy was closed (%s), and is being replaced", now.cause)
+	case now.intact && now.obstacle != "":
+		return fmt.Sprintf("its copy is closed (%s), and %s", now.cause, now.obstacle)
 	case now.intact:
 		return fmt.Sprintf("its copy is closed (%s), and catches up once the disk works again. Check the disk and its free space", now.cause)
 	case now.phase != sound && now.obstacle != "":
@@ -371,7 +424,7 @@ func (h *home) Problem(context.Context) string {
 	case now.phase != sound:
 		return fmt.Sprintf("its copy is damaged (%s), and is being replaced. Check its disk", now.cause)
 	case h.short.Load() && h.spared.Load():
-		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there", h.Reserve>>20)
+		return fmt.Sprintf("its disk has less than %d MiB left, so only the other copies count. Free disk space there, or delete messages", h.Reserve>>20)
 	case c != nil && c.machine.refusedCopy.Load() && c.Last() < h.Position():
 		writer, _ := c.Leader()
 		return fmt.Sprintf("it cannot catch up, because the copy that node %s sends is damaged: run `imctl store verify`", h.Table.NameOf(writer))

@@ -2,6 +2,7 @@ package embedded
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -14,6 +15,45 @@ import (
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
 )
+
+func gigabyte() (uint64, error) { return 1 << 30, nil }
+
+func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
+	const mib = 1 << 20
+	for name, c := range map[string]struct {
+		writer, free       uint64
+		sound, soundOnDisk int // of the two other copies
+		want               phase
+	}{
+		"it stands in the way":    {50 * mib, 100 * mib, 2, 2, filling},
+		"it can catch up":         {50 * mib, 256 * mib, 2, 2, sound},
+		"the new one is as large": {300 * mib, 100 * mib, 2, 2, closed},
+		"the others need it":      {50 * mib, 100 * mib, 1, 1, sound},
+		"a check finds damage":    {50 * mib, 100 * mib, 2, 1, closed},
+	} {
+		others := []history.Copy{{Status: history.Status{Writes: true, Bytes: c.writer}}, {Status: history.Status{Bytes: 900 * mib}}}
+		h := &home{Host: history.Host{
+			Self: 3, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Reserve: 256 * mib,
+			FreeDisk:      func() (uint64, error) { return c.free, nil },
+			Survey:        func(context.Context) []history.Copy { return others[:c.sound] },
+			InspectAll:    func(context.Context) []history.Copy { return others[:c.soundOnDisk] },
+			CopiesSuffice: func(sound []history.Copy) bool { return len(sound) == 2 },
+			AskToCompact:  func(context.Context, wire.NodeID) {},
+			Resign:        func(context.Context, wire.NodeID) (uint64, error) { return 7, nil },
+			NoteMember:    func() error { return nil },
+		}}
+		state := filepath.Join(h.Dir, stateDir)
+		succeed(t, errors.Join(os.WriteFile(state, nil, 0o600), os.Truncate(state, 300*mib)))
+		h.repair.condition = condition{phase: closed, intact: true, size: 300 * mib}
+		var err error
+		for step := 0; step < 2 && h.repair.now().phase == closed; step++ { // the first one only inspects
+			err = h.resume(t.Context(), h.repair.now())
+		}
+		if got := h.repair.now().phase; got != c.want || (h.oldBytes() == 0) != (got == filling) || (err != nil) != (got == closed) {
+			t.Errorf("%s: phase %d with %d old bytes, want phase %d: %v", name, got, h.oldBytes(), c.want, err)
+		}
+	}
+}
 
 func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 	g, storeBatch := loneGroup(t, nil)
@@ -39,7 +79,8 @@ func TestWorkingCopyStaysUntilReplaceable(t *testing.T) {
 		h := &home{Host: history.Host{
 			Dir: t.TempDir(), Log: g.machine.Log, Reserve: c.reserve, Survey: survey, InspectAll: survey,
 			Voters:   func() ([]wire.NodeID, error) { return []wire.NodeID{1, 2, 3}, nil },
-			Position: g.Last,
+			Position: g.Last, FreeDisk: gigabyte,
+			CopiesSuffice: func(sound []history.Copy) bool { return len(sound) >= 2 },
 		}}
 		h.copy.Store(&member{g})
 		h.repair.advance(sound, suspect)
@@ -70,8 +111,9 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 		stopped := false
 		h := &home{Host: history.Host{
 			Self: 1, Dir: t.TempDir(), Log: slog.New(slog.DiscardHandler), Table: raftfsm.NewFSM(raftfsm.FSMConfig{}),
-			Voters: func() ([]wire.NodeID, error) { return c.voters, nil },
-			Survey: func(context.Context) []history.Copy { return nil },
+			Voters:   func() ([]wire.NodeID, error) { return c.voters, nil },
+			Survey:   func(context.Context) []history.Copy { return nil },
+			FreeDisk: gigabyte, CopiesSuffice: func([]history.Copy) bool { return false },
 		}}
 		h.Raft.Fatal = func(error) { stopped = true }
 		h.failed(fmt.Errorf("append: %w", c.err))
@@ -81,7 +123,7 @@ func TestEachDiskFaultClosesTheCopy(t *testing.T) {
 			t.Errorf("%v among %v: stopped %v, %+v", c.err, c.voters, stopped, now)
 		}
 		if c.intact {
-			if h.resume(t.Context(), now); h.Status().Damaged {
+			if err := h.resume(t.Context(), now); err != nil || h.Status().Damaged {
 				t.Errorf("after %v, the copy is not opened again", c.err)
 			}
 		}

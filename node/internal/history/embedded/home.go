@@ -12,7 +12,6 @@ import (
 	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/datadir"
 	"imroute/node/internal/base/scrub"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
@@ -30,12 +29,15 @@ type home struct {
 	full   atomic.Bool            // short and not spared: no message is stored
 	keptUp atomic.Int64           // when the copy was opened or last reached wanted, by clock.Now
 
+	compact atomic.Bool // see Compact
+
 	election atomic.Pointer[store.Store] // of the latest copy, which may be closed
 	repair   repair
 	replaced atomic.Bool   // the files of a damaged copy are still there
 	changing chan struct{} // capacity 1; full while the leader decides on a change of the members, and makes it
 
 	// Owned by keepHealing, by clock.Now.
+	inspected      []history.Copy // the answers to the last inspection
 	inspectedUntil time.Duration
 	nextHandOver   time.Duration
 	soundSince     time.Duration
@@ -133,7 +135,8 @@ func (h *home) open(founders []wire.NodeID) error {
 	raft.Layer = h.Mesh.Layer(mesh.HistoryRaft)
 	raft.Fatal, raft.VoteFloor = h.failed, h.repair.now().floor
 	raft.Spare = h.spareSpace
-	c, err := openGroup(GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, Raft: raft}, h.found, h.Reserve/2)
+	cfg := GroupConfig{Dir: h.Dir, Founders: founders, WasMember: was && raft.VoteFloor == 0, FreeDisk: h.FreeDisk, Raft: raft}
+	c, err := openGroup(cfg, h.found, h.Reserve/2)
 	if err != nil {
 		if was || isDamage(err) || errors.Is(err, wire.ErrNewer) {
 			h.failed(err)
@@ -152,7 +155,7 @@ func (h *home) open(founders []wire.NodeID) error {
 
 // spareSpace implements store.Config.Spare. A disk that cannot be measured has none.
 func (h *home) spareSpace() uint64 {
-	free, _ := datadir.Free(h.Dir)
+	free, _ := h.FreeDisk()
 	return free - min(free, h.Reserve)
 }
 
@@ -185,11 +188,20 @@ func (h *home) Remedy(ctx context.Context) {
 	})
 }
 
-// keepFreeing gives back what a full copy no longer needs, which may take minutes.
+// Compact implements history.Home.
+func (h *home) Compact() { h.compact.Store(true) }
+
+// compactRest times the duration of a compaction is the pause before the next one that only another node needs.
+const compactRest = 10
+
+// keepFreeing gives back what a copy no longer needs, if it is too large for this node or another. That may
+// take minutes.
 func (h *home) keepFreeing(ctx context.Context) {
+	var rested time.Duration // by clock.Now
 	for clock.Tick(ctx, history.Tick) {
-		c := h.copy.Load()
-		if c == nil || !h.short.Load() {
+		c, began := h.copy.Load(), clock.Now()
+		asked := began >= rested && h.compact.Swap(false)
+		if c == nil || !h.short.Load() && !asked {
 			continue
 		}
 		var err error
@@ -197,6 +209,7 @@ func (h *home) keepFreeing(ctx context.Context) {
 			err = c.Shrink(ctx)
 		}
 		err = errors.Join(err, c.Free(ctx))
+		rested = clock.Now() + compactRest*(clock.Now()-began)
 		if err != nil && ctx.Err() == nil {
 			h.Log.Warn("deleted messages still take room; trying again", "err", err)
 			clock.Sleep(ctx, roomRetry)
@@ -210,9 +223,10 @@ func (h *home) Status() history.Status {
 		return history.Status{Opening: h.HasFolder(), Damaged: damaged}
 	}
 	life, last := c.Life(), c.Last()
-	voters, err := c.Voters()
+	members, changed, err := c.Members()
 	st := history.Status{
-		Copy: true, Writes: c.IsLeader(), Votes: err == nil && slices.Contains(voters, h.Self),
+		Copy: true, Writes: c.IsLeader(),
+		Votes: slices.Contains(members, store.Member{ID: h.Self, Voter: true}), Changing: err != nil || changed > c.CommitIndex(),
 		Changes: life.Count(last), Lag: lag(wire.Epoch(last), wire.Epoch(h.Position())), Sessions: c.hasSessions(),
 		Bytes: c.Size(), Full: h.short.Load(), Fsync: c.Stats().Fsync.Quantile(.99),
 		Damaged: damaged, Replaced: h.replaced.Load(), Transfer: c.machine.incoming.progress(),

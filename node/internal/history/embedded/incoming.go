@@ -210,6 +210,9 @@ const spaceAfterCopy = 64 << 20
 func (m *machine) checkSpaceFor(missing uint64) error {
 	need := missing + min(missing, spaceAfterCopy) + m.leastFree
 	disk, err := m.FS.GetDiskUsage(m.FS.PathDir(m.Dir))
+	if m.freeDisk != nil {
+		disk.AvailBytes, err = m.freeDisk()
+	}
 	if err != nil || disk.AvailBytes >= need { // a disk that cannot be measured counts as large enough
 		m.incoming.shortBy.Store(0)
 		return nil

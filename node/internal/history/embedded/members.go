@@ -38,6 +38,7 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 			return named("demote", m.ID, c.Demote(ctx, m.ID))
 		}
 	}
+	filling := false // a copy that cannot be filled must not hold up the other new ones
 	for _, id := range voters {
 		at := slices.IndexFunc(members, func(m store.Member) bool { return m.ID == id })
 		switch {
@@ -47,8 +48,11 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 		case h.caughtUp(ctx, c, id):
 			return named("promote", id, c.Promote(ctx, id))
 		default:
-			return nil
+			filling = true
 		}
+	}
+	if filling {
+		return nil
 	}
 	for _, m := range members {
 		_, in := h.Table.Node(m.ID)
@@ -87,6 +91,15 @@ func (h *home) Dismiss(ctx context.Context, id wire.NodeID) (uint64, error) {
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}
+	// A log that still has its first entry would be replayed, with all deleted messages. The node has room only for a copy.
+	if err := c.Remove(ctx, id); err != nil {
+		return 0, err
+	}
+	shrinking, cancel := context.WithTimeout(ctx, dismissWait/2)
+	defer cancel()
+	if err := c.Shrink(shrinking); err != nil {
+		h.Log.Info("the log was not shortened for a node that fetches a new copy", "err", err)
+	}
 	return c.Dismiss(ctx, id)
 }
 
@@ -115,16 +128,6 @@ func (h *home) lost(ctx context.Context, c *member, founders, voters []wire.Node
 		starting := c.Opening || !c.Copy && slices.Contains(slices.Concat(voters, founders), c.Node.ID)
 		return c.Err != nil || starting || c.Votes || c.Changes > 0 || c.Damaged || c.Replaced
 	})
-}
-
-// Needed implements history.Home. The node's demotion must be committed, or a new leader could undo it.
-func (h *home) Needed() bool {
-	c := h.copy.Load()
-	if c == nil {
-		return !h.spared.Load() && (h.HasFolder() || slices.Contains(h.founders(), h.Self))
-	}
-	members, index, err := c.Members()
-	return err != nil || index > c.CommitIndex() || slices.Contains(members, store.Member{ID: h.Self, Voter: true})
 }
 
 // Filling implements history.Home. The founders of the store had a copy from the start. A node with

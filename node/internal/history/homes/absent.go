@@ -63,7 +63,7 @@ func (*absent) Full() bool                     { return false }
 func (*absent) Trouble() *history.Failure      { return nil }
 func (*absent) Problem(context.Context) string { return "" }
 func (*absent) Copied() history.At             { return 0 }
-func (*absent) Needed() bool                   { return false }
+func (*absent) Compact()                       {}
 func (*absent) Filling() bool                  { return false }
 
 func (*absent) Inspect(context.Context) error                        { return nil }

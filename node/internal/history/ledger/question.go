@@ -255,6 +255,7 @@ type Encoded struct {
 	Sender  uint64 `cbor:"3,keyasint,omitempty"`
 	Counter uint64 `cbor:"4,keyasint,omitempty"`
 	Seq     uint64 `cbor:"5,keyasint,omitempty"` // its number there
+	Time    int64  `cbor:"6,keyasint,omitempty"` // see Kept.Time
 }
 
 // Decode is MessageOf without corrections of the time.
@@ -270,7 +271,11 @@ func MessageOf(e *Encoded, corrections walltime.Corrections) (*message.Message, 
 		return nil, ErrDamaged
 	}
 	m.At, m.Sender, m.Counter, m.Seq = e.At, e.Sender, e.Counter, e.Seq
-	m.Expires = deadline(corrections, e.At, e.Seq != 0, m.Expires)
+	if e.Time != 0 {
+		m.Expires = corrections.Deadline(e.Time, m.Expires)
+	} else {
+		m.Expires = deadline(corrections, e.At, e.Seq != 0, m.Expires)
+	}
 	return m, nil
 }
 

@@ -41,6 +41,7 @@ type Kept struct {
 	ToGroup      bool
 	Sender, ID   uint64
 	Seq          uint64
+	Time         int64  // when it was stored, in milliseconds since 1970; 0: unknown
 	Props        []byte // an encoded message.Message without sender and payload; nil: QoS 1, no properties
 	Payload      []byte
 	Open         bool // a streamed message that has not ended

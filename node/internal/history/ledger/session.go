@@ -242,10 +242,10 @@ func (s *session) endTime() int64 {
 }
 
 // keepDeadlines sends the will of an absent session, and ends the session, if their times have come.
-// Nobody knows how long ago a client left if the time has jumped forward since, so those times then count
-// from the jump.
+// Nobody knows how long ago a client left if the time was wrong then, so those times count from its
+// correction.
 func (b *batch) keepDeadlines(s *session) {
-	if corrected := b.corrections.Latest(); s.Left < corrected {
+	if corrected := b.corrections.Restart(s.Left); s.Left < corrected {
 		b.touch(s)
 		s.Left = max(s.Left, min(corrected, b.now))
 	}

@@ -40,7 +40,7 @@ func (h *home) Election() *store.Store { return h.Routing }
 func (*home) OnNodes() bool      { return false }
 func (*home) Verifiable() error  { return history.ErrDatabase }
 func (*home) Copied() history.At { return 0 }
-func (*home) Needed() bool       { return false }
+func (*home) Compact()           {}
 func (*home) Filling() bool      { return false }
 
 func (*home) Inspect(context.Context) error                        { return nil }
