@@ -3,10 +3,12 @@ package nodetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"syscall"
@@ -14,6 +16,7 @@ import (
 	"time"
 
 	"imroute/node"
+	"imroute/node/admin"
 	"imroute/testdata/simnet"
 )
 
@@ -21,8 +24,9 @@ import (
 
 // hardware is the disk and the clock of a simulated machine.
 type hardware struct {
-	disk  atomic.Int32
-	ahead atomic.Int64 // the error of the clock, as a time.Duration
+	disk    atomic.Int32
+	ahead   atomic.Int64 // the error of the clock, as a time.Duration
+	skipped atomic.Int64 // the length of all power cuts, which take no virtual time
 }
 
 // States of hardware.disk.
@@ -36,7 +40,7 @@ const (
 const diskPoll = 100 * time.Millisecond
 
 func (h *hardware) fit(host *node.Host) *node.Host {
-	host.Now = func() time.Time { return time.Now().Add(time.Duration(h.ahead.Load())) }
+	host.Now = func() time.Time { return time.Now().Add(time.Duration(h.skipped.Load() + h.ahead.Load())) }
 	host.BeforeWrite = func() error {
 		for h.disk.Load() == diskHangs {
 			time.Sleep(diskPoll)
@@ -69,9 +73,81 @@ func (c *combination) shiftClock(n *simNode) (end func()) {
 	c.note("the clock of %s is wrong by %d days", n.name, ahead/day)
 	c.misdated++
 	n.hardware.ahead.Store(int64(ahead))
-	return func() {
-		c.note("the clock of %s is right", n.name)
-		n.hardware.ahead.Store(0)
+	return c.leaveClock
+}
+
+// leaveClock leaves a wrong clock to the operator. Health cannot name one that may be part of a majority.
+func (c *combination) leaveClock() {
+	if c.misdated > 1 {
+		c.note("all clocks are right")
+		for _, n := range c.nodes {
+			n.hardware.ahead.Store(0)
+		}
+	}
+}
+
+// powerOff is the length of a power cut.
+const powerOff = 2 * time.Hour
+
+// cutPower boots all machines after an outage. n has a wrong clock, and is part of the first majority.
+func (c *combination) cutPower(n *simNode) (end func()) {
+	c.retain(powerOff/2, false)
+	c.retain(day, true)
+	c.pass(time.Second)
+	boot := []func(){c.switchOff(n)}
+	for _, i := range c.random.Perm(len(c.nodes)) {
+		if i != n.i {
+			boot = append(boot, c.switchOff(c.nodes[i]))
+		}
+		c.nodes[i].hardware.skipped.Add(int64(powerOff))
+	}
+	errs := []time.Duration{-powerOff, -powerOff, -powerOff, -powerOff - 10*time.Minute, 400 * day, -2 * thirtyYears}
+	ahead := errs[c.random.IntN(len(errs))]
+	c.note("the power is back, and the clock of %s is wrong by %v", n.name, ahead)
+	c.misdated++
+	n.hardware.ahead.Store(int64(ahead))
+	for i, start := range boot {
+		if start(); i == len(boot)/2 {
+			c.pass(settleTime)
+			c.retain(powerOff/2, true)
+		}
+	}
+	c.pass(settleTime)
+	if !slices.ContainsFunc(c.machines, func(m machine) bool { return m != machine{} }) { // most clocks are heard
+		c.checkExpiries()
+	}
+	return c.leaveClock
+}
+
+// retain publishes a retained message with an expiry. If the store takes it, checkExpiries expects it to last or not.
+func (c *combination) retain(expiry time.Duration, lasts bool) {
+	topic := fmt.Sprintf("expiry/%v/%v", c.since(), expiry)
+	q := admin.PublishRequest{
+		Topic: topic, Payload: new("open"), QoS: 1, Retain: true,
+		Properties: &admin.MQTTProperties{MessageExpiryInterval: new(uint32(expiry.Seconds()))},
+	}
+	if at := c.operatorsNode(); at != nil {
+		_, err := at.Publish(c.ctx, q)
+		if c.note("publish %s: %v", topic, err); err == nil {
+			c.lasts[topic] = lasts
+		}
+	}
+}
+
+// checkExpiries does nothing if most clocks may have been wrong.
+func (c *combination) checkExpiries() {
+	if c.misdated > 1 || len(c.lasts) == 0 {
+		return
+	}
+	var page admin.RetainedPage
+	c.await("the retained messages", repairTime, func(ctx context.Context) (err error) {
+		page, err = c.operatorsNode().RetainedValues(ctx, "expiry/#", admin.GroupQuery{})
+		return err
+	})
+	for topic, lasts := range c.lasts {
+		if slices.ContainsFunc(page.Messages, func(m admin.RetainedMessage) bool { return m.Topic == topic }) != lasts {
+			c.blame("%s is delivered: %v", topic, !lasts)
+		}
 	}
 }
 

@@ -43,6 +43,12 @@ func (c *combination) drawFault() (end func()) {
 		func() func() { return c.startClone(n) },
 		func() func() { return c.shiftClock(n) },
 		func() func() { defer c.switchOff(n)(); return c.shiftClock(n) },
+		func() func() { return c.cutPower(n) },
+		func() func() { return c.cutPower(n) },
+		func() func() { return c.cutPower(n) },
+		func() func() { return c.outgrowDisks(n) },
+		func() func() { return c.outgrowDisks(n) },
+		func() func() { return c.outgrowDisks(n) },
 	}
 	return faults[c.random.IntN(len(faults))]()
 }
@@ -81,16 +87,12 @@ func (c *combination) cutOff(n *simNode, how string, cut func(node int)) (end fu
 	}
 }
 
-// fillDisk restarts the node with a reserve that no disk has.
+// fillDisk restarts the node with a reserve that no disk has. The operator ends that.
 func (c *combination) fillDisk(n *simNode) (end func()) {
 	c.note("%s has a full disk", n.name)
-	c.machines[n.i].full++
+	c.machines[n.i].full = true
 	c.switchOff(n)()
-	return func() {
-		c.note("%s has free space", n.name)
-		c.machines[n.i].full--
-		c.switchOff(n)()
-	}
+	return func() {}
 }
 
 // damage harms the files of a node between a crash and its next start. If that could leave no sound majority

@@ -18,11 +18,13 @@ import (
 )
 
 // TestCombinations draws two faults and one command of an operator for each seed, and lets them begin and end in
-// any order, in virtual time. A supervisor starts each process that ends, and nobody else helps. It checks that:
+// any order, in virtual time. A supervisor starts each process that ends, and at the end an operator does
+// what health says about full disks and wrong clocks. Nobody else helps. It checks that:
 //
 //   - any node may die while health says so;
 //   - the cluster repairs itself once the faults are over, since a majority of its disks stays sound;
-//   - a clone never serves, and one wrong clock ends no ban;
+//   - a clone never serves;
+//   - with one wrong clock, no ban or message expires early, and no expired message is delivered;
 //   - the clients' history keeps the guarantees.
 //
 // It reads the variables of TestSimulation. make faults runs 200 seeds.
@@ -42,7 +44,7 @@ func TestCombinations(t *testing.T) {
 		time.Sleep(thirtyYears) // virtual time begins in 2000, when no clock counts as set
 		c := &combination{
 			simulation: newSimulationOf(t, nodes, seed, now), now: now, random: rand.New(rand.NewPCG(seed, 5)),
-			machines: make([]machine, nodes),
+			machines: make([]machine, nodes), lasts: map[string]bool{},
 		}
 		return c.simulation, c.play
 	})
@@ -56,17 +58,22 @@ type combination struct {
 	machines []machine // of the nodes
 	clone    *clone    // nil: none is supervised
 	misdated int       // faults of clocks
+
+	lasts    map[string]bool // by topic: whether its retained message outlives the run
+	attended bool            // the operator follows health
+	deleted  bool            // the operator has deleted messages
 }
 
 // machine is what the faults and the operator have done to a node.
 type machine struct {
-	off     int  // faults that keep it down
-	cut     int  // faults that keep it from the network
-	full    int  // faults that fill its disk
-	broken  int  // faults that make its disk hang or fail
-	damaged bool // it has lost data
-	spared  bool // a command may have taken its vote
-	closed  bool // its node has ended, and was closed
+	off     int    // faults that keep it down
+	cut     int    // faults that keep it from the network
+	full    bool   // something else has filled its disk
+	disk    uint64 // the bytes that its store may take; 0: any
+	broken  int    // faults that make its disk hang or fail
+	damaged bool   // it has lost data
+	spared  bool   // a command may have taken its vote
+	closed  bool   // its node has ended, and was closed
 }
 
 const (
@@ -108,8 +115,9 @@ func (c *combination) play() []Violation {
 		c.pass(c.upTo(c.random, 1))
 	}
 	c.note("the faults are over")
-	c.await("a stored message without an operator", repairTime, c.storesAgain())
-	c.await("all members without an operator", repairTime, c.membersReady)
+	c.attended = true
+	c.await("a stored message", repairTime, c.storesAgain())
+	c.await("all members", repairTime, c.membersReady)
 
 	c.note("the operator restores the cluster's size")
 	c.await("all nodes to vote", repairTime, c.undoCommand)
@@ -119,6 +127,7 @@ func (c *combination) play() []Violation {
 	w.AwaitServed(c.t, c.now(), startWait)
 	c.agree()
 	c.await("the ban", repairTime, c.stillBanned)
+	c.checkExpiries()
 	lost, _ := w.readBack(c.t)
 	w.stop()
 	return lost
@@ -155,7 +164,10 @@ func (c *combination) supervise() {
 			if n.i > 0 || n.disk > 0 {
 				n.joining(cfg)
 			}
-			if m.full > 0 {
+			if m.disk > 0 {
+				limitDisk(cfg, m.disk)
+			}
+			if m.full {
 				cfg.MinFreeDisk = 1 << 60
 			}
 		})
@@ -182,6 +194,9 @@ func (c *combination) await(what string, limit time.Duration, holds func(context
 		cancel()
 		if err == nil {
 			return
+		}
+		if c.attended {
+			c.followHealth()
 		}
 		if time.Now().After(until) {
 			status, _ := c.health()
