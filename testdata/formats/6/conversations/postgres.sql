@@ -260,42 +260,42 @@ CREATE TABLE imroute.usage (
 -- Data for Name: change; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.change VALUES (1798707754071001, '/alice/bob', 1, 1, 'alice/phone', 1, 1971452225921890126, 1, '2026-12-31 09:02:34.255+00', false, NULL, '\x68656c6c6f20626f62', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071002, '/alice/bob', 2, 1, 'bob', 2, 8022234213464813434, 1, '2026-12-31 09:02:34.411+00', false, NULL, '\x6c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e6720', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071004, '/alice/bob', 3, 2, 'alice', 3, 0, 0, '2026-12-31 09:02:34.567+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071003, '/alice/bob', 3, 1, 'alice/phone', 3, 5030233271584769944, 1, '2026-12-31 09:02:34.495+00', true, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071005, '/alice/bob', 0, 3, 'bob', 1, 0, 0, '2026-12-31 09:02:34.653+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071006, ':team', 0, 4, 'alice', 0, 0, 0, '2026-12-31 09:02:34.769+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071007, ':team', 0, 4, 'carol', 0, 0, 0, '2026-12-31 09:02:34.882+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071008, ':team', 1, 1, 'alice', 1, 204550576452789893, 1, '2026-12-31 09:02:34.994+00', false, NULL, '\x6265666f726520626f62', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071009, ':team', 0, 4, 'bob', 0, 0, 0, '2026-12-31 09:02:35.077+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071011, ':team', 3, 1, 'alice', 3, 3135380117452926143, 1, '2026-12-31 09:02:35.282+00', false, '[{"to": "bob", "seq": "2"}]', '\x7365652074686973', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071012, ':team', 0, 5, 'carol', 3, 0, 0, '2026-12-31 09:02:35.396+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071013, 'acme/alice/bob', 1, 1, 'alice', 1, 8199669027375539937, 1, '2026-12-31 09:02:35.491+00', false, NULL, '\x00fffe', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071015, '/dave/erin', 1, 14, 'dave', 1, 0, 0, '2026-12-31 09:02:35.79+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071016, '/alice/bob', 4, 1, 'bob', 4, -5587917983109881916, 1, '2026-12-31 09:02:36.268+00', false, NULL, '\x6f6e6c7920696e20746865206c6f67', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071017, ':team', 4, 1, 'bob', 4, 1356833607595798636, 1, '2026-12-31 09:02:36.363+00', false, NULL, '\x6d6520746f6f', DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071018, ':team', 4, 2, 'carol', 2, 0, 0, '2026-12-31 09:02:36.47+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071010, ':team', 2, 1, 'carol', 2, 4043121294601046582, 1, '2026-12-31 09:02:35.183+00', true, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071019, ':team', 0, 3, 'bob', 3, 0, 0, '2026-12-31 09:02:36.561+00', false, NULL, NULL, DEFAULT);
-INSERT INTO imroute.change VALUES (1798707754071020, 'acme:crew', 0, 4, 'bob', 0, 0, 0, '2026-12-31 09:02:36.677+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762001, '/alice/bob', 1, 1, 'alice/phone', 1, 1971452225921890126, 1, '2026-12-31 09:35:33.996+00', false, NULL, '\x68656c6c6f20626f62', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762002, '/alice/bob', 2, 1, 'bob', 2, 3252157967136237668, 1, '2026-12-31 09:35:34.112+00', false, NULL, '\x6c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e67206c6f6e6720', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762004, '/alice/bob', 3, 2, 'alice', 3, 0, 0, '2026-12-31 09:35:34.312+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762003, '/alice/bob', 3, 1, 'alice/phone', 3, -3540486087389740435, 1, '2026-12-31 09:35:34.216+00', true, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762005, '/alice/bob', 0, 3, 'bob', 1, 0, 0, '2026-12-31 09:35:34.417+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762006, ':team', 0, 4, 'alice', 0, 0, 0, '2026-12-31 09:35:34.502+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762007, ':team', 0, 4, 'carol', 0, 0, 0, '2026-12-31 09:35:34.618+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762008, ':team', 1, 1, 'alice', 1, -7797123877976258489, 1, '2026-12-31 09:35:34.676+00', false, NULL, '\x6265666f726520626f62', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762009, ':team', 0, 4, 'bob', 0, 0, 0, '2026-12-31 09:35:34.748+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762011, ':team', 3, 1, 'alice', 3, -1506458190387977596, 1, '2026-12-31 09:35:34.963+00', false, '[{"to": "bob", "seq": "2"}]', '\x7365652074686973', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762012, ':team', 0, 5, 'carol', 3, 0, 0, '2026-12-31 09:35:35.09+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762013, 'acme/alice/bob', 1, 1, 'alice', 1, 2051174057852943608, 1, '2026-12-31 09:35:35.216+00', false, NULL, '\x00fffe', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762015, '/dave/erin', 1, 14, 'dave', 1, 0, 0, '2026-12-31 09:35:35.374+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762016, '/alice/bob', 4, 1, 'bob', 4, -5587917983109881916, 1, '2026-12-31 09:35:35.754+00', false, NULL, '\x6f6e6c7920696e20746865206c6f67', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762017, ':team', 4, 1, 'bob', 4, -2998616046357340726, 1, '2026-12-31 09:35:35.886+00', false, NULL, '\x6d6520746f6f', DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762018, ':team', 4, 2, 'carol', 2, 0, 0, '2026-12-31 09:35:35.929+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762010, ':team', 2, 1, 'carol', 2, -277436990693394301, 1, '2026-12-31 09:35:34.853+00', true, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762019, ':team', 0, 3, 'bob', 3, 0, 0, '2026-12-31 09:35:35.976+00', false, NULL, NULL, DEFAULT);
+INSERT INTO imroute.change VALUES (1798709733762020, 'acme:crew', 0, 4, 'bob', 0, 0, 0, '2026-12-31 09:35:36.066+00', false, NULL, NULL, DEFAULT);
 
 
 --
 -- Data for Name: conversation; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.conversation VALUES ('acme/alice/bob', 1, 1798707754071013);
-INSERT INTO imroute.conversation VALUES ('/dave/erin', 1, 1798707754071015);
-INSERT INTO imroute.conversation VALUES ('/alice/bob', 4, 1798707754071016);
-INSERT INTO imroute.conversation VALUES (':team', 4, 1798707754071018);
+INSERT INTO imroute.conversation VALUES ('acme/alice/bob', 1, 1798709733762013);
+INSERT INTO imroute.conversation VALUES ('/dave/erin', 1, 1798709733762015);
+INSERT INTO imroute.conversation VALUES ('/alice/bob', 4, 1798709733762016);
+INSERT INTO imroute.conversation VALUES (':team', 4, 1798709733762018);
 
 
 --
 -- Data for Name: deletion; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.deletion VALUES ('/dave/erin', 1, 1798707754071015);
+INSERT INTO imroute.deletion VALUES ('/dave/erin', 1, 1798709733762015);
 
 
 --
@@ -315,7 +315,7 @@ INSERT INTO imroute.indexed VALUES ('', '', true);
 -- Data for Name: life; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.life VALUES (1798707754071000, 0, -8434594410838345773, '00000001', '728');
+INSERT INTO imroute.life VALUES (1798709733762000, 0, 1585571657849795925, '00000001', '728');
 
 
 --
@@ -334,39 +334,39 @@ INSERT INTO imroute.life VALUES (1798707754071000, 0, -8434594410838345773, '000
 -- Data for Name: member; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.member VALUES ('/alice', '/alice/bob', 0, 0, 1, 1798707754071005);
-INSERT INTO imroute.member VALUES ('/bob', '/alice/bob', 0, 1, 0, 1798707754071005);
-INSERT INTO imroute.member VALUES ('/alice', ':team', 0, 0, 0, 1798707754071006);
+INSERT INTO imroute.member VALUES ('/bob', '/alice/bob', 0, 1, 0, 1798709733762005);
+INSERT INTO imroute.member VALUES ('/alice', '/alice/bob', 0, 0, 1, 1798709733762005);
+INSERT INTO imroute.member VALUES ('/alice', ':team', 0, 0, 0, 1798709733762006);
 INSERT INTO imroute.member VALUES ('acme/alice', 'acme/alice/bob', 0, 0, 0, 0);
 INSERT INTO imroute.member VALUES ('acme/bob', 'acme/alice/bob', 0, 0, 0, 0);
-INSERT INTO imroute.member VALUES ('/dave', '/dave/erin', 1, 1, 0, 1798707754071015);
-INSERT INTO imroute.member VALUES ('/erin', '/dave/erin', 1, 1, 0, 1798707754071015);
-INSERT INTO imroute.member VALUES ('/bob', ':team', 1, 3, 0, 1798707754071019);
-INSERT INTO imroute.member VALUES ('acme/bob', 'acme:crew', 0, 0, 0, 1798707754071020);
+INSERT INTO imroute.member VALUES ('/dave', '/dave/erin', 1, 1, 0, 1798709733762015);
+INSERT INTO imroute.member VALUES ('/erin', '/dave/erin', 1, 1, 0, 1798709733762015);
+INSERT INTO imroute.member VALUES ('/bob', ':team', 1, 3, 0, 1798709733762019);
+INSERT INTO imroute.member VALUES ('acme/bob', 'acme:crew', 0, 0, 0, 1798709733762020);
 
 
 --
 -- Data for Name: note; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.note VALUES ('', '\x78bbe605c7d501a04e28', '\xedc8e8da4226981918f64b2c4746e2ac', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x7863004e', '\x2e46af6317356c5a18f64b2c4746e2ac', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x786301d5', '\x27e2ad7783e319c118f64b2c4efb9d2a', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x78630243', '\xa16a7e52ae9c1a5718f64b2c5b367e37', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x786300ae', '\x9634fe5e939388ba18f64b2c5b367e37', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x7834cad4f66ca8d64328', '\x023c4c2eb686694a18f64b2c5b367e37', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x78b24207d341d7d5d528', '\x4e5753b8ebde0aaa18f64b2c6ebf061f', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x78640249', '\xd306e661f7df265d18f64b2c832eef66', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x78a0c4f130d00870d034', '\x73f18ba17c33bfd518f64b2cba1ce154', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x786300d0', '\x35645b94123cbcc418f64b2cba1ce154', 0, 0, 0);
-INSERT INTO imroute.note VALUES ('', '\x786302c6', '\x60c22cad2c103ed218f64b2cba1ce154', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x78bbe605c7d501a04e28', '\xedc8e8da4226981918f64cf939aa75af', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x7863004e', '\x2e46af6317356c5a18f64cf939aa75af', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x786301d5', '\x27e2ad7783e319c118f64cf940bab075', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x786300ae', '\x9634fe5e939388ba18f64cf948ba77c9', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x7834cad4f66ca8d64328', '\x023c4c2eb686694a18f64cf948ba77c9', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x78630243', '\xa16a7e52ae9c1a5718f64cf948ba77c9', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x78b24207d341d7d5d528', '\x4e5753b8ebde0aaa18f64cf95db5923f', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x78640249', '\xd306e661f7df265d18f64cf96c836de0', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x78a0c4f130d00870d034', '\x73f18ba17c33bfd518f64cf99789bcf5', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x786300d0', '\x35645b94123cbcc418f64cf99789bcf5', 0, 0, 0);
+INSERT INTO imroute.note VALUES ('', '\x786302c6', '\x60c22cad2c103ed218f64cf99789bcf5', 0, 0, 0);
 
 
 --
 -- Data for Name: progress; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.progress VALUES (6, 2, 1798707754071020, 0, 0, '{"Seq": 0, "From": 1798707754071000, "After": 0, "Changes": 0, "Recoveries": 0}');
+INSERT INTO imroute.progress VALUES (6, 2, 1798709733762020, 0, 0, '{"Seq": 0, "From": 1798709733762000, "After": 0, "Changes": 0, "Recoveries": 0}');
 
 
 --
@@ -382,23 +382,23 @@ INSERT INTO imroute.rule VALUES (':team', '\xa0');
 -- Data for Name: sender; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.sender VALUES (1971452225921890126, 1, '2026-12-31 09:02:34.255+00');
-INSERT INTO imroute.sender VALUES (8022234213464813434, 1, '2026-12-31 09:02:34.411+00');
-INSERT INTO imroute.sender VALUES (5030233271584769944, 1, '2026-12-31 09:02:34.495+00');
-INSERT INTO imroute.sender VALUES (204550576452789893, 1, '2026-12-31 09:02:34.994+00');
-INSERT INTO imroute.sender VALUES (4043121294601046582, 1, '2026-12-31 09:02:35.183+00');
-INSERT INTO imroute.sender VALUES (3135380117452926143, 1, '2026-12-31 09:02:35.282+00');
-INSERT INTO imroute.sender VALUES (8199669027375539937, 1, '2026-12-31 09:02:35.491+00');
-INSERT INTO imroute.sender VALUES (746373933820452754, 1, '2026-12-31 09:02:35.653+00');
-INSERT INTO imroute.sender VALUES (-5587917983109881916, 1, '2026-12-31 09:02:36.268+00');
-INSERT INTO imroute.sender VALUES (1356833607595798636, 1, '2026-12-31 09:02:36.363+00');
+INSERT INTO imroute.sender VALUES (1971452225921890126, 1, '2026-12-31 09:35:33.996+00');
+INSERT INTO imroute.sender VALUES (3252157967136237668, 1, '2026-12-31 09:35:34.112+00');
+INSERT INTO imroute.sender VALUES (-3540486087389740435, 1, '2026-12-31 09:35:34.216+00');
+INSERT INTO imroute.sender VALUES (-7797123877976258489, 1, '2026-12-31 09:35:34.676+00');
+INSERT INTO imroute.sender VALUES (-277436990693394301, 1, '2026-12-31 09:35:34.853+00');
+INSERT INTO imroute.sender VALUES (-1506458190387977596, 1, '2026-12-31 09:35:34.963+00');
+INSERT INTO imroute.sender VALUES (2051174057852943608, 1, '2026-12-31 09:35:35.216+00');
+INSERT INTO imroute.sender VALUES (746373933820452754, 1, '2026-12-31 09:35:35.288+00');
+INSERT INTO imroute.sender VALUES (-5587917983109881916, 1, '2026-12-31 09:35:35.754+00');
+INSERT INTO imroute.sender VALUES (-2998616046357340726, 1, '2026-12-31 09:35:35.886+00');
 
 
 --
 -- Data for Name: span; Type: TABLE DATA; Schema: imroute; Owner: -
 --
 
-INSERT INTO imroute.span VALUES ('/carol', ':team', 0, 3, 1798707754071012, 0);
+INSERT INTO imroute.span VALUES ('/carol', ':team', 0, 3, 1798709733762012, 0);
 
 
 --
