@@ -15,20 +15,16 @@ def is_refusal(error: BaseException) -> bool | None:
 
     None means unknown: a model in this process raises the same types as a faulty program.
     """
-    otherwise: bool | None = False
     for _ in range(_MAX_CAUSES):
+        if isinstance(error, Error) and not error.__cause__:
+            return False
         if status := _status_of(error):
-            return status in _REFUSING or otherwise
+            return status in _REFUSING
         if isinstance(error, OSError | httpx.TransportError):
-            return otherwise
-        if error.__cause__:
-            error = error.__cause__
-        elif isinstance(error, Error):
-            return otherwise
-        elif error.__context__:  # raised in an `except` clause, and perhaps unrelated
-            error, otherwise = error.__context__, None
-        else:
+            return False
+        if not error.__cause__:
             break
+        error = error.__cause__
     return None
 
 

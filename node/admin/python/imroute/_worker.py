@@ -268,7 +268,7 @@ class Worker:
             if is_over or not answer._writer.is_empty or refused is False:
                 raise
             if not (refused and question._may_repeat):
-                question._maybe_refused = True
+                question._maybe_refused = refused or question._may_repeat
                 raise
             _log.warning(
                 "answer %d of %s is tried again with a reduced prompt, after %r",

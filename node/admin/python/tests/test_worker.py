@@ -332,7 +332,7 @@ def explained(cause):
         (http_error(400), 2),
         (error_with(code=400, status="INVALID_ARGUMENT"), 2),
         (error_with(response={"ResponseMetadata": {"HTTPStatusCode": 400}}), 2),
-        (error_with(__context__=http_error(413)), 2),
+        (error_with(__context__=http_error(413)), 1),
         (KeyError("ticket"), 1),
         (explained(ValueError("400")), 1),
         (http_error(429), 1),
@@ -365,6 +365,7 @@ IMAGE = {"type": "file", "url": "https://example.com/a.png", "mediaType": "image
         (http_error(400), None, "abbccddee", ""),
         (http_error(400), False, "abcde", "bc"),
         (ValueError(), None, "abcde", "bc"),
+        (ValueError(), True, "abcde", "bcde"),
         (http_error(503), None, "abcde", "bcde"),
     ],
 )
