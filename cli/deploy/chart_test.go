@@ -177,7 +177,11 @@ func TestChartMakesTheSamePods(t *testing.T) {
 		return objects(t, mustRender(t, values))["StatefulSet chat"].(map[string]any)["spec"].(map[string]any)["template"]
 	}
 	want := pod("")
-	for _, values := range []string{"replicaCount: 5", "{restore: {from: }, backups: , tls: , image: {repository: }, flags: , ingress: true}"} {
+	for _, values := range []string{
+		"replicaCount: 5",
+		"{securityContext: {fsGroup: 7}, podSecurityContext: {enabled: false, runAsUser: 7}}",
+		"{restore: {from: }, backups: , tls: , image: {repository: }, flags: , ingress: true}",
+	} {
 		if diff := cmp.Diff(want, pod(values)); diff != "" {
 			t.Errorf("%s:\n%s", values, diff)
 		}

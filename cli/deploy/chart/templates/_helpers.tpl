@@ -54,13 +54,24 @@ labels:
 {{- toJson $strings -}}
 {{- end -}}
 
-{{/* It takes a security context of the values, and the defaults. Unlike a merge, it lets false and null win. */}}
-{{- define "imroute.securityContext" -}}
-{{- $context := index . 1 -}}
-{{- range $key, $value := kindIs "map" (first .) | ternary (first .) dict -}}
-{{- if kindIs "invalid" $value }}{{ $_ := unset $context $key }}{{ else }}{{ $_ := set $context $key $value }}{{ end -}}
+{{/* Kubernetes refuses any other field. "enabled" is a convention of other charts. */}}
+{{- define "imroute.securityFields" -}}
+{{- $both := "enabled, runAsUser, runAsGroup, runAsNonRoot, seccompProfile, appArmorProfile, seLinuxOptions" }}
+podSecurityContext: [{{ $both }}, fsGroup, fsGroupChangePolicy, seLinuxChangePolicy, supplementalGroups, supplementalGroupsPolicy, sysctls]
+securityContext: [{{ $both }}, allowPrivilegeEscalation, capabilities, privileged, procMount, readOnlyRootFilesystem]
 {{- end -}}
-{{- toJson (omit $context "enabled") -}}
+
+{{/* It takes the values, the key of a security context, and its defaults. Unlike a merge, it lets false and null win. */}}
+{{- define "imroute.securityContext" -}}
+{{- $given := get (first .) (index . 1) -}}
+{{- $fields := get (include "imroute.securityFields" . | fromYaml) (index . 1) -}}
+{{- $context := last . -}}
+{{- if and (kindIs "map" $given) (ne (toString $given.enabled) "false") -}}
+{{- range $key, $value := omit $given "enabled" -}}
+{{- if kindIs "invalid" $value }}{{ $_ := unset $context $key }}{{ else if has $key $fields }}{{ $_ := set $context $key $value }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $context -}}
 {{- end -}}
 
 {{/*

@@ -18,7 +18,7 @@ known.json has its content and the flags of "imctl node start". "make docs" writ
 {{- range $key, $default := index . 1 -}}
 {{- $value := index $values $key -}}
 {{- if kindIs "invalid" $value -}}
-{{- $_ := set $values $key $default -}}
+{{- $_ := set $values $key (eq $key "resources" | ternary dict $default) -}}
 {{- else if and $default (kindIs "map" $default) (ne $key "resources") -}}
 {{- if kindIs "map" $value -}}
 {{- include "imroute.fill" (list $value $default (print $path $key ".")) -}}
@@ -66,6 +66,9 @@ known.json has its content and the flags of "imctl node start". "make docs" writ
 {{/* The mistakes in the values, one on each line. A parent chart adds "global", and often "enabled". */}}
 {{- define "imroute.mistakes" -}}
 {{- $known := .Files.Get "known.json" | fromJson -}}
+{{- range $key, $fields := include "imroute.securityFields" . | fromYaml -}}
+{{- range $fields }}{{ $_ := set (get $known.values $key) . "" }}{{ end -}}
+{{- end -}}
 {{- $_ := set $known.values "resources" (dict "requests" dict "limits" dict "claims" list) -}}
 {{- include "imroute.unknownKeys" (list (omit .Values "global" "enabled") $known.values "") -}}
 {{- range $flag, $value := .Values.flags -}}

@@ -36,7 +36,7 @@ spec:
       {{- end }}
       {{- $user := dict "runAsNonRoot" true "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532
         "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
-      securityContext: {{ include "imroute.securityContext" (list .Values.podSecurityContext $user) }}
+      securityContext: {{ include "imroute.securityContext" (list .Values "podSecurityContext" $user) }}
       topologySpreadConstraints: # a machine that dies should take one node with it
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -108,7 +108,7 @@ spec:
             failureThreshold: 6
           resources: {{ toJson .Values.resources }}
           {{- $rights := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
-          securityContext: {{ include "imroute.securityContext" (list .Values.securityContext $rights) }}
+          securityContext: {{ include "imroute.securityContext" (list .Values "securityContext" $rights) }}
           volumeMounts:
             - {name: data, mountPath: /home/nonroot}
             - {name: secret, mountPath: /etc/imroute, readOnly: true}
