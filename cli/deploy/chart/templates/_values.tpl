@@ -85,6 +85,12 @@ flags.{{ $flag }} is no flag of "imctl node start" in this chart's version, so t
 {{- else if and (not .Values.restore.from) (ne (toJson .Values.backups) (toJson $known.values.backups)) }}
 backups.to is empty, so the other values of backups are ignored.
 {{- end -}}
+{{- if and .Values.restore.existingSecret (not .Values.restore.from) }}
+restore.from is empty, so nothing is restored.
+{{- end -}}
+{{- if not (has .Values.service.type (list "" "ClusterIP" "NodePort" "LoadBalancer")) }}
+service.type is {{ quote .Values.service.type }}: want ClusterIP, NodePort or LoadBalancer.
+{{- end -}}
 {{- if and (kindIs "map" .Values.ingress) .Values.ingress.enabled (not .Values.ingress.host) }}
 ingress.host is empty, so there is no Ingress.
 {{- end -}}

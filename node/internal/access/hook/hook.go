@@ -228,7 +228,7 @@ func (h *Hooks) decide(ctx context.Context, d *decider, client wire.ClientID, ho
 	case inDoubt && isIrrevocable(ctx):
 		d.stats.note(time.Since(began), true)
 		h.log.Write(slog.LevelError, d.name+" in doubt",
-			"the "+d.name+" hook seems out of reach, so clients must try again: to refuse on purpose, answer 403",
+			"the "+d.name+" hook seems out of reach, so clients must try again: after a 401, check --webhook-secret; to refuse on purpose, answer 403",
 			"client", client.String(), "err", err)
 		return false, wire.Errorf(d.failure, "the back end has not decided on this %s: %v", d.name, err)
 	case err == nil, refused:
