@@ -65,7 +65,7 @@ func TestSummaryFits(t *testing.T) {
 	for packet := []byte(nil); len(packet) < MaxPacket-1; packet, _ = a.cfg.Key.seal(&msg) {
 		msg.Name += "x"
 	}
-	if err := a.send(&msg); err != nil {
+	if err := a.send(&msg, a.cfg.Key); err != nil {
 		t.Error(err)
 	}
 }
