@@ -14,15 +14,15 @@ var flagGroups = []help.Group{
 	{Title: "Founding and joining", Names: "secret token-file bootstrap-* founders join-wait discover* non-voter no-context removed-exit-code"},
 	{Title: "Addresses", Names: "mesh client client-ws admin advertise-*"},
 	{Title: "TLS, proxies and browsers", Names: "client-cert client-key client-tls-* admin-* *-proxy *-proxies *-origin*"},
-	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user"},
+	{Title: "Login tokens", Names: "client-keys client-jwks client-issuer client-audience client-*-claim client-sub-is-user restrict-slots"},
 	{Title: "MQTT", Names: "mqtt mqtt-*"},
 	{Title: "Stored messages", Names: "store* last-seen"},
 	{Title: "Backups", Names: "backup-* restore-*"},
 	{Title: "Webhooks and hooks", Names: "webhook* *-webhook* hook-* friends-* no-client-*"},
-	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-*"},
+	{Title: "Limits", Names: "max-* client-rate client-bytes login-* idle takeover-* tenant* limit-* resume-memory"},
 	{Title: "Logs", Names: "log-* audit-log"},
 	{Title: "Set by the founding node", Names: "target-voters duplicate-login one-per-class epochs-above lease renew margin quiet heartbeat election"},
-	{Title: "Tuning", Names: "assign-policy check-every disk-timeout lanes"},
+	{Title: "Tuning", Names: "assign-policy check-every disk-timeout drain-timeout lanes"},
 }
 
 // describeFlags groups the flags of "node start", and lists their values for completion.
