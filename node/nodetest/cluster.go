@@ -158,30 +158,27 @@ func Start(t testing.TB, o Options) *Cluster {
 	if o.prepare != nil {
 		o.prepare(c, t)
 	}
-	if o.BySecret {
-		args := c.bySecret(t)
-		for _, n := range c.Nodes[:o.Nodes] {
-			n.begin(t, args...)
-		}
-		for _, n := range c.Nodes[:o.Nodes] {
-			n.AwaitReady(t)
-		}
-		c.AwaitVoters(t, (min(o.Nodes, 5)-1)|1)
-		return c
-	}
-	c.Nodes[0].begin(t, "--bootstrap")
-	c.Nodes[0].AwaitReady(t)
-	if o.Nodes > 1 {
-		token := c.Token(t, c.Nodes[0])
-		for _, n := range c.Nodes[1:o.Nodes] {
-			n.begin(t, "--join", c.Nodes[0].Mesh(), "--token", token)
-		}
-		for _, n := range c.Nodes[1:o.Nodes] {
-			n.AwaitReady(t)
+	if nodes := c.Nodes[:o.Nodes]; o.BySecret {
+		startAll(t, nodes, c.bySecret(t)...)
+	} else {
+		startAll(t, nodes[:1], "--bootstrap")
+		if len(nodes) > 1 {
+			startAll(t, nodes[1:], "--join", nodes[0].Mesh(), "--token", c.Token(t, nodes[0]))
 		}
 	}
 	c.AwaitVoters(t, (min(o.Nodes, 5)-1)|1)
 	return c
+}
+
+// startAll starts nodes at the same moment, and waits until all are ready.
+func startAll(t testing.TB, nodes []*Node, args ...string) {
+	t.Helper()
+	for _, n := range nodes {
+		n.begin(t, args...)
+	}
+	for _, n := range nodes {
+		n.AwaitReady(t)
+	}
 }
 
 // Token creates a join token for many nodes on the given node.
@@ -202,30 +199,32 @@ func (c *Cluster) Token(t testing.TB, at *Node) string {
 func (c *Cluster) AwaitVoters(t testing.TB, voters int) {
 	t.Helper()
 	at := c.running(t)
-	c.Await(t, fmt.Sprintf("%d voters", voters), startWait, func(ctx context.Context) error {
-		p, err := at.admin.RaftPeers(ctx)
-		if err != nil {
-			return err
+	c.Await(t, fmt.Sprintf("%d voters", voters), startWait, func(ctx context.Context) error { return countsVoters(ctx, at, voters) })
+}
+
+func countsVoters(ctx context.Context, at *Node, voters int) error {
+	p, err := at.admin.RaftPeers(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, err := at.admin.Nodes(ctx)
+	if err != nil {
+		return err
+	}
+	have, stale := 0, 0
+	for _, peer := range p.Peers {
+		switch {
+		case !peer.Voter:
+		case slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.ID == peer.ID }):
+			have++
+		default:
+			stale++
 		}
-		nodes, err := at.admin.Nodes(ctx)
-		if err != nil {
-			return err
-		}
-		have, stale := 0, 0
-		for _, peer := range p.Peers {
-			switch {
-			case !peer.Voter:
-			case slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.ID == peer.ID }):
-				have++
-			default:
-				stale++
-			}
-		}
-		if have != voters || stale > 0 {
-			return fmt.Errorf("%d voters, and %d voters that are no members", have, stale)
-		}
-		return nil
-	})
+	}
+	if have != voters || stale > 0 {
+		return fmt.Errorf("%d voters, and %d voters that are no members", have, stale)
+	}
+	return nil
 }
 
 // running returns any running node.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/node/internal/testkit/child"
 	"imroute/testdata/wait"
 )
 
@@ -23,7 +24,7 @@ type lan struct {
 	dir    string
 	spaces *Spaces
 	nodes  []*Node
-	runs   map[*Node]*process
+	runs   map[*Node]*child.Process
 }
 
 // lanWait limits each wait for nodes that act without a command.
@@ -36,7 +37,7 @@ func newLAN(t *testing.T, machines int) *lan {
 	if why := needsSpaces(); why != "" {
 		t.Skip(why)
 	}
-	l := &lan{t: t, binary: Binary(t), dir: t.TempDir(), runs: map[*Node]*process{}}
+	l := &lan{t: t, binary: Binary(t), dir: t.TempDir(), runs: map[*Node]*child.Process{}}
 	for i := range machines {
 		l.must(os.Mkdir(filepath.Join(l.dir, fmt.Sprintf("m%d.tmp", i+1)), 0o700))
 		l.nodes = append(l.nodes, &Node{Name: fmt.Sprintf("m%d", i+1), Index: i, mesh: ":7900"})
@@ -74,27 +75,19 @@ func (l *lan) command(ctx context.Context, n *Node, args ...string) *exec.Cmd {
 // start runs a node with the same arguments on every machine.
 func (l *lan) start(n *Node, args ...string) {
 	l.t.Helper()
-	log, err := os.OpenFile(l.log(n), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+	cmd := l.command(context.Background(), n, append([]string{
+		"node", "start", "--discover", "lan", "--cluster", "office", "--secret", "sixteen characters", "--name", n.Name, "--data", l.data(n), "--discover-wait", "1s",
+	}, args...)...)
+	p, err := child.Start(cmd, l.log(n))
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	defer log.Close() // the child process has its own copy
-	p := &process{exited: make(chan struct{})}
-	p.cmd = l.command(context.Background(), n, append([]string{
-		"node", "start", "--discover", "lan", "--cluster", "office", "--secret", "sixteen characters", "--name", n.Name, "--data", l.data(n), "--discover-wait", "1s",
-	}, args...)...)
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	if err := p.cmd.Start(); err != nil {
-		l.t.Fatal(err)
-	}
-	go func() { p.err = p.cmd.Wait(); close(p.exited) }()
 	l.runs[n] = p
 }
 
 func (l *lan) kill(n *Node) {
 	if p := l.runs[n]; p != nil {
-		_ = p.cmd.Process.Kill()
-		<-p.exited
+		p.Kill()
 		delete(l.runs, n)
 	}
 }
@@ -221,8 +214,8 @@ func TestDiscoverSplitLAN(t *testing.T) {
 	l.logs(b, `level=ERROR`)
 	l.start(late)
 	select {
-	case <-l.runs[late].exited:
-		if l.runs[late].err == nil {
+	case <-l.runs[late].Exited:
+		if l.runs[late].Err == nil {
 			t.Error("a new node starts successfully although there are two clusters")
 		}
 	case <-time.After(lanWait):

@@ -117,7 +117,7 @@ func needsTracer() string {
 // strace's option inject. inject returns when strace traces every thread.
 func (n *Node) inject(t testing.TB, how string) *tracer {
 	t.Helper()
-	pid := strconv.Itoa(n.run.cmd.Process.Pid)
+	pid := strconv.Itoa(n.run.Cmd.Process.Pid)
 	tr := &tracer{cmd: exec.Command("strace", "-f", "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+how, "-p", pid), exited: make(chan struct{})}
 	tr.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	says, err := tr.cmd.StderrPipe()

@@ -23,6 +23,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
+	"imroute/node/internal/testkit/child"
 	"imroute/testdata/ports"
 )
 
@@ -62,7 +63,7 @@ type instance struct {
 func start(t *testing.T, ready *sync.WaitGroup, says, path string, args ...string) (kill func()) {
 	t.Helper()
 	cmd := exec.Command(path, args...)
-	cmd.SysProcAttr = processAttr()
+	cmd.SysProcAttr = child.Attr()
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -154,7 +155,7 @@ func TestExampleTunnel(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	agent := exec.Command(path, "-agent", "shop", "-to", strings.TrimPrefix(web.URL, "http://"), "-dial", agents[0])
-	agent.SysProcAttr = processAttr()
+	agent.SysProcAttr = child.Attr()
 	if err := agent.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -152,7 +152,7 @@ func (n *Node) awaitLogged(t testing.TB, text string) {
 		if !n.Running() {
 			t.Fatalf("%s has ended", n.Name)
 		}
-		if !strings.Contains(n.logOfRun(t), text) {
+		if !strings.Contains(n.run.Output(), text) {
 			return errors.New("nothing in its log")
 		}
 		return nil

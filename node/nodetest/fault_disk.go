@@ -109,7 +109,7 @@ func (n *Node) awaitClosed(t testing.TB, says ...string) time.Duration {
 func (n *Node) awaitReopened(t testing.TB) {
 	t.Helper()
 	n.c.Await(t, n.Name+" to open again", startWait, func(context.Context) error {
-		log := n.logOfRun(t)
+		log := n.run.Output()
 		if !n.Running() || strings.LastIndex(log, `"event":"ready"`) < strings.LastIndex(log, distrust) {
 			return errors.New("it has not been ready since it closed")
 		}

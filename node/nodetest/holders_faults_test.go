@@ -18,6 +18,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/client"
+	"imroute/node/internal/testkit/child"
 )
 
 const (
@@ -127,7 +128,7 @@ func (h *holders) start(t *testing.T, i int) {
 		args = append(args, h.c.Nodes[(i+k)%len(h.c.Nodes)].ClientWS)
 	}
 	p := &holderProcess{cmd: exec.Command("node", args...)}
-	p.cmd.Stderr, p.cmd.SysProcAttr = t.Output(), processAttr()
+	p.cmd.Stderr, p.cmd.SysProcAttr = t.Output(), child.Attr()
 	in, err1 := p.cmd.StdinPipe()
 	out, err2 := p.cmd.StdoutPipe()
 	if err := errors.Join(err1, err2, p.cmd.Start()); err != nil {

@@ -20,7 +20,7 @@ func (l *lan) sample(n *Node) (s idleSample) {
 		*to, err = strconv.ParseFloat(strings.TrimSpace(string(b)), 64)
 		l.must(err)
 	}
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", l.runs[n].cmd.Process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", l.runs[n].Cmd.Process.Pid))
 	l.must(err)
 	_, rest, _ := strings.Cut(string(b), ") ")
 	for _, f := range strings.Fields(rest)[11:13] { // utime and stime, in hundredths of a second

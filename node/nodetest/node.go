@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +14,7 @@ import (
 
 	"imroute/node/admin"
 	"imroute/node/datadir"
+	"imroute/node/internal/testkit/child"
 )
 
 // Node is one imctl process and its data, which remain while the process is down. Only the
@@ -36,23 +35,14 @@ type Node struct {
 	admin  *admin.Client
 	disk   *disk // own file system; nil: none
 
-	run       *process    // nil before the first start
-	inProcess func() bool // reports whether a node without its own process runs; else nil
+	run       *child.Process // nil before the first start
+	inProcess func() bool    // reports whether a node without its own process runs; else nil
 	paused    bool
 	wanted    bool // the test ended the process
 	starts    int
-	wipes     int   // number of times that the data folder was emptied
-	logFrom   int64 // offset of the current run in the log
-	stops     int   // number of stops because of an unreliable disk
+	wipes     int // number of times that the data folder was emptied
+	stops     int // number of stops because of an unreliable disk
 	faults    []string
-}
-
-// process is one run of a node.
-type process struct {
-	cmd    *exec.Cmd
-	exited chan struct{}
-	err    error         // valid once exited is closed
-	ended  time.Duration // time of the exit; valid once exited is closed
 }
 
 // Admin returns a client for the admin API of this node only.
@@ -113,41 +103,17 @@ func (n *Node) begin(t testing.TB, args ...string) {
 		all = append(all, "--mqtt", n.MQTT)
 	}
 	all = slices.Concat(all, args, n.c.args, n.args)
-	log, err := os.OpenFile(n.logFile(), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer log.Close() // the child process has its own copy
-	if n.logFrom, err = log.Seek(0, io.SeekEnd); err != nil {
-		t.Fatal(err)
-	}
 	all = append([]string{n.binary}, all...)
 	if n.c.Spaces != nil {
 		all = n.c.Spaces.within(n, all)
 	}
-	p := &process{cmd: exec.Command(all[0], all[1:]...), exited: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	p.cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(n.c.dir, "context.json"), "GORACE=halt_on_error=1", "IMROUTE_STALL="+n.stallFile())
-	p.cmd.Env = append(p.cmd.Env, "CLOCK_OFFSET_FILE="+n.clockFile())
-	p.cmd.Env = append(p.cmd.Env, n.c.env...)
-	p.cmd.SysProcAttr = processAttr()
-	started := make(chan error, 1)
+	cmd := exec.Command(all[0], all[1:]...)
+	cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(n.c.dir, "context.json"), "GORACE=halt_on_error=1", "IMROUTE_STALL="+n.stallFile())
+	cmd.Env = append(cmd.Env, "CLOCK_OFFSET_FILE="+n.clockFile())
+	cmd.Env = append(cmd.Env, n.c.env...)
 	n.c.history.process(n.identity(), ProcessStart) // the entry must precede every event of the process
-	go func() {
-		// The kernel kills the child when the thread that started it ends, so this thread must
-		// stay.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		err := p.cmd.Start()
-		started <- err
-		if err != nil {
-			return
-		}
-		p.err = p.cmd.Wait()
-		p.ended = Now()
-		close(p.exited)
-	}()
-	if err := <-started; err != nil {
+	p, err := child.Start(cmd, n.logFile())
+	if err != nil {
 		t.Fatalf("starting %s: %v", n.Name, err)
 	}
 	n.run, n.paused, n.wanted = p, false, false
@@ -159,23 +125,15 @@ func (n *Node) Running() bool {
 	if n.inProcess != nil {
 		return n.inProcess()
 	}
-	if n.run == nil {
-		return false
-	}
-	select {
-	case <-n.run.exited:
-		return false
-	default:
-		return true
-	}
+	return n.run != nil && n.run.Running()
 }
 
 // AwaitReady waits until the node accepts clients.
 func (n *Node) AwaitReady(t testing.TB) {
 	t.Helper()
 	n.c.Await(t, n.Name+" to be ready", startWait, func(ctx context.Context) error {
-		if !n.Running() {
-			t.Fatalf("%s ended before it was ready: %v", n.Name, n.run.err)
+		if n.run != nil && !n.run.Running() {
+			t.Fatalf("%s ended before it was ready: %v", n.Name, n.run.Err)
 		}
 		r, err := n.admin.Ready(ctx)
 		if err == nil && !r.Ready {
@@ -196,7 +154,7 @@ func (n *Node) AwaitReady(t testing.TB) {
 // dialAdmin makes the client that Admin returns. A node in development mode needs no token.
 func (n *Node) dialAdmin(t testing.TB, token string) {
 	t.Helper()
-	cfg := admin.ClientConfig{Addrs: []string{n.AdminAddr}, Token: token, DialTimeout: time.Second, Timeout: 5 * time.Second}
+	cfg := admin.ClientConfig{Addrs: []string{n.AdminAddr}, Token: token, DialContext: n.c.dial, DialTimeout: time.Second, Timeout: 5 * time.Second}
 	var err error
 	if n.admin, err = admin.NewClient(cfg); err != nil {
 		t.Fatal(err)
@@ -208,7 +166,7 @@ func (n *Node) Kill(t testing.TB) {
 	t.Helper()
 	n.wanted = true
 	n.c.history.process(n.identity(), ProcessKill)
-	if err := n.run.cmd.Process.Kill(); err != nil {
+	if err := n.run.Cmd.Process.Kill(); err != nil {
 		t.Fatalf("killing %s: %v", n.Name, err)
 	}
 	n.awaitExit(t, 10*time.Second)
@@ -227,20 +185,18 @@ func (n *Node) terminate(t testing.TB) error {
 	t.Helper()
 	n.wanted = true
 	n.c.history.process(n.identity(), ProcessStop)
-	if err := askProcess(n.run.cmd.Process); err != nil {
+	if err := n.run.Terminate(); err != nil {
 		t.Fatalf("stopping %s: %v", n.Name, err)
 	}
 	n.awaitExit(t, 30*time.Second)
-	return n.run.err
+	return n.run.Err
 }
 
 func (n *Node) awaitExit(t testing.TB, timeout time.Duration) {
 	t.Helper()
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
 	select {
-	case <-n.run.exited:
-	case <-timer.C:
+	case <-n.run.Exited:
+	case <-time.After(timeout):
 		t.Fatalf("%s is still running after %v", n.Name, timeout)
 	}
 }
@@ -249,7 +205,7 @@ func (n *Node) awaitExit(t testing.TB, timeout time.Duration) {
 func (n *Node) Pause(t testing.TB) {
 	t.Helper()
 	n.c.history.process(n.identity(), ProcessPause)
-	if err := pauseProcess(n.run.cmd.Process); err != nil {
+	if err := pauseProcess(n.run.Cmd.Process); err != nil {
 		t.Fatalf("pausing %s: %v", n.Name, err)
 	}
 	n.paused = true
@@ -259,7 +215,7 @@ func (n *Node) Pause(t testing.TB) {
 func (n *Node) Resume(t testing.TB) {
 	t.Helper()
 	n.c.history.process(n.identity(), ProcessResume)
-	if err := resumeProcess(n.run.cmd.Process); err != nil {
+	if err := resumeProcess(n.run.Cmd.Process); err != nil {
 		t.Fatalf("resuming %s: %v", n.Name, err)
 	}
 	n.paused = false
@@ -271,14 +227,10 @@ func (n *Node) finish() {
 	if n.run == nil {
 		return
 	}
-	if !n.Running() {
-		if !n.wanted {
-			n.faults = append(n.faults, fmt.Sprintf("ended by itself: %v", n.run.err))
-		}
-		return
+	if !n.Running() && !n.wanted {
+		n.faults = append(n.faults, fmt.Sprintf("ended by itself: %v", n.run.Err))
 	}
-	_ = n.run.cmd.Process.Kill() // the process may have ended already
-	<-n.run.exited
+	n.run.Kill()
 }
 
 // distrust is part of the log line of a node that must stop because of its disk.
@@ -313,9 +265,9 @@ func (n *Node) AwaitStop(t testing.TB, timeout time.Duration, says ...string) ti
 	t.Helper()
 	n.wanted = true
 	n.awaitExit(t, timeout)
-	text := n.logOfRun(t)
+	text := n.run.Output()
 	n.stops += strings.Count(text, distrust)
-	if n.run.err == nil {
+	if n.run.Err == nil {
 		t.Errorf("%s exited with code 0; want an error with: %s", n.Name, strings.Join(says, ", "))
 	}
 	for _, want := range says {
@@ -324,7 +276,7 @@ func (n *Node) AwaitStop(t testing.TB, timeout time.Duration, says ...string) ti
 			t.Errorf("%s exited without the message %q; end of its log: %s", n.Name, want, strings.Join(lines[max(0, len(lines)-5):], "\n"))
 		}
 	}
-	return n.run.ended
+	return n.run.Ended
 }
 
 // AwaitLeft waits until the node has left the cluster and exited.
@@ -332,15 +284,9 @@ func (n *Node) AwaitLeft(t testing.TB, timeout time.Duration) {
 	t.Helper()
 	n.wanted = true
 	n.awaitExit(t, timeout)
-	if n.run.err != nil {
-		t.Errorf("%s left the cluster, but exited with an error: %v", n.Name, n.run.err)
+	if n.run.Err != nil {
+		t.Errorf("%s left the cluster, but exited with an error: %v", n.Name, n.run.Err)
 	}
-}
-
-// logOfRun returns the log of the current or last run.
-func (n *Node) logOfRun(t testing.TB) string {
-	all := n.wholeLog(t)
-	return all[min(int64(len(all)), n.logFrom):]
 }
 
 // wholeLog returns the log of all runs.

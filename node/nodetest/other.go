@@ -5,7 +5,6 @@ package nodetest
 import (
 	"errors"
 	"os"
-	"syscall"
 	"testing"
 )
 
@@ -13,11 +12,8 @@ const supported = false
 
 var errUnsupported = errors.New("nodetest starts processes on Linux only")
 
-func processAttr() *syscall.SysProcAttr { return nil }
-
 func pauseProcess(*os.Process) error  { return errUnsupported }
 func resumeProcess(*os.Process) error { return errUnsupported }
-func askProcess(*os.Process) error    { return errUnsupported }
 
 type disk struct{ path string }
 

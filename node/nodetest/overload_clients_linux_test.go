@@ -57,7 +57,7 @@ func writeNumber(dir, file string, n int) error {
 }
 
 func (c *crowd) limitCPU(t testing.TB, n *Node) {
-	if err := writeNumber(c.cgroups[n.Index], "cgroup.procs", n.run.cmd.Process.Pid); err != nil {
+	if err := writeNumber(c.cgroups[n.Index], "cgroup.procs", n.run.Cmd.Process.Pid); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -14,8 +14,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"imroute/node"
 	"imroute/node/admin"
@@ -54,15 +57,11 @@ type simNode struct {
 	log       *tailLog
 	ended     chan struct{} // closed when the node has ended; nil: never started
 	left      bool          // the node left the cluster; valid after ended
-	expecting bool          // a stop is expected. Guarded by s.mu
-	leaving   bool          // the node was asked to leave. Guarded by s.mu
+	expecting atomic.Bool   // a stop is expected
+	leaving   atomic.Bool   // the node was asked to leave, and may do so at any time, even after a restart
 	hardware  hardware
 	released  bool // the cluster confirmed the leave, so the node is about to end
 }
-
-// simTimings are FastTimings. Virtual time passes only in the network, which leaves enough
-// margin.
-func simTimings() Timings { return FastTimings() }
 
 func newSimulation(t *testing.T, seed uint64, now func() time.Duration) *simulation {
 	return newSimulationOf(t, 3, seed, now)
@@ -75,17 +74,13 @@ func newSimulationOf(t *testing.T, nodes int, seed uint64, now func() time.Durat
 	h.now = now
 	s := &simulation{
 		t: t, seed: seed, began: time.Now(), ctx: t.Context(), net: simnet.New(nodes, base, random),
-		c: &Cluster{Timings: simTimings(), Seed: seed, dir: simnet.TempDir(t), history: h},
+		c: &Cluster{Timings: FastTimings(), Seed: seed, dir: simnet.TempDir(t), history: h},
 	}
 	s.c.dial, s.c.Net = s.net.DialContext, &Network{paths: s.net.Paths}
 	for i := range nodes {
 		n := &simNode{s: s, i: i, name: fmt.Sprintf("n%d", i+1), log: &tailLog{}}
 		shown := &Node{Name: n.name, Index: i, c: s.c, ClientTCP: n.addr(7901), ClientWS: n.addr(7902), AdminAddr: n.addr(7903), inProcess: n.running}
-		var err error
-		shown.admin, err = admin.NewClient(admin.ClientConfig{Addrs: []string{shown.AdminAddr}, DialContext: s.net.DialContext, DialTimeout: time.Second, Timeout: 5 * time.Second})
-		if err != nil {
-			t.Fatal(err)
-		}
+		shown.dialAdmin(t, "")
 		s.nodes, s.c.Nodes = append(s.nodes, n), append(s.c.Nodes, shown)
 	}
 	return s
@@ -151,26 +146,31 @@ func (s *simulation) since() time.Duration { return time.Since(s.began) }
 
 // begin creates the cluster and waits until all three nodes vote.
 func (s *simulation) begin() {
+	s.startAll((*simNode).joining)
+	s.awaitWhole()
+}
+
+// startAll lets the first node found the cluster, and the others join in waves.
+func (s *simulation) startAll(join func(*simNode, *node.Config)) {
 	t := s.t
 	if err := s.nodes[0].start(func(c *node.Config) { c.Bootstrap = true }); err != nil {
 		t.Fatal(err)
 	}
 	s.nodes[0].awaitReady()
-	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 24 * 3600, Uses: 100})
+	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 24 * 3600, Uses: uint32(100 + len(s.nodes))})
 	if err != nil {
 		t.Fatal("token:", err)
 	}
 	s.token = token.Token
-	var wg sync.WaitGroup
-	for _, n := range s.nodes[1:] {
-		wg.Go(func() {
-			if err := n.start(n.joining); err != nil {
-				t.Error(err)
-			}
-		})
+	for wave := range slices.Chunk(s.nodes[1:], joinsAtOnce) {
+		var joins errgroup.Group
+		for _, n := range wave {
+			joins.Go(func() error { return n.start(func(c *node.Config) { join(n, c) }) })
+		}
+		if err := joins.Wait(); err != nil {
+			t.Fatal(err)
+		}
 	}
-	wg.Wait()
-	s.awaitWhole()
 }
 
 func (n *simNode) joining(c *node.Config) {
@@ -195,7 +195,7 @@ func (n *simNode) start(change func(*node.Config)) error {
 	n.s.note("start %s", n.label())
 	n.s.c.history.process(n.label(), ProcessStart)
 	n.s.net.Plug(n.i)
-	n.expect(false)
+	n.expecting.Store(false)
 	ctx, cancel := context.WithTimeout(n.s.ctx, 15*time.Second)
 	defer cancel()
 	if err := nd.Open(ctx); err != nil {
@@ -207,42 +207,16 @@ func (n *simNode) start(change func(*node.Config)) error {
 		defer close(ended)
 		err := nd.Wait()
 		switch {
-		case n.expected():
+		case n.expecting.Load():
 		case n.s.supervised && err != nil && !errors.Is(err, own.ErrRemoved):
 			n.s.note("%s ended: %v", n.label(), err)
-		case n.asked() && err != nil || err == nil: // the node may not have heard of its removal yet
+		case n.leaving.Load() && err != nil || err == nil: // the node may not have heard of its removal yet
 			n.left = true
 		case err != nil:
 			n.s.blame("%s ended by itself: %v", n.label(), err)
 		}
 	}(n.ended)
 	return nil
-}
-
-func (n *simNode) expect(v bool) {
-	n.s.mu.Lock()
-	defer n.s.mu.Unlock()
-	n.expecting = v
-}
-
-func (n *simNode) expected() bool {
-	n.s.mu.Lock()
-	defer n.s.mu.Unlock()
-	return n.expecting
-}
-
-// askLeave records that the node was asked to leave. The node may then leave at any time, even
-// after a restart.
-func (n *simNode) askLeave(v bool) {
-	n.s.mu.Lock()
-	defer n.s.mu.Unlock()
-	n.leaving = v
-}
-
-func (n *simNode) asked() bool {
-	n.s.mu.Lock()
-	defer n.s.mu.Unlock()
-	return n.leaving
 }
 
 func (n *simNode) running() bool {
@@ -275,7 +249,7 @@ func (n *simNode) stop() {
 }
 
 func (n *simNode) close() {
-	n.expect(true)
+	n.expecting.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	stacks := make(chan string, 1)
@@ -304,26 +278,20 @@ func (n *simNode) ensure() error {
 	if n.left {
 		n.stop()
 		n.disk++
-		n.askLeave(false)
+		n.leaving.Store(false)
 	}
 	var change func(*node.Config)
 	if n.disk > 0 {
 		change = n.joining // a member ignores these settings
 	}
 	err := n.start(change)
-	if err != nil && n.asked() {
+	if err != nil && n.leaving.Load() {
 		n.left = true // the error at its start says that the node was removed
 	}
 	return err
 }
 
-func (n *simNode) awaitReady() {
-	select {
-	case <-n.n.Ready():
-	case <-time.After(startWait):
-		n.s.t.Fatalf("%s was not ready in time", n.label())
-	}
-}
+func (n *simNode) awaitReady() { n.s.c.Nodes[n.i].AwaitReady(n.s.t) }
 
 // awaitWhole waits until every node accepts clients and votes.
 func (s *simulation) awaitWhole() {
@@ -339,27 +307,14 @@ func (s *simulation) awaitWhole() {
 			if r, err := s.c.Nodes[i].admin.Ready(ctx); err != nil {
 				return err
 			} else if !r.Ready {
-				if !n.asked() && slices.Contains(r.Reasons, "draining") { // faults prevented the end of the node's drain
+				if !n.leaving.Load() && slices.Contains(r.Reasons, "draining") { // faults prevented the end of the node's drain
 					_, err := s.c.Nodes[i].admin.Drain(ctx, n.name, true)
 					return errors.Join(err, fmt.Errorf("%s was draining", n.name))
 				}
 				return fmt.Errorf("%s is not ready: %s", n.name, strings.Join(r.Reasons, ", "))
 			}
 		}
-		p, err := s.c.Nodes[0].admin.RaftPeers(ctx)
-		if err != nil {
-			return err
-		}
-		voters := 0
-		for _, v := range p.Peers {
-			if v.Voter {
-				voters++
-			}
-		}
-		if voters != len(s.nodes) {
-			return fmt.Errorf("%d voters: %+v", voters, p.Peers)
-		}
-		return nil
+		return countsVoters(ctx, s.c.Nodes[0], len(s.nodes))
 	})
 }
 

@@ -159,6 +159,6 @@ func (c *combination) drawCommand() (end func()) {
 	c.note("%s %s: %v", command.name, n.name, err)
 	// A command whose answer is lost may still take effect. A node that drains is not ready.
 	c.machines[n.i].spared = command.shrinks || command.name == "drain"
-	n.askLeave(command.final)
+	n.leaving.Store(command.final)
 	return func() {}
 }

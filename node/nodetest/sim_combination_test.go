@@ -275,12 +275,12 @@ func (c *combination) undoCommand(ctx context.Context) error {
 		if n.left {
 			n.close()
 			n.disk, n.left = n.disk+1, false
-			n.askLeave(false)
+			n.leaving.Store(false)
 			return fmt.Errorf("%s joins again", n.name)
 		}
 		at := c.c.Nodes[i].admin
 		if r, err := at.Ready(ctx); err != nil || !r.Ready {
-			if slices.Contains(r.Reasons, "draining") && !n.asked() {
+			if slices.Contains(r.Reasons, "draining") && !n.leaving.Load() {
 				_, err = at.Drain(ctx, n.name, true)
 			}
 			return fmt.Errorf("%s is not ready: %v %v", n.name, r.Reasons, err)

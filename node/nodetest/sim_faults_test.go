@@ -128,7 +128,7 @@ func (s *simulation) tormentNodes(r *rand.Rand, until time.Time) {
 				}
 			}
 		case k < 16:
-			n.askLeave(true)
+			n.leaving.Store(true)
 			err := s.ask(n, "leave", func(ctx context.Context, c *admin.Client) error { _, err := c.Leave(ctx, n.name); return err })
 			n.released = n.released || err == nil
 			s.passes(3*s.c.Timings.Lease, until)

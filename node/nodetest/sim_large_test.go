@@ -5,12 +5,10 @@ import (
 	"os"
 	"runtime"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"imroute/node"
-	"imroute/node/admin"
 	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/simnet"
@@ -73,30 +71,7 @@ const joinsAtOnce = 8
 
 // beginLarge founds the cluster, and lets all other nodes join.
 func (s *simulation) beginLarge() {
-	first := s.nodes[0]
-	if err := first.start(func(c *node.Config) { c.Bootstrap = true }); err != nil {
-		s.t.Fatal(err)
-	}
-	first.awaitReady()
-	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 3600, Uses: uint32(len(s.nodes))})
-	if err != nil {
-		s.t.Fatal("token:", err)
-	}
-	join := func(c *node.Config) { c.Token, c.Join = token.Token, []string{first.addr(7900)} }
-	for wave := range slices.Chunk(s.nodes[1:], joinsAtOnce) {
-		var joining sync.WaitGroup
-		for _, n := range wave {
-			joining.Go(func() {
-				if err := n.start(join); err != nil {
-					s.t.Error(err)
-				}
-			})
-		}
-		joining.Wait()
-		if s.t.Failed() {
-			s.t.FailNow()
-		}
-	}
+	s.startAll(func(_ *simNode, c *node.Config) { c.Token, c.Join = s.token, []string{s.nodes[0].addr(7900)} })
 	for _, n := range s.nodes {
 		n.awaitReady()
 	}

@@ -75,7 +75,7 @@ func TestProofEndsAllWaits(t *testing.T) {
 	for name, end := range map[string]func(*simNode){
 		"restart": (*simNode).restart,
 		"disk error": func(n *simNode) {
-			n.expect(true)
+			n.expecting.Store(true)
 			if err := os.Remove(filepath.Join(n.config().Data, "lock")); err != nil {
 				n.s.t.Fatal(err)
 			}

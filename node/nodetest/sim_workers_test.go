@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"imroute/node/internal/testkit/child"
 )
 
 // seedsApart separates the seeds of workers that run for a time instead of a number of seeds.
@@ -59,7 +61,7 @@ func runWorker(ctx context.Context, t *testing.T, from uint64, seeds int, passed
 		return err
 	}
 	cmd.Stderr = cmd.Stdout
-	cmd.SysProcAttr = processAttr()
+	cmd.SysProcAttr = child.Attr()
 	if err := cmd.Start(); err != nil {
 		return err
 	}

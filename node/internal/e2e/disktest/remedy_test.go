@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"imroute/node/member"
-	"imroute/testdata/testcluster"
 )
 
 // refuses expects the only node of a cluster to stop with advice that keeps its data.
@@ -136,7 +135,7 @@ func TestBackupNamesDamagedNode(t *testing.T) {
 		must(t, mentions(m.ends(), "imctl cluster restore"))
 	}
 
-	m = &machine{t: t, cfg: testcluster.Config(t)}
+	m = newMachine(t)
 	m.start()
 	must(t, m.api.Restore(t.Context(), bytes.NewReader(backup), int64(len(backup)), false))
 	m.has("precious")

@@ -2,11 +2,9 @@ package disktest
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -47,11 +45,22 @@ type machine struct {
 	cfg  node.Config
 	node *node.Node
 	api  *admin.Client
+	kit  *testcluster.Cluster
+}
+
+func newMachine(t *testing.T) *machine {
+	kit := testcluster.New(t)
+	kit.OnLog = func(line string) {
+		if strings.Contains(line, "level=ERROR") {
+			t.Log(line)
+		}
+	}
+	return &machine{t: t, cfg: testcluster.Config(t), kit: kit}
 }
 
 // found starts a cluster whose first node is the only founder of the store. It has one message.
 func found(t *testing.T, size int) []*machine {
-	first := &machine{t: t, cfg: testcluster.Config(t)}
+	first := newMachine(t)
 	first.start()
 	first.store("precious")
 	all := []*machine{first}
@@ -66,12 +75,9 @@ func found(t *testing.T, size int) []*machine {
 }
 
 func (m *machine) add(name string) *machine {
-	token, err := m.api.CreateToken(m.t.Context(), admin.JoinTokenRequest{})
-	must(m.t, err)
-	cfg := testcluster.Config(m.t)
-	cfg.Name, cfg.Bootstrap = name, false
-	cfg.Join, cfg.Token = []string{m.node.Addrs().Mesh}, token.Token
-	added := &machine{t: m.t, cfg: cfg}
+	added := newMachine(m.t)
+	added.cfg.Name, added.cfg.Bootstrap = name, false
+	added.cfg.Join, added.cfg.Token = []string{m.node.Addrs().Mesh}, added.kit.Token(m.node)
 	added.start()
 	return added
 }
@@ -81,38 +87,25 @@ func (m *machine) open() error {
 	if strings.HasSuffix(m.cfg.Mesh.Bind, ":0") { // another test could get such a port while the node is stopped
 		m.cfg.Mesh.Bind = ports.Free(m.t)
 	}
-	n, err := node.New(m.cfg, slog.New(slog.NewTextHandler(m.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})))
-	must(m.t, err)
-	if err := n.Open(m.t.Context()); err != nil {
+	n, err := m.kit.Open(m.cfg)
+	if err != nil {
 		return err
 	}
-	m.t.Cleanup(func() { _ = n.Close(context.Background()) })
-	m.node = n
-	m.api, err = admin.NewClient(admin.ClientConfig{Addrs: []string{n.Addrs().Admin}, Timeout: wait.Patience})
-	must(m.t, err)
-	m.t.Cleanup(m.api.Close)
+	m.t.Cleanup(func() { _ = m.kit.Close(n) }) // its disk may be damaged
+	m.node, m.api = n, m.kit.API(n)
 	return nil
 }
 
 func (m *machine) start() {
 	m.t.Helper()
 	must(m.t, m.open())
-	wait.Until(m.t, m.cfg.Name+" is ready", func() bool {
-		r, err := m.api.Ready(m.t.Context())
-		return err == nil && r.Ready
-	})
+	wait.Until(m.t, m.cfg.Name+" reports that it is ready", func() bool { return m.node.Parts().Ready().Ready })
 }
 
-func (m *machine) stop() { testcluster.Stop(m.t, m.node) }
+func (m *machine) stop() { m.kit.Stop(m.node) }
 
 // ends returns why the node stops by itself.
-func (m *machine) ends() error {
-	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
-	defer cancel()
-	n := m.node
-	defer context.AfterFunc(ctx, func() { _ = n.Close(context.Background()) })()
-	return errors.Join(n.Wait(), n.Close(ctx))
-}
+func (m *machine) ends() error { return m.kit.AwaitEnd(m.node) }
 
 // fails returns why the node does not start, or stops right after.
 func (m *machine) fails() error {
@@ -124,7 +117,7 @@ func (m *machine) fails() error {
 
 func (m *machine) recoverAlone() {
 	m.t.Helper()
-	_, err := member.Recover(member.RecoverConfig{Data: m.cfg.Data, Peers: []member.RecoverPeer{{Node: m.cfg.Name, Voter: true}}})
+	_, err := member.Recover(member.RecoverConfig{Data: m.cfg.Data, Peers: testcluster.OnlyVoter(m.cfg.Name)})
 	must(m.t, err)
 	m.start()
 }

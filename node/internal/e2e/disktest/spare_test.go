@@ -11,7 +11,6 @@ import (
 	"imroute/node/admin"
 	"imroute/node/internal/testkit/pgrig"
 	"imroute/node/member"
-	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
 
@@ -31,7 +30,7 @@ func (m *machine) awaitRefusal(command func(context.Context, string) (admin.Node
 
 // foundWithTwoCopies starts three voters, of which the last one cannot open a copy of the store.
 func foundWithTwoCopies(t *testing.T) (n1, n2, n3 *machine) {
-	n1 = &machine{t: t, cfg: testcluster.Config(t)}
+	n1 = newMachine(t)
 	n1.start()
 	n2, n3 = n1.add("n2"), n1.add("n3")
 	n3.write("history", "")
@@ -143,14 +142,14 @@ func TestOnlyNodeWithDatabaseIsNeeded(t *testing.T) {
 	long(t)
 	db := pgrig.Start(t)
 	db.AddPoorUser()
-	n1 := &machine{t: t, cfg: testcluster.Config(t)}
+	n1 := newMachine(t)
 	n1.cfg.Store = db.URL("poor")
 	n1.start()
 	network := db.Network()
 	for _, name := range []string{"n2", "n3"} {
 		token, err := n1.api.CreateToken(t.Context(), admin.JoinTokenRequest{})
 		must(t, err)
-		m := &machine{t: t, cfg: testcluster.Config(t)}
+		m := newMachine(t)
 		m.cfg.Name, m.cfg.Bootstrap, m.cfg.Store = name, false, network.URL("poor")
 		m.cfg.Join, m.cfg.Token = []string{n1.node.Addrs().Mesh}, token.Token
 		m.start()

@@ -136,7 +136,7 @@ func (c *cluster) hasNoWayBack() {
 	stop(c.nodes[2].process)
 	refusal := c.nodes[2].start(c.old)
 	refusal.prints("written by a newer", "start that")
-	<-refusal.done
+	<-refusal.Exited
 	c.nodes[2].start(c.new).prints(ready)
 }
 
@@ -153,13 +153,13 @@ func TestClusterOfFormat1(t *testing.T) {
 	t.Log("a new node cannot join the old cluster")
 	n4 := c.joiner("n4")
 	n4.start(c.new).prints(append(versions, "stop all its nodes")...)
-	<-n4.done
+	<-n4.Exited
 
 	t.Log("one node is upgraded alone: its own log and those of the old nodes say what to do")
 	stop(c.nodes[2].process)
 	c.nodes[2].start(c.new).prints(append(versions, "cannot connect", "stop all nodes")...)
 	c.nodes[0].prints(append(versions, "stop all nodes")...)
-	for line := range strings.Lines(c.nodes[2].output()) {
+	for line := range strings.Lines(c.nodes[2].Output()) {
 		if strings.Contains(line, "hello:") {
 			t.Errorf("unexplained: %s", line)
 		}

@@ -47,7 +47,7 @@ func TestCopiesBetweenReleases(t *testing.T) {
 			}
 			return err
 		})
-		same(t, "copies", strings.Count(late.output(), installed), 1)
+		same(t, "copies", strings.Count(late.Output(), installed), 1)
 	}
 	store(1)
 	copyTo(c.new)

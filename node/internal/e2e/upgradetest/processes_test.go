@@ -10,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"imroute/node/admin"
+	"imroute/node/internal/testkit/child"
 	"imroute/testdata/ports"
 	"imroute/testdata/wait"
 )
@@ -91,71 +91,41 @@ func (c imctl) awaitNodes(up uint32) (status admin.ClusterStatus) {
 
 // process is a command in the background. It ends with the test.
 type process struct {
-	t    *testing.T
-	cmd  *exec.Cmd
-	log  string
-	done chan struct{}
+	*child.Process
+	t *testing.T
 }
 
 func (c imctl) background(args ...string) *process {
 	c.t.Helper()
-	log, err := os.CreateTemp(c.dir, "*.log")
+	p, err := child.Start(c.command(c.t.Context(), args...), filepath.Join(c.t.TempDir(), "log"))
 	check(c.t, err)
-	defer log.Close()
-	p := &process{t: c.t, cmd: c.command(c.t.Context(), args...), log: log.Name(), done: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = log, log
-	check(c.t, p.cmd.Start())
-	go func() {
-		defer close(p.done)
-		_ = p.cmd.Wait() // the tests read the output
-	}()
 	c.t.Cleanup(func() {
-		<-p.done // the test's context has ended
-		if out := p.output(); c.t.Failed() {
-			c.t.Logf("--- %s\n%s", p.cmd, out[max(0, len(out)-3000):])
+		p.Kill()
+		if c.t.Failed() {
+			c.t.Log(p.Report())
 		}
 	})
-	return p
-}
-
-func (p *process) output() string {
-	b, _ := os.ReadFile(p.log) // an empty output fails whoever waits for some
-	return string(b)
+	return &process{p, c.t}
 }
 
 // prints waits until the output has each of the texts.
 func (p *process) prints(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
-		wait.For(p.t, fmt.Sprintf("%q from %s", text, p.cmd), func() error {
-			ended := p.ended()
-			switch out := p.output(); {
-			case strings.Contains(out, text):
-				return nil
-			case ended:
-				p.t.Fatalf("%s ended without printing %q", p.cmd, text)
-			}
-			return errors.New("not printed")
-		})
-	}
-}
-
-func (p *process) ended() bool {
-	select {
-	case <-p.done:
-		return true
-	default:
-		return false
+		printed := func() bool { return strings.Contains(p.Output(), text) }
+		if err := p.Await(p.t.Context(), wait.True(printed)); err != nil {
+			p.t.Fatalf("waiting for %q from %s: %v", text, p.Cmd, err)
+		}
 	}
 }
 
 // stop ends the processes at the same time, and waits for them.
 func stop(all ...*process) {
 	for _, p := range all {
-		_ = p.cmd.Process.Signal(syscall.SIGTERM) // it may have ended already
+		_ = p.Terminate() // it may have ended already
 	}
 	for _, p := range all {
-		<-p.done
+		<-p.Exited
 	}
 }
 
@@ -169,8 +139,10 @@ type member struct {
 }
 
 func newMember(t *testing.T, name string, flags ...string) *member {
-	ports := freePorts(t, 5)
-	return &member{name: name, mesh: ports[0], client: ports[1], clientWS: ports[2], admin: ports[3], mqtt: ports[4], flags: flags}
+	return &member{
+		name: name, flags: flags,
+		mesh: ports.Free(t), client: ports.Free(t), clientWS: ports.Free(t), admin: ports.Free(t), mqtt: ports.Free(t),
+	}
 }
 
 // start does not wait until the node is ready.
@@ -187,11 +159,4 @@ func (m *member) start(c imctl) *process {
 		"--lease", "8s", // not the default: format 1 took it from each start, and the migration has to keep it
 	}, flags...)...)
 	return m.process
-}
-
-func freePorts(t *testing.T, count int) (addrs []string) {
-	for range count {
-		addrs = append(addrs, ports.Free(t))
-	}
-	return addrs
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/golang-jwt/jwt/v5"
 
+	"imroute/node/internal/testkit/child"
 	"imroute/testdata/ports"
 )
 
@@ -41,8 +42,7 @@ type cluster struct {
 type node struct {
 	name            string
 	mesh, ws, admin string
-	cmd             *exec.Cmd
-	exited          chan struct{}
+	*child.Process
 }
 
 func startCluster(ctx context.Context, imctl string, lease time.Duration) (*cluster, error) {
@@ -52,9 +52,11 @@ func startCluster(ctx context.Context, imctl string, lease time.Duration) (*clus
 	}
 	c := &cluster{imctl: imctl, dir: dir, secret: []byte(rand.Text() + rand.Text())}
 	if err := c.start(ctx, lease); err != nil {
-		err = fmt.Errorf("starting a cluster: %w%s", err, c.logs())
+		for _, n := range c.nodes {
+			err = fmt.Errorf("%w\n%s", err, n.Report())
+		}
 		c.stop()
-		return nil, err
+		return nil, fmt.Errorf("starting a cluster: %w", err)
 	}
 	return c, nil
 }
@@ -66,11 +68,8 @@ func (c *cluster) start(ctx context.Context, lease time.Duration) error {
 	if err := os.WriteFile(c.file("keys.json"), keys, 0o600); err != nil {
 		return err
 	}
-	n1, err := c.startNode("n1", "--bootstrap", "--lease", lease.String(), "--quiet", (2 * lease).String(), "--heartbeat", "200ms", "--election", "200ms")
+	n1, err := c.startNode(ctx, "n1", "--bootstrap", "--lease", lease.String(), "--quiet", (2 * lease).String(), "--heartbeat", "200ms", "--election", "200ms")
 	if err != nil {
-		return err
-	}
-	if err := c.retry(ctx, func() error { return c.probe(ctx, n1) }); err != nil {
 		return err
 	}
 	output, err := c.control(ctx, "cluster", "token", "create", "--output", "json")
@@ -81,10 +80,8 @@ func (c *cluster) start(ctx context.Context, lease time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.startNode("n2", "--join", n1.mesh, "--token="+plain(created["token"]), "--non-voter"); err != nil {
-		return err
-	}
-	return c.retry(ctx, func() error { return errors.Join(c.probe(ctx, c.nodes[0]), c.probe(ctx, c.nodes[1])) })
+	_, err = c.startNode(ctx, "n2", "--join", n1.mesh, "--token="+plain(created["token"]), "--non-voter")
+	return err
 }
 
 func (c *cluster) file(name string) string { return filepath.Join(c.dir, name) }
@@ -94,12 +91,12 @@ func (c *cluster) command(ctx context.Context, args ...string) *exec.Cmd {
 	// Variables set flags of imctl, and could name the user's own cluster or database.
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "IMROUTE_") || strings.HasPrefix(v, "IMCTL_") })
 	cmd.Env = append(cmd.Env, "IMCTL_CONTEXT="+c.file("context.json"))
-	endWithParent(cmd)
+	cmd.SysProcAttr = child.Attr()
 	return cmd
 }
 
-func (c *cluster) startNode(name string, flags ...string) (*node, error) {
-	n := &node{name: name, exited: make(chan struct{})}
+func (c *cluster) startNode(ctx context.Context, name string, flags ...string) (n *node, err error) {
+	n = &node{name: name}
 	var tcp string
 	for _, addr := range []*string{&n.mesh, &n.ws, &n.admin, &tcp} {
 		reserved, release, err := ports.Reserve()
@@ -108,47 +105,25 @@ func (c *cluster) startNode(name string, flags ...string) (*node, error) {
 		}
 		*addr, c.releases = reserved, append(c.releases, release)
 	}
-	log, err := os.Create(c.file(name + ".log"))
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close() // the node has its own copy
-	n.cmd = c.command(context.Background(), append([]string{
+	cmd := c.command(context.Background(), append([]string{
 		"node", "start", "--name", name, "--data", c.file(name), "--no-context", "--client-keys", c.file("keys.json"),
 		"--mesh", n.mesh, "--client", tcp, "--client-ws", n.ws, "--admin", n.admin, "--disk-timeout", "1m",
 	}, flags...)...)
-	n.cmd.Stdout, n.cmd.Stderr = log, log
-	if err := n.cmd.Start(); err != nil {
+	if n.Process, err = child.Start(cmd, c.file(name+".log")); err != nil {
 		return nil, err
 	}
 	c.nodes = append(c.nodes, n)
-	go func() {
-		defer close(n.exited)
-		_ = n.cmd.Wait() // its log has the reason
-	}()
-	return n, nil
+	return n, c.awaitReady(ctx)
 }
 
-// retry repeats attempt until it succeeds, a node exits, or ctx ends.
-func (c *cluster) retry(ctx context.Context, attempt func() error) error {
-	for {
-		err := attempt()
-		if err == nil {
-			return nil
-		}
-		for _, n := range c.nodes {
-			select {
-			case <-n.exited:
-				return fmt.Errorf("%s has exited", n.name)
-			default:
-			}
-		}
-		select {
-		case <-ctx.Done():
+// awaitReady waits until every node passes its probe, one exits, or ctx ends.
+func (c *cluster) awaitReady(ctx context.Context) error {
+	for _, n := range slices.Backward(c.nodes) { // the older ones pass only once the newest runs
+		if err := n.Await(ctx, func() error { return c.probe(ctx, n) }); err != nil {
 			return err
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
+	return nil
 }
 
 // probe succeeds if the node admits a client, names all other nodes to it, and stores its message.
@@ -207,7 +182,7 @@ func (c *cluster) control(ctx context.Context, args ...string) ([]byte, error) {
 func (c *cluster) operate(ctx context.Context, s step) (err error) {
 	switch s.verb {
 	case "kill":
-		c.nodes[slices.Index(nodeNames, s.who)].kill()
+		c.nodes[slices.Index(nodeNames, s.who)].Kill()
 	case "drain":
 		_, err = c.control(ctx, "node", "drain", s.who)
 	case "backup":
@@ -218,24 +193,9 @@ func (c *cluster) operate(ctx context.Context, s step) (err error) {
 	return err
 }
 
-func (n *node) kill() {
-	_ = n.cmd.Process.Kill() // it may have exited
-	<-n.exited
-}
-
-// logs returns the end of each node's log.
-func (c *cluster) logs() (text string) {
-	const shown = 1500 // bytes
-	for _, n := range c.nodes {
-		log, _ := os.ReadFile(c.file(n.name + ".log")) // a missing log shows as empty
-		text += fmt.Sprintf("\nlog of %s:\n%s", n.name, log[max(0, len(log)-shown):])
-	}
-	return text
-}
-
 func (c *cluster) stop() {
 	for _, n := range c.nodes {
-		n.kill()
+		n.Kill()
 	}
 	for _, release := range c.releases {
 		release()

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"imroute/node/internal/testkit/child"
 )
 
 const (
@@ -44,7 +46,7 @@ func startDriver(ctx context.Context, command []string, stderr io.Writer) (*driv
 	}
 	defer stdin.Close() // the driver has its own copy
 	d.input, d.cmd.Stdin, d.cmd.Stderr, d.cmd.WaitDelay = input, stdin, stderr, driverExit
-	endWithParent(d.cmd)
+	d.cmd.SysProcAttr = child.Attr()
 	output, err := d.cmd.StdoutPipe()
 	if err == nil {
 		err = d.cmd.Start()
