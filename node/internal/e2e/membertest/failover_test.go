@@ -4,12 +4,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/client"
+	"imroute/node/clock"
+	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/testcluster"
 )
@@ -31,8 +35,8 @@ type outage struct {
 }
 
 // newOutage chooses as many victims as the cluster survives. The first one has the role.
-func newOutage(c *testcluster.Cluster, size int, role string) *outage {
-	nodes := slices.Clone(c.Start(size))
+func newOutage(c *testcluster.Cluster, size int, role string, changes ...func(*node.Config)) *outage {
+	nodes := slices.Clone(c.Start(size, changes...))
 	c.Dial("founder", nodes[0]).Stores(client.ToClient("nobody"), "the store exists")
 	time.Sleep(10 * time.Second) // all copies get their votes
 	writer := slices.IndexFunc(nodes, func(n *node.Node) bool { return n.Parts().Keeper.Status().Writes })
@@ -128,6 +132,82 @@ func TestFailoverOfRestartedNodes(t *testing.T) {
 				o.alice.Stores(client.ToClient("nobody"), "again")
 				within(t, "its client is served", began, restartBound)
 			})
+		})
+	}
+}
+
+// forEachRole runs a test with the default timings, and with the bound for a dead node of that role.
+func forEachRole(t *testing.T, name string, test func(t *testing.T, c *testcluster.Cluster, role string, bound time.Duration)) {
+	testcluster.NeedsVirtualTime(t)
+	for role, bound := range map[string]time.Duration{"follower": followerBound, "leader and writer": leaderBound} {
+		t.Run(name+"/"+role, func(t *testing.T) {
+			testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+				c.Timings = node.Timings{}
+				test(t, c, role, bound)
+			})
+		})
+	}
+}
+
+// An operator's command interrupts the clients of a node for no longer than its death would.
+func TestFailoverAfterCommands(t *testing.T) {
+	for name, command := range map[string]func(*outage, *node.Node){
+		"stop": (*outage).Stop,
+		"leave": func(o *outage, n *node.Node) {
+			_, err := o.API(n).Leave(o.Ctx, n.Name())
+			o.Must(err)
+			o.AwaitLeft(n)
+		},
+		"remove": func(o *outage, n *node.Node) {
+			o.Must(o.API(o.refuge).Remove(o.Ctx, n.Name(), true))
+		},
+		"transfer leadership": func(o *outage, n *node.Node) {
+			_, err := o.API(n).TransferLeadership(o.Ctx, o.refuge.Name())
+			o.Must(err)
+		},
+	} {
+		forEachRole(t, name, func(t *testing.T, c *testcluster.Cluster, role string, bound time.Duration) {
+			o := newOutage(c, 3, role)
+			bob := c.Dial("bob", o.victims[0]) // an SDK, which moves when it is asked to
+			began := time.Now()
+			command(o, o.victims[0])
+			o.alice.Sends("bob", "hello", wire.AckOwner, wire.Delivered, patience)
+			bob.Hears("hello")
+			o.alice.Stores(client.ToClient("nobody"), "again")
+			within(t, "its client is served", began, bound)
+		})
+	}
+}
+
+// A node closes at the first write that fails or exceeds the disk's time-out. The bound counts from then.
+func TestFailoverOfBrokenDisks(t *testing.T) {
+	timeout := node.DefaultConfig().DiskTimeout
+	for name, hangs := range map[string]time.Duration{"fails": 0, "hangs": time.Hour} {
+		forEachRole(t, name, func(t *testing.T, c *testcluster.Cluster, role string, bound time.Duration) {
+			var broken atomic.Value // the name of a node
+			o := newOutage(c, 3, role, func(cfg *node.Config) {
+				cfg.Host = &node.Host{BeforeWrite: func() error {
+					if broken.Load() != cfg.Name {
+						return nil
+					}
+					clock.Sleep(t.Context(), hangs)
+					return syscall.EIO
+				}}
+			})
+			victim, began := o.victims[0], time.Now()
+			closed := make(chan struct{})
+			go func() { // as imctl does
+				defer close(closed)
+				_ = victim.Wait()
+				_ = c.Close(victim) // it may report its disk
+			}()
+			broken.Store(victim.Name())
+			o.serves("carol") // a login is a write
+			c.AwaitState(o.refuge, victim.ID(), raftfsm.Down)
+			t.Cleanup(func() { <-closed }) // before its folder is deleted
+			o.serves("bob")
+			o.alice.Stores(client.ToClient("nobody"), "again")
+			within(t, "its client is served", began, min(hangs, timeout)+bound)
 		})
 	}
 }
