@@ -99,7 +99,7 @@ func sessionText(s *admin.TraceStep) string {
 		return "messages dropped (" + why(s) + ")"
 	case s.Event == trace.Replayed:
 		return "replay (" + s.Text + ")"
-	case s.Event == trace.Gap:
+	case s.Event == trace.Missed:
 		return "told of a gap (" + s.Text + ")"
 	case s.Reason != "":
 		return "login" + inSlotOf(s.Holder) + " refused (" + why(s) + ")"

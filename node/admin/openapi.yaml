@@ -4200,9 +4200,12 @@ components:
         - written
         - acknowledged
         - dropped
+        - kept
         - told
         - login
         - close
+        - replayed
+        - missed
         - began
         - gap
         - heartbeat
@@ -4249,9 +4252,12 @@ components:
             - written
             - acknowledged
             - dropped
+            - kept
             - told
             - login
             - close
+            - replayed
+            - missed
             - began
             - gap
             - heartbeat

@@ -155,7 +155,7 @@ func (s *Session) queueTicketLocked(gap bool) {
 	if gap {
 		f.Gap = 1
 		s.replays.CountGap()
-		s.traceSession(trace.Gap, "live messages to many may be missing")
+		s.traceSession(trace.Missed, "live messages to many may be missing")
 	}
 	s.dlv.tightRoom(s.conn.Size(&f))
 	_ = s.dlv.add(s.conn.Codec, &f) // fails only for a type without a name

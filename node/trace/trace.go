@@ -59,7 +59,7 @@ const (
 	Close = "close" // its session has ended
 
 	Replayed = "replayed" // a session gets the messages that were kept for it
-	Gap      = "gap"      // its client learns that messages may be missing
+	Missed   = "missed"   // its client learns that messages may be missing
 )
 
 // Of returns a step of m. It copies the names, because m may share memory with a buffer.

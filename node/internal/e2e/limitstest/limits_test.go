@@ -64,6 +64,13 @@ var elsewhere = map[string]string{
 	"messages that the embedded store reads in each step of its search for a retry's original; " +
 		"beyond that the result is `unknown`": "node/internal/history/contracttest TestRepeatBeyondSearch",
 
+	"messages in a replay list":       "node/internal/routing/replay TestListIsCompleteOrSaysSo",
+	"memory of a node's replay lists": "node/internal/e2e/replaytest TestOneTenantCannotUseAllMemory",
+
+	"time for which a returning client's messages to many wait for its replay": "node/internal/e2e/replaytest TestHoldEndsWithAGap",
+	"time for which a node keeps the " +
+		"[replay list](guarantees.md#live-messages-to-many) of a client": "node/internal/e2e/replaytest TestEventsDuringTheAbsence",
+
 	"reactions of all users to one message, including removed ones": "node/internal/history TestMostReactions",
 
 	"bodies over 32 KiB at a node":                      "node/admin/server TestLargeCallsWaitForRoom",

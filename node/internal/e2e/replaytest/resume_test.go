@@ -18,6 +18,7 @@ import (
 	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/simnet"
+	"imroute/testdata/testcluster"
 	"imroute/testdata/wait"
 )
 
@@ -196,6 +197,21 @@ func TestLargeReplayLeavesRoomForNewMessages(t *testing.T) {
 	})
 }
 
+func TestHoldEndsWithAGap(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		bob := r.app(r.config("bob", 1, true, "room"))
+		bob.leave()
+		r.Net.Isolate(r.Host("n3"))
+		bob.Restore()
+		wait.Until(t, "the login", func() bool { return bob.State().Kind == client.Connected })
+		began := time.Now()
+		wait.Until(t, "a gap", func() bool { return slices.Contains(bob.seen(), "gap") })
+		if held := time.Since(began).Round(time.Second); held != 10*time.Second {
+			t.Errorf("the hold has lasted %v", held)
+		}
+	}, testcluster.KeepLease)
+}
+
 func TestFullQueueIsAGap(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
 		ann, events := r.app(r.config("ann", 1, false)), &app{r: r}
@@ -275,7 +291,7 @@ func TestTraceAndMetrics(t *testing.T) {
 		go func() { _ = bob.Join(r.Ctx, "other") }()
 		ann.say(room, "hello")
 		bob.sees("gap", "hello")
-		for _, event := range []string{"kept", "replayed", "gap"} {
+		for _, event := range []string{"kept", "replayed", "missed"} {
 			wait.Until(t, event, func() bool { return slices.Contains(steps.seen(), event) })
 		}
 		answer, err := r.HTTP().Get("http://" + r.Named(bob.State().Node).Addrs().Admin + "/metrics")
