@@ -19,6 +19,7 @@ export class Logins {
   #holding;
   /** @type {SeenByID | undefined} */
   #seen;
+  #hadToken = false;
   #hadBadToken = false;
   #awaitsCapacity = false;
 
@@ -43,11 +44,16 @@ export class Logins {
     return this.#holding.ready;
   }
 
+  /**
+   * The first token is fetched in the async context of hold(), retries included, because tokenSource may read
+   * an AsyncLocalStorage. Logins that a node causes come in bursts, so the queue paces their tokens.
+   */
   login() {
     this.#awaitsCapacity = false;
     const slot = new Slot(this.#core, this.#holding);
     this.#holding.context.uplinks.enqueue(slot);
     this.sessions.begin(slot);
+    if (!this.#hadToken && !this.sessions.welcomed && !this.#holding.startedBy) slot.askForToken();
   }
 
   /** Logs in elsewhere while the present slot works. */
@@ -97,6 +103,7 @@ export class Logins {
       return sessions.reportClosed(e, false, 0);
     }
     if (wasCurrent && sessions.loggingIn) return sessions.continueLogin(slot, e);
+    this.#hadToken ||= slot.wasAdmitted;
     this.#hadBadToken ||= e.told && e.code === codes.bad_token;
     this.#awaitsCapacity = slot.foundFull;
     const after = slot.foundFull && this.#holding.context.uplinks.hasCapacity ? 0 : sessions.pause(e.retry);

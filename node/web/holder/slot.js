@@ -41,6 +41,8 @@ export class Slot {
   #connection;
   #number = 0;
   #askedForToken = false;
+  /** @type {Promise<unknown> | undefined} until tokenSource has answered */
+  #fetching;
   /** @type {AbortController | undefined} */
   #cancel;
   /** @type {Frame[] | undefined} they wait for the end of the former slot, or for a turn */
@@ -81,6 +83,17 @@ export class Slot {
     return this.#cancel.signal;
   }
 
+  get wasAdmitted() {
+    return this.#connection !== undefined;
+  }
+
+  askForToken() {
+    if (this.#askedForToken || this.ended) return;
+    this.#askedForToken = true;
+    const fetching = this.#core.sessions.fetchToken(this);
+    if (fetching) this.#fetching = fetching.then(() => (this.#fetching = undefined));
+  }
+
   /**
    * Logs in. A slot that must wait for its token queues again, so that it keeps no other from logging in.
    * @param {Connection} offered
@@ -88,12 +101,11 @@ export class Slot {
   admit(offered) {
     const { sessions, cfg } = this.#core;
     const { startedBy, context } = this.#holding;
-    const fetching = this.#askedForToken ? undefined : sessions.fetchToken(this);
-    this.#askedForToken = true;
+    this.askForToken();
     if (this.ended) return;
     this.deadline = performance.now() + cfg.loginTimeout;
     sessions.schedule();
-    if (fetching) return void fetching.then(() => this.ended || context.uplinks.enqueue(this));
+    if (this.#fetching) return void this.#fetching.then(() => this.ended || context.uplinks.enqueue(this));
     this.#connection = startedBy?.isOpen ? startedBy : offered;
     this.#number = this.#connection.add(this);
     this.open = true;

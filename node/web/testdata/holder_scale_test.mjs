@@ -6,6 +6,7 @@
 /** @import { HoldOptions, HolderConfig } from "../holder/index.js" */
 /** @import { Line } from "./fake_node.mjs" */
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { test } from "node:test";
 import { codes } from "../imroute.js";
 import { Holder } from "../holder/index.js";
@@ -264,6 +265,15 @@ test("a login states how long it has waited, and a failure names its cause once"
   await assert.rejects(early.ready, /ws:\/\/n1:1.*self-signed certificate/);
   assert.deepEqual(logged.map((text) => text.includes("self-signed certificate")), [true]);
   assert.deepEqual((await (await nextLine()).welcome()).map((f) => f.age_ms), [1_100]);
+});
+
+test("each id fetches its first token in the async context of its hold", async (t) => {
+  const { holder, line } = await startHolder(t);
+  const user = new AsyncLocalStorage();
+  t.after(() => user.disable());
+  const tokenSource = async () => String(user.getStore());
+  for (const id of ["ann", "bob"]) user.run(id, () => holder.hold(id, { tokenSource }));
+  assert.deepEqual((await line.welcome()).map((f) => [f.client, f.token]), [["ann", "ann"], ["bob", "bob"]]);
 });
 
 test("spread begins at a random address", async (t) => {
