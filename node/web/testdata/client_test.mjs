@@ -1781,6 +1781,11 @@ const tests = {
     }
   },
 
+  async "connection: it works through a Proxy and survives a spread"(m, w) {
+    const c = await w.up(m);
+    for (const view of [new Proxy(c, {}), { ...c }]) equal(view.connection.getSnapshot().kind, "connected");
+  },
+
   async "codes: what is not known yet is tried elsewhere"(m) {
     equal([m.codeName(1), m.codeClass(1), m.codeName(9999), m.codeClass(9999)], ["delivered", "final", "code_9999", "retry-elsewhere"]);
     equal(m.codes.replaced, 101);
