@@ -379,7 +379,7 @@ public final class Held extends Endpoint {
     if (receiver.isStalled(options.finishMillis)) {
       receiver.abandon();
     } else if (receiver.listener instanceof AsyncListener && receiver.isBusy()) {
-      holder.abandonAfter(options.finishMillis, receiver);
+      holder.abandonWhenStalled(options.finishMillis, receiver);
     }
     announceEnd(why, whenTold);
     holder.forget(this);

@@ -134,18 +134,30 @@ public final class Holder implements AutoCloseable {
     }
   }
 
-  /** Bounds the wait for the listener of an id that has ended. The loop runs until then. */
-  void abandonAfter(long millis, Receiver receiver) {
-    Runnable done =
-        () -> {
-          if (finishing.remove(receiver)) {
-            receiver.abandon();
-            closeIfEmpty();
-          }
-        };
+  /** Keeps the loop running until the listener of an ended id has finished, or has stalled. */
+  void abandonWhenStalled(long millis, Receiver receiver) {
     finishing.add(receiver);
-    loop.after(millis, done);
-    receiver.afterQueued(done);
+    checkProgressLater(millis, receiver);
+    receiver.afterQueued(() -> stopWaitingFor(receiver));
+  }
+
+  private void checkProgressLater(long millis, Receiver receiver) {
+    loop.after(
+        millis,
+        () -> {
+          if (receiver.closed || receiver.isStalled(millis)) {
+            stopWaitingFor(receiver);
+          } else {
+            checkProgressLater(millis, receiver);
+          }
+        });
+  }
+
+  private void stopWaitingFor(Receiver receiver) {
+    if (finishing.remove(receiver)) {
+      receiver.abandon();
+      closeIfEmpty();
+    }
   }
 
   /** Returns the id if this holder holds it or is about to, or else null. */

@@ -213,6 +213,26 @@ final class ManyIdsTest {
     }
   }
 
+  @Test
+  void aSlowSocketGetsItsMessagesAfterTheEndOfItsId() throws Exception {
+    AtomicInteger written = new AtomicInteger();
+    AsyncListener socket =
+        message -> {
+          Thread.sleep(40);
+          return CompletableFuture.completedFuture(written.incrementAndGet());
+        };
+    try (Holder holder = builder().start()) {
+      holder.hold("bob", HoldOptions.defaults().finishMillis(2000), socket);
+      FakeNode.Peer peer = node.accept();
+      int slot = peer.readSlot().getInt("slot");
+      for (int id = 1; id <= 60; id++) {
+        peer.write(bundle(id, slot).put("ack", ""));
+      }
+      peer.write("{'type':'kick','code':101,'slot':" + slot + "}");
+      Await.until("all messages", () -> written.get() == 60);
+    }
+  }
+
   @ParameterizedTest
   @ValueSource(ints = {640, 6400})
   void membersShareWhatTheyRemember(int members) {
