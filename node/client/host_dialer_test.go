@@ -36,10 +36,16 @@ func TestLoginsReachOtherAddressesOfAHostAfterATimeout(t *testing.T) {
 	dial("127.0.0.1")
 	times.tooSlow(1, true)
 	dial("127.0.0.2") // only the address that the lookup returns has a listener
+	for i, want := range []int{2, 2, 3, 3} {
+		dial("127.0.0.1")
+		if lookups != want {
+			t.Fatalf("%d lookups after dial %d, want %d: every other dial is an ordinary one", lookups, i, want)
+		}
+	}
 	times.answered()
 	dial("127.0.0.1")
-	if lookups != 1 {
-		t.Errorf("%d dials chose an address, want only the one after the time-out", lookups)
+	if lookups != 3 {
+		t.Errorf("%d dials chose an address, want 3, and none after the answer", lookups)
 	}
 }
 

@@ -69,4 +69,5 @@ func (t *loginTimes) tooSlow(addresses int, connected bool) {
 func (t *loginTimes) answered() {
 	t.late, t.unanswered, t.doublings = 0, 0, 0
 	t.dialer.timedOut.Store(false)
+	t.dialer.shuffled.Clear()
 }
