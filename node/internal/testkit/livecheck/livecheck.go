@@ -90,11 +90,14 @@ func (m *Member) receive(got client.Message) {
 		return // of another workload
 	}
 	s, now := m.r.messages[number].stream, time.Now()
+	if _, twice := m.got[number]; twice {
+		m.wrong = fmt.Errorf("%s got message %d to %v twice", m.name, number, s.to)
+	}
 	if last, known := m.last[s]; known {
-		m.pause = max(m.pause, now.Sub(m.got[last]))
-		if number <= last {
-			m.wrong = fmt.Errorf("%s got message %d after message %d of the same sender to %v", m.name, number, last, s.to)
+		if number < last { // its sender has repeated it. It was missing in its place, which only a gap excuses
+			return
 		}
+		m.pause = max(m.pause, now.Sub(m.got[last]))
 	}
 	if !slices.Contains(m.wants, s.to) {
 		m.wrong = fmt.Errorf("%s got message %d to %v, which was not for it", m.name, number, s.to)

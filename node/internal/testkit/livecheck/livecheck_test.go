@@ -12,7 +12,7 @@ import (
 
 func TestCheck(t *testing.T) {
 	for events, sound := range map[string]bool{
-		"0 1 2": true, "0 gap 2": true, "0 2 gap": true, "0 1 wait gap": true,
+		"0 1 2": true, "0 gap 2": true, "0 2 gap": true, "0 1 wait gap": true, "0 gap 2 1": true,
 		"0 2": false, "0 1": false, "0 2 wait gap": false, "0 1 1 2": false, "0 2 1": false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
