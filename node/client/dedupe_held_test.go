@@ -25,11 +25,15 @@ func TestMemoryOfAHeldIDDoesNotGrowWithAChat(t *testing.T) {
 					t.Fatalf("message %d: new %v, then %v; acknowledged: %v", n, first, again, acked)
 				}
 			}
+			q.mu.Lock()
 			if n := q.toMany.senders.Len() + q.seen.senders.Len(); n != 20 {
 				t.Errorf("%d entries after %d messages", n, messages)
 			}
+			q.mu.Unlock()
 			time.Sleep(2 * senderAge)
 			synctest.Wait()
+			q.mu.Lock()
+			defer q.mu.Unlock()
 			if n := q.toMany.senders.Len(); n > 0 || q.toMany.aging != nil {
 				t.Errorf("%d senders are left; a timer runs: %v", n, q.toMany.aging != nil)
 			}
