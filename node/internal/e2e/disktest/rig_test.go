@@ -70,6 +70,9 @@ func found(t *testing.T, size int) []*machine {
 	for _, m := range all {
 		m.awaitVote()
 	}
+	if size == 3 { // a node gets its vote in the routing log separately
+		first.awaitHealth("MayFail:1")
+	}
 	first.awaitSound()
 	return all
 }
