@@ -98,8 +98,8 @@ BULK_PACKAGES = $(E2E)/storetest $(E2E)/fronttest $(E2E)/clustertest
 # The race detector needs cgo. The tag spares it a minute of compiling Pebble's C code. By default,
 # it waits a second at the end of each process.
 RACE = GORACE=atexit_sleep_ms=0 -race -tags pebblegozstd
-LONG_TESTS = "$(RACE) -p 3 -timeout 60m -skip $(BULK) $(E2E)/storetest $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
-	"CGO_ENABLED=0 -p 3 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
+LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) $(E2E)/storetest $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
+	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
 	"CGO_ENABLED=0 -short -timeout 20m $(VIRTUAL)" \
 	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
 
