@@ -108,8 +108,9 @@ func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Resu
 		}
 	}
 	var sharing errgroup.Group
-	if !r.cfg.Without { // with it, most scenarios only wait
-		sharing.SetLimit(parallel)
+	sharing.SetLimit(parallel)
+	if r.cfg.Without { // most scenarios only wait then
+		sharing.SetLimit(2 * parallel)
 	}
 	for _, s := range scripts {
 		if !s.needsOwnCluster() {
