@@ -153,10 +153,12 @@ func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
 		return never, never, never
 	}
 	third := int64(s.idle / 3)
+	s.untimed.Store(true) // before paused is read, so that resumed cannot miss it
 	heard, wrote, paused := s.heard.Load(), s.wrote.Load(), s.paused.Load()
 	suspect, dead = never, never
 	quiet := wrote
 	if !paused {
+		s.untimed.Store(false)
 		quiet = min(wrote, heard)
 	}
 	ping = min(max(s.pinged, quiet)+third, s.pinged+int64(time.Minute))

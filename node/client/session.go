@@ -70,6 +70,8 @@ type session struct {
 	crept  atomic.Int64 // when an upload was last seen to be slow; 0: never
 	paused atomic.Bool  // the reader waits for the application or for goAhead, not for the network
 
+	untimed atomic.Bool // the loop may have set its timer during a pause
+
 	suspected atomic.Int64 // when the node was last found silent; 0: never
 	asked     atomic.Int64 // when the first ping without a pong entered an empty outbox; 0: none did
 	lag       atomic.Int64 // nanoseconds that the last pong took
@@ -442,12 +444,16 @@ func (s *session) deliver(f *wire.Frame) *ending {
 	return nil
 }
 
-// resumed restarts the idle time: while nothing was read, silence says nothing about the node.
+// resumed restarts the idle time: while nothing was read, silence says nothing about the node. During the
+// pause the loop has set no timer for overdue results, so it must look again.
 func (s *session) resumed() {
 	now := s.c.now()
 	s.heard.Store(now)
 	s.framed.Store(now)
 	s.paused.Store(false)
+	if s.untimed.Swap(false) {
+		s.c.poke()
+	}
 }
 
 // name returns a copy of from. The same sender gets the same copy.

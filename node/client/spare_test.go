@@ -119,7 +119,6 @@ func TestSilenceEndsClientWithoutReconnect(t *testing.T) {
 			cfg := n.config("a:1")
 			cfg.DisableReconnect = true
 			c := open(t, cfg, func() { n.nodes["a:1"].welcome(1) })
-			synctest.Wait() // until the login is complete
 			start := time.Now()
 			asyncResults(t, c, wire.AckOwner, sends)
 			<-c.Done()
@@ -129,6 +128,27 @@ func TestSilenceEndsClientWithoutReconnect(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSilenceIsNoticedAfterAFullInbox(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNetwork(t, "a:1", "b:1")
+		cfg := n.config("a:1", "b:1")
+		cfg.Timeout, cfg.ReceiveBuffer = time.Minute, 1
+		var fc *fakeConn
+		c := open(t, cfg, func() { fc = n.nodes["a:1"].welcome(1) })
+		fc.deliver(1, 7, 1, wire.AckNone, "fills the inbox")
+		synctest.Wait()
+		asyncResults(t, c, wire.AckOwner, 1)
+		synctest.Wait()
+		wantMessage(t, c, "fills the inbox")
+		start := time.Now()
+		n.nodes["b:1"].welcome(2)
+		if took := time.Since(start); took.Round(time.Second) != askAfter+answerWithin {
+			t.Errorf("another login after %s", took)
+		}
+		shut(t, c)
+	})
 }
 
 func TestTimeoutsKeepTheBackoff(t *testing.T) {
