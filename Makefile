@@ -90,7 +90,8 @@ STORE = ./node/internal/history
 PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./node/client/dart/... $(E2E)/behaviourtest $(STORE)/contracttest \
 	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest replaytest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
-# These run on sockets under the race detector, and once more in virtual time, as in "make test".
+# These run on sockets under the race detector, and once more in virtual time, as in "make test". That run
+# comes last, because it may skip only what has run before.
 VIRTUAL = $(addprefix $(E2E)/,storetest membertest accesstest livetest)
 # These tests push a large volume through one node. The rest of their packages has the race detector.
 BULK = ^Test(SmallDisk|MoreRetainedTopicsThanAQueueTakes|LimitOfSubscriptions)$$
@@ -100,8 +101,8 @@ BULK_PACKAGES = $(E2E)/storetest $(E2E)/fronttest $(E2E)/clustertest
 RACE = GORACE=atexit_sleep_ms=0 -race -tags pebblegozstd
 LONG_TESTS = "$(RACE) -timeout 60m -skip $(BULK) $(E2E)/storetest $$($(GO) list ./... | grep -vxF "$(PLAIN)")" \
 	"CGO_ENABLED=0 -timeout 60m $(PLAIN) $(TEST_HELPERS)" \
-	"CGO_ENABLED=0 -short -timeout 20m $(VIRTUAL)" \
-	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)"
+	"CGO_ENABLED=0 -timeout 60m -run $(BULK) $(BULK_PACKAGES)" \
+	"CGO_ENABLED=0 -short -timeout 20m $(VIRTUAL)"
 
 test: $(if $(LONG),test-long) ## every package and the main stories; needs only Go. With LONG=1 it is test-long
 	@$(if $(LONG),:,$(TESTALL) $(SHORT_TESTS))

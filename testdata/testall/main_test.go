@@ -18,6 +18,12 @@ func TestTool(t *testing.T)   { t.Skip("no PostgreSQL here") }
 func TestSilent(t *testing.T) { t.SkipNow() }
 func TestInner(t *testing.T)  { t.Run("part", func(t *testing.T) { t.Skip("needs git") }) }
 
+func TestLong(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long")
+	}
+}
+
 func TestFaults(t *testing.T) {
 	t.Log("before")
 	t.Cleanup(func() { t.Log("after") })
@@ -43,6 +49,8 @@ func TestVerdicts(t *testing.T) {
 		{"no reason, strict", []string{"-strict", "-run Passes|Silent"}, false, "TestSilent was skipped"},
 		{"a skipped subtest, strict", []string{"-strict", "-run Inner"}, false, "TestInner/part was skipped"},
 		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, make faults runs it: TestFaults"},
+		{"a skip after a run, strict", []string{"-strict", "-run Long", "-short -run Passes|Long"}, true, "2 passed"},
+		{"a skip without a run, strict", []string{"-strict", "-run Passes", "-short -run Passes|Long"}, false, "TestLong was skipped"},
 		{"a run without tests", []string{"-run Passes", "-run Renamed"}, false, "no test has passed"},
 		{"a failure", []string{"-run Fails", "-run Passes"}, false, "a wrong sum"},
 	} {
