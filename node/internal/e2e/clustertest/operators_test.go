@@ -35,8 +35,10 @@ func (c *cluster) lookingAtAClient(t *testing.T) {
 	for q := (admin.GroupQuery{Limit: 1}); ; {
 		page, err := c.api.Filters(ctx, q)
 		check(t, err)
-		if f := page.Filters[0]; strings.Contains(f.Filter, "lamp") {
-			rows = append(rows, fmt.Sprint(f.Filter, " ", f.Nodes, f.Subscribers, f.Persistent))
+		for _, f := range page.Filters { // the last page is empty if an earlier test's filter has just ended
+			if strings.Contains(f.Filter, "lamp") {
+				rows = append(rows, fmt.Sprint(f.Filter, " ", f.Nodes, f.Subscribers, f.Persistent))
+			}
 		}
 		if q.Cursor = page.Next; q.Cursor == "" {
 			break
