@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"imroute/node/admin"
+	"imroute/node/internal/testkit/child"
 	"imroute/testdata/ports"
 	"imroute/testdata/seed"
 	"imroute/testdata/wait"
@@ -199,32 +200,7 @@ func (c *Cluster) Token(t testing.TB, at *Node) string {
 func (c *Cluster) AwaitVoters(t testing.TB, voters int) {
 	t.Helper()
 	at := c.running(t)
-	c.Await(t, fmt.Sprintf("%d voters", voters), startWait, func(ctx context.Context) error { return countsVoters(ctx, at, voters) })
-}
-
-func countsVoters(ctx context.Context, at *Node, voters int) error {
-	p, err := at.admin.RaftPeers(ctx)
-	if err != nil {
-		return err
-	}
-	nodes, err := at.admin.Nodes(ctx)
-	if err != nil {
-		return err
-	}
-	have, stale := 0, 0
-	for _, peer := range p.Peers {
-		switch {
-		case !peer.Voter:
-		case slices.ContainsFunc(nodes, func(n admin.Node) bool { return n.ID == peer.ID }):
-			have++
-		default:
-			stale++
-		}
-	}
-	if have != voters || stale > 0 {
-		return fmt.Errorf("%d voters, and %d voters that are no members", have, stale)
-	}
-	return nil
+	c.Await(t, fmt.Sprintf("%d voters", voters), startWait, func(ctx context.Context) error { return child.HasVoters(ctx, at.admin, voters) })
 }
 
 // running returns any running node.

@@ -22,6 +22,7 @@ import (
 
 	"imroute/node"
 	"imroute/node/admin"
+	"imroute/node/internal/testkit/child"
 	"imroute/node/own"
 	"imroute/testdata/simnet"
 )
@@ -314,7 +315,7 @@ func (s *simulation) awaitWhole() {
 				return fmt.Errorf("%s is not ready: %s", n.name, strings.Join(r.Reasons, ", "))
 			}
 		}
-		return countsVoters(ctx, s.c.Nodes[0], len(s.nodes))
+		return child.HasVoters(ctx, s.c.Nodes[0].admin, len(s.nodes))
 	})
 }
 

@@ -2,8 +2,6 @@ package upgradetest
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +9,6 @@ import (
 	"imroute/node/internal/testkit/release"
 	"imroute/node/nodetest"
 	"imroute/raftfsm"
-	"imroute/testdata/wait"
 )
 
 // cluster is three nodes that an earlier release founded, with the credentials that it issued.
@@ -33,30 +30,18 @@ func found(t *testing.T, commit string) *cluster {
 	if commit == release.Format1 || commit == release.Format2 {
 		m.lacksMQTT = c.old.path
 	}
-	n1 := newMember(t, "n1", "--bootstrap")
-	n1.start(c.old).prints(ready)
-	c.nodes = []*member{n1}
-	for _, name := range []string{"n2", "n3"} {
-		var token string
-		wait.For(t, "the context", func() (err error) {
-			token, err = c.old.try("cluster", "token", "create", "-q")
-			return err
-		})
-		n := newMember(t, name, "--join", n1.mesh, "--token", token)
-		n.start(c.old).prints(ready)
-		c.nodes = append(c.nodes, n)
-	}
+	n1, n2, n3 := newMember(t, "n1"), newMember(t, "n2"), newMember(t, "n3")
+	token, err := c.old.program().Form(t.Context(), 3, n1.under(c.old), n2.under(c.old), n3.under(c.old))
+	check(t, err)
+	c.nodes, c.adminToken = []*member{n1, n2, n3}, token
 	c.old.awaitNodes(3)
 
 	// n1 will start from a snapshot, and the others from their logs. All have to agree.
 	c.old.run("cluster", "settings", "--duplicate-login", "reject", "--one-per-class", "--target-voters", "3")
 	c.old.run("cluster", "settings", "--duplicate-login", "replace")
-	c.old.run("raft", "snapshot", "--addr", n1.admin)
+	c.old.run("raft", "snapshot", "--addr", n1.Admin)
 	c.settings = c.old.awaitNodes(3).Settings
 
-	token, err := os.ReadFile(filepath.Join(m.dir, "n1/secrets/admin.token"))
-	check(t, err)
-	c.adminToken = strings.TrimSpace(string(token))
 	c.apiKey = c.old.run("api", "key", "create", "--scope", "admin")
 	c.joinToken = c.old.run("cluster", "token", "create", "-q")
 	c.loginTokens = map[string]string{}
@@ -71,20 +56,20 @@ func (c *cluster) restartAll(with imctl) {
 	c.t.Helper()
 	var running []*process
 	for _, n := range c.nodes {
-		running = append(running, n.process)
+		running = append(running, n.process())
 	}
 	stop(running...)
 	for _, n := range c.nodes {
 		n.start(with)
 	}
 	for _, n := range c.nodes {
-		n.prints(ready)
+		n.process().prints(ready)
 	}
 }
 
 // as returns the flags by which a client logs in at a node with its old token.
 func (c *cluster) as(id string, at *member, args ...string) []string {
-	return append(args, "--as", id, "--client-token", c.loginTokens[id], "--addr", at.client)
+	return append(args, "--as", id, "--client-token", c.loginTokens[id], "--addr", at.Client)
 }
 
 // works checks the settings, the old credentials at each node, and messages in both directions
@@ -96,8 +81,8 @@ func (c *cluster) works(level uint32) {
 	same(c.t, "settings", status.Settings, c.settings)
 	c.new.verify()
 	for _, n := range c.nodes {
-		c.old.run("node", "list", "--addr", n.admin, "--token", c.adminToken)
-		c.new.run("node", "list", "--addr", n.admin, "--token", c.apiKey)
+		c.old.run("node", "list", "--addr", n.Admin, "--token", c.adminToken)
+		c.new.run("node", "list", "--addr", n.Admin, "--token", c.apiKey)
 	}
 	first, last := c.nodes[0], c.nodes[len(c.nodes)-1]
 	for _, pair := range [][2]imctl{{c.old, c.new}, {c.new, c.old}} {
@@ -133,7 +118,7 @@ func (c *cluster) upgrade(joiner *member) {
 func (c *cluster) hasNoWayBack() {
 	c.t.Helper()
 	c.t.Log("the old release refuses the folder now, and does not advise emptying it")
-	stop(c.nodes[2].process)
+	stop(c.nodes[2].process())
 	refusal := c.nodes[2].start(c.old)
 	refusal.prints("written by a newer", "start that")
 	<-refusal.Exited
@@ -141,7 +126,7 @@ func (c *cluster) hasNoWayBack() {
 }
 
 func (c *cluster) joiner(name string) *member {
-	return newMember(c.t, name, "--join", c.nodes[0].mesh, "--token", c.joinToken)
+	return newMember(c.t, name, "--join", c.nodes[0].Mesh, "--token", c.joinToken)
 }
 
 // A cluster of format 1 is stopped and started with this program. Nodes of the two releases cannot
@@ -156,9 +141,9 @@ func TestClusterOfFormat1(t *testing.T) {
 	<-n4.Exited
 
 	t.Log("one node is upgraded alone: its own log and those of the old nodes say what to do")
-	stop(c.nodes[2].process)
+	stop(c.nodes[2].process())
 	c.nodes[2].start(c.new).prints(append(versions, "cannot connect", "stop all nodes")...)
-	c.nodes[0].prints(append(versions, "stop all nodes")...)
+	c.nodes[0].process().prints(append(versions, "stop all nodes")...)
 	for line := range strings.Lines(c.nodes[2].Output()) {
 		if strings.Contains(line, "hello:") {
 			t.Errorf("unexplained: %s", line)
@@ -187,7 +172,7 @@ func TestClusterOfFormat2(t *testing.T) {
 	c.old.run(c.as("ann", c.nodes[0], "client", "send", "--to", "bob", "--keep", "stored by the old release")...)
 	c.old.run("route", "ban", "eve", "--reason", "banned by the old release", "-y")
 	restart := func(n *member, with imctl) {
-		stop(n.process)
+		stop(n.process())
 		n.start(with).prints(ready)
 		c.works(raftfsm.BackupFeatureLevel)
 	}
@@ -233,7 +218,7 @@ func upgradeWithMQTT(t *testing.T, commit string, level uint32) {
 	c.leaveMQTTSession()
 	for _, with := range []imctl{c.new, c.old, c.new} { // there is a way back
 		for _, n := range c.nodes {
-			stop(n.process)
+			stop(n.process())
 			n.start(with).prints(ready)
 			c.resumeMQTTSession(n)
 		}

@@ -15,10 +15,10 @@ import (
 func TestCopiesBetweenReleases(t *testing.T) {
 	c := found(t, release.Format5)
 	for _, n := range c.nodes {
-		n.flags = append(n.flags, "--store-log", "16384")
+		n.Flags = append(n.Flags, "--store-log", "16384")
 	}
 	c.restartAll(c.old)
-	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{c.nodes[0].admin}, Token: c.adminToken})
+	api, err := admin.NewClient(admin.ClientConfig{Addrs: []string{c.nodes[0].Admin}, Token: c.adminToken})
 	check(t, err)
 	defer api.Close()
 	store := func(messages int) {
@@ -35,11 +35,11 @@ func TestCopiesBetweenReleases(t *testing.T) {
 	late := c.nodes[2]
 	copyTo := func(receiver imctl) {
 		const installed = "got the stored conversations from another member"
-		stop(late.process)
+		stop(late.process())
 		store(300) // the log keeps at least 128 entries, and the snapshots that drop the others lag behind
 		late.start(receiver)
 		store(20)
-		late.prints(installed)
+		late.process().prints(installed)
 		wait.For(t, "three equal copies", func() error {
 			v, err := api.VerifyStore(t.Context())
 			if err == nil && (!v.Agree || len(v.Nodes) != 3) {
@@ -52,7 +52,7 @@ func TestCopiesBetweenReleases(t *testing.T) {
 	store(1)
 	copyTo(c.new)
 	for _, n := range c.nodes[:2] {
-		stop(n.process)
+		stop(n.process())
 		n.start(c.new).prints(ready)
 	}
 	copyTo(c.old)

@@ -16,11 +16,11 @@ func TestGuestAtANodeOfFormat5(t *testing.T) {
 	const secret = "a secret of enough length, for sure"
 	old := imctl{&machine{t: t, dir: t.TempDir()}, release.Binary(t, release.Format5)}
 	n1 := newMember(t, "n1", "--cluster", "rooms", "--secret", secret, "--bootstrap-expect", "1")
-	n1.flags = append(n1.flags, "--join", n1.mesh)
+	n1.Flags = append(n1.Flags, "--join", n1.Mesh)
 	n1.start(old).prints("is ready")
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	g, err := guest.Start(ctx, guest.Config{Join: []string{n1.mesh}, Cluster: "rooms", Secret: secret}, nil)
+	g, err := guest.Start(ctx, guest.Config{Join: []string{n1.Mesh}, Cluster: "rooms", Secret: secret}, nil)
 	check(t, err)
 	defer g.Close()
 

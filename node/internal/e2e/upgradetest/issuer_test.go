@@ -27,13 +27,13 @@ func TestIssuerAloneKeepsItsLogins(t *testing.T) {
 			flags, token := m.issuerAlone()
 			n1 := newMember(t, "n1", append(flags, "--bootstrap")...)
 			n1.start(old).prints("is ready")
-			stop(n1.process)
+			stop(n1.process())
 			n1.start(now).prints("is ready")
 			now.run("cluster", "upgrade")
-			n2 := newMember(t, "n2", append(flags, "--join", n1.mesh, "--token", now.run("cluster", "token", "create", "-q"))...)
+			n2 := newMember(t, "n2", append(flags, "--join", n1.Mesh, "--token", now.run("cluster", "token", "create", "-q"))...)
 			n2.start(now).prints("is ready")
 			for _, n := range []*member{n1, n2} {
-				ann := now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n.client)
+				ann := now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n.Client)
 				ann.prints("connected as ann")
 				stop(ann)
 			}
@@ -63,14 +63,14 @@ func TestIssuerAloneInANewCluster(t *testing.T) {
 	stopped.prints("is ready")
 	stop(stopped)
 	n1.start(now).prints("is ready")
-	now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n1.client).prints("--client-audience")
+	now.background("client", "connect", "--as", "ann", "--client-token", token, "--addr", n1.Client).prints("--client-audience")
 
 	t.Log("a restore warns of that, until the nodes have an audience")
 	now.run("cluster", "backup", "backup")
 	restore := []string{"cluster", "restore", "backup", "--replace", "-y", "-o", "json"}
 	same(t, "warns", strings.Contains(now.run(restore...), "--client-audience"), true)
-	stop(n1.process)
-	n1.flags = append(n1.flags, "--client-audience", "any")
+	stop(n1.process())
+	n1.Flags = append(n1.Flags, "--client-audience", "any")
 	n1.start(now).prints("is ready")
 	same(t, "warns", strings.Contains(now.run(restore...), "--client-audience"), false)
 }

@@ -20,19 +20,19 @@ func (c *cluster) servesMQTT(level uint32) {
 	c.t.Helper()
 	if level < raftfsm.FilterFeatureLevel {
 		for _, n := range c.nodes {
-			if !n.listensForMQTT {
+			if !n.listensForMQTT() {
 				continue
 			}
 			ack := mqtttest.Dial(c.t, n.mqtt, packet.V5).Login(c.hello("bob"))
 			if ack.Reason != packet.ServerUnavailable || !strings.Contains(ack.ReasonString, "cluster upgrade") {
-				c.t.Errorf("%s at level %d: %+v", n.name, level, ack)
+				c.t.Errorf("%s at level %d: %+v", n.Name, level, ack)
 			}
 		}
 		return
 	}
 	bob := mqtttest.Connect(c.t, c.nodes[len(c.nodes)-1].mqtt, c.hello("bob")) // its table may be behind
 	for _, n := range c.nodes {
-		wait.For(c.t, "the MQTT address of "+n.name, func() error {
+		wait.For(c.t, "the MQTT address of "+n.Name, func() error {
 			if list := c.new.run("node", "list"); !strings.Contains(list, n.mqtt) {
 				return fmt.Errorf("not in\n%s", list)
 			}
@@ -71,13 +71,13 @@ func (c *cluster) resumeMQTTSession(at *member) {
 	ann := mqtttest.Connect(c.t, c.nodes[0].mqtt, c.hello("ann"))
 	ann.Subscribe("state/#", 1)
 	ann.Take("state/meter", "on")
-	ann.Publish("orders/1", "for "+at.name, 2)
+	ann.Publish("orders/1", "for "+at.Name, 2)
 	ann.Disconnect()
 
 	meter, ack := c.meter(at)
 	if !ack.SessionPresent {
-		c.t.Fatalf("the session at %s: %+v", at.name, ack)
+		c.t.Fatalf("the session at %s: %+v", at.Name, ack)
 	}
-	meter.Take("orders/1", "for "+at.name)
+	meter.Take("orders/1", "for "+at.Name)
 	meter.Disconnect()
 }

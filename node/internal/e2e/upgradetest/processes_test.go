@@ -1,14 +1,12 @@
 package upgradetest
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,25 +30,13 @@ type imctl struct {
 	path string
 }
 
-func (c imctl) command(ctx context.Context, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, c.path, args...)
-	cmd.Dir = c.dir
-	cmd.Env = append(os.Environ(), "IMCTL_CONTEXT="+filepath.Join(c.dir, "context.json"))
-	return cmd
-}
+func (c imctl) program() child.Imctl { return child.Imctl{Path: c.path, Dir: c.dir} }
 
 // try returns the output of a command. An error has the error output.
 func (c imctl) try(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
 	defer cancel()
-	var stderr bytes.Buffer
-	cmd := c.command(ctx, args...)
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%s %s: %w\n%s%s", filepath.Base(c.path), strings.Join(args, " "), err, out, &stderr)
-	}
-	return strings.TrimSpace(string(out)), err
+	return c.program().Run(ctx, args...)
 }
 
 func (c imctl) run(args ...string) string {
@@ -97,7 +83,7 @@ type process struct {
 
 func (c imctl) background(args ...string) *process {
 	c.t.Helper()
-	p, err := child.Start(c.command(c.t.Context(), args...), filepath.Join(c.t.TempDir(), "log"))
+	p, err := child.Start(c.program().Command(c.t.Context(), args...), filepath.Join(c.t.TempDir(), "log"))
 	check(c.t, err)
 	c.t.Cleanup(func() {
 		p.Kill()
@@ -112,10 +98,7 @@ func (c imctl) background(args ...string) *process {
 func (p *process) prints(texts ...string) {
 	p.t.Helper()
 	for _, text := range texts {
-		printed := func() bool { return strings.Contains(p.Output(), text) }
-		if err := p.Await(p.t.Context(), wait.True(printed)); err != nil {
-			p.t.Fatalf("waiting for %q from %s: %v", text, p.Cmd, err)
-		}
+		check(p.t, p.AwaitOutput(p.t.Context(), text))
 	}
 }
 
@@ -131,32 +114,40 @@ func stop(all ...*process) {
 
 // member is a node with fixed addresses, which any release can start.
 type member struct {
-	*process
-	name, mesh, client, clientWS, admin, mqtt string
-	listensForMQTT                            bool
-
-	flags []string // of its first start; a supervisor repeats them at each one
+	*child.Node
+	t    *testing.T
+	mqtt string
 }
 
 func newMember(t *testing.T, name string, flags ...string) *member {
-	return &member{
-		name: name, flags: flags,
-		mesh: ports.Free(t), client: ports.Free(t), clientWS: ports.Free(t), admin: ports.Free(t), mqtt: ports.Free(t),
+	// The lease is not the default: format 1 took it from each start, and the migration has to keep it.
+	n, err := child.NewNode(name, append([]string{"--lease", "8s"}, flags...)...)
+	check(t, err)
+	t.Cleanup(func() {
+		n.Close()
+		if t.Failed() && n.Process != nil {
+			t.Log(n.Report())
+		}
+	})
+	return &member{Node: n, t: t, mqtt: ports.Free(t)}
+}
+
+func (m *member) process() *process { return &process{m.Process, m.t} }
+
+func (m *member) listensForMQTT() bool { return slices.Contains(m.Flags, "--mqtt="+m.mqtt) }
+
+// under returns the node with the flags that a release knows.
+func (m *member) under(c imctl) *child.Node {
+	m.Flags = slices.DeleteFunc(m.Flags, func(flag string) bool { return flag == "--mqtt="+m.mqtt })
+	if c.path != c.lacksMQTT {
+		m.Flags = append(m.Flags, "--mqtt="+m.mqtt)
 	}
+	return m.Node
 }
 
 // start does not wait until the node is ready.
 func (m *member) start(c imctl) *process {
 	c.t.Helper()
-	flags := m.flags
-	m.listensForMQTT = c.path != c.lacksMQTT
-	if m.listensForMQTT {
-		flags = append([]string{"--mqtt", m.mqtt}, flags...)
-	}
-	m.process = c.background(append([]string{
-		"node", "start", "--name", m.name, "--data", m.name,
-		"--mesh", m.mesh, "--client", m.client, "--client-ws", m.clientWS, "--admin", m.admin,
-		"--lease", "8s", // not the default: format 1 took it from each start, and the migration has to keep it
-	}, flags...)...)
-	return m.process
+	check(c.t, c.program().Start(m.under(c)))
+	return m.process()
 }

@@ -1,5 +1,5 @@
-// Package child starts, watches and stops the processes of tests. It is the part of node/nodetest that
-// also serves nodes with other flags, such as those of old releases, and programs without a testing.T.
+// Package child starts, watches and stops the processes of tests, and forms clusters of any release from them.
+// It needs no testing.T. node/nodetest adds faults and journals.
 package child
 
 import (
@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -92,6 +93,14 @@ func (p *Process) Await(ctx context.Context, try func() error) (err error) {
 		return err
 	})
 	return err
+}
+
+// AwaitOutput waits until this run has printed a text.
+func (p *Process) AwaitOutput(ctx context.Context, text string) error {
+	if err := p.Await(ctx, wait.True(func() bool { return strings.Contains(p.Output(), text) })); err != nil {
+		return fmt.Errorf("waiting for %q from %s: %w", text, p.Cmd, err)
+	}
+	return nil
 }
 
 // Terminate asks the process to shut down, and does not wait.

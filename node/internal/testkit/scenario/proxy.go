@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
 	"golang.org/x/net/http/httpguts"
+	"imroute/node/internal/testkit/child"
 )
 
 const (
@@ -88,7 +90,7 @@ type logged struct {
 	time time.Time
 }
 
-func openProxy(ctx context.Context, who string, nodes []*node, j *journal) (*proxy, error) {
+func openProxy(ctx context.Context, who string, nodes []*child.Node, j *journal) (*proxy, error) {
 	p := &proxy{who: who, journal: j, addrs: map[string]string{}, ctx: ctx}
 	var listeners []net.Listener
 	for _, n := range nodes {
@@ -100,7 +102,7 @@ func openProxy(ctx context.Context, who string, nodes []*node, j *journal) (*pro
 			return nil, err
 		}
 		listeners = append(listeners, l)
-		p.addrs[n.name], p.addrs[n.ws] = l.Addr().String(), l.Addr().String()
+		p.addrs[n.Name], p.addrs[n.ClientWS] = l.Addr().String(), l.Addr().String()
 	}
 	for i, n := range nodes {
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { p.serve(n, w, r) })}
@@ -121,13 +123,13 @@ func (p *proxy) close() {
 
 func webSocketURL(addr string) string { return "ws://" + addr + "/v1/ws" }
 
-func dialNode(ctx context.Context, n *node, protocol string) (*websocket.Conn, error) {
+func dialNode(ctx context.Context, n *child.Node, protocol string) (*websocket.Conn, error) {
 	direct := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}} // without a proxy from the environment
-	conn, _, err := websocket.Dial(ctx, webSocketURL(n.ws), &websocket.DialOptions{HTTPClient: direct, Subprotocols: []string{protocol}})
+	conn, _, err := websocket.Dial(ctx, webSocketURL(n.ClientWS), &websocket.DialOptions{HTTPClient: direct, Subprotocols: []string{protocol}})
 	return conn, err
 }
 
-func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
+func (p *proxy) serve(n *child.Node, w http.ResponseWriter, r *http.Request) {
 	protocol := subprotocol
 	// A client that is offline waits, so that its pauses between logins do not grow.
 	err := p.journal.until(p.ctx, func() bool {
@@ -145,7 +147,7 @@ func (p *proxy) serve(n *node, w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer p.running.Done()
-	l := &link{via: n.name}
+	l := &link{via: n.Name}
 	l.ended, l.cut = context.WithCancel(p.ctx)
 	defer l.cut()
 	if l.node, err = dialNode(l.ended, n, protocol); err != nil {
