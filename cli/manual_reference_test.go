@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
 	"imroute/cli/internal/help"
@@ -86,42 +87,101 @@ func (p *manualPage) row(cells ...string) {
 	p.WriteString("|\n")
 }
 
-func commandsPage(_ *testing.T, p *manualPage) {
+// commandList writes the help of all commands. What several have in common stands once, and the others link to it.
+type commandList struct {
+	*manualPage
+	describedAt map[string]*cobra.Command // by the text of a flag or a command
+}
+
+func commandsPage(t *testing.T, p *manualPage) {
 	app := kit.NewApp(kit.IOStreams{LookupEnv: func(string) (string, bool) { return "", false }})
 	root := kit.NewRoot(app)
 	root.AddCommand(commands(app)...)
-	p.command(root)
+	list := commandList{p, map[string]*cobra.Command{}}
+	// The flags of a node are also the reference for its configuration file, so their tables stay complete.
+	start, _, err := root.Find([]string{"node", "start"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	start.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			name, usage := describeFlag(f)
+			list.describedAt[name+usage] = start
+		}
+	})
+	list.command(root)
 }
 
-func (p *manualPage) command(c *cobra.Command) {
-	fmt.Fprintf(p, "\n## %s\n\n%s.\n", c.CommandPath(), c.Short)
+// firstWith returns the command that describes text. That is c unless another one already does.
+func (l commandList) firstWith(text string, c *cobra.Command) *cobra.Command {
+	if l.describedAt[text] == nil {
+		l.describedAt[text] = c
+	}
+	return l.describedAt[text]
+}
+
+func (l commandList) command(c *cobra.Command) {
+	fmt.Fprintf(l, "\n## %s\n\n%s.\n", c.CommandPath(), c.Short)
 	var texts []string
-	if c.Runnable() && !c.HasSubCommands() {
+	if c.Use != c.Name() { // otherwise the heading is the usage
 		texts = append(texts, c.UseLine())
 	}
+	first := l.firstWith(c.Short+c.Long+c.Example, c)
 	for _, text := range []string{c.Long, c.Example} {
-		if text != "" {
+		if text != "" && first == c {
 			texts = append(texts, strings.TrimRight(text, "\n"))
 		}
 	}
 	if len(texts) > 0 {
-		fmt.Fprintf(p, "\n```\n%s\n```\n", strings.Join(texts, "\n\n"))
+		fmt.Fprintf(l, "\n```\n%s\n```\n", strings.Join(texts, "\n\n"))
+	}
+	if first != c {
+		fmt.Fprintf(l, "\nSee %s.\n", commandLink(first))
 	}
 	for _, section := range help.Sections(c.LocalFlags()) {
 		if section.Title != "" {
-			fmt.Fprintf(p, "\n### %s\n", section.Title)
+			fmt.Fprintf(l, "\n### %s\n", section.Title)
 		}
-		p.table("flag", "meaning")
-		for _, f := range section.Flags {
-			names, value, usage := help.Describe(f)
-			p.row("`"+strings.TrimSpace(names+" "+value)+"`", usage)
-		}
+		l.flags(c, section.Flags)
 	}
 	for _, sub := range c.Commands() {
 		if !sub.Hidden {
-			p.command(sub)
+			l.command(sub)
 		}
 	}
+}
+
+func (l commandList) flags(c *cobra.Command, flags []*pflag.Flag) {
+	var rows [][]string
+	shared := map[string][]string{} // by the link to their description
+	for _, f := range flags {
+		name, usage := describeFlag(f)
+		if first := l.firstWith(name+usage, c); first == c {
+			rows = append(rows, []string{name, usage})
+		} else {
+			target := commandLink(first)
+			shared[target] = append(shared[target], "`--"+f.Name+"`")
+		}
+	}
+	if len(rows) > 0 {
+		l.table("flag", "meaning")
+	}
+	for _, row := range rows {
+		l.row(row...)
+	}
+	for _, target := range slices.Sorted(maps.Keys(shared)) {
+		fmt.Fprintf(l, "\nAs for %s: %s.\n", target, strings.Join(shared[target], ", "))
+	}
+}
+
+func describeFlag(f *pflag.Flag) (name, usage string) {
+	names, value, usage := help.Describe(f)
+	return "`" + strings.TrimSpace(names+" "+value) + "`", usage
+}
+
+func commandLink(c *cobra.Command) string {
+	path := c.CommandPath()
+	return fmt.Sprintf("[`%s`](#%s)", strings.TrimPrefix(path, "imctl "), strings.ReplaceAll(path, " ", "-"))
 }
 
 // codesPage takes the meaning of each code from its comment.
