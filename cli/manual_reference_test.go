@@ -126,11 +126,9 @@ func (l commandList) command(c *cobra.Command) {
 	if c.Use != c.Name() { // otherwise the heading is the usage
 		texts = append(texts, c.UseLine())
 	}
-	first := l.firstWith(c.Short+c.Long+c.Example, c)
-	for _, text := range []string{c.Long, c.Example} {
-		if text != "" && first == c {
-			texts = append(texts, strings.TrimRight(text, "\n"))
-		}
+	first := l.firstWith(c.Short+c.Long, c)
+	if c.Long != "" && first == c {
+		texts = append(texts, strings.TrimRight(c.Long, "\n"))
 	}
 	if len(texts) > 0 {
 		fmt.Fprintf(l, "\n```\n%s\n```\n", strings.Join(texts, "\n\n"))

@@ -24,12 +24,24 @@ const assistantExample = "../../testdata/examples/assistant/"
 
 func TestGuideHasTheAssistantExample(t *testing.T) {
 	const start, parts = "start/ai-assistant.md", "build/message-parts.md"
-	for name, page := range map[string]string{"worker.py": start, "backend.py": start, "app.jsx": start, "agent.py": parts} {
+	for name, page := range map[string]string{"worker.py": start, "backend.py": start, "agent.py": parts} {
 		guide, err1 := os.ReadFile("../../docs/" + page)
 		code, err2 := os.ReadFile(assistantExample + name)
 		must(t, err1, err2)
 		if !strings.Contains(string(guide), strings.TrimPrefix(string(code), "// @ts-check\n")) {
 			t.Errorf("%s does not show %s as it is", page, name)
+		}
+	}
+	guide, err1 := os.ReadFile("../../docs/" + start)
+	app, err2 := os.ReadFile(assistantExample + "app.jsx")
+	must(t, err1, err2)
+	excerpts := strings.Split(string(guide), "```jsx\n")[1:]
+	if len(excerpts) == 0 {
+		t.Errorf("%s shows nothing of app.jsx", start)
+	}
+	for _, rest := range excerpts {
+		if excerpt, _, _ := strings.Cut(rest, "```"); !strings.Contains(string(app), excerpt) {
+			t.Errorf("%s shows code that app.jsx lacks:\n%s", start, excerpt)
 		}
 	}
 }
