@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"imroute/node/admin"
 	"imroute/node/admin/server"
@@ -36,6 +37,8 @@ func (n *Node) newOps() *ops.Ops {
 
 		RefusesAudiences: func() bool { return n.lacksAudience() && n.audienceRule().Refuses() },
 		UnsetFlags:       n.cfg.unsetFlags(),
+		Dev:              n.cfg.Dev,
+		LastBackup:       func() time.Time { return n.backups.Status().Newest },
 		Restoring:        n.restore.Pending,
 		Restored:         n.restore.Record,
 	})

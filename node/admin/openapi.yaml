@@ -898,6 +898,11 @@ components:
           description: counts the starts of the node
           pattern: ^[0-9]+$
           type: string
+        client_urls:
+          description: 'what clients dial: one for each transport that the node advertises'
+          items:
+            type: string
+          type: array
         clients:
           description: logged in
           format: int64
@@ -910,6 +915,9 @@ components:
         commit_index:
           pattern: ^[0-9]+$
           type: string
+        dev:
+          description: the node runs in development mode
+          type: boolean
         free_disk_bytes:
           pattern: ^[0-9]+$
           type: string
@@ -934,6 +942,10 @@ components:
           items:
             $ref: '#/components/schemas/HolderSlots'
           type: array
+        last_backup:
+          description: when the cluster's last automatic backup began; only from nodes with --backup-to
+          format: date-time
+          type: string
         last_log_index:
           pattern: ^[0-9]+$
           type: string

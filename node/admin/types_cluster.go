@@ -100,6 +100,10 @@ type Detail struct {
 
 	Slots   uint32        `json:"slots,omitempty"`   // that its connections carry, including those that log in or end
 	Holders []HolderSlots `json:"holders,omitempty"` // the 20 connections with the most slots, in that order
+
+	ClientURLs []string  `json:"client_urls,omitempty"` // what clients dial: one for each transport that the node advertises
+	Dev        bool      `json:"dev,omitempty"`         // the node runs in development mode
+	LastBackup time.Time `json:"last_backup,omitzero"`  // when the cluster's last automatic backup began; only from nodes with --backup-to
 }
 
 // HolderSlots is a connection that carries slots, and their number.

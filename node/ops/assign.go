@@ -9,6 +9,7 @@ import (
 	"imroute/node/admin/server"
 	"imroute/node/assign"
 	"imroute/node/clock"
+	"imroute/node/gateway"
 	"imroute/node/internal/front/transports"
 	"imroute/raftfsm"
 )
@@ -73,6 +74,16 @@ func (o *Ops) Assign(_ context.Context, q server.AssignQuery) (admin.Assignment,
 		Client: q.Client.ID, Tenant: q.Client.Tenant, Node: to.Name, Transport: q.Transport, Addr: to.Addr, URL: o.clientURL(q.Transport, to.Addr),
 		Policy: o.Picker.Policy().String(), Clients: uint32(to.Clients),
 	}, nil
+}
+
+func (o *Ops) ownClientURLs() (urls []string) {
+	self, _ := o.Table.Node(o.Self)
+	for _, transport := range []string{gateway.TransportWS, gateway.TransportTCP, transports.MQTT} {
+		if addr := transports.Addr(self.Addrs, transport); addr != "" {
+			urls = append(urls, o.clientURL(transport, addr))
+		}
+	}
+	return urls
 }
 
 // clientURL returns how a client reaches a node that advertises addr. Nodes do not publish whether

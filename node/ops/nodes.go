@@ -358,7 +358,10 @@ func (o *Ops) detail(context.Context, wire.NodeID, *nothing) (*admin.Detail, err
 		Routes: uint32(o.Table.Stats().Routes), Clients: uint32(o.Gateway.Count()), Logins: gw.Logins[wire.OK].Load(), Sends: gw.MessagesIn.Load(),
 		Goroutines: uint32(runtime.NumGoroutine()), HeapBytes: mem.HeapAlloc, Problems: o.ownProblems(),
 	}
-	d.UnsetFlags = o.UnsetFlags
+	d.UnsetFlags, d.Dev, d.ClientURLs = o.UnsetFlags, o.Dev, o.ownClientURLs()
+	if o.LastBackup != nil {
+		d.LastBackup = o.LastBackup()
+	}
 	d.Slots, d.Holders = o.holders()
 	d.RefusesAudiences = o.RefusesAudiences != nil && o.RefusesAudiences()
 	if o.Hints != nil {

@@ -82,6 +82,8 @@ type Config struct {
 
 	RefusesAudiences func() bool                          // for the node's details; may be nil
 	UnsetFlags       []string                             // likewise
+	Dev              bool                                 // likewise
+	LastBackup       func() time.Time                     // likewise
 	Restoring        func() bool                          // whether the node's first restore is still due; may be nil
 	Restored         func(cluster string, made time.Time) // gets the origin of each backup that was restored; may be nil
 
