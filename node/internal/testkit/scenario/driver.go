@@ -98,6 +98,9 @@ func (d *driver) readAll(output io.Reader, greeting chan<- fields) error {
 		if handle == nil {
 			return fmt.Errorf("the driver wrote a line that is neither the answer to a command nor the event of a client: %s", describe(f))
 		}
+		if f["event"] == nil {
+			d.forget(key)
+		}
 		handle(f)
 	}
 	return errors.Join(errors.New("the driver has exited"), lines.Err())
@@ -116,6 +119,13 @@ func (d *driver) register(prefix string, handle func(fields)) string {
 	name := fmt.Sprint(prefix, d.counter)
 	d.handlers[name] = handle
 	return name
+}
+
+// forget ignores the further lines for a name, so that a finished scenario takes no memory.
+func (d *driver) forget(name string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.handlers[name] = func(fields) {}
 }
 
 // send writes a command. answered runs on the goroutine that reads the driver's output.

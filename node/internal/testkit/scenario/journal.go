@@ -3,6 +3,7 @@ package scenario
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,7 +19,14 @@ type journal struct {
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced by update
-	entries []string      // the last shownEntries
+	entries []entry
+}
+
+// entry is formatted only if its scenario fails.
+type entry struct {
+	after  time.Duration
+	format string
+	args   []any
 }
 
 func newJournal() *journal { return &journal{began: time.Now(), changed: make(chan struct{})} }
@@ -49,16 +57,22 @@ func (j *journal) until(ctx context.Context, done func() bool) error {
 	}
 }
 
-// note adds an entry. The caller holds mu.
+// note adds an entry. The caller holds mu, and does not change args afterwards.
 func (j *journal) note(format string, args ...any) {
-	if len(j.entries) == shownEntries {
-		j.entries = j.entries[1:]
-	}
-	j.entries = append(j.entries, fmt.Sprintf("%7.3f  %s", time.Since(j.began).Seconds(), fmt.Sprintf(format, args...)))
+	j.entries = append(j.entries, entry{time.Since(j.began), format, args})
 }
 
-func (j *journal) String() string {
+// last returns the last entries about the steps and one client, or all clients if who is empty.
+func (j *journal) last(who string) string {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return strings.Join(j.entries, "\n")
+	var lines []string
+	for i := len(j.entries) - 1; i >= 0 && len(lines) < shownEntries; i-- {
+		e := j.entries[i]
+		if text := fmt.Sprintf(e.format, e.args...); strings.HasPrefix(text, who) || strings.HasPrefix(text, "line ") {
+			lines = append(lines, fmt.Sprintf("%7.3f  %.1000s", e.after.Seconds(), text))
+		}
+	}
+	slices.Reverse(lines)
+	return strings.Join(lines, "\n")
 }

@@ -23,6 +23,9 @@ type step struct {
 
 	verb      string
 	who       string // a client, or a node
+	try       bool   // the command or the call may fail, or be impossible
+	path      string // of a call to the HTTP API, whose method is in name
+	amount    int    // of "slow" and "pause"
 	every     bool   // a fault fires more than once
 	direction string // of a frame: up to the node or down to the client. "command" is from runner to driver
 	name      string // of the command, of the event, or the type of the frame
@@ -31,7 +34,15 @@ type step struct {
 	outcome   fields // after the arrow: the expected answer, or the fields that a fault sets
 }
 
-// clusterVerbs are those of the steps that concern no single client.
+// unlessTried returns the reason why the step is impossible, or nil if it is to be skipped then.
+func (s step) unlessTried(err error) error {
+	if s.try {
+		return nil
+	}
+	return err
+}
+
+// clusterVerbs are those of the steps that act on the nodes.
 var clusterVerbs = []string{"kill", "drain", "backup", "restore"}
 
 // load reads the files PROFILE/NAME.txt in dir.
@@ -53,6 +64,15 @@ func load(dir string) ([]*script, error) {
 		scripts = append(scripts, s)
 	}
 	return scripts, nil
+}
+
+// parseSingle parses a scenario that is in no profile's folder.
+func parseSingle(name, text string) (*script, error) {
+	s, err := parse(name, text)
+	if err == nil {
+		s.name, s.needs = name, s.needs[1:]
+	}
+	return s, err
 }
 
 func parse(path, text string) (*script, error) {
@@ -84,8 +104,20 @@ func parse(path, text string) (*script, error) {
 func parseStep(t *tokens) step {
 	var s step
 	s.verb = t.take("at", "without", "await", "never", "tell", "cut", "silence", "offline", "online", "release", "only-json",
-		"kill", "drain", "backup", "restore")
+		"kill", "drain", "backup", "restore", "api", "check", "slow", "pause")
 	switch s.verb {
+	case "api":
+		s.try, s.name = t.take("try") != "", t.need("GET", "POST", "PUT", "DELETE")
+		s.path, s.fields = t.word("a path"), t.fields(0)
+		if t.take("->") != "" {
+			s.outcome = t.fields(0)
+		}
+	case "check":
+		s.name = t.take("fresh")
+	case "slow":
+		s.who, s.amount = t.word("a client"), t.number("bytes per second")
+	case "pause":
+		s.amount = t.number("milliseconds")
 	case "":
 		parseClientStep(t, &s)
 	case "at", "without":
@@ -106,7 +138,8 @@ func parseStep(t *tokens) step {
 // parseClientStep reads a line that begins with the name of a client.
 func parseClientStep(t *tokens, s *step) {
 	s.who = t.word("a client")
-	s.verb = t.take("sees", "shows", "never-saw", "begin", "finish")
+	s.verb = t.take("sees", "shows", "never-saw", "begin", "finish", "try")
+	s.try = s.verb == "try"
 	if s.verb == "" {
 		s.verb = "call"
 	}

@@ -37,6 +37,7 @@ type proxy struct {
 	// Fixed after construction.
 	who     string
 	journal *journal
+	sent    *sentTexts
 	addrs   map[string]string // of the proxy, by the name and by the address of the node
 	servers []*http.Server
 	ctx     context.Context // ends with the scenario
@@ -50,6 +51,7 @@ type proxy struct {
 	current  *link // the last one with a welcome
 	held     []passage
 	offline  bool
+	rate     int  // bytes per second in each direction; 0: no limit
 	onlyJSON bool // new connections cannot have the binary form
 	cutAt    int  // length of log when the scenario last cut or silenced the client
 }
@@ -90,8 +92,8 @@ type logged struct {
 	time time.Time
 }
 
-func openProxy(ctx context.Context, who string, nodes []*child.Node, j *journal) (*proxy, error) {
-	p := &proxy{who: who, journal: j, addrs: map[string]string{}, ctx: ctx}
+func openProxy(ctx context.Context, who string, nodes []*child.Node, j *journal, sent *sentTexts) (*proxy, error) {
+	p := &proxy{who: who, journal: j, sent: sent, addrs: map[string]string{}, ctx: ctx}
 	var listeners []net.Listener
 	for _, n := range nodes {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -184,6 +186,7 @@ func (p *proxy) pump(l *link, direction string, from *websocket.Conn) {
 	for {
 		kind, message, err := from.Read(l.ended)
 		if err == nil {
+			p.throttle(l, len(message))
 			var frames []frame
 			if kind == websocket.MessageBinary && isBinary(from) {
 				frames, unread = readBinary(append(unread, message...))
@@ -199,6 +202,23 @@ func (p *proxy) pump(l *link, direction string, from *websocket.Conn) {
 			p.forward(passage{closeFrame(int(websocket.CloseStatus(err))), l, direction})
 		}
 		return
+	}
+}
+
+// throttle waits for as long as a message takes on a slow line.
+func (p *proxy) throttle(l *link, bytes int) {
+	p.journal.mu.Lock()
+	rate := p.rate
+	p.journal.mu.Unlock()
+	if rate > 0 {
+		pause(l.ended, time.Duration(bytes)*time.Second/time.Duration(rate))
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
 	}
 }
 
@@ -245,9 +265,12 @@ func (p *proxy) filter(in passage) []frame {
 func (p *proxy) cross(in passage) (out []passage) {
 	l := in.link
 	arrow := map[string]string{"up": "→", "down": "←"}[in.direction]
-	text := fmt.Sprintf("%s %s %s %s", l.name, arrow, l.via, describe(in.fields))
+	note := func(remark string) {
+		p.journal.note("%s %s %s %s%s", l.name, arrow, l.via, described(in.fields), remark)
+	}
+	p.sent.observe(in)
 	if l.silent || l.ended.Err() != nil {
-		p.journal.note("%s  [lost]", text)
+		note("  [lost]")
 		return nil
 	}
 	p.log = append(p.log, logged{in, time.Now()})
@@ -255,8 +278,9 @@ func (p *proxy) cross(in passage) (out []passage) {
 		p.current = l
 	}
 	ft := fire(p.network, in.direction, in.frame)
+	var remark string
 	if ft != nil {
-		text += fmt.Sprintf("  [%s, line %d]", ft.action, ft.line)
+		remark = fmt.Sprintf("  [%s, line %d]", ft.action, ft.line)
 		switch ft.action {
 		case "hold":
 			p.held = append(p.held, in)
@@ -264,7 +288,7 @@ func (p *proxy) cross(in passage) (out []passage) {
 			p.disturb(ft.action)
 		}
 	}
-	p.journal.note("%s", text)
+	note(remark)
 	for _, f := range ft.apply(in.frame) {
 		out = append(out, passage{f, l, in.direction})
 	}
@@ -281,6 +305,11 @@ func (p *proxy) disturb(how string) {
 			l.cut()
 		}
 	}
+}
+
+// cutOff reports whether the client is offline, or has a silent connection. The caller holds journal.mu.
+func (p *proxy) cutOff() bool {
+	return p.offline || slices.ContainsFunc(p.links, func(l *link) bool { return l.silent && l.ended.Err() == nil })
 }
 
 // send writes frames that have crossed the network.

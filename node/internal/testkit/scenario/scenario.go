@@ -8,10 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,6 +24,7 @@ const (
 	defaultWait = time.Minute      // for one step
 	withoutWait = 10 * time.Second // for one step after a "without", where a failure is expected
 	closeWait   = 5 * time.Second
+	portsKept   = 15 * time.Second // after a generated scenario
 )
 
 // Config says what to run.
@@ -33,9 +36,35 @@ type Config struct {
 	Match  *regexp.Regexp // selects scenarios by PROFILE/NAME; nil: all
 	Wait   time.Duration  // for one step; 0: a minute
 
+	Seeds  []uint64      // runs the scenarios that are generated from these, in place of those in Dir
+	File   string        // runs this scenario, in place of those in Dir
+	Shrink time.Duration // for shrinking the first seed that fails a check; 0: it is not shrunk
+
 	// Without puts the lines "without" in force, which take a scenario's rule away from the client.
 	// A scenario then succeeds if one of the steps after such a line fails.
 	Without bool
+}
+
+func (cfg Config) scripts() (scripts []*script, err error) {
+	if cfg.File != "" {
+		text, err := os.ReadFile(cfg.File)
+		if err != nil {
+			return nil, err
+		}
+		s, err := parseSingle(cfg.File, string(text))
+		return []*script{s}, err
+	}
+	for _, seed := range cfg.Seeds {
+		s, err := parseSingle(fmt.Sprint("seed/", seed), Generate(seed))
+		if err != nil {
+			return nil, err
+		}
+		scripts = append(scripts, s)
+	}
+	if len(scripts) == 0 {
+		scripts, err = load(cfg.Dir)
+	}
+	return slices.DeleteFunc(scripts, func(s *script) bool { return cfg.Match != nil && !cfg.Match.MatchString(s.name) }), err
 }
 
 // Result is the outcome of one scenario.
@@ -45,6 +74,9 @@ type Result struct {
 	Err     error    // has the line that failed, and the frames and events before it
 	Noticed string   // with Config.Without: the line that failed as expected, and why
 	Took    time.Duration
+
+	line   int    // of the step that failed
+	aspect string // of the difference, if that step is a check
 }
 
 // runner holds what the scenarios of one Run share.
@@ -52,6 +84,7 @@ type runner struct {
 	cfg    Config
 	driver *driver
 	shared func() (*cluster, error)
+	runs   atomic.Int64 // numbers the tenants
 
 	mu       sync.Mutex
 	cleanUps []func()
@@ -60,12 +93,9 @@ type runner struct {
 // Run runs the scenarios in parallel, and calls report after each, one call at a time. The error is
 // about the run as a whole; a failed scenario is only reported.
 func Run(ctx context.Context, cfg Config, report func(Result)) error {
-	scripts, err := load(cfg.Dir)
+	scripts, err := cfg.scripts()
 	if err != nil {
 		return err
-	}
-	if cfg.Match != nil {
-		scripts = slices.DeleteFunc(scripts, func(s *script) bool { return !cfg.Match.MatchString(s.name) })
 	}
 	if cfg.Wait == 0 {
 		cfg.Wait = defaultWait
@@ -92,18 +122,24 @@ func Run(ctx context.Context, cfg Config, report func(Result)) error {
 
 func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Result)) {
 	var reporting sync.Mutex
+	var shrink func() // runs last, when the machine is less busy
 	run := func(s *script) {
 		if ctx.Err() != nil {
 			return
 		}
-		result := r.run(ctx, s)
+		result := r.run(ctx, s, r.cfg.Wait)
 		reporting.Lock()
 		defer reporting.Unlock()
-		report(result)
+		if shrink == nil && result.aspect != "" && r.generated() && r.cfg.Shrink > 0 {
+			shrink = func() { report(r.shrink(ctx, s, result)) }
+		} else {
+			report(result)
+		}
 	}
+	beginsFirst := func(s *script) bool { return s.needsOwnCluster() && !r.generated() }
 	var alone sync.WaitGroup // these take longest, so they begin first
 	for _, s := range scripts {
-		if s.needsOwnCluster() {
+		if beginsFirst(s) {
 			alone.Go(func() { run(s) })
 		}
 	}
@@ -113,13 +149,18 @@ func (r *runner) runAll(ctx context.Context, scripts []*script, report func(Resu
 		sharing.SetLimit(2 * parallel)
 	}
 	for _, s := range scripts {
-		if !s.needsOwnCluster() {
+		if !beginsFirst(s) {
 			sharing.Go(func() error { run(s); return nil })
 		}
 	}
 	_ = sharing.Wait() // the results have the errors
 	alone.Wait()
+	if shrink != nil {
+		shrink()
+	}
 }
+
+func (r *runner) generated() bool { return len(r.cfg.Seeds) > 0 }
 
 // later calls cleanUp after the driver has stopped. Until then a proxy keeps its ports, so that a
 // client that was not closed cannot reach another scenario.
@@ -146,7 +187,7 @@ func (r *runner) clusterFor(ctx context.Context, s *script) (*cluster, error) {
 	return r.shared()
 }
 
-func (r *runner) run(ctx context.Context, s *script) Result {
+func (r *runner) run(ctx context.Context, s *script, wait time.Duration) Result {
 	result := Result{Name: s.name, Lacks: r.driver.lacks(s.needs)}
 	if len(result.Lacks) > 0 {
 		return result
@@ -162,29 +203,39 @@ func (r *runner) run(ctx context.Context, s *script) Result {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	e := &execution{
-		script: s, tenant: strings.ReplaceAll(s.name, "/", "-"), cluster: c, driver: r.driver,
+		script: s, tenant: fmt.Sprint("scenario-", r.runs.Add(1)), cluster: c, driver: r.driver,
 		journal: newJournal(), ctx: ctx, clients: map[string]*client{}, vars: fields{},
+		sent: &sentTexts{seqs: map[string][]int{}, refused: map[string]bool{}, waiting: map[sendID]string{}},
 	}
 	if slices.Contains(s.needs, "kinds") {
 		e.tenant = "" // only the default tenant has kinds, so these scenarios choose ids of their own
 	}
-	result.Noticed, result.Err = r.runSteps(ctx, e)
+	result.Noticed, result.Err = r.runSteps(ctx, e, wait)
 	if result.Err != nil {
-		result.Err = fmt.Errorf("%w\n%s", result.Err, e.journal)
+		var who string
+		if found, ok := errors.AsType[*difference](result.Err); ok {
+			who, result.aspect, result.line = found.who, found.aspect, e.line
+		}
+		result.Err = fmt.Errorf("%w\n%s", result.Err, e.journal.last(who))
 	}
 	result.Took = time.Since(e.journal.began)
 
 	closing, cancel := context.WithTimeout(ctx, closeWait)
 	defer cancel()
 	e.closeClients(closing)
-	for _, c := range e.clients {
-		r.later(c.close)
+	for _, c := range e.all {
+		r.driver.forget(c.handle)
+		closeProxy := sync.OnceFunc(c.close)
+		r.later(closeProxy)
+		if r.generated() { // thousands of seeds would use up the ports
+			time.AfterFunc(portsKept, closeProxy)
+		}
 	}
 	return result
 }
 
-func (r *runner) runSteps(ctx context.Context, e *execution) (noticed string, err error) {
-	wait, lacking := r.cfg.Wait, false
+func (r *runner) runSteps(ctx context.Context, e *execution, wait time.Duration) (noticed string, err error) {
+	lacking := false
 	for _, s := range e.script.steps {
 		if s.verb == "without" {
 			if !r.cfg.Without {
@@ -193,6 +244,7 @@ func (r *runner) runSteps(ctx context.Context, e *execution) (noticed string, er
 			wait, lacking = min(wait, withoutWait), true
 		}
 		bounded, cancel := context.WithTimeoutCause(ctx, wait, fmt.Errorf("waited for %v", wait))
+		e.line = s.line
 		err := e.do(bounded, s)
 		cancel()
 		if err == nil {

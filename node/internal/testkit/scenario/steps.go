@@ -20,7 +20,10 @@ type execution struct {
 	journal *journal
 	ctx     context.Context // of the proxies
 	clients map[string]*client
+	all     []*client // also the killed ones
+	sent    *sentTexts
 	vars    fields
+	line    int // of the present step
 }
 
 // client is what the runner knows of one client in the driver.
@@ -32,13 +35,26 @@ type client struct {
 	awaited   int // length of the log up to the last awaited frame
 
 	// Guarded by journal.mu.
+	app
 	events map[string][]fields // by their name
 	seen   map[string]int      // how many of them "sees" has taken
 }
 
 // call is a command that the driver has got.
 type call struct {
+	name   string
 	answer fields // guarded by journal.mu; nil until it has come
+}
+
+// succeeded reports whether the answer has come, without an error. The caller holds journal.mu.
+func (c *call) succeeded() bool { return c.answer != nil && plain(c.answer["error"]) == "" }
+
+// latest returns the last event of a name, or nil. The caller holds journal.mu.
+func (c *client) latest(name string) fields {
+	if events := c.events[name]; len(events) > 0 {
+		return events[len(events)-1]
+	}
+	return nil
 }
 
 // client returns the client of that name. A fault may name it before it connects.
@@ -46,7 +62,7 @@ func (e *execution) client(name string) (*client, error) {
 	if c := e.clients[name]; c != nil {
 		return c, nil
 	}
-	p, err := openProxy(e.ctx, name, e.cluster.nodes, e.journal)
+	p, err := openProxy(e.ctx, name, e.cluster.nodes, e.journal, e.sent)
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +73,13 @@ func (e *execution) client(name string) (*client, error) {
 		delete(event, "event")
 		e.journal.update(func() {
 			c.events[kind] = append(c.events[kind], event)
-			e.journal.note("%s: event %s %s", name, kind, describe(event))
+			e.journal.note("%s: event %s %s", name, kind, described(event))
+			if kind == "thread" {
+				c.showThread(event)
+			}
 		})
 	})
-	e.clients[name] = c
+	e.clients[name], e.all = c, append(e.all, c)
 	return c, nil
 }
 
@@ -68,9 +87,27 @@ func (e *execution) client(name string) (*client, error) {
 func (e *execution) do(ctx context.Context, s step) error {
 	e.journal.update(func() { e.journal.note("line %d: %.200s", s.line, s.text) })
 	s.fields, s.outcome = resolve(s.fields, e.vars), resolve(s.outcome, e.vars)
-	if slices.Contains(clusterVerbs, s.verb) {
-		return e.cluster.operate(ctx, s)
+	if seq, ok := s.fields["seq"].(string); ok {
+		var err error
+		if s.fields["seq"], err = e.numberMessages(seq); err != nil {
+			return s.unlessTried(err)
+		}
 	}
+	switch {
+	case slices.Contains(clusterVerbs, s.verb):
+		return e.cluster.operate(ctx, s)
+	case s.verb == "api":
+		return e.doAPI(ctx, s)
+	case s.verb == "check":
+		return e.check(ctx, s.name == "fresh")
+	case s.verb == "pause":
+		pause(e.ctx, time.Duration(s.amount)*time.Millisecond)
+		return nil
+	}
+	return e.doForClient(ctx, s)
+}
+
+func (e *execution) doForClient(ctx context.Context, s step) error {
 	c, err := e.client(s.who)
 	if err != nil {
 		return err
@@ -78,6 +115,8 @@ func (e *execution) do(ctx context.Context, s step) error {
 	switch s.verb {
 	case "call", "begin", "finish":
 		return e.doCommand(ctx, c, s)
+	case "try":
+		return e.try(ctx, c, s)
 	case "sees":
 		return e.sees(ctx, c, s)
 	case "shows":
@@ -96,7 +135,9 @@ func (e *execution) do(ctx context.Context, s step) error {
 			c.cutAt = len(c.log)
 		})
 	case "online":
-		e.journal.update(func() { c.offline = false })
+		e.journal.update(func() { c.offline, c.rate = false, 0 })
+	case "slow":
+		e.journal.update(func() { c.rate = s.amount })
 	case "only-json":
 		e.journal.update(func() { c.onlyJSON = true })
 	case "release":
@@ -138,12 +179,18 @@ func (e *execution) begin(c *client, name string, args fields) (*call, error) {
 	} else if !c.connected {
 		return nil, fmt.Errorf("%s has not connected", c.who)
 	}
-	begun := &call{}
+	if name == "kill" {
+		if err := e.replaceKilled(c); err != nil {
+			return nil, err
+		}
+	}
+	begun := &call{name: name}
+	e.journal.update(func() { c.record(name, command, begun) })
 	return begun, e.driver.send(numbersAsText(command), func(answer fields) {
 		delete(answer, "id")
 		e.journal.update(func() {
 			begun.answer = answer
-			e.journal.note("%s: answer to %s %s", c.who, name, describe(answer))
+			e.journal.note("%s: answer to %s %s", c.who, name, described(answer))
 		})
 	})
 }
@@ -154,7 +201,13 @@ func (e *execution) completeConnect(c *client, command fields) {
 	id := cmp.Or(plain(command["client"]), c.who)
 	command["client"] = id
 	command["urls"] = []any{webSocketURL(c.addrs[cmp.Or(plain(command["node"]), "n1")])}
+	if command["app"] == true && command["node"] == "n2" { // an app may start after that node's death
+		command["urls"] = append(command["urls"].([]any), webSocketURL(c.addrs["n1"]))
+	}
 	delete(command, "node")
+	if storage := plain(command["storage"]); storage != "" {
+		command["storage"] = e.tenant + "-" + storage
+	}
 	claims, _ := command["tokens"].([]any)
 	if len(claims) == 0 {
 		claims = []any{nil}
@@ -212,8 +265,8 @@ func (e *execution) sees(ctx context.Context, c *client, s step) error {
 func (e *execution) shows(ctx context.Context, c *client, s step) error {
 	var latest fields
 	err := e.journal.until(ctx, func() bool {
-		if events := c.events[s.name]; len(events) > 0 {
-			latest = events[len(events)-1]
+		if latest = c.latest(s.name); s.name == "thread" && s.fields["to"] != nil {
+			latest = c.threads[conversationOf(s.fields)]
 		}
 		return latest != nil && matches(s.fields, latest, e.vars)
 	})

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Test runs all scenarios that a driver offers, given its command. It builds imctl, unless the
@@ -20,6 +21,16 @@ func Test(t *testing.T, driver ...string) {
 func TestWithout(t *testing.T, driver ...string) {
 	t.Helper()
 	test(t, Config{Driver: driver, Without: true})
+}
+
+// TestSeeds runs generated scenarios. The seeds are fixed, and include each kind of rare fault.
+func TestSeeds(t *testing.T, driver ...string) {
+	t.Helper()
+	cfg := Config{Driver: driver, Shrink: time.Minute}
+	for seed := range uint64(rareEvery) {
+		cfg.Seeds = append(cfg.Seeds, seed)
+	}
+	test(t, cfg)
 }
 
 // TestReleased is Test with the scenarios of a release, whose files are in the folder source.

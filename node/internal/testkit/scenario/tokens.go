@@ -75,6 +75,15 @@ func (t *tokens) word(what string) string {
 	return t.take(t.rest[0])
 }
 
+// number returns the next token, which is a positive number.
+func (t *tokens) number(what string) int {
+	n, err := strconv.ParseInt(t.word(what), 10, 32)
+	if err != nil || n <= 0 {
+		t.fail("want %s", what)
+	}
+	return int(n)
+}
+
 // fields reads any number of NAME=VALUE.
 func (t *tokens) fields(depth int) fields {
 	f := fields{}

@@ -54,7 +54,10 @@ func matches(want, got any, vars fields) bool {
 
 // plain returns a value as text, so that 7 equals "7". Absent, false and 0 are all empty.
 func plain(v any) string {
-	text := fmt.Sprint(v)
+	text, isText := v.(string)
+	if !isText {
+		text = fmt.Sprint(v)
+	}
 	if v == nil || v == false || text == "0" {
 		return ""
 	}
@@ -106,6 +109,17 @@ func integer(v any) int {
 	return n
 }
 
+// objects returns the objects in a list.
+func objects(v any) (found []fields) {
+	list, _ := v.([]any)
+	for _, item := range list {
+		if object, ok := item.(fields); ok {
+			found = append(found, object)
+		}
+	}
+	return found
+}
+
 func encode(f fields) []byte {
 	text, err := json.Marshal(f)
 	if err != nil {
@@ -116,6 +130,11 @@ func encode(f fields) []byte {
 
 // describe returns f as JSON for people, without empty fields and the ends of long texts.
 func describe(f fields) string { return string(encode(shorten(f).(fields))) }
+
+// described puts off describe until the value is printed.
+type described fields
+
+func (d described) String() string { return describe(d) }
 
 func shorten(v any) any {
 	const longest = 60

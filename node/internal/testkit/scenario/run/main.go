@@ -10,7 +10,10 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"strconv"
+	"strings"
 	"syscall"
+	"time"
 
 	"imroute/node/internal/testkit/scenario"
 )
@@ -25,13 +28,45 @@ func main() {
 		cfg.Match, err = regexp.Compile(text)
 		return err
 	})
+	flag.StringVar(&cfg.File, "file", "", "run only the scenario in this `file`")
+	flag.Func("seeds", "run generated scenarios: a `list` such as 7 or 1-500,812", func(text string) (err error) {
+		cfg.Seeds, err = parseSeeds(text)
+		return err
+	})
+	flag.DurationVar(&cfg.Shrink, "shrink", 3*time.Minute, "how long to shrink the first seed that fails; 0 turns that off")
+	printOnly := flag.Bool("print", false, "print the scenarios of -seeds instead of running them")
 	flag.Usage = func() {
 		fmt.Fprintf(os.Stderr, "Usage: %s [flags] DRIVER [its arguments]\n", os.Args[0])
 		flag.PrintDefaults()
 	}
 	flag.Parse()
+	if *printOnly {
+		for _, seed := range cfg.Seeds {
+			fmt.Print(scenario.Generate(seed))
+		}
+		return
+	}
 	cfg.Driver = flag.Args()
 	os.Exit(run(cfg))
+}
+
+func parseSeeds(list string) (seeds []uint64, err error) {
+	const most = 10_000
+	for part := range strings.SplitSeq(list, ",") {
+		from, to, isRange := strings.Cut(part, "-")
+		if !isRange {
+			to = from
+		}
+		first, errFirst := strconv.ParseUint(from, 10, 63)
+		last, errLast := strconv.ParseUint(to, 10, 63)
+		if errFirst != nil || errLast != nil || last < first || last-first >= most {
+			return nil, fmt.Errorf("%q is neither a number nor a range of up to %d seeds, such as 1-500", part, most)
+		}
+		for seed := first; seed <= last; seed++ {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds, nil
 }
 
 func run(cfg scenario.Config) int {
