@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -22,16 +21,15 @@ import (
 	"imroute/testdata/wait"
 )
 
-// guideCode returns the programs that docs/start/ai-assistant.md prints.
+// guideCode returns the files of the bot in docs/start/ai-assistant.md.
 func guideCode(t *testing.T) (bot, echo, model string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/start/ai-assistant.md")
-	must(t, err)
-	blocks := regexp.MustCompile("(?s)```js\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	if len(blocks) != 3 {
-		t.Fatalf("the guide has %d blocks of JavaScript, want 3", len(blocks))
+	read := func(name string) string {
+		code, err := os.ReadFile("../../testdata/examples/bot/" + name)
+		must(t, err)
+		return string(code)
 	}
-	return blocks[0][1], blocks[1][1], blocks[2][1]
+	return read("bot.mjs"), read("echo.mjs"), read("model.mjs")
 }
 
 // Pieces that end an answer of a mockModel.

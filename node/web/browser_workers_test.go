@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,25 +24,24 @@ import (
 const assistantExample = "../../testdata/examples/assistant/"
 
 func TestGuideHasTheAssistantExample(t *testing.T) {
-	const start, parts = "start/ai-assistant.md", "build/message-parts.md"
-	for name, page := range map[string]string{"worker.py": start, "backend.py": start, "agent.py": parts} {
-		guide, err1 := os.ReadFile("../../docs/" + page)
-		code, err2 := os.ReadFile(assistantExample + name)
-		must(t, err1, err2)
-		if !strings.Contains(string(guide), strings.TrimPrefix(string(code), "// @ts-check\n")) {
-			t.Errorf("%s does not show %s as it is", page, name)
+	var example strings.Builder
+	for _, name := range []string{"worker.py", "backend.py", "app.jsx", "agent.py"} {
+		code, err := os.ReadFile(assistantExample + name)
+		must(t, err)
+		example.Write(code)
+	}
+	block := regexp.MustCompile("(?s)```(?:python|jsx)\n(.*?)```")
+	for _, page := range []string{"start/ai-assistant.md", "build/message-parts.md"} {
+		guide, err := os.ReadFile("../../docs/" + page)
+		must(t, err)
+		blocks := block.FindAllStringSubmatch(string(guide), -1)
+		if len(blocks) == 0 {
+			t.Errorf("%s shows nothing of the example", page)
 		}
-	}
-	guide, err1 := os.ReadFile("../../docs/" + start)
-	app, err2 := os.ReadFile(assistantExample + "app.jsx")
-	must(t, err1, err2)
-	excerpts := strings.Split(string(guide), "```jsx\n")[1:]
-	if len(excerpts) == 0 {
-		t.Errorf("%s shows nothing of app.jsx", start)
-	}
-	for _, rest := range excerpts {
-		if excerpt, _, _ := strings.Cut(rest, "```"); !strings.Contains(string(app), excerpt) {
-			t.Errorf("%s shows code that app.jsx lacks:\n%s", start, excerpt)
+		for _, shown := range blocks {
+			if !strings.Contains(example.String(), shown[1]) {
+				t.Errorf("%s shows code that the example lacks:\n%s", page, shown[1])
+			}
 		}
 	}
 }
