@@ -258,7 +258,7 @@ func (r *runner) runSteps(ctx context.Context, e *execution, wait time.Duration)
 	if r.cfg.Without {
 		return "", fmt.Errorf("%s passes with a client that lacks its rule", e.script.path)
 	}
-	if s := e.unfired(); s != nil {
+	if s := e.unfired(ctx, wait); s != nil {
 		return "", e.script.errorAt(*s, errors.New("no such frame has passed"))
 	}
 	return "", nil

@@ -305,10 +305,14 @@ func (e *execution) await(ctx context.Context, c *client, s step) error {
 // never fails if an event matches, or a frame after the last awaited one. The caller holds journal.mu.
 func (c *client) never(s step) error {
 	if s.verb == "never" {
-		if i := c.find(c.awaited, s, fields{}); i >= 0 {
-			return fmt.Errorf("there was the frame %s", describe(c.log[i].fields))
+		allowed, i := integer(s.fields["moreThan"]), c.awaited-1
+		delete(s.fields, "moreThan")
+		for range allowed + 1 {
+			if i = c.find(i+1, s, fields{}); i < 0 {
+				return nil
+			}
 		}
-		return nil
+		return fmt.Errorf("there was the frame %s", describe(c.log[i].fields))
 	}
 	for _, event := range c.events[s.name] {
 		if matches(s.fields, event, fields{}) {
@@ -318,14 +322,18 @@ func (c *client) never(s step) error {
 	return nil
 }
 
-// unfired returns a step "at" whose frame never came, or nil. Such a scenario has shown nothing.
-func (e *execution) unfired() (s *step) {
-	e.journal.update(func() {
+// unfired returns a step "at" whose frame does not come in time, or nil. Such a scenario has shown nothing.
+func (e *execution) unfired(ctx context.Context, wait time.Duration) (s *step) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	_ = e.journal.until(ctx, func() bool { // s has the result
+		s = nil
 		for _, c := range e.clients {
 			if i := slices.IndexFunc(c.network, func(ft *fault) bool { return !ft.fired }); i >= 0 {
 				s = &c.network[i].step
 			}
 		}
+		return s == nil
 	})
 	return s
 }
