@@ -16,7 +16,8 @@ func TestTenantLimitsFile(t *testing.T) {
 	if err := (&Config{Data: "x", Limits: Limits{File: file}}).validate(); !says(err, "tenants.yaml") || !says(err, "want a whole number") {
 		t.Error(err)
 	}
-	if err := (&Config{Data: "x", Limits: Limits{File: file + "x"}}).validate(); !says(err, "tenants") || !says(err, "no such file") && !says(err, "cannot find") {
+	if err := (&Config{Data: "x", Limits: Limits{File: file + "x"}}).validate(); !says(err, "tenants") ||
+		!says(err, "no such file") && !says(err, "cannot find") {
 		t.Error(err)
 	}
 }

@@ -52,16 +52,18 @@ func mutations() []mutation {
 			why: "the leader would have to lose and regain its leadership within microseconds",
 		},
 		{
-			name: "log-unsynced", rule: "the disks of a majority have a message before stored is reported", standIn: [2]string{"./node/internal/history/contracttest", "TestPowerCutsOfAll"},
-			why: "a killed process does not lose files that it never synced",
+			name: "log-unsynced", rule: "the disks of a majority have a message before stored is reported",
+			standIn: [2]string{"./node/internal/history/contracttest", "TestPowerCutsOfAll"},
+			why:     "a killed process does not lose files that it never synced",
 		},
 		{
 			name: "leader-counted-early", rule: "the leader counts for the majority once its disk has the entry", standIn: [2]string{"./raftfsm/store", "TestOverlap"},
 			why: "a killed process does not lose files that it never synced",
 		},
 		{
-			name: "stored-by-one", rule: "a majority has a message before stored is reported", standIn: [2]string{"./node/internal/history/contracttest", "TestMinority"},
-			why: "the leader would have to be lost before it reaches another node",
+			name: "stored-by-one", rule: "a majority has a message before stored is reported",
+			standIn: [2]string{"./node/internal/history/contracttest", "TestMinority"},
+			why:     "the leader would have to be lost before it reaches another node",
 		},
 		{
 			name: "feed-uncommitted", rule: "the feed has only what a majority has", standIn: [2]string{"./node/internal/history/contracttest", "TestMinority"},
@@ -72,8 +74,9 @@ func mutations() []mutation {
 			why: "clients repeat a stored message only if its answer is lost",
 		},
 		{
-			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group", standIn: [2]string{"./node/internal/e2e/accesstest", "TestRemovalFromOpenGroup|TestPrivateGroup"},
-			why: "the workloads of real processes have no private groups",
+			name: "removal-unfenced", rule: "a removal returns once the user's sessions are out of the group",
+			standIn: [2]string{"./node/internal/e2e/accesstest", "TestRemovalFromOpenGroup|TestPrivateGroup"},
+			why:     "the workloads of real processes have no private groups",
 		},
 		{
 			name: "own-clock-trusted", rule: "nothing expires by a clock that the majority contradicts",

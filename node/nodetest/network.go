@@ -104,7 +104,8 @@ func (f *front) run() {
 		if up == nil {
 			continue
 		}
-		simnet.Pass(f.net.paths, f.net.who(src), f.node, 0, buf[:k], func(b []byte) { _, _ = up.WriteToUDPAddrPort(b, f.inner) }) // UDP: a failed packet is a lost packet
+		// UDP: a failed packet is a lost packet
+		simnet.Pass(f.net.paths, f.net.who(src), f.node, 0, buf[:k], func(b []byte) { _, _ = up.WriteToUDPAddrPort(b, f.inner) })
 	}
 }
 

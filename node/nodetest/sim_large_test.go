@@ -89,7 +89,9 @@ func (s *simulation) logIdleCosts() {
 	var others []simnet.Sent
 	leads := s.leader()
 	for i, n := range s.nodes {
-		one := simnet.Sent{Packets: (after[i].Packets - before[i].Packets) / int(watch.Seconds()), Bytes: (after[i].Bytes - before[i].Bytes) / int(watch.Seconds())}
+		one := simnet.Sent{
+			Packets: (after[i].Packets - before[i].Packets) / int(watch.Seconds()), Bytes: (after[i].Bytes - before[i].Bytes) / int(watch.Seconds()),
+		}
 		if n == leads {
 			leader = one
 		} else {

@@ -99,7 +99,8 @@ func transferTo(c keep.Copy, all []keep.Copy) *admin.StoreTransfer {
 
 func describeTransfer(t *admin.StoreTransfer) string {
 	if t.MissingDiskBytes > 0 {
-		return fmt.Sprintf("needs a whole copy of the stored conversations, and lacks %d MiB of disk space for it: free some there, or delete messages", t.MissingDiskBytes>>20+1)
+		return fmt.Sprintf("needs a whole copy of the stored conversations, and lacks %d MiB of disk space for it: free some there, or delete messages",
+			t.MissingDiskBytes>>20+1)
 	}
 	return fmt.Sprintf("is receiving a whole copy of the stored conversations: %d%%, %d of %d MiB",
 		100*t.ReceivedBytes/t.TotalBytes, t.ReceivedBytes>>20, t.TotalBytes>>20)

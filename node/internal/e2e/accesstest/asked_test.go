@@ -79,7 +79,8 @@ func TestAskedAtLogin(t *testing.T) {
 			ann.Sends("nobody", "hello", wire.AckOwner, wire.Offline, patience)
 		}
 		var we *wire.Error
-		if err := eve.Join(c.Ctx, "room"); !errors.As(err, &we) || we.Code != wire.Forbidden || !strings.Contains(we.Text, "the operator's login webhook does not let") {
+		if err := eve.Join(c.Ctx, "room"); !errors.As(err, &we) || we.Code != wire.Forbidden ||
+			!strings.Contains(we.Text, "the operator's login webhook does not let") {
 			t.Errorf("eve joins: %v", err)
 		}
 		if err := ann.Join(c.Ctx, "room"); err != nil {
@@ -194,10 +195,14 @@ func TestAskedConfig(t *testing.T) {
 			c.Webhook.FriendsURL, c.Webhook.Secret = "http://example.com", testcluster.HookSecret
 		}, "friends-webhook: webhook: URL"},
 		{func(c *node.Config) { c.Webhook.FriendsTTL = time.Second }, "friends-ttl without"},
-		{func(c *node.Config) { c.Webhook.URL, c.Webhook.Events = "https://x/y", []string{"connect"} }, `unknown event "connect": want some of connected, disconnected, undeliverable`},
+		{
+			func(c *node.Config) { c.Webhook.URL, c.Webhook.Events = "https://x/y", []string{"connect"} },
+			`unknown event "connect": want some of connected, disconnected, undeliverable`,
+		},
 		{func(c *node.Config) { c.Webhook.Secret = testcluster.HookSecret }, "a secret without --webhook, --login-webhook"},
 		{func(c *node.Config) {
-			c.Webhook.FriendsURL, c.Webhook.Secret, c.Friends = "https://x/y", testcluster.HookSecret, func(context.Context, wire.ClientID) ([]string, error) { return nil, nil }
+			c.Webhook.FriendsURL, c.Webhook.Secret, c.Friends = "https://x/y", testcluster.HookSecret,
+				func(context.Context, wire.ClientID) ([]string, error) { return nil, nil }
 		}, "a friend source of its own"},
 		{func(c *node.Config) { c.Webhook.LoginURL, c.Webhook.Secret = "https://x/y", testcluster.HookSecret }, ""},
 	} {

@@ -261,7 +261,9 @@ func TestPermissions(t *testing.T) {
 			return u
 		}
 		bob := must(login("bob", auth.Lists{}))
-		carol := must(login("carol", auth.Lists{Send: &[]string{"user:bob", "group:room-*", "others"}, Join: &[]string{"group:room-*"}, Watch: &[]string{"user:bob"}}))
+		carol := must(login("carol", auth.Lists{
+			Send: &[]string{"user:bob", "group:room-*", "others"}, Join: &[]string{"group:room-*"}, Watch: &[]string{"user:bob"},
+		}))
 		carol.Sends("bob", "hello", wire.AckOwner, wire.Delivered, patience)
 		bob.Hears("hello")
 		for _, to := range []client.Address{client.ToClient("dave"), client.ToUser("dave"), client.ToGroup("hall"), client.ToAll(), client.ToPrefix("b")} {

@@ -69,6 +69,8 @@ func TestAnswersAfterServing(t *testing.T) {
 		answer(asked[1])
 		says(serve, wire.Joined)
 		answer(asked[2])
-		says(wire.Frame{Type: wire.TypeSend, To: "alice", Ack: wire.AckOwner, Re: asked[2].ID, ReInstance: asked[2].Instance, Payload: []byte("noon")}, wire.Forbidden)
+		says(wire.Frame{
+			Type: wire.TypeSend, To: "alice", Ack: wire.AckOwner, Re: asked[2].ID, ReInstance: asked[2].Instance, Payload: []byte("noon"),
+		}, wire.Forbidden)
 	})
 }

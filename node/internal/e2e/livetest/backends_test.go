@@ -66,7 +66,8 @@ func TestBackEnds(t *testing.T) {
 				}
 				return nil
 			})
-			if a, status, raw := assigned(t, c, n, "client=x&transport=tcp"); status != 200 || a.Node == "n1" || !strings.HasPrefix(a.URL, "tcp://127.0.0.1:") || strings.Contains(raw, "clients") {
+			if a, status, raw := assigned(t, c, n, "client=x&transport=tcp"); status != 200 || a.Node == "n1" ||
+				!strings.HasPrefix(a.URL, "tcp://127.0.0.1:") || strings.Contains(raw, "clients") {
 				t.Errorf("%d %s", status, raw)
 			}
 		}
@@ -146,7 +147,8 @@ func TestBackEnds(t *testing.T) {
 		if err != nil || len(ps) != 5 {
 			t.Fatal(ps, err)
 		}
-		if p := ps[0]; !p.Online || p.Node != "" || len(p.Devices) != 1 || p.Devices[0].Client != "eve/phone" || p.Devices[0].Node != "n2" || p.Devices[0].Epoch == 0 {
+		if p := ps[0]; !p.Online || p.Node != "" || len(p.Devices) != 1 || p.Devices[0].Client != "eve/phone" ||
+			p.Devices[0].Node != "n2" || p.Devices[0].Epoch == 0 {
 			t.Errorf("%+v", p)
 		}
 		if !ps[1].Online || ps[1].Epoch == 0 || ps[2].Online || !ps[3].Online || ps[3].Node != "n2" || ps[4].Online {
@@ -161,7 +163,10 @@ func TestBackEnds(t *testing.T) {
 				t.Errorf("%s: %+v %v", n.Name(), r, err)
 			}
 		}
-		if r, err := n1.Parts().Send(c.Ctx, server.Message{From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("twice"), Ack: wire.AckOwner, Timeout: patience, ID: wire.MessageID{Instance: 77, Counter: 6}}); err != nil || r.Code != wire.Delivered {
+		if r, err := n1.Parts().Send(c.Ctx, server.Message{
+			From: "shop", To: wire.ClientID{ID: "eve/phone"}, Payload: []byte("twice"), Ack: wire.AckOwner,
+			Timeout: patience, ID: wire.MessageID{Instance: 77, Counter: 6},
+		}); err != nil || r.Code != wire.Delivered {
 			t.Errorf("%+v %v", r, err)
 		}
 		phone.Hears("once")
@@ -179,7 +184,8 @@ func TestBackEnds(t *testing.T) {
 			}
 			return nil
 		})
-		if st, err := n3.Parts().ClusterStatus(c.Ctx); err != nil || st.Health != admin.HealthDegraded || !slices.ContainsFunc(st.Problems, func(p string) bool { return strings.Contains(p, "webhook fails at node n2") }) {
+		if st, err := n3.Parts().ClusterStatus(c.Ctx); err != nil || st.Health != admin.HealthDegraded ||
+			!slices.ContainsFunc(st.Problems, func(p string) bool { return strings.Contains(p, "webhook fails at node n2") }) {
 			t.Errorf("%+v %v", st.Problems, err)
 		}
 		hook.Down.Unlock()
@@ -260,7 +266,9 @@ func TestAPIKeys(t *testing.T) {
 		cfg := c.Joining("n2", n1)
 		secure(&cfg)
 		n2 := c.StartNode(cfg)
-		key, err := n1.Parts().CreateAPIKey(c.Ctx, server.Key{Name: "shop", Scopes: wire.ScopePresence | wire.ScopeAssign, Tenant: "acme", OneTenant: true}, time.Hour)
+		key, err := n1.Parts().CreateAPIKey(c.Ctx, server.Key{
+			Name: "shop", Scopes: wire.ScopePresence | wire.ScopeAssign, Tenant: "acme", OneTenant: true,
+		}, time.Hour)
 		if err != nil || !strings.HasPrefix(key.Key, admin.KeyPrefix+key.ID+"-") || key.Expires == nil {
 			t.Fatalf("%+v %v", key, err)
 		}
@@ -278,7 +286,8 @@ func TestAPIKeys(t *testing.T) {
 			b, _ := io.ReadAll(resp.Body)
 			return resp.StatusCode, string(b)
 		}
-		if code, body := ask(n2, key.Key, "/v1/presence/bob"); code != 200 || !strings.Contains(body, `"tenant":"acme"`) || !strings.Contains(body, `"online":false`) {
+		if code, body := ask(n2, key.Key, "/v1/presence/bob"); code != 200 ||
+			!strings.Contains(body, `"tenant":"acme"`) || !strings.Contains(body, `"online":false`) {
 			t.Errorf("a key that was just made at n1: %d %s", code, body)
 		}
 		// Each request may reach n2 before n2 has applied the entry about its key.

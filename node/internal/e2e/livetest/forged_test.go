@@ -26,7 +26,9 @@ func TestForgedAnswers(t *testing.T) {
 			for _, instance := range []uint64{seen.Instance, wire.CastSender(seen.Instance, wire.ToService, "clock")} {
 				for re := seen.ID; re < seen.ID+20; re++ {
 					id++
-					mallory.Write(&wire.Frame{Type: wire.TypeSend, To: "alice", ID: id, Ack: wire.AckOwner, Re: re, ReInstance: instance, Payload: []byte("forged")})
+					mallory.Write(&wire.Frame{
+						Type: wire.TypeSend, To: "alice", ID: id, Ack: wire.AckOwner, Re: re, ReInstance: instance, Payload: []byte("forged"),
+					})
 					// the forged answer arrives as an ordinary message
 					if r := mallory.Want(wire.TypeResult); r.Code != wire.Delivered {
 						t.Errorf("mallory's message: %v %s", r.Code, r.Text)
@@ -51,7 +53,8 @@ func TestForgedAnswers(t *testing.T) {
 		if err := c.TryDial(cfg, bob); err != nil {
 			t.Fatal(err)
 		}
-		if r, err := alice.TryRequest(client.ToClient("bob"), "how are you?", 10*time.Second); err != nil || string(r.Payload) != "fine" || r.From != "bob/phone" {
+		if r, err := alice.TryRequest(client.ToClient("bob"), "how are you?", 10*time.Second); err != nil ||
+			string(r.Payload) != "fine" || r.From != "bob/phone" {
 			t.Errorf("%+v, %v", r, err)
 		}
 	})

@@ -70,7 +70,8 @@ func TestGroups(t *testing.T) {
 		t.Log("groups in the API")
 		ops := n3.Parts()
 		page, err := ops.Groups(c.Ctx, admin.GroupQuery{Limit: 1})
-		if err != nil || len(page.Groups) != 1 || page.Next != "lobby" || page.Groups[0].Members != 4 || !slices.Equal(page.Groups[0].Nodes, []string{"n1", "n2", "n3"}) {
+		if err != nil || len(page.Groups) != 1 || page.Next != "lobby" || page.Groups[0].Members != 4 ||
+			!slices.Equal(page.Groups[0].Nodes, []string{"n1", "n2", "n3"}) {
 			t.Errorf("groups: %+v, %v", page, err)
 		}
 		page, err = ops.Groups(c.Ctx, admin.GroupQuery{Limit: 10, Cursor: page.Next})
@@ -93,7 +94,8 @@ func TestGroups(t *testing.T) {
 			t.Errorf("members: %v", members)
 		}
 		res, err := ops.Send(c.Ctx, server.Message{
-			Kind: wire.ToGroup, To: wire.ClientID{ID: "lobby"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}, Ack: wire.AckOwner, Timeout: patience, Payload: []byte("from ops"),
+			Kind: wire.ToGroup, To: wire.ClientID{ID: "lobby"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+			Ack: wire.AckOwner, Timeout: patience, Payload: []byte("from ops"),
 		})
 		if err != nil || res.Code != wire.Delivered || res.Count != 4 {
 			t.Errorf("API send: %+v, %v", res, err)
@@ -190,7 +192,10 @@ func TestOthersOfTheAPI(t *testing.T) {
 		c.Dial("bob/phone", n1)
 		c.Dial("api", n3)
 		for from, want := range map[string]uint32{"alice": 3, "bob": 2, "bob/phone": 3, "": 4, "api": 3} {
-			m := server.Message{From: from, Kind: wire.ToOthers, Payload: []byte("api's"), Ack: wire.AckOwner, Timeout: patience, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}}
+			m := server.Message{
+				From: from, Kind: wire.ToOthers, Payload: []byte("api's"), Ack: wire.AckOwner,
+				Timeout: patience, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+			}
 			if r, err := n3.Parts().Send(c.Ctx, m); err != nil || r.Code != wire.Delivered || r.Count != want {
 				t.Errorf("to others than %q: %+v %v, want %d", from, r, err, want)
 			}
@@ -283,7 +288,8 @@ func TestGroupOrderWhileMembersMove(t *testing.T) {
 				if k%3 != 0 {
 					ack = wire.AckNone
 				}
-				if r, err := u.SendTo(c.Ctx, client.ToGroup("g"), fmt.Appendf(nil, "%d.%d", i, k), client.WithAck(ack), client.WithTimeout(patience)); err != nil && r.Code != wire.Offline && r.Code != wire.Timeout && r.Code != wire.Unknown {
+				if r, err := u.SendTo(c.Ctx, client.ToGroup("g"), fmt.Appendf(nil, "%d.%d", i, k), client.WithAck(ack),
+					client.WithTimeout(patience)); err != nil && r.Code != wire.Offline && r.Code != wire.Timeout && r.Code != wire.Unknown {
 					t.Errorf("sender %d: %v", i, err)
 				}
 				sent[i] = k

@@ -58,7 +58,8 @@ func TestGuest(t *testing.T) {
 		if r, err := nodes[2].Send(c.Ctx, "room", []byte("hi")); r.Code != wire.Delivered || <-heard != "node:n3" {
 			t.Errorf("%+v, %v", r, err)
 		}
-		if r, err := two.Request(c.Ctx, client.ToClient("room"), []byte("hi")); err != nil || string(r.Payload) != "hi" || !strings.HasPrefix(<-heard, "guest:two-") {
+		if r, err := two.Request(c.Ctx, client.ToClient("room"), []byte("hi")); err != nil ||
+			string(r.Payload) != "hi" || !strings.HasPrefix(<-heard, "guest:two-") {
 			t.Errorf("%+v, %v", r, err)
 		}
 		if at, err := two.Where(c.Ctx, "room"); err != nil || at.Node != "n1" || at.Epoch != room.Epoch() {

@@ -51,7 +51,8 @@ func TestMissed(t *testing.T) {
 			c.Until(what, func() error {
 				r := missed(alice, to, "who is there", timeout)
 				if r.Code != code || r.Count != count || r.Missed != 3 || !slices.Equal(r.MissedIDs, names) || r.RTT > 3*timeout {
-					return fmt.Errorf("%v %s after %v, %d reached, %d missed %v, want %v, %d, 3 missed %v", r.Code, r.Text, r.RTT, r.Count, r.Missed, r.MissedIDs, code, count, names)
+					return fmt.Errorf("%v %s after %v, %d reached, %d missed %v, want %v, %d, 3 missed %v",
+						r.Code, r.Text, r.RTT, r.Count, r.Missed, r.MissedIDs, code, count, names)
 				}
 				return nil
 			})
@@ -63,7 +64,8 @@ func TestMissed(t *testing.T) {
 		check("nobody acknowledges", client.ToPrefix("mute"), wire.Timeout, 0, three...)
 		c.Until("the API", func() error {
 			res, err := n3.Parts().Send(c.Ctx, server.Message{
-				Kind: wire.ToPrefix, To: wire.ClientID{ID: "mute"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}, Ack: wire.AckClient, Timeout: timeout,
+				Kind: wire.ToPrefix, To: wire.ClientID{ID: "mute"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+				Ack: wire.AckClient, Timeout: timeout,
 			})
 			if slices.Sort(res.MissedIDs); err != nil || res.Missed != 3 || !slices.Equal(res.MissedIDs, three) {
 				return fmt.Errorf("%+v, %w", res, err)

@@ -123,7 +123,8 @@ func TestPresence(t *testing.T) {
 			t.Helper()
 			c.Until(what, func() error {
 				got, err := n3.Parts().PresenceCount(c.Ctx, nil)
-				if err != nil || len(got.Nodes) != 3 || got.Clients != clients || got.Users != users || got.Nodes[0] != on1 || got.Nodes[1] != (admin.PresenceNode{Node: "n2"}) || got.Nodes[2] != on3 {
+				if err != nil || len(got.Nodes) != 3 || got.Clients != clients || got.Users != users || got.Nodes[0] != on1 ||
+					got.Nodes[1] != (admin.PresenceNode{Node: "n2"}) || got.Nodes[2] != on3 {
 					return fmt.Errorf("%+v, %v", got, err)
 				}
 				return nil

@@ -82,7 +82,8 @@ func TestServices(t *testing.T) {
 			return nil, errors.New("some error")
 		})
 		for text, want := range map[string]client.Fault{
-			"fault": {Code: 404, Text: "no such thing"}, "error": {Code: client.FaultInternal, Text: "some error"}, "panic": {Code: client.FaultInternal, Text: "the handler failed"},
+			"fault": {Code: 404, Text: "no such thing"}, "error": {Code: client.FaultInternal, Text: "some error"},
+			"panic": {Code: client.FaultInternal, Text: "the handler failed"},
 		} {
 			_, err := alice.TryRequest(client.ToService("failing"), text, patience)
 			var f *client.Fault
@@ -123,11 +124,13 @@ func TestServices(t *testing.T) {
 
 		t.Log("the API")
 		page, err := n3.Parts().Services(c.Ctx, admin.GroupQuery{Limit: 10})
-		if err != nil || len(page.Services) != 2 || page.Services[0].Service != "echo" || page.Services[0].Instances != 3 || fmt.Sprint(page.Services[0].Nodes) != "[n1 n2]" {
+		if err != nil || len(page.Services) != 2 || page.Services[0].Service != "echo" ||
+			page.Services[0].Instances != 3 || fmt.Sprint(page.Services[0].Nodes) != "[n1 n2]" {
 			t.Errorf("services: %+v, %v", page, err)
 		}
 		res, err := n3.Parts().Send(c.Ctx, server.Message{
-			Kind: wire.ToService, To: wire.ClientID{ID: "echo"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}, Ack: wire.AckOwner, Timeout: patience, Payload: []byte("one way"),
+			Kind: wire.ToService, To: wire.ClientID{ID: "echo"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+			Ack: wire.AckOwner, Timeout: patience, Payload: []byte("one way"),
 		})
 		if err != nil || res.Code != wire.Delivered {
 			t.Errorf("API: %+v, %v", res, err)

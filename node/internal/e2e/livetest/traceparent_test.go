@@ -24,7 +24,8 @@ func TestInvalidTraceIsDropped(t *testing.T) {
 		bob, sdk := c.Dial("bob", n), c.Dial("ann", n)
 		binary := c.RawLogin(n, "cat", 1, 1)
 		binary.Want(wire.TypeWelcome)
-		ws, _, err := websocket.Dial(c.Ctx, "ws://"+n.Bound().ClientWS+gateway.PathWS, &websocket.DialOptions{HTTPClient: c.HTTP(), Subprotocols: []string{gateway.Subprotocol}})
+		ws, _, err := websocket.Dial(c.Ctx, "ws://"+n.Bound().ClientWS+gateway.PathWS,
+			&websocket.DialOptions{HTTPClient: c.HTTP(), Subprotocols: []string{gateway.Subprotocol}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -92,7 +92,9 @@ func (c *lanConn) Close() error {
 
 func discovering(c *testcluster.Cluster, name string, lan *lanInMemory) node.Config {
 	cfg := c.Config(name)
-	cfg.Discover = node.Discover{Mode: member.DiscoverLAN, Cluster: "office", Secret: "correct horse battery", Wait: 500 * time.Millisecond, Listen: lan.open(name)}
+	cfg.Discover = node.Discover{
+		Mode: member.DiscoverLAN, Cluster: "office", Secret: "correct horse battery", Wait: 500 * time.Millisecond, Listen: lan.open(name),
+	}
 	return cfg
 }
 
@@ -200,7 +202,8 @@ func TestSplitLAN(t *testing.T) {
 			c.Until(n.Name()+" sees the other cluster", func() error {
 				other := nodes[1-i]
 				st := status(n)
-				if all := strings.Join(st.Problems, "\n"); st.Health != admin.HealthDegraded || !strings.Contains(all, "another cluster, "+other.ClusterID()+" (node "+other.Name()) || !strings.Contains(all, "Give one up") {
+				if all := strings.Join(st.Problems, "\n"); st.Health != admin.HealthDegraded ||
+					!strings.Contains(all, "another cluster, "+other.ClusterID()+" (node "+other.Name()) || !strings.Contains(all, "Give one up") {
 					return fmt.Errorf("%s: %v", st.Health, st.Problems)
 				}
 				if count := len(n.Parts().Secrets.Foreign()); count != 1 {

@@ -108,7 +108,10 @@ func TestClusterRoutes(t *testing.T) {
 		t.Log("a send through the API")
 		sent := make(chan admin.SendResult, 1)
 		go func() {
-			r, err := n3.Parts().Send(c.Ctx, server.Message{From: "ops", To: wire.ClientID{ID: "bob"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}, Ack: wire.AckClient, Timeout: patience, Payload: []byte("from ops")})
+			r, err := n3.Parts().Send(c.Ctx, server.Message{
+				From: "ops", To: wire.ClientID{ID: "bob"}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+				Ack: wire.AckClient, Timeout: patience, Payload: []byte("from ops"),
+			})
 			if err != nil {
 				t.Error(err)
 			}
@@ -246,7 +249,8 @@ func TestLostMajority(t *testing.T) {
 		unavailable := func(to string) {
 			t.Helper()
 			r, err := n1.Parts().Send(c.Ctx, server.Message{
-				From: "ops", To: wire.ClientID{ID: to}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1}, Ack: wire.AckOwner, Timeout: 300 * time.Millisecond, Payload: []byte("x"),
+				From: "ops", To: wire.ClientID{ID: to}, ID: wire.MessageID{Instance: wire.NewID(), Counter: 1},
+				Ack: wire.AckOwner, Timeout: 300 * time.Millisecond, Payload: []byte("x"),
 			})
 			if err != nil || r.Code != wire.Unavailable {
 				t.Errorf("to %s without a quorum: %+v, %v", to, r, err)

@@ -74,7 +74,8 @@ func TestOverviewHasAllProblems(t *testing.T) {
 		}
 		c.Until("the full disk of n2", func() error {
 			o, err := n1.Parts().Overview(c.Ctx)
-			if err == nil && (o.Cluster.Health != admin.HealthDegraded || !strings.Contains(strings.Join(o.Cluster.Problems, "\n"), "node n2 is not ready: disk nearly full")) {
+			if err == nil && (o.Cluster.Health != admin.HealthDegraded ||
+				!strings.Contains(strings.Join(o.Cluster.Problems, "\n"), "node n2 is not ready: disk nearly full")) {
 				err = fmt.Errorf("%s: %q", o.Cluster.Health, o.Cluster.Problems)
 			}
 			return err

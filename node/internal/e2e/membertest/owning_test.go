@@ -171,7 +171,8 @@ func TestFightingDevices(t *testing.T) {
 		ctx, stop := context.WithCancel(c.Ctx)
 		defer stop()
 		refused := func() uint64 {
-			return n1.Parts().Owner.Stats().RefusedTakeovers.Load() + n2.Parts().Owner.Stats().RefusedTakeovers.Load() + n3.Parts().Owner.Stats().RefusedTakeovers.Load()
+			return n1.Parts().Owner.Stats().RefusedTakeovers.Load() + n2.Parts().Owner.Stats().RefusedTakeovers.Load() +
+				n3.Parts().Owner.Stats().RefusedTakeovers.Load()
 		}
 		logins := make(chan struct{}, 10_000)
 		var wg sync.WaitGroup

@@ -43,8 +43,9 @@ func TestRecover(t *testing.T) {
 			return nil
 		})
 
-		if _, err := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3")}); !errors.Is(err, member.ErrRecoverRunning) || !errors.Is(err, datadir.ErrInUse) {
-			t.Fatalf("recovering a running node: %v", err)
+		_, refusal := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3")})
+		if !errors.Is(refusal, member.ErrRecoverRunning) || !errors.Is(refusal, datadir.ErrInUse) {
+			t.Fatalf("recovering a running node: %v", refusal)
 		}
 
 		hasCAKey(c, n3)
@@ -57,31 +58,39 @@ func TestRecover(t *testing.T) {
 		c.Stop(n1)
 
 		for want, peers := range map[string][]member.RecoverPeer{
-			"no member \"n9\"": testcluster.OnlyVoter("n3", "n9"), "is not among them": testcluster.OnlyVoter("n1"), "none is named": nil, "twice": testcluster.OnlyVoter("n3", n3.ID().String()),
+			"no member \"n9\"": testcluster.OnlyVoter("n3", "n9"), "is not among them": testcluster.OnlyVoter("n1"),
+			"none is named": nil, "twice": testcluster.OnlyVoter("n3", n3.ID().String()),
 			"voter": {{Node: "n3"}},
 		} {
-			if _, err := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: peers}); !errors.Is(err, member.ErrRecoverPeers) || testcluster.IsError(err, want) != nil {
+			if _, err := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: peers}); !errors.Is(err, member.ErrRecoverPeers) ||
+				testcluster.IsError(err, want) != nil {
 				t.Errorf("peers %v: %v, want %q", peers, err, want)
 			}
 		}
 		nowhere := filepath.Join(t.TempDir(), "typo")
-		if _, err := member.Recover(member.RecoverConfig{Data: nowhere, Peers: testcluster.OnlyVoter("n3")}); testcluster.IsError(err, "not the data folder") != nil {
-			t.Errorf("a folder that does not exist: %v", err)
+		_, refusal = member.Recover(member.RecoverConfig{Data: nowhere, Peers: testcluster.OnlyVoter("n3")})
+		if testcluster.IsError(refusal, "not the data folder") != nil {
+			t.Errorf("a folder that does not exist: %v", refusal)
 		}
 		if _, err := os.Stat(nowhere); !os.IsNotExist(err) {
 			t.Errorf("the folder was made: %v", err)
 		}
 
 		no := errors.New("no")
-		if _, err := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3"), Confirm: func(member.RecoverPlan) error { return no }}); !errors.Is(err, no) {
+		if _, err := member.Recover(member.RecoverConfig{
+			Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3"), Confirm: func(member.RecoverPlan) error { return no },
+		}); !errors.Is(err, no) {
 			t.Fatalf("refused: %v", err)
 		}
 		var shown member.RecoverPlan
-		plan, err := member.Recover(member.RecoverConfig{Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3"), Confirm: func(p member.RecoverPlan) error { shown = p; return nil }})
+		plan, err := member.Recover(member.RecoverConfig{
+			Data: c.Dir("n3"), Peers: testcluster.OnlyVoter("n3"), Confirm: func(p member.RecoverPlan) error { shown = p; return nil },
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if plan.Generation != 1 || len(plan.Keep) != 1 || plan.Node.Name != "n3" || len(plan.Lose) != 2 || !plan.Lose[0].Voter || plan.Routes == 0 || !plan.CAKey || shown.Recovery != plan.Recovery {
+		if plan.Generation != 1 || len(plan.Keep) != 1 || plan.Node.Name != "n3" || len(plan.Lose) != 2 ||
+			!plan.Lose[0].Voter || plan.Routes == 0 || !plan.CAKey || shown.Recovery != plan.Recovery {
 			t.Errorf("plan: %+v", plan)
 		}
 		dir, err := datadir.Open(c.Dir("n3"))

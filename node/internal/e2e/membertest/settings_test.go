@@ -110,7 +110,11 @@ func TestSettingsChangedAtTwoNodes(t *testing.T) {
 		for _, change := range []struct {
 			at *node.Node
 			admin.SettingsChange
-		}{{n1, admin.SettingsChange{TargetVoters: &five}}, {n2, admin.SettingsChange{DuplicateLogin: &reject}}, {n1, admin.SettingsChange{OnePerClass: &class}}} {
+		}{
+			{n1, admin.SettingsChange{TargetVoters: &five}},
+			{n2, admin.SettingsChange{DuplicateLogin: &reject}},
+			{n1, admin.SettingsChange{OnePerClass: &class}},
+		} {
 			if _, err := change.at.Parts().ChangeSettings(c.Ctx, change.SettingsChange); err != nil {
 				t.Fatal(err)
 			}

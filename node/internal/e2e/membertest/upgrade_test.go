@@ -48,8 +48,9 @@ func TestFeatureLevel(t *testing.T) {
 		for _, n := range []*node.Node{n1, n2, n3} {
 			status(n, base, base+1, "n3")
 		}
-		if _, err := n2.Parts().Quorum.Propose(c.Ctx, &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: base + 2}); testcluster.IsError(err, "n3") != nil {
-			t.Errorf("a level that not all nodes support was agreed on: %v", err)
+		_, refusal := n2.Parts().Quorum.Propose(c.Ctx, &raftfsm.Command{Kind: raftfsm.KindFeatureLevel, Level: base + 2})
+		if testcluster.IsError(refusal, "n3") != nil {
+			t.Errorf("a level that not all nodes support was agreed on: %v", refusal)
 		}
 		u, err := n2.Parts().RaiseFeatureLevel(c.Ctx)
 		if err != nil || u.From != base || u.Level != base+1 || !slices.Equal(u.HeldBackBy, []string{"n3"}) {

@@ -62,7 +62,8 @@ func TestBackups(t *testing.T) {
 				}
 			}
 			var why *wire.Error
-			if err := n.Parts().Restore(c.Ctx, io.MultiReader(bytes.NewReader(old[:len(old)/2]), brokenReader{}), true); !errors.As(err, &why) || why.Code != wire.BadRequest {
+			if err := n.Parts().Restore(c.Ctx, io.MultiReader(bytes.NewReader(old[:len(old)/2]), brokenReader{}), true); !errors.As(err, &why) ||
+				why.Code != wire.BadRequest {
 				t.Errorf("%s restored an upload that broke: %v", n.Name(), err)
 			}
 		}
