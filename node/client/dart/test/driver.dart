@@ -6,6 +6,8 @@ import 'dart:convert';
 
 import 'package:imroute/imroute.dart';
 
+import 'memory_storage.dart';
+
 typedef Json = Map<String, Object?>;
 
 extension type Command(Json _fields) {
@@ -22,13 +24,24 @@ extension type Command(Json _fields) {
 final class Driver {
   Driver(this._writeLine, {this.storageFor}) {
     _print({
-      'offers': ['core', 'inbox', 'views', 'if-free', 'resume'],
+      'offers': ['core', 'inbox', 'views', 'app', 'if-free', 'resume'],
     });
   }
 
   final void Function(String) _writeLine;
   final Storage Function(String who)? storageFor;
   final _users = <String, User>{};
+  final _storages = <String, Map<String, String>>{};
+
+  Storage? _storageOf(Command c) {
+    final name = c.text('storage');
+    if (name == null) return storageFor?.call(c.need('who'));
+    final entries = _storages[name] ??= {};
+    if (c.flag('damaged')) {
+      entries.updateAll((key, v) => key.contains('-view-') ? v.substring(0, v.length ~/ 2) : v);
+    }
+    return MemoryStorage(entries);
+  }
 
   void _print(Json line) => _writeLine(jsonEncode(line, toEncodable: (number) => '$number'));
 
@@ -38,7 +51,7 @@ final class Driver {
     final who = c.need('who');
     void report(String event, Json fields) => _print({...fields, 'who': who, 'event': event});
     try {
-      final user = _users[who] ??= User(c, report, storageFor?.call(who));
+      final user = _users[who] ??= User(c, report, _storageOf(c));
       _print({...await user.run(c), 'id': fields['id']});
     } on Object catch (error) {
       _print({'id': fields['id'], 'error': error is ImrouteException ? error.code.name : '$error'});
@@ -65,31 +78,39 @@ Json describe(Message m) => {
 Json summarize(Conversation c) => {
   'to': c.peer.name,
   'unread': c.unread,
+  'muted': c.isMuted,
+  'seq': c.seq,
+  'read': c.read,
+  'seen': c.seen,
   if (c.lastMessage case final last?) 'last': describe(last),
 };
 
 final class User {
-  User(Command c, this._report, Storage? storage) {
+  User(Command c, this._report, this._storage) {
     final tokens = c.list('tokens');
     _client = Imroute(
       urls: c.list('urls'),
       id: c.need('client'),
       token: () => tokens.length > 1 ? tokens.removeAt(0) : tokens.first,
       catchUp: c.flag('sync') ? CatchUp(since: c.big('since'), fromNow: c.flag('fromNow')) : null,
-      storage: storage,
+      storage: _storage,
+      saveViews: c.flag('saveViews'),
       returnIfFree: c.flag('returnIfFree'),
       resume: c.flag('resume'),
       onResume: (gap) => _report('resume', {'gap': gap}),
-      timeout: const Duration(minutes: 1),
+      timeout: Duration(seconds: c.flag('app') ? 10 : 60),
+      restAfter: Duration(milliseconds: c.integer('restAfterMs') ?? 30000),
     );
-    _client.events.listen(_onEvent);
-    if (c.flag('views')) _client.inbox; // its first use starts it
+    if (!c.flag('app') || c.flag('listener')) _client.events.listen(_onEvent);
+    if (c.flag('views') || c.flag('app')) _client.inbox; // its first use starts it
   }
 
   final void Function(String event, Json fields) _report;
   late final Imroute _client;
   late MessageWriter _writer;
-  late Thread _thread;
+  late Thread _lastThread;
+  final Storage? _storage;
+  final _observers = <Thread, StreamSubscription<ThreadSnapshot>>{};
 
   void _onEvent(ClientEvent event) => switch (event) {
     MessageReceived(:final message) => _report('message', describe(message)),
@@ -111,7 +132,7 @@ final class User {
     final (to, text) = (c.need('to'), c.need('text'));
     switch (c.need('do')) {
       case 'connect':
-        await _client.connected;
+        if (!c.flag('app')) await _client.connected;
         unawaited(_client.done.then((error) => _report('ended', {'reason': error.code.name})));
       case 'close':
         await _client.close();
@@ -166,10 +187,54 @@ final class User {
         await _writer.close();
       case 'inbox':
         _client.inbox.snapshots.listen(_showInbox);
+      case 'mute':
+        await _client.setMuted(c.to, c.flag('on'));
+      case 'background':
+        _client.setInBackground(c.flag('on'));
+      case 'checkNow':
+        _client.checkNow();
+      case 'erase':
+        await _client.eraseSaved();
+      case 'kill':
+        if (_storage case final MemoryStorage storage) storage.detach();
+        unawaited(_client.close());
+      default:
+        return _runOnThread(c, to.isEmpty ? _lastThread : _client.inbox.thread(c.to));
+    }
+    return {};
+  }
+
+  Future<Json> _runOnThread(Command c, Thread thread) async {
+    final ThreadSnapshot(:messages, :outbox) = thread.snapshot;
+    final outgoing = outbox.where((message) => message.text == c.need('text')).firstOrNull;
+    Future<void> until(bool Function(ThreadSnapshot) isDone) => thread.snapshots.any(
+      (s) => _client.state is! Connected || s.error != null || !s.isStale && isDone(s),
+    );
+    switch (c.need('do')) {
       case 'thread':
-        _thread = _client.inbox.thread(c.to)..snapshots.listen(_showThread);
+        _lastThread = thread;
+        _observers.remove(thread)?.cancel().ignore();
+        final seq = c.big('seq');
+        seq == null ? thread.openAtEnd() : thread.openAt(seq);
+        _observers[thread] = thread.snapshots.listen((s) => _showThread(c, s));
+      case 'closeThread':
+        await _observers.remove(thread)?.cancel();
+      case 'loadOlder':
+        thread.loadMore();
+        if (!thread.snapshot.hasMore) break;
+        await until((s) => !s.hasMore || s.messages.first.seq != messages.first.seq);
+      case 'loadNewer':
+        thread.loadNewer();
+        if (!thread.snapshot.hasNewer) break;
+        await until((s) => !s.hasNewer || s.messages.lastOrNull?.seq != messages.lastOrNull?.seq);
+      case 'read':
+        thread.markRead();
       case 'enqueue':
-        await _thread.enqueue(text);
+        await thread.enqueue(c.need('text'));
+      case 'cancel':
+        return {'cancelled': outgoing != null && await thread.cancel(outgoing)};
+      case 'retry':
+        if (outgoing != null) thread.retry(outgoing);
       case final other:
         throw ArgumentError('no command $other');
     }
@@ -204,16 +269,29 @@ final class User {
 
   void _showInbox(InboxSnapshot inbox) => _report('inbox', {
     'loading': inbox.isLoading,
+    'stale': inbox.isStale,
+    'error': inbox.error?.code.name,
+    'more': inbox.hasMore,
     'conversations': inbox.conversations.map(summarize).toList(),
     'unread': inbox.unread,
   });
 
-  void _showThread(ThreadSnapshot thread) => _report('thread', {
+  void _showThread(Command c, ThreadSnapshot thread) => _report('thread', {
+    'to': c.text('to'),
+    'kind': c.text('kind'),
     'loading': thread.isLoading,
+    'stale': thread.isStale,
+    'error': thread.error?.code.name,
+    'more': thread.hasMore,
+    'moreNewer': thread.hasNewer,
     'messages': thread.messages.map(describe).toList(),
     'outbox': [
       for (final m in thread.outbox)
-        {'text': m.text, 'status': m.error == null ? 'pending' : 'failed'},
+        {
+          'text': m.text,
+          'status': m.error == null ? 'pending' : 'failed',
+          'waiting': m.waiting?.code.name,
+        },
     ],
     'unread': thread.conversation?.unread ?? 0,
     'seen': thread.conversation?.seen ?? 0,

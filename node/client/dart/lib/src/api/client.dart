@@ -8,6 +8,7 @@ import '../core/hash.dart';
 import '../core/queries.dart';
 import '../core/services.dart';
 import '../core/session.dart';
+import '../views/views.dart';
 import 'conversation.dart';
 import 'errors.dart';
 import 'events.dart';
@@ -38,9 +39,13 @@ enum Ack {
 final class Imroute {
   /// Starts a client with the id [id], such as `ann/phone`, at any of [urls].
   ///
-  /// - [token] is needed unless the nodes are in development mode. Only then does [tenant] count.
+  /// - [token] is needed unless the nodes are in development mode. Only then does [tenant] decide
+  ///   the tenant. It always keeps the entries of different tenants apart in a [storage].
   /// - [catchUp] adds the missed stored messages to [events]. The [inbox] does not need it.
-  /// - [storage] keeps the outbox, and the position of [catchUp], while the app is not running.
+  /// - [storage] keeps the outbox, unsent read marks and the position of [catchUp] while the app is
+  ///   not running.
+  /// - [saveViews] also keeps the list and the last page of ten recent threads there, unencrypted,
+  ///   so that a start without a network shows them. Call [eraseSaved] at a logout.
   /// - [authorities] are certificates in PEM, which replace those that the system trusts. A browser
   ///   ignores them.
   /// - With [returnIfFree], a client that has lost its connection ends if another one has its id.
@@ -51,7 +56,8 @@ final class Imroute {
   /// - [timeout] bounds each call, including its wait for a connection.
   /// - [restAfter] is the time in the background without a call until the connection is closed.
   ///
-  /// Throws an [ArgumentError] if a URL, a number or a certificate is wrong.
+  /// Throws an [ArgumentError] if a URL, a number or a certificate is wrong, or if [saveViews] has
+  /// no [storage].
   Imroute({
     required List<String> urls,
     required String id,
@@ -59,6 +65,7 @@ final class Imroute {
     String? tenant,
     CatchUp? catchUp,
     Storage? storage,
+    bool saveViews = false,
     String? authorities,
     bool returnIfFree = false,
     bool resume = false,
@@ -81,11 +88,14 @@ final class Imroute {
        )) {
     if (timeout <= Duration.zero) throw ArgumentError.value(timeout, 'timeout', 'must be positive');
     RangeError.checkValueInInterval(catchUp?.limit ?? 1, 1, 1000, 'catchUp.limit');
-    _inbox = createInbox(_session, _session.start());
+    if (saveViews && storage == null) throw ArgumentError('saveViews needs a storage');
+    _views = Views(_session, saveViews: saveViews);
+    _session.start();
   }
 
   final Session _session;
-  late final Inbox _inbox;
+  late final Views _views;
+  late final Inbox _inbox = createInbox(_views..start());
 
   /// The client's id. The token may decide another one than was asked for.
   String get id => _session.id;
@@ -111,13 +121,13 @@ final class Imroute {
   Stream<ClientEvent> get events => _session.events.stream;
 
   /// The list of conversations, and their threads.
-  Inbox get inbox => _inbox..start();
+  Inbox get inbox => _inbox;
 
   /// Tests the connection after a change of network, and logs in at once if it is dead.
   ///
   /// A resting client wakes only if its outbox has messages.
   void checkNow() {
-    if (_session.rest.isResting && _inbox.isSending) _session.rest.wake();
+    if (_session.rest.isResting && _views.outbox.isSending) _session.rest.wake();
     _session.checkNow();
   }
 
@@ -129,6 +139,10 @@ final class Imroute {
 
   /// Frees the id, and fails the calls that have no result. A saved outbox stays for the next start.
   Future<void> close() => _session.close();
+
+  /// Removes all that the storage has of this account, also its unsent messages. This client saves
+  /// nothing afterwards. The call needs no connection, and also works after [close].
+  Future<void> eraseSaved() => _session.saved.erase();
 
   /// Sends a live message, which only those get who are online.
   ///
@@ -276,7 +290,8 @@ final class Imroute {
   Future<void> _setMembership(String type, String group, String change) {
     void tellViews(Frame _) =>
         _session.sync.onOwnChange({'type': change, 'kind': 'group', 'to': group});
-    return _session.call(Call({'type': type, 'to': group, 'keep': true}, onSuccess: tellViews));
+    final call = Call({'type': type, 'to': group, 'keep': true}, onSuccess: tellViews);
+    return _awake(_session.change(call));
   }
 
   /// Whether the client or user [id] is online: the present state, and then each change.

@@ -103,6 +103,23 @@ extension ConversationInternals on Conversation {
   /// The number that orders the list.
   BigInt get at => _at;
 
+  /// Whether the members of a room read what was said before they joined.
+  bool get hasAllHistory => _room.flag('all_history');
+
+  /// Its `head` in a `list`.
+  Fields toFields() => {
+    'type': 'head',
+    ...peer.peerFields,
+    'seq': seq,
+    'at': at,
+    'read': read,
+    'seen': seen,
+    'count': unread,
+    'muted': isMuted,
+    'own_data': ownData,
+    'data': roomData,
+  };
+
   /// Returns a copy with these changes. A later [message] becomes the last one.
   Conversation change({Message? message, BigInt? read, BigInt? seen, int? unread}) =>
       Conversation._changed(this, message: message, read: read, seen: seen, unread: unread);

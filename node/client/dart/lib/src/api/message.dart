@@ -1,3 +1,4 @@
+import 'dart:convert';
 import 'dart:typed_data';
 
 import '../core/frame.dart';
@@ -132,6 +133,28 @@ const revisionTypes = {'edit', 'react', 'unreact', 'append', 'data', 'restart'};
 extension MessageInternals on Message {
   /// The `deliver` or `entry` that brought it.
   Frame get frame => _frame;
+
+  /// The bytes of its payload and data.
+  int get size => _payload.bytes.length + utf8.encode(data ?? '').length;
+
+  /// The `entry` that a node would send for it now.
+  Fields toFields() => {
+    'type': 'entry',
+    for (final name in const ['kind', 'to', 'from', 'instance', 'seq', 'at', 'time'])
+      name: _frame.text(name),
+    if (isRecalled) 'code': Code.gone.number,
+    if (_revised > BigInt.zero) 'revised': _revised,
+    'edited': editedAt?.millisecondsSinceEpoch.toString(),
+    'open': isOpen,
+    'incomplete': isIncomplete,
+    'stopped': isStopped,
+    'data': data,
+    if (reactions.isNotEmpty)
+      'reactions': [
+        for (final r in reactions) {'key': r.key, 'count': r.count, 'own': r.isOwn},
+      ],
+    'payload': _payload,
+  };
 
   /// Returns the message after a recall or a revision. A repeated one changes nothing.
   Message apply(Frame change) {

@@ -9,6 +9,7 @@ final class InboxSnapshot {
     this.conversations = const [],
     this.unread = 0,
     this.isLoading = false,
+    this.isStale = false,
     this.hasMore = false,
     this.error,
   });
@@ -19,8 +20,11 @@ final class InboxSnapshot {
   /// The unread messages of all conversations that are not muted, also of those not loaded.
   final int unread;
 
-  /// Whether the first page is still missing.
+  /// Whether the first page has yet to come from a node. An earlier copy may show meanwhile.
   final bool isLoading;
+
+  /// Whether this may be out of date, because the client is offline or has yet to read it again.
+  final bool isStale;
 
   /// Whether older conversations can be loaded.
   final bool hasMore;
@@ -37,7 +41,9 @@ final class ThreadSnapshot {
     this.outbox = const [],
     this.conversation,
     this.isLoading = false,
+    this.isStale = false,
     this.hasMore = false,
+    this.hasNewer = false,
     this.error,
   });
 
@@ -50,11 +56,17 @@ final class ThreadSnapshot {
   /// The unread count and the read marks, once the conversation exists.
   final Conversation? conversation;
 
-  /// Whether the first page is still missing.
+  /// Whether the first page has yet to come from a node. An earlier copy may show meanwhile.
   final bool isLoading;
+
+  /// Whether this may be out of date, because the client is offline or has yet to read it again.
+  final bool isStale;
 
   /// Whether earlier messages may exist.
   final bool hasMore;
+
+  /// Whether later messages may exist, after `openAt`. New ones are not added while this is true.
+  final bool hasNewer;
 
   /// Why the last query has failed. Unless the error is permanent, the client tries again.
   final ImrouteException? error;
@@ -63,7 +75,7 @@ final class ThreadSnapshot {
 /// A message in the outbox.
 final class OutgoingMessage {
   /// A message with these values.
-  const OutgoingMessage(this.key, this.text, {this.data, this.error});
+  const OutgoingMessage(this.key, this.text, {this.data, this.error, this.waiting});
 
   /// Identifies the message, also after a restart.
   final String key;
@@ -76,4 +88,8 @@ final class OutgoingMessage {
 
   /// Why the message was refused permanently. It is null while the client tries to store it.
   final ImrouteException? error;
+
+  /// Why the message waits: [Code.offline] without a connection, or else why the last attempt in
+  /// its conversation has failed, such as [Code.rateLimited]. The client tries again by itself.
+  final ImrouteException? waiting;
 }

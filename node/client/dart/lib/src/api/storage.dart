@@ -1,6 +1,6 @@
 import '../platform/platform.dart';
 
-/// Keeps a client's outbox and position while the app is not running.
+/// Keeps a client's outbox, read marks, position and views while the app is not running.
 ///
 /// A client makes one call at a time. Keys have only letters, digits and hyphens. Clients with
 /// different ids use different keys, so they may share a storage.

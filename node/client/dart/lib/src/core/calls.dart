@@ -76,6 +76,7 @@ final class Calls {
   static const _maxBytes = 16 << 20;
   static const _maxFields = 16 << 10; // characters; their JSON stays below the node's 64 KiB
   static const _successes = {1, 14, 20, 21, 200};
+  static const _graceStepMillis = 4000;
 
   final Duration _timeout;
   final _waiting = <String, Call>{}; // in the order of their ids
@@ -86,6 +87,10 @@ final class Calls {
   Call? _query; // the one that the node is running
   Timer? _pause; // before repeats; all changes to the store wait, so that they keep their order
   ImrouteException? _ended;
+
+  /// How much longer a node may be silent during a query. On a very slow line, one frame outlasts a
+  /// ping, and each new session would begin the same page again. So each such session adds a step.
+  int _graceMillis = 0;
 
   /// Completes with the result, or with the answer to a request.
   Future<Frame> add(Call call) {
@@ -121,6 +126,8 @@ final class Calls {
 
   /// Begins a session. The calls that [restore] adds precede the repeats.
   void resume(Link link, Frame welcome, void Function() restore) {
+    final wasSlow = _query != null && (_link?.isSilent ?? false);
+    _graceMillis = wasSlow ? min(_graceMillis + _graceStepMillis, 3 * _graceStepMillis) : 0;
     _suspend();
     final earlier = _waiting.values.toList();
     _link = link;
@@ -165,7 +172,11 @@ final class Calls {
     if (call._changesStore && _pause != null) return;
     if (_refusalByNode(call) case final error?) return _refuse(call, error);
     _release(call);
-    if (call._isQuery) _query = call;
+    if (call._isQuery) {
+      _query = call;
+      link.graceMillis = _graceMillis;
+    }
+    final millis = call._timer == null ? _timeout.inMilliseconds : call._deadline - now;
     call
       ..parts.clear()
       .._link = link
@@ -175,7 +186,7 @@ final class Calls {
       ...call.fields,
       'id': call._id,
       if (call._isOrdered) 'order': call._order,
-      if (call._type == 'send') 'timeout_ms': (call._deadline - now).clamp(1, 60000),
+      if (call._type == 'send') 'timeout_ms': millis.clamp(1, 60000),
       if (_welcome.integer('revision') < 5) 'request': null,
     });
     if (call.fields['ack'] == 'none') _finish(call)._done.complete(Frame(const {}));
@@ -285,9 +296,13 @@ final class Calls {
     _bytes -= call._size;
     if (call == _query) {
       _query = null;
-      for (final next in _waiting.values.where((call) => call._isQuery).toList()) {
-        _send(next);
+      _link?.graceMillis = 0;
+      final queries = _waiting.values.where((call) => call._isQuery).toList();
+      // Only the views may read ahead of a session's sync.
+      if (queries.any((call) => call._type == 'sync')) {
+        queries.retainWhere((call) => call.onLoss == OnLoss.cancel);
       }
+      queries.forEach(_send);
     }
     return call;
   }

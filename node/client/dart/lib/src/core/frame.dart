@@ -7,8 +7,9 @@ typedef Fields = Map<String, Object?>;
 /// A frame from a node. A field that is absent, or has another type, reads as empty.
 extension type Frame(Map<String, Object?> _fields) {
   /// Throws a [FormatException] unless [text] is a frame.
-  factory Frame.parse(String text) {
-    final fields = jsonDecode(text);
+  factory Frame.parse(String text) => Frame._fromJson(jsonDecode(text));
+
+  factory Frame._fromJson(Object? fields) {
     if (fields is! Map<String, Object?>) throw const FormatException('a frame is a JSON object');
     if (fields['payload_b64'] case final String encoded) fields['payload'] = base64Decode(encoded);
     return Frame(fields);
@@ -46,6 +47,12 @@ extension type Frame(Map<String, Object?> _fields) {
     _ => const [],
   };
 
+  /// Throws a [FormatException] unless the field is a list of frames.
+  List<Frame> frames(String name) => switch (_fields[name]) {
+    final List<Object?> values => values.map(Frame._fromJson).toList(),
+    _ => throw FormatException('$name is no list'),
+  };
+
   Payload get payload => switch (_fields['payload']) {
     final Uint8List bytes => Payload.bytes(bytes),
     _ => Payload.text(text('payload')),
@@ -71,7 +78,9 @@ final class Payload {
 }
 
 /// Returns the JSON of a frame, without its empty fields. A [BigInt] becomes a string of digits.
-String encodeFrame(Fields fields) {
+String encodeFrame(Fields fields) => jsonEncode(_toJson(fields));
+
+Map<String, Object?> _toJson(Fields fields) {
   final json = <String, Object?>{};
   for (final MapEntry(:key, :value) in fields.entries) {
     switch (value) {
@@ -83,9 +92,11 @@ String encodeFrame(Fields fields) {
         json[key] = value.text;
       case Payload():
         json['${key}_b64'] = base64Encode(value.bytes);
+      case List<Fields>():
+        json[key] = value.map(_toJson).toList();
       default:
         json[key] = value;
     }
   }
-  return jsonEncode(json);
+  return json;
 }

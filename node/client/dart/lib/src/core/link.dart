@@ -41,6 +41,9 @@ final class Link implements SocketListener {
   /// Whether a ping is overdue.
   bool isSilent = false;
 
+  /// Added to the time within which a routine ping must be answered.
+  int graceMillis = 0;
+
   final _parts = StringBuffer();
   int _missingParts = 0;
 
@@ -161,7 +164,7 @@ final class Link implements SocketListener {
   void _check() {
     _timer = null;
     if (now < _due) return _arm();
-    if (_pongDue == null) return ping();
+    if (_pongDue == null) return ping(patience: _pongMillis + graceMillis);
     if (now - _timerDue > _quietMillis && !isSilent) {
       // This process was suspended, so the answer may be waiting unread.
       _pongDue = now + _quietMillis;

@@ -1,4 +1,5 @@
 import '../api/conversation.dart';
+import '../api/errors.dart';
 import '../api/message.dart';
 import '../api/recipient.dart';
 import 'calls.dart';
@@ -7,31 +8,64 @@ import 'session.dart';
 
 /// The calls that both the app and the views make. They do not wake a resting client.
 extension Queries on Session {
-  Future<List<Message>> fetch(Recipient peer, {BigInt? before, BigInt? after, int? limit}) async {
+  Future<List<Message>> fetch(
+    Recipient peer, {
+    BigInt? before,
+    BigInt? after,
+    int? limit,
+    OnLoss onLoss = OnLoss.repeat,
+  }) async {
     final fields = {'type': 'fetch', 'before': before, 'after': after, 'limit': limit};
-    final call = Call({...fields, ...peer.peerFields, if (after == BigInt.zero) 'first': '1'});
+    final call = Call({
+      ...fields,
+      ...peer.peerFields,
+      if (after == BigInt.zero) 'first': '1',
+    }, onLoss: onLoss);
     await calls.add(call);
     return List.unmodifiable(call.parts.map((entry) => messageOf(entry, user)));
   }
 
-  Future<ConversationPage> list({Recipient? only, BigInt? before, int? limit}) async {
+  Future<ConversationPage> list({
+    Recipient? only,
+    BigInt? before,
+    int? limit,
+    OnLoss onLoss = OnLoss.repeat,
+  }) async {
     final fields = {'type': 'list', ...?only?.peerFields, 'before': before, 'limit': limit};
-    final call = Call(fields, revision: 1);
+    final call = Call(fields, revision: 1, onLoss: onLoss);
     final result = await calls.add(call);
     return pageOf(call.parts, result, user);
   }
 
-  Future<int> countUnread() async =>
-      (await calls.add(Call({'type': 'unread'}, revision: 2))).integer('count');
+  Future<int> countUnread({OnLoss onLoss = OnLoss.repeat}) async =>
+      (await calls.add(Call({'type': 'unread'}, revision: 2, onLoss: onLoss))).integer('count');
+
+  /// Makes a change that the node does not send back. Without a result, the views must read it.
+  Future<Frame> change(Call call) async {
+    try {
+      return await calls.add(call);
+    } on ImrouteException catch (error) {
+      if (error.isOutcomeUnknown && call.onLoss == OnLoss.repeat) sync.views.reload();
+      rethrow;
+    }
+  }
 
   /// Sends a `mark` or a `recall`.
-  Future<void> changeOwn(String type, Recipient peer, BigInt seq) {
+  Future<void> changeOwn(String type, Recipient peer, BigInt seq, {OnLoss onLoss = OnLoss.repeat}) {
     final fields = {'type': type, ...peer.peerFields, 'seq': '$seq'};
-    return calls.add(Call(fields, onSuccess: (_) => sync.onOwnChange({...fields, 'client': id})));
+    return change(
+      Call(fields, onLoss: onLoss, onSuccess: (_) => sync.onOwnChange({...fields, 'client': id})),
+    );
   }
 
   /// Stores a message, and returns its `seq`.
-  Future<BigInt> store(Recipient peer, Fields more, {Duration? timeout, int revision = 0}) async {
+  Future<BigInt> store(
+    Recipient peer,
+    Fields more, {
+    Duration? timeout,
+    int revision = 0,
+    OnLoss onLoss = OnLoss.repeat,
+  }) async {
     void tellViews(Frame result) =>
         sync.onOwnChange({'type': 'stored', ...peer.peerFields, 'seq': result.text('seq')});
     final fields = {'type': 'send', ...peer.peerFields, 'keep': true, ...more};
@@ -39,8 +73,9 @@ extension Queries on Session {
       fields,
       timeout: timeout,
       revision: more['data'] == null ? revision : 3,
+      onLoss: onLoss,
       onSuccess: tellViews,
     );
-    return (await calls.add(call)).big('seq');
+    return (await change(call)).big('seq');
   }
 }

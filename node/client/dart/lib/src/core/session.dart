@@ -17,6 +17,7 @@ import 'hash.dart';
 import 'link.dart';
 import 'live.dart';
 import 'memberships.dart';
+import 'owner.dart';
 import 'receiver.dart';
 import 'renewal.dart';
 import 'rest.dart';
@@ -49,7 +50,7 @@ final class Session implements ConnectorListener {
   Session(this._options)
     : calls = Calls(_options.timeout),
       events = EventQueue(_options.catchUp != null),
-      saved = Saved(_options.storage, _options.id) {
+      saved = Saved(_options.storage, _options.tenant, _options.id) {
     _connector = Connector(Dialer(_options.authorities), Addresses(_options.urls), this);
     _welcomed.future.ignore(); // the app need not wait for it
   }
@@ -76,7 +77,6 @@ final class Session implements ConnectorListener {
   final _pauses = <Completer<void>>{};
   Completer<void> _ready = Completer();
   ClientState _state = const Connecting();
-  bool _isLoaded = false;
   Link? _link;
   int _attempt = 0;
   String _token = '';
@@ -86,31 +86,39 @@ final class Session implements ConnectorListener {
   Frame welcome = Frame(const {});
   ImrouteException? ended;
 
+  /// Completes when the storage was read, or has failed.
+  late final Future<void> restored;
+  bool isRestored = false;
+
   String get id => welcome.optional('client') ?? _options.id;
 
-  String get user => userOf(id);
+  /// Like [id], but before the first login it is that of the last run.
+  String get ownerId => saved.owner?.id ?? id;
 
-  /// A node below revision 5 does not name it.
-  String get tenant => welcome.optional('tenant') ?? _options.tenant ?? '';
+  String get user => userOf(ownerId);
+
+  String get tenant => saved.owner?.tenant ?? _options.tenant ?? '';
+
+  bool get hasLoggedIn => welcome.type.isNotEmpty;
 
   bool get isOnline => _link != null;
+
+  /// Whether there is a session that has caught up.
+  bool get isReady => isOnline && !sync.isRunning;
 
   Future<void> get welcomed => _welcomed.future;
 
   Future<ImrouteException> get done => _done.future;
 
-  /// Reads the storage, and then connects. Completes with the entries of the storage.
-  Future<Map<String, Frame>> start() async {
-    try {
-      final entries = await saved.load(events.report);
-      sync.restore(entries['position']);
-      _isLoaded = true;
-      if (ended == null && !rest.isResting) _connector.start();
-      return entries;
-    } on ImrouteException catch (error) {
-      onRefused(error);
-      return const {};
-    }
+  /// Reads the storage, and then connects.
+  void start() => restored = _restore().onError<ImrouteException>((error, _) => onRefused(error));
+
+  Future<void> _restore() async {
+    final entries = await saved.load(events.report);
+    sync.restore(entries[Saved.position]);
+    sync.views.restore(entries);
+    isRestored = true;
+    if (ended == null && !rest.isResting) _connector.start();
   }
 
   /// Makes a call for the app, which wakes a resting client.
@@ -120,9 +128,13 @@ final class Session implements ConnectorListener {
   void inBackground(Future<void> work) =>
       unawaited(work.onError<ImrouteException>((error, _) => events.report(error)));
 
-  /// Completes with true once there is a session that has caught up, and with false at the end.
-  Future<bool> whenReady() async {
-    while (ended == null && (!isOnline || sync.isRunning)) {
+  Future<bool> whenOnline() => _when(() => isOnline);
+
+  Future<bool> whenReady() => _when(() => isReady);
+
+  /// Completes with true once [condition] holds, and with false at the end.
+  Future<bool> _when(bool Function() condition) async {
+    while (ended == null && !condition()) {
       await _ready.future;
     }
     return ended == null;
@@ -174,7 +186,7 @@ final class Session implements ConnectorListener {
     if (value == rest.isInBackground) return;
     _link?.ping(fields: {value ? 'background' : 'foreground': true});
     rest.isInBackground = value;
-    if (!value) checkNow();
+    value ? sync.views.save() : checkNow();
   }
 
   void _rest() {
@@ -185,7 +197,7 @@ final class Session implements ConnectorListener {
 
   void _wake() {
     _enter(const Connecting());
-    if (_isLoaded) _connector.start();
+    if (isRestored) _connector.start();
   }
 
   Future<void> close() async {
@@ -197,6 +209,7 @@ final class Session implements ConnectorListener {
   void _end(ImrouteException reason) {
     if (ended != null) return;
     ended = reason;
+    sync.views.save();
     calls.end(reason);
     rest.end();
     watches.end();
@@ -212,6 +225,7 @@ final class Session implements ConnectorListener {
   void _enter(ClientState next) {
     _state = next;
     state.invalidate();
+    sync.views.onStateChanged();
   }
 
   void _interruptPauses() {
@@ -228,7 +242,7 @@ final class Session implements ConnectorListener {
   void onPermissionsChanged() {
     if (!isOnline) return;
     watches.restore();
-    sync.reloadViews();
+    sync.views.reload();
   }
 
   @override
@@ -257,8 +271,12 @@ final class Session implements ConnectorListener {
 
   @override
   void onWelcome(Link link, Frame welcome) {
-    _link = link;
+    // A move has little to catch up, and with resume the session must follow its groups at once.
+    final mayReadEarly = resume == null && (_link?.isSilent ?? true);
     this.welcome = welcome;
+    _link = null; // nothing may be sent before the owner is known
+    _takeOwner();
+    _link = link;
     _renewal?.cancel();
     _renewal = Renewal(this, _token, welcome.integer('token_ms'));
     if (rest.isInBackground) link.ping(fields: {'background': true});
@@ -266,12 +284,23 @@ final class Session implements ConnectorListener {
       final rejoined = memberships.restore();
       unawaited(resume?.onWelcome(rejoined));
       watches.restore();
-      sync.start();
+      sync.start(mayReadEarly: mayReadEarly);
     });
     _enter(Connected(welcome.text('node')));
     _welcomed.completeOnce();
     _interruptPauses();
     onSynced();
+  }
+
+  void _takeOwner() {
+    final owner = Owner(welcome.integer('revision') < 5 ? null : welcome.text('tenant'), id);
+    final former = saved.owner;
+    final isOther = former != null && !former.matches(owner);
+    if (former == null || isOther || former.tenant == null && owner.tenant != null) {
+      saved.owner = owner;
+      sync.onOwner(isOther: isOther);
+    }
+    sync.views.onLogin(isOtherOwner: isOther);
   }
 
   @override

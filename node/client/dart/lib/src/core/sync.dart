@@ -6,21 +6,42 @@ import '../api/message.dart';
 import '../api/options.dart';
 import '../api/recipient.dart';
 import 'frame.dart';
+import 'saved.dart';
 import 'session.dart';
 
-/// Gets the changes that keep the list and the threads current.
-abstract interface class ChangeListener {
+/// Gets what the list, the threads and the outbox need to know of the sessions.
+abstract interface class ViewListener {
+  /// Whether the app uses the views.
+  bool get isStarted;
+
+  /// Takes the entries of the storage, before the first login.
+  void restore(Map<String, Frame> entries);
+
+  /// The app may be stopped soon.
+  void save();
+
+  void onLogin({required bool isOtherOwner});
+
+  void onStateChanged();
+
   void onChange(Frame change);
 
-  /// Changes may have been missed. After a `reset`, what is shown is void too.
-  void reload({required bool isVoid});
+  /// A `sync` with a backlog is about to be queued.
+  void readEarly();
+
+  /// Changes may have been missed.
+  void reload();
+
+  /// What is shown is void.
+  void onReset();
 }
 
 /// Asks each session for the stored changes after the position, and turns them into events.
 ///
 /// `_position` is that of the last change in the queue of events. The saved position follows it as
 /// the app handles them. If the queue is full, the position stops, and all later changes are skipped
-/// until the app has caught up and a new session asks for them again.
+/// until the app has caught up and a new session asks for them again. The views need no backlog, so
+/// a client whose events nobody wants asks for none.
 final class Sync {
   Sync(this._session, this._catchUp)
     : _position = _catchUp?.since ?? BigInt.zero,
@@ -31,42 +52,51 @@ final class Sync {
   BigInt _position;
   bool _fromNow;
   bool _isSkipping = false;
-  BigInt? _unsaved;
-  ChangeListener? _views;
+  BigInt? _handled; // the position to save
+  bool _isSaveQueued = false;
+  late final ViewListener views;
 
   /// Whether this session's `sync` still waits for its result.
   bool isRunning = false;
 
-  bool get isWanted => _catchUp != null || _views != null;
+  bool get isWanted => _catchUp != null || views.isStarted;
 
   void restore(Frame? saved) {
-    if (saved != null && _catchUp != null) _position = _catchUp.since ?? saved.big('at');
+    if (saved?.optional('at') == null) return;
+    _handled = saved?.big('at');
+    if (_catchUp != null) _position = _catchUp.since ?? _handled!;
   }
 
-  void attach(ChangeListener views) {
-    final wasWanted = isWanted;
-    _views = views;
-    if (!wasWanted && _session.isOnline) start();
+  /// Saves the owner. The position of a former one does not count.
+  void onOwner({required bool isOther}) {
+    if (isOther) {
+      _handled = null;
+      _position = _catchUp?.since ?? BigInt.zero;
+    }
+    _isSaveQueued = false; // that write names the former owner
+    _save(_handled);
   }
 
   /// Tells the views of a change by this client, which the node does not send back.
-  void onOwnChange(Fields change) => _views?.onChange(Frame(change));
-
-  void reloadViews() => _views?.reload(isVoid: false);
+  void onOwnChange(Fields change) => views.onChange(Frame(change));
 
   void onEpoch() => _isSkipping = false;
 
-  void start() {
+  void start({bool mayReadEarly = false}) {
     if (!isWanted) return;
     isRunning = true;
+    final wantsBacklog = _session.events.isWanted;
+    if (!wantsBacklog) _position = BigInt.zero; // a restore may have lowered the numbers
     final isNew = _position == BigInt.zero;
+    final fromNow = isNew && (_fromNow || !wantsBacklog);
+    if (mayReadEarly && !fromNow) views.readEarly();
     final revision = _session.welcome.integer('revision');
     final fields = {
       'type': 'sync',
       'keep': true,
       'first': '1',
       'at': isNew ? null : _position,
-      'from_now': isNew && _fromNow,
+      'from_now': fromNow,
       'limit': _catchUp?.limit,
       'revision': revision < 2 ? null : revision.clamp(2, 3),
       'recount': true,
@@ -87,14 +117,14 @@ final class Sync {
 
   void _finish() {
     isRunning = false;
-    reloadViews();
+    views.reload();
     _session.onSynced();
   }
 
   void onReset(Frame reset) {
     _fromNow = false;
     _advance(reset.big('at'), const PositionReset());
-    _views?.reload(isVoid: true);
+    views.onReset();
   }
 
   /// Takes a frame about a stored conversation.
@@ -102,7 +132,7 @@ final class Sync {
     final at = change.type == 'head' ? BigInt.zero : change.big('at');
     if (at > BigInt.zero && at <= _position) return;
     // The views are read again after the sync.
-    if (!isRunning) _views?.onChange(change);
+    if (!isRunning) views.onChange(change);
     if (_isSkipping) return;
     if (_session.events.isFull) {
       _isSkipping = true;
@@ -120,17 +150,16 @@ final class Sync {
   }
 
   /// Positions that are handled during a write share the next one.
-  void _save(BigInt at) {
-    final isQueued = _unsaved != null;
-    _unsaved = at;
-    if (isQueued) return;
+  void _save(BigInt? at) {
+    _handled = at;
+    if (_isSaveQueued) return;
+    _isSaveQueued = true;
     Fields take() {
-      final fields = {'at': _unsaved};
-      _unsaved = null;
-      return fields;
+      _isSaveQueued = false;
+      return {'at': _handled};
     }
 
-    _session.inBackground(_session.saved.write('position', take));
+    _session.inBackground(_session.saved.write(Saved.position, take));
   }
 
   ClientEvent _eventOf(Frame change) {

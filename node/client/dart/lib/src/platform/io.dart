@@ -90,6 +90,8 @@ final class PlatformStorage implements Storage {
 
   File _file(String key) => File('${_folder.path}/$key$_suffix');
 
+  File _draft(String key) => File('${_file(key).path}.new');
+
   @override
   Future<Map<String, String>> readAll() async {
     await _folder.create(recursive: true);
@@ -109,12 +111,14 @@ final class PlatformStorage implements Storage {
 
   @override
   Future<void> write(String key, String value) async {
-    final draft = await File('${_file(key).path}.new').writeAsString(value, flush: true);
+    final draft = await _draft(key).writeAsString(value, flush: true);
     await draft.rename(_file(key).path);
   }
 
   @override
   Future<void> delete(String key) async {
-    if (await _file(key).exists()) await _file(key).delete();
+    for (final file in [_draft(key), _file(key)]) {
+      if (await file.exists()) await file.delete();
+    }
   }
 }

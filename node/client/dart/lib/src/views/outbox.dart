@@ -5,8 +5,10 @@ import '../api/errors.dart';
 import '../api/message.dart';
 import '../api/recipient.dart';
 import '../api/snapshots.dart';
+import '../core/calls.dart';
 import '../core/frame.dart';
 import '../core/hash.dart';
+import '../core/owner.dart';
 import '../core/queries.dart';
 import '../core/session.dart';
 
@@ -19,10 +21,13 @@ final class _Entry {
   final String text;
   final String? data;
   late final number = keyNumber(key);
-  String? instance; // by which the conversation shows it; known after a login
+  Owner? owner; // null until a login adopts the entry
+  String? instance; // by which the conversation shows it; depends on the owner
   bool mayBeStored = false;
   BigInt? seq; // once it is stored
   ImrouteException? error;
+
+  bool get isPending => seq == null && error == null;
 
   String get name => '${Outbox._prefix}$key';
 
@@ -39,31 +44,42 @@ final class _Entry {
 }
 
 /// The user's messages until their conversation has them. Each is saved before it is shown, and
-/// stored under its key, so it is stored once however often the app is killed.
+/// stored under its key, so it is stored once however often the app is killed. Entries of another
+/// owner are neither shown nor sent.
 final class Outbox {
-  Outbox(this._session, Future<Map<String, Frame>> saved, this._onChanged) {
-    _restored = saved.then(_restore);
-  }
+  Outbox(this._session, this._onChanged);
 
   static const _prefix = 'outbox-';
   static const _maxBytes = 8 << 20;
+  static const _offline = ImrouteException(Code.offline, 'the client has no connection');
 
   final Session _session;
   final void Function(Recipient) _onChanged;
-  late final Future<void> _restored;
   final _entries = <_Entry>[];
   final _sending = <Recipient>{};
+  final _failures = <Recipient, ImrouteException>{}; // of the last attempt, if it is repeated
   int _lastOrder = 0;
   int _bytes = 0;
 
   bool get isSending => _sending.isNotEmpty;
 
-  List<OutgoingMessage> of(Recipient peer) => List.unmodifiable([
-    for (final entry in _entries.where((entry) => entry.peer == peer))
-      OutgoingMessage(entry.key, entry.text, data: entry.data, error: entry.error),
-  ]);
+  Iterable<_Entry> get _own => _entries.where((entry) => _session.saved.owns(entry.owner));
 
-  void _restore(Map<String, Frame> saved) {
+  List<OutgoingMessage> of(Recipient peer) {
+    final waiting = _session.isOnline ? _failures[peer] : _offline;
+    return List.unmodifiable([
+      for (final entry in _own.where((entry) => entry.peer == peer))
+        OutgoingMessage(
+          entry.key,
+          entry.text,
+          data: entry.data,
+          error: entry.error,
+          waiting: entry.isPending ? waiting : null,
+        ),
+    ]);
+  }
+
+  void restore(Map<String, Frame> saved) {
     final restored = [
       for (final MapEntry(key: name, value: fields) in saved.entries)
         if (name.startsWith(_prefix))
@@ -74,6 +90,7 @@ final class Outbox {
               fields.payload.text,
               fields.optional('data'),
             )
+            ..owner = Owner.of(fields)
             ..mayBeStored = true
             ..error = fields.integer('code') == 0 ? null : errorOf(fields),
     ];
@@ -85,10 +102,24 @@ final class Outbox {
     }
   }
 
+  void onLogin() {
+    _failures.clear();
+    _own.where((entry) => entry.owner == null).forEach(_adopt);
+    _own.map((entry) => entry.peer).toSet().forEach(_send);
+  }
+
+  void _adopt(_Entry entry) {
+    entry
+      ..owner = _session.saved.owner
+      ..instance = null;
+    _session.inBackground(_session.saved.write(entry.name, entry.toFields));
+  }
+
   Future<void> add(Recipient peer, String text, String? data) async {
-    await _restored;
+    await _session.restored;
     if (_session.ended case final reason?) throw reason;
     final entry = _Entry('${randomNumber()}', ++_lastOrder, peer, text, data);
+    if (_session.hasLoggedIn) entry.owner = _session.saved.owner;
     if (_bytes + entry.size > _maxBytes) {
       throw const ImrouteException(Code.overloaded, 'the outbox is full');
     }
@@ -99,6 +130,7 @@ final class Outbox {
       _bytes -= entry.size;
       rethrow;
     }
+    if (entry.owner == null && _session.hasLoggedIn) _adopt(entry);
     _entries.add(entry);
     _send(peer);
   }
@@ -117,11 +149,21 @@ final class Outbox {
     }
   }
 
-  _Entry? _failed(String key) => _entries.where((e) => e.key == key && e.error != null).firstOrNull;
+  /// Completes with true if the message is certain never to be stored.
+  Future<bool> cancel(String key) async {
+    final entry = _own.where((entry) => entry.key == key && entry.seq == null).firstOrNull;
+    if (entry == null) return false;
+    final deleted = _delete(entry);
+    _onChanged(entry.peer);
+    await deleted;
+    return !entry.mayBeStored;
+  }
+
+  _Entry? _failed(String key) => _own.where((e) => e.key == key && e.error != null).firstOrNull;
 
   /// Removes the entries that [messages] has. If they are current, also all that are stored.
   void settle(Recipient peer, List<Message> messages, {required bool areCurrent}) {
-    for (final entry in _entries.where((entry) => entry.peer == peer).toList()) {
+    for (final entry in _own.where((entry) => entry.peer == peer).toList()) {
       final isShown = messages.reversed.any((m) => m.seq == entry.seq || _isOf(entry, m));
       if (isShown || areCurrent && entry.seq != null) _remove(entry);
     }
@@ -129,12 +171,14 @@ final class Outbox {
 
   bool _isOf(_Entry entry, Message message) =>
       message.frame.text('instance') ==
-      (entry.instance ??= visibleInstance(entry.number, _session.tenant, _session.id));
+      (entry.instance ??= visibleInstance(entry.number, _session.tenant, _session.ownerId));
 
-  void _remove(_Entry entry) {
+  void _remove(_Entry entry) => _session.inBackground(_delete(entry));
+
+  Future<void> _delete(_Entry entry) async {
     if (!_entries.remove(entry)) return;
     _bytes -= entry.size;
-    _session.inBackground(_session.saved.delete(entry.name));
+    await _session.saved.delete(entry.name);
   }
 
   void _setError(_Entry entry, ImrouteException? error) {
@@ -147,28 +191,44 @@ final class Outbox {
     _onChanged(peer);
   }
 
-  _Entry? _nextOf(Recipient peer) =>
-      _entries.where((e) => e.peer == peer && e.seq == null && e.error == null).firstOrNull;
+  _Entry? _nextOf(Recipient peer) => _own.where((e) => e.peer == peer && e.isPending).firstOrNull;
 
   /// The store keeps no order among keys, so a conversation has one message on its way.
   Future<void> _sendAll(Recipient peer) async {
     var failures = 0;
-    while (_nextOf(peer) != null && await _session.whenReady()) {
+    while (_nextOf(peer) != null && await _session.whenOnline()) {
       final entry = _nextOf(peer);
       if (entry == null) break;
-      try {
-        final payload = Payload.text(entry.text);
-        final fields = {'instance': entry.number, 'payload': payload, 'data': entry.data};
-        entry.seq = await _session.store(peer, fields);
-        failures = 0;
-      } on ImrouteException catch (error) {
-        if (_session.ended != null) break;
-        entry.mayBeStored |= error.isOutcomeUnknown;
-        error.isPermanent ? _onRefused(entry, error) : await _session.pauseAfter(error, ++failures);
-      }
+      final failure = await _attempt(entry);
+      failure == null ? _failures.remove(peer) : _failures[peer] = failure;
+      failures = failure == null ? 0 : failures + 1;
       _onChanged(peer);
+      if (failure != null) await _session.pauseAfter(failure, failures);
     }
     _sending.remove(peer);
+    _failures.remove(peer);
+  }
+
+  /// Returns the error if the next attempt must wait. An attempt has no deadline, and ends with its
+  /// session, so that neither a cancelled message nor one of a former owner is repeated.
+  Future<ImrouteException?> _attempt(_Entry entry) async {
+    final wasUncertain = entry.mayBeStored;
+    final fields = {
+      'instance': entry.number,
+      'payload': Payload.text(entry.text),
+      'data': entry.data,
+    };
+    entry.mayBeStored = true;
+    try {
+      entry.seq = await _session.store(entry.peer, fields, onLoss: OnLoss.cancel);
+    } on ImrouteException catch (error) {
+      if (_session.ended != null || error.code == Code.connectionLost) return null;
+      if (error.isOutcomeUnknown || error.code == Code.unavailable) return error;
+      entry.mayBeStored = wasUncertain;
+      if (!error.isPermanent) return error;
+      _onRefused(entry, error);
+    }
+    return null;
   }
 
   void _onRefused(_Entry entry, ImrouteException error) {

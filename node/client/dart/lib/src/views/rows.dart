@@ -1,3 +1,4 @@
+import 'dart:async';
 import 'dart:math';
 
 import '../api/conversation.dart';
@@ -5,6 +6,7 @@ import '../api/errors.dart';
 import '../api/message.dart';
 import '../api/recipient.dart';
 import '../api/snapshots.dart';
+import '../core/calls.dart';
 import '../core/frame.dart';
 import '../core/queries.dart';
 import 'view.dart';
@@ -17,30 +19,66 @@ final class Rows extends View {
   static const _maxPage = 100;
   static const _maxRefreshed = 8; // more conversations are cheaper as a page
   static const _maxUnread = 1000;
+  static const _totalPauseMillis = 250; // the node visits all conversations for each total
+  static const _maxSavedBytes = 256 << 10; // of the last messages
 
   /// These have a row even if they are beyond the pages that were loaded.
   final Iterable<Recipient> Function() _openThreads;
   final _rows = <Recipient, Conversation>{};
   final _outdated = <Recipient>{};
+  final _absent = <Recipient>{}; // groups without the user, whose messages make no row
   BigInt? _next; // where the next page begins
   int _wanted = _pageSize;
   bool _wantsPage = false;
   int _total = 0; // only while pages are missing
   bool _isTotalOutdated = false;
+  bool _isTotalPaused = false;
 
   Conversation? operator [](Recipient peer) => _rows[peer];
+
+  /// Whether the user is known to have no such conversation.
+  bool lacks(Recipient peer) => !isStale && isIdle && !_rows.containsKey(peer);
+
+  /// What a row adds to the unread total.
+  static int _counted(Conversation? row) => row == null || row.isMuted ? 0 : row.unread;
 
   InboxSnapshot snapshot() {
     final next = _next;
     final listed = [..._rows.values.where((row) => next == null || row.at >= next)];
-    final unmuted = listed.where((row) => !row.isMuted);
     return InboxSnapshot(
       conversations: List.unmodifiable(listed..sort((a, b) => b.at.compareTo(a.at))),
-      unread: next == null ? unmuted.fold(0, (sum, row) => sum + row.unread) : _total,
+      unread: next == null ? listed.fold(0, (sum, row) => sum + _counted(row)) : _total,
       isLoading: isLoading,
+      isStale: isStale,
       hasMore: next != null,
       error: session.ended ?? error,
     );
+  }
+
+  /// The first page, as the frames and the result of a `list`.
+  Fields? toFields() {
+    final InboxSnapshot(:conversations, :unread) = snapshot();
+    if (conversations.isEmpty) return null;
+    final frames = <Fields>[];
+    var bytes = 0;
+    for (final row in conversations.take(_pageSize)) {
+      frames.add(row.toFields());
+      if (row.lastMessage case final last? when bytes + last.size <= _maxSavedBytes) {
+        frames.add(last.toFields());
+        bytes += last.size;
+      }
+    }
+    final next = conversations.length > _pageSize ? conversations[_pageSize - 1].at : _next;
+    return {'count': unread, 'before': next, 'frames': frames};
+  }
+
+  void restore(Frame entry) {
+    final page = pageOf(entry.frames('frames'), entry, session.user);
+    if (page.conversations.any((row) => row.peer.name.isEmpty)) {
+      throw const FormatException('no list');
+    }
+    _take(page.conversations, page.next);
+    _total = entry.integer('count');
   }
 
   void loadMore() {
@@ -58,7 +96,8 @@ final class Rows extends View {
   }
 
   @override
-  bool get hasWork => _outdated.isNotEmpty || _wantsPage || _isTotalOutdated && _next != null;
+  bool get hasWork =>
+      _outdated.isNotEmpty || _wantsPage || _isTotalOutdated && !_isTotalPaused && _next != null;
 
   @override
   void dropWork() {
@@ -68,45 +107,72 @@ final class Rows extends View {
 
   @override
   void clear() {
-    super.clear();
+    stop();
     _rows.clear();
     _next = null;
   }
 
   @override
-  Future<void Function()> read({required bool everything}) async {
+  Future<Answer> readEarly() async {
+    final wasLoaded = isLoaded;
+    final ConversationPage(:conversations, :next) = await _list(limit: _pageSize);
+    return () {
+      _total = snapshot().unread;
+      _rows.removeWhere((_, row) => next == null || row.at >= next);
+      _take(conversations, next != null && _wanted > _pageSize ? _next : next);
+      isLoaded = wasLoaded || next == null; // otherwise the total is still unknown
+    };
+  }
+
+  Future<ConversationPage> _list({Recipient? only, BigInt? before, int? limit}) =>
+      session.list(only: only, before: before, limit: limit, onLoss: OnLoss.cancel);
+
+  @override
+  Future<Answer> read({required bool everything}) async {
     if (everything || _outdated.length > _maxRefreshed) return _readPages();
     if (_outdated.firstOrNull case final peer?) {
       _outdated.remove(peer);
       final row = await _readRow(peer);
-      return () => row == null ? _rows.remove(peer) : _rows[peer] = row;
+      return () {
+        _set(peer, row);
+        if (row == null && peer.kind == RecipientKind.group) _absent.add(peer);
+      };
     }
     if (_wantsPage) {
-      final page = await session.list(before: _next, limit: _pageSize);
+      final page = await _list(before: _next, limit: _pageSize);
       return () {
         _wantsPage = false;
         _take(page.conversations, page.next);
       };
     }
     _isTotalOutdated = false;
-    final total = await session.countUnread();
+    unawaited(_pauseTotal());
+    final total = await session.countUnread(onLoss: OnLoss.cancel);
     return () => _total = total;
   }
 
-  Future<void Function()> _readPages() async {
+  Future<void> _pauseTotal() async {
+    _isTotalPaused = true;
+    await session.pause(_totalPauseMillis);
+    _isTotalPaused = false;
+    if (hasWork) update();
+  }
+
+  Future<Answer> _readPages() async {
     dropWork();
+    _absent.clear();
     final rows = <Conversation>[];
     BigInt? next;
     do {
-      final page = await session.list(before: next, limit: min(_wanted - rows.length, _maxPage));
+      final page = await _list(before: next, limit: min(_wanted - rows.length, _maxPage));
       rows.addAll(page.conversations);
       next = page.next;
     } while (next != null && rows.length < _wanted);
-    final total = next == null ? 0 : await session.countUnread();
     for (final peer in next == null ? <Recipient>[] : _openThreads().toList()) {
       if (rows.any((row) => row.peer == peer)) continue;
       if (await _readRow(peer) case final row?) rows.add(row);
     }
+    final total = next == null ? 0 : await session.countUnread(onLoss: OnLoss.cancel);
     return () {
       _rows.clear();
       _take(rows, next);
@@ -116,7 +182,7 @@ final class Rows extends View {
 
   Future<Conversation?> _readRow(Recipient peer) async {
     try {
-      return (await session.list(only: peer)).conversations.firstOrNull;
+      return (await _list(only: peer)).conversations.firstOrNull;
     } on ImrouteException catch (error) {
       // A thread with a wrong name reports that itself, and must not fail the list.
       if (error.code == Code.badRequest || error.code == Code.forbidden) return null;
@@ -129,18 +195,26 @@ final class Rows extends View {
     _next = next;
   }
 
+  void _set(Recipient peer, Conversation? row) {
+    _isTotalOutdated |= _counted(row) != _counted(_rows[peer]);
+    row == null ? _rows.remove(peer) : _rows[peer] = row;
+  }
+
   @override
   void apply(Frame change) {
     final peer = peerOf(change, session.user);
     final row = _rows[peer];
-    final isRevision = revisionTypes.contains(change.type);
-    if (!isRevision) _isTotalOutdated = true;
-    if (change.type == 'leave' || change.integer('code') == Code.gone.number && _deletes(change)) {
-      _rows.remove(peer);
-    } else if (row == null) {
+    if (row == null) {
+      if (change.type == 'head') _absent.remove(peer);
+      if (_absent.contains(peer) || revisionTypes.contains(change.type)) return;
       if (const {'deliver', 'stored', 'head'}.contains(change.type)) _outdated.add(peer);
+      _isTotalOutdated = true;
+    } else if (change.type == 'leave' ||
+        change.integer('code') == Code.gone.number && _deletes(change)) {
+      _set(peer, null);
+      _outdated.add(peer); // the result of this client's leave may follow a later join
     } else if (_changed(row, change) case final changed?) {
-      _rows[peer] = changed;
+      _set(peer, changed);
     } else {
       _outdated.add(peer);
     }
@@ -168,10 +242,15 @@ final class Rows extends View {
         return row;
       case 'mark' when seq == row.seq:
         return row.change(read: seq, unread: 0);
+      case 'head' when renamesAuthor(change) && (row.lastMessage?.isRecalled ?? false):
+        return null;
       case 'head' when change.flag('recount') && seq == row.seq && change.big('read') == row.read:
         return row.change(unread: change.integer('count'));
       case 'prefer' || 'room':
-        return row.applyState(change);
+        final changed = row.applyState(change);
+        // The last message may be one from before the user joined.
+        if (changed.hasAllHistory != row.hasAllHistory) _outdated.add(row.peer);
+        return changed;
       case 'recall' when !_deletes(change):
         // A node below revision 5 sends no new count.
         if (session.welcome.integer('revision') < 5 && seq > row.read) _outdated.add(row.peer);

@@ -1,111 +1,275 @@
 import 'dart:math';
 
+import '../api/errors.dart';
 import '../api/message.dart';
 import '../api/recipient.dart';
+import '../core/calls.dart';
 import '../core/frame.dart';
 import '../core/queries.dart';
 import 'view.dart';
 
-/// The latest messages of one conversation, in the order of `seq` and without gaps.
+/// A range of one conversation's messages, in the order of `seq` and without gaps.
+///
+/// The range ends with the latest message, unless [hasNewer] is set. After a login it is read again
+/// from its end, which the user most likely looks at, and then page by page below `_checkedFrom`.
+/// A closed timeline keeps its last page. It applies changes, but fills no gap.
 final class Timeline extends View {
   Timeline(super.session, super.onChanged, this._peer);
 
   static const _pageSize = 30;
   static const _maxPage = 100;
   static const _maxGap = 1000; // after a longer one, the thread begins with later messages
+  static const _maxKeptBytes = 128 << 10;
+  static const _fullPageBytes = 512 << 10; // the node may have cut such a page short
 
   final Recipient _peer;
   List<Message> messages = [];
-  BigInt? _missing; // the highest seq that exists and that the messages lack
-  bool _wantsEarlier = false;
+  bool hasNewer = false;
+  bool _isOpen = false;
   bool _isAtBeginning = false;
+  bool? _hasAllHistory; // of the last `room` since the reload
+
+  // The queries that are due.
+  BigInt? _target; // the message to open at
+  BigInt? _missing; // the highest seq that exists and that the messages lack
+  BigInt? _checkedFrom; // earlier messages are still to be read again
+  bool _wantsEarlier = false;
+  bool _wantsNewer = false;
 
   bool get hasMore => !_isAtBeginning && messages.isNotEmpty && messages.first.seq > BigInt.one;
 
+  @override
+  bool get isStale => super.isStale || _checkedFrom != null;
+
   BigInt get _lastSeq => messages.lastOrNull?.seq ?? BigInt.zero;
 
+  List<Message> get _lastPage {
+    var bytes = 0;
+    final last = messages.reversed.take(_pageSize);
+    final count = last.takeWhile((message) => (bytes += message.size) <= _maxKeptBytes).length;
+    return messages.sublist(messages.length - count);
+  }
+
+  Fields toFields() => {
+    ..._peer.peerFields,
+    'frames': [for (final message in _lastPage) message.toFields()],
+  };
+
+  void restore(Frame entry) {
+    final saved = [for (final frame in entry.frames('frames')) messageOf(frame, session.user)];
+    var last = BigInt.zero;
+    for (final message in saved) {
+      if (message.seq <= last || message.peer != _peer) throw const FormatException('no thread');
+      last = message.seq;
+    }
+    messages = saved;
+  }
+
+  void open() {
+    _isOpen = true;
+    moveTo(_target);
+  }
+
+  void close() {
+    stop();
+    _isOpen = hasNewer = false;
+    _target = null;
+    _trim();
+  }
+
+  void _trim() {
+    if (_isOpen) return;
+    final kept = _lastPage;
+    if (kept.length < messages.length) _isAtBeginning = false;
+    messages = kept;
+  }
+
+  /// Replaces the range with that around [seq], or with the last page for null.
+  void moveTo(BigInt? seq) {
+    _target = seq;
+    if (!_isOpen) return;
+    stop();
+    reload();
+  }
+
+  void moveToEnd() {
+    if (hasNewer || _target != null) moveTo(null);
+  }
+
   void loadMore() {
-    if (!hasMore) return;
-    _wantsEarlier = true;
+    _wantsEarlier = _isOpen && hasMore;
+    update();
+  }
+
+  void loadNewer() {
+    _wantsNewer = hasNewer;
     update();
   }
 
   @override
-  bool get hasWork => _missing != null || _wantsEarlier;
+  bool get hasWork =>
+      _missing != null ||
+      _checkedFrom != null ||
+      _wantsEarlier && hasMore ||
+      _wantsNewer && hasNewer;
 
   @override
   void dropWork() {
-    _missing = null;
-    _wantsEarlier = false;
+    _missing = _checkedFrom = null;
+    _wantsEarlier = _wantsNewer = false;
   }
 
   @override
   void clear() {
-    super.clear();
+    stop();
     messages = [];
+    hasNewer = false;
   }
 
   @override
-  Future<void Function()> read({required bool everything}) async {
-    if (everything || messages.isEmpty) return _readAgain();
+  void reload() {
+    _hasAllHistory = null;
+    super.reload();
+  }
+
+  Future<List<Message>> _fetch({BigInt? before, BigInt? after, int limit = _pageSize}) =>
+      session.fetch(_peer, before: before, after: after, limit: limit, onLoss: OnLoss.cancel);
+
+  static bool _isFull(List<Message> page) =>
+      page.length >= _pageSize || page.fold(0, (sum, m) => sum + m.size) >= _fullPageBytes;
+
+  @override
+  Future<Answer> readEarly() async {
+    if (!isLoaded || messages.isEmpty) return read(everything: true);
+    if (hasNewer) return () {};
+    final page = await _fetch(after: _lastSeq, limit: _maxGap);
+    return () => _append(page);
+  }
+
+  @override
+  Future<Answer> read({required bool everything}) async {
+    try {
+      if (_target case final target? when _isOpen) return await _readAround(target);
+      return await (everything || messages.isEmpty ? _readEnd() : _readPage());
+    } on ImrouteException catch (failure) {
+      if (failure.code != Code.forbidden) rethrow;
+      return () {
+        dropWork();
+        messages = [];
+        hasNewer = false;
+        error = failure;
+      };
+    }
+  }
+
+  Future<Answer> _readAround(BigInt seq) async {
+    final pages = await Future.wait([_fetch(before: seq + BigInt.one), _fetch(after: seq)]);
+    final [earlier, later] = pages;
+    return () {
+      _target = _missing = _checkedFrom = null;
+      messages = [...earlier, ...later];
+      _isAtBeginning = earlier.isEmpty;
+      hasNewer = _isFull(later);
+    };
+  }
+
+  /// Reads backwards to the last message that is shown, so that a listener misses none.
+  Future<Answer> _readEnd() async {
+    _missing = null;
+    final next = _isOpen && isLoaded && messages.isNotEmpty ? _lastSeq + BigInt.one : null;
+    final end = hasNewer ? next : null;
+    var page = await _fetch(before: end);
+    final read = [...page];
+    while (page.isNotEmpty && next != null && read.first.seq > next && read.length < _maxGap) {
+      final gap = (read.first.seq - next).toDouble();
+      page = await _fetch(before: read.first.seq, limit: min(gap, _maxPage).toInt());
+      read.insertAll(0, page);
+    }
+    return () {
+      if (next == null || page.isEmpty || read.first.seq > next) messages = [];
+      _replace(read, before: null);
+      hasNewer = end != null;
+      if (hasNewer && read.isEmpty) needsReload = true;
+      _trim();
+    };
+  }
+
+  Future<Answer> _readPage() async {
     if (_missing case final missing?) {
       _missing = null;
-      final page = await session.fetch(_peer, after: _lastSeq, limit: _maxPage);
+      final page = await _fetch(after: _lastSeq, limit: _maxPage);
       return () {
-        final last = _lastSeq;
-        messages.addAll(page.where((message) => message.seq > last));
+        _append(page);
         if (page.isNotEmpty) _expect(missing);
       };
     }
-    final page = await session.fetch(_peer, before: messages.first.seq, limit: _pageSize);
+    if (_checkedFrom case final from?) {
+      final unchecked = messages.where((message) => message.seq < from).length;
+      final page = await _fetch(before: from, limit: unchecked.clamp(1, _maxPage));
+      return () => _replace(page, before: from);
+    }
+    if (_wantsNewer && hasNewer) {
+      final page = await _fetch(after: _lastSeq);
+      return () {
+        _append(page);
+        _wantsNewer = false;
+        hasNewer = _isFull(page);
+      };
+    }
+    final first = messages.first.seq;
+    final page = await _fetch(before: first);
     return () {
+      _replace(page, before: first);
       _wantsEarlier = false;
-      _isAtBeginning = page.isEmpty;
-      messages.insertAll(0, page);
     };
   }
 
-  /// Reads backwards from the end to the first message that is shown, so that the user keeps them.
-  Future<void Function()> _readAgain() async {
-    dropWork();
-    final first = messages.firstOrNull?.seq;
-    final most = messages.length + _maxGap;
-    final limit = min(messages.length + _pageSize, _maxPage);
-    final read = <Message>[];
-    List<Message> page;
-    do {
-      page = await session.fetch(_peer, before: read.firstOrNull?.seq, limit: limit);
-      read.insertAll(0, page);
-    } while (page.isNotEmpty && first != null && read.first.seq > first && read.length < most);
-    return () {
-      // Without this limit, each login would add a page of earlier messages.
-      final earlier = first == null ? 0 : read.where((message) => message.seq < first).length;
-      messages = read.sublist(min(earlier, max(read.length - _pageSize, 0)));
-      _isAtBeginning = page.isEmpty;
-    };
+  /// Takes [page] as the last messages below [before]. An empty one means that there are none.
+  void _replace(List<Message> page, {required BigInt? before}) {
+    final first = page.firstOrNull?.seq ?? BigInt.zero;
+    final earlier = messages.where((message) => message.seq < first);
+    final later = messages.where((message) => before != null && message.seq >= before);
+    _checkedFrom = earlier.isEmpty ? null : first;
+    _isAtBeginning = page.isEmpty;
+    messages = [...earlier, ...page, ...later];
+  }
+
+  void _append(List<Message> page) {
+    final last = _lastSeq;
+    messages.addAll(page.where((message) => message.seq > last));
   }
 
   void _expect(BigInt seq) {
-    if (seq > _lastSeq && seq > (_missing ?? BigInt.zero)) _missing = seq;
+    if (_isOpen && !hasNewer && seq > _lastSeq && seq > (_missing ?? BigInt.zero)) _missing = seq;
   }
 
   @override
   void apply(Frame change) {
     final seq = change.big('seq');
     switch (change.type) {
-      case 'deliver' when isLoaded && seq == _lastSeq + BigInt.one:
-        messages.add(messageOf(change, session.user));
+      case 'head' when change.flag('recount'):
+        needsReload |= renamesAuthor(change) && messages.any((message) => message.isRecalled);
+      case 'head' || 'deliver' when error?.code == Code.forbidden:
       case 'head' when seq == BigInt.zero: // this client has joined the group
-        isStale = true;
-      case 'deliver' || 'stored' || 'head' when !change.flag('recount'):
+        needsReload |= _isOpen;
+      case 'deliver' when !hasNewer && seq == _lastSeq + BigInt.one:
+        messages.add(messageOf(change, session.user));
+      case 'deliver' || 'stored' || 'head':
         _expect(seq);
-      case 'room' when change.flag('all_history'):
-        _isAtBeginning = false;
+      case 'leave':
+        messages = [];
+        _isOpen ? reload() : stop();
+      case 'room' when change.flag('all_history') != _hasAllHistory:
+        _hasAllHistory = change.flag('all_history');
+        needsReload = true;
       case 'recall' when change.optional('first') != null:
+        _isAtBeginning |= messages.any((message) => message.seq <= seq);
         messages.removeWhere((message) => message.seq <= seq);
+        needsReload |= hasNewer && messages.isEmpty;
       case final type when type == 'recall' || revisionTypes.contains(type):
         final index = messages.lastIndexWhere((message) => message.seq == seq);
         if (index >= 0) messages[index] = messages[index].apply(change);
     }
+    _trim();
   }
 }
