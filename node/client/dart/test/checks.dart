@@ -14,10 +14,8 @@ import 'package:imroute/src/core/frame.dart';
 import 'package:imroute/src/core/hash.dart';
 
 import 'fake_node.dart';
-
-const patience = Duration(minutes: 2);
-late final String url, tlsUrl, authority, folder, samples;
-final clients = <Imroute>[];
+import 'offline_checks.dart';
+import 'support.dart';
 
 Future<void> main(List<String> args) async {
   url = args[0];
@@ -48,35 +46,8 @@ final checks = <String, FutureOr<void> Function()>{
   'requests have faults, and a message with once is not repeated': requests,
   'the list and a thread have pages': pages,
   'groups have members, and users can be blocked': groups,
+  ...offlineChecks,
 };
-
-Imroute connect(String id, {String? at, CatchUp? catchUp, Storage? storage, String? authorities}) {
-  final client = Imroute(
-    urls: [at ?? url],
-    id: id,
-    catchUp: catchUp,
-    storage: storage,
-    authorities: authorities,
-    timeout: patience,
-    restAfter: Duration.zero,
-  );
-  clients.add(client);
-  return client;
-}
-
-void expect(Object? got, Object? want) {
-  if ('$got' != '$want') throw StateError('got $got, want $want');
-}
-
-Future<ImrouteException> errorOf(Future<void> call) => call
-    .then<ImrouteException>((_) => throw StateError('the call succeeded'))
-    .onError<ImrouteException>((error, _) => error);
-
-Stream<Message> messagesOf(Imroute client) =>
-    client.events.expand((event) => [if (event is MessageReceived) event.message]);
-
-Future<void> store(Imroute client, String to, String text) async =>
-    expect(await client.store(Recipient.user(to), text) is Stored, true);
 
 void hashes() {
   expect(keyNumber('order-17'), '8262151088296910289');

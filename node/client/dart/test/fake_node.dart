@@ -26,6 +26,7 @@ final class FakeNode {
   late final _received = StreamIterator(_frames.stream);
   late WebSocket _socket;
   bool answersPings = true;
+  String tenant = '';
 
   String get url => 'ws://127.0.0.1:${_server.port}';
 
@@ -34,7 +35,13 @@ final class FakeNode {
     while (await _received.moveNext()) {
       if (_received.current['type'] == 'login') {
         // No ping or time-out follows from such an idle time.
-        send({'type': 'welcome', 'epoch': '1', 'idle_ms': 36000000, 'revision': 5});
+        send({
+          'type': 'welcome',
+          'epoch': '1',
+          'idle_ms': 36000000,
+          'revision': 5,
+          'tenant': tenant,
+        });
       }
       if (_received.current['type'] == type) break;
     }

@@ -50,7 +50,11 @@ final class Message {
        _payload = payload ?? old._payload,
        _revised = change.big('at'),
        _end = isOpen == null ? old._end : change,
-       editedAt = change.type == 'edit' ? change.time('time') : old.editedAt,
+       editedAt = switch (change.type) {
+         'edit' => change.time('time'),
+         'recall' => null,
+         _ => old.editedAt,
+       },
        data = data == '' ? null : data ?? old.data,
        isOpen = isOpen ?? old.isOpen,
        reactions = reactions == null ? old.reactions : List.unmodifiable(reactions);
