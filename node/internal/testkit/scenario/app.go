@@ -132,6 +132,7 @@ func (a *app) showThread(event fields) {
 type sentTexts struct {
 	seqs    map[string][]int // more than one means that the text was stored twice
 	refused map[string]bool
+	deleted map[string]bool // a repeat has found that it was stored, and deleted since
 	waiting map[sendID]string
 }
 
@@ -155,7 +156,8 @@ func (t *sentTexts) observe(in passage) {
 		t.stored(plain(in.fields["payload"]), seq)
 	case in.is("result") && sent:
 		t.stored(text, seq)
-		t.refused[text] = t.refused[text] || in.fields["reason"] == "forbidden" || in.fields["reason"] == "gone"
+		t.refused[text] = t.refused[text] || in.fields["reason"] == "forbidden"
+		t.deleted[text] = t.deleted[text] || in.fields["reason"] == "gone"
 	}
 }
 

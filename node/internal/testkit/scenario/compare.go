@@ -32,7 +32,7 @@ func (c *client) checkOutbox(sent *sentTexts) *difference {
 			return differs("message stored twice", "%s has the numbers %v in %s", o.text, seqs, o.to)
 		case cancelled && (len(seqs) > 0 || shown):
 			return differs("cancelled message", "%s has the numbers %v in %s; in the outbox: %v", o.text, seqs, o.to, shown)
-		case len(o.cancels) > 0 || !o.call.succeeded():
+		case len(o.cancels) > 0 || !o.call.succeeded() || sent.deleted[o.text]:
 		case sent.refused[o.text]:
 			if len(seqs) == 0 && thread != nil && !shown {
 				return differs("refused message lost", "%s is not in the outbox of %s", o.text, o.to)

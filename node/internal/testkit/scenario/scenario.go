@@ -205,7 +205,7 @@ func (r *runner) run(ctx context.Context, s *script, wait time.Duration) Result 
 	e := &execution{
 		script: s, tenant: fmt.Sprint("scenario-", r.runs.Add(1)), cluster: c, driver: r.driver,
 		journal: newJournal(), ctx: ctx, clients: map[string]*client{}, vars: fields{},
-		sent: &sentTexts{seqs: map[string][]int{}, refused: map[string]bool{}, waiting: map[sendID]string{}},
+		sent: &sentTexts{seqs: map[string][]int{}, refused: map[string]bool{}, deleted: map[string]bool{}, waiting: map[sendID]string{}},
 	}
 	if slices.Contains(s.needs, "kinds") {
 		e.tenant = "" // only the default tenant has kinds, so these scenarios choose ids of their own
