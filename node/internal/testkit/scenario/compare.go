@@ -108,6 +108,9 @@ func (c *client) listed() (names []string) {
 
 func (c *client) checkThreads(want *account) *difference {
 	for _, of := range sortedConversations(c.threads) {
+		if c.threads[of]["moreNewer"] == true && !c.openedAt[of] {
+			return differs("end of a thread", "%s was opened at its end, and lacks newer messages", of)
+		}
 		if d := compareThread(of, want, c.threads[of]); d != nil {
 			return d
 		}
