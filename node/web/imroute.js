@@ -910,6 +910,7 @@ class Snapshots {
 
 /** @type {State} */
 const NOT_STARTED = Object.freeze({ kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 });
+const notStarted = () => NOT_STARTED;
 /** @type {readonly never[]} */
 const NOTHING = Object.freeze([]);
 
@@ -919,15 +920,22 @@ class Events {
   #listeners = NOTHING;
   /** @type {Snapshots<State> | undefined} */
   #snapshots;
-  /** @type {ClientStore<State> | undefined} */
-  #store;
 
-  get store() {
-    if (this.#store) return this.#store;
-    this.#snapshots = new Snapshots(NOT_STARTED);
-    this.#snapshots.set(this.state);
-    const { subscribe, getSnapshot, getServerSnapshot } = this.#snapshots;
-    return (this.#store = Object.freeze({ subscribe, getSnapshot, getServerSnapshot }));
+  /**
+   * Each held id has a store, and few have subscribers. Bound functions take less memory than closures.
+   * @returns {ClientStore<State>}
+   */
+  newStore() {
+    return Object.freeze({ subscribe: this.#subscribe.bind(this), getSnapshot: this.#getState.bind(this), getServerSnapshot: notStarted });
+  }
+
+  #getState() {
+    return this.state;
+  }
+
+  /** @param {() => void} listener */
+  #subscribe(listener) {
+    return (this.#snapshots ??= new Snapshots(this.state)).subscribe(listener);
   }
 
   /** @param {State} state */
@@ -6276,14 +6284,11 @@ class StreamWriter {
 
 let environmentOfHeldIDs;
 
-/** Unlike a getter, an own property survives a spread, and works through a Proxy such as Vue's reactive. */
-function defineConnection(client, value) {
-  Object.defineProperty(client, "connection", { value, writable: true, enumerable: true, configurable: true });
-}
-
 /** imroute.d.ts says what the public methods promise. */
 class Client {
   #core;
+  /** Unlike a getter, an own property survives a spread, and works through a Proxy such as Vue's reactive. */
+  connection;
 
   /** Only imroute/holder passes a connector: its ids have slots instead of WebSockets. */
   constructor(config, connector = undefined) {
@@ -6291,7 +6296,7 @@ class Client {
     const env = connector ? (environmentOfHeldIDs ??= browser()) : { ...browser(), ...given.environment };
     if (!connector && typeof env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
     this.#core = new Core(settingsOf(given), env, connector ?? ((core) => new Dialer(core, given)));
-    if (!connector) defineConnection(this, this.#core.events.store);
+    this.connection = this.#core.events.newStore();
   }
 
   get id() {
@@ -6303,14 +6308,6 @@ class Client {
   get inbox() {
     this.#core.inbox ??= new InboxView(this, this.#core.stored, this.#core.env);
     return this.#core.inbox.api;
-  }
-  /** Held ids create their store on demand, to save memory. */
-  get connection() {
-    return this.#core.events.store;
-  }
-  /** Applications may use this name for a property of their own. */
-  set connection(value) {
-    defineConnection(this, value);
   }
   get state() {
     return this.#core.events.state;

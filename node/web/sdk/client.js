@@ -13,14 +13,11 @@ import { renewToken } from "./tokens.js";
 
 let environmentOfHeldIDs;
 
-/** Unlike a getter, an own property survives a spread, and works through a Proxy such as Vue's reactive. */
-function defineConnection(client, value) {
-  Object.defineProperty(client, "connection", { value, writable: true, enumerable: true, configurable: true });
-}
-
 /** imroute.d.ts says what the public methods promise. */
 export class Client {
   #core;
+  /** Unlike a getter, an own property survives a spread, and works through a Proxy such as Vue's reactive. */
+  connection;
 
   /** Only imroute/holder passes a connector: its ids have slots instead of WebSockets. */
   constructor(config, connector = undefined) {
@@ -28,7 +25,7 @@ export class Client {
     const env = connector ? (environmentOfHeldIDs ??= browser()) : { ...browser(), ...given.environment };
     if (!connector && typeof env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
     this.#core = new Core(settingsOf(given), env, connector ?? ((core) => new Dialer(core, given)));
-    if (!connector) defineConnection(this, this.#core.events.store);
+    this.connection = this.#core.events.newStore();
   }
 
   get id() {
@@ -40,14 +37,6 @@ export class Client {
   get inbox() {
     this.#core.inbox ??= new InboxView(this, this.#core.stored, this.#core.env);
     return this.#core.inbox.api;
-  }
-  /** Held ids create their store on demand, to save memory. */
-  get connection() {
-    return this.#core.events.store;
-  }
-  /** Applications may use this name for a property of their own. */
-  set connection(value) {
-    defineConnection(this, value);
   }
   get state() {
     return this.#core.events.state;

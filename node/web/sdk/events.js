@@ -7,6 +7,7 @@ import { Snapshots, sameMembers } from "./snapshots.js";
 
 /** @type {State} */
 const NOT_STARTED = Object.freeze({ kind: "closed", code: 0, reason: "none", text: "", retrying: false, afterMs: 0 });
+const notStarted = () => NOT_STARTED;
 /** @type {readonly never[]} */
 export const NOTHING = Object.freeze([]);
 
@@ -16,15 +17,22 @@ export class Events {
   #listeners = NOTHING;
   /** @type {Snapshots<State> | undefined} */
   #snapshots;
-  /** @type {ClientStore<State> | undefined} */
-  #store;
 
-  get store() {
-    if (this.#store) return this.#store;
-    this.#snapshots = new Snapshots(NOT_STARTED);
-    this.#snapshots.set(this.state);
-    const { subscribe, getSnapshot, getServerSnapshot } = this.#snapshots;
-    return (this.#store = Object.freeze({ subscribe, getSnapshot, getServerSnapshot }));
+  /**
+   * Each held id has a store, and few have subscribers. Bound functions take less memory than closures.
+   * @returns {ClientStore<State>}
+   */
+  newStore() {
+    return Object.freeze({ subscribe: this.#subscribe.bind(this), getSnapshot: this.#getState.bind(this), getServerSnapshot: notStarted });
+  }
+
+  #getState() {
+    return this.state;
+  }
+
+  /** @param {() => void} listener */
+  #subscribe(listener) {
+    return (this.#snapshots ??= new Snapshots(this.state)).subscribe(listener);
   }
 
   /** @param {State} state */

@@ -42,6 +42,20 @@ function heap() {
   return process.memoryUsage().heapUsed;
 }
 
+test("an id's connection works through a Proxy and survives a spread", async (t) => {
+  const { ids: [id], line } = await holdMany(t, 1, () => ({}));
+  assert.deepEqual(Object.keys(id), ["connection"]);
+  /** @type {string[]} */
+  const kinds = [];
+  for (const { connection } of [new Proxy(id, {}), { ...id }]) {
+    assert.equal(connection.getSnapshot().kind, "connected");
+    connection.subscribe(() => kinds.push(connection.getSnapshot().kind));
+  }
+  line.break();
+  await settle();
+  assert.deepEqual(kinds.slice(0, 2), ["closed", "closed"]);
+});
+
 test("an idle id takes less than 3 KiB", async (t) => {
   const before = heap();
   const { ids } = await holdMany(t, 5_000, () => ({ onMessage() {} }));
