@@ -84,8 +84,8 @@ type Reader struct {
 	sight   sight
 	counted map[wire.MessageID]bool // see noteCountedLocked
 
-	wantsRecounts bool                         // the last sync has asked for them
-	recounts      map[history.Address]struct{} // that are due; nil unless recountAll runs
+	wantsRecounts bool                     // the last sync has asked for them
+	recounts      map[history.Address]bool // that are due, true after a user's deletion; nil unless recountAll runs
 
 	exclusions uint64 // their number when the last read began; guarded by mu
 

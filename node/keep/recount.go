@@ -6,6 +6,7 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/internal/history"
+	"imroute/node/own"
 )
 
 // A recall or a deletion may lower an unread count, by an amount that only the store knows. A session whose
@@ -27,15 +28,34 @@ func (r *Reader) noteRecountLocked(c *history.Change) {
 	default:
 		return
 	}
-	with := c.Seen(user)
+	r.planRecountLocked(c.Seen(user), false)
+}
+
+// noteDeletedUser plans a head whose client is history.Nobody. The recalls of a deleted user's messages in a group
+// come before the store removes the name from them, so only this head makes a view read them again.
+func (k *Keeper) noteDeletedUser(h own.Holder, group history.Address) {
+	s, ok := h.(Session)
+	if !ok {
+		return
+	}
+	if r := k.syncedReader(s); r != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.wantsRecounts {
+			r.planRecountLocked(group, true)
+		}
+	}
+}
+
+func (r *Reader) planRecountLocked(with history.Address, userDeleted bool) {
 	if with.Kind == wire.ToGroup && !r.groups.Lasting(r.group(with.Name)) || !r.k.revised() {
 		return // no list has the conversation
 	}
 	if r.recounts == nil {
-		r.recounts = map[history.Address]struct{}{}
+		r.recounts = map[history.Address]bool{}
 		r.k.group.Go(r.recountAll)
 	}
-	r.recounts[with] = struct{}{}
+	r.recounts[with] = r.recounts[with] || userDeleted
 }
 
 // recountAll runs until no recount is left, or the session has ended.
@@ -81,15 +101,19 @@ func (r *Reader) recount(with history.Address) error {
 	if err != nil {
 		return r.noteFailure(err)
 	}
+	r.mu.Lock()
+	userDeleted := r.recounts[with]
+	delete(r.recounts, with) // no recall has been passed on since the read began
+	r.mu.Unlock()
 	if len(reply.Heads) > 0 && r.may(with) {
 		head := headFrame(&reply.Heads[0])
 		head.Recount = 1
+		if userDeleted {
+			head.Client = history.Nobody
+		}
 		if r.queue(head) != wire.None {
 			return errEnded
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.recounts, with) // no recall has been passed on since the read began
 	return nil
 }

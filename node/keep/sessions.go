@@ -204,6 +204,11 @@ func (k *Keeper) dispatch(c *live) {
 	if l != nil && removes(&c.Change) {
 		k.withdraw(&c.Change)
 	}
+	if l != nil && c.Kind == history.Erase && c.To.Kind == wire.ToGroup {
+		for _, m := range l.Topics.Members(wire.Topic{Tenant: c.Tenant, Kind: wire.TopicGroup, Name: c.To.Name}) {
+			k.noteDeletedUser(m.Session, c.To)
+		}
+	}
 	if c.To.Kind == wire.ToGroup && audience != history.Parties && audience != history.OwnDevices {
 		if l == nil {
 			return

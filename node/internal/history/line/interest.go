@@ -48,6 +48,9 @@ func audienceOf(c *history.Change, buf []Interest) audience {
 	if history.TraitsOf(c.Kind).Removes == history.FormerText { // it must reach the queues that a recall does
 		heard = history.Holders
 	}
+	if c.Kind == history.Erase && inGroup { // the members' views show the user's name
+		heard = history.Holders
+	}
 	switch heard {
 	case history.Unheard: // deleted since
 		return audience{}
