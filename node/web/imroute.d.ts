@@ -172,6 +172,13 @@ export interface Config {
    * ones. Otherwise the client gets stored messages only while it is connected.
    */
   sync?: Sync;
+  /**
+   * Keeps the threads' outboxes and unsent read marks across restarts, except with `autoDevice`. It starts
+   * `inbox`. Accounts may share a storage; pass `tenant` if two of them may have the same id.
+   */
+  storage?: ClientStorage;
+  /** Also saves the first 50 conversations and the last page of 10 threads in `storage`, for a start without a network. */
+  saveViews?: boolean;
   /** For runtimes without some of these functions. */
   environment?: Partial<Environment>;
 }
@@ -438,12 +445,21 @@ export interface ClientStore<T> extends Store<T> {
 }
 
 export interface Loading {
-  /** The first page has neither come nor failed. */
+  /** The first page has neither come nor failed. The view may show a kept or saved copy meanwhile. */
   readonly loading: boolean;
+  /** The content may be outdated: there is no connection, or it has not been read since the login. */
+  readonly stale: boolean;
   /** `loadMore` may bring more. */
   readonly more: boolean;
   /** Why the last read failed. The SDK tries again by itself; after a `final` error, with the next news or login. */
   readonly error: ImrouteError | null;
+}
+
+/** Such as `localStorage`, or React Native's `AsyncStorage`. The client makes one call at a time, and awaits it. */
+export interface ClientStorage {
+  getItem(key: string): string | null | undefined | Promise<string | null | undefined>;
+  setItem(key: string, value: string): unknown;
+  removeItem(key: string): unknown;
 }
 
 export interface InboxSnapshot extends Loading {
@@ -464,6 +480,8 @@ export interface Inbox extends ClientStore<InboxSnapshot> {
 export interface ThreadSnapshot extends Loading, Pick<Summary, "data" | "muted" | "ownData"> {
   /** The latest messages in their order, without gaps. Recalled ones stay, and deleted ones go. */
   readonly messages: readonly Message[];
+  /** After `openAt`: `loadNewer` may bring more. New messages are added only once this is false. */
+  readonly moreNewer: boolean;
   /** Messages of `enqueue` that `messages` does not have yet, in the order of sending. Show them below it. */
   readonly outbox: readonly Outgoing[];
   readonly unread: number;
@@ -481,6 +499,8 @@ export interface Outgoing {
   readonly time: Date;
   /** `pending`: the SDK keeps trying. `failed`: it was refused for good, or the client has ended. */
   readonly status: "pending" | "failed";
+  /** Why a pending message waits: `offline` without a connection, or else the `error` of the first pending one. */
+  readonly waiting: ImrouteError | null;
   /** Why the last attempt failed. After `timeout` or `unknown`, the message may be stored. */
   readonly error: ImrouteError | null;
 }
@@ -490,28 +510,41 @@ export type EnqueueOptions = Pick<SendOptions, "key" | "data" | "refs" | "tracep
 
 /**
  * One conversation. It loads its latest 30 messages and stays current while it has subscribers. For a
- * group without a persistent membership, it has no messages and the error `forbidden`.
+ * group without a persistent membership, it has no messages and the error `forbidden`. The 10 threads
+ * that lost their subscribers last keep their last page.
  */
 export interface Thread extends ClientStore<ThreadSnapshot> {
   readonly with: Conversation;
+  /**
+   * Shows the 30 messages up to `seq` and the 30 after it. "" is the beginning, so `Summary.read` leads to the first
+   * unread message. Without subscribers, it resolves at once, and applies to the next subscription.
+   */
+  readonly openAt: (seq: string) => Promise<void>;
+  /** Returns to the latest messages, as the end of the last subscription does. */
+  readonly openAtEnd: () => Promise<void>;
+  /** Adds 30 later messages. */
+  readonly loadNewer: () => Promise<void>;
   /** Adds 30 earlier messages. */
   readonly loadMore: () => Promise<void>;
   /**
    * Puts a message into `outbox`, and returns its key. The outbox stores its messages in their order
    * and once each, however long an outage lasts, and also while the thread has no subscribers. It lives
-   * in memory. Beyond 1000 messages or 4 MiB, this throws `overloaded`.
+   * in memory, and in `Config.storage`. Beyond 1000 messages or 4 MiB, this throws `overloaded`.
    */
   readonly enqueue: (payload: Payload, options?: EnqueueOptions) => string;
   /** Makes a failed message pending again, at the end of the outbox. */
   readonly retry: (key: string) => void;
   /** Takes a message out of the outbox. One that is on its way may still be stored. */
   readonly discard: (key: string) => void;
+  /** Like `discard`. Returns true if the message is certain never to be stored. */
+  readonly cancel: (key: string) => boolean;
   /** Stores a message without the outbox. Resolves once `messages` has it, or rejects after its time-out. */
   readonly send: (payload: Payload, options?: Omit<SendOptions, "kind" | "keep" | "ack">) => Promise<Result>;
   /**
    * Marks `messages` as read, or without subscribers the whole conversation. It sends nothing if
    * nothing is unread. The SDK never calls it: only the application knows what the user has seen. It stops
    * before the last messages while they are being streamed, so call it again when `messages` changes.
+   * After an error that is not final, the SDK repeats the mark by itself.
    */
   readonly markRead: () => Promise<void>;
   readonly recall: (seq: string) => Promise<void>;
@@ -999,6 +1032,11 @@ export class Client {
    * checks it, and replaces it if the node stays silent. A page that becomes visible does that by itself.
    */
   setInBackground(background: boolean): void;
+  /**
+   * Removes this account's views and unsent messages from `Config.storage`, for a logout. The client saves
+   * nothing afterwards. It also works offline, and after `close`.
+   */
+  eraseSaved(): Promise<void>;
   /**
    * Writes the queued messages, says bye, and resolves when the client has ended. Pending calls
    * reject.

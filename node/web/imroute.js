@@ -587,11 +587,14 @@ function checkFrame(frame) {
   JSON.stringify(frame);
 }
 
+/** @type {(storage: unknown) => boolean} */
+const isStorage = (storage) => ["getItem", "setItem", "removeItem"].every((name) => typeof Object(storage)[name] === "function");
+
 /**
  * Throws if no login can succeed with a configuration.
  * @param {import("../imroute.js").Config} cfg
  */
-function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups }) {
+function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups, storage, saveViews }) {
   if (typeof client !== "string") throw new TypeError("client: want a string");
   if (badClient(client)) throw new TypeError(`client: ${badClient(client)}`);
   if (autoDevice && client.includes("/")) throw new TypeError("client: with autoDevice, name only the user");
@@ -600,6 +603,7 @@ function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, gr
   }
   if (token && typeof token !== "string") throw new TypeError("token: want a string; a function belongs in tokenSource");
   if (tokenSource && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function");
+  if (saveViews && !isStorage(storage)) throw new TypeError("saveViews: want a storage with getItem, setItem and removeItem, such as localStorage");
   for (const [name, list] of Object.entries({ addrs, groups })) {
     if (typeof list === "string") throw new TypeError(`${name}: want an array of strings`);
   }
@@ -1984,6 +1988,23 @@ function stateOf(m) {
 }
 
 /**
+ * Returns the field of a frame for a payload, which is text if that loses nothing.
+ * @param {{text: string, bytes: Uint8Array, open?: boolean}} content
+ */
+function payloadFields(content) {
+  return content.open || content.text.includes("\ufffd") ? { payload_b64: toBase64(content.bytes) } : { payload: content.text };
+}
+
+/**
+ * Returns the fields of the entry frame for a stored message.
+ * @param {import("../imroute.js").Message} m
+ */
+function entryOf(m) {
+  if (m.recalled) return { ...identityOf(m), code: codes.gone };
+  return { ...stateOf(m), ...payloadFields(m), revised: m.revised, data: JSON.stringify(m.data) };
+}
+
+/**
  * Takes the payload from an entry that was recalled after the node sent it.
  * @param {import("./types.js").Frame} f
  * @param {{seq: string, all?: boolean}[]} recalls
@@ -2105,6 +2126,7 @@ const STREAM_REVISION = 3;
 const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
 const REQUEST_REVISION = 5;
+const TENANT_REVISION = 5; // a welcome names the tenant
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {
@@ -2565,6 +2587,11 @@ class Sender {
   /** @param {string} id */
   has(id) {
     return this.#pending.has(id);
+  }
+
+  /** @param {AbortSignal} signal of a message */
+  neverWrote(signal) {
+    return [...this.#unsent].some((p) => p.signal === signal && p.tries === 0);
   }
 
   /** @type {(to: string, payload: Payload, options: SendOptions, fields: object) => Promise<object>} fields are added to the frame */
@@ -3338,6 +3365,9 @@ class Unfinished {
 // ---- stored.js ----
 // Calls and news about stored conversations, and the client's position among their changes.
 
+/** The order in which waiting calls are sent. */
+const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
+
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -3347,6 +3377,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  *
  * @typedef {object} Call
  * @property {Frame} frame
+ * @property {number} priority
  * @property {Frame[]} parts
  * @property {(answer: Answer) => void} resolve
  * @property {(error: unknown) => void} reject
@@ -3371,7 +3402,8 @@ class Stored {
   #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
-  #followed = false;
+  /** @type {(() => void) | undefined} */
+  #preview;
   #recounts = false; // the last sync has asked for the unread count after each recall
   /** @type {Unfinished | undefined} */
   #unfinished;
@@ -3402,10 +3434,11 @@ class Stored {
    * Reports all news to follower, including this client's own changes, which nodes do not send back.
    * A client without sync begins one.
    * @param {(news: News) => void} follower
+   * @param {() => void} preview may make queries that precede a sync with a backlog
    */
-  follow(follower) {
+  follow(follower, preview) {
     this.#follower = follower;
-    this.#followed = true;
+    this.#preview = preview;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
     if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
@@ -3414,9 +3447,10 @@ class Stored {
   /**
    * @param {string | Conversation} conversation
    * @param {Page} [page]
+   * @param {number} [priority]
    * @returns {Promise<Message[]>}
    */
-  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
+  async history(conversation, { before, after, limit, passedOn, signal } = {}, priority = undefined) {
     const of = checkConversation(conversation);
     /** @type {Frame} */
     const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
@@ -3424,19 +3458,20 @@ class Stored {
     for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
       if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
     }
-    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
+    return this.#read(frame, signal, priority, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
   }
 
   /**
    * @param {ListPage} [page]
+   * @param {number} [priority]
    * @returns {Promise<ConversationList>}
    */
-  async list({ before, limit, only, signal } = {}) {
+  async list({ before, limit, only, signal } = {}, priority = undefined) {
     /** @type {Frame} */
     const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
     if (before) frame.before = checkNumber("before", before);
     if (only !== undefined) Object.assign(frame, checkConversation(only));
-    return this.#read(frame, signal, ({ parts, result }, message) => {
+    return this.#read(frame, signal, priority, ({ parts, result }, message) => {
       const conversations = parts.flatMap((f, i) => {
         if (f.type !== "head") return [];
         const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
@@ -3451,15 +3486,16 @@ class Stored {
    * @template T
    * @param {Frame} frame
    * @param {AbortSignal | undefined} signal
+   * @param {number | undefined} priority
    * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
    * @returns {Promise<T>}
    */
-  async #read(frame, signal, decode) {
+  async #read(frame, signal, priority, decode) {
     /** @type {Meanwhile} */
     const meanwhile = { recalls: [], revisions: [] };
     (this.#reads ??= new Set()).add(meanwhile);
     try {
-      return decode(await this.#call(frame, signal), (f, of) => {
+      return decode(await this.#call(frame, signal, priority), (f, of) => {
         const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
         const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
         return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
@@ -3620,19 +3656,21 @@ class Stored {
    * ends is sent again.
    * @param {Frame} frame
    * @param {AbortSignal} [signal]
+   * @param {number} [priority]
    * @returns {Promise<Answer>}
    */
-  #call(frame, signal) {
+  #call(frame, signal, priority = PRIORITY.normal) {
     return new Promise((resolve, reject) => {
       checkSignal(signal);
       this.#link.checkAlive();
-      if (this.#calls.length >= this.#maxCalls) {
+      if (this.#calls.length >= this.#maxCalls && this.#calls[this.#maxCalls - 1].priority !== PRIORITY.background) {
         throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
       }
       const abort = () => this.#abort(call, signal?.reason);
       /** @type {Call} */
       const call = {
         frame,
+        priority,
         order: ++this.#order,
         parts: [],
         resolve(answer) {
@@ -3645,7 +3683,10 @@ class Stored {
         },
       };
       signal?.addEventListener("abort", abort);
-      this.#calls.push(call);
+      const underWay = this.#link.session() && priority !== PRIORITY.beforeSync ? 1 : 0;
+      let place = this.#calls.length;
+      while (place > underWay && this.#calls[place - 1].priority > priority) place--;
+      this.#calls.splice(place, 0, call);
       if (this.#calls.length === 1) this.#callNext();
     });
   }
@@ -3705,7 +3746,7 @@ class Stored {
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
     if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
-    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
+    this.#recounts = this.#preview !== undefined && revision >= RECOUNT_REVISION;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
@@ -3714,10 +3755,20 @@ class Stored {
     return frame;
   }
 
-  /** Asks a new session for all that was stored while there was none, before any other call. */
-  welcomed() {
-    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
-    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
+  /**
+   * Asks a new session for all that was stored while there was none, before any call of the application.
+   * The views read everything again, so without a listener nobody needs that backlog.
+   * @param {{mayDelaySync: boolean}} login
+   */
+  welcomed({ mayDelaySync }) {
+    const isOver = (/** @type {Call} */ c) => c.frame.type === "sync" || c.aborted || c.priority === PRIORITY.beforeSync;
+    for (const call of this.#calls.filter(isOver)) call.reject(new ImrouteError(codes.connection_lost));
+    this.#calls = this.#calls.filter((c) => !isOver(c));
+    if (this.#sync) {
+      this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
+      if (!this.#link.wantsBacklog && this.#link.session()?.revision) [this.#at, this.#synced] = [0n, false];
+      if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
+    }
     this.#callNext();
     this.readAgain();
   }
@@ -3827,6 +3878,7 @@ class Stored {
   changed(f) {
     if (!this.#sync) return;
     if (f.recount) {
+      if (f.client) this.#follower({ kind: "renamed", with: conversationOf(f) });
       return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
     }
     const change = changeOf(f);
@@ -4100,6 +4152,7 @@ class Core {
   publicInstance = "0"; // the one that recipients see
   tenant = "";
   inBackground = false;
+  wantsBacklog = false; // the application may listen for stored changes
   events = new Events();
   /** @type {Sessions} */
   sessions = new Sessions(this);
@@ -4111,6 +4164,8 @@ class Core {
   sending;
   /** @type {import("./inbox.js").InboxView | undefined} */
   inbox;
+  /** @type {import("./saved.js").Saved | undefined} */
+  saved;
   /** @type {Set<import("./stream.js").StreamWriter> | undefined} */
   streams;
 
@@ -4175,6 +4230,10 @@ class Core {
     return this.cfg.client;
   }
 
+  get connected() {
+    return this.events.state.kind === "connected";
+  }
+
   session() {
     return this.sessions.current;
   }
@@ -4215,6 +4274,7 @@ class Core {
   /** @param {State} state */
   report(state) {
     this.events.setState(Object.freeze(state));
+    this.inbox?.stateChanged();
     this.emit("state", state);
   }
 
@@ -4264,7 +4324,9 @@ class Core {
     if (newer && newer !== s.token) renewToken(this, newer).catch(() => {}); // renew came during the login
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
-    this.#stored?.welcomed();
+    this.saved?.welcomed(welcome);
+    // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
+    this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
     this.sending?.resendAll();
   }
 
@@ -4328,6 +4390,7 @@ class Core {
     this.#services?.end(error);
     this.#stored?.end(error);
     for (const writer of this.streams ?? []) writer.fail(error);
+    this.saved?.end();
     this.#requests?.end(error);
     this.#watches?.end(error);
     this.connector.finish(error);
@@ -5136,6 +5199,93 @@ function quietly(promise) {
   return promise;
 }
 
+// ---- ranges.js ----
+// Consecutive messages of a conversation, and the queries that find or extend them.
+
+const THREAD_PAGE = 30;
+const MAX_THREAD = 1000; // messages; beyond that, each new one drops the oldest
+const FULL_PAGE_BYTES = 512 << 10; // a page this large may have been cut short by the node
+const MAX_KEPT_BYTES = 128 << 10; // of a closed or saved thread
+
+/**
+ * @typedef {object} Range
+ * @property {readonly Message[]} messages
+ * @property {boolean} more there may be earlier messages
+ * @property {boolean} [moreNewer] it does not follow the end of the conversation
+ *
+ * @typedef {(page: Page) => Promise<Message[]>} FetchPage
+ */
+
+/** @type {Range} */
+const EMPTY = { messages: Object.freeze([]), more: false };
+
+/** @type {(m: Message) => number} */
+const contentSize = (m) => m.bytes.length + (JSON.stringify(m.data)?.length ?? 0);
+
+/** @type {(range: Range) => string} */
+const lastSeqOf = ({ messages }) => messages.at(-1)?.seq ?? "";
+
+/** @type {(range: Range) => Range} what a closed or saved thread keeps */
+function lastPageOf({ messages, more }) {
+  const page = messages.slice(-THREAD_PAGE);
+  let bytes = page.reduce((sum, m) => sum + contentSize(m), 0);
+  while (bytes > MAX_KEPT_BYTES) bytes -= contentSize(/** @type {Message} */ (page.shift()));
+  return { messages: page, more: more || page.length < messages.length };
+}
+
+/** @type {(range: Range, page: Message[]) => Range} */
+function appended({ messages, more }, page) {
+  const dropped = messages.length >= MAX_THREAD ? page.length : 0;
+  return { messages: [...messages.slice(dropped), ...page], more: more || dropped > 0 };
+}
+
+/** @type {(fetch: FetchPage, range: Range, limit?: number, before?: string) => Promise<Range>} */
+async function withOlder(fetch, range, limit = THREAD_PAGE, before = range.messages[0]?.seq) {
+  const page = await fetch({ before, limit });
+  return { ...range, messages: [...page, ...range.messages], more: isFull(page, limit) && page[0].seq !== "1" };
+}
+
+/** @type {(fetch: FetchPage, range: Range, limit?: number, after?: string) => Promise<Range>} */
+async function withNewer(fetch, range, limit = THREAD_PAGE, after = lastSeqOf(range)) {
+  const page = await fetch({ after, limit });
+  return { ...appended(range, page), moreNewer: isFull(page, limit) };
+}
+
+/** @type {(fetch: FetchPage, former: Range) => Promise<Range>} reads the latest messages, back to the first of former */
+async function readLatest(fetch, { messages }) {
+  let range = await withOlder(fetch, EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
+  while (range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, messages[0].seq)) {
+    const missing = Number(BigInt(range.messages[0].seq) - BigInt(messages[0].seq));
+    range = await withOlder(fetch, range, Math.min(missing, MAX_THREAD - range.messages.length));
+  }
+  return range;
+}
+
+/** @type {(fetch: FetchPage, seq: string) => Promise<Range>} */
+async function readAround(fetch, seq) {
+  const upTo = await withOlder(fetch, EMPTY, THREAD_PAGE, String(BigInt(seq) + 1n));
+  return withNewer(fetch, upTo, THREAD_PAGE, lastSeqOf(upTo) || "0");
+}
+
+/** @type {(fetch: FetchPage, range: Range) => Promise<Range>} reads a range again that is neither empty nor at the end */
+async function readSame(fetch, former) {
+  const first = former.messages[0].seq;
+  const limit = Math.min(former.messages.length, MAX_THREAD);
+  let range = await withNewer(fetch, { ...EMPTY, more: first !== "1" }, limit, String(BigInt(first) - 1n));
+  while (range.moreNewer && isAfter(lastSeqOf(former), lastSeqOf(range))) range = await withNewer(fetch, range);
+  return range.messages.length > 0 ? range : withOlder(fetch, EMPTY);
+}
+
+/**
+ * Whether a page may have left messages out.
+ * @param {Message[]} page
+ * @param {number} limit
+ * @returns {boolean}
+ */
+function isFull(page, limit) {
+  return page.length >= limit || page.reduce((bytes, m) => bytes + m.bytes.length, 0) >= FULL_PAGE_BYTES;
+}
+
 // ---- reader.js ----
 // Keeps a view of the store current: one read at a time, and again after failures.
 
@@ -5145,7 +5295,7 @@ function quietly(promise) {
  * applied a second time. Applying news that a state already includes must do no harm.
  *
  * @typedef {object} View
- * @property {() => Promise<() => void>} read reads what is due, and returns a function that installs it
+ * @property {(signal: AbortSignal) => Promise<() => void>} read reads what is due, and returns a function that installs it
  * @property {(news: News) => void} apply
  * @property {() => void} publish
  */
@@ -5153,12 +5303,15 @@ function quietly(promise) {
 class Reader {
   /** @type {Failure | null} why the last read failed */
   error = null;
+  current = false; // the last read has brought an answer, and no restart has followed
   #view;
   #client;
   #env;
-  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
+  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null | Promise<Failure | null>): void} | null} */
   #wanted = null;
   #running = false;
+  /** @type {AbortController | undefined} of the last read */
+  #cancel;
   /** @type {News[] | null} */
   #meanwhile = null;
   #pause = RETRY_MIN;
@@ -5193,6 +5346,13 @@ class Reader {
     return wanted.promise;
   }
 
+  /** Like want, but discards the read in progress. Its callers get the outcome of the new one. */
+  restart() {
+    this.current = false;
+    this.#cancel?.abort();
+    return this.want();
+  }
+
   /** Cancels the next attempt after a failure. */
   rest() {
     if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
@@ -5205,37 +5365,104 @@ class Reader {
     while (this.#wanted) {
       const { resolve } = this.#wanted;
       this.#wanted = null;
-      await this.#readOnce();
+      const { signal } = (this.#cancel = new AbortController());
+      await this.#readOnce(signal);
       this.#view.publish();
-      resolve(this.error);
+      resolve(signal.aborted ? this.want() : this.error);
     }
     this.#running = false;
   }
 
-  async #readOnce() {
+  /** @param {AbortSignal} signal */
+  async #readOnce(signal) {
     this.rest();
     /** @type {News[]} */
     const meanwhile = [];
     this.#meanwhile = meanwhile;
     try {
-      const install = await this.#view.read();
+      const install = await this.#view.read(signal);
+      if (signal.aborted) return;
       install();
+      this.current = true;
       for (const news of meanwhile) this.#view.apply(news);
       this.error = null;
       this.#pause = RETRY_MIN;
     } catch (err) {
-      this.#failed(err);
+      if (!signal.aborted) this.#failed(err);
+    } finally {
+      this.#meanwhile = null;
     }
-    this.#meanwhile = null;
   }
 
   /** @param {unknown} err */
   #failed(err) {
     if (!(err instanceof ImrouteError)) return complain(err);
+    this.current = err.reason === "forbidden";
     if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
     if (err.class === "final" || this.#client.error) return; // news or the next login may ask again
     this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));
     this.#pause = Math.min(2 * this.#pause, RETRY_MAX);
+  }
+}
+
+// ---- marks.js ----
+// The read mark of one thread, from the call until the cluster has it.
+
+class ReadMark {
+  pending = ""; // the highest seq without a final result
+  #client;
+  #with;
+  #core;
+  /** @type {{seq: string, done: Promise<void>} | null} */
+  #sending = null;
+
+  /**
+   * @param {Client} client
+   * @param {Conversation} of
+   * @param {Core} core
+   */
+  constructor(client, of, core) {
+    this.#client = client;
+    this.#with = of;
+    this.#core = core;
+    const read = () => this.#send().then(() => () => {});
+    this.retries = new Reader({ read, apply() {}, publish() {} }, client, core.env);
+  }
+
+  /**
+   * @param {string} seq
+   * @returns {Promise<void>} the outcome of the first attempt
+   */
+  set(seq) {
+    if (this.#sending?.seq === seq) return this.#sending.done;
+    if (isAfter(seq, this.pending)) this.#setPending(seq);
+    const done = this.#send().finally(() => {
+      if (this.#sending?.done !== done) return;
+      this.#sending = null;
+      if (this.pending) this.retries.want();
+    });
+    this.#sending = { seq, done };
+    return done;
+  }
+
+  /** @param {string} seq */
+  #setPending(seq) {
+    this.pending = seq;
+    this.#core.saved?.outboxChanged();
+  }
+
+  async #send() {
+    if (this.#core.saved?.unconfirmed) await this.#core.saved.unconfirmed.promise;
+    const seq = this.pending;
+    if (!seq) return;
+    const settled = () => seq === this.pending && this.#setPending("");
+    try {
+      await this.#client.markRead(this.#with, seq);
+      settled();
+    } catch (err) {
+      if (Object(err).class === "final" && !this.#client.error) settled();
+      throw err;
+    }
   }
 }
 
@@ -5248,6 +5475,7 @@ class Reader {
 const MAX_OUTBOX = 1000; // messages
 const MAX_OUTBOX_BYTES = 4 << 20;
 const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
+const NO_CONNECTION = /** @type {Failure} */ (new ImrouteError(codes.offline, "this client has no connection"));
 
 /**
  * @typedef {object} Entry
@@ -5257,6 +5485,8 @@ const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
  * @property {boolean} doubtful an attempt may have stored it
  * @property {string} seq once it is stored
  * @property {string} instance of its message, once that is known
+ * @property {Failure} [refusal] why it has failed, unless that is the end of the client
+ * @property {boolean} [restored] from the storage
  *
  * @typedef {object} Owner the thread
  * @property {() => string} lastSeq of its messages
@@ -5269,26 +5499,26 @@ class Outbox {
   #with;
   #thread;
   #env;
-  #keys;
+  #core;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
   /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
   #sending = null;
+  #awaitsResult = false;
   #lastStored = "";
 
   /**
    * @param {Client} client
    * @param {Conversation} of
    * @param {Owner} thread
-   * @param {Environment} env
-   * @param {Keys} keys
+   * @param {Core} core
    */
-  constructor(client, of, thread, env, keys) {
+  constructor(client, of, thread, core) {
     this.#client = client;
     this.#with = of;
     this.#thread = thread;
-    this.#env = env;
-    this.#keys = keys;
+    this.#env = core.env;
+    this.#core = core;
   }
 
   /**
@@ -5306,7 +5536,7 @@ class Outbox {
     this.#checkRoom(size);
     const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
-      shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null }),
+      shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null, waiting: null }),
       payload: field === "payload" ? text : bytes,
       options: { key, refs, traceparent, data },
       doubtful: false,
@@ -5323,6 +5553,7 @@ class Outbox {
     if (entry?.shown.status !== "failed") return;
     this.#entries.delete(key);
     this.#entries.set(key, entry);
+    entry.refusal = undefined;
     entry.shown = Object.freeze({ ...entry.shown, status: "pending", error: null });
     this.#changed();
   }
@@ -5331,6 +5562,40 @@ class Outbox {
   discard(key) {
     if (this.#sending?.entry.shown.key === key) this.#sending.cancel.abort();
     if (this.#entries.delete(key)) this.#changed();
+  }
+
+  /**
+   * @param {string} key
+   * @returns {boolean} whether the message will certainly not be stored
+   */
+  cancel(key) {
+    const entry = this.#entries.get(key);
+    if (!entry) return false;
+    const underWay = this.#sending?.entry === entry && this.#awaitsResult && !this.#core.sending?.neverWrote(this.#sending.cancel.signal);
+    this.discard(key);
+    return !underWay && !entry.doubtful && !entry.seq;
+  }
+
+  /** @returns {Unsent[]} */
+  unsent(entries = [...this.#entries.values()]) {
+    return entries.filter((entry) => !entry.seq).map(({ shown, options, refusal }) => {
+      const content = { ...payloadFields(shown), size: shown.bytes.length, data: encodeData(options.data) };
+      return { with: this.#with, ...options, ...content, time: shown.time.getTime(), code: refusal?.code, text: refusal?.text };
+    });
+  }
+
+  /** @param {Unsent[]} items go before the messages of this run */
+  restore(items) {
+    const entries = [...items.filter(({ key }) => !this.#entries.has(key)).map(restoredEntry), ...this.#entries.values()];
+    this.#entries = new Map(entries.map((entry) => [entry.shown.key, entry]));
+    this.#changed();
+  }
+
+  /** Removes and returns what restore has added. */
+  dropRestored() {
+    const items = this.unsent([...this.#entries.values()].filter((entry) => entry.restored));
+    for (const { key } of items) this.discard(key);
+    return items;
   }
 
   /** Ends the pause before the next attempt, which fails because the client has ended. */
@@ -5347,11 +5612,22 @@ class Outbox {
     const last = messages.at(-1)?.seq ?? "";
     const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
     for (const [key, entry] of this.#entries) {
-      entry.instance ||= this.#keys.instanceOf(key);
-      if (instances.has(entry.instance) || (entry.seq && !isAfter(entry.seq, last))) this.#entries.delete(key);
+      entry.instance ||= this.#core.stored.keys.instanceOf(key);
+      if (!instances.has(entry.instance) && (!entry.seq || isAfter(entry.seq, last))) continue;
+      this.#entries.delete(key);
+      this.#core.saved?.outboxChanged();
     }
+    this.#explainWaiting();
     const arrived = this.#arrivedEarly(messages);
     return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
+  }
+
+  #explainWaiting() {
+    const obstacle = this.#core.connected ? (this.#sending?.entry.shown.error ?? null) : NO_CONNECTION;
+    for (const entry of this.#entries.values()) {
+      const waiting = isDue(entry) ? obstacle : null;
+      if (waiting !== entry.shown.waiting) entry.shown = Object.freeze({ ...entry.shown, waiting });
+    }
   }
 
   /**
@@ -5375,19 +5651,24 @@ class Outbox {
   }
 
   #changed() {
-    if (!this.#sending) this.#sendNext();
+    this.#core.saved?.outboxChanged();
+    this.#sendNext();
     this.#thread.publish();
   }
 
   async #sendNext() {
-    const entry = [...this.#entries.values()].find((e) => e.shown.status === "pending" && !e.seq);
+    if (this.#core.saved?.unconfirmed) await this.#core.saved.unconfirmed.promise;
+    const entry = !this.#sending && [...this.#entries.values()].find(isDue);
     if (!entry) return;
     const last = this.#thread.lastSeq();
     const cancel = new AbortController();
     this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
-    this.#changed();
+    // A client that was replaced must not overwrite the record of its successor.
+    if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
+    this.#sendNext();
+    this.#thread.publish();
     if (!entry.seq || !(await this.#thread.catchUp())) return;
     // The thread is closed, or the message was deleted at once.
     if (this.#entries.get(entry.shown.key) === entry) this.discard(entry.shown.key);
@@ -5404,12 +5685,15 @@ class Outbox {
     for (let pause = RETRY_MIN; ; pause = Math.min(2 * pause, RETRY_MAX)) {
       const nextAttempt = this.#env.now() + pause * (0.5 + this.#env.random() / 2);
       try {
+        this.#awaitsResult = true;
         const { seq } = await this.#client.send(to, entry.payload, { ...entry.options, kind, timeout, signal });
         entry.seq = this.#lastStored = seq;
         if (entry.shown.error) entry.shown = Object.freeze({ ...entry.shown, error: null });
         return;
       } catch (err) {
         this.#attemptFailed(entry, /** @type {Failure} */ (err));
+      } finally {
+        this.#awaitsResult = false;
       }
       if (entry.shown.status === "failed" || signal.aborted) return;
       this.#thread.publish();
@@ -5422,6 +5706,7 @@ class Outbox {
    * @param {Failure} cause
    */
   #attemptFailed(entry, cause) {
+    if (entry.doubtful && cause.code === codes.gone) return this.discard(entry.shown.key); // it was stored, and has been deleted
     const ended = this.#client.error;
     const final = ended !== null || !(cause instanceof ImrouteError) || cause.class === "final";
     entry.doubtful ||= cause.code === codes.timeout || cause.code === codes.unknown;
@@ -5429,6 +5714,7 @@ class Outbox {
     if (final && entry.doubtful) {
       error = /** @type {Failure} */ (new ImrouteError(codes.unknown, inDoubt(error.code, error.text), { cause: error }));
     }
+    if (final && !ended) entry.refusal = error;
     if (!final && error.message === entry.shown.error?.message) return;
     entry.shown = Object.freeze({ ...entry.shown, status: final ? "failed" : "pending", error });
   }
@@ -5452,40 +5738,62 @@ class Outbox {
   }
 }
 
-// ---- thread.js ----
-// The latest messages of one conversation, without gaps, kept current while somebody subscribes.
+/** @type {(entry: Entry) => boolean} */
+const isDue = (entry) => entry.shown.status === "pending" && !entry.seq;
 
-const THREAD_PAGE = 30;
-const MAX_THREAD = 1000; // messages; beyond that, each new one drops the oldest
-const FULL_PAGE_BYTES = 512 << 10; // a page this large may have been cut short by the node
+/** @type {(item: Unsent) => Entry} */
+function restoredEntry(item) {
+  const { key, refs, traceparent } = item;
+  const content = new Content(item);
+  const refusal = number(item.code) ? /** @type {Failure} */ (new ImrouteError(item.code, text(item.text))) : undefined;
+  const status = refusal ? "failed" : "pending";
+  return {
+    shown: Object.freeze({ key, text: content.text, bytes: content.bytes, time: new Date(number(item.time)), status, error: refusal ?? null, waiting: null }),
+    payload: item.payload_b64 ? content.bytes : content.text,
+    options: { key, refs, traceparent, data: decodeData(item.data) },
+    doubtful: !refusal || refusal.code === codes.unknown,
+    seq: "",
+    instance: "",
+    refusal,
+    restored: true,
+  };
+}
+
+// ---- thread.js ----
+// The messages of one conversation, without gaps, kept current while somebody subscribes.
+//
+// A closed thread keeps its last page. It applies news, so that no recalled text stays, but reads only if it
+// may have missed some: after a login, when all other calls have had their turn.
 
 /**
- * @typedef {{messages: readonly Message[], more: boolean}} Range more: there may be earlier messages
- *
  * @typedef {object} ListEntry the conversation in the inbox
  * @property {() => Summary | undefined} summary
  * @property {() => Promise<Error | null>} refresh
+ * @property {() => void} used the thread was opened or closed
  */
 
-/** @type {Range} */
-const EMPTY = { messages: Object.freeze([]), more: false };
+const AT_END = "end";
 /** @type {ThreadSnapshot} */
-const UNLOADED = { ...EMPTY, outbox: Object.freeze([]), unread: 0, seen: "", data: null, muted: false, ownData: "", loading: true, error: null };
+const UNLOADED = {
+  ...EMPTY, moreNewer: false, outbox: Object.freeze([]), unread: 0, seen: "", data: null, muted: false, ownData: "",
+  loading: true, stale: true, error: null,
+};
 
 class ThreadView {
   open = false; // there are subscribers
   #client;
+  #core;
   #with;
   #list;
   #outbox;
+  #mark;
   /** @type {Snapshots<ThreadSnapshot>} */
   #snapshots = new Snapshots(UNLOADED, (any) => this.#setOpen(any));
   #range = EMPTY;
   #loaded = false;
-  /** @type {{seq: string, done: Promise<void>} | null} */
-  #marking = null;
 
   // What the next read is for.
+  #target = AT_END; // or a seq: the messages there replace the range. Empty once they have
   #stale = true;
   #wantsNewer = false;
   #wantsOlder = false;
@@ -5494,16 +5802,17 @@ class ThreadView {
    * @param {Client} client
    * @param {Conversation} of
    * @param {ListEntry} list
-   * @param {Environment} env
-   * @param {Keys} keys
+   * @param {Core} core
    */
-  constructor(client, of, list, env, keys) {
+  constructor(client, of, list, core) {
     this.#client = client;
+    this.#core = core;
     this.#with = Object.freeze(of);
     this.#list = list;
-    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
-    const lastSeq = () => this.#range.messages.at(-1)?.seq ?? "";
-    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env, keys);
+    const publish = () => this.publish();
+    this.reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
+    this.#outbox = new Outbox(client, of, { lastSeq: () => lastSeqOf(this.#range), catchUp: () => this.#catchUp(), publish }, core);
+    this.#mark = new ReadMark(client, of, core);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,
@@ -5511,11 +5820,15 @@ class ThreadView {
       getSnapshot: this.#snapshots.getSnapshot,
       getServerSnapshot: this.#snapshots.getServerSnapshot,
       loadMore: () => this.#loadMore(),
+      loadNewer: () => this.#loadNewer(),
+      openAt: async (/** @type {string} */ seq) => this.#moveTo(seq === "" || seq === "0" ? "1" : checkNumber("seq", seq)),
+      openAtEnd: () => this.#moveTo(AT_END),
       markRead: () => this.#markRead(),
       send: this.#send.bind(this),
       enqueue: this.#outbox.enqueue.bind(this.#outbox),
       retry: this.#outbox.retry.bind(this.#outbox),
       discard: this.#outbox.discard.bind(this.#outbox),
+      cancel: this.#outbox.cancel.bind(this.#outbox),
       recall: (/** @type {string} */ seq) => client.recall(of, seq),
       edit: client.edit.bind(client, of),
       react: client.react.bind(client, of),
@@ -5531,18 +5844,68 @@ class ThreadView {
   /** Stops the timers, because the client has ended. */
   end() {
     this.reader.rest();
+    this.#mark.retries.rest();
     this.#outbox.end();
+  }
+
+  get range() {
+    return this.#range;
+  }
+
+  /** @param {Range} copy is shown until it has been read again. EMPTY drops a copy */
+  setCopy(copy) {
+    if (this.#loaded || (this.open && this.reader.current)) return;
+    this.#range = copy;
+    if (!this.open) this.readAgain();
+    this.publish();
+  }
+
+  /** @returns {Unsent[]} */
+  unsent(messages = this.#outbox.unsent()) {
+    return this.#mark.pending ? [...messages, { with: this.#with, read: this.#mark.pending }] : messages;
+  }
+
+  /** @param {Unsent[]} items */
+  restoreUnsent(items) {
+    for (const { read } of items) if (read) this.#mark.set(read).catch(() => {}); // it is repeated
+    this.#outbox.restore(items.filter((item) => !item.read));
+  }
+
+  /** Forgets what belongs to the storage's last owner, and returns the unsent part. */
+  dropRestored() {
+    const items = this.unsent(this.#outbox.dropRestored());
+    this.#mark.pending = "";
+    this.setCopy(EMPTY);
+    return items;
+  }
+
+  readAgain() {
+    this.#stale = true;
+    return this.reader.restart();
+  }
+
+  /** Shows the latest messages before a backlog comes. A whole read follows the backlog. */
+  async preview() {
+    const target = this.#target;
+    if (target ? target !== AT_END : this.#range.moreNewer) return;
+    const shown = this.#range;
+    const fetch = this.#fetcher(PRIORITY.beforeSync);
+    const range = await (target || !lastSeqOf(shown) ? withOlder(fetch, EMPTY) : withNewer(fetch, shown, MAX_THREAD));
+    if (!this.open || target !== this.#target || (!target && shown !== this.#range)) return;
+    this.#install({ ...range, moreNewer: false });
+    this.publish();
   }
 
   /** @param {boolean} open */
   #setOpen(open) {
     if (open === this.open) return;
     this.open = open;
-    // A closed thread hears of no recalls, so it keeps no texts.
-    this.#range = EMPTY;
-    this.#loaded = false;
+    this.#loaded = this.#wantsOlder = false;
     this.reader.error = null;
-    if (open) this.#reload();
+    if (open || this.#range.moreNewer || !this.reader.current) this.#stale = true;
+    if (!open) this.#target = AT_END;
+    this.reader.restart();
+    this.#list.used();
     if (open && !this.#list.summary()) this.#list.refresh();
     this.publish();
   }
@@ -5551,6 +5914,23 @@ class ThreadView {
     if (!this.open) throw new TypeError("loadMore: subscribe to the thread first");
     this.#wantsOlder = true;
     const error = await this.reader.want();
+    if (error) throw error;
+  }
+
+  async #loadNewer() {
+    if (!this.open) throw new TypeError("loadNewer: subscribe to the thread first");
+    this.#wantsNewer = true;
+    const error = await this.reader.want();
+    if (error) throw error;
+  }
+
+  /** @param {string} target */
+  async #moveTo(target) {
+    this.#target = target;
+    if (!this.open) return;
+    const read = this.readAgain();
+    this.publish();
+    const error = await read;
     if (error) throw error;
   }
 
@@ -5574,24 +5954,17 @@ class ThreadView {
     const error = this.open ? null : await this.#list.refresh();
     if (error) throw error;
     const seq = this.#unreadUpTo();
-    if (!seq) return;
-    if (this.#marking?.seq === seq) return this.#marking.done;
-    const marking = { seq, done: this.#client.markRead(this.#with, seq) };
-    this.#marking = marking;
-    try {
-      await marking.done;
-    } finally {
-      if (this.#marking === marking) this.#marking = null;
-    }
+    if (seq) await this.#mark.set(seq);
   }
 
   /** @returns {string} the number to mark as read; "" if that would change no count */
   #unreadUpTo() {
+    if (this.open && this.#target && this.#target !== AT_END) return ""; // the user is about to see other messages
     const summary = this.#list.summary();
     const read = summary?.read ?? "";
     // A mark would cancel the push at the end of an open message, which the user may not stay for.
     // Only the last messages are spared, because an open one must not keep later ones unread.
-    const messages = [...this.#range.messages];
+    const messages = this.open ? [...this.#range.messages] : [];
     while (messages.at(-1)?.open && !messages.at(-1)?.mine) messages.pop();
     const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
     const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
@@ -5604,6 +5977,7 @@ class ThreadView {
   }
 
   #readNewer() {
+    if (!this.open || this.#range.moreNewer) return;
     this.#wantsNewer = true;
     this.reader.want();
   }
@@ -5621,127 +5995,105 @@ class ThreadView {
     else if (news.kind === "recalled") this.#applyRecall(news);
     else if (news.kind === "sent" || news.kind === "conversation") this.#readNewer();
     else if (news.kind === "room" && news.room.allHistory) this.#lookForEarlier();
+    else if (news.kind === "renamed" && this.#range.messages.some((m) => m.recalled)) this.#reload();
     if (news.kind === "left") this.#range = EMPTY;
     if (news.kind === "left" || news.kind === "stale") this.#reload();
   }
 
   /** @param {Message} m */
   #applyMessage(m) {
-    const { messages, more } = this.#range;
-    const last = messages.at(-1);
-    if (last && !isAfter(m.seq, last.seq)) return;
-    if (!last || !isNext(m.seq, last.seq)) return this.#readNewer();
-    const full = messages.length >= MAX_THREAD;
-    this.#range = { messages: [...messages.slice(full ? 1 : 0), m], more: more || full };
+    const last = lastSeqOf(this.#range);
+    if (this.#range.moreNewer || !isAfter(m.seq, last)) return;
+    if (!last || !isNext(m.seq, last)) return this.#readNewer();
+    this.#range = appended(this.#range, [m]);
   }
 
   /** @param {Revision} revision */
   #applyRevision(revision) {
-    const { messages, more } = this.#range;
-    this.#range = { messages: messages.map((m) => m.apply(revision)), more };
+    this.#range = { ...this.#range, messages: this.#range.messages.map((m) => m.apply(revision)) };
   }
 
   /** @param {{seq: string, all?: boolean}} recall */
   #applyRecall({ seq, all }) {
-    const { messages, more } = this.#range;
+    const { messages, more, moreNewer } = this.#range;
     if (!all) {
-      this.#range = { messages: messages.map((m) => (m.seq === seq ? recalledCopy(m) : m)), more };
+      this.#range = { messages: messages.map((m) => (m.seq === seq ? recalledCopy(m) : m)), more, moreNewer };
       return;
     }
     const rest = messages.filter((m) => isAfter(m.seq, seq));
-    this.#range = { messages: rest, more: more && rest.length === messages.length };
+    this.#range = { messages: rest, more: more && rest.length === messages.length, moreNewer };
+    if (moreNewer && rest.length === 0) this.#reload();
   }
 
-  /** @returns {Promise<() => void>} */
-  async #read() {
+  /** @type {(priority: number, signal?: AbortSignal) => FetchPage} */
+  #fetcher(priority, signal) {
+    return (page) => this.#core.stored.history(this.#with, { ...page, signal }, priority);
+  }
+
+  /** @type {(signal: AbortSignal) => Promise<() => void>} */
+  async #read(signal) {
     const [stale, newer, older] = [this.#stale, this.#wantsNewer, this.#wantsOlder];
     this.#stale = this.#wantsNewer = this.#wantsOlder = false;
-    if (!this.open) return () => {};
+    if (!this.open && (!stale || this.#range.messages.length === 0)) return () => {};
+    const fetch = this.#fetcher(this.open ? PRIORITY.normal : PRIORITY.background, signal);
     try {
-      let range = this.#range;
-      if (stale || (newer && range.messages.length === 0)) range = await this.#readAgain(range);
-      else if (newer) range = await this.#withNewer(range);
-      if (older && range.more) range = await this.#withOlder(range);
+      let range = await this.#readRange(fetch, stale, newer);
+      if (older && range.more) range = await withOlder(fetch, range);
       return () => this.#install(range);
     } catch (err) {
       this.#stale = true;
+      this.#wantsNewer ||= newer && signal.aborted && !this.#target;
+      this.#wantsOlder ||= older && signal.aborted && this.open;
       if (/** @type {{reason?: string}} */ (err).reason === "forbidden") this.#range = EMPTY;
       throw err;
     }
   }
 
-  /**
-   * Reads the latest messages, back to the first one of range.
-   * @param {Range} range
-   * @returns {Promise<Range>}
-   */
-  async #readAgain({ messages }) {
-    const first = messages[0]?.seq;
-    let range = await this.#withOlder(EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
-    while (first && range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, first)) {
-      range = await this.#withOlder(range);
+  /** @type {(fetch: FetchPage, stale: boolean, newer: boolean) => Promise<Range>} */
+  async #readRange(fetch, stale, newer) {
+    let range = this.#range;
+    if (!this.open || this.#target === AT_END) return withOlder(fetch, EMPTY);
+    if (this.#target) return readAround(fetch, this.#target);
+    if (!stale && !newer) return range;
+    if (range.messages.length === 0) return withOlder(fetch, EMPTY);
+    if (range.moreNewer) {
+      if (stale) range = await readSame(fetch, range);
+      return newer && range.moreNewer ? withNewer(fetch, range) : range;
     }
-    return range;
-  }
-
-  /**
-   * @param {Range} range
-   * @returns {Promise<Range>}
-   */
-  async #withNewer(range) {
-    const page = await this.#client.history(this.#with, { after: range.messages.at(-1)?.seq, limit: THREAD_PAGE });
-    if (isFull(page, THREAD_PAGE)) return this.#readAgain(range);
-    const dropped = range.messages.length >= MAX_THREAD ? page.length : 0;
-    return { messages: [...range.messages.slice(dropped), ...page], more: range.more || dropped > 0 };
-  }
-
-  /**
-   * @param {Range} range
-   * @param {number} [limit]
-   * @returns {Promise<Range>}
-   */
-  async #withOlder({ messages }, limit = THREAD_PAGE) {
-    const page = await this.#client.history(this.#with, { before: messages[0]?.seq, limit });
-    return { messages: [...page, ...messages], more: isFull(page, limit) && page[0].seq !== "1" };
+    const extended = stale ? null : await withNewer(fetch, range);
+    return extended && !extended.moreNewer ? extended : readLatest(fetch, range);
   }
 
   /** @param {Range} range */
-  #install({ messages, more }) {
-    // A thread that was closed during the read has missed news. If it is open again, another read follows.
-    if (!this.open || (this.#stale && !this.#loaded)) return;
+  #install(range) {
     const known = new Map(this.#range.messages.map((m) => [m.seq, m]));
     const keep = (/** @type {Message} */ m) => (sameMessage(known.get(m.seq), m) && known.get(m.seq)) || m;
-    this.#range = { messages: messages.map(keep), more };
-    this.#loaded = true;
+    this.#range = { ...range, messages: range.messages.map(keep) };
+    this.#loaded = this.open;
+    if (this.open) this.#target = "";
   }
 
   publish() {
+    if (!this.open) this.#range = lastPageOf(this.#range);
+    this.#core.saved?.viewsChanged();
     const summary = this.open ? this.#list.summary() : undefined;
-    const { error } = this.reader;
+    const error = this.open ? this.reader.error : null;
     const former = this.#snapshots.getSnapshot();
     this.#snapshots.set({
       messages: stableList(former.messages, this.#range.messages),
       outbox: stableList(former.outbox, this.#outbox.after(this.#range.messages)),
       more: this.#range.more,
+      moreNewer: this.#range.moreNewer ?? false,
       unread: summary?.unread ?? 0,
       seen: summary?.seen ?? "",
       data: summary?.data ?? null,
       muted: summary?.muted ?? false,
       ownData: summary?.ownData ?? "",
       loading: !this.#loaded && !error,
+      stale: !(this.open && this.reader.current && this.#core.connected),
       error,
     });
   }
-}
-
-/**
- * Whether a page may have left messages out.
- * @param {Message[]} page
- * @param {number} limit
- * @returns {boolean}
- */
-function isFull(page, limit) {
-  return page.length >= limit || page.reduce((bytes, m) => bytes + m.bytes.length, 0) >= FULL_PAGE_BYTES;
 }
 
 // ---- total.js ----
@@ -5784,20 +6136,24 @@ class UnreadTotal {
 
 const LIST_PAGE = 50;
 const MAX_UNREAD = 1000; // the cluster counts no further
+const KEPT_THREADS = 10; // closed ones that keep their last page
 const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole list is read
 
 class InboxView {
   #client;
   #stored;
-  #env;
+  #core;
   #reader;
   #total;
   /** @type {Snapshots<InboxSnapshot>} */
-  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, more: false, error: null });
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
   /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
   #summaries = new Map();
   /** @type {Map<string, ThreadView>} */
   #threads = new Map();
+  /** @type {Set<ThreadView>} those that are open or may have a copy, the last used at the end */
+  #recent = new Set();
+  #connected = false;
   #loaded = false;
   #next = ""; // where the next page begins
 
@@ -5809,16 +6165,17 @@ class InboxView {
 
   /**
    * @param {Client} client
-   * @param {Stored} stored
-   * @param {Environment} env
+   * @param {Core} core
    */
-  constructor(client, stored, env) {
+  constructor(client, core) {
     this.#client = client;
-    this.#stored = stored;
-    this.#env = env;
-    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
-    this.#total = new UnreadTotal(client, () => this.#publish(), env);
-    stored.follow((news) => this.#hear(news));
+    this.#stored = core.stored;
+    this.#core = core;
+    this.#connected = core.connected;
+    const publish = () => this.#publish();
+    this.#reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
+    this.#total = new UnreadTotal(client, publish, core.env);
+    this.#stored.follow((news) => this.#hear(news), () => this.#preview());
     client.done.then(() => {
       this.#reader.rest();
       this.#total.reader.rest();
@@ -5847,27 +6204,113 @@ class InboxView {
     const key = keyOf(of);
     let thread = this.#threads.get(key);
     if (!thread) {
-      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
-      thread = new ThreadView(this.#client, of, list, this.#env, this.#stored.keys);
+      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of), used: () => this.#noteUse(of) };
+      thread = new ThreadView(this.#client, of, list, this.#core);
       this.#threads.set(key, thread);
     }
     return thread;
   }
 
+  /** @param {Conversation} of */
+  #noteUse(of) {
+    const thread = this.#thread(of);
+    this.#recent.delete(thread);
+    if (thread.open || thread.range.messages.length > 0) this.#recent.add(thread);
+    for (const old of [...this.#recent].filter((t) => !t.open).slice(0, -KEPT_THREADS)) {
+      this.#recent.delete(old);
+      old.setCopy(EMPTY);
+    }
+  }
+
+  get #openThreads() {
+    return [...this.#recent].filter((t) => t.open);
+  }
+
+  stateChanged() {
+    if (this.#connected === this.#core.connected) return;
+    this.#connected = this.#core.connected;
+    this.#publish();
+    for (const thread of this.#threads.values()) if (!thread.open) thread.publish();
+  }
+
+  /** @returns {Views} what is worth saving */
+  views() {
+    const { conversations, unread } = this.#snapshots.getSnapshot();
+    const threads = [...this.#recent].filter((t) => t.range.messages.length > 0).sort((a, b) => Number(a.open) - Number(b.open));
+    return {
+      conversations: conversations.slice(0, LIST_PAGE),
+      next: conversations.length > LIST_PAGE ? conversations[LIST_PAGE - 1].at : this.#next,
+      unread,
+      threads: threads.slice(-KEPT_THREADS).map((t) => ({ with: t.api.with, range: lastPageOf(t.range) })),
+    };
+  }
+
+  /** @param {Views} views */
+  restoreViews({ conversations, next, unread, threads }) {
+    if (!this.#loaded) {
+      this.#summaries = new Map(conversations.map((c) => [c.key, c]));
+      this.#next = next;
+      this.#total.count = next ? unread : null;
+    }
+    for (const t of threads) {
+      this.#thread(t.with).setCopy(t.range);
+      this.#noteUse(t.with);
+    }
+    this.#publish();
+  }
+
+  unsent() {
+    return [...this.#threads.values()].flatMap((t) => t.unsent());
+  }
+
+  /** @param {Unsent[]} items */
+  restoreUnsent(items) {
+    for (const thread of new Set(items.map((item) => this.#thread(item.with)))) {
+      thread.restoreUnsent(items.filter((item) => this.#thread(item.with) === thread));
+    }
+  }
+
+  /** Forgets what belongs to the storage's last owner, and returns the unsent part. */
+  dropRestored() {
+    this.restoreViews({ conversations: [], next: "", unread: 0, threads: [] });
+    return [...this.#threads.values()].flatMap((t) => t.dropRestored());
+  }
+
+  /** Reads what the user looks at, before a backlog comes. Failures are left to the read after the backlog. */
+  #preview() {
+    for (const read of [this.#previewList(), ...this.#openThreads.map((t) => t.preview())]) read.catch(() => {});
+  }
+
+  async #previewList() {
+    const { conversations, next } = await this.#stored.list({ limit: LIST_PAGE }, PRIORITY.beforeSync);
+    const replaced = [...this.#summaries.values()].filter((c) => !isAfter(next, c.at)).map((c) => c.key);
+    this.#install({ conversations, next: this.#loaded && isAfter(next, this.#next) ? this.#next : next }, replaced);
+    this.#publish();
+  }
+
+  #readAgain() {
+    this.#stale = true;
+    this.#reader.restart();
+    for (const thread of this.#recent) thread.readAgain();
+    this.#publish();
+  }
+
   /** @param {News} news */
   #hear(news) {
+    if (!news.with) return this.#readAgain();
+    const key = keyOf(news.with);
+    const hidesHistory = news.kind === "room" && !news.room.allHistory && this.#summaries.get(key)?.allHistory;
     this.#reader.hear(news);
     if (this.#next && this.#changesTotal(news)) this.#total.reader.want();
-    const concerned = news.with ? [this.#threads.get(keyOf(news.with))] : [...this.#threads.values()];
-    for (const thread of concerned) if (thread?.open) thread.reader.hear(news);
+    this.#threads.get(key)?.reader.hear(news);
+    if (hidesHistory) this.#hear({ kind: "stale", with: news.with });
   }
 
   /** @param {News} news */
   #changesTotal(news) {
-    if (!news.with) return false; // the total follows the next read of the list
     if (news.kind === "message") return isUnread(news.message) && !this.#summaries.get(keyOf(news.with))?.muted;
     if (news.kind === "read") return userOf(news.from) === this.#client.user;
-    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent" && news.kind !== "recount";
+    return !["revision", "room", "sent", "recount", "renamed"].includes(news.kind);
   }
 
   /** @param {Conversation} of is to be read again */
@@ -5878,12 +6321,10 @@ class InboxView {
 
   /** @param {News} news */
   #apply(news) {
-    if (!news.with) {
-      this.#stale = true;
-      return void this.#reader.want();
-    }
+    if (!news.with) return;
     const key = keyOf(news.with);
     const summary = this.#summaries.get(key);
+    if (news.kind === "renamed" && !summary?.last?.recalled) return;
     if (news.kind === "left" || (news.kind === "recalled" && news.erased)) this.#summaries.delete(key);
     else if (news.kind === "revision") this.#applyRevision(summary, news.revision);
     else if (news.kind === "room") this.#applyRoom(summary, news.room);
@@ -5978,20 +6419,20 @@ class InboxView {
     this.#summaries.set(summary.key, Object.freeze({ ...summary, ...changes }));
   }
 
-  /** @returns {Promise<() => void>} */
-  async #read() {
+  /** @type {(signal: AbortSignal) => Promise<() => void>} */
+  async #read(signal) {
     const whole = this.#stale || this.#doubts.size > MAX_SINGLE_READS;
     const more = this.#wantsMore;
-    const open = [...this.#threads.values()].filter((t) => t.open).map((t) => t.api.with);
+    const open = this.#openThreads.map((t) => t.api.with);
     const doubts = whole ? open : [...this.#doubts.values()];
     this.#stale = this.#wantsMore = false;
     this.#doubts.clear();
     try {
-      const list = whole ? await this.#readLoadedPages() : { conversations: [], next: this.#next };
-      if (more && list.next) await this.#readPage(list);
+      const list = whole ? await this.#readLoadedPages(signal) : { conversations: [], next: this.#next };
+      if (more && list.next) await this.#readPage(list, signal);
       for (const only of doubts) {
         if (list.conversations.some((c) => c.key === keyOf(only))) continue;
-        list.conversations.push(...(await this.#client.conversations({ only })).conversations);
+        list.conversations.push(...(await this.#client.conversations({ only, signal })).conversations);
       }
       return () => {
         this.#install(list, whole ? [...this.#summaries.keys()] : doubts.map(keyOf));
@@ -5999,19 +6440,21 @@ class InboxView {
       };
     } catch (err) {
       this.#stale = true;
+      this.#wantsMore ||= more && signal.aborted;
       throw err;
     }
   }
 
-  async #readLoadedPages() {
-    const list = await this.#client.conversations({ limit: LIST_PAGE });
-    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list);
+  /** @param {AbortSignal} signal */
+  async #readLoadedPages(signal) {
+    const list = await this.#client.conversations({ limit: LIST_PAGE, signal });
+    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list, signal);
     return list;
   }
 
-  /** @param {{conversations: Summary[], next: string}} list gets its next page */
-  async #readPage(list) {
-    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE });
+  /** @type {(list: {conversations: Summary[], next: string}, signal: AbortSignal) => Promise<void>} adds the next page */
+  async #readPage(list, signal) {
+    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE, signal });
     list.conversations.push(...page.conversations);
     list.next = page.next;
   }
@@ -6037,10 +6480,12 @@ class InboxView {
       conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
       unread: this.#next ? (this.#total.count ?? sum) : sum,
       loading: !this.#loaded && !error,
+      stale: !(this.#reader.current && this.#core.connected),
       more: this.#next !== "",
       error,
     });
-    for (const thread of this.#threads.values()) if (thread.open) thread.publish();
+    for (const thread of this.#openThreads) thread.publish();
+    this.#core.saved?.viewsChanged();
   }
 }
 
@@ -6055,6 +6500,266 @@ function keepUnchanged(former, fresh) {
   const merged = { ...fresh, with: former.with, last: sameMessage(former.last, fresh.last) ? former.last : fresh.last };
   if (JSON.stringify(former.data) === JSON.stringify(fresh.data)) merged.data = former.data;
   return sameMembers(former, merged) ? former : Object.freeze(merged);
+}
+
+// ---- records.js ----
+// The format of the two records in a storage. docs/reference/sdks.md describes it.
+
+const RECORD_VERSION = 1;
+const MAX_SAVED_LIST_BYTES = 256 << 10; // of the last messages
+
+/**
+ * @typedef {{conversations: Summary[], next: string, unread: number, threads: {with: Conversation, range: Range}[]}} Views
+ * @typedef {{with: Conversation, owner?: string, read?: string, [field: string]: any}} Unsent a read mark, or else a message
+ */
+
+/** @type {(owner: string, fields: object) => string} leaves out empty fields, as frames do */
+function encodeRecord(owner, fields) {
+  return JSON.stringify({ version: RECORD_VERSION, owner, ...fields }, (_, value) => (value === "" || value === false ? undefined : value));
+}
+
+/** @param {Views} views */
+function viewFields({ conversations, next, unread, threads }) {
+  let bytesLeft = MAX_SAVED_LIST_BYTES;
+  const rows = conversations.map((c) => {
+    const size = c.last ? contentSize(c.last) : 0;
+    if (!c.last || size > bytesLeft) return { head: headOf(c) };
+    bytesLeft -= size;
+    return { head: headOf(c), last: entryOf(c.last) };
+  });
+  return { rows, next, unread, threads: threads.map((t) => ({ with: t.with, more: t.range.more, entries: t.range.messages.map(entryOf) })) };
+}
+
+/** @param {Summary} c */
+function headOf(c) {
+  const { seq, read, seen, at, muted } = c;
+  const room = { data: c.data === null ? "" : JSON.stringify(c.data), all_history: c.allHistory, room_at: c.roomAt };
+  return { ...c.with, seq, read, seen, at, count: c.unread, ...room, muted, own_data: c.ownData, own_at: c.ownAt };
+}
+
+/**
+ * Throws if the record is damaged.
+ * @param {{rows: {head: Frame, last?: Frame}[], threads: {with: unknown, more?: boolean, entries: Frame[]}[], unread: unknown}} record
+ * @param {(f: Frame) => Message} newMessage
+ * @returns {Views}
+ */
+function decodeViews(record, newMessage) {
+  /** @param {Frame[]} entries */
+  const decode = (entries) => {
+    const messages = entries.map(newMessage);
+    if (!messages.every((m, i) => m.user && m.at && isAfter(m.seq, messages[i - 1]?.seq ?? ""))) throw new Malformed("not a page of messages");
+    return messages;
+  };
+  return {
+    conversations: record.rows.map(({ head, last }) => summaryOf({ ...head, ...checkConversation(head), type: "head" }, last ? decode([last])[0] : null)),
+    next: numeral(record, "next"),
+    unread: number(record.unread),
+    threads: record.threads.map((t) => ({ with: checkConversation(t.with), range: { messages: decode(t.entries), more: t.more === true } })),
+  };
+}
+
+/** @type {(item: Unsent) => Unsent} throws if the item is damaged */
+function checkUnsent(item) {
+  const checked = { ...item, with: checkConversation(item.with), owner: text(item.owner) };
+  if (item.read) return { ...checked, read: checkNumber("read", item.read) };
+  if (!text(item.key) || new Content(item).bytes.length !== item.size) throw new Malformed("not a message");
+  return checked;
+}
+
+// ---- saved.js ----
+// What a client keeps in the application's storage: one record for its outbox, and one for its views.
+//
+// The keys name the account as the application has configured it, which is known without a network. But the
+// token decides who logs in. So all that is saved also names its owner, the tenant and user of a welcome. A
+// client starts with what the last owner had, and sends nothing of it until a welcome has confirmed that
+// owner. Another owner's views are dropped, and its unsent messages stay in the record.
+
+const SAVE_VIEWS_AFTER = 1_000;
+const STORAGE_TIMEOUT = 10_000;
+
+/** @type {(what: string, cause: unknown) => ImrouteError} */
+const storageError = (what, cause) => new ImrouteError(codes.internal, `storage: ${what}: ${Object(cause).message ?? cause}`, { cause });
+
+class Saved {
+  /** @type {ReturnType<typeof withResolvers> | null} resolves when the outbox may send */
+  unconfirmed = withResolvers();
+  #core;
+  #inbox;
+  #storage;
+  #outboxKey;
+  #viewsKey;
+  #savesOutbox;
+  #savesViews;
+  #owner = ""; // TENANT:USER; empty if nobody has ever logged in
+  /** @type {Unsent[]} items of the record that no thread has */
+  #foreign = [];
+  /** @type {Promise<void>} */
+  #loaded;
+  /** @type {Promise<unknown>} the end of all uses of the storage so far */
+  #queue;
+  #outboxQueued = false;
+  /** @type {unknown} */
+  #timer = null;
+  #lastViews = "";
+
+  /**
+   * @param {Core} core
+   * @param {InboxView} inbox
+   * @param {Config & {storage: ClientStorage}} config
+   */
+  constructor(core, inbox, { storage, saveViews, autoDevice, tenant, client }) {
+    this.#core = core;
+    this.#inbox = inbox;
+    this.#storage = storage;
+    this.#outboxKey = `imroute.outbox.${tenant ?? ""}:${client}`;
+    this.#viewsKey = `imroute.views.${tenant ?? ""}:${core.user}`;
+    this.#savesOutbox = !autoDevice; // under another device's name, a key would not prevent a second copy
+    this.#savesViews = Boolean(saveViews);
+    this.#queue = this.#loaded = this.#loadOutbox().then(() => this.#loadViews());
+  }
+
+  async #loadOutbox() {
+    if (!this.#savesOutbox) return;
+    try {
+      const record = await this.#read(this.#outboxKey);
+      this.#owner = text(record?.owner);
+      for (const item of record?.unsent ?? []) this.#loadUnsent(item);
+    } catch (err) {
+      if (err instanceof ImrouteError) this.#savesOutbox = false; // a later start may be able to read it
+      complain(storageError(`cannot read ${this.#outboxKey}`, err));
+    }
+    this.#restoreUnsent();
+  }
+
+  /** @param {Unsent} item */
+  #loadUnsent(item) {
+    try {
+      this.#foreign.push(checkUnsent(item));
+    } catch (err) {
+      complain(storageError(`an item of ${this.#outboxKey} is damaged`, err));
+    }
+  }
+
+  #restoreUnsent() {
+    const isOwn = (/** @type {Unsent} */ item) => item.owner === this.#owner;
+    const own = this.#foreign.filter(isOwn);
+    this.#foreign = this.#foreign.filter((item) => !isOwn(item));
+    this.#inbox.restoreUnsent(own);
+  }
+
+  async #loadViews() {
+    if (!this.#savesViews) return;
+    try {
+      const record = await this.#read(this.#viewsKey);
+      if (!record) return;
+      const views = decodeViews(record, (f) => this.#core.message(f));
+      if (!this.#savesOutbox) this.#owner ||= text(record.owner);
+      if (record.owner === this.#owner) this.#inbox.restoreViews(views);
+    } catch {
+      await this.#dropViews();
+    }
+  }
+
+  /** @param {Frame} welcome */
+  async welcomed(welcome) {
+    await this.#loaded;
+    const former = this.#owner;
+    const tenant = number(welcome.revision) < TENANT_REVISION && former ? former.split(":")[0] : this.#core.tenant;
+    this.#owner = `${tenant}:${userOf(text(welcome.client) || this.#core.id)}`;
+    if (this.#owner !== former) {
+      if (former) this.#foreign.push(...this.#inbox.dropRestored().map((item) => ({ ...item, owner: former })));
+      this.#restoreUnsent();
+      this.outboxChanged();
+    }
+    this.#release();
+  }
+
+  #release() {
+    this.unconfirmed?.resolve();
+    this.unconfirmed = null;
+  }
+
+  /** Lets what waits for a login fail, because the client has ended. */
+  end() {
+    this.#release();
+    this.flush();
+  }
+
+  outboxChanged() {
+    if (this.#outboxQueued) return;
+    this.#outboxQueued = true;
+    this.#inTurn(async () => {
+      this.#outboxQueued = false;
+      if (!this.#savesOutbox) return;
+      const own = this.#inbox.unsent().map((item) => ({ ...item, owner: this.#owner }));
+      const record = encodeRecord(this.#owner, { unsent: [...this.#foreign, ...own] });
+      const write = () => this.#write(this.#outboxKey, record);
+      await write().catch(() => this.#dropViews().then(write)); // the storage may be full
+    }).catch(complain);
+  }
+
+  viewsChanged() {
+    if (this.#savesViews && !this.#core.stopping()) this.#timer ??= this.#core.env.setTimeout(() => this.flush(), SAVE_VIEWS_AFTER);
+  }
+
+  /** Saves the views now, if they have changed. Resolves after all writes so far. */
+  flush() {
+    if (this.#timer === null) return this.#queue;
+    this.#core.env.clearTimeout(this.#timer);
+    return this.#inTurn(async () => {
+      this.#timer = null;
+      if (!this.#savesViews || !this.#owner) return;
+      const record = encodeRecord(this.#owner, viewFields(this.#inbox.views()));
+      if (record === this.#lastViews) return;
+      this.#lastViews = record;
+      await this.#write(this.#viewsKey, record).catch(() => this.#dropViews()); // the former record may have recalled texts
+    });
+  }
+
+  erase() {
+    return this.#inTurn(async () => {
+      this.#savesOutbox = this.#savesViews = false;
+      await this.#write(this.#viewsKey, null);
+      await this.#write(this.#outboxKey, this.#foreign.length > 0 ? encodeRecord("", { unsent: this.#foreign }) : null);
+    });
+  }
+
+  #dropViews() {
+    this.#lastViews = "";
+    return this.#write(this.#viewsKey, null).catch(complain);
+  }
+
+  /** @param {() => Promise<void>} use */
+  #inTurn(use) {
+    const done = this.#queue.then(use);
+    this.#queue = done.catch(() => {}); // the caller gets the error
+    return done;
+  }
+
+  /** @param {string} key */
+  async #read(key) {
+    const record = JSON.parse((await this.#call(key, () => this.#storage.getItem(key))) ?? "null");
+    if (record?.version > RECORD_VERSION) throw new ImrouteError(codes.internal, `version ${record.version} needs a newer SDK`);
+    return record;
+  }
+
+  /** @type {(key: string, value: string | null) => Promise<unknown>} null removes the record */
+  #write(key, value) {
+    return this.#call(key, () => (value === null ? this.#storage.removeItem(key) : this.#storage.setItem(key, value)));
+  }
+
+  /** @type {<T>(key: string, call: () => T | Promise<T>) => Promise<T>} */
+  async #call(key, call) {
+    const late = withResolvers();
+    const timer = this.#core.env.setTimeout(() => late.reject(new Error("no answer in time")), STORAGE_TIMEOUT);
+    try {
+      return await Promise.race([call(), late.promise]);
+    } catch (err) {
+      throw storageError(key, err);
+    } finally {
+      this.#core.env.clearTimeout(timer);
+    }
+  }
 }
 
 // ---- stream.js ----
@@ -6282,6 +6987,8 @@ class StreamWriter {
 // ---- client.js ----
 // The client as applications see it. Each call goes to the part that has its job.
 
+const STORED_EVENTS = new Set(["message", "revision", "room", "preferences"]);
+
 let environmentOfHeldIDs;
 
 /** imroute.d.ts says what the public methods promise. */
@@ -6297,6 +7004,13 @@ class Client {
     if (!connector && typeof env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
     this.#core = new Core(settingsOf(given), env, connector ?? ((core) => new Dialer(core, given)));
     this.connection = this.#core.events.newStore();
+    this.#core.wantsBacklog = Boolean(connector || given.sync);
+    if (isStorage(given.storage)) this.#core.saved = new Saved(this.#core, this.#inboxView(), given);
+    else if (given.storage) console.warn("imroute: storage is ignored, because it lacks getItem, setItem or removeItem");
+  }
+
+  #inboxView() {
+    return (this.#core.inbox ??= new InboxView(this, this.#core));
   }
 
   get id() {
@@ -6306,8 +7020,7 @@ class Client {
     return this.#core.user;
   }
   get inbox() {
-    this.#core.inbox ??= new InboxView(this, this.#core.stored, this.#core.env);
-    return this.#core.inbox.api;
+    return this.#inboxView().api;
   }
   get state() {
     return this.#core.events.state;
@@ -6330,6 +7043,7 @@ class Client {
   }
 
   on(type, f) {
+    if (STORED_EVENTS.has(type)) this.#core.wantsBacklog = true;
     return this.#core.events.on(type, f);
   }
 
@@ -6494,14 +7208,20 @@ class Client {
     if (background === this.#core.inBackground) return;
     this.#core.inBackground = background;
     this.#core.write(background ? { type: "ping", background } : { type: "ping", foreground: true });
-    if (!background) this.#core.connector.checkNow?.();
+    if (background) this.#core.saved?.flush();
+    else this.#core.connector.checkNow?.();
+  }
+
+  async eraseSaved() {
+    await this.#core.saved?.erase();
   }
 
   close(options) {
     const timeout = options?.timeout ?? 3_000;
     if (typeof timeout !== "number" || !(timeout >= 0)) return Promise.reject(new ImrouteError(codes.bad_request, "timeout: want a number of milliseconds"));
     this.#core.sessions.close(timeout);
-    return this.done;
+    const { saved } = this.#core;
+    return saved ? this.done.then(() => saved.flush()) : this.done;
   }
 
   /** Says bye and waits for nothing, for a page that goes away. */

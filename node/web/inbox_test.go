@@ -3,6 +3,7 @@ package web_test
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -30,6 +31,17 @@ func TestInboxRaces(t *testing.T) {
 	needsNode(t)
 	if got := startScript(t, "races.mjs").ask(nil); got != "ok" {
 		t.Fatal(got)
+	}
+}
+
+// TestInboxOffline checks kept and saved views against a played node, and opens the frozen storage.
+func TestInboxOffline(t *testing.T) {
+	needsNode(t)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "node", "--no-warnings", "--experimental-detect-module", "testdata/offline_test.mjs")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
 }
 

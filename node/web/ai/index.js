@@ -54,6 +54,7 @@ export class ImrouteTransport {
   }
 
   pendingQuestion() {
+    if (this.thread.getSnapshot().loading) return undefined; // a kept page may lack the answer
     const question = this.#visible().findLast((m) => m.mine);
     return question && !this.#failure() && this.#isPending(question.seq) ? question.seq : undefined;
   }
@@ -194,7 +195,7 @@ export class ImrouteTransport {
   }
 
   /**
-   * A thread has messages only while somebody subscribes to it.
+   * A thread is current only while somebody subscribes to it.
    * @template T
    * @param {() => Promise<T>} use
    */

@@ -13,6 +13,7 @@ export const STREAM_REVISION = 3;
 export const HEARTBEAT_REVISION = 4; // the heartbeats of streams do not count against a rate
 export const RECOUNT_REVISION = 5; // a sync may ask for the unread count after each recall
 export const REQUEST_REVISION = 5;
+export const TENANT_REVISION = 5; // a welcome names the tenant
 
 /** @type {Record<string, [revision: number, what: string]>} by type of frame */
 const LATER_CALLS = {

@@ -130,11 +130,14 @@ export function checkFrame(frame) {
   JSON.stringify(frame);
 }
 
+/** @type {(storage: unknown) => boolean} */
+export const isStorage = (storage) => ["getItem", "setItem", "removeItem"].every((name) => typeof Object(storage)[name] === "function");
+
 /**
  * Throws if no login can succeed with a configuration.
  * @param {import("../imroute.js").Config} cfg
  */
-export function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups }) {
+export function checkConfig({ client, autoDevice, tenant, token, tokenSource, addrs, groups, storage, saveViews }) {
   if (typeof client !== "string") throw new TypeError("client: want a string");
   if (badClient(client)) throw new TypeError(`client: ${badClient(client)}`);
   if (autoDevice && client.includes("/")) throw new TypeError("client: with autoDevice, name only the user");
@@ -143,6 +146,7 @@ export function checkConfig({ client, autoDevice, tenant, token, tokenSource, ad
   }
   if (token && typeof token !== "string") throw new TypeError("token: want a string; a function belongs in tokenSource");
   if (tokenSource && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function");
+  if (saveViews && !isStorage(storage)) throw new TypeError("saveViews: want a storage with getItem, setItem and removeItem, such as localStorage");
   for (const [name, list] of Object.entries({ addrs, groups })) {
     if (typeof list === "string") throw new TypeError(`${name}: want an array of strings`);
   }

@@ -1,6 +1,6 @@
 // The client as applications see it. Each call goes to the part that has its job.
 
-import { checkConversation, warnOfUnknownOptions } from "./checks.js";
+import { checkConversation, isStorage, warnOfUnknownOptions } from "./checks.js";
 import { codes } from "./codes.js";
 import { settingsOf } from "./settings.js";
 import { Core } from "./core.js";
@@ -8,8 +8,11 @@ import { Dialer } from "./dialer.js";
 import { NO_WEBSOCKET, browser } from "./environment.js";
 import { ImrouteError } from "./errors.js";
 import { InboxView } from "./inbox.js";
+import { Saved } from "./saved.js";
 import { openingOf, StreamWriter } from "./stream.js";
 import { renewToken } from "./tokens.js";
+
+const STORED_EVENTS = new Set(["message", "revision", "room", "preferences"]);
 
 let environmentOfHeldIDs;
 
@@ -26,6 +29,13 @@ export class Client {
     if (!connector && typeof env.WebSocket !== "function") throw new TypeError(NO_WEBSOCKET);
     this.#core = new Core(settingsOf(given), env, connector ?? ((core) => new Dialer(core, given)));
     this.connection = this.#core.events.newStore();
+    this.#core.wantsBacklog = Boolean(connector || given.sync);
+    if (isStorage(given.storage)) this.#core.saved = new Saved(this.#core, this.#inboxView(), given);
+    else if (given.storage) console.warn("imroute: storage is ignored, because it lacks getItem, setItem or removeItem");
+  }
+
+  #inboxView() {
+    return (this.#core.inbox ??= new InboxView(this, this.#core));
   }
 
   get id() {
@@ -35,8 +45,7 @@ export class Client {
     return this.#core.user;
   }
   get inbox() {
-    this.#core.inbox ??= new InboxView(this, this.#core.stored, this.#core.env);
-    return this.#core.inbox.api;
+    return this.#inboxView().api;
   }
   get state() {
     return this.#core.events.state;
@@ -59,6 +68,7 @@ export class Client {
   }
 
   on(type, f) {
+    if (STORED_EVENTS.has(type)) this.#core.wantsBacklog = true;
     return this.#core.events.on(type, f);
   }
 
@@ -223,14 +233,20 @@ export class Client {
     if (background === this.#core.inBackground) return;
     this.#core.inBackground = background;
     this.#core.write(background ? { type: "ping", background } : { type: "ping", foreground: true });
-    if (!background) this.#core.connector.checkNow?.();
+    if (background) this.#core.saved?.flush();
+    else this.#core.connector.checkNow?.();
+  }
+
+  async eraseSaved() {
+    await this.#core.saved?.erase();
   }
 
   close(options) {
     const timeout = options?.timeout ?? 3_000;
     if (typeof timeout !== "number" || !(timeout >= 0)) return Promise.reject(new ImrouteError(codes.bad_request, "timeout: want a number of milliseconds"));
     this.#core.sessions.close(timeout);
-    return this.done;
+    const { saved } = this.#core;
+    return saved ? this.done.then(() => saved.flush()) : this.done;
   }
 
   /** Says bye and waits for nothing, for a page that goes away. */

@@ -35,6 +35,7 @@ export class Core {
   publicInstance = "0"; // the one that recipients see
   tenant = "";
   inBackground = false;
+  wantsBacklog = false; // the application may listen for stored changes
   events = new Events();
   /** @type {Sessions} */
   sessions = new Sessions(this);
@@ -46,6 +47,8 @@ export class Core {
   sending;
   /** @type {import("./inbox.js").InboxView | undefined} */
   inbox;
+  /** @type {import("./saved.js").Saved | undefined} */
+  saved;
   /** @type {Set<import("./stream.js").StreamWriter> | undefined} */
   streams;
 
@@ -110,6 +113,10 @@ export class Core {
     return this.cfg.client;
   }
 
+  get connected() {
+    return this.events.state.kind === "connected";
+  }
+
   session() {
     return this.sessions.current;
   }
@@ -150,6 +157,7 @@ export class Core {
   /** @param {State} state */
   report(state) {
     this.events.setState(Object.freeze(state));
+    this.inbox?.stateChanged();
     this.emit("state", state);
   }
 
@@ -199,7 +207,9 @@ export class Core {
     if (newer && newer !== s.token) renewToken(this, newer).catch(() => {}); // renew came during the login
     this.#services?.memberships.restore(NOTHING);
     this.#watches?.welcomed();
-    this.#stored?.welcomed();
+    this.saved?.welcomed(welcome);
+    // A session joins its persistent groups with its sync. Delaying that must open no gap in their live messages.
+    this.#stored?.welcomed({ mayDelaySync: !this.resume && !this.connected });
     this.sending?.resendAll();
   }
 
@@ -263,6 +273,7 @@ export class Core {
     this.#services?.end(error);
     this.#stored?.end(error);
     for (const writer of this.streams ?? []) writer.fail(error);
+    this.saved?.end();
     this.#requests?.end(error);
     this.#watches?.end(error);
     this.connector.finish(error);

@@ -37,7 +37,7 @@ export const text = (v) => (typeof v === "string" ? v : "");
 export const number = (v) => (Number.isFinite(v) && v > 0 ? v : 0);
 export const texts = (v) => (Array.isArray(v) ? v.filter((s) => typeof s === "string") : []);
 
-function toBase64(bytes) {
+export function toBase64(bytes) {
   let s = "";
   for (let i = 0; i < bytes.length; i += MAX_SPREAD) s += String.fromCharCode(...bytes.subarray(i, i + MAX_SPREAD));
   return btoa(s);

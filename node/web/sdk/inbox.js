@@ -2,34 +2,41 @@
 // The list of a user's conversations, kept current. Unread counts come from the cluster. Only a
 // message that directly follows the last known one is counted here, so none counts twice.
 
-/** @import { Client, Conversation, Environment, Inbox, InboxSnapshot, Message, Preferences, Revision, Room, Summary } from "../imroute.js" */
-/** @import { Stored } from "./stored.js" */
+/** @import { Client, Conversation, Inbox, InboxSnapshot, Message, Preferences, Revision, Room, Summary } from "../imroute.js" */
+/** @import { Core } from "./core.js" */
+/** @import { Unsent, Views } from "./records.js" */
 /** @import { News } from "./types.js" */
 import { checkConversation } from "./checks.js";
 import { isAfter, isNext, keyOf, userOf } from "./frames.js";
 import { isUnread, recalledCopy, sameMessage } from "./message.js";
 import { preferenceFields, roomFields } from "./news.js";
+import { EMPTY, lastPageOf } from "./ranges.js";
 import { Reader } from "./reader.js";
 import { Snapshots, sameMembers, stableList } from "./snapshots.js";
+import { PRIORITY } from "./stored.js";
 import { ThreadView } from "./thread.js";
 import { UnreadTotal } from "./total.js";
 
 const LIST_PAGE = 50;
 const MAX_UNREAD = 1000; // the cluster counts no further
+const KEPT_THREADS = 10; // closed ones that keep their last page
 const MAX_SINGLE_READS = 8; // if more conversations are in doubt, the whole list is read
 
 export class InboxView {
   #client;
   #stored;
-  #env;
+  #core;
   #reader;
   #total;
   /** @type {Snapshots<InboxSnapshot>} */
-  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, more: false, error: null });
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
   /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
   #summaries = new Map();
   /** @type {Map<string, ThreadView>} */
   #threads = new Map();
+  /** @type {Set<ThreadView>} those that are open or may have a copy, the last used at the end */
+  #recent = new Set();
+  #connected = false;
   #loaded = false;
   #next = ""; // where the next page begins
 
@@ -41,16 +48,17 @@ export class InboxView {
 
   /**
    * @param {Client} client
-   * @param {Stored} stored
-   * @param {Environment} env
+   * @param {Core} core
    */
-  constructor(client, stored, env) {
+  constructor(client, core) {
     this.#client = client;
-    this.#stored = stored;
-    this.#env = env;
-    this.#reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.#publish() }, client, env);
-    this.#total = new UnreadTotal(client, () => this.#publish(), env);
-    stored.follow((news) => this.#hear(news));
+    this.#stored = core.stored;
+    this.#core = core;
+    this.#connected = core.connected;
+    const publish = () => this.#publish();
+    this.#reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
+    this.#total = new UnreadTotal(client, publish, core.env);
+    this.#stored.follow((news) => this.#hear(news), () => this.#preview());
     client.done.then(() => {
       this.#reader.rest();
       this.#total.reader.rest();
@@ -79,27 +87,113 @@ export class InboxView {
     const key = keyOf(of);
     let thread = this.#threads.get(key);
     if (!thread) {
-      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of) };
-      thread = new ThreadView(this.#client, of, list, this.#env, this.#stored.keys);
+      const list = { summary: () => this.#summaries.get(key), refresh: () => this.#doubt(of), used: () => this.#noteUse(of) };
+      thread = new ThreadView(this.#client, of, list, this.#core);
       this.#threads.set(key, thread);
     }
     return thread;
   }
 
+  /** @param {Conversation} of */
+  #noteUse(of) {
+    const thread = this.#thread(of);
+    this.#recent.delete(thread);
+    if (thread.open || thread.range.messages.length > 0) this.#recent.add(thread);
+    for (const old of [...this.#recent].filter((t) => !t.open).slice(0, -KEPT_THREADS)) {
+      this.#recent.delete(old);
+      old.setCopy(EMPTY);
+    }
+  }
+
+  get #openThreads() {
+    return [...this.#recent].filter((t) => t.open);
+  }
+
+  stateChanged() {
+    if (this.#connected === this.#core.connected) return;
+    this.#connected = this.#core.connected;
+    this.#publish();
+    for (const thread of this.#threads.values()) if (!thread.open) thread.publish();
+  }
+
+  /** @returns {Views} what is worth saving */
+  views() {
+    const { conversations, unread } = this.#snapshots.getSnapshot();
+    const threads = [...this.#recent].filter((t) => t.range.messages.length > 0).sort((a, b) => Number(a.open) - Number(b.open));
+    return {
+      conversations: conversations.slice(0, LIST_PAGE),
+      next: conversations.length > LIST_PAGE ? conversations[LIST_PAGE - 1].at : this.#next,
+      unread,
+      threads: threads.slice(-KEPT_THREADS).map((t) => ({ with: t.api.with, range: lastPageOf(t.range) })),
+    };
+  }
+
+  /** @param {Views} views */
+  restoreViews({ conversations, next, unread, threads }) {
+    if (!this.#loaded) {
+      this.#summaries = new Map(conversations.map((c) => [c.key, c]));
+      this.#next = next;
+      this.#total.count = next ? unread : null;
+    }
+    for (const t of threads) {
+      this.#thread(t.with).setCopy(t.range);
+      this.#noteUse(t.with);
+    }
+    this.#publish();
+  }
+
+  unsent() {
+    return [...this.#threads.values()].flatMap((t) => t.unsent());
+  }
+
+  /** @param {Unsent[]} items */
+  restoreUnsent(items) {
+    for (const thread of new Set(items.map((item) => this.#thread(item.with)))) {
+      thread.restoreUnsent(items.filter((item) => this.#thread(item.with) === thread));
+    }
+  }
+
+  /** Forgets what belongs to the storage's last owner, and returns the unsent part. */
+  dropRestored() {
+    this.restoreViews({ conversations: [], next: "", unread: 0, threads: [] });
+    return [...this.#threads.values()].flatMap((t) => t.dropRestored());
+  }
+
+  /** Reads what the user looks at, before a backlog comes. Failures are left to the read after the backlog. */
+  #preview() {
+    for (const read of [this.#previewList(), ...this.#openThreads.map((t) => t.preview())]) read.catch(() => {});
+  }
+
+  async #previewList() {
+    const { conversations, next } = await this.#stored.list({ limit: LIST_PAGE }, PRIORITY.beforeSync);
+    const replaced = [...this.#summaries.values()].filter((c) => !isAfter(next, c.at)).map((c) => c.key);
+    this.#install({ conversations, next: this.#loaded && isAfter(next, this.#next) ? this.#next : next }, replaced);
+    this.#publish();
+  }
+
+  #readAgain() {
+    this.#stale = true;
+    this.#reader.restart();
+    for (const thread of this.#recent) thread.readAgain();
+    this.#publish();
+  }
+
   /** @param {News} news */
   #hear(news) {
+    if (!news.with) return this.#readAgain();
+    const key = keyOf(news.with);
+    const hidesHistory = news.kind === "room" && !news.room.allHistory && this.#summaries.get(key)?.allHistory;
     this.#reader.hear(news);
     if (this.#next && this.#changesTotal(news)) this.#total.reader.want();
-    const concerned = news.with ? [this.#threads.get(keyOf(news.with))] : [...this.#threads.values()];
-    for (const thread of concerned) if (thread?.open) thread.reader.hear(news);
+    this.#threads.get(key)?.reader.hear(news);
+    if (hidesHistory) this.#hear({ kind: "stale", with: news.with });
   }
 
   /** @param {News} news */
   #changesTotal(news) {
-    if (!news.with) return false; // the total follows the next read of the list
     if (news.kind === "message") return isUnread(news.message) && !this.#summaries.get(keyOf(news.with))?.muted;
     if (news.kind === "read") return userOf(news.from) === this.#client.user;
-    return news.kind !== "revision" && news.kind !== "room" && news.kind !== "sent" && news.kind !== "recount";
+    return !["revision", "room", "sent", "recount", "renamed"].includes(news.kind);
   }
 
   /** @param {Conversation} of is to be read again */
@@ -110,12 +204,10 @@ export class InboxView {
 
   /** @param {News} news */
   #apply(news) {
-    if (!news.with) {
-      this.#stale = true;
-      return void this.#reader.want();
-    }
+    if (!news.with) return;
     const key = keyOf(news.with);
     const summary = this.#summaries.get(key);
+    if (news.kind === "renamed" && !summary?.last?.recalled) return;
     if (news.kind === "left" || (news.kind === "recalled" && news.erased)) this.#summaries.delete(key);
     else if (news.kind === "revision") this.#applyRevision(summary, news.revision);
     else if (news.kind === "room") this.#applyRoom(summary, news.room);
@@ -210,20 +302,20 @@ export class InboxView {
     this.#summaries.set(summary.key, Object.freeze({ ...summary, ...changes }));
   }
 
-  /** @returns {Promise<() => void>} */
-  async #read() {
+  /** @type {(signal: AbortSignal) => Promise<() => void>} */
+  async #read(signal) {
     const whole = this.#stale || this.#doubts.size > MAX_SINGLE_READS;
     const more = this.#wantsMore;
-    const open = [...this.#threads.values()].filter((t) => t.open).map((t) => t.api.with);
+    const open = this.#openThreads.map((t) => t.api.with);
     const doubts = whole ? open : [...this.#doubts.values()];
     this.#stale = this.#wantsMore = false;
     this.#doubts.clear();
     try {
-      const list = whole ? await this.#readLoadedPages() : { conversations: [], next: this.#next };
-      if (more && list.next) await this.#readPage(list);
+      const list = whole ? await this.#readLoadedPages(signal) : { conversations: [], next: this.#next };
+      if (more && list.next) await this.#readPage(list, signal);
       for (const only of doubts) {
         if (list.conversations.some((c) => c.key === keyOf(only))) continue;
-        list.conversations.push(...(await this.#client.conversations({ only })).conversations);
+        list.conversations.push(...(await this.#client.conversations({ only, signal })).conversations);
       }
       return () => {
         this.#install(list, whole ? [...this.#summaries.keys()] : doubts.map(keyOf));
@@ -231,19 +323,21 @@ export class InboxView {
       };
     } catch (err) {
       this.#stale = true;
+      this.#wantsMore ||= more && signal.aborted;
       throw err;
     }
   }
 
-  async #readLoadedPages() {
-    const list = await this.#client.conversations({ limit: LIST_PAGE });
-    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list);
+  /** @param {AbortSignal} signal */
+  async #readLoadedPages(signal) {
+    const list = await this.#client.conversations({ limit: LIST_PAGE, signal });
+    while (this.#loaded && isAfter(list.next, this.#next)) await this.#readPage(list, signal);
     return list;
   }
 
-  /** @param {{conversations: Summary[], next: string}} list gets its next page */
-  async #readPage(list) {
-    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE });
+  /** @type {(list: {conversations: Summary[], next: string}, signal: AbortSignal) => Promise<void>} adds the next page */
+  async #readPage(list, signal) {
+    const page = await this.#client.conversations({ before: list.next, limit: LIST_PAGE, signal });
     list.conversations.push(...page.conversations);
     list.next = page.next;
   }
@@ -269,10 +363,12 @@ export class InboxView {
       conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
       unread: this.#next ? (this.#total.count ?? sum) : sum,
       loading: !this.#loaded && !error,
+      stale: !(this.#reader.current && this.#core.connected),
       more: this.#next !== "",
       error,
     });
-    for (const thread of this.#threads.values()) if (thread.open) thread.publish();
+    for (const thread of this.#openThreads) thread.publish();
+    this.#core.saved?.viewsChanged();
   }
 }
 

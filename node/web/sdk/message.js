@@ -3,7 +3,7 @@
 import { codes } from "./codes.js";
 import { decodeData } from "./data.js";
 import { Fault } from "./errors.js";
-import { RawPayload, conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, u64, userOf } from "./frames.js";
+import { RawPayload, conversationOf, encodePayload, fromBase64, isAfter, number, numeral, text, toBase64, u64, userOf } from "./frames.js";
 import { Growing } from "./growing.js";
 import { reactionsOf, withReaction } from "./reactions.js";
 import { decodeText, encoder } from "./utf8.js";
@@ -157,6 +157,23 @@ function identityOf({ from, kind, to, instance, id, epoch, seq, at, replayed, im
 function stateOf(m) {
   const { traceparent, refs, open, incomplete, stopped, reactions } = m;
   return { ...identityOf(m), traceparent, refs, open, incomplete, stopped, reactions, edited: m.edited?.getTime() };
+}
+
+/**
+ * Returns the field of a frame for a payload, which is text if that loses nothing.
+ * @param {{text: string, bytes: Uint8Array, open?: boolean}} content
+ */
+export function payloadFields(content) {
+  return content.open || content.text.includes("\ufffd") ? { payload_b64: toBase64(content.bytes) } : { payload: content.text };
+}
+
+/**
+ * Returns the fields of the entry frame for a stored message.
+ * @param {import("../imroute.js").Message} m
+ */
+export function entryOf(m) {
+  if (m.recalled) return { ...identityOf(m), code: codes.gone };
+  return { ...stateOf(m), ...payloadFields(m), revised: m.revised, data: JSON.stringify(m.data) };
 }
 
 /**

@@ -4,21 +4,23 @@
 // Each has a key, so it can be repeated after any error. The store keeps no order among messages with
 // keys, so only one is on its way at a time.
 
-/** @import { Client, Conversation, EnqueueOptions, Environment, Message, Outgoing, Payload } from "../imroute.js" */
+/** @import { Client, Conversation, EnqueueOptions, Message, Outgoing, Payload } from "../imroute.js" */
 /** @import { ImrouteError as Failure } from "../imroute.js" */
-/** @import { Keys } from "./keys.js" */
+/** @import { Core } from "./core.js" */
+/** @import { Unsent } from "./records.js" */
 import { warnOfUnknownOptions } from "./checks.js";
 import { codes, inDoubt } from "./codes.js";
 import { decodeData, encodeData } from "./data.js";
 import { ImrouteError } from "./errors.js";
-import { encodePayload, isAfter } from "./frames.js";
+import { encodePayload, isAfter, number, text } from "./frames.js";
 import { randomID } from "./ids.js";
 import { RETRY_MAX, RETRY_MIN, SLOWEST_WAY } from "./limits.js";
-import { Content } from "./message.js";
+import { Content, payloadFields } from "./message.js";
 
 const MAX_OUTBOX = 1000; // messages
 const MAX_OUTBOX_BYTES = 4 << 20;
 const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
+const NO_CONNECTION = /** @type {Failure} */ (new ImrouteError(codes.offline, "this client has no connection"));
 
 /**
  * @typedef {object} Entry
@@ -28,6 +30,8 @@ const ATTEMPT_TIMEOUT = 30_000; // besides the time for the upload
  * @property {boolean} doubtful an attempt may have stored it
  * @property {string} seq once it is stored
  * @property {string} instance of its message, once that is known
+ * @property {Failure} [refusal] why it has failed, unless that is the end of the client
+ * @property {boolean} [restored] from the storage
  *
  * @typedef {object} Owner the thread
  * @property {() => string} lastSeq of its messages
@@ -40,26 +44,26 @@ export class Outbox {
   #with;
   #thread;
   #env;
-  #keys;
+  #core;
   /** @type {Map<string, Entry>} by key, in the order of sending */
   #entries = new Map();
   /** @type {{entry: Entry, after: string, cancel: AbortController} | null} after: the last message before it */
   #sending = null;
+  #awaitsResult = false;
   #lastStored = "";
 
   /**
    * @param {Client} client
    * @param {Conversation} of
    * @param {Owner} thread
-   * @param {Environment} env
-   * @param {Keys} keys
+   * @param {Core} core
    */
-  constructor(client, of, thread, env, keys) {
+  constructor(client, of, thread, core) {
     this.#client = client;
     this.#with = of;
     this.#thread = thread;
-    this.#env = env;
-    this.#keys = keys;
+    this.#env = core.env;
+    this.#core = core;
   }
 
   /**
@@ -77,7 +81,7 @@ export class Outbox {
     this.#checkRoom(size);
     const { text, bytes } = new Content({ [field]: value }); // a copy, because the caller may reuse its buffer
     this.#entries.set(key, {
-      shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null }),
+      shown: Object.freeze({ key, text, bytes, time: new Date(), status: "pending", error: null, waiting: null }),
       payload: field === "payload" ? text : bytes,
       options: { key, refs, traceparent, data },
       doubtful: false,
@@ -94,6 +98,7 @@ export class Outbox {
     if (entry?.shown.status !== "failed") return;
     this.#entries.delete(key);
     this.#entries.set(key, entry);
+    entry.refusal = undefined;
     entry.shown = Object.freeze({ ...entry.shown, status: "pending", error: null });
     this.#changed();
   }
@@ -102,6 +107,40 @@ export class Outbox {
   discard(key) {
     if (this.#sending?.entry.shown.key === key) this.#sending.cancel.abort();
     if (this.#entries.delete(key)) this.#changed();
+  }
+
+  /**
+   * @param {string} key
+   * @returns {boolean} whether the message will certainly not be stored
+   */
+  cancel(key) {
+    const entry = this.#entries.get(key);
+    if (!entry) return false;
+    const underWay = this.#sending?.entry === entry && this.#awaitsResult && !this.#core.sending?.neverWrote(this.#sending.cancel.signal);
+    this.discard(key);
+    return !underWay && !entry.doubtful && !entry.seq;
+  }
+
+  /** @returns {Unsent[]} */
+  unsent(entries = [...this.#entries.values()]) {
+    return entries.filter((entry) => !entry.seq).map(({ shown, options, refusal }) => {
+      const content = { ...payloadFields(shown), size: shown.bytes.length, data: encodeData(options.data) };
+      return { with: this.#with, ...options, ...content, time: shown.time.getTime(), code: refusal?.code, text: refusal?.text };
+    });
+  }
+
+  /** @param {Unsent[]} items go before the messages of this run */
+  restore(items) {
+    const entries = [...items.filter(({ key }) => !this.#entries.has(key)).map(restoredEntry), ...this.#entries.values()];
+    this.#entries = new Map(entries.map((entry) => [entry.shown.key, entry]));
+    this.#changed();
+  }
+
+  /** Removes and returns what restore has added. */
+  dropRestored() {
+    const items = this.unsent([...this.#entries.values()].filter((entry) => entry.restored));
+    for (const { key } of items) this.discard(key);
+    return items;
   }
 
   /** Ends the pause before the next attempt, which fails because the client has ended. */
@@ -118,11 +157,22 @@ export class Outbox {
     const last = messages.at(-1)?.seq ?? "";
     const instances = new Set(this.#entries.size > 0 ? messages.map((m) => m.instance) : []);
     for (const [key, entry] of this.#entries) {
-      entry.instance ||= this.#keys.instanceOf(key);
-      if (instances.has(entry.instance) || (entry.seq && !isAfter(entry.seq, last))) this.#entries.delete(key);
+      entry.instance ||= this.#core.stored.keys.instanceOf(key);
+      if (!instances.has(entry.instance) && (!entry.seq || isAfter(entry.seq, last))) continue;
+      this.#entries.delete(key);
+      this.#core.saved?.outboxChanged();
     }
+    this.#explainWaiting();
     const arrived = this.#arrivedEarly(messages);
     return [...this.#entries.values()].filter((entry) => entry !== arrived).map((entry) => entry.shown);
+  }
+
+  #explainWaiting() {
+    const obstacle = this.#core.connected ? (this.#sending?.entry.shown.error ?? null) : NO_CONNECTION;
+    for (const entry of this.#entries.values()) {
+      const waiting = isDue(entry) ? obstacle : null;
+      if (waiting !== entry.shown.waiting) entry.shown = Object.freeze({ ...entry.shown, waiting });
+    }
   }
 
   /**
@@ -146,19 +196,24 @@ export class Outbox {
   }
 
   #changed() {
-    if (!this.#sending) this.#sendNext();
+    this.#core.saved?.outboxChanged();
+    this.#sendNext();
     this.#thread.publish();
   }
 
   async #sendNext() {
-    const entry = [...this.#entries.values()].find((e) => e.shown.status === "pending" && !e.seq);
+    if (this.#core.saved?.unconfirmed) await this.#core.saved.unconfirmed.promise;
+    const entry = !this.#sending && [...this.#entries.values()].find(isDue);
     if (!entry) return;
     const last = this.#thread.lastSeq();
     const cancel = new AbortController();
     this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
-    this.#changed();
+    // A client that was replaced must not overwrite the record of its successor.
+    if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
+    this.#sendNext();
+    this.#thread.publish();
     if (!entry.seq || !(await this.#thread.catchUp())) return;
     // The thread is closed, or the message was deleted at once.
     if (this.#entries.get(entry.shown.key) === entry) this.discard(entry.shown.key);
@@ -175,12 +230,15 @@ export class Outbox {
     for (let pause = RETRY_MIN; ; pause = Math.min(2 * pause, RETRY_MAX)) {
       const nextAttempt = this.#env.now() + pause * (0.5 + this.#env.random() / 2);
       try {
+        this.#awaitsResult = true;
         const { seq } = await this.#client.send(to, entry.payload, { ...entry.options, kind, timeout, signal });
         entry.seq = this.#lastStored = seq;
         if (entry.shown.error) entry.shown = Object.freeze({ ...entry.shown, error: null });
         return;
       } catch (err) {
         this.#attemptFailed(entry, /** @type {Failure} */ (err));
+      } finally {
+        this.#awaitsResult = false;
       }
       if (entry.shown.status === "failed" || signal.aborted) return;
       this.#thread.publish();
@@ -193,6 +251,7 @@ export class Outbox {
    * @param {Failure} cause
    */
   #attemptFailed(entry, cause) {
+    if (entry.doubtful && cause.code === codes.gone) return this.discard(entry.shown.key); // it was stored, and has been deleted
     const ended = this.#client.error;
     const final = ended !== null || !(cause instanceof ImrouteError) || cause.class === "final";
     entry.doubtful ||= cause.code === codes.timeout || cause.code === codes.unknown;
@@ -200,6 +259,7 @@ export class Outbox {
     if (final && entry.doubtful) {
       error = /** @type {Failure} */ (new ImrouteError(codes.unknown, inDoubt(error.code, error.text), { cause: error }));
     }
+    if (final && !ended) entry.refusal = error;
     if (!final && error.message === entry.shown.error?.message) return;
     entry.shown = Object.freeze({ ...entry.shown, status: final ? "failed" : "pending", error });
   }
@@ -221,4 +281,25 @@ export class Outbox {
       signal.addEventListener("abort", end);
     });
   }
+}
+
+/** @type {(entry: Entry) => boolean} */
+const isDue = (entry) => entry.shown.status === "pending" && !entry.seq;
+
+/** @type {(item: Unsent) => Entry} */
+function restoredEntry(item) {
+  const { key, refs, traceparent } = item;
+  const content = new Content(item);
+  const refusal = number(item.code) ? /** @type {Failure} */ (new ImrouteError(item.code, text(item.text))) : undefined;
+  const status = refusal ? "failed" : "pending";
+  return {
+    shown: Object.freeze({ key, text: content.text, bytes: content.bytes, time: new Date(number(item.time)), status, error: refusal ?? null, waiting: null }),
+    payload: item.payload_b64 ? content.bytes : content.text,
+    options: { key, refs, traceparent, data: decodeData(item.data) },
+    doubtful: !refusal || refusal.code === codes.unknown,
+    seq: "",
+    instance: "",
+    refusal,
+    restored: true,
+  };
 }

@@ -13,7 +13,7 @@ import { RETRY_MAX, RETRY_MIN } from "./limits.js";
  * applied a second time. Applying news that a state already includes must do no harm.
  *
  * @typedef {object} View
- * @property {() => Promise<() => void>} read reads what is due, and returns a function that installs it
+ * @property {(signal: AbortSignal) => Promise<() => void>} read reads what is due, and returns a function that installs it
  * @property {(news: News) => void} apply
  * @property {() => void} publish
  */
@@ -21,12 +21,15 @@ import { RETRY_MAX, RETRY_MIN } from "./limits.js";
 export class Reader {
   /** @type {Failure | null} why the last read failed */
   error = null;
+  current = false; // the last read has brought an answer, and no restart has followed
   #view;
   #client;
   #env;
-  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null): void} | null} */
+  /** @type {{promise: Promise<Failure | null>, resolve(error: Failure | null | Promise<Failure | null>): void} | null} */
   #wanted = null;
   #running = false;
+  /** @type {AbortController | undefined} of the last read */
+  #cancel;
   /** @type {News[] | null} */
   #meanwhile = null;
   #pause = RETRY_MIN;
@@ -61,6 +64,13 @@ export class Reader {
     return wanted.promise;
   }
 
+  /** Like want, but discards the read in progress. Its callers get the outcome of the new one. */
+  restart() {
+    this.current = false;
+    this.#cancel?.abort();
+    return this.want();
+  }
+
   /** Cancels the next attempt after a failure. */
   rest() {
     if (this.#timer !== null) this.#env.clearTimeout(this.#timer);
@@ -73,33 +83,39 @@ export class Reader {
     while (this.#wanted) {
       const { resolve } = this.#wanted;
       this.#wanted = null;
-      await this.#readOnce();
+      const { signal } = (this.#cancel = new AbortController());
+      await this.#readOnce(signal);
       this.#view.publish();
-      resolve(this.error);
+      resolve(signal.aborted ? this.want() : this.error);
     }
     this.#running = false;
   }
 
-  async #readOnce() {
+  /** @param {AbortSignal} signal */
+  async #readOnce(signal) {
     this.rest();
     /** @type {News[]} */
     const meanwhile = [];
     this.#meanwhile = meanwhile;
     try {
-      const install = await this.#view.read();
+      const install = await this.#view.read(signal);
+      if (signal.aborted) return;
       install();
+      this.current = true;
       for (const news of meanwhile) this.#view.apply(news);
       this.error = null;
       this.#pause = RETRY_MIN;
     } catch (err) {
-      this.#failed(err);
+      if (!signal.aborted) this.#failed(err);
+    } finally {
+      this.#meanwhile = null;
     }
-    this.#meanwhile = null;
   }
 
   /** @param {unknown} err */
   #failed(err) {
     if (!(err instanceof ImrouteError)) return complain(err);
+    this.current = err.reason === "forbidden";
     if (err.message !== this.error?.message) this.error = /** @type {Failure} */ (err);
     if (err.class === "final" || this.#client.error) return; // news or the next login may ask again
     this.#timer = this.#env.setTimeout(() => this.want(), this.#pause * (0.5 + this.#env.random() / 2));

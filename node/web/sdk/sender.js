@@ -48,6 +48,11 @@ export class Sender {
     return this.#pending.has(id);
   }
 
+  /** @param {AbortSignal} signal of a message */
+  neverWrote(signal) {
+    return [...this.#unsent].some((p) => p.signal === signal && p.tries === 0);
+  }
+
   /** @type {(to: string, payload: Payload, options: SendOptions, fields: object) => Promise<object>} fields are added to the frame */
   send(to, payload, options, fields) {
     return new Promise((resolve, reject) => {

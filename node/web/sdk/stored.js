@@ -15,6 +15,9 @@ import { revisionOf, withoutRecalled } from "./message.js";
 import { CHANGE_KINDS, changeOf, preferencesOf, roomOf, summaryOf } from "./news.js";
 import { Unfinished } from "./unfinished.js";
 
+/** The order in which waiting calls are sent. */
+export const PRIORITY = Object.freeze({ beforeSync: 0, normal: 1, background: 2 });
+
 const VOID_TEXT = "the position among the stored messages is void, because the store was wiped, restored or recovered: see sync.onReset";
 
 /**
@@ -24,6 +27,7 @@ const VOID_TEXT = "the position among the stored messages is void, because the s
  *
  * @typedef {object} Call
  * @property {Frame} frame
+ * @property {number} priority
  * @property {Frame[]} parts
  * @property {(answer: Answer) => void} resolve
  * @property {(error: unknown) => void} reject
@@ -48,7 +52,8 @@ export class Stored {
   #order = 0; // of the last call
   /** @type {(news: News) => void} */
   #follower = () => {};
-  #followed = false;
+  /** @type {(() => void) | undefined} */
+  #preview;
   #recounts = false; // the last sync has asked for the unread count after each recall
   /** @type {Unfinished | undefined} */
   #unfinished;
@@ -79,10 +84,11 @@ export class Stored {
    * Reports all news to follower, including this client's own changes, which nodes do not send back.
    * A client without sync begins one.
    * @param {(news: News) => void} follower
+   * @param {() => void} preview may make queries that precede a sync with a backlog
    */
-  follow(follower) {
+  follow(follower, preview) {
     this.#follower = follower;
-    this.#followed = true;
+    this.#preview = preview;
     if (this.#sync) return;
     this.#sync = { fromNow: true, onReset() {} };
     if (this.#link.session()) this.#call({ type: "sync" }).catch(() => {}); // after a failure the node continues by itself
@@ -91,9 +97,10 @@ export class Stored {
   /**
    * @param {string | Conversation} conversation
    * @param {Page} [page]
+   * @param {number} [priority]
    * @returns {Promise<Message[]>}
    */
-  async history(conversation, { before, after, limit, passedOn, signal } = {}) {
+  async history(conversation, { before, after, limit, passedOn, signal } = {}, priority = undefined) {
     const of = checkConversation(conversation);
     /** @type {Frame} */
     const frame = { type: "fetch", ...of, limit: checkLimit(limit) };
@@ -101,19 +108,20 @@ export class Stored {
     for (const [field, v] of Object.entries({ before, after, refs_of: passedOn })) {
       if (v || Number.isNaN(v)) frame[field] = checkNumber(field, v);
     }
-    return this.#read(frame, signal, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
+    return this.#read(frame, signal, priority, ({ parts }, message) => parts.map((f) => message(f, passedOn ? null : of)));
   }
 
   /**
    * @param {ListPage} [page]
+   * @param {number} [priority]
    * @returns {Promise<ConversationList>}
    */
-  async list({ before, limit, only, signal } = {}) {
+  async list({ before, limit, only, signal } = {}, priority = undefined) {
     /** @type {Frame} */
     const frame = { type: "list", limit: checkLimit(limit, MAX_LIST_PAGE) };
     if (before) frame.before = checkNumber("before", before);
     if (only !== undefined) Object.assign(frame, checkConversation(only));
-    return this.#read(frame, signal, ({ parts, result }, message) => {
+    return this.#read(frame, signal, priority, ({ parts, result }, message) => {
       const conversations = parts.flatMap((f, i) => {
         if (f.type !== "head") return [];
         const entry = parts[i + 1]?.type === "entry" && parts[i + 1];
@@ -128,15 +136,16 @@ export class Stored {
    * @template T
    * @param {Frame} frame
    * @param {AbortSignal | undefined} signal
+   * @param {number | undefined} priority
    * @param {(answer: Answer, message: (f: Frame, of: Conversation | null) => Message) => T} decode
    * @returns {Promise<T>}
    */
-  async #read(frame, signal, decode) {
+  async #read(frame, signal, priority, decode) {
     /** @type {Meanwhile} */
     const meanwhile = { recalls: [], revisions: [] };
     (this.#reads ??= new Set()).add(meanwhile);
     try {
-      return decode(await this.#call(frame, signal), (f, of) => {
+      return decode(await this.#call(frame, signal, priority), (f, of) => {
         const here = (/** @type {{with: Conversation}} */ news) => of && keyOf(news.with) === keyOf(of);
         const message = this.#link.message(withoutRecalled(f, meanwhile.recalls.filter(here)));
         return meanwhile.revisions.reduce((m, r) => (r.seq === m.seq && here(r) ? m.apply(r) : m), message);
@@ -297,19 +306,21 @@ export class Stored {
    * ends is sent again.
    * @param {Frame} frame
    * @param {AbortSignal} [signal]
+   * @param {number} [priority]
    * @returns {Promise<Answer>}
    */
-  #call(frame, signal) {
+  #call(frame, signal, priority = PRIORITY.normal) {
     return new Promise((resolve, reject) => {
       checkSignal(signal);
       this.#link.checkAlive();
-      if (this.#calls.length >= this.#maxCalls) {
+      if (this.#calls.length >= this.#maxCalls && this.#calls[this.#maxCalls - 1].priority !== PRIORITY.background) {
         throw new ImrouteError(codes.overloaded, "too many calls wait for a result: wait for some, or raise maxInFlight");
       }
       const abort = () => this.#abort(call, signal?.reason);
       /** @type {Call} */
       const call = {
         frame,
+        priority,
         order: ++this.#order,
         parts: [],
         resolve(answer) {
@@ -322,7 +333,10 @@ export class Stored {
         },
       };
       signal?.addEventListener("abort", abort);
-      this.#calls.push(call);
+      const underWay = this.#link.session() && priority !== PRIORITY.beforeSync ? 1 : 0;
+      let place = this.#calls.length;
+      while (place > underWay && this.#calls[place - 1].priority > priority) place--;
+      this.#calls.splice(place, 0, call);
       if (this.#calls.length === 1) this.#callNext();
     });
   }
@@ -382,7 +396,7 @@ export class Stored {
     const frame = { type: "sync", at: this.#at.toString(), limit: this.#sync?.limit, keep: true };
     const revision = this.#link.session()?.revision ?? 0;
     if (revision >= CHAT_REVISION) frame.revision = Math.min(revision, STREAM_REVISION);
-    this.#recounts = this.#followed && revision >= RECOUNT_REVISION;
+    this.#recounts = this.#preview !== undefined && revision >= RECOUNT_REVISION;
     if (this.#recounts) frame.recount = true;
     if (this.#sync?.onReset) frame.first = "1";
     if (this.#at !== 0n) return frame;
@@ -391,10 +405,20 @@ export class Stored {
     return frame;
   }
 
-  /** Asks a new session for all that was stored while there was none, before any other call. */
-  welcomed() {
-    this.#calls = this.#calls.filter((c) => c.frame.type !== "sync" && !c.aborted);
-    if (this.#sync) this.#calls.unshift({ frame: { type: "sync" }, parts: [], resolve() {}, reject() {} });
+  /**
+   * Asks a new session for all that was stored while there was none, before any call of the application.
+   * The views read everything again, so without a listener nobody needs that backlog.
+   * @param {{mayDelaySync: boolean}} login
+   */
+  welcomed({ mayDelaySync }) {
+    const isOver = (/** @type {Call} */ c) => c.frame.type === "sync" || c.aborted || c.priority === PRIORITY.beforeSync;
+    for (const call of this.#calls.filter(isOver)) call.reject(new ImrouteError(codes.connection_lost));
+    this.#calls = this.#calls.filter((c) => !isOver(c));
+    if (this.#sync) {
+      this.#calls.unshift({ frame: { type: "sync" }, priority: PRIORITY.normal, parts: [], resolve() {}, reject() {} });
+      if (!this.#link.wantsBacklog && this.#link.session()?.revision) [this.#at, this.#synced] = [0n, false];
+      if (mayDelaySync && (this.#at !== 0n || this.#synced)) this.#preview?.();
+    }
     this.#callNext();
     this.readAgain();
   }
@@ -504,6 +528,7 @@ export class Stored {
   changed(f) {
     if (!this.#sync) return;
     if (f.recount) {
+      if (f.client) this.#follower({ kind: "renamed", with: conversationOf(f) });
       return this.#follower({ kind: "recount", with: conversationOf(f), seq: numeral(f, "seq"), read: numeral(f, "read"), unread: number(f.count) });
     }
     const change = changeOf(f);

@@ -1,46 +1,53 @@
 // @ts-check
-// The latest messages of one conversation, without gaps, kept current while somebody subscribes.
+// The messages of one conversation, without gaps, kept current while somebody subscribes.
+//
+// A closed thread keeps its last page. It applies news, so that no recalled text stays, but reads only if it
+// may have missed some: after a login, when all other calls have had their turn.
 
-/** @import { Client, Conversation, Environment, Message, Payload, Revision, SendOptions, Summary, Thread, ThreadSnapshot } from "../imroute.js" */
-/** @import { Keys } from "./keys.js" */
+/** @import { Client, Conversation, Message, Payload, Revision, SendOptions, Summary, Thread, ThreadSnapshot } from "../imroute.js" */
+/** @import { Core } from "./core.js" */
+/** @import { FetchPage, Range } from "./ranges.js" */
+/** @import { Unsent } from "./records.js" */
 /** @import { News } from "./types.js" */
+import { checkNumber } from "./checks.js";
 import { isAfter, isNext } from "./frames.js";
+import { ReadMark } from "./marks.js";
 import { recalledCopy, sameMessage } from "./message.js";
 import { Outbox } from "./outbox.js";
+import { EMPTY, MAX_THREAD, appended, lastPageOf, lastSeqOf, readAround, readLatest, readSame, withNewer, withOlder } from "./ranges.js";
 import { Reader } from "./reader.js";
 import { Snapshots, stableList } from "./snapshots.js";
-
-const THREAD_PAGE = 30;
-const MAX_THREAD = 1000; // messages; beyond that, each new one drops the oldest
-const FULL_PAGE_BYTES = 512 << 10; // a page this large may have been cut short by the node
+import { PRIORITY } from "./stored.js";
 
 /**
- * @typedef {{messages: readonly Message[], more: boolean}} Range more: there may be earlier messages
- *
  * @typedef {object} ListEntry the conversation in the inbox
  * @property {() => Summary | undefined} summary
  * @property {() => Promise<Error | null>} refresh
+ * @property {() => void} used the thread was opened or closed
  */
 
-/** @type {Range} */
-const EMPTY = { messages: Object.freeze([]), more: false };
+const AT_END = "end";
 /** @type {ThreadSnapshot} */
-const UNLOADED = { ...EMPTY, outbox: Object.freeze([]), unread: 0, seen: "", data: null, muted: false, ownData: "", loading: true, error: null };
+const UNLOADED = {
+  ...EMPTY, moreNewer: false, outbox: Object.freeze([]), unread: 0, seen: "", data: null, muted: false, ownData: "",
+  loading: true, stale: true, error: null,
+};
 
 export class ThreadView {
   open = false; // there are subscribers
   #client;
+  #core;
   #with;
   #list;
   #outbox;
+  #mark;
   /** @type {Snapshots<ThreadSnapshot>} */
   #snapshots = new Snapshots(UNLOADED, (any) => this.#setOpen(any));
   #range = EMPTY;
   #loaded = false;
-  /** @type {{seq: string, done: Promise<void>} | null} */
-  #marking = null;
 
   // What the next read is for.
+  #target = AT_END; // or a seq: the messages there replace the range. Empty once they have
   #stale = true;
   #wantsNewer = false;
   #wantsOlder = false;
@@ -49,16 +56,17 @@ export class ThreadView {
    * @param {Client} client
    * @param {Conversation} of
    * @param {ListEntry} list
-   * @param {Environment} env
-   * @param {Keys} keys
+   * @param {Core} core
    */
-  constructor(client, of, list, env, keys) {
+  constructor(client, of, list, core) {
     this.#client = client;
+    this.#core = core;
     this.#with = Object.freeze(of);
     this.#list = list;
-    this.reader = new Reader({ read: () => this.#read(), apply: (news) => this.#apply(news), publish: () => this.publish() }, client, env);
-    const lastSeq = () => this.#range.messages.at(-1)?.seq ?? "";
-    this.#outbox = new Outbox(client, of, { lastSeq, catchUp: () => this.#catchUp(), publish: () => this.publish() }, env, keys);
+    const publish = () => this.publish();
+    this.reader = new Reader({ read: (signal) => this.#read(signal), apply: (news) => this.#apply(news), publish }, client, core.env);
+    this.#outbox = new Outbox(client, of, { lastSeq: () => lastSeqOf(this.#range), catchUp: () => this.#catchUp(), publish }, core);
+    this.#mark = new ReadMark(client, of, core);
     /** @type {Thread} */
     this.api = Object.freeze({
       with: this.#with,
@@ -66,11 +74,15 @@ export class ThreadView {
       getSnapshot: this.#snapshots.getSnapshot,
       getServerSnapshot: this.#snapshots.getServerSnapshot,
       loadMore: () => this.#loadMore(),
+      loadNewer: () => this.#loadNewer(),
+      openAt: async (/** @type {string} */ seq) => this.#moveTo(seq === "" || seq === "0" ? "1" : checkNumber("seq", seq)),
+      openAtEnd: () => this.#moveTo(AT_END),
       markRead: () => this.#markRead(),
       send: this.#send.bind(this),
       enqueue: this.#outbox.enqueue.bind(this.#outbox),
       retry: this.#outbox.retry.bind(this.#outbox),
       discard: this.#outbox.discard.bind(this.#outbox),
+      cancel: this.#outbox.cancel.bind(this.#outbox),
       recall: (/** @type {string} */ seq) => client.recall(of, seq),
       edit: client.edit.bind(client, of),
       react: client.react.bind(client, of),
@@ -86,18 +98,68 @@ export class ThreadView {
   /** Stops the timers, because the client has ended. */
   end() {
     this.reader.rest();
+    this.#mark.retries.rest();
     this.#outbox.end();
+  }
+
+  get range() {
+    return this.#range;
+  }
+
+  /** @param {Range} copy is shown until it has been read again. EMPTY drops a copy */
+  setCopy(copy) {
+    if (this.#loaded || (this.open && this.reader.current)) return;
+    this.#range = copy;
+    if (!this.open) this.readAgain();
+    this.publish();
+  }
+
+  /** @returns {Unsent[]} */
+  unsent(messages = this.#outbox.unsent()) {
+    return this.#mark.pending ? [...messages, { with: this.#with, read: this.#mark.pending }] : messages;
+  }
+
+  /** @param {Unsent[]} items */
+  restoreUnsent(items) {
+    for (const { read } of items) if (read) this.#mark.set(read).catch(() => {}); // it is repeated
+    this.#outbox.restore(items.filter((item) => !item.read));
+  }
+
+  /** Forgets what belongs to the storage's last owner, and returns the unsent part. */
+  dropRestored() {
+    const items = this.unsent(this.#outbox.dropRestored());
+    this.#mark.pending = "";
+    this.setCopy(EMPTY);
+    return items;
+  }
+
+  readAgain() {
+    this.#stale = true;
+    return this.reader.restart();
+  }
+
+  /** Shows the latest messages before a backlog comes. A whole read follows the backlog. */
+  async preview() {
+    const target = this.#target;
+    if (target ? target !== AT_END : this.#range.moreNewer) return;
+    const shown = this.#range;
+    const fetch = this.#fetcher(PRIORITY.beforeSync);
+    const range = await (target || !lastSeqOf(shown) ? withOlder(fetch, EMPTY) : withNewer(fetch, shown, MAX_THREAD));
+    if (!this.open || target !== this.#target || (!target && shown !== this.#range)) return;
+    this.#install({ ...range, moreNewer: false });
+    this.publish();
   }
 
   /** @param {boolean} open */
   #setOpen(open) {
     if (open === this.open) return;
     this.open = open;
-    // A closed thread hears of no recalls, so it keeps no texts.
-    this.#range = EMPTY;
-    this.#loaded = false;
+    this.#loaded = this.#wantsOlder = false;
     this.reader.error = null;
-    if (open) this.#reload();
+    if (open || this.#range.moreNewer || !this.reader.current) this.#stale = true;
+    if (!open) this.#target = AT_END;
+    this.reader.restart();
+    this.#list.used();
     if (open && !this.#list.summary()) this.#list.refresh();
     this.publish();
   }
@@ -106,6 +168,23 @@ export class ThreadView {
     if (!this.open) throw new TypeError("loadMore: subscribe to the thread first");
     this.#wantsOlder = true;
     const error = await this.reader.want();
+    if (error) throw error;
+  }
+
+  async #loadNewer() {
+    if (!this.open) throw new TypeError("loadNewer: subscribe to the thread first");
+    this.#wantsNewer = true;
+    const error = await this.reader.want();
+    if (error) throw error;
+  }
+
+  /** @param {string} target */
+  async #moveTo(target) {
+    this.#target = target;
+    if (!this.open) return;
+    const read = this.readAgain();
+    this.publish();
+    const error = await read;
     if (error) throw error;
   }
 
@@ -129,24 +208,17 @@ export class ThreadView {
     const error = this.open ? null : await this.#list.refresh();
     if (error) throw error;
     const seq = this.#unreadUpTo();
-    if (!seq) return;
-    if (this.#marking?.seq === seq) return this.#marking.done;
-    const marking = { seq, done: this.#client.markRead(this.#with, seq) };
-    this.#marking = marking;
-    try {
-      await marking.done;
-    } finally {
-      if (this.#marking === marking) this.#marking = null;
-    }
+    if (seq) await this.#mark.set(seq);
   }
 
   /** @returns {string} the number to mark as read; "" if that would change no count */
   #unreadUpTo() {
+    if (this.open && this.#target && this.#target !== AT_END) return ""; // the user is about to see other messages
     const summary = this.#list.summary();
     const read = summary?.read ?? "";
     // A mark would cancel the push at the end of an open message, which the user may not stay for.
     // Only the last messages are spared, because an open one must not keep later ones unread.
-    const messages = [...this.#range.messages];
+    const messages = this.open ? [...this.#range.messages] : [];
     while (messages.at(-1)?.open && !messages.at(-1)?.mine) messages.pop();
     const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
     const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
@@ -159,6 +231,7 @@ export class ThreadView {
   }
 
   #readNewer() {
+    if (!this.open || this.#range.moreNewer) return;
     this.#wantsNewer = true;
     this.reader.want();
   }
@@ -176,125 +249,103 @@ export class ThreadView {
     else if (news.kind === "recalled") this.#applyRecall(news);
     else if (news.kind === "sent" || news.kind === "conversation") this.#readNewer();
     else if (news.kind === "room" && news.room.allHistory) this.#lookForEarlier();
+    else if (news.kind === "renamed" && this.#range.messages.some((m) => m.recalled)) this.#reload();
     if (news.kind === "left") this.#range = EMPTY;
     if (news.kind === "left" || news.kind === "stale") this.#reload();
   }
 
   /** @param {Message} m */
   #applyMessage(m) {
-    const { messages, more } = this.#range;
-    const last = messages.at(-1);
-    if (last && !isAfter(m.seq, last.seq)) return;
-    if (!last || !isNext(m.seq, last.seq)) return this.#readNewer();
-    const full = messages.length >= MAX_THREAD;
-    this.#range = { messages: [...messages.slice(full ? 1 : 0), m], more: more || full };
+    const last = lastSeqOf(this.#range);
+    if (this.#range.moreNewer || !isAfter(m.seq, last)) return;
+    if (!last || !isNext(m.seq, last)) return this.#readNewer();
+    this.#range = appended(this.#range, [m]);
   }
 
   /** @param {Revision} revision */
   #applyRevision(revision) {
-    const { messages, more } = this.#range;
-    this.#range = { messages: messages.map((m) => m.apply(revision)), more };
+    this.#range = { ...this.#range, messages: this.#range.messages.map((m) => m.apply(revision)) };
   }
 
   /** @param {{seq: string, all?: boolean}} recall */
   #applyRecall({ seq, all }) {
-    const { messages, more } = this.#range;
+    const { messages, more, moreNewer } = this.#range;
     if (!all) {
-      this.#range = { messages: messages.map((m) => (m.seq === seq ? recalledCopy(m) : m)), more };
+      this.#range = { messages: messages.map((m) => (m.seq === seq ? recalledCopy(m) : m)), more, moreNewer };
       return;
     }
     const rest = messages.filter((m) => isAfter(m.seq, seq));
-    this.#range = { messages: rest, more: more && rest.length === messages.length };
+    this.#range = { messages: rest, more: more && rest.length === messages.length, moreNewer };
+    if (moreNewer && rest.length === 0) this.#reload();
   }
 
-  /** @returns {Promise<() => void>} */
-  async #read() {
+  /** @type {(priority: number, signal?: AbortSignal) => FetchPage} */
+  #fetcher(priority, signal) {
+    return (page) => this.#core.stored.history(this.#with, { ...page, signal }, priority);
+  }
+
+  /** @type {(signal: AbortSignal) => Promise<() => void>} */
+  async #read(signal) {
     const [stale, newer, older] = [this.#stale, this.#wantsNewer, this.#wantsOlder];
     this.#stale = this.#wantsNewer = this.#wantsOlder = false;
-    if (!this.open) return () => {};
+    if (!this.open && (!stale || this.#range.messages.length === 0)) return () => {};
+    const fetch = this.#fetcher(this.open ? PRIORITY.normal : PRIORITY.background, signal);
     try {
-      let range = this.#range;
-      if (stale || (newer && range.messages.length === 0)) range = await this.#readAgain(range);
-      else if (newer) range = await this.#withNewer(range);
-      if (older && range.more) range = await this.#withOlder(range);
+      let range = await this.#readRange(fetch, stale, newer);
+      if (older && range.more) range = await withOlder(fetch, range);
       return () => this.#install(range);
     } catch (err) {
       this.#stale = true;
+      this.#wantsNewer ||= newer && signal.aborted && !this.#target;
+      this.#wantsOlder ||= older && signal.aborted && this.open;
       if (/** @type {{reason?: string}} */ (err).reason === "forbidden") this.#range = EMPTY;
       throw err;
     }
   }
 
-  /**
-   * Reads the latest messages, back to the first one of range.
-   * @param {Range} range
-   * @returns {Promise<Range>}
-   */
-  async #readAgain({ messages }) {
-    const first = messages[0]?.seq;
-    let range = await this.#withOlder(EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
-    while (first && range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, first)) {
-      range = await this.#withOlder(range);
+  /** @type {(fetch: FetchPage, stale: boolean, newer: boolean) => Promise<Range>} */
+  async #readRange(fetch, stale, newer) {
+    let range = this.#range;
+    if (!this.open || this.#target === AT_END) return withOlder(fetch, EMPTY);
+    if (this.#target) return readAround(fetch, this.#target);
+    if (!stale && !newer) return range;
+    if (range.messages.length === 0) return withOlder(fetch, EMPTY);
+    if (range.moreNewer) {
+      if (stale) range = await readSame(fetch, range);
+      return newer && range.moreNewer ? withNewer(fetch, range) : range;
     }
-    return range;
-  }
-
-  /**
-   * @param {Range} range
-   * @returns {Promise<Range>}
-   */
-  async #withNewer(range) {
-    const page = await this.#client.history(this.#with, { after: range.messages.at(-1)?.seq, limit: THREAD_PAGE });
-    if (isFull(page, THREAD_PAGE)) return this.#readAgain(range);
-    const dropped = range.messages.length >= MAX_THREAD ? page.length : 0;
-    return { messages: [...range.messages.slice(dropped), ...page], more: range.more || dropped > 0 };
-  }
-
-  /**
-   * @param {Range} range
-   * @param {number} [limit]
-   * @returns {Promise<Range>}
-   */
-  async #withOlder({ messages }, limit = THREAD_PAGE) {
-    const page = await this.#client.history(this.#with, { before: messages[0]?.seq, limit });
-    return { messages: [...page, ...messages], more: isFull(page, limit) && page[0].seq !== "1" };
+    const extended = stale ? null : await withNewer(fetch, range);
+    return extended && !extended.moreNewer ? extended : readLatest(fetch, range);
   }
 
   /** @param {Range} range */
-  #install({ messages, more }) {
-    // A thread that was closed during the read has missed news. If it is open again, another read follows.
-    if (!this.open || (this.#stale && !this.#loaded)) return;
+  #install(range) {
     const known = new Map(this.#range.messages.map((m) => [m.seq, m]));
     const keep = (/** @type {Message} */ m) => (sameMessage(known.get(m.seq), m) && known.get(m.seq)) || m;
-    this.#range = { messages: messages.map(keep), more };
-    this.#loaded = true;
+    this.#range = { ...range, messages: range.messages.map(keep) };
+    this.#loaded = this.open;
+    if (this.open) this.#target = "";
   }
 
   publish() {
+    if (!this.open) this.#range = lastPageOf(this.#range);
+    this.#core.saved?.viewsChanged();
     const summary = this.open ? this.#list.summary() : undefined;
-    const { error } = this.reader;
+    const error = this.open ? this.reader.error : null;
     const former = this.#snapshots.getSnapshot();
     this.#snapshots.set({
       messages: stableList(former.messages, this.#range.messages),
       outbox: stableList(former.outbox, this.#outbox.after(this.#range.messages)),
       more: this.#range.more,
+      moreNewer: this.#range.moreNewer ?? false,
       unread: summary?.unread ?? 0,
       seen: summary?.seen ?? "",
       data: summary?.data ?? null,
       muted: summary?.muted ?? false,
       ownData: summary?.ownData ?? "",
       loading: !this.#loaded && !error,
+      stale: !(this.open && this.reader.current && this.#core.connected),
       error,
     });
   }
-}
-
-/**
- * Whether a page may have left messages out.
- * @param {Message[]} page
- * @param {number} limit
- * @returns {boolean}
- */
-function isFull(page, limit) {
-  return page.length >= limit || page.reduce((bytes, m) => bytes + m.bytes.length, 0) >= FULL_PAGE_BYTES;
 }

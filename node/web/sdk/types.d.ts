@@ -16,6 +16,8 @@ export interface Link {
   /** Of the logins, and as recipients see it. */
   readonly instance: string;
   readonly publicInstance: string;
+  /** Whether the application may listen for stored changes. Views alone need none that they have missed. */
+  readonly wantsBacklog: boolean;
   /** The present session. */
   session(): { node: string; revision: number } | null;
   /** The largest payload of the cluster, as far as it is known. */
@@ -165,5 +167,7 @@ export type News =
   | { kind: "recount"; with: Conversation; seq: string; read: string; unread: number }
   /** This client has stored a message, or may have. A hook may have changed its text. */
   | { kind: "sent"; with: Conversation }
+  /** A user was deleted, whose recalled messages have another author now. */
+  | { kind: "renamed"; with: Conversation }
   /** Anything may have changed; with null, in any conversation. */
   | { kind: "stale"; with: Conversation | null };

@@ -283,7 +283,7 @@ const tests = {
     w.last.drop();
     const sent = outcome(chat.thread.send("a"));
     await outage(w, 6_000);
-    equal([sent.error.reason, chat.views], ["unavailable", []]);
+    equal([sent.error.reason, chat.views], ["unavailable", ["|"]]); // only stale has changed
   },
 
   async "an app that returns skips the pause between logins, unless a node asked for it"(m, w) {

@@ -4,6 +4,7 @@
 
 /** @import { Config, Conversation, Message, Store, Stream, Summary, Thread } from "../imroute.js" */
 import { createInterface } from "node:readline";
+import { setImmediate as settle } from "node:timers/promises";
 import { Client, ImrouteError } from "../imroute.js";
 import { HolderDriver } from "./holder_driver.mjs";
 
@@ -12,8 +13,11 @@ import { HolderDriver } from "./holder_driver.mjs";
  * @typedef {object} User
  * @property {Client} client
  * @property {(event: string, fields?: object) => void} report
+ * @property {boolean} [inBackground]
  * @property {Stream} [stream]
  * @property {Thread} [thread]
+ * @property {Map<Thread, () => void>} [observers] each function ends one
+ * @property {() => void} [detach] from the storage
  * @typedef {(user: User, c: Command) => unknown} Handler returns the fields of the answer, if it has any
  */
 
@@ -21,6 +25,8 @@ import { HolderDriver } from "./holder_driver.mjs";
 const users = new Map();
 /** @type {Map<string, HolderDriver>} */
 const holders = new Map();
+/** @type {Map<string, Map<string, string>>} */
+const storages = new Map();
 
 /** @param {object} line */
 const print = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
@@ -38,7 +44,7 @@ function describe(m) {
 }
 
 /** @param {Summary} s */
-const summarize = (s) => ({ to: s.with.to, unread: s.unread, last: s.last && describe(s.last) });
+const summarize = (s) => ({ to: s.with.to, muted: s.muted, seq: s.seq, read: s.read, seen: s.seen, unread: s.unread, last: s.last && describe(s.last) });
 
 /**
  * @param {Command} c
@@ -50,6 +56,7 @@ async function connect(c, report) {
   if (c.binary || process.argv.includes("--binary")) config.binary = true;
   if (c.returnIfFree) config.returnIfFree = true;
   if (c.resume) config.resume = true;
+  if (c.app) return startApp(c, { ...config, timeout: undefined }, report);
   if (c.sync) {
     config.sync = {
       since: c.since,
@@ -69,6 +76,22 @@ async function connect(c, report) {
   client.done.then(() => report("ended", { reason: client.error?.reason }));
 }
 
+/** @type {(c: Command, config: Config, report: User["report"]) => void} */
+function startApp(c, config, report) {
+  let records = storages.get(c.storage) ?? new Map();
+  if (c.storage) {
+    storages.set(c.storage, records);
+    config.storage = { getItem: (key) => records.get(key), setItem: (key, value) => records.set(key, value), removeItem: (key) => records.delete(key) };
+  }
+  for (const [key, value] of records) if (c.damaged && key.startsWith("imroute.views.")) records.set(key, value.slice(0, value.length / 2));
+  const client = new Client({ ...config, saveViews: c.saveViews });
+  users.set(c.who, { client, report, detach: () => (records = new Map()) });
+  if (c.listener) client.on("message", (m) => report("message", describe(m)));
+  client.inbox.getSnapshot();
+  client.connect().catch(() => {});
+  client.done.then(() => report("ended", { reason: client.error?.reason }));
+}
+
 /**
  * Reports the present state of a store, and then every change.
  * @template T
@@ -76,8 +99,9 @@ async function connect(c, report) {
  * @param {(snapshot: T) => void} report
  */
 function observe(store, report) {
-  store.subscribe(() => report(store.getSnapshot()));
+  const stop = store.subscribe(() => report(store.getSnapshot()));
   report(store.getSnapshot());
+  return stop;
 }
 
 /** @type {Record<string, Handler>} */
@@ -133,18 +157,53 @@ const inbox = {
   end: ({ stream }) => stream?.end(),
 };
 
+/** @type {(user: User, c: Command) => Thread} */
+const threadOf = (user, c) => (!c.to && user.thread) || user.client.inbox.thread(conversation(c));
+
+/** @type {(user: User, c: Command) => string} */
+const keyOf = (user, c) => threadOf(user, c).getSnapshot().outbox.find((m) => m.text === c.text)?.key ?? "";
+
 /** @type {Record<string, Handler>} */
 const views = {
   inbox({ client, report }) {
-    observe(client.inbox, ({ loading, conversations, unread }) => report("inbox", { loading, conversations: conversations.map(summarize), unread }));
+    observe(client.inbox, (s) => report("inbox", { ...s, conversations: s.conversations.map(summarize), error: s.error?.reason }));
   },
   thread(user, c) {
-    user.thread = user.client.inbox.thread(conversation(c));
-    observe(user.thread, ({ loading, messages, outbox, unread, seen }) => {
-      user.report("thread", { loading, messages: messages.map(describe), outbox: outbox.map(({ text, status }) => ({ text, status })), unread, seen });
+    const thread = (user.thread = threadOf(user, c));
+    user.observers ??= new Map();
+    user.observers.get(thread)?.();
+    (c.seq ? thread.openAt(c.seq) : thread.openAtEnd()).catch(() => {}); // the snapshot has the error
+    const stop = observe(thread, (s) => {
+      const outbox = s.outbox.map(({ text, status, waiting }) => ({ text, status, waiting: waiting?.reason }));
+      user.report("thread", { ...s, to: c.to, kind: c.kind, messages: s.messages.map(describe), outbox, error: s.error?.reason });
     });
+    user.observers.set(thread, stop);
   },
-  enqueue: ({ thread }, c) => void thread?.enqueue(c.text),
+  closeThread: (user, c) => user.observers?.get(threadOf(user, c))?.(),
+  loadOlder: (user, c) => threadOf(user, c).loadMore(),
+  loadNewer: (user, c) => threadOf(user, c).loadNewer(),
+  read: (user, c) => threadOf(user, c).markRead(),
+  async enqueue(user, c) {
+    threadOf(user, c).enqueue(c.text);
+    await settle();
+  },
+  cancel: (user, c) => ({ cancelled: threadOf(user, c).cancel(keyOf(user, c)) }),
+  retry: (user, c) => threadOf(user, c).retry(keyOf(user, c)),
+  mute: (user, c) => threadOf(user, c).setMuted(Boolean(c.on)),
+  background(user, c) {
+    user.inBackground = Boolean(c.on);
+    user.client.setInBackground(user.inBackground);
+  },
+  checkNow({ client, inBackground = false }) { // a return to the foreground does that
+    client.setInBackground(!inBackground);
+    client.setInBackground(inBackground);
+  },
+  erase: ({ client }) => client.eraseSaved(),
+  async kill({ client, detach }) {
+    await settle(); // earlier commands may have come in the same read
+    detach?.();
+    client.abandon();
+  },
 };
 
 const handlers = { ...core, ...inbox, ...views };
@@ -170,6 +229,6 @@ async function answer(c) {
   }
 }
 
-print({ offers: ["core", "inbox", "views", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume"] });
+print({ offers: ["core", "inbox", "views", "app", "if-free", "binary", "holder", "fenced", "kinds", "bundles", "resume"] });
 for await (const line of createInterface({ input: process.stdin })) answer(JSON.parse(line));
 process.exit();

@@ -1,0 +1,221 @@
+// @ts-check
+// Kept and saved views, and the saved outbox, against a played node.
+
+/** @import { TestContext } from "node:test" */
+/** @import { Config, Thread } from "../imroute.js" */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { Client, codes } from "../imroute.js";
+import { Line, settle } from "./fake_node.mjs";
+
+const [OUTBOX, VIEWS] = ["imroute.outbox.:ann/phone", "imroute.views.:ann"];
+
+/** Answers later, as AsyncStorage does. */
+class Storage {
+  capacity = Infinity;
+  /** @param {Record<string, string>} records */
+  constructor(records = {}) {
+    this.records = records;
+  }
+  /** @param {string} key */
+  async getItem(key) {
+    return this.records[key];
+  }
+  /** @type {(key: string, value: string) => Promise<void>} */
+  async setItem(key, value) {
+    if (Object.values({ ...this.records, [key]: value }).join("").length > this.capacity) throw new Error("quota");
+    this.records[key] = value;
+  }
+  /** @param {string} key */
+  async removeItem(key) {
+    delete this.records[key];
+  }
+}
+
+const sample = () => new Storage(JSON.parse(readFileSync(new URL("storage-1.json", import.meta.url), "utf8")));
+
+/** @type {(seq: number, more?: object) => object} */
+const entry = (seq, more) => ({ type: "entry", from: "bob", to: "ann", seq: `${seq}`, at: `${seq}`, time: "5", payload: `m${seq}`, ...more });
+/** @type {(thread: Thread) => string[]} */
+const texts = (thread) => thread.getSnapshot().messages.map((m) => m.text);
+/** @type {(thread: Thread) => string[]} */
+const unsent = (thread) => thread.getSnapshot().outbox.map((m) => m.text);
+
+/**
+ * Starts a client whose timers never fire.
+ * @param {TestContext} t
+ * @param {Partial<Config>} [config]
+ */
+async function start(t, config) {
+  /** @type {Line[]} */
+  const lines = [];
+  class WebSocket extends Line {
+    constructor() {
+      super();
+      lines.unshift(this);
+    }
+  }
+  const environment = { WebSocket, now: () => 0, random: () => 0, setTimeout: () => 1, clearTimeout() {} };
+  const client = new Client({ client: "ann/phone", addrs: ["n1:1"], environment, ...config });
+  t.after(() => client.abandon());
+  const bob = client.inbox.thread("bob");
+  await settle();
+
+  async function login(tenant = "acme") {
+    lines[0]?.break();
+    client.connect();
+    await settle();
+    await lines[0].open({ revision: 5, tenant });
+    return lines[0];
+  }
+
+  /**
+   * Answers all queries, and returns their types and conversations.
+   * @param {Record<string, object[]>} [parts] by type
+   */
+  async function answer(parts = {}) {
+    const asked = [];
+    for (;;) {
+      await settle();
+      const [f] = ["sync", "list", "fetch", "mark"].flatMap((type) => lines[0].take(type));
+      if (!f) return asked;
+      asked.push(f.to ? `${f.type} ${f.to}` : f.type);
+      for (const part of parts[f.type] ?? []) lines[0].say({ type: "", id: f.id, ...part });
+      lines[0].say({ type: "result", id: f.id, code: codes.ok, at: "50" });
+    }
+  }
+
+  function stop() {
+    client.abandon();
+    return client.close();
+  }
+  return { client, bob, login, answer, stop };
+}
+
+test("a restart shows the same list, messages and outbox", async (t) => {
+  const config = { storage: new Storage(), saveViews: true };
+  const first = await start(t, config);
+  first.bob.subscribe(() => {});
+  await first.login();
+  const fetch = [
+    entry(1, { edited: "7", revised: "8", data: '{"a":"","b":false}', reactions: [{ key: "👍", count: 2, own: true }] }),
+    entry(2, { code: codes.gone, payload: undefined }),
+    entry(3, { payload_b64: "/wA=", refs: [{ to: "cat", seq: "4" }] }),
+    entry(4, { payload_b64: "YcM=", open: true }),
+  ];
+  await first.answer({ fetch, list: [{ type: "head", to: "bob", seq: "4", at: "4", count: 3, muted: true, own_data: "pin", own_at: "6" }, fetch[3]] });
+  first.bob.enqueue("hello", { data: { n: 0 }, key: "k1" });
+  first.bob.enqueue(Uint8Array.of(255), { key: "k2" });
+  first.bob.markRead().catch(() => {});
+  /** @param {{client: Client, bob: Thread}} app */
+  const shown = ({ client, bob }) => [
+    client.inbox.getSnapshot().conversations,
+    bob.getSnapshot().messages.map((m) => ({ ...m, text: m.text, bytes: [...m.bytes] })),
+    bob.getSnapshot().outbox.map(({ key, bytes, time, status }) => ({ key, bytes, time, status })),
+  ];
+  const before = shown(first);
+  await first.stop();
+  assert.deepEqual(shown(await start(t, config)), before);
+});
+
+test("the sample of version 1 opens, and only its owner sends it", async (t) => {
+  const config = { storage: sample(), saveViews: true };
+  const cold = await start(t, config);
+  assert.deepEqual(texts(cold.bob), ["m1", "", "\ufffd\0", "a"]);
+  assert.deepEqual([cold.bob.getSnapshot().stale, cold.bob.getSnapshot().outbox[0].waiting?.reason], [true, "offline"]);
+
+  assert.deepEqual((await cold.login("other")).take("send"), []);
+  assert.deepEqual([texts(cold.bob), unsent(cold.bob), cold.client.inbox.getSnapshot().conversations], [[], [], []]);
+  assert.deepEqual(await cold.answer(), ["sync", "list"]);
+  await cold.client.eraseSaved();
+
+  const owner = await start(t, config);
+  assert.deepEqual((await owner.login()).take("send").map((f) => [f.payload, f.data]), [["hello", '{"n":0}']]);
+  assert.ok((await owner.answer()).includes("mark bob"));
+  await owner.client.eraseSaved();
+  owner.bob.enqueue("later");
+  await owner.stop();
+  assert.deepEqual(config.storage.records, {});
+});
+
+test("a damaged record harms neither the client nor the other record", async (t) => {
+  t.mock.method(console, "error", () => {});
+  let seed = 1;
+  const below = (/** @type {number} */ n) => (seed = (seed * 48271) % 2147483647) % n;
+  const wrong = [undefined, null, -1, 1.5, "", "x", "0", [], [null], {}, true];
+  for (let i = 0; i < 300; i++) {
+    const storage = sample();
+    const key = i % 3 ? VIEWS : OUTBOX;
+    const whole = storage.records[key];
+    const mutated = JSON.stringify(JSON.parse(whole), (_, value) => (below(40) ? value : wrong[below(wrong.length)]));
+    storage.records[key] = i % 10 ? mutated : whole.slice(0, below(whole.length));
+    const app = await start(t, { storage, saveViews: true });
+    app.bob.subscribe(() => {});
+    await app.login();
+    await app.answer({ fetch: [entry(9)] });
+    assert.deepEqual(texts(app.bob), ["m9"], mutated);
+    if (key === VIEWS) assert.equal(unsent(app.bob).length, 2, mutated);
+    await app.stop();
+  }
+});
+
+test("an outbox of a later version is reported, and left alone", async (t) => {
+  const logged = t.mock.method(console, "error", () => {});
+  const storage = new Storage({ [OUTBOX]: '{"version":2}' });
+  const app = await start(t, { storage });
+  app.bob.enqueue("x");
+  assert.equal((await app.login()).take("send").length, 1);
+  assert.equal(storage.records[OUTBOX], '{"version":2}');
+  assert.match(String(logged.mock.calls[0].arguments[0]), /needs a newer SDK/);
+});
+
+test("in a full storage, the outbox displaces the views", async (t) => {
+  const storage = sample();
+  storage.capacity = Object.values(storage.records).join("").length;
+  const app = await start(t, { storage, saveViews: true });
+  app.bob.enqueue("more");
+  await app.stop();
+  assert.deepEqual(Object.keys(storage.records), [OUTBOX]);
+  assert.equal(unsent((await start(t, { storage })).bob).at(-1), "more");
+});
+
+test("cancel is certain only before a message is written", async (t) => {
+  const { bob, login } = await start(t);
+  const [offline, written, queued] = ["a", "b", "c"].map((text) => bob.enqueue(text));
+  assert.equal(bob.cancel(offline), true);
+  const line = await login();
+  assert.deepEqual([bob.cancel(queued), bob.cancel(written), bob.cancel("none")], [true, false, false]);
+  await settle();
+  assert.deepEqual(line.take("send").map((f) => f.payload), ["b"]);
+});
+
+test("ten closed threads keep 128 KiB each, and are read after the open one", async (t) => {
+  const { client, bob, login, answer } = await start(t);
+  await login();
+  const fetch = [1, 2, 3].map((seq) => entry(seq, { payload: "x".repeat(50_000) }));
+  const names = [..."abcdefghijk"];
+  for (const name of names) {
+    const close = client.inbox.thread(name).subscribe(() => {});
+    await answer({ fetch });
+    close();
+  }
+  await settle();
+  assert.deepEqual(names.map((name) => texts(client.inbox.thread(name)).length), [0, ...Array(10).fill(2)]);
+  await login();
+  bob.subscribe(() => {});
+  const fetched = (await answer()).filter((query) => query.startsWith("fetch"));
+  assert.deepEqual(fetched, ["bob", ...names.slice(1)].map((name) => `fetch ${name}`));
+  assert.deepEqual(texts(client.inbox.thread("k")), []);
+});
+
+test("a client that has ever had a listener reads its views, and then the backlog", async (t) => {
+  const { client, bob, login, answer } = await start(t);
+  const parts = { list: [{ type: "head", to: "bob", seq: "1", at: "1" }] };
+  bob.subscribe(() => {});
+  await login();
+  await answer(parts);
+  client.on("message", () => {})();
+  await login();
+  assert.deepEqual(await answer(parts), ["list", "fetch bob", "sync", "list", "fetch bob"]);
+});
