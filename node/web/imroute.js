@@ -6503,7 +6503,7 @@ function keepUnchanged(former, fresh) {
 }
 
 // ---- records.js ----
-// The format of the two records in a storage. docs/reference/sdks.md describes it.
+// The format of the two records in a storage. Messages and rows have the fields of their frames.
 
 const RECORD_VERSION = 1;
 const MAX_SAVED_LIST_BYTES = 256 << 10; // of the last messages

@@ -1,5 +1,5 @@
 // @ts-check
-// The format of the two records in a storage. docs/reference/sdks.md describes it.
+// The format of the two records in a storage. Messages and rows have the fields of their frames.
 
 /** @import { Conversation, Message, Summary } from "../imroute.js" */
 /** @import { Range } from "./ranges.js" */
