@@ -103,9 +103,6 @@ extension ConversationInternals on Conversation {
   /// The number that orders the list.
   BigInt get at => _at;
 
-  /// Whether the members of a room read what was said before they joined.
-  bool get hasAllHistory => _room.flag('all_history');
-
   /// Its `head` in a `list`.
   Fields toFields() => {
     'type': 'head',

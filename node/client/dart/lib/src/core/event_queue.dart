@@ -24,9 +24,11 @@ final class EventQueue {
   int _bytes = 0;
   bool _isScheduled = false;
   bool _isClosed = false;
+  bool _hadListener = false;
 
   late final Stream<ClientEvent> stream = Stream.multi((listener) {
     _listeners.add(listener);
+    _hadListener = true;
     listener
       ..onResume = _schedule
       ..onCancel = () {
@@ -37,6 +39,9 @@ final class EventQueue {
   }, isBroadcast: true);
 
   bool get isWanted => _waitsForListener || _listeners.isNotEmpty;
+
+  /// An app that has listened once may do so again at any moment.
+  bool get mayBeWanted => _waitsForListener || _hadListener;
 
   bool get isFull => _bytes >= _maxBytes;
 

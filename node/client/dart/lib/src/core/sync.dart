@@ -85,18 +85,17 @@ final class Sync {
   void start({bool mayReadEarly = false}) {
     if (!isWanted) return;
     isRunning = true;
-    final wantsBacklog = _session.events.isWanted;
+    final wantsBacklog = _session.events.mayBeWanted;
     if (!wantsBacklog) _position = BigInt.zero; // a restore may have lowered the numbers
     final isNew = _position == BigInt.zero;
-    final fromNow = isNew && (_fromNow || !wantsBacklog);
-    if (mayReadEarly && !fromNow) views.readEarly();
+    if (mayReadEarly && !isNew) views.readEarly();
     final revision = _session.welcome.integer('revision');
     final fields = {
       'type': 'sync',
       'keep': true,
       'first': '1',
       'at': isNew ? null : _position,
-      'from_now': fromNow,
+      'from_now': isNew && (_fromNow || !wantsBacklog),
       'limit': _catchUp?.limit,
       'revision': revision < 2 ? null : revision.clamp(2, 3),
       'recount': true,

@@ -247,10 +247,9 @@ final class Rows extends View {
       case 'head' when change.flag('recount') && seq == row.seq && change.big('read') == row.read:
         return row.change(unread: change.integer('count'));
       case 'prefer' || 'room':
-        final changed = row.applyState(change);
-        // The last message may be one from before the user joined.
-        if (changed.hasAllHistory != row.hasAllHistory) _outdated.add(row.peer);
-        return changed;
+        // The user may now read a last message from before joining.
+        if (change.flag('all_history') && row.lastMessage == null) _outdated.add(row.peer);
+        return row.applyState(change);
       case 'recall' when !_deletes(change):
         // A node below revision 5 sends no new count.
         if (session.welcome.integer('revision') < 5 && seq > row.read) _outdated.add(row.peer);

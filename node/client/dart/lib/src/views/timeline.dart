@@ -27,7 +27,6 @@ final class Timeline extends View {
   bool hasNewer = false;
   bool _isOpen = false;
   bool _isAtBeginning = false;
-  bool? _hasAllHistory; // of the last `room` since the reload
 
   // The queries that are due.
   BigInt? _target; // the message to open at
@@ -124,12 +123,6 @@ final class Timeline extends View {
     stop();
     messages = [];
     hasNewer = false;
-  }
-
-  @override
-  void reload() {
-    _hasAllHistory = null;
-    super.reload();
   }
 
   Future<List<Message>> _fetch({BigInt? before, BigInt? after, int limit = _pageSize}) =>
@@ -259,9 +252,9 @@ final class Timeline extends View {
       case 'leave':
         messages = [];
         _isOpen ? reload() : stop();
-      case 'room' when change.flag('all_history') != _hasAllHistory:
-        _hasAllHistory = change.flag('all_history');
-        needsReload = true;
+      case 'room' when change.flag('all_history') && messages.firstOrNull?.seq != BigInt.one:
+        needsReload |= _isOpen && messages.length < _pageSize;
+        _isAtBeginning = false;
       case 'recall' when change.optional('first') != null:
         _isAtBeginning |= messages.any((message) => message.seq <= seq);
         messages.removeWhere((message) => message.seq <= seq);
