@@ -5251,11 +5251,23 @@ async function withNewer(fetch, range, limit = THREAD_PAGE, after = lastSeqOf(ra
   return { ...appended(range, page), moreNewer: isFull(page, limit) };
 }
 
-/** @type {(fetch: FetchPage, former: Range) => Promise<Range>} reads the latest messages, back to the first of former */
-async function readLatest(fetch, { messages }) {
-  let range = await withOlder(fetch, EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
-  while (range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, messages[0].seq)) {
-    const missing = Number(BigInt(range.messages[0].seq) - BigInt(messages[0].seq));
+/**
+ * Reads the latest messages, back to the first of former. After a long gap, show gets former with the missed
+ * messages as soon as those are complete.
+ * @type {(fetch: FetchPage, former: Range, show: (range: Range) => void) => Promise<Range>}
+ */
+async function readLatest(fetch, former, show) {
+  const latest = await withOlder(fetch, EMPTY, Math.min(Math.max(former.messages.length, THREAD_PAGE), MAX_THREAD));
+  const firstMissed = String(BigInt(lastSeqOf(former)) + 1n);
+  const missed = await readBackTo(fetch, latest, firstMissed);
+  if (missed.more && missed.messages[0].seq === firstMissed) show(appended(former, [...missed.messages]));
+  return readBackTo(fetch, missed, former.messages[0].seq);
+}
+
+/** @type {(fetch: FetchPage, range: Range, seq: string) => Promise<Range>} */
+async function readBackTo(fetch, range, seq) {
+  while (range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, seq)) {
+    const missing = Number(BigInt(range.messages[0].seq) - BigInt(seq));
     range = await withOlder(fetch, range, Math.min(missing, MAX_THREAD - range.messages.length));
   }
   return range;
@@ -5351,6 +5363,14 @@ class Reader {
     this.current = false;
     this.#cancel?.abort();
     return this.want();
+  }
+
+  /** @param {() => void} install shows what the read in progress has brought so far */
+  installPart(install) {
+    if (this.#cancel?.signal.aborted) return;
+    install();
+    for (const news of this.#meanwhile ?? []) this.#view.apply(news);
+    this.#view.publish();
   }
 
   /** Cancels the next attempt after a failure. */
@@ -6061,7 +6081,7 @@ class ThreadView {
       return newer && range.moreNewer ? withNewer(fetch, range) : range;
     }
     const extended = stale ? null : await withNewer(fetch, range);
-    return extended && !extended.moreNewer ? extended : readLatest(fetch, range);
+    return extended && !extended.moreNewer ? extended : readLatest(fetch, range, (part) => this.reader.installPart(() => this.#install(part)));
   }
 
   /** @param {Range} range */
@@ -6298,12 +6318,9 @@ class InboxView {
   /** @param {News} news */
   #hear(news) {
     if (!news.with) return this.#readAgain();
-    const key = keyOf(news.with);
-    const hidesHistory = news.kind === "room" && !news.room.allHistory && this.#summaries.get(key)?.allHistory;
     this.#reader.hear(news);
     if (this.#next && this.#changesTotal(news)) this.#total.reader.want();
-    this.#threads.get(key)?.reader.hear(news);
-    if (hidesHistory) this.#hear({ kind: "stale", with: news.with });
+    this.#threads.get(keyOf(news.with))?.reader.hear(news);
   }
 
   /** @param {News} news */

@@ -181,12 +181,9 @@ export class InboxView {
   /** @param {News} news */
   #hear(news) {
     if (!news.with) return this.#readAgain();
-    const key = keyOf(news.with);
-    const hidesHistory = news.kind === "room" && !news.room.allHistory && this.#summaries.get(key)?.allHistory;
     this.#reader.hear(news);
     if (this.#next && this.#changesTotal(news)) this.#total.reader.want();
-    this.#threads.get(key)?.reader.hear(news);
-    if (hidesHistory) this.#hear({ kind: "stale", with: news.with });
+    this.#threads.get(keyOf(news.with))?.reader.hear(news);
   }
 
   /** @param {News} news */

@@ -53,11 +53,23 @@ export async function withNewer(fetch, range, limit = THREAD_PAGE, after = lastS
   return { ...appended(range, page), moreNewer: isFull(page, limit) };
 }
 
-/** @type {(fetch: FetchPage, former: Range) => Promise<Range>} reads the latest messages, back to the first of former */
-export async function readLatest(fetch, { messages }) {
-  let range = await withOlder(fetch, EMPTY, Math.min(Math.max(messages.length, THREAD_PAGE), MAX_THREAD));
-  while (range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, messages[0].seq)) {
-    const missing = Number(BigInt(range.messages[0].seq) - BigInt(messages[0].seq));
+/**
+ * Reads the latest messages, back to the first of former. After a long gap, show gets former with the missed
+ * messages as soon as those are complete.
+ * @type {(fetch: FetchPage, former: Range, show: (range: Range) => void) => Promise<Range>}
+ */
+export async function readLatest(fetch, former, show) {
+  const latest = await withOlder(fetch, EMPTY, Math.min(Math.max(former.messages.length, THREAD_PAGE), MAX_THREAD));
+  const firstMissed = String(BigInt(lastSeqOf(former)) + 1n);
+  const missed = await readBackTo(fetch, latest, firstMissed);
+  if (missed.more && missed.messages[0].seq === firstMissed) show(appended(former, [...missed.messages]));
+  return readBackTo(fetch, missed, former.messages[0].seq);
+}
+
+/** @type {(fetch: FetchPage, range: Range, seq: string) => Promise<Range>} */
+async function readBackTo(fetch, range, seq) {
+  while (range.more && range.messages.length < MAX_THREAD && isAfter(range.messages[0].seq, seq)) {
+    const missing = Number(BigInt(range.messages[0].seq) - BigInt(seq));
     range = await withOlder(fetch, range, Math.min(missing, MAX_THREAD - range.messages.length));
   }
   return range;

@@ -71,6 +71,14 @@ export class Reader {
     return this.want();
   }
 
+  /** @param {() => void} install shows what the read in progress has brought so far */
+  installPart(install) {
+    if (this.#cancel?.signal.aborted) return;
+    install();
+    for (const news of this.#meanwhile ?? []) this.#view.apply(news);
+    this.#view.publish();
+  }
+
   /** Cancels the next attempt after a failure. */
   rest() {
     if (this.#timer !== null) this.#env.clearTimeout(this.#timer);

@@ -315,7 +315,7 @@ export class ThreadView {
       return newer && range.moreNewer ? withNewer(fetch, range) : range;
     }
     const extended = stale ? null : await withNewer(fetch, range);
-    return extended && !extended.moreNewer ? extended : readLatest(fetch, range);
+    return extended && !extended.moreNewer ? extended : readLatest(fetch, range, (part) => this.reader.installPart(() => this.#install(part)));
   }
 
   /** @param {Range} range */

@@ -209,6 +209,24 @@ test("ten closed threads keep 128 KiB each, and are read after the open one", as
   assert.deepEqual(texts(client.inbox.thread("k")), []);
 });
 
+test("after a long gap, an open thread shows the missed messages before it reads its older ones again", async (t) => {
+  const { bob, login, answer } = await start(t);
+  bob.subscribe(() => {});
+  await login();
+  await answer({ fetch: [entry(1)] });
+  /** @type {[number, boolean][]} */
+  const shown = [];
+  bob.subscribe(() => shown.push([texts(bob).length, bob.getSnapshot().stale]));
+  const pages = [Array.from({ length: 30 }, (_, i) => entry(i + 3)), [entry(2)], [entry(1, { code: codes.gone, payload: "" })]];
+  await login();
+  await answer({
+    get fetch() {
+      return pages.shift() ?? [];
+    },
+  });
+  assert.deepEqual([shown, texts(bob)[0]], [[[1, true], [32, true], [32, false]], ""]);
+});
+
 test("a client that has ever had a listener reads its views, and then the backlog", async (t) => {
   const { client, bob, login, answer } = await start(t);
   const parts = { list: [{ type: "head", to: "bob", seq: "1", at: "1" }] };
