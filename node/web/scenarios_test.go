@@ -24,6 +24,12 @@ func TestScenariosInJavaScriptWithTheBinaryForm(t *testing.T) {
 	scenario.Test(t, append(slices.Clone(jsDriver), "--binary")...)
 }
 
+func TestGeneratedScenariosInJavaScript(t *testing.T) {
+	needsNode(t)
+	t.Parallel()
+	scenario.TestSeeds(t, jsDriver...)
+}
+
 func TestScenariosFailWithoutTheirRules(t *testing.T) {
 	needsNode(t)
 	t.Parallel()

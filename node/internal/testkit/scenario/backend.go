@@ -59,7 +59,8 @@ func (e *execution) request(ctx context.Context, method, path string, args field
 }
 
 // doAPI carries out a step "api". With "times" it repeats the call, and puts the count in place of each #.
-func (e *execution) doAPI(ctx context.Context, s step) error {
+// Each call has its own deadline.
+func (e *execution) doAPI(s step) error {
 	times := max(1, integer(s.fields["times"]))
 	delete(s.fields, "times")
 	for i := range times {
@@ -74,7 +75,9 @@ func (e *execution) doAPI(ctx context.Context, s step) error {
 			return s.unlessTried(err)
 		}
 		args := mapValues(s.fields, number).(fields)
+		ctx, cancel := context.WithTimeout(e.ctx, defaultWait)
 		answer, err := e.request(ctx, s.name, path, args)
+		cancel()
 		if err != nil {
 			return err
 		}

@@ -97,7 +97,7 @@ func (e *execution) do(ctx context.Context, s step) error {
 	case slices.Contains(clusterVerbs, s.verb):
 		return e.cluster.operate(ctx, s)
 	case s.verb == "api":
-		return e.doAPI(ctx, s)
+		return e.doAPI(s)
 	case s.verb == "check":
 		return e.check(ctx, s.name == "fresh")
 	case s.verb == "pause":

@@ -26,7 +26,9 @@ const guide = root + "/docs/build/flutter.md"
 func TestScenariosOnTheVM(t *testing.T) {
 	needs(t)
 	t.Parallel()
-	scenario.Test(t, "dart", compile(t, "kernel", "test/driver_vm.dart"))
+	driver := compile(t, "kernel", "test/driver_vm.dart")
+	t.Run("written", func(t *testing.T) { scenario.Test(t, "dart", driver) })
+	t.Run("generated", func(t *testing.T) { scenario.TestSeeds(t, "dart", driver) })
 }
 
 func TestChecks(t *testing.T) {
