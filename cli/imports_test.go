@@ -58,7 +58,7 @@ func TestImportRules(t *testing.T) {
 			"imroute/node/internal/history/postgres", "imroute/raftfsm/store", "imroute/node/internal/history/ledger",
 		},
 		"imroute/node/keep": parts(
-			"internal/history/homes", "internal/history/removed", "history", "internal/history",
+			"datadir", "internal/history/homes", "internal/history/removed", "history", "internal/history",
 			"internal/routing/message", "route", "own", "topic", "quorum", "clock", "webhook", "guard", "admin",
 			"internal/history/ledger", "internal/history/line", "internal/history/nostore",
 		),

@@ -40,7 +40,7 @@ func (n *Node) becomeMember(ctx context.Context) (err error) {
 func (n *Node) newMember() *member.Member {
 	parts := member.Parts{
 		Table: n.fsm, Mesh: n.mesh, Store: n.store, Quorum: n.quorum, Clients: sessions{n.gateway, n},
-		Audit: n.audit.Logger, Addrs: n.Addrs, Needed: n.keep.Needed,
+		Audit: n.audit.Logger, Addrs: n.Addrs, Needed: n.keep.Needed, NeededHeedsForce: true,
 		Now: n.wall.Now, BeforeWrite: n.cfg.Host.BeforeWrite,
 		Moving: n.gateway.ClientsMove, DrainTimeout: n.cfg.DrainTimeout,
 		Elsewhere: func() bool {

@@ -60,11 +60,11 @@ type Config struct {
 	Webhook *webhook.Sender // hears of messages to users who are away; nil: no back end does
 	// CopyNeeded tells whether a node must keep its vote in the store. It may ask other nodes.
 	CopyNeeded func(context.Context, wire.NodeID) bool
-	// CopiesSuffice tells whether the store continues with only these copies.
+	// CopiesSuffice tells whether the store continues with only these copies. It may be nil.
 	CopiesSuffice func([]Copy) bool
-	// MustStay answers Keeper.Needed. It may ask other nodes.
+	// MustStay answers Keeper.Needed. It may ask other nodes, and may be nil.
 	MustStay func(context.Context) bool
-	// FreeDisk returns the free bytes on the disk of Dir.
+	// FreeDisk returns the free bytes on the disk of Dir. It may be nil.
 	FreeDisk func() (uint64, error)
 	// Unnoticed is how long a route can outlive the connection of its client.
 	Unnoticed time.Duration
@@ -127,6 +127,7 @@ type Keeper struct {
 // New returns a Keeper that ends with ctx. Start must be called if the cluster stores messages.
 func New(ctx context.Context, cfg Config) *Keeper {
 	k := &Keeper{cfg: cfg, ctx: ctx, log: guard.NewLog(cfg.Log), readers: map[wire.ClientID][]*Reader{}}
+	k.setDefaults()
 	host := k.host()
 	host.Reserve = cfg.Reserve
 	k.home = homes.Choose(host)

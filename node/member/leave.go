@@ -66,6 +66,10 @@ func (m *Member) LeavesByForce() bool {
 	return m.leave.force.Load() || m.self.cfg.Dir.HasSecret(forcedFile)
 }
 
+func (m *Member) staysForStore() bool {
+	return (m.NeededHeedsForce || !m.LeavesByForce()) && m.Needed()
+}
+
 // ResumeLeaving continues a leave that a restart interrupted, unless the drain was cancelled
 // meanwhile. Call it when the table holds this start: then it also holds every earlier decision.
 func (m *Member) ResumeLeaving() error {
@@ -159,7 +163,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
 	pauses := backoff.Policy{First: 50 * time.Millisecond, Max: 500 * time.Millisecond} // Needed asks all nodes
-	for try := 0; m.isVoter(m.self.ID) || m.Needed() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil; try++ {
+	for try := 0; m.isVoter(m.self.ID) || m.staysForStore() || m.self.cas.Load() != nil && m.holdCAs(ctx) != nil; try++ {
 		if !m.drains() {
 			return stay()
 		}

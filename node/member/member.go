@@ -52,6 +52,9 @@ type Parts struct {
 
 	Moving       func() bool   // whether clients keep arriving at other nodes; nil: a drain does not wait for that
 	DrainTimeout time.Duration // limits StepDown; 0: see stepDownTime
+
+	// NeededHeedsForce says that Needed takes LeavesByForce into account. Otherwise a forced leave does not ask it.
+	NeededHeedsForce bool
 }
 
 // Member is a running node as a member of its cluster. Its methods are safe for concurrent use.
