@@ -153,8 +153,9 @@ func (c *Client) heartbeatTimes(s *session) (ping, suspect, dead int64) {
 		return never, never, never
 	}
 	third := int64(s.idle / 3)
-	s.untimed.Store(true) // before paused is read, so that resumed cannot miss it
-	heard, wrote, paused := s.heard.Load(), s.wrote.Load(), s.paused.Load()
+	s.untimed.Store(true)     // before paused is read, so that resumed cannot miss it
+	paused := s.paused.Load() // before heard, or a pause that ends in between would count as silence
+	heard, wrote := s.heard.Load(), s.wrote.Load()
 	suspect, dead = never, never
 	quiet := wrote
 	if !paused {
