@@ -172,6 +172,12 @@ securityContext: true
 	}
 }
 
+func TestChartLeavesAnEmptyIntervalToPrometheus(t *testing.T) {
+	if out := mustRender(t, "serviceMonitor: {enabled: true, interval: null}"); !strings.Contains(out, "interval: \n") {
+		t.Error(out)
+	}
+}
+
 func TestChartMakesTheSamePods(t *testing.T) {
 	pod := func(values string) any {
 		return objects(t, mustRender(t, values))["StatefulSet chat"].(map[string]any)["spec"].(map[string]any)["template"]

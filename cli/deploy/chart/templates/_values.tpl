@@ -11,14 +11,14 @@ known.json has its content and the flags of "imctl node start". "make docs" writ
 {{- end -}}
 {{- end -}}
 
-{{/* It takes values, their defaults and their path. */}}
+{{/* It takes values, their defaults and their path. Without an interval, Prometheus uses its own. */}}
 {{- define "imroute.fill" -}}
 {{- $values := index . 0 -}}
 {{- $path := index . 2 -}}
 {{- range $key, $default := index . 1 -}}
 {{- $value := index $values $key -}}
 {{- if kindIs "invalid" $value -}}
-{{- $_ := set $values $key (eq $key "resources" | ternary dict $default) -}}
+{{- if ne $key "interval" }}{{ $_ := set $values $key (eq $key "resources" | ternary dict $default) }}{{ end -}}
 {{- else if and $default (kindIs "map" $default) (ne $key "resources") -}}
 {{- if kindIs "map" $value -}}
 {{- include "imroute.fill" (list $value $default (print $path $key ".")) -}}
