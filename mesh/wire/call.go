@@ -184,10 +184,12 @@ const MaxRead = 1000
 // ReadRequest asks the leader for the owners of clients. The read is linearizable.
 type ReadRequest struct {
 	Clients []ClientID `cbor:"1,keyasint,omitempty"`
+	// Term is the sender's Raft term at a moment after the read began, or 0. It counts like a ConfirmReply.
+	Term uint64 `cbor:"2,keyasint,omitempty"`
 }
 
-// ReadReply has an owner for each client, in order, as of log index Index. The leader confirmed its
-// term after the request had arrived.
+// ReadReply has an owner for each client, in order, as of log index Index. A majority confirmed the
+// leader's term after the read had begun.
 type ReadReply struct {
 	Code   Code    `cbor:"1,keyasint"`
 	Leader NodeID  `cbor:"2,keyasint,omitempty"`

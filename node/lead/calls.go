@@ -103,6 +103,26 @@ func (l *Leader) prove(ctx context.Context, term uint64) wire.Code {
 	return wire.Unavailable
 }
 
+// proveRead is prove for a read, whose sender has stated its own term.
+//
+// A read is current if each voter of a majority still had this term at some moment after the read began. Terms
+// never fall, so no newer leader was elected before the read began. The sender noted its term after its last
+// caller had arrived, and this node checks its own here. If the two are a majority, no round is needed. That proof
+// serves only this request, because the callers of another one may have arrived later.
+func (l *Leader) proveRead(ctx context.Context, term uint64, sender wire.NodeID, sendersTerm uint64) wire.Code {
+	if sendersTerm == term {
+		if voters, err := l.cfg.Store.Voters(); err == nil && pairIsMajority(l.cfg.Self, sender, voters) && l.leads(term) {
+			return wire.OK
+		}
+	}
+	return l.prove(ctx, term)
+}
+
+// pairIsMajority tells whether a and b are two different voters, and a majority.
+func pairIsMajority(a, b wire.NodeID, voters []wire.NodeID) bool {
+	return a != b && slices.Contains(voters, a) && slices.Contains(voters, b) && quorum.IsMajority(2, len(voters))
+}
+
 // HandleRead answers who owns some ids. The answer includes every change acknowledged before the
 // call.
 //
@@ -117,7 +137,7 @@ func (l *Leader) HandleRead(ctx context.Context, from wire.NodeID, q *wire.ReadR
 		return &wire.ReadReply{Code: l.notLeader(), Leader: l.leader()}, nil
 	}
 	index := l.cfg.Store.CommitIndex()
-	if code := l.prove(ctx, term); code != wire.OK {
+	if code := l.proveRead(ctx, term, from, q.Term); code != wire.OK {
 		return &wire.ReadReply{Code: code, Leader: l.leader()}, nil
 	}
 	table := l.cfg.Table

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/raftfsm"
 )
@@ -27,6 +28,24 @@ func TestNameOfJoiner(t *testing.T) {
 	} {
 		if err := step.do(); (err == nil) != step.ok {
 			t.Errorf("%s: %v", step.what, err)
+		}
+	}
+}
+
+func TestPairIsMajority(t *testing.T) {
+	for _, c := range []struct {
+		voters []wire.NodeID
+		want   bool
+	}{
+		{[]wire.NodeID{1, 2}, true},
+		{[]wire.NodeID{1, 2, 3}, true},
+		{[]wire.NodeID{1, 3, 4}, false},
+		{[]wire.NodeID{2, 3, 4}, false},
+		{[]wire.NodeID{1, 2, 3, 4}, false},
+		{[]wire.NodeID{1, 2, 3, 4, 5}, false},
+	} {
+		if pairIsMajority(1, 2, c.voters) != c.want || pairIsMajority(1, 1, c.voters) {
+			t.Errorf("voters %v: want %v for nodes 1 and 2, and false for node 1 alone", c.voters, c.want)
 		}
 	}
 }

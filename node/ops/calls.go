@@ -84,7 +84,7 @@ func (o *Ops) Register() {
 	o.Mesh.Handle(wire.CallReplication, wire.Answer(o.replication))
 	o.Mesh.Handle(wire.CallLeave, wire.Answer(o.leaveHere))
 	o.Mesh.Handle(wire.CallRestart, wire.Answer(o.restartHere))
-	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probe))
+	o.Mesh.Handle(wire.CallProbe, wire.Answer(o.probeAll))
 	o.Mesh.Handle(wire.CallTransfer, wire.Answer(o.transfer))
 	o.Mesh.Handle(wire.CallHash, wire.Answer(o.hash))
 	o.Mesh.Handle(wire.CallView, wire.Answer(o.view))

@@ -40,24 +40,26 @@ type probeReply struct {
 	Holder wire.ClientID `cbor:"10,keyasint,omitzero"`
 	Slot   uint32        `cbor:"11,keyasint,omitempty"`
 	Slots  int           `cbor:"12,keyasint,omitempty"`
+
+	Others []*probeReply `cbor:"13,keyasint,omitempty"` // for probeCall.Others, in order
 }
 
 // maxSubscriptions limits the names in a probeReply.
 const maxSubscriptions = 20
 
 // probe tells whether this node serves the session of a route, and describes it.
-func (o *Ops) probe(_ context.Context, _ wire.NodeID, q *wire.ProbeRequest) (*probeReply, error) {
+func (o *Ops) probe(q wire.ProbeRequest) *probeReply {
 	r := &probeReply{}
 	r.Code = o.Owner.Probe(q.Client, q.Incarnation, q.Epoch)
 	if r.Code != wire.OK {
-		return r, nil
+		return r
 	}
 	o.Owner.Describe(q.Client, q.Epoch, &r.ProbeReply)
 	r.Last = o.remembered(q.Client)
 	if l := o.Owner.Life(); l != nil && o.Joined != nil {
 		o.describeSubscriber(l.Find(q.Client, q.Epoch), r)
 	}
-	return r, nil
+	return r
 }
 
 func (o *Ops) describeSubscriber(h own.Holder, r *probeReply) {

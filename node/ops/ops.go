@@ -109,6 +109,7 @@ type Ops struct {
 	census    census
 	recent    recent
 	heard     atomic.Pointer[report]
+	probes    sharedProbes
 }
 
 // report is what the leader last said about every node.

@@ -111,6 +111,7 @@ func (o *Ops) rebalanceHere(_ context.Context, _ wire.NodeID, q *rebalanceCall) 
 // Run moves clients away from this node during each rebalance, and keeps the figures of the last
 // hour, until ctx ends.
 func (o *Ops) Run(ctx context.Context) {
+	defer o.probes.calls.Wait() // they may outlast their look-ups by a moment
 	var background work.Group
 	defer background.Wait()
 	background.Go(func() { o.keepRecent(ctx) })

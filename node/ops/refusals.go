@@ -32,16 +32,15 @@ func (o *Ops) incidents(ctx context.Context, c wire.ClientID, waited time.Durati
 	nodes := o.upNodes()
 	replies, _ := askSlowly[viewReply](ctx, o, nodes, wire.CallView, viewCall{Client: c})
 	for i, r := range replies {
-		all = append(all, o.incidentsOf(nodes[i].Name, r.Last)...)
+		all = append(all, incidentsOf(nodes[i].Name, r.Last, o.now())...)
 	}
 	return latest(all)
 }
 
-func (o *Ops) incidentsOf(node string, records []refusal.Record) (out []admin.Incident) {
-	now := o.now()
+func incidentsOf(node string, records []refusal.Record, answered time.Time) (out []admin.Incident) {
 	for _, r := range records {
 		out = append(out, admin.Incident{
-			What: r.What, At: now.Add(-r.Age).UTC().Truncate(time.Millisecond), Node: node, Client: r.Client,
+			What: r.What, At: answered.Add(-r.Age).UTC().Truncate(time.Millisecond), Node: node, Client: r.Client,
 			Addr: r.Remote, To: r.Target, Code: r.Code, Reason: r.Code.String(), Text: r.Text, Holder: holderOf(r.Holder),
 		})
 	}

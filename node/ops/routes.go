@@ -19,7 +19,9 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 	began := o.now()
 	linearizable := q.Consistency == admin.Linearizable
 	var route raftfsm.Route
+	var early *earlyProbe
 	if linearizable {
+		early = o.probeEarly(q.Client)
 		at, err := o.Quorum.Locate(ctx, q.Client)
 		if err != nil {
 			return out, &admin.Error{
@@ -46,7 +48,7 @@ func (o *Ops) Route(ctx context.Context, q server.RouteQuery) (admin.Route, erro
 			out.NodeState = node.State.String()
 		}
 		if linearizable {
-			o.checkOwner(ctx, route, &out)
+			o.checkOwner(ctx, route, early, &out)
 		}
 	}
 	if q.Client.User() == q.Client.ID {
@@ -90,12 +92,9 @@ func (o *Ops) devices(user wire.ClientID) (out []admin.RouteRow) {
 }
 
 // checkOwner asks the owner whether it serves the session of a route, since when and from where.
-func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Route) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	q := wire.ProbeRequest{Client: route.Client, Incarnation: route.Incarnation, Epoch: route.Epoch}
-	var reply probeReply
-	switch err := o.Quorum.Ask(ctx, route.Node, wire.CallProbe, q, &reply); {
+func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, early *earlyProbe, out *admin.Route) {
+	reply, age, err := o.askOwner(ctx, route, early)
+	switch {
 	case err != nil:
 		out.OwnerCheck = admin.OwnerUnreachable
 		return
@@ -107,9 +106,10 @@ func (o *Ops) checkOwner(ctx context.Context, route raftfsm.Route, out *admin.Ro
 	out.Transport, out.Subscriptions, out.Subscribed = reply.Transport, reply.Subscriptions, reply.Subscribed
 	out.MQTT = connectionOf(reply.Terms)
 	out.Holder, out.Slot, out.Slots = holderOf(reply.Holder), reply.Slot, uint32(reply.Slots)
-	out.Incidents = latest(o.incidentsOf(out.Node, reply.Last))
+	answered := o.now().Add(-age)
+	out.Incidents = latest(incidentsOf(out.Node, reply.Last, answered))
 	ago := func(ms uint64) time.Time {
-		return o.now().Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
+		return answered.Add(-time.Duration(ms) * time.Millisecond).UTC().Truncate(time.Millisecond)
 	}
 	if reply.AgeMS > 0 { // otherwise the age is not known
 		since := ago(reply.AgeMS)
