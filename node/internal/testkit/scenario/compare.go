@@ -76,7 +76,7 @@ func (c *client) checkList(want *account) *difference {
 		return d
 	}
 	names, stored := c.listed(), slices.Sorted(maps.Keys(want.rows))
-	if list["more"] == true {
+	if list["more"] == true && len(names) > 0 {
 		stored = slices.DeleteFunc(stored, func(name string) bool { return !slices.Contains(names, name) })
 	}
 	if slices.Sort(names); !slices.Equal(names, stored) {

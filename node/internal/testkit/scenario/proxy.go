@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
-
 	"golang.org/x/net/http/httpguts"
+
 	"imroute/node/internal/testkit/child"
 )
 
