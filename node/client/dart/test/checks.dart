@@ -34,6 +34,7 @@ Future<void> main(List<String> args) async {
 final checks = <String, FutureOr<void> Function()>{
   'hashes are those of the protocol': hashes,
   'wrong frames are refused or harmless': fuzzFrames,
+  'reactions have the order of the store': orderOfReactions,
   'a private authority can be trusted': privateAuthority,
   'a failure to connect names its cause': causes,
   'with resume, a join outlasts its call, and a dropped message is a gap': resume,
@@ -82,6 +83,14 @@ void fuzzFrames() {
     parsed++;
   }
   expect(parsed > 2500, true);
+}
+
+void orderOfReactions() {
+  var message = messageOf(Frame(const {}), 'ann');
+  for (final (i, key) in ['👍', 'yes', '！', 'no'].indexed) {
+    message = message.apply(Frame({'type': 'react', 'at': '${i + 1}', 'key': key, 'count': 1}));
+  }
+  expect(message.reactions.map((reaction) => reaction.key).toList(), ['no', 'yes', '！', '👍']);
 }
 
 Future<void> privateAuthority() async {

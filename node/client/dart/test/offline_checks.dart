@@ -18,6 +18,7 @@ final offlineChecks = <String, Future<void> Function()>{
   'closed threads keep a bounded copy': bounds,
   'an open thread skips no message after an outage': longGap,
   'a message says why it waits, and can be cancelled': waiting,
+  'a storage that has lost its owner is erased too': eraseWithoutOwner,
 };
 
 const bob = Recipient.user('bob');
@@ -130,6 +131,15 @@ Future<void> owners() async {
   await client.eraseSaved();
   expect(storage.entries.values.single.contains('of other'), true);
   await node.close();
+}
+
+Future<void> eraseWithoutOwner() async {
+  final storage = await sample();
+  storage.entries.removeWhere((key, _) => key.endsWith('-position'));
+  final client = connect('ann/phone', storage: storage);
+  await client.close();
+  await client.eraseSaved();
+  expect(storage.entries.length, 0);
 }
 
 Future<void> bounds() async {

@@ -208,6 +208,9 @@ extension MessageInternals on Message {
     final byUser = userOf(change.text('from')) == _user;
     final isOwn = byUser ? change.type == 'react' : byKey[key]?.isOwn ?? false;
     byKey[key] = Reaction(key, count, isOwn: isOwn);
-    return [...byKey.values.where((reaction) => reaction.count > 0)];
+    // The store sorts the keys by their UTF-8.
+    String bytesOf(Reaction reaction) => String.fromCharCodes(utf8.encode(reaction.key));
+    return [...byKey.values.where((reaction) => reaction.count > 0)]
+      ..sort((a, b) => bytesOf(a).compareTo(bytesOf(b)));
   }
 }

@@ -1,3 +1,4 @@
+import '../api/recipient.dart';
 import 'frame.dart';
 
 /// The account that a login has turned out to be. The token decides it, not the app.
@@ -17,5 +18,6 @@ final class Owner {
   Fields get fields => {'owner': id, 'tenant': tenant, 'tenant_unknown': tenant == null};
 
   bool matches(Owner other) =>
-      id == other.id && (tenant == null || other.tenant == null || tenant == other.tenant);
+      userOf(id) == userOf(other.id) &&
+      (tenant == null || other.tenant == null || tenant == other.tenant);
 }

@@ -123,20 +123,24 @@ final class Saved {
     _namesOfVersion1.remove(name);
   }
 
-  /// Deletes all entries but those of other owners, and ends all saving.
+  /// Deletes all entries but those of other owners, and ends all saving. If the owner is not
+  /// known, any entry may be this account's.
   Future<void> erase() {
     _isErased = true;
     return _inTurn((storage) async {
       for (final MapEntry(:key, :value) in (await storage.readAll()).entries.toList()) {
         final hasPrefix = key.startsWith(_prefix) || key.startsWith(_prefixOfVersion1);
-        if (hasPrefix && !_hasOtherOwner(value)) await storage.delete(key);
+        if (hasPrefix && key != _prefix + position && !_hasOtherOwner(value)) {
+          await storage.delete(key);
+        }
       }
+      await storage.delete(_prefix + position); // last, so that a repeat knows the owner
     });
   }
 
   bool _hasOtherOwner(String value) {
     try {
-      return !owns(Owner.of(Frame.parse(value)));
+      return owner != null && !owns(Owner.of(Frame.parse(value)));
     } on FormatException {
       return false;
     }

@@ -296,7 +296,7 @@ final class Session implements ConnectorListener {
     final owner = Owner(welcome.integer('revision') < 5 ? null : welcome.text('tenant'), id);
     final former = saved.owner;
     final isOther = former != null && !former.matches(owner);
-    if (former == null || isOther || former.tenant == null && owner.tenant != null) {
+    if (former?.id != id || owner.tenant != null && owner.tenant != former?.tenant) {
       saved.owner = owner;
       sync.onOwner(isOther: isOther);
     }

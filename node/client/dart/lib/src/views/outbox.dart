@@ -24,6 +24,7 @@ final class _Entry {
   Owner? owner; // null until a login adopts the entry
   String? instance; // by which the conversation shows it; depends on the owner
   bool mayBeStored = false;
+  Future<void>? rewritten; // an attempt waits for it, or a kill could leave the former state
   BigInt? seq; // once it is stored
   ImrouteException? error;
 
@@ -59,7 +60,7 @@ final class Outbox {
   final _sending = <Recipient>{};
   final _failures = <Recipient, ImrouteException>{}; // of the last attempt, if it is repeated
   int _lastOrder = 0;
-  int _bytes = 0;
+  int _savingBytes = 0; // of the entries that are not added yet
 
   bool get isSending => _sending.isNotEmpty;
 
@@ -91,12 +92,11 @@ final class Outbox {
               fields.optional('data'),
             )
             ..owner = Owner.of(fields)
-            ..mayBeStored = true
+            ..mayBeStored = [0, Code.unknown.number].contains(fields.integer('code'))
             ..error = fields.integer('code') == 0 ? null : errorOf(fields),
     ];
     for (final entry in restored..sort((a, b) => a.order - b.order)) {
       _lastOrder = max(_lastOrder, entry.order);
-      _bytes += entry.size;
       _entries.add(entry);
       _send(entry.peer);
     }
@@ -104,15 +104,18 @@ final class Outbox {
 
   void onLogin() {
     _failures.clear();
-    _own.where((entry) => entry.owner == null).forEach(_adopt);
+    for (final entry in _own) {
+      entry.instance = null;
+      if (entry.owner == null) _adopt(entry);
+    }
     _own.map((entry) => entry.peer).toSet().forEach(_send);
   }
 
-  void _adopt(_Entry entry) {
-    entry
-      ..owner = _session.saved.owner
-      ..instance = null;
+  void _adopt(_Entry entry) => _rewrite(entry..owner = _session.saved.owner);
+
+  void _rewrite(_Entry entry) {
     _session.inBackground(_session.saved.write(entry.name, entry.toFields));
+    entry.rewritten = _session.saved.idle;
   }
 
   Future<void> add(Recipient peer, String text, String? data) async {
@@ -120,15 +123,14 @@ final class Outbox {
     if (_session.ended case final reason?) throw reason;
     final entry = _Entry('${randomNumber()}', ++_lastOrder, peer, text, data);
     if (_session.hasLoggedIn) entry.owner = _session.saved.owner;
-    if (_bytes + entry.size > _maxBytes) {
+    if (_own.fold(_savingBytes + entry.size, (sum, other) => sum + other.size) > _maxBytes) {
       throw const ImrouteException(Code.overloaded, 'the outbox is full');
     }
-    _bytes += entry.size;
+    _savingBytes += entry.size;
     try {
       await _session.saved.write(entry.name, entry.toFields);
-    } on ImrouteException {
-      _bytes -= entry.size;
-      rethrow;
+    } finally {
+      _savingBytes -= entry.size;
     }
     if (entry.owner == null && _session.hasLoggedIn) _adopt(entry);
     _entries.add(entry);
@@ -137,7 +139,7 @@ final class Outbox {
 
   void retry(String key) {
     if (_failed(key) case final entry?) {
-      _setError(entry, null);
+      _rewrite(entry..error = null);
       _send(entry.peer);
     }
   }
@@ -177,13 +179,7 @@ final class Outbox {
 
   Future<void> _delete(_Entry entry) async {
     if (!_entries.remove(entry)) return;
-    _bytes -= entry.size;
     await _session.saved.delete(entry.name);
-  }
-
-  void _setError(_Entry entry, ImrouteException? error) {
-    entry.error = error;
-    _session.inBackground(_session.saved.write(entry.name, entry.toFields));
   }
 
   void _send(Recipient peer) {
@@ -199,6 +195,11 @@ final class Outbox {
     while (_nextOf(peer) != null && await _session.whenOnline()) {
       final entry = _nextOf(peer);
       if (entry == null) break;
+      if (entry.rewritten case final rewritten?) {
+        entry.rewritten = null;
+        await rewritten;
+        continue;
+      }
       final failure = await _attempt(entry);
       failure == null ? _failures.remove(peer) : _failures[peer] = failure;
       failures = failure == null ? 0 : failures + 1;
@@ -235,7 +236,7 @@ final class Outbox {
     if (error.code == Code.gone) {
       _remove(entry); // it was stored, and has been deleted
     } else if (_entries.contains(entry)) {
-      _setError(entry, entry.mayBeStored ? refusedRepeat(error) : error);
+      _rewrite(entry..error = entry.mayBeStored ? refusedRepeat(error) : error);
     }
   }
 }

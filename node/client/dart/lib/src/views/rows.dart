@@ -206,7 +206,8 @@ final class Rows extends View {
     final row = _rows[peer];
     if (row == null) {
       if (change.type == 'head') _absent.remove(peer);
-      if (_absent.contains(peer) || revisionTypes.contains(change.type)) return;
+      if (_absent.contains(peer) || change.type == 'room') return;
+      if (revisionTypes.contains(change.type) || _isMarkOfOther(change)) return;
       if (const {'deliver', 'stored', 'head'}.contains(change.type)) _outdated.add(peer);
       _isTotalOutdated = true;
     } else if (change.type == 'leave' ||
@@ -219,6 +220,9 @@ final class Rows extends View {
       _outdated.add(peer);
     }
   }
+
+  bool _isMarkOfOther(Frame change) =>
+      change.type == 'mark' && userOf(change.text('client')) != session.user;
 
   static bool _deletes(Frame change) => change.type == 'recall' && change.optional('first') != null;
 
@@ -236,7 +240,7 @@ final class Rows extends View {
           message: message,
           unread: min(row.unread + (isUnread ? 1 : 0), _maxUnread),
         );
-      case 'mark' when userOf(change.text('client')) != session.user:
+      case 'mark' when _isMarkOfOther(change):
         return seq > row.seen ? row.change(seen: seq) : row;
       case 'mark' when seq <= row.read:
         return row;

@@ -95,7 +95,7 @@ final class Views implements ViewListener {
       rows.require(peer);
     } else {
       _open.remove(peer);
-      if (timeline.isStale) _outdated.add(peer);
+      if (timeline.isStale || timeline.hasNewer) _outdated.add(peer);
       timeline.close();
       if (timeline.messages.isEmpty) _recent.remove(peer);
       _onThreadChanged(peer);
@@ -140,7 +140,10 @@ final class Views implements ViewListener {
 
   Fields? _fieldsOf(Recipient? peer) {
     if (peer == null) return rows.toFields();
-    final filled = _latestFirst.where((peer) => _timeline(peer).messages.isNotEmpty);
+    final filled = {
+      ..._latestFirst.where(_open.contains),
+      ..._latestFirst,
+    }.where((peer) => _timeline(peer).messages.isNotEmpty);
     if (!filled.take(_maxRecent).contains(peer)) return null;
     return {'order': _recent[peer], ..._timeline(peer).toFields()};
   }
