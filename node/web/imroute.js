@@ -2040,8 +2040,11 @@ const isUnread = (m) => !m.mine && !m.recalled && !m.imported;
  */
 function sameMessage(a, b) {
   if (!a || !b) return !a && !b;
+  if (a === b) return true;
   const same = ["at", "instance", "id", "from", "recalled", "revised", "open"].every((field) => a[field] === b[field]);
-  return same && (!a.open || a.bytes.length === b.bytes.length); // one of them may have missed a piece
+  // A copy may have missed one revision, and applied a later one.
+  const content = (m) => JSON.stringify([payloadFields(m), m.data, m.reactions, m.edited, m.incomplete, m.stopped]);
+  return same && ((!a.revised && !a.open) || content(a) === content(b));
 }
 
 // ---- receiver.js ----
@@ -4390,7 +4393,7 @@ class Core {
     this.#services?.end(error);
     this.#stored?.end(error);
     for (const writer of this.streams ?? []) writer.fail(error);
-    this.saved?.end();
+    this.saved?.end(error);
     this.#requests?.end(error);
     this.#watches?.end(error);
     this.connector.finish(error);
@@ -5685,7 +5688,6 @@ class Outbox {
     this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
-    // A client that was replaced must not overwrite the record of its successor.
     if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
     this.#sendNext();
     this.#thread.publish();
@@ -5971,6 +5973,8 @@ class ThreadView {
   }
 
   async #markRead() {
+    const known = this.open ? "" : this.#unreadUpTo();
+    if (known && this.#core.saved) this.#mark.set(known).catch(() => {}); // the app may end before the refresh does
     const error = this.open ? null : await this.#list.refresh();
     if (error) throw error;
     const seq = this.#unreadUpTo();
@@ -6665,7 +6669,7 @@ class Saved {
   }
 
   async #loadViews() {
-    if (!this.#savesViews) return;
+    if (!this.#savesViews) return void (await this.#dropViews()); // no recall would reach them
     try {
       const record = await this.#read(this.#viewsKey);
       if (!record) return;
@@ -6696,8 +6700,12 @@ class Saved {
     this.unconfirmed = null;
   }
 
-  /** Lets what waits for a login fail, because the client has ended. */
-  end() {
+  /**
+   * Lets what waits for a login fail, because the client has ended.
+   * @param {ImrouteError} why
+   */
+  end(why) {
+    if (why.code === codes.replaced || why.code === codes.already_online) this.#savesOutbox = false; // the record is another client's now
     this.#release();
     this.flush();
   }

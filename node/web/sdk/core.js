@@ -273,7 +273,7 @@ export class Core {
     this.#services?.end(error);
     this.#stored?.end(error);
     for (const writer of this.streams ?? []) writer.fail(error);
-    this.saved?.end();
+    this.saved?.end(error);
     this.#requests?.end(error);
     this.#watches?.end(error);
     this.connector.finish(error);

@@ -212,6 +212,9 @@ export const isUnread = (m) => !m.mine && !m.recalled && !m.imported;
  */
 export function sameMessage(a, b) {
   if (!a || !b) return !a && !b;
+  if (a === b) return true;
   const same = ["at", "instance", "id", "from", "recalled", "revised", "open"].every((field) => a[field] === b[field]);
-  return same && (!a.open || a.bytes.length === b.bytes.length); // one of them may have missed a piece
+  // A copy may have missed one revision, and applied a later one.
+  const content = (m) => JSON.stringify([payloadFields(m), m.data, m.reactions, m.edited, m.incomplete, m.stopped]);
+  return same && ((!a.revised && !a.open) || content(a) === content(b));
 }

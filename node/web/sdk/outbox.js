@@ -210,7 +210,6 @@ export class Outbox {
     this.#sending = { entry, after: isAfter(last, this.#lastStored) ? last : this.#lastStored, cancel };
     await this.#sendUntilSettled(entry, cancel.signal);
     this.#sending = null;
-    // A client that was replaced must not overwrite the record of its successor.
     if (entry.seq || entry.refusal) this.#core.saved?.outboxChanged();
     this.#sendNext();
     this.#thread.publish();

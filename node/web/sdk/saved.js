@@ -92,7 +92,7 @@ export class Saved {
   }
 
   async #loadViews() {
-    if (!this.#savesViews) return;
+    if (!this.#savesViews) return void (await this.#dropViews()); // no recall would reach them
     try {
       const record = await this.#read(this.#viewsKey);
       if (!record) return;
@@ -123,8 +123,12 @@ export class Saved {
     this.unconfirmed = null;
   }
 
-  /** Lets what waits for a login fail, because the client has ended. */
-  end() {
+  /**
+   * Lets what waits for a login fail, because the client has ended.
+   * @param {ImrouteError} why
+   */
+  end(why) {
+    if (why.code === codes.replaced || why.code === codes.already_online) this.#savesOutbox = false; // the record is another client's now
     this.#release();
     this.flush();
   }

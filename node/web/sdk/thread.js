@@ -205,6 +205,8 @@ export class ThreadView {
   }
 
   async #markRead() {
+    const known = this.open ? "" : this.#unreadUpTo();
+    if (known && this.#core.saved) this.#mark.set(known).catch(() => {}); // the app may end before the refresh does
     const error = this.open ? null : await this.#list.refresh();
     if (error) throw error;
     const seq = this.#unreadUpTo();

@@ -227,6 +227,34 @@ test("after a long gap, an open thread shows the missed messages before it reads
   assert.deepEqual([shown, texts(bob)[0]], [[[1, true], [32, true], [32, false]], ""]);
 });
 
+test("a read replaces a copy that has missed a revision and applied a later one", async (t) => {
+  const { bob, login, answer } = await start(t);
+  bob.subscribe(() => {});
+  await login();
+  await answer({ fetch: [entry(1)] });
+  (await login()).say({ type: "react", from: "bob", to: "bob", seq: "1", at: "61", key: "x", count: 1 });
+  await answer({ fetch: [entry(1, { payload: "new", revised: "61", reactions: [{ key: "x", count: 1 }] })] });
+  assert.deepEqual(texts(bob), ["new"]);
+});
+
+test("a replaced client leaves the outbox to its successor, and unused views are removed", async (t) => {
+  const storage = sample();
+  const { bob, login, stop } = await start(t, { storage });
+  (await login()).say({ type: "kick", code: codes.replaced });
+  storage.records[OUTBOX] = "the successor's";
+  bob.enqueue("late");
+  await stop();
+  assert.deepEqual(storage.records, { [OUTBOX]: "the successor's" });
+});
+
+test("a mark from the list is saved offline", async (t) => {
+  const config = { storage: sample(), saveViews: true };
+  const offline = await start(t, config);
+  offline.bob.markRead().catch(() => {});
+  await offline.stop();
+  assert.match(config.storage.records[OUTBOX], /"read":"4"/);
+});
+
 test("a client that has ever had a listener reads its views, and then the backlog", async (t) => {
   const { client, bob, login, answer } = await start(t);
   const parts = { list: [{ type: "head", to: "bob", seq: "1", at: "1" }] };
