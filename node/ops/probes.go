@@ -17,7 +17,7 @@ import (
 // The invariant: an early probe counts only if it was sent after the look-up began, is about exactly the route
 // that the leader names, and has confirmed that route within earlyProbeLife. In every other case, the look-up asks
 // the owner again, alone. So a stale table, a login in progress, a failed call or an owner that answers only
-// the first probe of a call can cost time, but never causes "denied" or "unreachable".
+// the first probe of a call never decides the answer. It uses up earlyProbeLife of the owner's second at most.
 
 const (
 	// earlyProbeLife keeps a look-up that has waited, for example for an election, from reporting an old answer.
