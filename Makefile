@@ -228,7 +228,7 @@ bench-send: build ## run the load generator on a new cluster
 crowd: build ## run 100,000 chat clients on this machine and kill a node, for docs/operate/sizing.md; about five minutes
 	./imctl bench crowd --clients 100000 --idle 3m --most 4m --warm 25s --duration 1m $(ARGS)
 
-compare: build ## measure in turns with NATS, or with another imctl: make compare ARGS="-release /path/to/imctl"
+compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
 
 RELEASE ?= f95d405c
@@ -238,8 +238,8 @@ compare-release: build ## build the last release, or the commit RELEASE, and mea
 	$(MAKE) -C "$$dir" build VERSION=$(RELEASE) && \
 	$(GO) run -C testdata/compare . -release "$$dir/imctl" $(ARGS)
 
-figures: build ## measure logins, idle connections and failover, for docs/reference/performance.md; about two minutes
-	$(GO) run ./testdata/figures ./imctl docs/reference/performance.md
+figures: build ## measure the tables of docs/reference/performance.md, and write them there; about 40 minutes
+	$(GO) run -C testdata/compare . -page ../../docs/reference/performance.md $(ARGS)
 
 ##@ Release
 

@@ -3,8 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,36 +31,36 @@ type scene struct {
 }
 
 func growthScenes() []scene {
-	scenes := []scene{
-		filtersScene(), retainedScene(), stormScene(), roundTripScene(), conversationsScene(), watchersScene(),
+	return []scene{
+		filtersScene(), retainedScene(), stormScene(), conversationsScene(), watchersScene(),
 		broadcastScene(builtIn), broadcastScene(postgreSQL), roomJobsScene(builtIn), roomJobsScene(postgreSQL),
-		pushScene(builtIn), pushScene(postgreSQL), listsScene(builtIn), listsScene(postgreSQL), storedRateScene(),
+		pushScene(builtIn), pushScene(postgreSQL), listsScene(builtIn), listsScene(postgreSQL),
 	}
-	if runtime.GOOS == "linux" { // which has the counters of processor time
-		scenes = append(scenes, holdingScene())
-	}
-	return scenes
+}
+
+func scenesTable(name string, scenes []scene) table {
+	return table{name, func(out io.Writer, wanted selection) error { return measureScenes(out, name, scenes, wanted) }}
 }
 
 // measureScenes prints the table of a set, if any of its rows is wanted.
-func measureScenes(set string, scenes []scene, wanted selection) error {
+func measureScenes(out io.Writer, set string, scenes []scene, wanted selection) error {
 	heading := sync.OnceFunc(func() {
-		fmt.Printf("\nEach figure and each ratio is the median of %d turns.\n\n", *turns)
-		fmt.Println("| work | cost | worst turn | against | its cost | ratio |")
-		fmt.Println("| --- | --- | --- | --- | --- | --- |")
+		fmt.Fprintf(out, "\nEach figure and each ratio is the median of %d turns.\n\n", *turns)
+		fmt.Fprintln(out, "| work | cost | worst turn | against | its cost | ratio |")
+		fmt.Fprintln(out, "| --- | --- | --- | --- | --- | --- |")
 	})
 	var failures []error
 	for _, s := range scenes {
 		s.rows = slices.DeleteFunc(s.rows, func(r growthRow) bool { return !wanted(r.name, set) })
 		if len(s.rows) > 0 {
 			heading()
-			failures = append(failures, s.measure())
+			failures = append(failures, s.measure(out))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (s scene) measure() error {
+func (s scene) measure(out io.Writer) error {
 	var servers rig
 	defer servers.stop()
 	var unprepared error
@@ -75,17 +75,17 @@ func (s scene) measure() error {
 	for _, r := range s.rows {
 		err := unprepared
 		if err == nil {
-			err = r.measure()
+			err = r.measure(out)
 		}
 		if err != nil {
-			fmt.Printf("| %s | failed | | | | |\n", r.name)
+			fmt.Fprintf(out, "| %s | failed | | | | |\n", r.name)
 			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (r growthRow) measure() error {
+func (r growthRow) measure(out io.Writer) error {
 	probes := []probe{r.work}
 	if r.reference != nil {
 		probes = append(probes, r.reference)
@@ -106,12 +106,12 @@ func (r growthRow) measure() error {
 	for i, reference := range references {
 		ratios = append(ratios, works[i]/reference)
 	}
-	fmt.Printf("| %s | %.2f %s | %.2f |", r.name, median(works), r.unit, slices.Max(works))
+	fmt.Fprintf(out, "| %s | %.2f %s | %.2f |", r.name, median(works), r.unit, slices.Max(works))
 	if r.reference == nil {
-		fmt.Println(" | | |")
+		fmt.Fprintln(out, " | | |")
 		return nil
 	}
-	fmt.Printf(" %s | %.2f %s | %.2f × |\n", r.against, median(references), r.unit, median(ratios))
+	fmt.Fprintf(out, " %s | %.2f %s | %.2f × |\n", r.against, median(references), r.unit, median(ratios))
 	return nil
 }
 

@@ -16,12 +16,13 @@ import (
 // These are the parts of the binary form that a holder needs. docs/reference/protocol.md and slots.md have all.
 const (
 	typeLogin, typeWelcome, typeSend, typeDeliver, typeAck, typeResult = 1, 2, 4, 5, 6, 7
-	typeWaiting, typeSlot                                              = 3, 45
+	typeWaiting, typeKick, typeBye, typeSlot                           = 3, 10, 12, 45
 
 	keyClient, keyInstance, keyAttempt, keyVersion, keyIfFree, keySlots = 1, 5, 6, 18, 32, 120
 
 	flagInstance, flagCode = 1, 8
 	ackClient              = 2
+	emptyMap               = 0xa0
 	codeDelivered          = 1
 	idEnd                  = 15 // of the fixed header; the numbers of the flags follow
 
@@ -94,6 +95,7 @@ type holder struct {
 	out     []byte
 	counter uint64
 	results map[uint64]chan uint16 // by message id
+	answers map[uint32]chan byte   // by slot: the type of the frame that answers a login or a bye
 }
 
 func dialHolder(addr string, ids holding) (*holder, error) {
@@ -101,7 +103,7 @@ func dialHolder(addr string, ids holding) (*holder, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &holder{client: c, wake: make(chan struct{}, 1), results: map[uint64]chan uint16{}}
+	h := &holder{client: c, wake: make(chan struct{}, 1), results: map[uint64]chan uint16{}, answers: map[uint32]chan byte{}}
 	h.broken, h.fail = context.WithCancelCause(context.Background())
 	h.running.Go(func() { h.fail(h.writeAll()) })
 	if err := h.holdAll(ids); err != nil {
@@ -173,6 +175,38 @@ func (h *holder) send(ctx context.Context, to string, payload []byte) error {
 	}
 }
 
+// exchange sends a login or a bye, and waits for an answer of that type.
+func (h *holder) exchange(slot uint32, f []byte, want byte) error {
+	answer := make(chan byte, 1)
+	h.mu.Lock()
+	h.answers[slot] = answer
+	h.writeLocked(slot, f)
+	h.mu.Unlock()
+	select {
+	case got := <-answer:
+		if got != want {
+			return fmt.Errorf("slot %d got a frame of type %d: want %d", slot, got, want)
+		}
+		return nil
+	case <-h.broken.Done():
+		return context.Cause(h.broken)
+	case <-time.After(patience):
+		return fmt.Errorf("slot %d got no answer", slot)
+	}
+}
+
+// answer reports whether an exchange was waiting for a frame of that slot.
+func (h *holder) answer(slot uint32, frameType byte) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	waiting, ok := h.answers[slot]
+	if ok {
+		delete(h.answers, slot)
+		waiting <- frameType
+	}
+	return ok
+}
+
 func (h *holder) readAll() error {
 	var ack []byte
 	for {
@@ -185,7 +219,7 @@ func (h *holder) readAll() error {
 			h.write(slot, ack)
 		case f[0] == typeResult && len(f) >= idEnd+2 && f[1] == flagCode:
 			h.settle(binary.BigEndian.Uint64(f[idEnd-8:]), binary.BigEndian.Uint16(f[idEnd:]))
-		default:
+		case !h.answer(slot, f[0]):
 			return fmt.Errorf("slot %d got the frame %q", slot, f)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-var heldIDs = flag.Int("held", 10_000, "ids of each server in the rows on holders")
+var heldIDs = flag.Int("held", 10_000, "ids of each server in the rows on holders and look-ups")
 
 const (
 	holdersWindow = 1000 // messages in flight, half of them in each direction
@@ -20,14 +20,14 @@ const (
 
 // holdersRow measures acknowledged messages between the ids of two servers. Each has one connection, to a node
 // of its own: with a slot for each id, or with a subscription.
-func holdersRow(natsServer string) row {
+func holdersRow() row {
 	return row{
 		name: fmt.Sprintf("two holders with %d ids each, %d at a time", *heldIDs, holdersWindow), peerName: "NATS",
-		ours: measureHolders, peer: func() (result, error) { return measureSubscribers(natsServer) },
+		ours: measureHolders, peer: measureSubscribers,
 	}
 }
 
-// heldID names id i of a server, which is 0 or 1.
+// heldID names id i of a server.
 func heldID(server, i int) string { return fmt.Sprint("s", server, "-", i) }
 
 // addCalls adds the loops of one server, which calls random ids of the other one.
@@ -62,10 +62,10 @@ func measureHolders() (result, error) {
 	return r.measure()
 }
 
-func measureSubscribers(binary string) (result, error) {
+func measureSubscribers() (result, error) {
 	r := &run{work: work{size: holdersSize}, servers: &servers{}}
 	defer r.servers.stop()
-	if err := r.servers.start(binary, false); err != nil {
+	if err := r.servers.start(false); err != nil {
 		return result{}, err
 	}
 	var answering sync.WaitGroup

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// run is one measurement of NATS, or of holders. Its loops prepare first, and then start together.
+// run is one measurement whose load this process generates. Its loops prepare first, and then start together.
 type run struct {
 	work
 	servers *servers
@@ -51,10 +51,10 @@ func (r *run) count(t *tally, sent time.Duration) {
 	}
 }
 
-func measureNATS(binary string, w work) (result, error) {
+func measureNATS(w work) (result, error) {
 	r := &run{work: w, servers: &servers{transport: w.transport}}
 	defer r.servers.stop()
-	if err := r.servers.start(binary, w.ack == "stored"); err != nil {
+	if err := r.servers.start(w.ack == "stored"); err != nil {
 		return result{}, err
 	}
 	if err := r.prepare(); err != nil {
@@ -72,7 +72,7 @@ func (r *run) measure() (result, error) {
 	var running sync.WaitGroup
 	for i, loop := range r.loops {
 		running.Go(func() {
-			if err := loop(ctx); ctx.Err() == nil {
+			if err := loop(ctx); time.Since(r.began) < warmUp+*duration { // a server may notice the deadline before ctx does
 				errs[i] = err
 			}
 		})

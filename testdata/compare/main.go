@@ -1,7 +1,7 @@
 // Command compare measures imroute and a peer on the same work, in turns, and prints the ratios as
-// Markdown. The peer is a cluster of three NATS servers, or another build of imctl. Further tables
-// show what idle servers cost, and how imroute's cost grows with the work. "make compare" runs it.
-// It is a module of its own, so that NATS stays out of the product's dependencies.
+// Markdown. The peer is etcd, NATS, Mosquitto or another build of imctl. "make compare" runs it, and
+// "make figures" has it write the manual's tables. It is a module of its own, so that the peers'
+// clients stay out of the product's dependencies.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"os"
 	"os/exec"
@@ -38,20 +39,19 @@ const warmUp = 500 * time.Millisecond
 
 var (
 	imctl    = flag.String("imctl", "../../imctl", "the build to measure")
-	release  = flag.String("release", "", "compare with this imctl instead of NATS")
-	only     = flag.String("only", "", "measure the rows that match this regular expression, or a set: peers, lone, rest or growth")
+	release  = flag.String("release", "", "compare with this imctl instead of the peers")
+	only     = flag.String("only", "", "measure the rows that match this regular expression, or a table or set that README.md names")
+	page     = flag.String("page", "", "measure the tables that this Markdown file has, and replace them there")
 	sessions = flag.Int("sessions", 100_000, "absent sessions that a broadcast goes to")
 	verbose  = flag.Bool("v", false, "in the growth table, show the errors that servers log and the time of each preparation")
 	turns    = flag.Int("turns", 5, "runs of each side")
 	duration = flag.Duration("duration", 2*time.Second, "measured time of a run")
 )
 
-// The sets of rows that -only can name.
+// Beside the tables, -only can name these sets of rows.
 const (
-	setPeers  = "peers"  // the table of rates and latencies
-	setLone   = "lone"   // those of its rows that depend most on the cost of a single message
-	setRest   = "rest"   // the table of what idle servers cost
-	setGrowth = "growth" // the table of how cost grows with the work
+	setPeers = "peers" // all rates and latencies that are compared with a peer's
+	setLone  = "lone"  // those of them that depend most on the cost of a single message
 )
 
 // selection reports whether to measure the row that has this name and belongs to these sets.
@@ -73,66 +73,67 @@ func compare() error {
 	if *turns < 1 {
 		return fmt.Errorf("-turns is %d: want at least 1", *turns)
 	}
+	chosen := tables()
+	isSet := *only == setPeers || *only == setLone || slices.ContainsFunc(chosen, func(t table) bool { return t.name == *only })
 	wanted := func(name string, sets ...string) bool {
-		if slices.Contains([]string{setPeers, setLone, setRest, setGrowth}, *only) {
+		if isSet {
 			return slices.Contains(sets, *only)
 		}
 		return pattern.MatchString(name)
 	}
-	name, err := firstLine(*imctl, "version")
+	if *page != "" {
+		if *release != "" {
+			return errors.New("-page takes figures of one build: leave -release out")
+		}
+		if chosen, err = tablesOf(*page); err != nil {
+			return err
+		}
+	}
+	measured, err := origin()
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Measured on %s: %s. Servers and clients shared %d cores of %s.\n",
-		time.Now().Format(time.DateOnly), name, runtime.NumCPU(), processor())
-	err = errors.Join(measurePeers(wanted), measureScenes(setRest, restScenes(), wanted))
-	if *release != "" {
-		return err
+	fmt.Println(measured)
+	for _, t := range chosen { // after a failure, the other tables are still of use
+		if *page != "" {
+			err = errors.Join(err, t.update(*page, measured))
+		} else {
+			err = errors.Join(err, t.measure(os.Stdout, wanted))
+		}
 	}
-	return errors.Join(err, measureScenes(setGrowth, growthScenes(), wanted))
+	return err
 }
 
-// measurePeers prints the table, if any of its rows is wanted.
-func measurePeers(wanted selection) error {
-	unwanted := func(r row) bool { return !wanted(r.name, setPeers, r.set) }
-	if len(slices.DeleteFunc(natsRows(""), unwanted)) == 0 { // before NATS is built for nothing
-		return nil
-	}
-	rows, peerName, err := chooseRows()
-	if err != nil {
-		return err
-	}
-	fmt.Printf("\nAgainst %s. Each ratio is ours to the peer's, and the median of %d turns of %v.\n\n", peerName, *turns, *duration)
-	fmt.Println("| imctl bench | peer | messages/s | to the peer | p50 | p50, worst turn | p99 | CPU µs: nodes + generator |")
-	fmt.Println("| --- | --- | --- | --- | --- | --- | --- | --- |")
+func peersTable(name string, all func() []row, version func() (string, error)) table {
+	return table{name, func(out io.Writer, wanted selection) error {
+		rows := slices.DeleteFunc(all(), func(r row) bool { return !wanted(r.name, name, setPeers, r.set) })
+		if len(rows) == 0 {
+			return nil
+		}
+		peer, err := version()
+		if err != nil {
+			return err
+		}
+		return measurePeers(out, rows, peer)
+	}}
+}
+
+func measurePeers(out io.Writer, rows []row, peer string) error {
+	fmt.Fprintf(out, "\nCompared with %s, in %d turns of %v.\n\n", peer, *turns, *duration)
+	fmt.Fprintln(out, "| work | compared with | per second | ratio | p50 | p50, worst turn | p99 | CPU µs: nodes + generator |")
+	fmt.Fprintln(out, "| --- | --- | --- | --- | --- | --- | --- | --- |")
 	var failures []error
 	for _, r := range rows {
-		if unwanted(r) {
-			continue
-		}
-		if err := r.measure(); err != nil { // the other rows are still of use
-			fmt.Printf("| %s | %s | failed | | | | | |\n", r.name, r.peerName)
+		if err := r.measure(out); err != nil { // the other rows are still of use
+			fmt.Fprintf(out, "| %s | %s | failed | | | | | |\n", r.name, r.peerName)
 			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func chooseRows() (rows []row, peerName string, err error) {
-	if *release != "" {
-		peerName, err = firstLine(*release, "version")
-		return releaseRows(), peerName, err
-	}
-	server, err := firstLine("go", "tool", "-n", "nats-server")
-	if err != nil {
-		return nil, "", err
-	}
-	peerName, err = firstLine(server, "--version")
-	return natsRows(server), peerName, err
-}
-
 // measure prints the row. The sides take turns in going first, so that a drift favours neither.
-func (r row) measure() error {
+func (r row) measure(out io.Writer) error {
 	if r.prepare != nil {
 		stop, err := r.prepare()
 		if err != nil {
@@ -164,8 +165,8 @@ func (r row) measure() error {
 	if nodes := over(func(a, _ result) float64 { return a.ServerCPU }); nodes > 0 {
 		cpu = fmt.Sprintf("%.2f + %.2f", nodes, over(func(a, _ result) float64 { return a.LoadCPU }))
 	}
-	fmt.Printf("| %s | %s | %.0f | %.2f × | %.2f × | %.2f × | %.2f × | %s |\n", r.name, r.peerName,
-		over(func(a, _ result) float64 { return a.Rate }),
+	fmt.Fprintf(out, "| %s | %s | %s | %.2f × | %.2f × | %.2f × | %.2f × | %s |\n", r.name, r.peerName,
+		number(over(func(a, _ result) float64 { return a.Rate })),
 		over(func(a, b result) float64 { return a.Rate / b.Rate }),
 		median(p50), slices.Max(p50),
 		over(func(a, b result) float64 { return a.P99 / b.P99 }),

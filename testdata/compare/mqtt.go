@@ -22,7 +22,7 @@ log_dest none
 `
 
 // mqttRows have the same load generator on both sides. NATS has no shared subscriptions in MQTT.
-func mqttRows(natsServer string) (rows []row) {
+func mqttRows() (rows []row) {
 	const pairs, fanOut, shared = "mqtt --pattern pairs", "mqtt --pattern fan-out", "mqtt --pattern shared"
 	for _, args := range []string{pairs, fanOut, shared} {
 		// A flood rewards batching. Most devices have only one message in flight.
@@ -31,7 +31,7 @@ func mqttRows(natsServer string) (rows []row) {
 		}
 	}
 	for _, args := range []string{pairs, fanOut, pairs + " --qos 1 --persistent --clients 100 --warm 1.5s"} {
-		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(natsServer, args)))
+		rows = append(rows, benchRow(args, "NATS", natsMQTTSide(args)))
 	}
 	const devices = "mqtt --clients 1000 --window 1"
 	rows = append(rows, benchRow(devices, "one Mosquitto", mosquittoSide(devices)).in(setLone))
@@ -55,11 +55,11 @@ func mosquittoSide(args string) side {
 	}
 }
 
-func natsMQTTSide(binary, args string) side {
+func natsMQTTSide(args string) side {
 	return func() (result, error) {
 		s := servers{mqtt: true}
 		defer s.stop()
-		if err := s.start(binary, true); err != nil {
+		if err := s.start(true); err != nil {
 			return result{}, err
 		}
 		return s.benchMQTT(args)

@@ -74,13 +74,9 @@ func (r *rig) restingCluster(binary string, portBase int) (pids []string, err er
 
 // restingNATS starts three servers, and waits until JetStream answers.
 func (r *rig) restingNATS() (pids []string, err error) {
-	binary, err := firstLine("go", "tool", "-n", "nats-server")
-	if err != nil {
-		return nil, err
-	}
 	var s servers
 	r.atStop(s.stop)
-	if err := s.start(binary, true); err != nil {
+	if err := s.start(true); err != nil {
 		return nil, err
 	}
 	for _, p := range s.processes {

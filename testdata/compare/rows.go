@@ -78,13 +78,12 @@ func benchRow(args, peerName string, peer side) row {
 	return row{name: "`" + args + "`", args: args, peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
 }
 
-// natsRows compare with NATS, then imroute with itself under another load, then MQTT brokers.
-func natsRows(server string) (rows []row) {
+// natsRows compare with NATS, then imroute with itself under another load.
+func natsRows() (rows []row) {
 	for _, w := range works {
-		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(server, w) }).in(w.set))
+		rows = append(rows, benchRow(w.args(), "NATS", func() (result, error) { return measureNATS(w) }).in(w.set))
 	}
-	rows = append(rows, holdersRow(server), besideStoreRow(), membersRow(""), membersRow(" --keep"))
-	return append(rows, mqttRows(server)...)
+	return append(rows, holdersRow(), besideStoreRow(), membersRow(""), membersRow(" --keep"))
 }
 
 // membersRow compares the deliveries per second of two sizes of a group. At 1 ×, ten times the
@@ -94,13 +93,13 @@ func membersRow(flags string) row {
 	return benchRow(args(10_000), "1,000 members", benchSide(*imctl, args(1000)))
 }
 
-// releaseRows have the loads of natsRows whose flags the release knows. A release without --only-json speaks
+// releaseRows have the loads whose flags the release knows. A release without --only-json speaks
 // nothing else.
 func releaseRows() (rows []row) {
 	knows := func(args string) bool {
 		return args != "" && exec.Command(*release, strings.Fields("bench "+args+" --help")...).Run() == nil
 	}
-	for _, r := range natsRows("") {
+	for _, r := range append(natsRows(), mqttRows()...) {
 		args := r.args
 		if !knows(args) {
 			args = strings.Replace(args, onlyJSONFlag, "", 1)

@@ -35,7 +35,7 @@ cluster: {
 	name: compare
 	listen: "127.0.0.1:%[4]d"
 	routes: ["nats://127.0.0.1:%[5]d", "nats://127.0.0.1:%[6]d"]
-	tls: {cert_file: "route.pem", key_file: "route.pem", ca_file: "route.pem"}
+	tls: {cert_file: "route.pem", key_file: "route.key", ca_file: "route.pem"}
 }
 jetstream: {enabled: %[7]t, store_dir: "store%[1]d", sync_interval: always}
 `
@@ -52,11 +52,15 @@ type servers struct {
 }
 
 // start leaves what it has started to stop, also after an error.
-func (s *servers) start(binary string, jetStream bool) (err error) {
+func (s *servers) start(jetStream bool) error {
+	binary, err := natsServer()
+	if err != nil {
+		return err
+	}
 	if s.dir, err = os.MkdirTemp("", "compare-"); err != nil {
 		return err
 	}
-	if err := writeCertificate(filepath.Join(s.dir, "route.pem")); err != nil {
+	if err := writeCertificate(filepath.Join(s.dir, "route")); err != nil {
 		return err
 	}
 	for i := range serverCount {
@@ -117,7 +121,7 @@ func eventually(step func() error) error {
 	}
 }
 
-// writeCertificate writes a self-signed certificate for loopback and its key into one file.
+// writeCertificate writes a self-signed certificate for loopback to path.pem, and its key to path.key.
 func writeCertificate(path string) error {
 	public, private, err := ed25519.GenerateKey(nil)
 	if err != nil {
@@ -133,7 +137,8 @@ func writeCertificate(path string) error {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return err
 	}
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
-	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
-	return os.WriteFile(path, text, 0o600)
+	return errors.Join(
+		os.WriteFile(path+".pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600),
+		os.WriteFile(path+".key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), 0o600),
+	)
 }
