@@ -242,7 +242,7 @@ func TestBrowserAssistant(t *testing.T) {
 	}
 	second.sees(`[data-seq="4"] .failure`, "Failed: The model is busy.")
 	second.sees("#conversations", "dominique")
-	second.fitsPhone("-failed-phone", "#whom", "#node", "#text", "#say button", `[data-seq="4"] .failure`)
+	second.fitsPhone("-failed-phone", "#back", "#text", "#say button", `[data-seq="4"] .failure`)
 }
 
 // fitsPhone gives the tab the size of a small phone, and checks that some elements are on its screen.

@@ -38,7 +38,7 @@ func TestBrowserTabs(t *testing.T) {
 	// On a phone, the status and the badge are whole and on the screen.
 	first.do(chromedp.EmulateViewport(360, 700, chromedp.EmulateScale(2), chromedp.EmulateMobile))
 	first.screenshot("-tabs-phone")
-	for _, selector := range []string{badge, "#status-text"} {
+	for _, selector := range []string{"#back .unread", "#status-text"} {
 		got := first.eval(fmt.Sprintf(`(() => {
 			const e = document.querySelector(%q), box = e.getBoundingClientRect();
 			return String(box.width > 0 && box.left >= 0 && box.right <= innerWidth && e.scrollWidth <= e.clientWidth);

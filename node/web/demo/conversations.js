@@ -1,136 +1,127 @@
 // @ts-check
-// Shows the list of conversations and the open one. The SDK keeps both current: see Inbox in
-// imroute.d.ts. The page itself stores and counts nothing.
+// The list of conversations, and which one is open. The SDK's inbox has all that is stored. The page
+// adds only live messages and its own notes, each to the conversation that it belongs to.
 
-/** @import { Client, Conversation, Inbox, Message, Summary, Thread } from "imroute" */
-import { Line, textOf } from "./line.js";
-import { $, add, arrange, button, clear, element, face, keepEnd, message, note, place, shortened, stored, write } from "./log.js";
+/** @import { Client, Conversation, Message, Thread } from "imroute" */
+/** @import { Row } from "./dom.js" */
+/** @typedef {{with: Conversation, last: Message | null, unread: number, time: Date}} Entry */
+import { $, drawFace, show, write } from "./dom.js";
+import { liveLine } from "./line.js";
+import { showLog } from "./log.js";
+import { Room, signalOf, textOf } from "./room.js";
 
+const MAX_UNSTORED = 1000; // lines of all conversations
 const MAX_LATEST = 200; // characters of the last message in the list
 
 /** @type {(c: Conversation) => string} */
 export const titleOf = ({ kind, to }) => (kind === "group" ? to.replace(/^room:/, "") : to);
 
-/** @type {Map<string, HTMLElement>} the rows of the list, by key; they change in place */
-let rows = new Map();
+/** @type {(c: Conversation) => string} */
+const keyOf = ({ kind, to }) => `${kind} ${to}`;
 
-/**
- * @param {Summary} c
- * @param {(c: Conversation) => void} choose
- */
-function makeRow(c, choose) {
-  const name = titleOf(c.with);
-  const b = button("", "", () => choose(c.with));
-  b.dataset.key = c.key;
-  b.append(face(c.with.kind === "group" ? `#${name}` : name), element("b", "", name));
-  b.append(element("span", "latest"), element("span", "unread"));
-  const li = element("li");
-  li.append(b);
-  return li;
-}
-
-/**
- * @param {Inbox} inbox
- * @param {Conversation | undefined} open
- * @param {(c: Conversation) => void} choose
- */
-export function showList(inbox, open, choose) {
-  const { conversations, more } = inbox.getSnapshot();
-  /** @param {Summary} c */
-  const row = (c) => {
-    const li = rows.get(c.key) ?? makeRow(c, choose);
-    li.firstElementChild.classList.toggle("open", c.with.kind === open?.kind && c.with.to === open.to);
-    write(li.querySelector(".latest"), c.last ? shortened(textOf(c.last), MAX_LATEST) : "");
-    write(li.querySelector(".unread"), c.unread ? String(c.unread) : "");
-    return li;
-  };
-  rows = new Map(conversations.map((c) => [c.key, row(c)]));
-  arrange($("conversations"), [...rows.values()]);
-  $("more").hidden = !more;
-}
-
-/** The open conversation. */
-export class Talk {
-  /** @type {Map<string, Line>} by seq, in order */
-  #lines = new Map();
+export class Conversations {
+  /** @type {{key: string, thread: Thread, room: Room, unsubscribe: () => void} | null} */
+  current = null;
+  /** @type {(Row & Entry & {time: Date})[]} */
+  #unstored = [];
+  #added = 0;
+  /** @type {Map<string, string>} unsent input by key, so that none goes to another conversation */
+  #drafts = new Map();
   #client;
-  #tagOf;
-  #left;
-  /** @type {Error | null} */
-  #noted = null;
-  #loaded = false;
+  #choose;
 
   /**
    * @param {Client} client
-   * @param {Thread} thread
-   * @param {(user: string) => string} tagOf names the node of a user who writes now
-   * @param {() => void} left runs when the user is no longer in this group
+   * @param {(c: Conversation | null) => void} choose asks the page to open a conversation, or none
    */
-  constructor(client, thread, tagOf, left) {
+  constructor(client, choose) {
     this.#client = client;
-    this.thread = thread;
-    this.#tagOf = tagOf;
-    this.#left = left;
-    clear();
-    this.close = thread.subscribe(() => this.show());
+    this.#choose = choose;
+    client.inbox.subscribe(() => this.#showList());
+    client.on("message", (m) => this.#hear(m));
+    client.on("resume", (gap) => gap && this.note("You may have missed messages that are not stored", "moved"));
+  }
+
+  /** @param {Conversation | null} c */
+  open(c) {
+    if (this.current) this.#drafts.set(this.current.key, $("#text").value);
+    $("#text").value = (c && this.#drafts.get(keyOf(c))) ?? "";
+    this.current?.unsubscribe();
+    this.current?.room.leave();
+    this.current = null;
+    $("#log").replaceChildren();
+    if (c) {
+      const thread = this.#client.inbox.thread(c);
+      const room = new Room(this.#client, c, (text, kind) => this.note(text, kind));
+      this.current = { key: keyOf(c), thread, room, unsubscribe: thread.subscribe(() => this.show()) };
+    }
+    this.show();
+  }
+
+  /** @param {string} text is added to the open conversation */
+  note(text, kind = "") {
+    if (this.current) this.#add(this.current.thread.with, null, (e) => write(Object.assign(e, { className: `note ${kind}` }), text));
+  }
+
+  /** @param {Message} m */
+  #hear(m) {
+    /** @type {Conversation} */
+    const c = m.group ? { kind: "group", to: m.group } : { kind: "client", to: m.user };
+    const type = signalOf(m)?.type ?? "say";
+    const room = this.current?.key === keyOf(c) ? this.current.room : null;
+    if (!m.mine) room?.setTyping(m.user, type === "typing");
+    if (!m.seq && type === "say") this.#add(c, m, liveLine(m, new Date(), room?.nodeOf(m.user, new Date()) ?? ""));
+  }
+
+  /** @type {(c: Conversation, m: Message | null, draw: Row["draw"]) => void} */
+  #add(c, m, draw) {
+    const row = { key: `unstored ${this.#added++}`, template: m ? "message" : "note", draw };
+    this.#unstored.push({ ...row, with: c, last: m, unread: m && !m.mine ? 1 : 0, time: new Date() });
+    if (this.#unstored.length > MAX_UNSTORED) this.#unstored.shift();
+    this.show();
   }
 
   show() {
-    const { messages, seen, more, loading, error } = this.thread.getSnapshot();
-    if (error?.reason === "forbidden") return this.#left();
-    if (error && error !== this.#noted) note(`Messages cannot be read: ${error.message}`, "bad");
-    this.#noted = error;
-    const log = $("log");
-    const below = log.scrollHeight - log.scrollTop;
-    const earlier = messages.length > 0 && this.#lines.size > 0 && BigInt(messages[0].seq) < BigInt(stored()[0].dataset.seq);
-    const live = this.#loaded && !earlier;
-    this.#loaded = !loading;
-    keepEnd(() => {
-      const lines = new Map(messages.map((m) => [m.seq, this.#lines.get(m.seq) ?? this.#put(m, live && !m.replayed)]));
-      for (const [seq, line] of this.#lines) if (!lines.has(seq)) line.element.remove();
-      this.#lines = lines;
-      for (const m of messages) lines.get(m.seq)?.update(m, BigInt(m.seq) <= BigInt(seen));
-    });
-    $("older").hidden = !more;
-    if (earlier) log.scrollTop = log.scrollHeight - below; // the other lines stay where they are on the screen
-    if (document.visibilityState === "visible") this.thread.markRead().catch(() => {}); // the next change repeats it
-  }
-
-  /**
-   * @param {Message} m
-   * @param {boolean} live
-   */
-  #put(m, live) {
-    const line = new Line(this.#client, this.thread.with, m, live ? this.#tagOf(m.user) : "");
-    place(line.element, m.seq);
-    return line;
-  }
-
-  editLatest() {
-    [...this.#lines.values()].findLast((line) => line.editable)?.edit();
-  }
-
-  older() {
-    if ($("older").hidden) return;
-    $("older").hidden = true;
-    this.thread.loadMore().catch(() => {}); // show reports it
-  }
-
-  /**
-   * @param {string} from
-   * @param {string} text
-   */
-  async say(from, text) {
-    const line = message({ from, text, mine: true });
-    add(line);
-    $("log").scrollTop = $("log").scrollHeight;
-    try {
-      await this.thread.send(text, { timeout: 15_000 });
-      line.remove();
-    } catch (err) {
-      const { reason } = /** @type {import("imroute").ImrouteError} */ (err);
-      const fate = ["timeout", "unknown"].includes(reason) ? "perhaps stored" : "not stored";
-      line.querySelector(".fate").replaceWith(element("div", "fate bad", `${fate}: ${reason}`));
+    if (!this.current) return this.#showList();
+    const { key, thread, room } = this.current;
+    if (thread.getSnapshot().error?.reason === "forbidden") {
+      this.#unstored = this.#unstored.filter((line) => keyOf(line.with) !== key);
+      this.#choose(null);
+      return void this.#client.leave(thread.with.to).catch(() => {}); // Room has joined it too
     }
+    const unstored = this.#unstored.filter((line) => keyOf(line.with) === key);
+    showLog(this.#client, thread, unstored, (user, time) => room.nodeOf(user, time));
+    if (!document.hidden) {
+      for (const line of unstored) line.unread = 0;
+      thread.markRead().catch(() => {}); // the next change repeats it
+    }
+    this.#showList();
   }
+
+  #showList() {
+    const { conversations, more } = this.#client.inbox.getSnapshot();
+    // These times keep the order of the inbox, which also has rooms without a message.
+    const timeAt = (/** @type {number} */ i) => new Date(Math.max(...conversations.slice(i).map((c) => Number(c.last?.time ?? 0))));
+    /** @type {Map<string, Entry>} */
+    const entries = new Map(conversations.map((c, i) => [c.key, { ...c, time: timeAt(i) }]));
+    for (const line of this.#unstored.filter(({ last }) => last)) {
+      const known = entries.get(keyOf(line.with));
+      const later = known && known.time > line.time ? known : line;
+      entries.set(keyOf(line.with), { ...later, unread: (known?.unread ?? 0) + line.unread });
+    }
+    const sorted = [...entries].sort(([, a], [, b]) => Number(b.time) - Number(a.time));
+    show($("#conversations"), sorted.map(([key, entry]) => ({ key, template: "conversation", draw: this.#row(entry) })));
+    write($("#back .unread"), String(sorted.reduce((sum, [key, c]) => sum + (key === this.current?.key ? 0 : c.unread), 0) || ""));
+    $("#more").hidden = !more;
+  }
+
+  /** @type {(entry: Entry) => Row["draw"]} */
+  #row = ({ with: c, last, unread }) => (button, isNew) => {
+    if (isNew) button.addEventListener("click", () => this.#choose(c));
+    button.classList.toggle("open", keyOf(c) === this.current?.key);
+    drawFace(button, c.kind === "group" ? `#${titleOf(c)}` : c.to);
+    write($("b", button), titleOf(c));
+    write($(".latest", button), last ? textOf(last, MAX_LATEST) : "No messages yet");
+    write($(".unread", button), String(unread || ""));
+  };
 }

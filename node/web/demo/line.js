@@ -1,153 +1,152 @@
 // @ts-check
-// The line of one stored message. It changes in place, so that a piece, an edit or a reaction takes
-// away neither the focus nor a selection.
+// The line of one message: stored, in the outbox, or live.
 
-/** @import { Client, Conversation, Message } from "imroute" */
-import { $, button, element, message, note, shortened, write } from "./log.js";
-import { Reactions } from "./reactions.js";
+/** @import { Client, Message, Outgoing, Thread } from "imroute" */
+/** @import { Row } from "./dom.js" */
+import { $, copyOf, drawFace, report, show, write, writeWithLinks } from "./dom.js";
+import { textOf } from "./room.js";
+
+const CHOICES = ["👍", "❤️", "😂", "🎉", "😮", "😢"];
+const MAX_NAMES = 10; // of those who reacted, in a tooltip
+
+/** @type {WeakMap<HTMLElement, Message>} what each line shows */
+const drawn = new WeakMap();
+
+/** @type {(line: HTMLElement, m: Pick<Message, "user" | "mine">, time: Date, tag: string) => void} */
+function drawHead(line, { user, mine }, time, tag) {
+  const today = time.toDateString() === new Date().toDateString();
+  line.classList.toggle("mine", mine);
+  drawFace(line, user);
+  write($("b", line), user);
+  write($(".tag", line), tag);
+  write($("time", line), time.toLocaleString([], { dateStyle: today ? undefined : "short", timeStyle: "short" }));
+}
+
+/** @type {(m: Message, time: Date, node: string) => Row["draw"]} */
+export const liveLine = (m, time, node) => (line, isNew) => {
+  if (!isNew) return;
+  drawHead(line, m, time, node);
+  write($(".mark", line), ["all", "others", "prefix"].includes(m.kind) ? "broadcast, not stored" : "not stored");
+  writeWithLinks($(".bubble", line), textOf(m));
+  $(".actions", line).remove();
+};
+
+/** @type {(thread: Thread, outgoing: Outgoing) => Row["draw"]} */
+export const outgoingLine = (thread, { key, text, status, error, waiting }) => (line, isNew) => {
+  if (isNew) {
+    writeWithLinks($(".bubble", line), text);
+    $(".retry", line).addEventListener("click", () => thread.retry(key));
+    $(".discard", line).addEventListener("click", () => thread.cancel(key) || report("Discarded")(new Error("it may have been stored already")));
+  }
+  const outcome = error?.reason === "unknown" ? "perhaps stored" : "not sent";
+  write($(".fate", line), status === "failed" ? outcome : waiting ? `waiting: ${waiting.reason}` : "sending…");
+  write($(".failure", line), status === "failed" && error ? error.message : "");
+  $(".retry", line).hidden = status !== "failed";
+};
+
+/** @type {(client: Client, thread: Thread, m: Message, node: string) => Row["draw"]} */
+export const storedLine = (client, thread, m, node) => (line, isNew) => {
+  if (isNew) {
+    line.dataset.seq = m.seq;
+    drawHead(line, m, m.time ?? new Date(), node);
+    addActions(line, client, thread, () => drawn.get(line) ?? m);
+  }
+  if (m.mine) write($(".fate", line), BigInt(m.seq) <= BigInt(thread.getSnapshot().seen) ? "✓✓ seen" : "✓ stored");
+  if (drawn.get(line) !== m) drawContent(line, m);
+  drawn.set(line, m);
+};
+
+/** @type {(line: HTMLElement, m: Message) => void} */
+function drawContent(line, m) {
+  const focused = line.contains(document.activeElement);
+  const marks = [m.open && "writing…", m.stopped && "stopped", m.incomplete && "incomplete", m.edited && "edited"];
+  const why = Object(m.data).failure?.message; // an assistant's worker gives it
+  line.classList.toggle("recalled", m.recalled);
+  line.ariaBusy = String(m.open); // a screen reader waits for the end
+  line.hidden = m.imported && !m.recalled && m.text === ""; // such as the long parts of an answer
+  writeWithLinks($(".bubble", line), textOf(m));
+  write($(".mark", line), m.recalled ? "" : marks.filter(Boolean).join(", "));
+  write($(".failure", line), m.incomplete ? `Failed: ${typeof why === "string" ? why : "the message broke off."}` : "");
+  showReactions($(".counts", line), m.reactions);
+  if (m.recalled) $(".editor", line)?.remove();
+  if (focused && m.recalled) $("#text").focus();
+  else if (focused && !line.contains(document.activeElement)) $(".react", line).focus(); // its reaction is gone
+}
+
+/** @type {(list: HTMLElement, reactions: readonly {key: string, count?: number, own?: boolean}[]) => void} */
+function showReactions(list, reactions) {
+  show(list, reactions.map(({ key, count, own }) => ({
+    key,
+    template: "reaction",
+    draw(button) {
+      write(button, count ? `${key} ${count}` : key);
+      if (count) button.ariaPressed = String(own);
+    },
+  })));
+}
+
+/** @type {(line: HTMLElement, client: Client, thread: Thread, message: () => Message) => void} */
+function addActions(line, client, thread, message) {
+  const { seq, mine } = message();
+  const [opener, choices] = [$(".react", line), $(".choices", line)];
+  const keyAt = (/** @type {Event} */ e) => /** @type {HTMLElement} */ (e.target).dataset.key;
+  const offer = (/** @type {boolean} */ open) => {
+    showReactions(choices, open ? CHOICES.map((key) => ({ key })) : []);
+    opener.ariaExpanded = String(open);
+    (choices.firstChild ?? opener).focus();
+  };
+  opener.addEventListener("click", () => offer(!choices.firstChild));
+  line.addEventListener("keydown", (e) => e.key === "Escape" && choices.firstChild && offer(false));
+  $(".reactions", line).addEventListener("click", (/** @type {Event} */ e) => {
+    const key = keyAt(e);
+    if (!key) return;
+    if (choices.firstChild) offer(false);
+    const own = message().reactions.some((r) => r.key === key && r.own);
+    (own ? thread.unreact : thread.react)(seq, key).catch(report("The reaction was not changed"));
+  });
+  const nameReactors = async (/** @type {Event} */ e) => {
+    const key = keyAt(e);
+    const users = key ? await client.reactors(thread.with, seq, key, { limit: MAX_NAMES + 1 }).catch(() => []) : [];
+    /** @type {HTMLElement} */ (e.target).title = users.slice(0, MAX_NAMES).join(", ") + (users.length > MAX_NAMES ? " and others" : "");
+  };
+  $(".counts", line).addEventListener("pointerenter", nameReactors, { capture: true });
+  if (!mine) return $(".actions", line).replaceChildren(opener);
+  $(".edit", line).addEventListener("click", () => edit(line, thread, message));
+  $(".recall", line).addEventListener("click", () => thread.recall(seq).catch(report("The message was not recalled")));
+}
 
 /**
- * The text of a message. "imctl chat" sends it within a signal: see room.js.
- * @param {Message} m
+ * Shows a field in place of the text. Enter saves, and Escape cancels.
+ * @type {(line: HTMLElement, thread: Thread, message: () => Message) => void}
  */
-export function textOf(m) {
-  if (m.recalled) return "(recalled)";
-  try {
-    const f = JSON.parse(m.text);
-    if (f.type === "say" && typeof f.room === "string") return String(f.text ?? "");
-  } catch {
-    // It is plain text.
-  }
-  return m.text;
-}
-
-/** @param {Message} m */
-function markOf(m) {
-  if (m.recalled) return "";
-  if (m.open) return "writing…";
-  return [m.stopped && "stopped", m.incomplete && "incomplete", m.edited && "edited"].filter(Boolean).join(", ");
-}
-
-/** @param {Message} m */
-function failureOf(m) {
-  if (!m.incomplete) return "";
-  const why = Object(m.data).failure?.message; // an assistant's worker gives it
-  return typeof why === "string" ? `Failed: ${why}` : "Failed: the message broke off.";
-}
-
-export class Line {
-  #client;
-  #with;
-  #message;
-  #bubble;
-  #mark = element("span", "mark");
-  #failure = element("p", "failure");
-  #actions = element("span", "actions");
-  #edit = button("edit", "edit", () => this.edit());
-  #reactions;
-  /** @type {HTMLElement | null} */
-  #editor = null;
-
-  /**
-   * @param {Client} client
-   * @param {Conversation} conversation
-   * @param {Message} m
-   * @param {string} tag
-   */
-  constructor(client, conversation, m, tag) {
-    this.#client = client;
-    this.#with = conversation;
-    this.#message = m;
-    this.#reactions = new Reactions(client, conversation, m.seq);
-    this.element = message({ from: m.user, text: "", time: m.time ?? undefined, tag, mine: m.mine });
-    this.#bubble = this.element.querySelector(".bubble");
-    this.#actions.append(this.#reactions.opener);
-    if (m.mine) this.#actions.append(this.#edit, button("recall", "recall", () => this.#recall()));
-    this.element.querySelector(".head").append(this.#mark, this.#actions);
-    this.#bubble.after(this.#failure, this.#reactions.element);
-    this.#draw();
-  }
-
-  get editable() {
-    const { mine, open, recalled } = this.#message;
-    return mine && !open && !recalled;
-  }
-
-  /**
-   * @param {Message} m the same message, as it is now
-   * @param {boolean} seen the other user has read it
-   */
-  update(m, seen) {
-    if (m.mine) write(this.element.querySelector(".fate"), seen ? "✓✓ seen" : "✓ stored");
-    if (m === this.#message) return;
-    this.#message = m;
-    this.#draw();
-  }
-
-  #draw() {
-    const m = this.#message;
-    if (m.recalled && this.element.contains(document.activeElement)) $("text").focus();
-    if (m.recalled) this.#closeEditor();
-    this.element.classList.toggle("recalled", m.recalled);
-    this.element.ariaBusy = String(m.open); // a screen reader waits for the end
-    write(this.#bubble, shortened(textOf(m)));
-    write(this.#mark, markOf(m));
-    write(this.#failure, failureOf(m));
-    this.element.hidden = m.imported && !m.recalled && m.text === ""; // such as the long parts of an answer
-    this.#actions.hidden = this.#reactions.element.hidden = m.recalled;
-    this.#edit.hidden = !this.editable;
-    this.#reactions.show(m.reactions);
-  }
-
-  #recall() {
-    this.#client.recall(this.#with, this.#message.seq).catch((err) => note(`The message was not recalled: ${err.message}`, "bad"));
-  }
-
-  /** Shows a field in place of the text. Enter saves, and Escape cancels. */
-  edit() {
-    const editor = this.#editor ?? this.#openEditor();
-    this.#editor = editor;
-    editor.querySelector("textarea").focus();
-    editor.scrollIntoView({ block: "nearest" });
-  }
-
-  #openEditor() {
-    const editor = element("div", "editor");
-    const field = element("textarea");
-    const why = element("p", "error");
-    field.ariaLabel = "Edit the message";
-    field.value = textOf(this.#message);
-    why.role = "alert";
-    const save = async () => {
-      const text = field.value.trim();
-      if (field.readOnly) return;
-      if (!text) return write(why, "A message needs a text. To remove it, recall it.");
-      field.readOnly = true;
-      try {
-        if (text !== textOf(this.#message)) await this.#client.edit(this.#with, this.#message.seq, text);
-        if (this.#editor === editor) this.#closeEditor();
-      } catch (err) {
-        write(why, `The edit was not saved: ${/** @type {Error} */ (err).message}`);
-        field.readOnly = false;
-      }
-    };
-    editor.addEventListener("keydown", (/** @type {KeyboardEvent} */ e) => {
-      if (e.isComposing) return;
-      if (e.key === "Escape") this.#closeEditor();
-      if (e.key !== "Enter" || e.shiftKey || e.target !== field) return;
-      e.preventDefault();
-      save();
-    });
-    editor.append(field, why, button("quiet", "Cancel", () => this.#closeEditor()), button("", "Save", save));
-    this.#bubble.hidden = true;
-    this.#bubble.after(editor);
-    return editor;
-  }
-
-  #closeEditor() {
-    if (this.#editor?.contains(document.activeElement)) $("text").focus();
-    this.#editor?.remove();
-    this.#editor = null;
-    this.#bubble.hidden = false;
-  }
+function edit(line, thread, message) {
+  if ($(".editor", line)) return $("textarea", line).focus();
+  const editor = copyOf("editor");
+  const field = $("textarea", editor);
+  const close = () => {
+    if (editor.contains(document.activeElement)) $("#text").focus();
+    editor.remove();
+  };
+  const save = async () => {
+    const text = field.value.trim();
+    if (field.readOnly) return;
+    if (!text) return write($(".error", editor), "A message needs a text. To remove it, recall it.");
+    if (text === textOf(message())) return close();
+    field.readOnly = true;
+    await thread.edit(message().seq, text).then(close, (err) => write($(".error", editor), `The edit was not saved: ${err.message}`));
+    field.readOnly = false;
+  };
+  editor.addEventListener("keydown", (e) => {
+    if (e.isComposing) return;
+    if (e.key === "Escape") close();
+    if (e.key !== "Enter" || e.shiftKey || e.target !== field) return;
+    e.preventDefault();
+    save();
+  });
+  $(".cancel", editor).addEventListener("click", close);
+  $(".save", editor).addEventListener("click", save);
+  $(".bubble", line).after(editor);
+  field.value = textOf(message());
+  field.focus();
+  editor.scrollIntoView({ block: "nearest" });
 }

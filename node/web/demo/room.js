@@ -1,3 +1,4 @@
+// @ts-check
 // Who is in the open conversation, and where. The cluster tells both: see watchGroup and watch in
 // imroute.d.ts.
 //
@@ -10,151 +11,154 @@
 //
 // In a direct conversation there is only typing. It goes to the other user, and its NAME is "@".
 
-import { $, add, element, face, message, note } from "./log.js";
+/** @import { Client, Conversation, Members, Message, Presence } from "imroute" */
+/** @typedef {{name: string, arriving: boolean, online: boolean, node: string, since: number, typingUntil: number}} Person */
+import { addrOf, here } from "./connection.js";
+import { $, drawFace, show, write } from "./dom.js";
 
 const TYPING_EVERY = 2_000;
 const TYPING_SHOWN = 4_000;
-const MAX_PEOPLE = 500; // whose node is shown
+const MAX_PEOPLE = 500; // who are shown
+const MAX_TEXT = 100_000; // characters; enough for a long answer of a language model
+
+/** @type {(m: Message) => {type: string, text?: unknown} | null} */
+export function signalOf(m) {
+  try {
+    const signal = JSON.parse(m.text);
+    return typeof signal.room === "string" && typeof signal.type === "string" ? signal : null;
+  } catch {
+    return null;
+  }
+}
+
+/** @param {Message} m */
+export function textOf(m, most = MAX_TEXT) {
+  if (m.recalled) return "(recalled)";
+  const signal = signalOf(m);
+  const text = signal?.type === "say" && typeof signal.text === "string" ? signal.text : m.text;
+  return text.length > most ? `${text.slice(0, most)}…` : text;
+}
 
 export class Room {
-  people = new Map();
-  typed = 0;
+  typedAt = 0;
+  /** @type {Map<string, Person>} */
+  #people = new Map();
+  #listed = false; // the members were reported once
+  #watches = new AbortController();
+  #timer = setInterval(() => this.#showTyping(), 500);
+  #client;
+  #with;
+  #note;
 
-  /** where returns the node and addr of this client, and addrOf that of a node. */
-  constructor(client, { kind, to }, where, addrOf) {
-    Object.assign(this, { client, me: client.user, group: to, where, addrOf });
-    this.direct = kind === "client";
-    // "": no signals.
-    this.name = this.direct ? "@" : to.startsWith("room:") ? to.slice("room:".length) : "";
-    this.timer = setInterval(() => this.showTyping(), 500);
-    this.enter(this.me);
-    if (this.direct) this.enter(to);
-    else this.watch();
-    this.put("join", where());
-    this.show();
+  /**
+   * @param {Client} client
+   * @param {Conversation} c
+   * @param {(text: string, kind?: string) => void} note
+   */
+  constructor(client, c, note) {
+    this.#client = client;
+    this.#with = c;
+    this.#note = note;
+    this.#add(client.user);
+    this.announce("join");
+    if (c.kind === "client") this.#update({ joined: [c.to], left: [] });
+    else this.#watch().catch((err) => this.#watches.signal.aborted || note(`The members are not shown: ${err.message}`, "bad"));
   }
 
-  async watch() {
-    let first = true;
-    try {
-      // The next login names the group: who moves has then never left it.
-      await this.client.join(this.group);
-      const end = await this.client.watchGroup(this.group, ({ joined, left }) => {
-        for (const name of joined) this.enter(name, !first);
-        for (const name of left) {
-          this.client.unwatch(name);
-          if (this.people.delete(name)) note(`${name} left`);
-        }
-        first = false;
-        this.show();
-      });
-      if (this.ended) end();
-      else this.end = end;
-    } catch (err) {
-      if (!this.ended) note(`The members are not shown: ${err.message}`, "bad");
-    }
+  async #watch() {
+    await this.#client.join(this.#with.to); // the next login names the group, so a client that moves never leaves it
+    await this.#client.watchGroup(this.#with.to, (members) => this.#update(members), { signal: this.#watches.signal });
   }
 
-  /** Adds a person. news says that the person has just come. */
-  enter(name, news = false) {
-    if (this.people.has(name)) return;
-    const p = { name, news, node: "", online: name === this.me, typing: 0 };
-    this.people.set(name, p);
-    // A failure only costs the node.
-    if (name !== this.me && this.people.size <= MAX_PEOPLE) this.client.watch(name, (s) => this.presence(p, s)).catch(() => {});
+  /** @param {Members} members */
+  #update({ joined, left }) {
+    for (const name of joined) if (!this.#people.has(name)) this.#add(name);
+    for (const name of left) if (this.#people.delete(name)) this.#note(`${name} left`);
+    this.#client.unwatch(left);
+    this.#listed = true;
+    this.#show();
   }
 
-  presence(p, { online, node }) {
-    if (online && p.news) note(`${p.name} came in (${node}, ${this.addrOf(node)})`);
-    else if (online && p.node && p.node !== node) note(`${p.name} moved from ${p.node} to ${node}`, "moved");
+  /** @param {string} name */
+  #add(name) {
+    const me = name === this.#client.user;
+    const p = { name, arriving: this.#listed, online: me, node: "", since: Date.now(), typingUntil: 0 };
+    this.#people.set(name, p);
+    if (me || this.#people.size > MAX_PEOPLE) return;
+    this.#client.watch(name, (now) => this.#locate(p, now), { signal: this.#watches.signal }).catch(() => {}); // only the node is missing then
+  }
+
+  /** @type {(p: Person, now: Presence) => void} */
+  #locate(p, { online, node }) {
+    if (online && p.arriving) this.#note(`${p.name} came in (${node}, ${addrOf(node)})`);
+    else if (online && p.node && p.node !== node) this.#note(`${p.name} moved from ${p.node} to ${node}`, "moved");
     p.online = online;
-    if (online) Object.assign(p, { node, news: false });
-    this.show();
+    if (online) Object.assign(p, { node, arriving: false });
+    this.#show();
   }
 
-  put(type, more, options) {
-    if (!this.name || (this.direct && type !== "typing")) return;
-    const signal = JSON.stringify({ room: this.name, type, ...more });
-    this.client.send(this.group, signal, { kind: this.direct ? "user" : "group", ack: "none", ...options }).catch(() => {});
+  /** @type {(name: string, time: Date) => string} "" for a time before the person was seen here */
+  nodeOf(name, time) {
+    const p = this.#people.get(name);
+    return p && p.since <= Number(time) ? p.node : "";
   }
 
-  moved(before) {
-    this.put("move", { ...this.where(), before });
-    this.show();
+  /** @param {string} type */
+  #signal(type, more = {}) {
+    const { kind, to } = this.#with;
+    const direct = kind === "client";
+    if (direct ? type !== "typing" : !to.startsWith("room:")) return;
+    const signal = JSON.stringify({ room: direct ? "@" : to.slice("room:".length), type, ...more });
+    this.#client.send(to, signal, { kind: direct ? "user" : "group", ack: "none", timeout: 2_000 }).catch(() => {});
   }
 
-  /** Takes a message that is not stored. */
-  hear(m) {
-    if (m.mine) return; // messages to a group also reach their sender
-    let f;
-    try {
-      f = JSON.parse(m.text);
-    } catch {
-      f = null;
-    }
-    if (typeof f?.room !== "string" || typeof f.type !== "string") return this.said(m, m.text);
-    if (f.room !== this.name) return;
-    if (f.type === "say") this.said(m, String(f.text ?? ""));
-    const p = f.type === "typing" && this.people.get(m.user);
-    if (p) p.typing = Date.now() + TYPING_SHOWN;
-    this.showTyping();
-  }
-
-  /** Shows text that is not stored: it is gone when the conversation is opened again. */
-  said(m, text) {
-    this.silent(m.user);
-    add(message({ from: m.user, text, tag: m.group === this.group ? this.nodeOf(m.user) : "not stored" }));
-  }
-
-  nodeOf(name) {
-    return this.people.get(name)?.node;
-  }
-
-  /** Notes that a member has written what it was typing. */
-  silent(name) {
-    const p = this.people.get(name);
-    if (p) p.typing = 0;
-    this.showTyping();
+  /** @type {(type: "join" | "move", before?: string) => void} */
+  announce(type, before) {
+    this.#signal(type, { ...here, before });
+    this.#show();
   }
 
   typing() {
-    const now = Date.now();
-    if (now - this.typed < TYPING_EVERY || this.client.state.kind !== "connected") return;
-    this.typed = now;
-    this.put("typing", {}, { timeout: 1_000 });
+    if (Date.now() - this.typedAt < TYPING_EVERY || this.#client.state.kind !== "connected") return;
+    this.typedAt = Date.now();
+    this.#signal("typing");
+  }
+
+  /** @type {(name: string, typing: boolean) => void} */
+  setTyping(name, typing) {
+    const p = this.#people.get(name);
+    if (p) p.typingUntil = typing ? Date.now() + TYPING_SHOWN : 0;
+    this.#showTyping();
   }
 
   leave() {
-    this.ended = true;
-    clearInterval(this.timer);
-    this.put("leave", {}, { timeout: 2_000 });
-    this.end?.();
-    this.client.unwatch(this.people.keys());
+    clearInterval(this.#timer);
+    this.#signal("leave");
+    this.#watches.abort();
+    write($("#typing"), "");
   }
 
-  show() {
-    if (this.ended) return;
-    const list = [...this.people.values()].sort((a, b) => (b.name === this.me) - (a.name === this.me) || a.name.localeCompare(b.name));
-    $("count").textContent = list.length;
-    $("people").replaceChildren(
-      ...list.slice(0, MAX_PEOPLE).map((p) => {
-        const li = element("li");
-        const node = p.name === this.me ? this.where().node : p.node;
-        li.title = `${p.name}${node ? ` at ${node}, ${this.addrOf(node)}` : ""} · ${p.online ? "online" : "offline"}`;
+  #show() {
+    const me = this.#client.user;
+    const all = [...this.#people.values()].sort((a, b) => Number(b.name === me) - Number(a.name === me) || a.name.localeCompare(b.name));
+    write($("#count"), this.#with.kind === "group" ? `${all.length} here` : "private");
+    show($("#people"), all.slice(0, MAX_PEOPLE).map((p) => ({
+      key: p.name,
+      template: "person",
+      draw(li) {
+        const { node } = p.name === me ? here : p;
+        li.title = `${p.name}${node ? ` at ${node}, ${addrOf(node)}` : ""} · ${p.online ? "online" : "offline"}`;
         li.dataset.online = String(p.online);
-        const f = face(p.name);
-        f.append(element("i"));
-        li.append(f, element("span", "who", p.name === this.me ? `${p.name} (you)` : p.name));
-        if (node) li.append(element("span", "tag", node));
-        return li;
-      }),
-    );
+        drawFace(li, p.name);
+        write($(".who", li), p.name === me ? `${me} (you)` : p.name);
+        write($(".tag", li), node);
+      },
+    })));
   }
 
-  showTyping() {
-    const now = Date.now();
-    const names = [...this.people.values()].filter((p) => p.typing > now).map((p) => p.name);
-    $("typing").textContent =
-      names.length === 0 ? "" : names.length === 1 ? `${names[0]} is typing…` : names.length < 4 ? `${names.join(", ")} are typing…` : "Several people are typing…";
+  #showTyping() {
+    const names = [...this.#people.values()].filter((p) => p.typingUntil > Date.now()).map((p) => p.name);
+    const who = names.length > 3 ? "Several people" : names.join(", ");
+    write($("#typing"), who && `${who} ${names.length === 1 ? "is" : "are"} typing…`);
   }
 }
