@@ -242,8 +242,8 @@ func thousandMove(t *testing.T, p *tab, c *nodetest.Cluster) {
 	connect(t, c.Nodes[0], "user-last")
 	p.sees("#online-list", "user-last")
 	most := 0
-	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 950 {
-		t.Errorf("the page had %d elements, want at most 950", most)
+	if _, err := fmt.Sscan(p.eval("String(window.most)"), &most); err != nil || most == 0 || most > 1010 {
+		t.Errorf("the page had %d elements, want at most 1010", most)
 	}
 
 	p.click(`nav a[href="#cluster"]`)

@@ -67,6 +67,8 @@ func TestBrowserConsoleKeys(t *testing.T) {
 		t.Errorf("an operator does not see %s", got)
 	}
 	hasTabs("Cluster Clients Groups MQTT Bans API keys Back end Send")
+	p.sees("#addresses", n.Addrs().ClientTCP)
+	p.gives(all("#to-chat, #no-backup", "e.checkVisibility()"), "false|true")
 	made := createKey(t, p, operator)
 	p.click("#leave")
 

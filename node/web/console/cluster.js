@@ -1,6 +1,6 @@
 // The cluster at a glance: figures, problems, nodes and the links between them.
 
-import { $, address, ask, bytes, call, cells, change, clock, element, facts, number, rowLink, show, span, withCode, write } from "./page.js";
+import { $, address, ask, bytes, call, cells, change, clock, element, facts, moment, number, rowLink, show, span, withCode, write } from "./page.js";
 
 const kept = 30; // overviews to compare with: about a minute
 const most = 12; // nodes in the table of links
@@ -79,8 +79,28 @@ function draw(mayDrain) {
       write(button, n.state === "draining" ? "End drain" : "Drain…");
     }
   });
+  const details = nodes.flatMap((n) => n.detail ?? []);
+  drawAddresses(details);
+  drawBackup(details);
   drawLinks(nodes);
   drawHolders(nodes);
+}
+
+/** @param {{client_urls?: string[], dev?: boolean}[]} details of the nodes that answer */
+function drawAddresses(details) {
+  const urls = (nodes, scheme) => [...new Set(nodes.flatMap((d) => d.client_urls ?? []))].filter((url) => scheme.test(url));
+  const schemes = { WebSocket: /^ws/, TCP: /^(tcp|tls)/, MQTT: /^mqtt/ };
+  facts($("addresses"), Object.entries(schemes).map(([name, scheme]) => [name, urls(details, scheme).join(" ") || "none"]));
+  const [chat] = urls(details.filter((d) => d.dev), schemes.WebSocket);
+  $("to-chat").hidden = !chat;
+  if (chat) $("to-chat").href = chat.replace(/^ws/, "http").replace(/v1\/ws$/, "");
+}
+
+/** @param {{last_backup?: string}[]} details */
+function drawBackup(details) {
+  const last = Math.max(0, ...details.map((d) => Date.parse(d.last_backup) || 0));
+  facts($("backup"), last ? [["Made", moment(last)], ["Age", span((Date.parse(latest().at) - last) / 1000)]] : []);
+  $("no-backup").hidden = last > 0;
 }
 
 /** @param {{name: string, detail?: {holders?: {holder: {client: string, tenant: string}, addr: string, slots: number}[]}}[]} nodes */

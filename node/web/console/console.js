@@ -64,6 +64,7 @@ function turnTo(next) {
 /** Removes what the cluster has told from a part of the page. */
 function empty(part) {
   for (const list of part.querySelectorAll("tbody, dl, small, #problem-list, #charts, #node-heads, #tree")) list.replaceChildren();
+  for (const list of part.querySelectorAll(".none")) list.classList.remove("none");
 }
 
 function show() {

@@ -51,6 +51,7 @@ export function element(tag, text = "", props = {}) {
 export function show(list, tag, items, keyOf, fill) {
   const wanted = new Set(items.map(keyOf));
   const old = new Map();
+  list.classList.toggle("none", items.length === 0); // unlike a list that is not loaded yet
   for (const e of [...list.children]) {
     if (wanted.has(e.dataset.key)) old.set(e.dataset.key, e);
     else e.remove();
