@@ -6,6 +6,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"imroute/mesh/wire"
 	"imroute/node/admin"
 )
 
@@ -35,6 +36,9 @@ func TestBrowserChatPage(t *testing.T) {
 	p.survivesAnOutage()
 	p.showsLinksAndDirections()
 	p.hasTwoScreensOnAPhone()
+
+	must(t, p.api.RemoveMember(t.Context(), lobby, wire.ClientID{ID: "ann"}))
+	p.sees("#alert", "You are no longer in lobby")
 }
 
 func (p chatPage) send(r admin.SendRequest, text string) {
@@ -72,6 +76,8 @@ func (p chatPage) keepsLiveMessagesApart() {
 	p.send(admin.SendRequest{From: "cat", Kind: "group", To: lobby}, `{"room":"lobby","type":"say","text":"Good morning"}`)
 	p.gives(all(".bubble", "e.textContent"), "Good morning")
 
+	p.click(`#people [data-key="cat"] button`)
+	p.gives(all("#text", "e.placeholder"), "Write to cat")
 	p.click(`[data-key="client bob"]`)
 	p.gives(all(".bubble", "e.textContent"), "Only for you|This too")
 	p.sees(".mark", "not stored")
@@ -106,6 +112,7 @@ func (p chatPage) survivesAnOutage() {
 	p.sees("#log", "The connection to n1 was lost")
 	p.say("In a tunnel")
 	p.sees(".outgoing .fate", "waiting: offline")
+	p.gives(`dispatchEvent(new Event("beforeunload", { cancelable: true }))`, "false")
 	p.send(admin.SendRequest{From: "cat", Kind: "group", To: lobby}, "Still there?")
 	p.eval(`window.offline = false, ""`)
 	p.holds("May I speak?", "In a tunnel")
@@ -170,4 +177,5 @@ func (p chatPage) hasTwoScreensOnAPhone() {
 	p.gives(screens, "false|true")
 	p.click("#back")
 	p.gives(screens, "true|false")
+	p.goTo("#lobby", "lobby")
 }

@@ -8,7 +8,7 @@ import { scrollToEnd } from "./log.js";
 
 let client = null;
 let conversations = null;
-let reopening; // the timer of the next attempt to open a conversation
+let choices = 0; // counts what the user has chosen, so that a slow join does not override a later choice
 let paging = false; // earlier messages are on their way
 
 const address = () => new URLSearchParams(location.hash.slice(1));
@@ -16,13 +16,15 @@ const on = (selector, type, listener) => $(selector).addEventListener(type, list
 
 /** Shows a conversation, or with null only the list. */
 function display(conversation) {
-  clearTimeout(reopening);
+  choices++;
   dismiss();
   $(".talk").hidden = !conversation;
   $("#quit").hidden = conversation?.kind !== "group";
-  write($("#title"), conversation ? titleOf(conversation) : "");
-  document.title = conversation ? `${client.user} in ${titleOf(conversation)} – imroute chat` : "imroute chat";
-  conversations.open(conversation);
+  const title = conversation ? titleOf(conversation) : "";
+  write($("#title"), title);
+  $("#text").placeholder = `Write to ${conversation?.kind === "group" ? "#" : ""}${title}`;
+  document.title = conversation ? `${client.user} in ${title} – imroute chat` : "imroute chat";
+  conversations?.open(conversation);
   if (!matchMedia("(pointer: coarse)").matches) $("#text").focus(); // a phone's keyboard would cover the messages
 }
 
@@ -39,15 +41,15 @@ function open(conversation) {
 
 /** Opens the conversation with a user, or enters the room of a name that begins with "#". */
 async function goTo(name) {
-  clearTimeout(reopening);
+  const choice = ++choices;
   const only = name.startsWith("#") ? { kind: "group", to: `room:${name.slice(1)}` } : { kind: "client", to: name };
   try {
     // A full store refuses each join, also that of a member.
     if (only.kind === "group" && (await client.conversations({ only })).conversations.length === 0) await client.joinForGood(only.to);
-    open(only);
+    if (choice === choices) open(only);
   } catch (err) {
     report(`${name} cannot be opened`)(err);
-    if (err.class === "retry-here" && err.reason !== "full") reopening = setTimeout(goTo, 2000, name);
+    if (err.class === "retry-here" && err.reason !== "full") setTimeout(() => choice === choices && goTo(name), 2000);
   }
 }
 
@@ -86,7 +88,9 @@ on("#enter", "submit", async () => {
 });
 
 on("#leave", "click", async () => {
+  if (conversations.unsent && !confirm("Some messages are not sent. Log out and lose them?")) return;
   open(null);
+  conversations = null;
   history.replaceState(null, "");
   $("#chat").inert = true;
   await client.close();
@@ -120,17 +124,24 @@ on("#find", "submit", () => {
   $("#whom").value = "";
 });
 
+on("#quit", "click", () => {
+  const group = conversations.current.thread.with;
+  open(null);
+  client.leaveForGood(group.to).then(() => conversations?.forget(group), report(`You are still in ${titleOf(group)}`));
+});
+
+on("#people", "click", (e) => e.target.closest("button") && open({ kind: "client", to: e.target.closest("li").dataset.key }));
 on("#back", "click", () => history.back());
 on("#alert button", "click", dismiss);
 on("#more", "click", () => client.inbox.loadMore().catch(report("No more can be shown")));
 on("#log", "click", (e) => e.target.id === "older" && loadEarlier());
 on("#log", "scroll", () => $("#log").scrollTop < 50 && loadEarlier());
-on("#quit", "click", () => client.leaveForGood(conversations.current.thread.with.to).catch(report("You are still in this room")));
 on("#node", "change", () => client.move($("#node").value).catch(report("That node did not take you")).then(loadNodes));
 on("#node", "focus", loadNodes);
 on("#first-node", "focus", loadNodes);
 
 addEventListener("popstate", (e) => ($("#chat").hidden ? history.replaceState(null, "") : display(e.state?.conversation)));
+addEventListener("beforeunload", (e) => conversations?.unsent && e.preventDefault());
 addEventListener("pagehide", () => {
   conversations?.open(null);
   client?.abandon();

@@ -5,7 +5,7 @@
 /** @import { Client, Conversation, Message, Thread } from "imroute" */
 /** @import { Row } from "./dom.js" */
 /** @typedef {{with: Conversation, last: Message | null, unread: number, time: Date}} Entry */
-import { $, drawFace, show, write } from "./dom.js";
+import { $, drawFace, report, show, write } from "./dom.js";
 import { liveLine } from "./line.js";
 import { showLog } from "./log.js";
 import { Room, signalOf, textOf } from "./room.js";
@@ -25,7 +25,7 @@ export class Conversations {
   /** @type {(Row & Entry & {time: Date})[]} */
   #unstored = [];
   #added = 0;
-  /** @type {Map<string, string>} unsent input by key, so that none goes to another conversation */
+  /** @type {Map<Thread, string>} the input of each thread that was opened, so that none goes to another conversation */
   #drafts = new Map();
   #client;
   #choose;
@@ -44,18 +44,31 @@ export class Conversations {
 
   /** @param {Conversation | null} c */
   open(c) {
-    if (this.current) this.#drafts.set(this.current.key, $("#text").value);
-    $("#text").value = (c && this.#drafts.get(keyOf(c))) ?? "";
+    if (this.current) this.#drafts.set(this.current.thread, $("#text").value);
     this.current?.unsubscribe();
     this.current?.room.leave();
     this.current = null;
     $("#log").replaceChildren();
     if (c) {
       const thread = this.#client.inbox.thread(c);
+      $("#text").value = this.#drafts.get(thread) ?? "";
       const room = new Room(this.#client, c, (text, kind) => this.note(text, kind));
       this.current = { key: keyOf(c), thread, room, unsubscribe: thread.subscribe(() => this.show()) };
     }
     this.show();
+  }
+
+  /** @param {Conversation} group one that the user is no longer in */
+  forget(group) {
+    this.#unstored = this.#unstored.filter((line) => keyOf(line.with) !== keyOf(group));
+    this.#client.leave(group.to).catch(() => {}); // Room has joined it too
+    this.#showList();
+  }
+
+  /** Whether a message was refused, or waits for a connection. The outboxes end with the page. */
+  get unsent() {
+    const outgoing = [...this.#drafts.keys(), this.current?.thread].flatMap((thread) => thread?.getSnapshot().outbox ?? []);
+    return outgoing.some((o) => o.status === "failed" || o.waiting?.reason === "offline");
   }
 
   /** @param {string} text is added to the open conversation */
@@ -84,10 +97,11 @@ export class Conversations {
   show() {
     if (!this.current) return this.#showList();
     const { key, thread, room } = this.current;
-    if (thread.getSnapshot().error?.reason === "forbidden") {
-      this.#unstored = this.#unstored.filter((line) => keyOf(line.with) !== key);
+    const { error } = thread.getSnapshot();
+    if (error?.reason === "forbidden" && thread.with.kind === "group") {
       this.#choose(null);
-      return void this.#client.leave(thread.with.to).catch(() => {}); // Room has joined it too
+      this.forget(thread.with);
+      return report(`You are no longer in ${titleOf(thread.with)}`)(error);
     }
     const unstored = this.#unstored.filter((line) => keyOf(line.with) === key);
     showLog(this.#client, thread, unstored, (user, time) => room.nodeOf(user, time));
@@ -100,16 +114,19 @@ export class Conversations {
 
   #showList() {
     const { conversations, more } = this.#client.inbox.getSnapshot();
-    // These times keep the order of the inbox, which also has rooms without a message.
-    const timeAt = (/** @type {number} */ i) => new Date(Math.max(...conversations.slice(i).map((c) => Number(c.last?.time ?? 0))));
     /** @type {Map<string, Entry>} */
-    const entries = new Map(conversations.map((c, i) => [c.key, { ...c, time: timeAt(i) }]));
+    const entries = new Map();
+    let time = new Date(0); // it keeps the order of the inbox, which also has rooms without a message
+    for (const c of conversations.toReversed()) {
+      if (c.last?.time && c.last.time > time) time = c.last.time;
+      entries.set(c.key, { ...c, time });
+    }
     for (const line of this.#unstored.filter(({ last }) => last)) {
       const known = entries.get(keyOf(line.with));
       const later = known && known.time > line.time ? known : line;
       entries.set(keyOf(line.with), { ...later, unread: (known?.unread ?? 0) + line.unread });
     }
-    const sorted = [...entries].sort(([, a], [, b]) => Number(b.time) - Number(a.time));
+    const sorted = [...entries].reverse().sort(([, a], [, b]) => Number(b.time) - Number(a.time));
     show($("#conversations"), sorted.map(([key, entry]) => ({ key, template: "conversation", draw: this.#row(entry) })));
     write($("#back .unread"), String(sorted.reduce((sum, [key, c]) => sum + (key === this.current?.key ? 0 : c.unread), 0) || ""));
     $("#more").hidden = !more;
