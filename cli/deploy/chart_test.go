@@ -108,6 +108,10 @@ func TestValuesOfTheChart(t *testing.T) {
 		},
 		"ingress: {enabled: true, host: a.example}":       {"kind: Ingress", `host: "a.example"`, "port: {name: websocket}"},
 		"{replicaCount: 5, flags: {bootstrap-expect: 4}}": {",chat-4.chat-nodes"},
+
+		"{replicaCount: 5, flags: {config: /etc/own.yaml}}":                               {",chat-4.chat-nodes"},
+		"{replicaCount: 5, envFrom: [{secretRef: {name: own}}]}":                          {",chat-4.chat-nodes"},
+		"{replicaCount: 5, envFrom: [{secretRef: {name: own}}], flags: {founders: none}}": {`,chat-2.chat-nodes.prod.svc:7900"`},
 	} {
 		out, err := rendered(t, "chat", "prod", values)
 		if err != nil {

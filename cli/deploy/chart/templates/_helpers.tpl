@@ -77,10 +77,15 @@ securityContext: [{{ $both }}, allowPrivilegeEscalation, capabilities, privilege
 {{/*
 Only the first three pods are listed in --join, and only they may found the cluster. So from three on, replicaCount
 is not part of the pods' template, and changing it restarts no pod. Values that decide on the founding themselves
-get a list of all pods; this returns text for those.
+get a list of all pods; this returns text for those. The chart cannot look into envFrom or a config file, so they
+count too, until flags say that no pod founds.
 */}}
 {{- define "imroute.ownFounding" -}}
 {{- $pattern := "^(--|imroute-)?(advertise|advertise-mesh|mesh|join|discover|founders|bootstrap-expect)$" -}}
+{{- if ne (toString (get (.Values.flags | default dict) "founders")) "none" -}}
+{{- $pattern = print $pattern "|^(--|imroute-)?config$" -}}
+{{- if .Values.envFrom }}envFrom{{ end -}}
+{{- end -}}
 {{- range $flag, $value := .Values.flags }}{{ if ne (toString $value) "none" }}{{ regexFind $pattern $flag }}{{ end }}{{ end -}}
 {{- range .Values.env }}{{ regexFind $pattern (toString .name | lower | replace "_" "-") }}{{ end -}}
 {{- end -}}
