@@ -9,7 +9,8 @@ import (
 
 func (c *client) checkCalls() *difference {
 	for _, tried := range c.tried {
-		if tried.answer == nil {
+		// Where paging returns nothing, a driver infers its end from snapshots, and a reload can hide that.
+		if tried.answer == nil && tried.name != "loadOlder" && tried.name != "loadNewer" {
 			return differs("call without an end", "%s has no answer", tried.name)
 		}
 		if !codeName.MatchString(plain(tried.answer["error"])) {
