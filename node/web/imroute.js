@@ -6018,7 +6018,7 @@ class ThreadView {
     else if (news.kind === "revision") this.#applyRevision(news.revision);
     else if (news.kind === "recalled") this.#applyRecall(news);
     else if (news.kind === "sent" || news.kind === "conversation") this.#readNewer();
-    else if (news.kind === "room" && news.room.allHistory) this.#lookForEarlier();
+    else if (news.kind === "room") this.#lookForEarlier();
     else if (news.kind === "renamed" && this.#range.messages.some((m) => m.recalled)) this.#reload();
     if (news.kind === "left") this.#range = EMPTY;
     if (news.kind === "left" || news.kind === "stale") this.#reload();
@@ -6385,7 +6385,7 @@ class InboxView {
   #applyRoom(summary, room) {
     if (!summary || !isAfter(room.at, summary.roomAt)) return;
     this.#update(summary, roomFields(room));
-    if (room.allHistory && !summary.last) this.#doubt(summary.with);
+    if (summary.seq && !summary.last) this.#doubt(summary.with); // the history may have been open for a moment
   }
 
   /**

@@ -244,7 +244,7 @@ export class InboxView {
   #applyRoom(summary, room) {
     if (!summary || !isAfter(room.at, summary.roomAt)) return;
     this.#update(summary, roomFields(room));
-    if (room.allHistory && !summary.last) this.#doubt(summary.with);
+    if (summary.seq && !summary.last) this.#doubt(summary.with); // the history may have been open for a moment
   }
 
   /**

@@ -250,7 +250,7 @@ export class ThreadView {
     else if (news.kind === "revision") this.#applyRevision(news.revision);
     else if (news.kind === "recalled") this.#applyRecall(news);
     else if (news.kind === "sent" || news.kind === "conversation") this.#readNewer();
-    else if (news.kind === "room" && news.room.allHistory) this.#lookForEarlier();
+    else if (news.kind === "room") this.#lookForEarlier();
     else if (news.kind === "renamed" && this.#range.messages.some((m) => m.recalled)) this.#reload();
     if (news.kind === "left") this.#range = EMPTY;
     if (news.kind === "left" || news.kind === "stale") this.#reload();

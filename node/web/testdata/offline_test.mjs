@@ -255,6 +255,16 @@ test("a mark from the list is saved offline", async (t) => {
   assert.match(config.storage.records[OUTBOX], /"read":"4"/);
 });
 
+test("any room frame may mean that earlier messages are readable", async (t) => {
+  const { client, login, answer } = await start(t);
+  const club = /** @type {const} */ ({ kind: "group", to: "club" });
+  client.inbox.thread(club).subscribe(() => {});
+  const line = await login();
+  await answer({ list: [{ type: "head", ...club, seq: "1", at: "2" }] });
+  line.say({ type: "room", ...club, at: "60" });
+  assert.deepEqual(await answer(), ["list club", "fetch club"]);
+});
+
 test("a client that has ever had a listener reads its views, and then the backlog", async (t) => {
   const { client, bob, login, answer } = await start(t);
   const parts = { list: [{ type: "head", to: "bob", seq: "1", at: "1" }] };
