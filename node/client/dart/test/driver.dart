@@ -207,9 +207,14 @@ final class User {
   Future<Json> _runOnThread(Command c, Thread thread) async {
     final ThreadSnapshot(:messages, :outbox) = thread.snapshot;
     final outgoing = outbox.where((message) => message.text == c.need('text')).firstOrNull;
-    Future<void> until(bool Function(ThreadSnapshot) isDone) => thread.snapshots.any(
-      (s) => _client.state is! Connected || s.error != null || !s.isStale && isDone(s),
-    );
+    // A reload may undo a page before any snapshot has shown it, so the call is repeated.
+    Future<void> loadUntil(void Function() load, bool Function(ThreadSnapshot) isDone) =>
+        thread.snapshots.any((_) {
+          final now = thread.snapshot;
+          if (isDone(now)) return true;
+          if (!now.isStale) load();
+          return _client.state is! Connected || now.error != null;
+        });
     switch (c.need('do')) {
       case 'thread':
         _lastThread = thread;
@@ -220,13 +225,17 @@ final class User {
       case 'closeThread':
         await _observers.remove(thread)?.cancel();
       case 'loadOlder':
-        thread.loadMore();
         if (!thread.snapshot.hasMore) break;
-        await until((s) => !s.hasMore || s.messages.first.seq != messages.first.seq);
+        await loadUntil(
+          thread.loadMore,
+          (s) => !s.hasMore || s.messages.first.seq != messages.first.seq,
+        );
       case 'loadNewer':
-        thread.loadNewer();
         if (!thread.snapshot.hasNewer) break;
-        await until((s) => !s.hasNewer || s.messages.lastOrNull?.seq != messages.lastOrNull?.seq);
+        await loadUntil(
+          thread.loadNewer,
+          (s) => !s.hasNewer || s.messages.lastOrNull?.seq != messages.lastOrNull?.seq,
+        );
       case 'read':
         thread.markRead();
       case 'enqueue':

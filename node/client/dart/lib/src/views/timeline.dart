@@ -96,12 +96,14 @@ final class Timeline extends View {
   }
 
   void loadMore() {
-    _wantsEarlier = _isOpen && hasMore;
+    if (_wantsEarlier || !_isOpen || !hasMore) return;
+    _wantsEarlier = true;
     update();
   }
 
   void loadNewer() {
-    _wantsNewer = hasNewer;
+    if (_wantsNewer || !hasNewer) return;
+    _wantsNewer = true;
     update();
   }
 
