@@ -39,6 +39,7 @@ fun connect(context: Context, user: String, device: String, api: Api): Imroute {
         .token { api.loginToken() }
         .resume()
         .storage(Storage.inFolder(File(context.noBackupFilesDir, "imroute-$user")))
+        .saveViews()
         .start()
 
     val networks = context.getSystemService(ConnectivityManager::class.java)
@@ -48,6 +49,11 @@ fun connect(context: Context, user: String, device: String, api: Api): Imroute {
     networks.registerDefaultNetworkCallback(callback)
     client.ended().thenRun { networks.unregisterNetworkCallback(callback) }
     return client
+}
+
+fun logOut(client: Imroute) {
+    client.eraseSaved()
+    client.shutdown()
 }
 
 abstract class App : Application() {

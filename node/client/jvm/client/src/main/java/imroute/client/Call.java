@@ -39,6 +39,8 @@ final class Call {
   /** The frames of a query's answer, which precede its result. */
   final List<Frame> parts = new ArrayList<>();
 
+  private boolean repeats = true;
+
   // Owned by Calls.
   long id;
   long deadline;
@@ -60,6 +62,12 @@ final class Call {
 
   Call forThisLogin() {
     return within(0);
+  }
+
+  /** Lets the call end with its first result or its login, for a caller that repeats by itself. */
+  Call oneAttempt() {
+    repeats = false;
+    return forThisLogin();
   }
 
   private static Kind kindOf(Frame frame) {
@@ -152,7 +160,7 @@ final class Call {
 
   /** Returns whether the frame is sent again after this result, without asking the application. */
   boolean repeatsAfter(Code code) {
-    if (isLive()) {
+    if (isLive() || !repeats) {
       return false;
     }
     if (frame.type().equals("sync") && code == Code.UNAVAILABLE) {

@@ -271,6 +271,9 @@ final class Calls {
 
   private void fail(Call call, ImrouteException why) {
     finish(call, () -> call.onFailure.accept(why));
+    if (call.kind == Call.Kind.CHANGE && why.isOutcomeUnknown() && session.hasSync()) {
+      session.sync().mayHaveSucceeded(call.frame);
+    }
   }
 
   private void finish(Call call, Runnable outcome) {
@@ -284,7 +287,7 @@ final class Calls {
       call.timer.cancel();
     }
     if (wasQuery) {
-      loop.post(this::flush);
+      flush(); // before the outcome, whose next query would overtake those that wait
     }
     outcome.run();
     checkIdle();

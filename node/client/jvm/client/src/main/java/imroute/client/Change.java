@@ -104,6 +104,11 @@ public final class Change {
     }
   }
 
+  /** Returns whether this head says that recalled messages have lost the name of their author. */
+  boolean isByDeletedUser() {
+    return getFrom().equals("(deleted)");
+  }
+
   static boolean isOne(Frame frame) {
     return TYPES.contains(frame.type());
   }

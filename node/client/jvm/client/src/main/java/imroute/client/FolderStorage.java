@@ -14,6 +14,7 @@ import okio.Path;
 /** A storage that replaces one file for each key, by renaming a complete copy. */
 final class FolderStorage implements Storage {
   private static final String COMPLETE = ".imroute";
+  private static final String PARTIAL = ".new";
 
   private final File folder;
 
@@ -41,7 +42,7 @@ final class FolderStorage implements Storage {
 
   @Override
   public void put(String key, String value) throws IOException {
-    File copy = new File(folder, key + ".new");
+    File copy = new File(folder, key + PARTIAL);
     try (FileOutputStream out = new FileOutputStream(copy)) {
       out.write(value.getBytes(StandardCharsets.UTF_8));
       out.getFD().sync();
@@ -52,9 +53,11 @@ final class FolderStorage implements Storage {
 
   @Override
   public void remove(String key) throws IOException {
-    File file = new File(folder, key + COMPLETE);
-    if (!file.delete() && file.exists()) {
-      throw new IOException("cannot delete " + file);
+    for (String ending : new String[] {COMPLETE, PARTIAL}) {
+      File file = new File(folder, key + ending);
+      if (!file.delete() && file.exists()) {
+        throw new IOException("cannot delete " + file);
+      }
     }
   }
 }

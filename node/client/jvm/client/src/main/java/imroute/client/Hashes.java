@@ -10,6 +10,12 @@ final class Hashes {
     return first8(new Buffer().writeUtf8(text));
   }
 
+  static long ofLines(Iterable<String> lines) {
+    Buffer input = new Buffer();
+    lines.forEach(line -> input.writeUtf8(line).writeByte('\n'));
+    return first8(input);
+  }
+
   /** Returns the number under which a message with this key is sent. */
   static long ofKey(String key) {
     return ofText(key) | 1;

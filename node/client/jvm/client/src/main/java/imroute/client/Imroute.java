@@ -1,6 +1,7 @@
 package imroute.client;
 
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -34,9 +35,14 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
   private static final long MAX_INCOMING = 16 << 20;
   private static final long CLOSE_MILLIS = 2000;
+  private static final Listener NO_LISTENER = message -> {};
 
   final Outbox outbox;
+  final Marks marks;
 
+  private final Records records;
+  private final boolean saveViews;
+  private final long since;
   private final Connector connector;
   private final Observers<State> states;
   private final boolean returnIfFree;
@@ -46,6 +52,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
   // Owned by the loop.
   private @Nullable Views views;
+  private @Nullable SavedViews savedViews;
   private boolean inBackground;
   private boolean loaded;
   private Loop.Timer rest;
@@ -59,15 +66,18 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     restAfterMillis = builder.restAfterMillis;
     rest = loop.noTimer;
     states = new Observers<>(loop, this::getState);
-    outbox = new Outbox(session, builder.storage);
+    saveViews = builder.saveViews;
+    since = builder.since;
+    records = new Records(session, builder.storage);
+    outbox = new Outbox(session, records);
+    marks = new Marks(session, records);
     connector = new Connector(session.shared, builder, new Events());
     if (builder.sync || builder.storage != null || builder.revisions) {
-      Sync sync = session.sync();
-      sync.position = builder.since;
-      sync.limit = syncLimit;
+      Sync sync = sync();
+      sync.position = since;
       sync.fromNow = builder.fromNow;
       sync.revisions = builder.revisions;
-      sync.storage = builder.storage;
+      sync.records = builder.storage == null ? null : records;
     }
   }
 
@@ -76,14 +86,69 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     return new Builder();
   }
 
-  private void begin(long savedPosition) {
-    if (session.hasSync()) {
-      session.sync().position = Unsigned.max(session.sync().position, savedPosition);
+  private Sync sync() {
+    Sync sync = session.sync();
+    sync.limit = syncLimit;
+    sync.hasListener = session.receiver.listener != NO_LISTENER;
+    sync.marks = marks;
+    return sync;
+  }
+
+  private void begin() {
+    if (saveViews) {
+      savedViews = new SavedViews(loop, records, views());
+      views().onChange = savedViews::changed;
     }
+    restore();
     loaded = true;
     if (state == State.CONNECTING) {
       connector.start();
     }
+  }
+
+  /** Takes what the account has saved. A welcome may show that further records are its own. */
+  private void restore() {
+    outbox.restore();
+    marks.restore();
+    if (savedViews == null) { // no recall would reach them any more
+      records.take(Records.VIEW).keySet().forEach(records::removeLater);
+    } else {
+      savedViews.restore();
+    }
+  }
+
+  /** Makes sure that a login shows and sends only what belongs to its account. */
+  private void checkAccount(Frame welcome) {
+    if (records.welcomed(welcome) && session.hasSync()) {
+      session.sync().position = since;
+      marks.forget();
+      if (savedViews != null) {
+        savedViews.forget();
+      }
+      if (views != null) {
+        views.reset();
+      }
+    }
+    restore();
+    outbox.checkOwners();
+    if (session.hasSync()) {
+      session.sync().restore(records);
+    }
+  }
+
+  private void flushViews() {
+    if (savedViews != null) {
+      savedViews.flush();
+    }
+  }
+
+  /**
+   * Removes all that this account has in the {@link Storage}: views, unsent messages, read marks
+   * and the position. The client saves nothing afterwards. Call it at a logout. It works offline,
+   * and also after the client has ended, but then on the calling thread.
+   */
+  public CompletableFuture<@Nullable Void> eraseSaved() {
+    return records.erase();
   }
 
   /** Returns whether the client has a connection. */
@@ -127,12 +192,11 @@ public final class Imroute extends Endpoint implements AutoCloseable {
       boolean hadSync = session.hasSync();
       views = new Views(session, outbox);
       outbox.onChange = views::outboxChanged;
-      Sync sync = session.sync();
+      Sync sync = sync();
       sync.fromNow |= !hadSync;
       sync.revisions = true;
-      sync.limit = syncLimit;
       sync.views = views;
-      sync.restore();
+      sync.send();
     }
     return views;
   }
@@ -145,7 +209,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     loop.post(
         () -> {
           connector.checkNow();
-          if (state == State.RESTING && outbox.hasPending()) {
+          if (state == State.RESTING && (outbox.hasPending() || marks.hasPending())) {
             used();
           }
         });
@@ -163,6 +227,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
             return;
           }
           inBackground = background;
+          flushViews();
           reportVisibility();
           if (!background) {
             connector.checkNow();
@@ -211,7 +276,9 @@ public final class Imroute extends Endpoint implements AutoCloseable {
         () -> {
           Runnable end = () -> end(new ImrouteException(Code.BYE, "the client is closed"));
           loop.after(CLOSE_MILLIS, end);
-          session.receiver.afterQueued(() -> session.calls.whenIdle(end));
+          flushViews();
+          records.afterWrites(
+              () -> session.receiver.afterQueued(() -> session.calls.whenIdle(end)));
         });
   }
 
@@ -232,6 +299,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     }
     // A backlog must not go on and move the saved position, which the next client has read by then.
     session.receiver.closed = why.getCode() == Code.BYE;
+    flushViews();
     session.end(why);
     setState(State.ENDED);
     connector.close(
@@ -254,11 +322,13 @@ public final class Imroute extends Endpoint implements AutoCloseable {
 
     @Override
     public void connected(Link link, Frame welcome) {
+      checkAccount(welcome);
       session.open(link.own, welcome);
       if (inBackground) {
         reportVisibility();
       }
       outbox.connected();
+      marks.sendAll();
       setState(State.CONNECTED);
       announceConnected();
     }
@@ -285,7 +355,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   /** The settings of a client. */
   public static final class Builder extends Settings<Builder> {
     private String id = "";
-    private Listener listener = message -> {};
+    private Listener listener = NO_LISTENER;
+    private boolean saveViews;
     private @Nullable Storage storage;
     private boolean sync;
     private long since;
@@ -350,6 +421,16 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     }
 
     /**
+     * Also keeps the first 50 conversations, and the last page of 10 recent threads, in the {@link
+     * #storage}, so that a start without a network shows them. It needs {@link #client}, which says
+     * offline whose views to show, and turns revisions on.
+     */
+    public Builder saveViews() {
+      saveViews = true;
+      return this;
+    }
+
+    /**
      * Turns sync on, and reports edits, reactions and the pieces of streams to the listener.
      * Without this, a streamed message comes once, when it ends.
      */
@@ -380,9 +461,12 @@ public final class Imroute extends Endpoint implements AutoCloseable {
       if (id.isEmpty() && tokenSource == null) {
         throw new IllegalArgumentException("no client id was given");
       }
+      if (saveViews && (storage == null || id.isEmpty())) {
+        throw new IllegalArgumentException("saveViews needs a storage and a client id");
+      }
       Imroute client = new Imroute(this);
       client.loop.start();
-      client.outbox.load(client::begin, client::end);
+      client.records.load(client::begin, client::end);
       return client;
     }
   }

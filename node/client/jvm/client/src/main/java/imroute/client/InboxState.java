@@ -9,6 +9,7 @@ public final class InboxState {
   private final int unread;
   private final boolean loading;
   private final boolean more;
+  private final boolean stale;
   private final @Nullable ImrouteException error;
 
   InboxState(
@@ -16,11 +17,13 @@ public final class InboxState {
       int unread,
       boolean loading,
       boolean more,
+      boolean stale,
       @Nullable ImrouteException error) {
     this.conversations = conversations;
     this.unread = unread;
     this.loading = loading;
     this.more = more;
+    this.stale = stale;
     this.error = error;
   }
 
@@ -42,6 +45,14 @@ public final class InboxState {
   /** Returns whether {@link Inbox#loadMore} would add conversations. */
   public boolean hasMore() {
     return more;
+  }
+
+  /**
+   * Returns whether the content may be out of date, because the client is offline or has not read
+   * it again yet.
+   */
+  public boolean isStale() {
+    return stale;
   }
 
   /** Returns why the last read failed, or null. The content stays, and is read again later. */

@@ -66,7 +66,7 @@ final class Link {
   private long messagesAtWrite;
   private long charsSinceHeard;
 
-  // Written by the reader.
+  // Written by the reader, for each message and for each read of the socket.
   private volatile long messages;
   private volatile long heardAt = Loop.now();
 
@@ -81,7 +81,7 @@ final class Link {
     this.own = new Channel(this, 0, session);
     Request request =
         new Request.Builder().url(url).header("Sec-WebSocket-Protocol", "imroute.v1.json").build();
-    this.sockets = new LinkSockets(http.socketFactory());
+    this.sockets = new LinkSockets(http.socketFactory(), this::heard);
     this.socket =
         http.newBuilder().socketFactory(sockets).build().newWebSocket(request, new Reader());
   }
@@ -212,6 +212,11 @@ final class Link {
     }
   }
 
+  private void heard() {
+    heardAt = Loop.now();
+    messages++;
+  }
+
   /** Runs on OkHttp's thread. */
   private final class Reader extends WebSocketListener {
     private final StringBuilder parts = new StringBuilder();
@@ -240,11 +245,6 @@ final class Link {
       } catch (IOException | IllegalArgumentException | InterruptedException e) {
         fail(new ImrouteException(Code.CONNECTION_LOST, "a frame could not be read", e));
       }
-    }
-
-    private void heard() {
-      heardAt = Loop.now();
-      messages++;
     }
 
     private @Nullable String join(String part) throws IOException {

@@ -1,7 +1,9 @@
 package imroute.client;
 
 import java.io.BufferedOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -23,10 +25,13 @@ final class LinkSockets extends SocketFactory {
   private static final int BUFFER_BYTES = 16 << 10;
 
   private final SocketFactory sockets;
+  private final Runnable onBytes;
   private volatile @Nullable WebSocket webSocket;
   private volatile long lastSize;
 
-  LinkSockets(SocketFactory sockets) {
+  /** {@code onBytes} runs after each read, because one message may take long on a slow line. */
+  LinkSockets(SocketFactory sockets, Runnable onBytes) {
+    this.onBytes = onBytes;
     this.sockets = sockets;
   }
 
@@ -45,6 +50,18 @@ final class LinkSockets extends SocketFactory {
 
   private final class BatchingSocket extends Socket {
     private @Nullable OutputStream out;
+
+    @Override
+    public InputStream getInputStream() throws IOException {
+      return new FilterInputStream(super.getInputStream()) {
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+          int count = super.read(bytes, offset, length);
+          onBytes.run();
+          return count;
+        }
+      };
+    }
 
     @Override
     public synchronized OutputStream getOutputStream() throws IOException {

@@ -217,6 +217,16 @@ public final class Message {
     return frame.getBoolean("stopped");
   }
 
+  /** Returns the bytes of the payload and the data. */
+  long size() {
+    return payload.size() + Payload.of(frame.getString("data")).size();
+  }
+
+  /** Returns the frame with which a query would bring the message. */
+  Frame toEntry() {
+    return payload.addTo(frame.copy().put("type", "entry").put("re", "").put("epoch", ""));
+  }
+
   long instance() {
     return frame.getLong("instance");
   }

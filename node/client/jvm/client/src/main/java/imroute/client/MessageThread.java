@@ -1,7 +1,6 @@
 package imroute.client;
 
 import java.util.Collections;
-import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
@@ -34,7 +33,14 @@ public final class MessageThread {
       ImrouteException why = client.whyEnded();
       added.show(
           new ThreadState(
-              Collections.emptyList(), Collections.emptyList(), null, false, false, why));
+              Collections.emptyList(),
+              Collections.emptyList(),
+              null,
+              false,
+              false,
+              false,
+              true,
+              why));
     }
     return added.subscription(client.loop, () -> client.views().forget(with, added));
   }
@@ -42,6 +48,25 @@ public final class MessageThread {
   /** Adds 30 earlier messages to the thread that is observed. */
   public void loadMore() {
     client.loop.post(() -> client.views().loadMore(with));
+  }
+
+  /**
+   * Shows the 30 messages up to this one and the 30 after it, or its neighbours if it is gone. Call
+   * it before or while observing. New messages are not added while {@link ThreadState#hasNewer}.
+   * The place is forgotten when the last observer leaves.
+   */
+  public void openAt(long seq) {
+    client.loop.post(() -> client.views().openAt(with, Unsigned.max(seq, 1)));
+  }
+
+  /** Returns to the latest messages after {@link #openAt}. */
+  public void openAtEnd() {
+    client.loop.post(() -> client.views().openAt(with, 0));
+  }
+
+  /** Adds 30 later messages after {@link #openAt}. */
+  public void loadNewer() {
+    client.loop.post(() -> client.views().loadNewer(with));
   }
 
   /**
@@ -68,8 +93,22 @@ public final class MessageThread {
   }
 
   /**
+   * Takes a message back that has not been stored yet. The future completes when the {@link
+   * Storage} has removed it. It has true if the message is certain never to be stored, and false if
+   * an attempt may have reached the cluster, which is assumed after a restart.
+   */
+  public CompletableFuture<Boolean> cancel(String key) {
+    CompletableFuture<Boolean> cancelled = new CompletableFuture<>();
+    if (!client.loop.post(() -> client.outbox.cancel(with, key, cancelled))) {
+      cancelled.completeExceptionally(client.whyEnded());
+    }
+    return cancelled;
+  }
+
+  /**
    * Marks the messages that the thread has as read, or all if it is not observed. Open messages at
-   * its end stay unread, so that their push notification still comes.
+   * its end stay unread, so that their push notification still comes. If the future fails for lack
+   * of a connection, the client sends the mark later.
    */
   public CompletableFuture<@Nullable Void> markRead() {
     CompletableFuture<Long> upTo = new CompletableFuture<>();
@@ -82,9 +121,10 @@ public final class MessageThread {
   }
 
   private void findLastRead(CompletableFuture<Long> upTo) {
-    ThreadState state = client.views().state(with);
-    if (state != null) {
-      client.loop.complete(upTo, lastRead(state.getMessages(), state.getConversation()));
+    long known = client.views().lastUnread(with);
+    client.marks.add(with, known);
+    if (client.views().isObserved(with)) {
+      client.loop.complete(upTo, known);
       return;
     }
     client
@@ -92,22 +132,13 @@ public final class MessageThread {
         .whenCompleteAsync(
             (messages, error) -> {
               if (error == null) {
-                upTo.complete(lastRead(messages, null));
+                long last = Marks.lastComplete(messages);
+                client.loop.post(() -> client.marks.add(with, last));
+                upTo.complete(last);
               } else {
                 upTo.completeExceptionally(error);
               }
             },
             client.loop.workers);
-  }
-
-  /** Returns the seq to mark, or 0 if there is nothing to do. */
-  private static long lastRead(List<Message> messages, @Nullable Conversation row) {
-    for (int i = messages.size() - 1; i >= 0; i--) {
-      long seq = messages.get(i).getSeq();
-      if (!messages.get(i).isOpen()) {
-        return row == null || Unsigned.above(seq, row.getRead()) ? seq : 0;
-      }
-    }
-    return 0;
   }
 }

@@ -1,6 +1,5 @@
 package imroute.client;
 
-import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -21,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * conversation has one entry under way, because the store keeps no order among keys.
  */
 final class Outbox {
-  private static final String PREFIX = "outbox-";
   private static final long MAX_WEIGHT = 8 << 20;
 
   /** The slowest line on which a large message should still leave within one attempt. */
@@ -29,13 +27,8 @@ final class Outbox {
 
   private final Session session;
   private final Loop loop;
-  private final @Nullable Storage storage;
+  private final Records records;
   private final AtomicLong weight = new AtomicLong();
-
-  /** Runs all uses of the storage, in order. It owns {@code lastOrder}. */
-  private final Serial disk;
-
-  private long lastOrder;
 
   // Owned by the loop.
   private final Map<Recipient, List<Entry>> entries = new HashMap<>();
@@ -47,6 +40,14 @@ final class Outbox {
     final String key;
     final String text;
     long order;
+
+    /** The owner that its record names. */
+    String owner = "";
+
+    /** Whether this client has made it before its first login, and so for whoever logs in. */
+    boolean awaitsOwner;
+
+    @Nullable Call attempt;
     @Nullable ImrouteException error;
     boolean failed;
     boolean mayBeStored;
@@ -67,102 +68,78 @@ final class Outbox {
     }
 
     String storageKey() {
-      return PREFIX + Long.toHexString(Hashes.ofKey(key));
+      return Records.OUTBOX + Long.toHexString(Hashes.ofKey(key));
     }
   }
 
-  Outbox(Session session, @Nullable Storage storage) {
+  Outbox(Session session, Records records) {
     this.session = session;
     this.loop = session.shared.loop;
-    this.storage = storage;
-    this.disk = new Serial(loop, loop.workers);
+    this.records = records;
   }
 
-  /** Reads the storage before any other use. The loop gets the saved position, or the error. */
-  void load(Consumer<Long> onLoaded, Consumer<ImrouteException> onFailure) {
-    disk.execute(
-        () -> {
-          try {
-            Map<String, String> values = storage == null ? Collections.emptyMap() : storage.load();
-            String position = values.get(Sync.POSITION_KEY);
-            long at = position == null ? 0 : Unsigned.parse(position);
-            List<Entry> saved = decodeAll(values);
-            loop.post(
-                () -> {
-                  saved.forEach(this::add);
-                  onLoaded.accept(at);
-                });
-          } catch (Throwable e) {
-            loop.post(() -> onFailure.accept(storageFailed(e)));
-          }
-        });
-  }
-
-  private static ImrouteException storageFailed(Throwable cause) {
-    return new ImrouteException(Code.INTERNAL, "the storage failed: " + cause, cause);
-  }
-
-  private List<Entry> decodeAll(Map<String, String> values) {
-    List<Entry> saved = new ArrayList<>();
-    for (Map.Entry<String, String> value : values.entrySet()) {
-      try {
-        if (value.getKey().startsWith(PREFIX)) {
-          saved.add(decode(Frame.parse(value.getValue())));
-        }
-      } catch (IOException | IllegalArgumentException e) {
-        loop.report(storageFailed(new IOException(value.getKey() + " is damaged", e)));
-      }
-    }
-    Collections.sort(saved, (a, b) -> Long.compare(a.order, b.order));
-    for (Entry entry : saved) {
-      lastOrder = entry.order;
+  /** Takes the account's saved entries. It sends none of them. */
+  void restore() {
+    for (Frame saved : records.take(Records.OUTBOX).values()) {
+      Entry entry = decode(saved);
       weight.addAndGet(entry.weight());
+      entries.computeIfAbsent(entry.to, to -> new ArrayList<>()).add(entry);
     }
-    return saved;
+    for (List<Entry> queue : entries.values()) {
+      Collections.sort(queue, (a, b) -> Long.compare(a.order, b.order));
+    }
+    new ArrayList<>(entries.keySet()).forEach(onChange);
+  }
+
+  /** Runs at each welcome, before anything is sent. */
+  void checkOwners() {
+    for (Recipient to : new ArrayList<>(entries.keySet())) {
+      of(to).forEach(this::checkOwner);
+    }
+  }
+
+  /** Names the account in the entry's record, or leaves the record to its own account. */
+  private void checkOwner(Entry entry) {
+    if (!entry.awaitsOwner && !records.owns(entry.owner)) {
+      withdraw(entry);
+      unlist(entry);
+    } else if (!entry.removed && !entry.owner.equals(records.owner())) {
+      entry.owner = records.owner();
+      saveLater(entry);
+    }
+    entry.awaitsOwner = false;
   }
 
   private static Entry decode(Frame saved) {
     Entry entry =
         new Entry(Recipient.of(saved), saved.getString("key"), saved.getString("payload"));
     entry.order = saved.getLong("order");
+    entry.owner = saved.getString("owner");
     entry.failed = saved.has("code");
     entry.error = entry.failed ? new ImrouteException(saved) : null;
     entry.mayBeStored = !entry.failed || saved.code() == Code.UNKNOWN;
     return entry;
   }
 
-  /** Runs in the disk's queue. An entry that has failed keeps its place, and others go last. */
-  private void save(Entry entry, @Nullable ImrouteException failure) throws IOException {
-    entry.order = failure == null ? ++lastOrder : entry.order;
+  private static Frame encode(Entry entry) {
     Frame saved = entry.to.frame("send").put("key", entry.key).put("payload", entry.text);
+    ImrouteException failure = entry.failed ? entry.error : null;
     if (failure != null) {
       saved.putInt("code", failure.getNumber()).put("reason", failure.getCode().getReason());
     }
-    if (storage != null) {
-      storage.put(entry.storageKey(), saved.putLong("order", entry.order).toJson());
-    }
+    return saved.putLong("order", entry.order).put("owner", entry.owner);
   }
 
-  private interface Write {
-    void run() throws IOException;
-  }
-
-  private void later(Write write) {
-    disk.execute(
-        () -> {
-          try {
-            write.run();
-          } catch (IOException e) {
-            loop.report(storageFailed(e));
-          }
-        });
+  private void saveLater(Entry entry) {
+    records.putLater(entry.storageKey(), encode(entry));
   }
 
   /** Any thread may call this. {@code whenAdded} runs in the loop. */
   CompletableFuture<String> enqueue(Recipient to, String text, Runnable whenAdded) {
     Entry entry = new Entry(to, Long.toHexString(Shared.random()), text);
     CompletableFuture<String> future = new CompletableFuture<>();
-    disk.execute(
+    entry.awaitsOwner = session.epoch() == 0;
+    records.disk.execute(
         () -> {
           ImrouteException refusal = admit(entry);
           if (refusal != null) {
@@ -188,9 +165,11 @@ final class Outbox {
       return new ImrouteException(Code.OVERLOADED, "the outbox is full");
     }
     try {
-      save(entry, null);
+      entry.order = records.nextOrder();
+      entry.owner = records.owner();
+      records.putOrEvictViews(entry.storageKey(), encode(entry));
     } catch (Throwable e) {
-      return storageFailed(e);
+      return Records.failure(e);
     }
     weight.addAndGet(entry.weight());
     return null;
@@ -203,6 +182,9 @@ final class Outbox {
 
   private void add(Entry entry) {
     entries.computeIfAbsent(entry.to, to -> new ArrayList<>()).add(entry);
+    if (session.epoch() != 0) {
+      checkOwner(entry);
+    }
     proceed(entry.to);
   }
 
@@ -213,17 +195,22 @@ final class Outbox {
     }
   }
 
-  /** Takes an entry out of the storage. It is not sent any more. */
-  private void unsave(Entry entry) {
+  /** Stops sending an entry, also the repeat of an attempt whose connection was lost. */
+  private void withdraw(Entry entry) {
     if (!entry.removed) {
       entry.removed = true;
       weight.addAndGet(-entry.weight());
-      later(
-          () -> {
-            if (storage != null) {
-              storage.remove(entry.storageKey());
-            }
-          });
+    }
+    if (entry.attempt != null && entry.attempt.future != null) {
+      entry.attempt.future.cancel(false);
+    }
+  }
+
+  /** Takes an entry out of the storage. It is not sent any more. */
+  private void unsave(Entry entry) {
+    if (!entry.removed) {
+      withdraw(entry);
+      records.removeLater(entry.storageKey());
     }
   }
 
@@ -232,7 +219,8 @@ final class Outbox {
       if (entry.key.equals(key) && entry.failed) {
         entry.failed = false;
         entry.error = null;
-        later(() -> save(entry, null));
+        entry.order = records.nextOrder();
+        saveLater(entry);
         unlist(entry);
         add(entry);
       }
@@ -246,6 +234,32 @@ final class Outbox {
         unlist(entry);
         proceed(to);
       }
+    }
+  }
+
+  void cancel(Recipient to, String key, CompletableFuture<Boolean> future) {
+    for (Entry entry : of(to)) {
+      if (entry.key.equals(key) && !entry.removed) {
+        Call call = entry.attempt;
+        boolean inDoubt =
+            entry.mayBeStored || (call != null && (call.channel != null || call.inDoubt));
+        withdraw(entry);
+        unlist(entry);
+        proceed(to);
+        records.disk.execute(() -> remove(entry, future, !inDoubt));
+        return;
+      }
+    }
+    loop.complete(future, false);
+  }
+
+  private void remove(Entry entry, CompletableFuture<Boolean> future, boolean outcome) {
+    try {
+      records.remove(entry.storageKey());
+      loop.complete(future, outcome);
+    } catch (Throwable e) {
+      loop.report(Records.failure(e));
+      loop.fail(future, Records.failure(e));
     }
   }
 
@@ -286,6 +300,8 @@ final class Outbox {
             .key(entry.key)
             .timeoutMillis(session.shared.timeoutMillis + entry.weight() / BYTES_PER_MILLISECOND)
             .call(entry.to, Payload.of(entry.text), session.shared);
+    call.future = new CompletableFuture<>();
+    entry.attempt = call;
     call.onResult =
         result -> {
           entry.seq = result.getLong("seq");
@@ -305,6 +321,7 @@ final class Outbox {
     if (session.endedBy() != null) {
       return; // the next start of the app sends it
     }
+    entry.attempt = null;
     entry.mayBeStored |= why.isOutcomeUnknown();
     entry.error = why;
     if (why.getRetryClass() != RetryClass.FINAL) {
@@ -323,9 +340,18 @@ final class Outbox {
               : why;
       entry.error = failure;
       entry.failed = true;
-      later(() -> save(entry, failure));
+      saveLater(entry);
     }
     sendNext(entry.to);
+  }
+
+  private @Nullable ImrouteException obstacle(Recipient to) {
+    if (session.channel() == null) {
+      return new ImrouteException(
+          Code.OFFLINE, "the client has no connection", session.shared.outage);
+    }
+    Entry first = firstPending(to);
+    return first == null ? null : first.error;
   }
 
   /** Forgets the stored entries of a conversation that nobody shows. */
@@ -350,13 +376,15 @@ final class Outbox {
     }
     long last = messages.isEmpty() ? 0 : messages.get(messages.size() - 1).getSeq();
     List<Outgoing> shown = new ArrayList<>();
+    ImrouteException obstacle = queue.isEmpty() ? null : obstacle(to);
     for (Entry entry : queue) {
       boolean isPassed = entry.seq != 0 && !(isBehind && Unsigned.above(entry.seq, last));
       if (isPassed || (!own.isEmpty() && own.contains(session.instanceOfKey(entry.key)))) {
         unsave(entry);
         unlist(entry);
       } else {
-        shown.add(new Outgoing(entry.key, entry.text, entry.failed, entry.error));
+        ImrouteException waiting = entry.failed || entry.removed ? null : obstacle;
+        shown.add(new Outgoing(entry.key, entry.text, entry.failed, entry.error, waiting));
       }
     }
     return Collections.unmodifiableList(shown);

@@ -8,12 +8,19 @@ public final class Outgoing {
   private final String text;
   private final boolean failed;
   private final @Nullable ImrouteException error;
+  private final @Nullable ImrouteException waiting;
 
-  Outgoing(String key, String text, boolean failed, @Nullable ImrouteException error) {
+  Outgoing(
+      String key,
+      String text,
+      boolean failed,
+      @Nullable ImrouteException error,
+      @Nullable ImrouteException waiting) {
     this.key = key;
     this.text = text;
     this.failed = failed;
     this.error = error;
+    this.waiting = waiting;
   }
 
   /** Returns the key that keeps it from being stored twice. */
@@ -29,6 +36,15 @@ public final class Outgoing {
   /** Returns whether it was refused permanently. Otherwise the client keeps trying. */
   public boolean isFailed() {
     return failed;
+  }
+
+  /**
+   * Returns why it waits: {@code OFFLINE} without a connection, or else the last failure of the
+   * first message that waits in its conversation. It is null if nothing is in the way, or if it has
+   * failed.
+   */
+  public @Nullable ImrouteException getWaiting() {
+    return waiting;
   }
 
   /** Returns the last obstacle, or null. After {@code UNKNOWN}, it may have been stored. */

@@ -13,6 +13,8 @@ import org.jspecify.annotations.Nullable;
 final class Rows implements ViewReader.View {
   private static final int PAGE = 50;
   private static final int MAX_UNREAD = 1000;
+  private static final int MAX_SAVED_BYTES = 256 << 10;
+  private static final long TOTAL_PAUSE_MILLIS = 250;
 
   /** With more stale rows, reading the list is cheaper than reading each. */
   private static final int MAX_STALE = 16;
@@ -23,11 +25,10 @@ final class Rows implements ViewReader.View {
   private final @Nullable Recipient only;
   private final Map<Recipient, Conversation> rows = new HashMap<>();
   private final Set<Recipient> stale = new LinkedHashSet<>();
-  private boolean invalid = true;
-  private boolean loaded;
   private boolean wantsMore;
   private boolean totalIsStale;
   private int total;
+  private Loop.Timer totalPause;
 
   /** The {@code before} of the next page, or 0 if all are loaded. */
   private long next;
@@ -35,6 +36,7 @@ final class Rows implements ViewReader.View {
   Rows(Session session, @Nullable Recipient only, Runnable changed) {
     this.session = session;
     this.only = only;
+    this.totalPause = session.shared.loop.noTimer;
     this.reader = new ViewReader(session, this, changed);
   }
 
@@ -43,24 +45,46 @@ final class Rows implements ViewReader.View {
   }
 
   boolean isLoading() {
-    return (!loaded || wantsMore) && session.endedBy() == null;
+    return (!reader.isLoaded() || wantsMore) && session.endedBy() == null;
+  }
+
+  @Override
+  public boolean isEmpty() {
+    return rows.isEmpty();
+  }
+
+  private List<Conversation> sorted() {
+    List<Conversation> sorted = new ArrayList<>(rows.values());
+    Collections.sort(sorted, (a, b) -> Unsigned.compare(at(b), at(a)));
+    return sorted;
   }
 
   InboxState state() {
-    List<Conversation> sorted = new ArrayList<>(rows.values());
-    Collections.sort(sorted, (a, b) -> Unsigned.compare(at(b), at(a)));
     ImrouteException error = session.endedBy() == null ? reader.error : session.endedBy();
-    int unread = next == 0 ? sum() : total;
     return new InboxState(
-        Collections.unmodifiableList(sorted), unread, isLoading(), next != 0, error);
+        Collections.unmodifiableList(sorted()),
+        unread(),
+        isLoading(),
+        next != 0,
+        reader.isStale(),
+        error);
+  }
+
+  private int unread() {
+    return next == 0 ? sum() : total;
   }
 
   private int sum() {
     int sum = 0;
     for (Conversation row : rows.values()) {
-      sum += row.isMuted() ? 0 : row.getUnread();
+      sum += share(row);
     }
     return sum;
+  }
+
+  /** Returns what a row adds to the unread total. */
+  private static int share(Conversation row) {
+    return row.isMuted() ? 0 : row.getUnread();
   }
 
   private static long at(Conversation row) {
@@ -74,29 +98,61 @@ final class Rows implements ViewReader.View {
 
   void clear() {
     rows.clear();
-    loaded = false;
+    next = 0;
+    total = 0;
+  }
+
+  /** Drops what a list without observers does not keep. */
+  void trim() {
+    wantsMore = false;
+    if (rows.size() > PAGE) {
+      List<Conversation> sorted = sorted();
+      total = unread();
+      next = at(sorted.get(PAGE - 1));
+      sorted.subList(PAGE, sorted.size()).forEach(row -> rows.remove(row.getWith()));
+    }
+  }
+
+  /** Returns a header with the total, and then the heads and entries of the first page. */
+  List<Frame> toFrames() {
+    List<Conversation> page = sorted().subList(0, Math.min(PAGE, rows.size()));
+    long before = rows.size() > PAGE ? at(page.get(PAGE - 1)) : next;
+    List<Frame> frames = new ArrayList<>();
+    frames.add(new Frame("list").putLong("before", before).putInt("count", unread()));
+    long bytes = 0;
+    for (Conversation row : page) {
+      frames.add(row.head.copy().put("id", ""));
+      Message last = row.getLast();
+      if (last != null && bytes + last.size() <= MAX_SAVED_BYTES) {
+        bytes += last.size();
+        frames.add(last.toEntry());
+      }
+    }
+    return frames;
+  }
+
+  void restore(Frame header, List<Frame> parts) {
+    Conversation.of(parts, session).forEach(row -> rows.put(row.getWith(), row));
+    next = header.getLong("before");
+    total = header.getInt("count");
+    reader.proceed();
   }
 
   @Override
-  public void invalidate() {
-    invalid = true;
-  }
-
-  @Override
-  public void readNext() {
-    if (invalid || stale.size() > MAX_STALE) {
+  public void readMissing() {
+    if (stale.size() > MAX_STALE) {
       readAll();
     } else if (!stale.isEmpty()) {
       refresh(stale.iterator().next());
     } else if (wantsMore && next != 0) {
       readPages(next, PAGE, false);
-    } else if (totalIsStale && next != 0) {
+    } else if (totalIsStale && next != 0 && !totalPause.isSet()) {
       readTotal();
     }
   }
 
-  private void readAll() {
-    invalid = false;
+  @Override
+  public void readAll() {
     stale.clear();
     if (only == null) {
       readPages(0, Math.max(PAGE, rows.size()), true);
@@ -117,7 +173,6 @@ final class Rows implements ViewReader.View {
           return enough ? null : page(cursor[0], wanted - found.size());
         },
         error -> {
-          loaded = true;
           wantsMore &= replace && error == null && cursor[0] != 0;
           if (error == null) {
             if (replace) {
@@ -127,6 +182,8 @@ final class Rows implements ViewReader.View {
             total = replace ? Math.max(total, sum()) : total;
             next = cursor[0];
             totalIsStale = true;
+          } else if (error.getCode() == Code.FORBIDDEN) {
+            clear();
           }
         });
   }
@@ -140,19 +197,30 @@ final class Rows implements ViewReader.View {
     reader.read(
         with.conversationFrame("list"),
         (parts, result) -> {
-          rows.remove(with);
-          for (Conversation row : Conversation.of(parts, session)) {
-            if (!Unsigned.above(next, at(row))) { // otherwise it belongs to a later page
-              rows.put(with, row);
-            }
+          List<Conversation> found = Conversation.of(parts, session);
+          boolean isOnLaterPage = !found.isEmpty() && Unsigned.above(next, at(found.get(0)));
+          if (found.isEmpty() || isOnLaterPage) {
+            totalIsStale |= rows.remove(with) != null || isOnLaterPage;
+          } else {
+            update(found.get(0));
           }
           return null;
         },
-        error -> loaded = true);
+        error -> {
+          if (error != null && error.getCode() == Code.FORBIDDEN) {
+            rows.remove(with);
+          }
+        });
+  }
+
+  private void update(Conversation row) {
+    Conversation former = rows.put(row.getWith(), row);
+    totalIsStale |= former == null || share(former) != share(row);
   }
 
   private void readTotal() {
     totalIsStale = false;
+    totalPause = session.shared.loop.after(TOTAL_PAUSE_MILLIS, reader::proceed);
     reader.read(
         new Frame("unread"),
         (parts, result) -> {
@@ -174,19 +242,34 @@ final class Rows implements ViewReader.View {
       }
       return;
     }
-    totalIsStale = true;
     Change.Kind kind = change.type().equals("deliver") ? null : new Change(change).getKind();
     if (kind == Change.Kind.LEFT || kind == Change.Kind.ERASED) {
       rows.remove(with);
+      totalIsStale = true;
+      if (!change.has("at")) {
+        refreshLater(with); // the result of an own leave may follow the head of a new membership
+      }
     } else if (row != null) {
-      rows.put(with, kind == null ? delivered(row, change) : changed(row, kind, change));
+      update(kind == null ? delivered(row, change) : changed(row, kind, change));
     } else if (kind == null || kind == Change.Kind.UPDATED) {
+      refreshLater(with);
+    } else {
+      totalIsStale |= kind != Change.Kind.READ || isOwn(change);
+    }
+  }
+
+  private boolean isOwn(Frame mark) {
+    return Recipient.userOf(mark.getString("client")).equals(session.user());
+  }
+
+  private void refreshLater(Recipient with) {
+    if (stale.size() <= MAX_STALE) {
       stale.add(with);
     }
   }
 
   private Conversation refreshLater(Conversation row) {
-    stale.add(row.getWith());
+    refreshLater(row.getWith());
     return row;
   }
 
@@ -211,7 +294,7 @@ final class Rows implements ViewReader.View {
     long seq = change.getLong("seq");
     switch (kind) {
       case READ:
-        if (!Recipient.userOf(change.getString("client")).equals(session.user())) {
+        if (!isOwn(change)) {
           head.putLong("seen", Unsigned.max(seq, row.getSeen()));
         } else if (Unsigned.above(seq, row.getRead())) {
           head.putLong("read", seq).putInt("count", seq == row.getSeq() ? 0 : row.getUnread());
@@ -226,6 +309,9 @@ final class Rows implements ViewReader.View {
       case ROOM:
         if (Unsigned.above(change.getLong("at"), head.getLong("room_at"))) {
           head.putLong("room_at", change.getLong("at")).put("data", change.getString("data"));
+          if (row.getLast() == null) {
+            refreshLater(row); // the last message may be from before the user joined
+          }
         }
         break;
       case PREFERENCES:
@@ -236,6 +322,10 @@ final class Rows implements ViewReader.View {
         }
         break;
       default:
+        Message last = row.getLast();
+        if (last != null && last.isRecalled() && new Change(change).isByDeletedUser()) {
+          reader.invalidate();
+        }
         if (change.has("recount")
             && seq == row.getSeq()
             && change.getLong("read") == row.getRead()) {

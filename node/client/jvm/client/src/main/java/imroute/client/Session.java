@@ -31,6 +31,7 @@ final class Session {
   private volatile long epoch;
   private volatile @Nullable ImrouteException endedBy;
 
+  private volatile String assumedUser = "";
   private String tenant;
   private long attempt;
   private long publicInstance;
@@ -63,7 +64,18 @@ final class Session {
   }
 
   String user() {
-    return Recipient.userOf(id);
+    return id.isEmpty() ? assumedUser : Recipient.userOf(id);
+  }
+
+  /** Sets whose saved messages the client shows before its first welcome. */
+  void assume(String user, String tenant) {
+    this.assumedUser = user;
+    this.tenant = tenant;
+  }
+
+  /** Returns whether a former login still brings messages. */
+  boolean isMoving() {
+    return former != null;
   }
 
   long epoch() {
@@ -158,7 +170,7 @@ final class Session {
       awaitEndOf(former, former.slot == 0 ? Long.MAX_VALUE : Loop.now() + FORMER_SLOT_MILLIS);
     }
     id = welcome.has("client") ? welcome.getString("client") : id;
-    tenant = welcome.has("tenant") ? welcome.getString("tenant") : tenant;
+    tenant = welcome.getInt("revision") < 5 ? tenant : welcome.getString("tenant");
     epoch = welcome.getLong("epoch");
     handledEpoch = former == null ? epoch : handledEpoch;
     publicInstance = welcome.getLong("instance");
@@ -173,7 +185,7 @@ final class Session {
       watches.restore();
     }
     if (sync != null) {
-      sync.restore();
+      sync.loggedIn();
     }
     calls.flush();
     if (resume != null) {
@@ -242,6 +254,9 @@ final class Session {
       renewal.stop();
       calls.withdraw(ended);
       calls.closed(ended);
+      if (sync != null) {
+        sync.readAgain();
+      }
     }
   }
 

@@ -5,9 +5,10 @@ import java.io.IOException;
 import java.util.Map;
 
 /**
- * Keeps the position and the outbox while the app does not run. Give each client id a storage of
- * its own. The methods may block, and may be called from several threads, but never for one key at
- * once. Keys consist of up to 80 ASCII letters, digits and hyphens.
+ * Keeps the position, the outbox, read marks and saved views while the app does not run. One client
+ * uses it at a time. Each value names its user, so users may take turns if each sets a client id,
+ * and always the same one. The methods may block, and may be called from several threads, but never
+ * for one key at once. Keys consist of up to 80 ASCII letters, digits and hyphens.
  */
 public interface Storage {
   /** Returns all keys with their values. The client calls this once, before its first login. */

@@ -1,6 +1,7 @@
 package imroute.client;
 
 import java.io.IOException;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -9,10 +10,11 @@ import org.jspecify.annotations.Nullable;
  * <p>There are two positions. The loop's is the last change that was read: it drops repeats, and
  * the next login continues from it. The saved one is the last change that the listener has handled,
  * and the next start of the app continues from that.
+ *
+ * <p>Only a listener needs the missed changes, because views read their content again. So without a
+ * listener each login syncs from now, and with one the observed views read ahead of the backlog.
  */
 final class Sync {
-  static final String POSITION_KEY = "position";
-
   private final Session session;
 
   long position;
@@ -22,7 +24,9 @@ final class Sync {
 
   boolean fromNow;
   boolean revisions;
-  @Nullable Storage storage;
+  boolean hasListener = true;
+  @Nullable Records records;
+  @Nullable Marks marks;
   @Nullable Views views;
 
   private @Nullable Channel caughtUpOn;
@@ -43,8 +47,31 @@ final class Sync {
     return caughtUpOn != null && caughtUpOn == session.channel();
   }
 
+  void loggedIn() {
+    Channel channel = session.channel();
+    if (!hasListener && session.revision() >= 2) { // an older node may ignore from_now
+      position = 0;
+      fromNow = true;
+    }
+    readAgain();
+    // The sync also joins the persistent groups, which a move and a resume need at once.
+    if (views == null
+        || (fromNow && position == 0)
+        || session.isMoving()
+        || session.resume != null) {
+      send();
+      return;
+    }
+    views.readEarly(
+        () -> {
+          if (channel == session.channel()) {
+            send();
+          }
+        });
+  }
+
   /** Sends sync, if there is a login. */
-  void restore() {
+  void send() {
     Channel channel = session.channel();
     Frame frame =
         new Frame("sync")
@@ -97,7 +124,7 @@ final class Sync {
 
   void deliver(Channel from, Delivery stored) {
     if (advance(stored.id)) {
-      show(stored.frame);
+      showLive(stored.frame);
       session.receiver.deliverStored(from, stored, () -> save(stored.id));
     } else {
       from.returnCredit();
@@ -114,10 +141,10 @@ final class Sync {
       return;
     }
     if (frame.type().equals("head") || !frame.has("at")) {
-      show(frame);
+      showLive(frame);
       session.receiver.tell(listener -> listener.onChange(new Change(frame)));
     } else if (advance(frame.getLong("at"))) {
-      show(frame);
+      showLive(frame);
       if (isRevision) {
         Revision revision = new Revision(frame, session.user());
         tell(frame, listener -> listener.onRevision(revision));
@@ -132,6 +159,9 @@ final class Sync {
     fromNow = false;
     if (views != null) {
       views.reset();
+    }
+    if (marks != null) {
+      marks.clear();
     }
     tell(frame, Listener::onReset);
   }
@@ -151,11 +181,45 @@ final class Sync {
 
   private void save(long at) {
     try {
-      if (storage != null) {
-        storage.put(POSITION_KEY, Unsigned.format(at));
+      if (records != null) {
+        save(records, at);
       }
     } catch (IOException e) {
       session.shared.loop.report(e);
+    }
+  }
+
+  private static String positionKey(Records records) {
+    return records.keyFor(Records.POSITION + "-", "");
+  }
+
+  private static void save(Records records, long at) throws IOException {
+    records.put(positionKey(records), new Frame().putLong("at", at));
+  }
+
+  /**
+   * Takes the saved position of the account that has logged in, and adopts one without an owner.
+   */
+  void restore(Records from) {
+    Map<String, Frame> saved = from.take(Records.POSITION);
+    for (Frame record : saved.values()) {
+      advance(record.getLong("at"));
+    }
+    saved.remove(positionKey(from));
+    long at = position;
+    for (String adopted : saved.keySet()) {
+      session.receiver.tell(
+          listener -> { // in this queue, no later position is saved first
+            save(from, at);
+            from.remove(adopted);
+          });
+    }
+  }
+
+  /** Views may be ahead of the backlog, and read again after it. Only a recall should not wait. */
+  private void showLive(Frame change) {
+    if (isCurrent() || (change.type().equals("recall") && !change.has("first"))) {
+      show(change);
     }
   }
 
@@ -165,13 +229,28 @@ final class Sync {
     }
   }
 
+  /** Lets the views read a conversation in which an own change may have taken effect unnoticed. */
+  void mayHaveSucceeded(Frame sent) {
+    String type = sent.type();
+    if (type.equals("join") || type.equals("leave")) {
+      show(Recipient.group(sent.getString("to")).frame("head"));
+    } else if (type.equals("recall") || (type.equals("send") && !sent.has("instance"))) {
+      show(Recipient.of(sent).frame("head"));
+    } else if (type.equals("mark")) {
+      show(Recipient.of(sent).frame("head").putLong("seq", sent.getLong("seq")));
+    }
+  }
+
   /** Shows the views the session's own change, as the frame that other devices get for it. */
   void succeeded(Frame sent, Frame result) {
+    String type = sent.type();
+    boolean keep = sent.getBoolean("keep");
+    if (type.equals("mark") && marks != null) {
+      marks.ended(Recipient.of(sent).asConversation(), sent.getLong("seq"), null);
+    }
     if (views == null) {
       return;
     }
-    String type = sent.type();
-    boolean keep = sent.getBoolean("keep");
     if (type.equals("mark") || type.equals("recall")) {
       show(sent.copy().put("client", session.id()));
     } else if (keep && type.equals("leave")) {

@@ -10,6 +10,8 @@ public final class ThreadState {
   private final @Nullable Conversation conversation;
   private final boolean loading;
   private final boolean more;
+  private final boolean newer;
+  private final boolean stale;
   private final @Nullable ImrouteException error;
 
   ThreadState(
@@ -18,12 +20,16 @@ public final class ThreadState {
       @Nullable Conversation conversation,
       boolean loading,
       boolean more,
+      boolean newer,
+      boolean stale,
       @Nullable ImrouteException error) {
     this.messages = messages;
     this.outbox = outbox;
     this.conversation = conversation;
     this.loading = loading;
     this.more = more;
+    this.newer = newer;
+    this.stale = stale;
     this.error = error;
   }
 
@@ -50,6 +56,19 @@ public final class ThreadState {
   /** Returns whether {@link MessageThread#loadMore} may find earlier messages. */
   public boolean hasMore() {
     return more;
+  }
+
+  /** Returns whether {@link MessageThread#loadNewer} may find later messages. */
+  public boolean hasNewer() {
+    return newer;
+  }
+
+  /**
+   * Returns whether the content may be out of date, because the client is offline or has not read
+   * it again yet.
+   */
+  public boolean isStale() {
+    return stale;
   }
 
   /** Returns why the last read failed, or null. The content stays, and is read again later. */

@@ -10,6 +10,9 @@ import org.jspecify.annotations.Nullable;
  * Runs the queries of one view, one at a time. Changes keep coming during a query, whose answer may
  * or may not include them. So they are kept, and applied again after the answer. Applying a change
  * twice does no harm.
+ *
+ * <p>A query has no deadline, because a page may take any time on a slow line. It ends with its
+ * result or with its connection, which the heartbeat watches.
  */
 final class ViewReader {
   /** The view that reads. */
@@ -17,14 +20,18 @@ final class ViewReader {
     /** Applies a change, without beginning a query. */
     void apply(Frame change);
 
-    /** Notes that everything must be read again. */
-    void invalidate();
+    /** Begins the query whose answer replaces the content. */
+    void readAll();
 
-    /** Begins the query that the view needs, if any. */
-    void readNext();
+    /** Begins the query for what the view lacks, if it lacks anything. */
+    void readMissing();
+
+    boolean isEmpty();
   }
 
-  private static final long TIMEOUT_MILLIS = 30_000;
+  /** For this time, a failure that may pass is not shown. */
+  private static final long QUIET_RETRY_MILLIS = 30_000;
+
   private static final int MAX_KEPT = 4096;
 
   private final Session session;
@@ -32,8 +39,15 @@ final class ViewReader {
   private final Runnable changed;
   private @Nullable List<Frame> during;
   private int failures;
+  private long failingSince;
   private boolean paused;
-  private boolean closed;
+  private boolean observed;
+  private boolean loaded;
+  private boolean invalid = true;
+  private boolean readingAll;
+
+  /** Rises with each restart, after which the answer under way is of no use. */
+  private int generation;
 
   @Nullable ImrouteException error;
 
@@ -43,34 +57,74 @@ final class ViewReader {
     this.changed = changed;
   }
 
-  void apply(Frame change) {
-    if (during != null && during.size() < MAX_KEPT) {
-      during.add(change);
-    } else if (during != null) {
-      view.invalidate();
+  boolean isObserved() {
+    return observed;
+  }
+
+  void setObserved(boolean now) {
+    if (now && !observed) {
+      restart();
     }
-    view.apply(change);
+    observed = now;
     proceed();
   }
 
-  void readAgain() {
-    view.invalidate();
-    proceed();
+  /** Makes the view load like a new one. Its content stays until then. */
+  void restart() {
+    generation++;
+    loaded = false;
+    invalid = true;
+    error = null;
   }
 
-  void proceed() {
-    if (during == null && !paused && !closed && session.sync().isCurrent()) {
-      view.readNext();
-    }
-    changed.run();
+  /** Returns whether the view was read since its last restart. */
+  boolean isLoaded() {
+    return loaded;
   }
 
   boolean isReading() {
     return during != null;
   }
 
-  void close() {
-    closed = true;
+  boolean isStale() {
+    boolean hasFailed = error != null && error.getCode() != Code.FORBIDDEN;
+    return invalid || readingAll || hasFailed || !session.sync().isCurrent();
+  }
+
+  /** Notes that everything must be read again. */
+  void invalidate() {
+    invalid = true;
+  }
+
+  void apply(Frame change) {
+    if (during != null && during.size() < MAX_KEPT) {
+      during.add(change);
+    } else if (during != null) {
+      invalid = true;
+    }
+    view.apply(change);
+    proceed();
+  }
+
+  /** Begins the next query of an observed view, and shows its state. */
+  void proceed() {
+    if (observed && during == null && !paused && session.sync().isCurrent()) {
+      if (invalid) {
+        readIfInvalid();
+      } else {
+        view.readMissing();
+      }
+    }
+    changed.run();
+  }
+
+  /** Unlike {@link #proceed}, this also reads before the sync, and for a copy without observers. */
+  void readIfInvalid() {
+    if (invalid && during == null && !paused && (observed || !view.isEmpty())) {
+      invalid = false;
+      readingAll = true;
+      view.readAll();
+    }
   }
 
   /**
@@ -82,20 +136,26 @@ final class ViewReader {
       BiFunction<List<Frame>, Frame, @Nullable Frame> nextPage,
       Consumer<@Nullable ImrouteException> done) {
     during = during == null ? new ArrayList<>() : during;
-    Call call = new Call(query).within(TIMEOUT_MILLIS);
+    int begun = generation;
+    Call call = new Call(query).oneAttempt();
     call.onResult =
         result -> {
-          Frame next = nextPage.apply(call.parts, result);
-          if (next != null && !closed) {
-            read(next, nextPage, done);
+          if (begun != generation) {
+            abandon();
             return;
           }
-          failures = 0;
-          finish(null, done);
+          Frame next = nextPage.apply(call.parts, result);
+          if (next == null) {
+            finish(null, done);
+          } else {
+            read(next, nextPage, done);
+          }
         };
     call.onFailure =
         why -> {
-          if (why.getRetryClass() == RetryClass.FINAL || session.endedBy() != null) {
+          if (begun != generation || session.channel() == null) {
+            abandon();
+          } else if (why.getRetryClass() == RetryClass.FINAL) {
             finish(why, done);
           } else {
             retryLater(why);
@@ -107,24 +167,33 @@ final class ViewReader {
   private void finish(@Nullable ImrouteException why, Consumer<@Nullable ImrouteException> done) {
     List<Frame> missed = during;
     during = null;
+    readingAll = false;
+    failures = 0;
     error = why;
     done.accept(why);
-    for (int i = 0; why == null && missed != null && i < missed.size(); i++) {
-      view.apply(missed.get(i));
+    loaded = true;
+    if (missed != null) {
+      missed.forEach(view::apply);
     }
     proceed();
   }
 
-  private void retryLater(ImrouteException why) {
+  private void abandon() {
     during = null;
-    error = why;
+    invalid = true;
+    proceed();
+  }
+
+  private void retryLater(ImrouteException why) {
+    failingSince = failures == 0 ? Loop.now() : failingSince;
+    error = Loop.now() - failingSince < QUIET_RETRY_MILLIS ? error : why;
     paused = true;
     session.shared.loop.after(
-        Shared.pause(failures++),
+        Math.max(why.getRetryAfterMillis(), Shared.pause(failures++)),
         () -> {
           paused = false;
           proceed();
         });
-    readAgain();
+    abandon();
   }
 }

@@ -19,6 +19,7 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.function.Predicate;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -55,14 +56,51 @@ final class ChatIT {
     return states;
   }
 
+  private static void storeForBob(Imroute from, int first, int last) throws Exception {
+    List<CompletableFuture<Result>> stored = new ArrayList<>();
+    for (int i = first; i <= last; i++) {
+      stored.add(from.store(user("bob"), "m" + i));
+    }
+    Await.result(CompletableFuture.allOf(stored.toArray(CompletableFuture<?>[]::new)));
+  }
+
+  private static ThreadState awaitRange(BlockingQueue<ThreadState> states, long first, long last)
+      throws Exception {
+    List<Long> range = LongStream.rangeClosed(first, last).boxed().toList();
+    return Await.next(
+        states,
+        s -> !s.isStale() && s.getMessages().stream().map(Message::getSeq).toList().equals(range));
+  }
+
+  @Test
+  void aThreadKeepsItsRangeThroughOutages() throws Exception {
+    Imroute ann = connect("ann");
+    storeForBob(ann, 1, 80);
+    Imroute bob = connect("bob", Imroute.builder().restAfterMillis(1));
+    MessageThread thread = bob.inbox().thread(user("ann"));
+    thread.openAt(35);
+    BlockingQueue<ThreadState> states = observe(thread);
+    assertTrue(awaitRange(states, 6, 65).hasNewer());
+
+    bob.setInBackground(true);
+    Await.next(states, ThreadState::isStale);
+    Await.result(ann.recall(user("bob"), 6));
+    bob.setInBackground(false);
+    Await.next(states, state -> !state.isStale() && shows(state, Message::isRecalled));
+    thread.loadNewer();
+    assertFalse(awaitRange(states, 6, 80).hasNewer());
+
+    bob.setInBackground(true);
+    Await.next(states, ThreadState::isStale);
+    storeForBob(ann, 81, 120);
+    bob.setInBackground(false);
+    assertTrue(awaitRange(states, 6, 120).hasMore());
+  }
+
   @Test
   void aThreadLoadsEarlierMessagesAndMarksThemRead() throws Exception {
     Imroute ann = connect("ann");
-    List<CompletableFuture<Result>> stored = new ArrayList<>();
-    for (int i = 1; i <= 40; i++) {
-      stored.add(ann.store(user("bob"), "m" + i));
-    }
-    Await.result(CompletableFuture.allOf(stored.toArray(CompletableFuture<?>[]::new)));
+    storeForBob(ann, 1, 40);
 
     MessageThread thread = connect("bob").inbox().thread(user("ann"));
     BlockingQueue<ThreadState> states = observe(thread);

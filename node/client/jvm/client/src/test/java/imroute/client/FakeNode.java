@@ -29,6 +29,8 @@ final class FakeNode implements AutoCloseable {
   volatile boolean welcomesSlots = true;
   volatile boolean resumes = true;
 
+  volatile String tenant = "";
+
   /** The number of slots that it takes before it is full. */
   final AtomicInteger capacity = new AtomicInteger(Integer.MAX_VALUE);
 
@@ -66,6 +68,7 @@ final class FakeNode implements AutoCloseable {
                     .putInt("idle_ms", 3_600_000)
                     .putInt("revision", 5)
                     .put("node", url())
+                    .put("tenant", tenant)
                     .put("bundles", frame.getBoolean("bundles"))
                     .put("resume", resumes && frame.getBoolean("resume"))
                     .put("slots", frame.getBoolean("slots"))

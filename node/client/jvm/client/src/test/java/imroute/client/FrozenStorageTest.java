@@ -25,6 +25,7 @@ final class FrozenStorageTest {
     }
     node = new FakeNode();
     Imroute.Builder builder = Imroute.builder().url(node.url()).client("ann/phone");
+    builder.listener(message -> {});
     ann = builder.timeoutMillis(Await.MILLIS).storage(Storage.inFolder(folder)).start();
   }
 

@@ -68,6 +68,7 @@ final class PhoneTest {
   @Test
   void anotherStartSendsTheOutboxUnderTheSameKeys(@TempDir File folder) throws Exception {
     Imroute killed = start(ann().storage(Storage.inFolder(folder)));
+    Await.result(killed.connected()); // or it would save its entries again, beside the next client
     MessageThread thread = killed.inbox().thread(user("bob"));
     thread.enqueue("one");
     Await.result(thread.enqueue("two"));
@@ -84,7 +85,9 @@ final class PhoneTest {
     assertEquals("two", second.getString("payload"));
     assertNotEquals(repeat.getString("instance"), second.getString("instance"));
     peer.write(FakeNode.result(second, Code.STORED).putLong("seq", 2));
-    Await.until("an empty storage", () -> folder.list().length == 0);
+    Await.until(
+        "an empty outbox",
+        () -> folder.list((in, name) -> name.startsWith(Records.OUTBOX)).length == 0);
   }
 
   @Test
@@ -128,7 +131,7 @@ final class PhoneTest {
     peer.write("{'type':'deliver','from':'bob','seq':'2','at':'18446744073709551611'}");
     inSecond.await();
 
-    start(ann().storage(Storage.inFolder(folder)));
+    start(ann().storage(Storage.inFolder(folder)).listener(message -> {}));
     assertEquals("18446744073709551610", node.accept().read("sync").getString("at"));
     never.countDown();
     killed.close();
@@ -162,7 +165,8 @@ final class PhoneTest {
     Await.result(client.ended());
     stuck.countDown();
     assertEquals(0, Await.next(seen));
-    assertEquals("11", storage.load().get(Sync.POSITION_KEY));
+    start(ann().storage(storage).listener(message -> {}));
+    assertEquals("11", node.accept().read("sync").getString("at"));
   }
 
   @Test
@@ -209,6 +213,7 @@ final class PhoneTest {
     File notAFolder = Files.createFile(folder.resolve("file")).toFile();
     Imroute client = start(ann().storage(Storage.inFolder(notAFolder)));
     assertEquals(Code.INTERNAL, Await.failure(client.connected()).getCode());
+    assertEquals(Code.INTERNAL, Await.failure(client.eraseSaved()).getCode());
 
     Storage full =
         new Storage() {
@@ -379,6 +384,7 @@ final class PhoneTest {
     assertThrows(IllegalArgumentException.class, () -> Imroute.builder().url("chat.example.com"));
     assertThrows(IllegalArgumentException.class, () -> Imroute.builder().client("ann").start());
     assertThrows(IllegalArgumentException.class, () -> ann().client("").start());
+    assertThrows(IllegalArgumentException.class, () -> ann().saveViews().start());
     assertThrows(IllegalArgumentException.class, () -> ann().timeoutMillis(0));
   }
 }

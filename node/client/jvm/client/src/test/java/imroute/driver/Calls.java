@@ -50,6 +50,7 @@ final class Calls {
       case "edit" -> empty(id.edit(to, seq, text));
       case "react" -> empty(id.react(to, seq, command.text("key")));
       case "unreact" -> empty(id.unreact(to, seq, command.text("key")));
+      case "mute" -> empty(id.setMuted(to, command.flag("on")));
       case "block" -> empty(id.block(name));
       default -> throw new IllegalArgumentException("unknown command " + command.text("do"));
     };

@@ -13,28 +13,35 @@ import imroute.client.MessageStream;
 import imroute.client.MessageThread;
 import imroute.client.Recipient;
 import imroute.client.Revision;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** A client of the profiles core and inbox. */
 final class ClientActor implements Driver.Actor, Listener {
+  private static final Map<String, Map<String, String>> STORAGES = new HashMap<>();
+
   private final Command connect;
   private final Imroute client;
   private volatile @Nullable MessageStream stream;
-  private @Nullable MessageThread thread;
+  private final Map<Recipient, ThreadScreen> screens = new HashMap<>();
+  private @Nullable ThreadScreen lastScreen;
+  private @Nullable MemoryStorage storage;
 
   ClientActor(Command connect) {
     this.connect = connect;
     Imroute.Builder builder =
-        Imroute.builder()
-            .urls(connect.texts("urls"))
-            .client(connect.text("client"))
-            .timeoutMillis(Driver.TIMEOUT_MILLIS)
-            .listener(this);
+        Imroute.builder().urls(connect.texts("urls")).client(connect.text("client"));
+    if (connect.flag("app")) {
+      setUpApp(builder);
+    } else {
+      builder.timeoutMillis(Driver.TIMEOUT_MILLIS).listener(this);
+    }
     List<String> tokens = connect.texts("tokens");
     AtomicInteger asked = new AtomicInteger();
     if (!tokens.isEmpty()) {
@@ -54,19 +61,46 @@ final class ClientActor implements Driver.Actor, Listener {
     client = builder.start();
   }
 
+  private void setUpApp(Imroute.Builder builder) {
+    if (!connect.text("storage").isEmpty()) {
+      Map<String, String> values =
+          STORAGES.computeIfAbsent(connect.text("storage"), name -> new ConcurrentHashMap<>());
+      if (connect.flag("damaged")) {
+        values.replaceAll(
+            (key, value) ->
+                key.startsWith("view-") ? value.substring(0, value.length() / 2) : value);
+      }
+      storage = new MemoryStorage(values);
+      builder.storage(storage);
+    }
+    if (connect.flag("saveViews")) {
+      builder.saveViews();
+    }
+    if (connect.flag("listener")) {
+      builder.listener(this).revisions();
+    }
+    if (connect.number("restAfterMs") != 0) {
+      builder.restAfterMillis(connect.number("restAfterMs"));
+    }
+  }
+
   @Override
   public CompletableFuture<Map<String, Object>> run(Command command) {
     String text = command.text("text");
     return switch (command.text("do")) {
-      case "connect" -> empty(client.connected());
+      case "connect" -> connect.flag("app") ? atOnce(() -> {}) : empty(client.connected());
       case "close" -> atOnce(client::shutdown).thenCompose(none -> empty(client.ended()));
       case "stream" -> client.stream(command.recipient()).thenApply(this::opened);
       case "write" -> atOnce(() -> requireNonNull(stream).write(text));
       case "end" -> empty(requireNonNull(stream).end());
       case "inbox" -> atOnce(this::observeInbox);
-      case "thread" -> atOnce(() -> observeThread(command.recipient()));
-      case "loadMore" -> atOnce(requireNonNull(thread)::loadMore);
-      case "enqueue" -> empty(requireNonNull(thread).enqueue(text));
+      case "thread", "closeThread", "loadMore", "loadOlder", "loadNewer" ->
+          screen(command).run(command);
+      case "enqueue", "cancel", "retry", "read" -> screen(command).run(command);
+      case "background" -> atOnce(() -> client.setInBackground(command.flag("on")));
+      case "checkNow" -> atOnce(client::checkNow);
+      case "erase" -> empty(client.eraseSaved());
+      case "kill" -> atOnce(this::kill);
       default -> Calls.run(client, command);
     };
   }
@@ -80,9 +114,20 @@ final class ClientActor implements Driver.Actor, Listener {
     client.inbox().observe(Runnable::run, state -> connect.report("inbox", Reports.inbox(state)));
   }
 
-  private void observeThread(Recipient with) {
-    thread = client.inbox().thread(with);
-    thread.observe(Runnable::run, state -> connect.report("thread", Reports.thread(state)));
+  private ThreadScreen screen(Command command) {
+    if (!command.text("to").isEmpty()) {
+      MessageThread thread = client.inbox().thread(command.recipient());
+      lastScreen =
+          screens.computeIfAbsent(thread.getConversation(), with -> new ThreadScreen(thread));
+    }
+    return requireNonNull(lastScreen);
+  }
+
+  private void kill() {
+    if (storage != null) {
+      storage.detach();
+    }
+    client.shutdown();
   }
 
   private static String name(Enum<?> kind) {

@@ -1,15 +1,18 @@
 package imroute.driver;
 
 import imroute.client.Conversation;
+import imroute.client.ImrouteException;
 import imroute.client.InboxState;
 import imroute.client.Message;
 import imroute.client.Outgoing;
 import imroute.client.Reaction;
+import imroute.client.Recipient;
 import imroute.client.ThreadState;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The SDK's values as the runner reads them. */
 final class Reports {
@@ -49,13 +52,31 @@ final class Reports {
 
   private static Map<String, Object> conversation(Conversation row) {
     Message last = row.getLast();
-    Map<String, Object> fields = Map.of("to", row.getWith().getName(), "unread", row.getUnread());
+    Map<String, Object> fields =
+        Map.of(
+            "to",
+            row.getWith().getName(),
+            "unread",
+            row.getUnread(),
+            "kind",
+            row.getWith().getKind() == Recipient.Kind.GROUP ? "group" : "",
+            "muted",
+            row.isMuted(),
+            "seq",
+            number(row.getSeq()),
+            "read",
+            number(row.getRead()),
+            "seen",
+            number(row.getSeen()));
     return last == null ? fields : Driver.with(fields, Map.of("last", message(last)));
   }
 
   static Map<String, Object> inbox(InboxState state) {
     return Map.of(
         "loading", state.isLoading(),
+        "stale", state.isStale(),
+        "error", reason(state.getError()),
+        "more", state.hasMore(),
         "conversations", conversations(state.getConversations()),
         "unread", state.getUnread());
   }
@@ -64,6 +85,10 @@ final class Reports {
     Conversation row = state.getConversation();
     return Map.of(
         "loading", state.isLoading(),
+        "stale", state.isStale(),
+        "error", reason(state.getError()),
+        "more", state.hasMore(),
+        "moreNewer", state.hasNewer(),
         "messages", messages(state.getMessages()),
         "outbox", state.getOutbox().stream().map(Reports::outgoing).toList(),
         "unread", row == null ? 0 : row.getUnread(),
@@ -71,6 +96,16 @@ final class Reports {
   }
 
   private static Map<String, Object> outgoing(Outgoing entry) {
-    return Map.of("text", entry.getText(), "status", entry.isFailed() ? "failed" : "pending");
+    return Map.of(
+        "text",
+        entry.getText(),
+        "status",
+        entry.isFailed() ? "failed" : "pending",
+        "waiting",
+        reason(entry.getWaiting()));
+  }
+
+  private static String reason(@Nullable ImrouteException error) {
+    return error == null ? "" : Driver.reason(error);
   }
 }
