@@ -21,6 +21,11 @@ func TestScenarios(t *testing.T) {
 	scenario.Test(t, java("-cp", classPath(t, "client"), "imroute.driver.Driver")...)
 }
 
+func TestGeneratedScenarios(t *testing.T) {
+	needsBuild(t)
+	scenario.TestSeeds(t, java("-cp", classPath(t, "client"), "imroute.driver.Driver")...)
+}
+
 func TestJUnitAgainstANode(t *testing.T) {
 	needsBuild(t)
 	cluster, keyFile := startCluster(t, 1, nodetest.PatientTimings())
