@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"imroute/mesh"
 	"imroute/mesh/wire"
 	"imroute/node"
 	"imroute/node/admin"
@@ -32,6 +34,21 @@ func (c *Cluster) AwaitVoters(want int, nodes ...*node.Node) {
 		c.Until(n.Name()+" sees the voters", func() error {
 			if got := VotersAt(n); got != want {
 				return fmt.Errorf("%d voters, want %d", got, want)
+			}
+			return nil
+		})
+	}
+}
+
+// awaitLinks waits until each node is connected to all others. A node joins before it has chosen its port,
+// so another one may first dial port 0, and on the network in memory that dial takes its whole time-out.
+func (c *Cluster) awaitLinks(nodes []*node.Node) {
+	c.T.Helper()
+	for _, n := range nodes {
+		c.Until(n.Name()+" is connected to all", func() error {
+			up := slices.DeleteFunc(n.Parts().Mesh.Peers(), func(p mesh.PeerInfo) bool { return !p.DataUp })
+			if len(up) < len(nodes)-1 {
+				return fmt.Errorf("%d connections", len(up))
 			}
 			return nil
 		})

@@ -87,6 +87,9 @@ func (c *Cluster) Start(size int, changes ...func(*node.Config)) []*node.Node {
 	if voters := min(candidates, int(first.Parts().Table.Settings().Voters)); voters >= 3 {
 		c.AwaitVoters((voters-1)|1, c.Nodes...) // an odd number
 	}
+	if c.Net != nil {
+		c.awaitLinks(c.Nodes)
+	}
 	if first.Addrs().Admin != "" {
 		c.Admin = c.API(first)
 	}
