@@ -267,7 +267,7 @@ func (n *Node) makeParts(ctx context.Context) (err error) {
 		return err
 	}
 	n.quorum = quorum.New(n.ctx, quorum.Config{
-		Self: n.id, Mesh: n.mesh, Raft: n.store, Table: n.fsm, ReadTimeout: n.cfg.Timings.Lease, Term: n.store.Term,
+		Self: n.id, Mesh: n.mesh, Raft: n.store, Table: n.fsm, ReadTimeout: n.cfg.Timings.Lease, Store: n.store,
 	})
 	n.keep = n.newKeeper()
 	n.policy = n.newPolicy()

@@ -28,7 +28,7 @@ var ErrNotLeader = errors.New("not the leader")
 // ProposeTimeout limits one attempt to propose. The next attempt looks the leader up again.
 const ProposeTimeout = 3 * time.Second
 
-// Config has the settings of a Client. Every field but Term is required.
+// Config has the settings of a Client. Every field but Store is required.
 type Config struct {
 	Self  wire.NodeID
 	Mesh  Mesh
@@ -36,7 +36,9 @@ type Config struct {
 	Table Table
 
 	ReadTimeout time.Duration // of one linearizable read, retries included
-	Term        func() uint64 // this node's Raft term, which can save the leader a round
+
+	// Store tells this node's Raft term, which can save the leader a round.
+	Store interface{ Term() uint64 }
 }
 
 // Mesh calls other nodes and this one; *mesh.Mesh implements it.
@@ -246,8 +248,8 @@ func (c *Client) Locate(ctx context.Context, id wire.ClientID) (Location, error)
 func (c *Client) LocateAll(ctx context.Context, ids []wire.ClientID) ([]Location, error) {
 	out := make([]Location, 0, len(ids))
 	var term uint64
-	if c.cfg.Term != nil {
-		term = c.cfg.Term() // every caller of this read has arrived by now
+	if c.cfg.Store != nil {
+		term = c.cfg.Store.Term() // every caller of this read has arrived by now
 	}
 	for part := range slices.Chunk(ids, wire.MaxRead) {
 		var reply wire.ReadReply
