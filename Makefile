@@ -91,7 +91,7 @@ PLAIN = $$($(GO) list ./cli ./node/nodetest ./node/web ./node/client/jvm/... ./n
 	$(addprefix $(E2E)/,examplestest upgradetest guidestest limitstest doortest pythontest movetest openapitest replaytest) \
 	$(STORE)/nostore $(STORE)/homes $(STORE)/ledger ./node/model $(STORE)/embedded $(STORE))
 # These run on sockets under the race detector, and once more in virtual time, as in "make test". That run
-# comes last, because it may skip only what has run before.
+# comes last, because it may skip only what an earlier run has covered.
 VIRTUAL = $(addprefix $(E2E)/,storetest membertest accesstest livetest)
 # These tests push a large volume through one node. The rest of their packages has the race detector.
 BULK = ^Test(SmallDisk|MoreRetainedTopicsThanAQueueTakes|LimitOfSubscriptions)$$

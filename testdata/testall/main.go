@@ -5,7 +5,7 @@
 //	go run ./testdata/testall [-strict] "-race ./mesh/..." "CGO_ENABLED=0 ./cli"
 //
 // With -strict, no result comes from the cache, a skipped test fails unless skips.go lists its reason or
-// an earlier run has executed it, and the file is printed too. So a missing tool cannot make
+// an earlier run has already judged it, and the file is printed too. So a missing tool cannot make
 // CI pass.
 package main
 
@@ -36,7 +36,7 @@ type report struct {
 	out    io.Writer
 
 	output  map[event]string // of tests that have not ended, by package and test
-	ran     map[event]bool   // tests that have passed or failed, by package and test
+	judged  map[event]bool   // tests that have ended, by package and test
 	ended   map[string]int   // number of tests by their action: pass, fail or skip
 	failed  []string         // package and test
 	skipped skips
@@ -54,7 +54,7 @@ func main() {
 
 // testAll does the runs, and reports whether they have passed.
 func testAll(runs []string, out io.Writer, detailsFile string) bool {
-	r := report{out: out, output: map[event]string{}, ran: map[event]bool{}, ended: map[string]int{}, skipped: skips{}}
+	r := report{out: out, output: map[event]string{}, judged: map[event]bool{}, ended: map[string]int{}, skipped: skips{}}
 	if len(runs) > 0 && runs[0] == "-strict" {
 		r.strict, runs = true, runs[1:]
 	}
@@ -158,14 +158,14 @@ func (r *report) read(line []byte) {
 			}
 		}
 	case "skip":
-		if e.Test != "" && !r.ran[key] {
+		if e.Test != "" && !r.judged[key] {
 			r.skip(key)
 		}
 	}
 	if e.Action == "pass" || e.Action == "fail" || e.Action == "skip" {
 		if e.Test != "" {
 			r.ended[e.Action]++
-			r.ran[key] = r.ran[key] || e.Action != "skip"
+			r.judged[key] = true
 		}
 		if e.Test != "" && e.Elapsed > 1 {
 			r.slow = append(r.slow, e)

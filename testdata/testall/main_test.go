@@ -50,6 +50,7 @@ func TestVerdicts(t *testing.T) {
 		{"a skipped subtest, strict", []string{"-strict", "-run Inner"}, false, "TestInner/part was skipped"},
 		{"an intended skip, strict", []string{"-strict", "-run Passes|Faults"}, true, "skipped, make faults runs it: TestFaults"},
 		{"a skip after a run, strict", []string{"-strict", "-run Long", "-short -run Passes|Long"}, true, "2 passed"},
+		{"a second skip, strict", []string{"-strict", "-run Passes|Tool", "-run Passes|Tool"}, false, "1 failed"},
 		{"a skip without a run, strict", []string{"-strict", "-run Passes", "-short -run Passes|Long"}, false, "TestLong was skipped"},
 		{"a run without tests", []string{"-run Passes", "-run Renamed"}, false, "no test has passed"},
 		{"a failure", []string{"-run Fails", "-run Passes"}, false, "a wrong sum"},
