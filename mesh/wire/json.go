@@ -329,6 +329,22 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 	return nil
 }
 
+// readBundleJSON refuses only a value that is too long. Anything else but slot numbers may be a program's own field.
+func readBundleJSON(raw json.RawMessage, slots *[]uint32) error {
+	if len(raw) > maxBundleText {
+		return errBundle
+	}
+	var list []uint32
+	numbers := json.Unmarshal(raw, &list) == nil
+	if numbers && len(list) > MaxBundle {
+		return errBundle
+	}
+	if numbers && validBundle(list) {
+		*slots = list
+	}
+	return nil
+}
+
 // readJSON reads a value into a field. The field's type decides the form: see jsonFields.
 func readJSON(raw json.RawMessage, field any) (err error) {
 	if raw == nil {
@@ -344,9 +360,7 @@ func readJSON(raw json.RawMessage, field any) (err error) {
 			return errors.New("want an array of strings")
 		}
 	case *[]uint32:
-		if len(raw) > maxBundleText || json.Unmarshal(raw, v) != nil || !validBundle(*v) {
-			return errBundle
-		}
+		return readBundleJSON(raw, v)
 	case *[]Ref:
 		if json.Unmarshal(raw, v) != nil {
 			return errors.New(`want an array of stored messages, as in [{"kind":"group","to":"lobby","seq":"7"}]`)

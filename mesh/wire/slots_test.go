@@ -57,3 +57,12 @@ func TestLimitOfABundle(t *testing.T) {
 		}
 	}
 }
+
+func TestProgramsOwnToSlotsIsIgnored(t *testing.T) {
+	for _, value := range []string{`true`, `7`, `"x"`, `{}`, `[]`, `[0]`, `[1,"x"]`} {
+		var f Frame
+		if err := UnmarshalFrameJSON([]byte(`{"type":"ack","to_slots":`+value+`}`), &f); err != nil || f.ToSlots != nil {
+			t.Errorf("%s: slots %v, %v", value, f.ToSlots, err)
+		}
+	}
+}

@@ -217,8 +217,8 @@ func (l *wakeList) Uncork() {
 // takeBundle is carrier.take for a frame with to_slots. Slots that have ended are skipped, because the frame may
 // have crossed their kicks.
 func (c *carrier) takeBundle(f *wire.Frame) {
-	if !c.bundles || f.Type != wire.TypeAck && f.Type != wire.TypeCredit {
-		c.refuse(f, wire.Errorf(wire.BadRequest, "%s: only ack and credit take to_slots, after a login with bundles", f.Type))
+	if f.Type != wire.TypeAck && f.Type != wire.TypeCredit {
+		c.refuse(f, wire.Errorf(wire.BadRequest, "%s: only ack and credit take to_slots", f.Type))
 		return
 	}
 	if err := f.Validate(true); err != nil {

@@ -215,3 +215,17 @@ func TestBundlesKeepTheOrderOfEachSlot(t *testing.T) {
 	}
 	wait.Until(t, "empty queues", func() bool { return all[0].slot().c.messageBytes.Load() == 0 })
 }
+
+func TestToSlotsMeansNothingWithoutBundles(t *testing.T) {
+	r := newRig(t, nil)
+	c := r.dialWS()
+	holder := loginFrame("holder")
+	holder.Slots = 1
+	c.send(holder)
+	expect(t, c, wire.TypeWelcome)
+	login := slotLogin(1, "ann")
+	login.ToSlots = []uint32{7}
+	r.hold(c, login)
+	c.send(&wire.Frame{Type: wire.TypePing, ToSlots: []uint32{7}})
+	expect(t, c, wire.TypePong)
+}

@@ -89,6 +89,9 @@ func (s *Session) serveFrom(f *wire.Frame, err error) *wire.Error {
 			return readEnd(err)
 		}
 		s.hear()
+		if s.carrier == nil || !s.carrier.bundles {
+			f.ToSlots = nil // the program may have a field of its own with this name
+		}
 		if s.carrier != nil && !s.muted.Load() && s.carrier.meantForSlot(f, err) {
 			s.carrier.take(f, err)
 			continue
