@@ -70,7 +70,7 @@ type Backends struct {
 // events; it is called only for clients that log in.
 func New(cfg Config, node func() string, log *slog.Logger) (*Backends, error) {
 	b := &Backends{node: node, now: cfg.Now, log: log, loginURL: webhook.Shown(cfg.LoginURL)}
-	options := webhook.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext, Now: cfg.Now}
+	options := webhook.Options{PlainHTTP: cfg.PlainHTTP, DialContext: cfg.DialContext, Now: cfg.Now, SeparateWait: true}
 	var err error
 	switch {
 	case cfg.FriendsURL == "" && cfg.FriendsTTL != 0:

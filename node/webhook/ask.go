@@ -21,12 +21,13 @@ import (
 // goroutines may call its methods.
 type Asker struct {
 	*target
-	timeout time.Duration // of one request, and separately of the wait for a free slot
+	timeout time.Duration // of one question, with the wait for a free slot unless separateWait is set
 	slots   chan struct{} // one for each request at once; others wait
 
-	maxAnswer   int // bytes
-	emptyAnswer bool
-	answers     *budget.Budget
+	maxAnswer    int // bytes
+	emptyAnswer  bool
+	separateWait bool
+	answers      *budget.Budget
 }
 
 // Denied is an answer 4xx: the back end understood the question and refuses. Text is its reason for
@@ -63,11 +64,15 @@ func NewAsker(url, secret string) (*Asker, error) {
 // A *Denied is a 4xx that a repetition would not change. Any other error is a failure: no answer in
 // time, 408, 425, 429, 5xx or a malformed answer.
 func (a *Asker) Ask(ctx context.Context, question any, read func(name string, value json.RawMessage) error) error {
+	began := time.Now()
 	if err := a.takeSlot(ctx); err != nil {
 		return err
 	}
 	defer func() { <-a.slots }()
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	if a.separateWait {
+		began = time.Now()
+	}
+	ctx, cancel := context.WithDeadline(ctx, began.Add(a.timeout))
 	defer cancel()
 	raw, err := json.Marshal(question)
 	if err != nil {
@@ -90,8 +95,6 @@ func (a *Asker) Ask(ctx context.Context, question any, read func(name string, va
 	return unusable{err}
 }
 
-// takeSlot has a time-out of its own. If the wait counted towards that of the request, a long queue would leave
-// each request too little time, and the back end would work on questions that all fail.
 func (a *Asker) takeSlot(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()

@@ -29,7 +29,7 @@ func (b *slowBackEnd) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestWaitForASlotLeavesARequestItsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, back := asker(t, "http://127.0.0.1/login"), new(slowBackEnd)
-		a.client.Transport = back
+		a.client.Transport, a.separateWait = back, true
 		var allowed atomic.Int32
 		var logins sync.WaitGroup
 		for range 1000 {
@@ -44,6 +44,22 @@ func TestWaitForASlotLeavesARequestItsTime(t *testing.T) {
 		logins.Wait()
 		if asked := back.asked.Load(); asked != 4*64 || allowed.Load() != asked {
 			t.Errorf("%d of %d requests have succeeded", allowed.Load(), asked)
+		}
+	})
+}
+
+func TestTimeoutIncludesTheWaitByDefault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := asker(t, "http://127.0.0.1/login")
+		a.client.Transport = new(slowBackEnd)
+		began := time.Now()
+		var logins sync.WaitGroup
+		for range 4 * 64 {
+			logins.Go(func() { _, _ = a.Allowed(t.Context(), wire.ClientID{ID: "ann"}, "n1") })
+		}
+		logins.Wait()
+		if took := time.Since(began); took != a.timeout {
+			t.Errorf("the last question took %v, want %v", took, a.timeout)
 		}
 	})
 }
