@@ -448,7 +448,7 @@ export interface Loading {
   /** The first page has neither come nor failed. The view may show a kept or saved copy meanwhile. */
   readonly loading: boolean;
   /** The content may be outdated: there is no connection, or it has not been read since the login. */
-  readonly stale: boolean;
+  readonly stale?: boolean;
   /** `loadMore` may bring more. */
   readonly more: boolean;
   /** Why the last read failed. The SDK tries again by itself; after a `final` error, with the next news or login. */
@@ -481,7 +481,7 @@ export interface ThreadSnapshot extends Loading, Pick<Summary, "data" | "muted" 
   /** The latest messages in their order, without gaps. Recalled ones stay, and deleted ones go. */
   readonly messages: readonly Message[];
   /** After `openAt`: `loadNewer` may bring more. New messages are added only once this is false. */
-  readonly moreNewer: boolean;
+  readonly moreNewer?: boolean;
   /** Messages of `enqueue` that `messages` does not have yet, in the order of sending. Show them below it. */
   readonly outbox: readonly Outgoing[];
   readonly unread: number;
@@ -500,7 +500,7 @@ export interface Outgoing {
   /** `pending`: the SDK keeps trying. `failed`: it was refused for good, or the client has ended. */
   readonly status: "pending" | "failed";
   /** Why a pending message waits: `offline` without a connection, or else the `error` of the first pending one. */
-  readonly waiting: ImrouteError | null;
+  readonly waiting?: ImrouteError | null;
   /** Why the last attempt failed. After `timeout` or `unknown`, the message may be stored. */
   readonly error: ImrouteError | null;
 }

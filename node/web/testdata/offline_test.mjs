@@ -214,7 +214,7 @@ test("after a long gap, an open thread shows the missed messages before it reads
   bob.subscribe(() => {});
   await login();
   await answer({ fetch: [entry(1)] });
-  /** @type {[number, boolean][]} */
+  /** @type {[number, boolean | undefined][]} */
   const shown = [];
   bob.subscribe(() => shown.push([texts(bob).length, bob.getSnapshot().stale]));
   const pages = [Array.from({ length: 30 }, (_, i) => entry(i + 3)), [entry(2)], [entry(1, { code: codes.gone, payload: "" })]];
