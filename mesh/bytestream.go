@@ -109,10 +109,10 @@ func (p *peer) dialOnDemand(ctx context.Context, d *onDemand, kind connKind) (*l
 // dialLikeData dials a connection without slot, which takes the same way as the data connection.
 func (p *peer) dialLikeData(ctx context.Context, kind connKind) (*link, error) {
 	if relay := p.relay(); relay != 0 {
-		return p.m.dialThrough(ctx, kind, p.id, relay)
+		return p.m.dialThrough(ctx, kind, p.id, relay, p.m.hello(p.id, false))
 	}
 	addr, _ := p.m.cfg.Members(p.id) // a removed member refuses the connection
-	return p.m.dial(ctx, kind, p.id, addr)
+	return p.m.dial(ctx, kind, p.id, addr, p.m.hello(p.id, false))
 }
 
 // serveOnDemand serves a connection without slot until it ends, at the latest with the peer.

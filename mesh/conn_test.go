@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +44,37 @@ func TestSimultaneousDialSettles(t *testing.T) {
 		}
 		closeMesh(t, a)
 		closeMesh(t, b)
+	}
+}
+
+// The higher node's dial begins first, but reaches the lower node only when that has its own connection.
+func TestLateDialReplacesNothing(t *testing.T) {
+	c := newCluster(t)
+	var delayed atomic.Bool
+	begun, proceed := make(chan struct{}), make(chan struct{})
+	release := sync.OnceFunc(func() { close(proceed) })
+	defer release()
+	a, b := c.start(1), c.start(2, configure(func(cfg *Config) {
+		cfg.Standing = func(wire.NodeID) Standing { // a dial asks for it before its first packet
+			if delayed.Load() {
+				begun <- struct{}{}
+				<-proceed
+			}
+			return Standing{}
+		}
+	}))
+	delayed.Store(true)
+	b.Connect(1)
+	for range kinds {
+		<-begun
+	}
+	delayed.Store(false)
+	a.Connect(2)
+	wait.Until(t, "the lower node's connections", func() bool { return agree(a, b) })
+	release()
+	wait.Until(t, "the end of the late dials", func() bool { return !dialling(b, a) })
+	if !agree(a, b) {
+		t.Error("the nodes keep different connections")
 	}
 }
 

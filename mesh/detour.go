@@ -53,7 +53,7 @@ func noWay(err error) bool {
 }
 
 // dialDetour connects to a member through some other one, or returns nil.
-func (m *Mesh) dialDetour(ctx context.Context, kind connKind, id wire.NodeID) *link {
+func (m *Mesh) dialDetour(ctx context.Context, kind connKind, id wire.NodeID, mine *hello) *link {
 	var relays []wire.NodeID
 	for other, p := range *m.peers.Load() {
 		if other != id && p.carrier(kind) != nil {
@@ -64,7 +64,7 @@ func (m *Mesh) dialDetour(ctx context.Context, kind connKind, id wire.NodeID) *l
 	ctx, cancel := context.WithTimeoutCause(ctx, m.limits.dialTimeout, errNoAnswer)
 	defer cancel()
 	for _, relay := range relays[:min(len(relays), relaysAsked)] {
-		l, err := m.dialThrough(ctx, kind, id, relay)
+		l, err := m.dialThrough(ctx, kind, id, relay, mine)
 		if err == nil {
 			return l
 		}
@@ -74,13 +74,13 @@ func (m *Mesh) dialDetour(ctx context.Context, kind connKind, id wire.NodeID) *l
 }
 
 // dialThrough is dial through a relay.
-func (m *Mesh) dialThrough(ctx context.Context, kind connKind, id, relay wire.NodeID) (*link, error) {
+func (m *Mesh) dialThrough(ctx context.Context, kind connKind, id, relay wire.NodeID, mine *hello) (*link, error) {
 	stream, err := m.askForTunnel(ctx, m.peer(relay).carrier(kind), streamRelay, binary.BigEndian.AppendUint64(nil, uint64(id)))
 	if err != nil {
 		return nil, fmt.Errorf("detour through node %v: %v", relay, err) // what the relay says is no refusal by the peer
 	}
 	t := newTunnel(stream, relay)
-	conn, theirs, err := shakeHands(ctx, t.transport, m.identity.Load(), kind, id, t.LocalAddr(), m.hello(id, false))
+	conn, theirs, err := shakeHands(ctx, t.transport, m.identity.Load(), kind, id, t.LocalAddr(), mine)
 	l, err := m.dialled(conn, theirs, kind, err)
 	if err == nil && !m.spawn(func() { t.closeAfter(m.ctx, conn) }) {
 		err = ErrClosed

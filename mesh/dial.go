@@ -16,8 +16,8 @@ import (
 var errNoAnswer = errors.New("no answer in time: is that node running, and is its UDP port reachable?")
 
 // dial makes a connection to a member and waits until the member has accepted it.
-func (m *Mesh) dial(ctx context.Context, kind connKind, id wire.NodeID, addr string) (*link, error) {
-	conn, theirs, err := m.connect(ctx, kind, id, addr, m.hello(id, false))
+func (m *Mesh) dial(ctx context.Context, kind connKind, id wire.NodeID, addr string, mine *hello) (*link, error) {
+	conn, theirs, err := m.connect(ctx, kind, id, addr, mine)
 	l, err := m.dialled(conn, theirs, kind, err)
 	if err != nil {
 		if e, ok := errors.AsType[*elsewhereError](err); ok {

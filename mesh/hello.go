@@ -72,6 +72,9 @@ type hello struct {
 	Notice   []byte   `cbor:"7,keyasint,omitempty"` // with Probe: see Announce
 	Resign   bool     `cbor:"8,keyasint,omitempty"` // with Probe: see Resign
 	Floor    uint64   `cbor:"9,keyasint,omitempty"` // the answer to Resign
+
+	// needless may be nil. It is asked after the handshake, and true turns the dial into a probe. See slot.
+	needless func() bool
 }
 
 // Standing is what a node tells a peer before any other message. Nodes notice by it that one of
@@ -134,6 +137,9 @@ func askHello(ctx context.Context, conn *quic.Conn, mine *hello) (*hello, error)
 	st, err := firstStream(ctx, conn.OpenStreamSync)
 	if err != nil {
 		return nil, err
+	}
+	if mine.needless != nil && mine.needless() {
+		mine.Probe = true
 	}
 	var theirs *hello
 	if err = writeHello(st, mine, streamHello); err == nil {

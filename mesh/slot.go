@@ -28,6 +28,10 @@ const (
 // Both nodes may dial at the same time. Of two overlapping connections, the one that the lower node
 // id dialled stays. In all other cases the newest connection replaces the old one. Both nodes come
 // to the same result, because the accepting node installs a connection before it answers the hello.
+//
+// The lower node cannot see an overlap if the other dial's first packet was late. So a dial that has
+// given way before its hello only probes. Otherwise each node would retire the connection that the
+// other one keeps.
 type slot struct {
 	// Fixed after construction.
 	p    *peer
@@ -166,11 +170,11 @@ func (s *slot) dial() {
 	err := fmt.Errorf("node %v: %w", s.p.id, ErrNotMember)
 	if member {
 		ctx, cancel := context.WithTimeoutCause(s.p.ctx, m.timeToDial(s.p.id), errNoAnswer)
-		l, err = m.dial(ctx, s.kind, s.p.id, addr)
+		l, err = m.dial(ctx, s.kind, s.p.id, addr, s.hello())
 		cancel()
 	}
 	if noWay(err) && s.current() == nil {
-		if detour := m.dialDetour(s.p.ctx, s.kind, s.p.id); detour != nil {
+		if detour := m.dialDetour(s.p.ctx, s.kind, s.p.id, s.hello()); detour != nil {
 			l, err = detour, nil
 		}
 	}
@@ -224,6 +228,17 @@ func (s *slot) dial() {
 	default:
 		closeWith(l.conn, err)
 	}
+}
+
+// hello returns the hello for the dial in progress.
+func (s *slot) hello() *hello {
+	mine := s.p.m.hello(s.p.id, false)
+	mine.needless = func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.giveWay
+	}
+	return mine
 }
 
 // offer installs a connection that the peer dialled, or returns the reason against it.

@@ -3,7 +3,6 @@ package ops
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -181,12 +180,7 @@ func (o *Ops) leave(ctx context.Context, ref string, force bool) (admin.Node, er
 			return admin.Node{}, refusal
 		}
 	}
-	err = o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{})
-	if errors.Is(err, mesh.ErrUnreachable) && node.State != raftfsm.Down {
-		// Just after a start, two nodes may replace their connection during a call. This one can be repeated.
-		err = o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{})
-	}
-	if err != nil {
+	if err := o.ask(ctx, node.ID, wire.CallLeave, q, &nothing{}); err != nil {
 		if node.State == raftfsm.Down {
 			return admin.Node{}, admin.Errorf(admin.StatusConflict, "%s is down and cannot leave by itself", node.Name).
 				WithHint("`imctl node remove %s` removes a dead node", node.Name)
