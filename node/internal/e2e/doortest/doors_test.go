@@ -137,11 +137,25 @@ func retainSecret(s *scene) { s.ann.publish(room, secret, 1, true) }
 
 func (s *scene) markLobby() { s.ann.publish(lobby, mark, 1, false) }
 
+// joinBoth joins the lobby, and the room if the rule allows it. It returns when a publisher at any node reaches
+// the client. Join alone does not wait for a slow node.
+func (s *scene) joinBoth(c *client.Client) {
+	s.t.Helper()
+	_ = c.Join(s.ctx(), room)
+	s.check(c.Join(s.ctx(), lobby))
+	var newest uint64
+	for _, n := range s.Nodes {
+		newest = max(newest, n.Parts().Table.Applied())
+	}
+	for _, n := range s.Nodes {
+		s.check(n.Parts().Table.WaitApplied(s.ctx(), newest))
+	}
+}
+
 func toSDK(s *scene) func(...string) bool {
 	rita := s.sdk("rita", nil)
 	if rita != nil {
-		_ = rita.Join(s.ctx(), room)
-		s.check(rita.Join(s.ctx(), lobby))
+		s.joinBoth(rita)
 	}
 	return func(until ...string) bool {
 		s.markLobby()

@@ -34,6 +34,7 @@ func toReplay(s *scene) func(...string) bool {
 	}
 	s.check(err)
 	s.t.Cleanup(func() { _ = rita.Close(context.Background()) })
+	s.joinBoth(rita) // Dial does not wait for the joins
 	_, err = rita.SendTo(s.ctx(), client.ToGroup(lobby), []byte(mark))
 	s.check(err)
 	s.sdkGets(rita, mark) // it follows her ticket
