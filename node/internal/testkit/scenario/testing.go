@@ -50,13 +50,17 @@ func test(t *testing.T, cfg Config) {
 	}
 	cfg.Dir = cmp.Or(cfg.Dir, filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios"))
 	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
+	var failed []Result
 	err = Run(t.Context(), cfg, func(r Result) {
 		if r.Err != nil {
-			t.Error(r)
+			failed = append(failed, r)
 		} else {
 			t.Log(r)
 		}
 	})
+	for _, r := range failed { // last, because a log may keep only its end
+		t.Error(r)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
