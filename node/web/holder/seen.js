@@ -7,6 +7,7 @@ export const SWEEP_EVERY = 2_000;
 const MINUTE = 60_000 / SWEEP_EVERY; // in sweeps; a node repeats a message for so long at most
 const TO_MANY_AGE = 2 * MINUTE;
 const DIRECT_AGE = 10 * MINUTE; // a sender repeats for as long as its own time-out lasts
+const SMALL = 20_000; // messages, words of sets and numbers of ended ids; up to them, nothing ages
 const CROWDED = 50_000; // messages; beyond them, a minute must do
 const MAX_MESSAGES = 1024; // of one sender to one address
 const MAX_SENDERS = 1 << 20;
@@ -26,8 +27,8 @@ const ACKNOWLEDGED = 2;
 /**
  * A message to many has one entry for all ids, with a bit set of its recipients. Most messages of a room
  * reach the same ids, so each sweep lets the entries with equal sets share one. Memory therefore grows with
- * members plus messages, and is free again after minutes. The number of an id that has ended is given out
- * again only when all entries that could name it are gone.
+ * members plus messages. A back end may retry at any time, so entries age only while the record is large.
+ * The number of an id that has ended is given out again only when all entries that could name it are gone.
  */
 export class SeenByIDs {
   /** @type {Map<string, Map<string, Entry>>} by sender and message id, oldest first */
@@ -81,8 +82,9 @@ export class SeenByIDs {
   }
 
   sweep() {
-    this.#sweep++;
     this.#share();
+    const ages = this.#weight() > SMALL;
+    if (ages) this.#sweep++;
     for (const [sender, entries] of this.#senders) {
       for (const [id, entry] of entries) {
         const usual = entry.recipients ? TO_MANY_AGE : DIRECT_AGE;
@@ -93,8 +95,16 @@ export class SeenByIDs {
       }
       if (entries.size === 0) this.#senders.delete(sender);
     }
+    if (!ages) return;
     this.#ended.unshift([]);
     for (const number of this.#ended.splice(DIRECT_AGE + 1).flat()) this.#free.push(number);
+  }
+
+  #weight() {
+    let weight = this.#size;
+    for (const { recipients } of this.#sets.values()) weight += recipients.size;
+    for (const numbers of this.#ended) weight += numbers.length;
+    return weight;
   }
 
   #share() {

@@ -94,10 +94,12 @@ test("credit that a slot returns twice in one tick adds up", async (t) => {
   assert.deepEqual(line.written, [{ type: "credit", credit: 64, to_slots: [1] }]);
 });
 
-test("a direct message is remembered for ten minutes", () => {
+test("a direct message is remembered for good, and for ten minutes beside many others", () => {
   const all = new SeenByIDs();
   const [bob, key] = [new SeenByID(all), { instance: "5", id: "1", toMany: false }];
   bob.add(key);
+  for (let ms = 0; ms < 3_600_000; ms += SWEEP_EVERY) all.sweep();
+  for (const n of upTo(21_000)) bob.add({ instance: `other ${n % 100}`, id: String(n), toMany: false });
   for (let ms = 0; ms < 600_000; ms += SWEEP_EVERY) all.sweep();
   assert.equal(bob.add(key), "seen");
   all.sweep();
@@ -155,7 +157,7 @@ test("each id gets each message once, however the copies are spread", async (t) 
   assert.deepEqual(got, [...want]);
 });
 
-test("a message is remembered for two minutes of being connected, and only for those who got it", async (t) => {
+test("a message is remembered beyond two minutes and an outage, and only for those who got it", async (t) => {
   const onMessage = t.mock.fn();
   const { holder, line, ids, pass, nextLine } = await holdMany(t, 2, () => ({ onMessage }));
   broadcast(line, 1, [1, 2], { ack: "client" });
@@ -172,8 +174,32 @@ test("a message is remembered for two minutes of being connected, and only for t
   assert.deepEqual([onMessage.mock.callCount(), next.take("ack")[0].to_slots], [3, [1, 2]]);
   await pass(14_000);
   broadcast(next, 1, [1]);
-  assert.equal(onMessage.mock.callCount(), 4);
+  assert.equal(onMessage.mock.callCount(), 3);
 });
+
+for (const load of ["messages", "sets", "ended ids"]) {
+  test(`a message to many ages only in a holder with many ${load}`, () => {
+    const all = new SeenByIDs();
+    const key = (/** @type {number} */ sender, id = 1) => ({ instance: String(sender), id: String(id), toMany: true });
+    const pass = (/** @type {number} */ ms) => upTo(ms / SWEEP_EVERY).forEach(() => all.sweep());
+    const [bob, gone] = [new SeenByID(all), new SeenByID(all)];
+    for (const id of [bob, gone]) id.add(key(0));
+    gone.end();
+    pass(3_600_000);
+    assert.deepEqual([bob.add(key(0)), new SeenByID(all).add(key(0))], ["seen", "new"]);
+    for (const minute of upTo(2)) {
+      for (const n of upTo(21_000)) {
+        if (load === "messages") bob.add(key(minute * 100 + (n % 100), n));
+        else if (load === "sets") all.mark(key(minute), 15 * n + minute, 1);
+        else new SeenByID(all).end();
+      }
+      pass(60_000);
+    }
+    assert.equal(bob.add(key(0)), "seen");
+    pass(SWEEP_EVERY);
+    assert.equal(bob.add(key(0)), "new");
+  });
+}
 
 for (const style of ["onMessage", "async onMessage", "listener", "onFinish", "open"]) {
   test(`a burst of short calls keeps the lease: ${style}`, async (t) => {
