@@ -33,10 +33,34 @@ func TestSeeds(t *testing.T, driver ...string) {
 	test(t, cfg)
 }
 
+// corrected are scenarios whose released text has a race, with the nodes of that release too. It takes the
+// result of a send as proof of the joins before it.
+var corrected = []string{"core/left-group.txt", "core/rejoin.txt"}
+
 // TestReleased is Test with the scenarios of a release, whose files are in the folder source.
 func TestReleased(t *testing.T, source string, driver ...string) {
 	t.Helper()
-	test(t, Config{Driver: driver, Dir: filepath.Join(source, "testdata", "scenarios")})
+	dir := filepath.Join(source, "testdata", "scenarios")
+	for _, name := range corrected {
+		text, err := os.ReadFile(filepath.Join(ownDir(t), name))
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, name), text, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	test(t, Config{Driver: driver, Dir: dir})
+}
+
+// ownDir returns the folder with the scenarios of this checkout.
+func ownDir(t *testing.T) string {
+	t.Helper()
+	goMod, err := exec.Command("go", "env", "GOMOD").Output()
+	if err != nil {
+		t.Fatal("go env GOMOD:", err)
+	}
+	return filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios")
 }
 
 func test(t *testing.T, cfg Config) {
@@ -44,14 +68,10 @@ func test(t *testing.T, cfg Config) {
 	if testing.Short() {
 		t.Skip("long: runs the scenarios for SDKs")
 	}
-	goMod, err := exec.Command("go", "env", "GOMOD").Output()
-	if err != nil {
-		t.Fatal("go env GOMOD:", err)
-	}
-	cfg.Dir = cmp.Or(cfg.Dir, filepath.Join(filepath.Dir(strings.TrimSpace(string(goMod))), "testdata", "scenarios"))
+	cfg.Dir = cmp.Or(cfg.Dir, ownDir(t))
 	cfg.Imctl, cfg.Stderr = imctl(t), t.Output()
 	var failed []Result
-	err = Run(t.Context(), cfg, func(r Result) {
+	err := Run(t.Context(), cfg, func(r Result) {
 		if r.Err != nil {
 			failed = append(failed, r)
 		} else {
