@@ -18,13 +18,12 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"imroute/node"
 	"imroute/node/admin"
 	"imroute/node/internal/testkit/child"
 	"imroute/node/own"
 	"imroute/testdata/simnet"
+	"imroute/testdata/testcluster"
 )
 
 // simulation is a cluster of whole nodes in this process. Time and network are simulated; the
@@ -145,33 +144,27 @@ func (s *simulation) blame(format string, args ...any) {
 
 func (s *simulation) since() time.Duration { return time.Since(s.began) }
 
-// begin creates the cluster and waits until all three nodes vote.
+// begin creates the cluster. The simulation then takes over the nodes, because its faults end and restart them.
 func (s *simulation) begin() {
-	s.startAll((*simNode).joining)
-	s.awaitWhole()
-}
-
-// startAll lets the first node found the cluster, and the others join in waves.
-func (s *simulation) startAll(join func(*simNode, *node.Config)) {
-	t := s.t
-	if err := s.nodes[0].start(func(c *node.Config) { c.Bootstrap = true }); err != nil {
-		t.Fatal(err)
+	byName := map[string]*simNode{}
+	for _, n := range s.nodes {
+		byName[n.name] = n
+		n.noteStart()
 	}
-	s.nodes[0].awaitReady()
-	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 24 * 3600, Uses: uint32(100 + len(s.nodes))})
-	if err != nil {
-		t.Fatal("token:", err)
+	kit := testcluster.New(s.t)
+	kit.Net, kit.Logger = s.net, func(name string) *slog.Logger { return byName[name].logger() }
+	started := kit.Start(len(s.nodes), func(c *node.Config) {
+		cfg := byName[c.Name].config()
+		cfg.Bootstrap, cfg.Join, cfg.Token = c.Bootstrap, c.Join, c.Token
+		*c = cfg
+	})
+	for i, nd := range started {
+		kit.Remove(nd)
+		s.nodes[i].watch(nd)
 	}
+	token, err := s.c.Nodes[0].admin.CreateToken(s.ctx, admin.JoinTokenRequest{TTLSeconds: 24 * 3600, Uses: 100})
+	kit.Must(err)
 	s.token = token.Token
-	for wave := range slices.Chunk(s.nodes[1:], joinsAtOnce) {
-		var joins errgroup.Group
-		for _, n := range wave {
-			joins.Go(func() error { return n.start(func(c *node.Config) { join(n, c) }) })
-		}
-		if err := joins.Wait(); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 func (n *simNode) joining(c *node.Config) {
@@ -189,12 +182,11 @@ func (n *simNode) start(change func(*node.Config)) error {
 	if change != nil {
 		change(&cfg)
 	}
-	nd, err := node.New(cfg, slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: simLogLevel()})))
+	nd, err := node.New(cfg, n.logger())
 	if err != nil {
 		return err
 	}
-	n.s.note("start %s", n.label())
-	n.s.c.history.process(n.label(), ProcessStart)
+	n.noteStart()
 	n.s.net.Plug(n.i)
 	n.expecting.Store(false)
 	ctx, cancel := context.WithTimeout(n.s.ctx, 15*time.Second)
@@ -203,6 +195,17 @@ func (n *simNode) start(change func(*node.Config)) error {
 		n.s.net.Unplug(n.i)
 		return fmt.Errorf("starting %s: %w", n.label(), err)
 	}
+	n.watch(nd)
+	return nil
+}
+
+func (n *simNode) noteStart() {
+	n.s.note("start %s", n.label())
+	n.s.c.history.process(n.label(), ProcessStart)
+}
+
+// watch records how a node that has opened ends.
+func (n *simNode) watch(nd *node.Node) {
 	n.n, n.ended, n.left = nd, make(chan struct{}), false
 	go func(ended chan struct{}) {
 		defer close(ended)
@@ -217,7 +220,6 @@ func (n *simNode) start(change func(*node.Config)) error {
 			n.s.blame("%s ended by itself: %v", n.label(), err)
 		}
 	}(n.ended)
-	return nil
 }
 
 func (n *simNode) running() bool {
@@ -377,11 +379,12 @@ func (l *tailLog) tail() string {
 	return strings.Join(l.lines[max(0, len(l.lines)-tailLines):], "")
 }
 
-func simLogLevel() slog.Level {
+func (n *simNode) logger() *slog.Logger {
+	level := slog.LevelInfo
 	if os.Getenv("IMROUTE_SIM_DEBUG") != "" {
-		return slog.LevelDebug
+		level = slog.LevelDebug
 	}
-	return slog.LevelInfo
+	return slog.New(slog.NewTextHandler(n.log, &slog.HandlerOptions{Level: level}))
 }
 
 // agree waits until all nodes have the same table. A node that was asked to leave may end only now.

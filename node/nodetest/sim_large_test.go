@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"imroute/node"
 	"imroute/raftfsm"
 	"imroute/testdata/seed"
 	"imroute/testdata/simnet"
@@ -39,7 +38,7 @@ func TestLargeCluster(t *testing.T) {
 		s.c.Timings, s.net.Latency = DefaultTimings(), 250*time.Microsecond
 		defer s.end()
 		defer s.logIfFailed()
-		s.beginLarge()
+		s.begin()
 		t.Logf("%d nodes are ready after %v", size, s.since().Round(time.Millisecond))
 		s.logIdleCosts()
 
@@ -64,19 +63,6 @@ func TestLargeCluster(t *testing.T) {
 
 // maxSimNodes is how many hosts simnet.Addr has addresses for.
 const maxSimNodes = 250
-
-// joinsAtOnce is the size of a wave of new nodes. A member admits only a few joins at a time, and the
-// others pause before they try again, which would outlast the deadline of simNode.start.
-const joinsAtOnce = 8
-
-// beginLarge founds the cluster, and lets all other nodes join.
-func (s *simulation) beginLarge() {
-	s.startAll(func(_ *simNode, c *node.Config) { c.Token, c.Join = s.token, []string{s.nodes[0].addr(7900)} })
-	for _, n := range s.nodes {
-		n.awaitReady()
-	}
-	s.c.AwaitVoters(s.t, raftfsm.DefaultVoters)
-}
 
 // logIdleCosts reports what the cluster does without clients.
 func (s *simulation) logIdleCosts() {

@@ -24,9 +24,9 @@ func (c *Cluster) Host(name string) int {
 	return slices.Index(c.hosts, name)
 }
 
-// Attach puts a node on the cluster's network. Open does that itself.
+// Attach puts a node on the cluster's network, unless the test has done so. Open calls it.
 func (c *Cluster) Attach(cfg node.Config) node.Config {
-	if c.Net == nil {
+	if c.Net == nil || cfg.Host != nil && cfg.Host.Listen != nil {
 		return cfg
 	}
 	at := c.Net.Host(c.Host(cfg.Name))

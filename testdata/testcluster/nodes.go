@@ -69,6 +69,8 @@ func (w lineWriter) Write(line []byte) (int, error) {
 // Log returns the logger of a node or a guest, or nil. IMROUTE_TEST_LOG=1 shows the logs.
 func (c *Cluster) Log(name string) *slog.Logger {
 	switch {
+	case c.Logger != nil:
+		return c.Logger(name)
 	case c.OnLog != nil:
 		return slog.New(slog.NewTextHandler(lineWriter(c.OnLog), nil))
 	case os.Getenv("IMROUTE_TEST_LOG") != "":
@@ -154,11 +156,16 @@ func (c *Cluster) Named(name string) *node.Node {
 	return nil
 }
 
+// Remove leaves it to the test to close a node.
+func (c *Cluster) Remove(n *node.Node) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.up = slices.DeleteFunc(c.up, func(other *node.Node) bool { return other == n })
+}
+
 // Close is Stop for a node that may have failed.
 func (c *Cluster) Close(n *node.Node) error {
-	c.mu.Lock()
-	c.up = slices.DeleteFunc(c.up, func(other *node.Node) bool { return other == n })
-	c.mu.Unlock()
+	c.Remove(n)
 	ctx, cancel := context.WithTimeout(context.Background(), wait.Patience)
 	defer cancel()
 	return n.Close(ctx)

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -29,7 +31,8 @@ type Cluster struct {
 
 	// Set these before the first node opens.
 	Timings node.Timings
-	OnLog   func(line string) // gets each line of each node's log
+	OnLog   func(line string)              // gets each line of each node's log
+	Logger  func(name string) *slog.Logger // replaces OnLog
 
 	root string // of all folders
 
@@ -70,6 +73,10 @@ func Start(t testing.TB, size int, changes ...func(*node.Config)) *Cluster {
 	return c
 }
 
+// joinsAtOnce is the size of a wave of new nodes. A member admits only a few joins at a time, and the
+// others pause before they try again.
+const joinsAtOnce = 8
+
 // Start starts the nodes n1, n2 and so on, and returns when all are ready and agree on the voters. Each has
 // the settings of Config, after the changes that are not nil. n1 founds the cluster.
 func (c *Cluster) Start(size int, changes ...func(*node.Config)) []*node.Node {
@@ -83,7 +90,10 @@ func (c *Cluster) Start(size int, changes ...func(*node.Config)) []*node.Node {
 		}
 		others = append(others, cfg)
 	}
-	c.Nodes = append([]*node.Node{first}, c.StartAll(others...)...)
+	c.Nodes = []*node.Node{first}
+	for wave := range slices.Chunk(others, joinsAtOnce) {
+		c.Nodes = append(c.Nodes, c.StartAll(wave...)...)
+	}
 	if voters := min(candidates, int(first.Parts().Table.Settings().Voters)); voters >= 3 {
 		c.AwaitVoters((voters-1)|1, c.Nodes...) // an odd number
 	}
