@@ -252,7 +252,8 @@ final class Rows extends View {
         return row.change(unread: change.integer('count'));
       case 'prefer' || 'room':
         // The user may now read a last message from before joining.
-        if (change.flag('all_history') && row.lastMessage == null) _outdated.add(row.peer);
+        final lacksLast = row.lastMessage == null && row.seq > BigInt.zero;
+        if (change.type == 'room' && lacksLast) _outdated.add(row.peer);
         return row.applyState(change);
       case 'recall' when !_deletes(change):
         // A node below revision 5 sends no new count.

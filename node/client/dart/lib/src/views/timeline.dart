@@ -254,7 +254,8 @@ final class Timeline extends View {
       case 'leave':
         messages = [];
         _isOpen ? reload() : stop();
-      case 'room' when change.flag('all_history') && messages.firstOrNull?.seq != BigInt.one:
+      case 'room' when messages.firstOrNull?.seq != BigInt.one:
+        // Also without all_history, the history may have been open for a moment, which suffices.
         needsReload |= _isOpen && messages.length < _pageSize;
         _isAtBeginning = false;
       case 'recall' when change.optional('first') != null:
