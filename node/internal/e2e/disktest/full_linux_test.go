@@ -105,6 +105,7 @@ func TestDeletingMessagesCuresAFullDisk(t *testing.T) {
 	leave(3)
 	store(100)
 	sound.awaitHealth("n3: its copy is closed", "delete messages")
+	leave(0)
 	must(t, sound.api.SetStoreRule(t.Context(), admin.StoreRule{Count: 1}))
 	sound.awaitSound()
 	sound.awaitHealth("MayFail:1")

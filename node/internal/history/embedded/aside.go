@@ -32,8 +32,10 @@ const (
 // setAside moves the closed copy into a new folder. If the process ends before a new copy has begun,
 // the next one misses the log, and repeats all steps.
 func (h *home) setAside() error {
-	if err := h.NoteMember(); err != nil {
-		return err
+	if !h.WasMember() { // a full disk would refuse a second note
+		if err := h.NoteMember(); err != nil {
+			return err
+		}
 	}
 	if err := os.MkdirAll(h.Dir, 0o700); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"imroute/node/clock"
 	"imroute/node/datadir"
 )
 
@@ -156,8 +157,14 @@ func (f *blobFile) SyncTo(length int64) (bool, error) {
 	return full, nil
 }
 
+// Close deletes a file that Pebble has given up. Pebble would keep it until the next start, and try again at once
+// with another one, so a full disk would soon have no inodes either.
 func (f *blobFile) Close() error {
 	f.check(f.File.Close())
+	if f.refused {
+		_ = f.fs.Remove(f.name) // otherwise the next start does it
+		clock.Sleep(f.fs.alive, min(roomPoll, f.fs.patience))
+	}
 	return nil
 }
 

@@ -101,6 +101,9 @@ func flushOnFullDisk(t *testing.T, faults *blobFaults, ops []history.Op) {
 		}
 	}
 	_ = s.Close() // it may repeat the failure
+	if files, err := disk.List("history"); err != nil || strings.Count(fmt.Sprint(files), ".blob") > 1 {
+		t.Errorf("failed attempts have left files: %v, %v", files, err)
+	}
 
 	s = openState(t, disk)
 	defer s.Close()
@@ -116,6 +119,18 @@ func flushOnFullDisk(t *testing.T, faults *blobFaults, ops []history.Op) {
 			t.Errorf("message %d differs", i)
 		}
 	}
+}
+
+func TestClosingEndsACompactionOnAFullDisk(t *testing.T) {
+	faults := &blobFaults{times: 1 << 60}
+	s := openState(t, errorfs.Wrap(vfs.NewMem(), faults))
+	defer s.Close()
+	applyNext(t, s, randomMessages(10, 1000)...)
+	freed := make(chan error, 1)
+	go func() { freed <- s.Free(t.Context()) }()
+	wait.Until(t, "a failed flush", func() bool { return faults.seen.Load() > 0 })
+	s.fs.end(errClosing)
+	wait.Until(t, "the end of the compaction", func() bool { return len(freed) > 0 })
 }
 
 func TestStartOnFullDisk(t *testing.T) {

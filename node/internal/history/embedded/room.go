@@ -43,10 +43,18 @@ func (s *State) Free(ctx context.Context) error {
 	err := s.dropCheckLocked() // a check that nobody came for would keep every deleted row
 	s.mu.Unlock()
 	if err == nil {
-		err = s.db.Compact(ctx, []byte{0}, []byte{0xff}, false)
+		err = s.compact(ctx)
 	}
 	if err != nil {
 		s.freed.Store(false)
 	}
 	return err
+}
+
+// compact ends with the member, like Flush. Pebble first waits for a flush, which a full disk never allows.
+func (s *State) compact(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.fs.alive, cancel)()
+	return s.db.Compact(ctx, []byte{0}, []byte{0xff}, false)
 }
