@@ -52,7 +52,11 @@ func makeKey(hk wire.HashKey, c wire.ClientID) key {
 	return key{h, hid, c}
 }
 
-func (k key) tag() uint16  { return uint16(k.hid) }
+// userBits are the bits of a tag that all devices of a user share. A search for them skips other rows without
+// reading them. They are the lowest bits, so the devices still spread over the slots.
+const userBits = 1<<6 - 1
+
+func (k key) tag() uint16  { return uint16(k.hid&^userBits | k.h&userBits) }
 func (k key) rowSize() int { return rowHeader + len(k.Tenant) + len(k.ID) }
 
 func slotCount(size int) int { return size / 40 }

@@ -135,8 +135,10 @@ func (s *stripe) dirs(yield func(*dir) bool) {
 // with rows of others, too. One page of root must have the whole range.
 func (s *stripe) between(lo, hi uint64, f func(p page, off int)) {
 	visit := func(p page) {
-		for _, off := range p.rows {
-			f(p, off)
+		for tag, off := range p.rows {
+			if lo != hi || (tag^uint16(lo))&userBits == 0 {
+				f(p, off)
+			}
 		}
 	}
 	p := s.root.refs[s.root.index(key{h: lo})]
