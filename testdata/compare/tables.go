@@ -40,6 +40,7 @@ func tables() []table {
 // origin says which build is measured, when and where.
 func origin() (string, error) {
 	build, err := firstLine(*imctl, "version")
+	build, _, _ = strings.Cut(build, " (") // the version names the commit
 	return fmt.Sprintf("Measured on %s with %s, on %d cores of %s.", time.Now().Format(time.DateOnly), build, runtime.NumCPU(), processor()), err
 }
 
