@@ -39,7 +39,8 @@ func topicKey(hk wire.HashKey, buf *topicBuf, t wire.Topic, block int) key {
 	buf[0], buf[1], buf[2] = byte(t.Kind), byte(block), byte(block>>8)
 	n := copy(buf[blockKey:], t.Tenant)
 	c := wire.ClientID{Tenant: unsafe.String(&buf[0], blockKey+n), ID: t.Name}
-	return key{hid: hk.ID(c), ClientID: c}
+	h := hk.ID(c)
+	return key{h, h, c}
 }
 
 // topicAt returns the topic and the block of a row. The topic shares memory with the page.
