@@ -157,8 +157,8 @@ func (f *blobFile) SyncTo(length int64) (bool, error) {
 	return full, nil
 }
 
-// Close deletes a file that Pebble has given up. Pebble would keep it until the next start, and try again at once
-// with another one, so a full disk would soon have no inodes either.
+// Close deletes a file that Pebble has given up, and delays the next attempt. Pebble would keep the file until the
+// next start, and try again at once with another one, so a full disk would soon have no inodes either.
 func (f *blobFile) Close() error {
 	f.check(f.File.Close())
 	if f.refused {

@@ -40,7 +40,8 @@ func TestIntactCopyIsGivenUpOnlyIfThatIsSafeAndHelps(t *testing.T) {
 			CopiesSuffice: func(sound []history.Copy) bool { return len(sound) == 2 },
 			AskToCompact:  func(context.Context, wire.NodeID) {},
 			Resign:        func(context.Context, wire.NodeID) (uint64, error) { return 7, nil },
-			NoteMember:    func() error { return nil },
+			WasMember:     func() bool { return true },
+			NoteMember:    func() error { return errors.New("the disk is full") },
 		}}
 		state := filepath.Join(h.Dir, stateDir)
 		succeed(t, errors.Join(os.WriteFile(state, nil, 0o600), os.Truncate(state, 300*mib)))
