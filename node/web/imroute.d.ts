@@ -447,7 +447,7 @@ export interface ClientStore<T> extends Store<T> {
 export interface Loading {
   /** The first page has neither come nor failed. The view may show a kept or saved copy meanwhile. */
   readonly loading: boolean;
-  /** The content may be outdated: there is no connection, or it has not been read since the login. */
+  /** The content may be outdated: there is no connection, or it has not been read since the login. Always set. */
   readonly stale?: boolean;
   /** `loadMore` may bring more. */
   readonly more: boolean;
@@ -480,7 +480,7 @@ export interface Inbox extends ClientStore<InboxSnapshot> {
 export interface ThreadSnapshot extends Loading, Pick<Summary, "data" | "muted" | "ownData"> {
   /** The latest messages in their order, without gaps. Recalled ones stay, and deleted ones go. */
   readonly messages: readonly Message[];
-  /** After `openAt`: `loadNewer` may bring more. New messages are added only once this is false. */
+  /** After `openAt`: `loadNewer` may bring more. New messages are added only once this is false. Always set. */
   readonly moreNewer?: boolean;
   /** Messages of `enqueue` that `messages` does not have yet, in the order of sending. Show them below it. */
   readonly outbox: readonly Outgoing[];
@@ -499,7 +499,7 @@ export interface Outgoing {
   readonly time: Date;
   /** `pending`: the SDK keeps trying. `failed`: it was refused for good, or the client has ended. */
   readonly status: "pending" | "failed";
-  /** Why a pending message waits: `offline` without a connection, or else the `error` of the first pending one. */
+  /** Why a pending message waits: `offline` without a connection, or else the `error` of the first pending one. Always set. */
   readonly waiting?: ImrouteError | null;
   /** Why the last attempt failed. After `timeout` or `unknown`, the message may be stored. */
   readonly error: ImrouteError | null;

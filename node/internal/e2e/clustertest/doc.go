@@ -1,2 +1,2 @@
-// Package clustertest covers MQTT beside the SDK, back ends, private groups and the calls of operators.
+// Package clustertest covers how MQTT works with the SDK, back ends, private groups and the calls of operators.
 package clustertest

@@ -33,8 +33,8 @@ func TestSeeds(t *testing.T, driver ...string) {
 	test(t, cfg)
 }
 
-// corrected are scenarios whose released text has a race, with the nodes of that release too. It takes the
-// result of a send as proof of the joins before it.
+// corrected are scenarios whose text in 0.6.0 has a race, with the nodes of that release too. It takes the
+// result of a send as proof of the joins before it. Delete the list when release.Last moves on.
 var corrected = []string{"core/left-group.txt", "core/rejoin.txt"}
 
 // TestReleased is Test with the scenarios of a release, whose files are in the folder source.
