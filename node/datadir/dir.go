@@ -332,6 +332,7 @@ func (d *Dir) Close() error {
 	if d.begun && d.checkLocked() == nil { // otherwise the folder stays as it is
 		err = d.tickLocked(0)
 	}
+	unlock(d.lock)
 	err = errors.Join(err, d.lock.Close())
 	d.lock = nil
 	return err

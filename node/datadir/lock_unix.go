@@ -27,6 +27,10 @@ func Lock(f *os.File) error {
 	}
 }
 
+// unlock precedes the closing of f. A child process shares all open files until its exec, and would keep the
+// lock that long.
+func unlock(f *os.File) { _ = unix.Flock(int(f.Fd()), unix.LOCK_UN) } // closing ends the lock too
+
 // free returns the bytes and the inodes that an ordinary user may still use.
 func free(path string) (bytes, inodes uint64, err error) {
 	var st unix.Statfs_t

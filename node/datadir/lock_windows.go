@@ -23,6 +23,9 @@ func Lock(f *os.File) error {
 	return err
 }
 
+// unlock leaves it to the closing of the file, because child processes do not get its handle.
+func unlock(*os.File) {}
+
 func free(path string) (n, inodes uint64, err error) {
 	p, err := windows.UTF16PtrFromString(path)
 	if err != nil {
