@@ -2,10 +2,12 @@ package testcluster
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"imroute/mesh/wire"
@@ -107,7 +109,7 @@ func (c *Cluster) StartAll(cfgs ...node.Config) []*node.Node {
 	nodes, errs := make([]*node.Node, len(cfgs)), make([]error, len(cfgs))
 	var wg sync.WaitGroup
 	for i, cfg := range cfgs {
-		wg.Go(func() { nodes[i], errs[i] = c.Open(cfg) })
+		wg.Go(func() { nodes[i], errs[i] = c.openWhenFree(cfg) })
 	}
 	wg.Wait()
 	c.Must(errs...)
@@ -115,6 +117,18 @@ func (c *Cluster) StartAll(cfgs ...node.Config) []*node.Node {
 		c.AwaitReady(n)
 	}
 	return nodes
+}
+
+// openWhenFree waits for the addresses of a restart. While another test starts a process, that has a copy of
+// the former sockets.
+func (c *Cluster) openWhenFree(cfg node.Config) (n *node.Node, err error) {
+	_ = wait.Within(wait.Patience, func() error { // err has the result
+		if n, err = c.Open(cfg); errors.Is(err, syscall.EADDRINUSE) {
+			return err
+		}
+		return nil
+	})
+	return n, err
 }
 
 // StartNode starts a node and waits until it is ready.

@@ -3,6 +3,7 @@ package testcluster
 import (
 	"fmt"
 	"testing"
+	"time"
 )
 
 func TestMain(m *testing.M) { Main(m) }
@@ -27,6 +28,20 @@ func TestKilledNodeRestarts(t *testing.T) {
 		c.Leader(n2, n3)
 		if again := c.StartNode(c.Config("n1")); again.ID() != n1.ID() {
 			t.Errorf("n1 is back as %v, want %v", again.ID(), n1.ID())
+		}
+	})
+}
+
+func TestRestartWaitsForItsAddress(t *testing.T) {
+	Virtual(t, func(t *testing.T, c *Cluster) {
+		n := c.Found("n1")
+		addrs := n.Addrs()
+		c.Stop(n)
+		former, err := c.ListenPacket(addrs.Mesh)
+		c.Must(err)
+		time.AfterFunc(time.Second, func() { _ = former.Close() })
+		if again := c.StartNode(c.Again("n1", addrs)); again.Addrs().Mesh != addrs.Mesh {
+			t.Errorf("n1 is back at %s, want %s", again.Addrs().Mesh, addrs.Mesh)
 		}
 	})
 }
