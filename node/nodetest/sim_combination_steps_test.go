@@ -66,6 +66,7 @@ func (c *combination) switchOff(n *simNode) (end func()) {
 	if n.running() {
 		n.crash()
 	}
+	c.net.Unplug(n.i) // a node that has ended by itself answers calls until it is closed
 	c.machines[n.i].off++
 	return func() {
 		c.machines[n.i].off--
