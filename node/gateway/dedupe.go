@@ -85,6 +85,14 @@ func (d *dedupe) look(instance, counter uint64) (idState, *peer, *seen) {
 	return overtaken, p, nil
 }
 
+// hasEarlier reports whether an overtaken message lies between two accepted ones, so that the client lacks it.
+// One before the first may have reached the client's former session.
+func (d *dedupe) hasEarlier(id wire.MessageID) bool {
+	p := d.sender(id.Instance)
+	before, _ := p.find(id.Counter)
+	return before > 0 || p.lost > 0
+}
+
 // took records an accepted message. known is the sender that look returned. Without p nobody waits
 // for the result, and repeats get Unknown.
 func (d *dedupe) took(known *peer, instance, counter uint64, p *awaited) {

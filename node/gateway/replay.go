@@ -72,7 +72,7 @@ func (s *Session) addSharedLocked(f *wire.Shared, size int, it item) {
 
 // castRefusedLocked returns the result for the sender of a message that was not admitted with this code.
 func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
-	if code == wire.Overloaded {
+	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) {
 		s.voidTicketLocked()
 	}
 	if code != wire.NotOwner || s.epoch == 0 {

@@ -230,6 +230,25 @@ func TestFullQueueIsAGap(t *testing.T) {
 	})
 }
 
+// A sender that has moved may repeat a message after its next one has arrived.
+func TestOvertakenMessageIsAGap(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		bob, attempt := r.app(r.config("bob", 1, true, "room")), uint64(0)
+		say := func(id uint64, text string) {
+			attempt++
+			ann := r.RawLogin(r.Nodes[0], "ann", 7, attempt)
+			ann.Want(wire.TypeWelcome)
+			ann.Ask(wire.Frame{Type: wire.TypeSend, Kind: wire.ToGroup, To: "room", ID: id, Ack: wire.AckOwner, Payload: []byte(text)})
+		}
+		say(2, "two")
+		say(4, "four")
+		say(1, "one") // a former session of bob may have had it
+		bob.sees("two", "four")
+		say(3, "three")
+		bob.sees("gap")
+	})
+}
+
 func TestTicketBelongsToOneClient(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
 		attempt := uint64(0)
