@@ -104,6 +104,18 @@ func (rec *recipient) unresolved(r *Router, next wire.Epoch) *path {
 	return &old
 }
 
+// stillInLane returns a path for the messages that the lane may yet give back, or nil. The table can lag behind the
+// owner's refusals, so a message that joins a retry queue waits for them even if the epoch seems unchanged. It does not
+// wait for answers, which the recipient's handler can delay.
+func (rec *recipient) stillInLane() *path {
+	if rec == nil || rec.path.lane == nil || rec.path.lane.Settled() >= rec.path.seq {
+		return nil
+	}
+	inLane := rec.path
+	inLane.open = nil
+	return &inLane
+}
+
 // use notes that messages to id take this route from now on. rec is the result of find. use returns
 // nil without an Order.
 func (o *Order) use(r *Router, rec *recipient, id string, route *raftfsm.Route) *recipient {

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
+	"imroute/node/quorum"
 	"imroute/testdata/wait"
 )
 
@@ -128,6 +130,32 @@ func TestOrderKeepsWhatNothingWentPast(t *testing.T) {
 	delivered(t, bob, 1)
 	g.sendMsg(alice, "bob", 2, wire.AckNone, patience)
 	delivered(t, bob, 1, 2)
+}
+
+// Refusals return one by one. A new message must wait for the last, even if the table still has the old route.
+func TestOrderHoldsBetweenTwoRefusals(t *testing.T) {
+	g, alice, bob := moving(t, wire.AckNone)
+	refuse := func(counter uint64) {
+		m := alice.message(wire.ToClient, "bob", counter, wire.AckNone)
+		m.LeftMS = uint32(patience.Milliseconds())
+		g.Status(g.lanes[2], wire.Status{Seq: counter, Code: wire.NotOwner, Index: 1}, m)
+	}
+	readError := errors.New("the read takes a while")
+	g.set(func() {
+		g.routes["bob"] = route("bob", 2, 11)
+		g.truth = func(string) (quorum.Location, error) {
+			return quorum.Location{Route: route("bob", rigSelf, 12), Found: true}, readError
+		}
+	})
+	g.sendMsg(alice, "bob", 2, wire.AckNone, patience)
+	refuse(1)
+	g.sendMsg(alice, "bob", 3, wire.AckOwner, 200*time.Millisecond)
+	g.sendMsg(alice, "bob", 4, wire.AckNone, patience)
+	g.set(func() { readError = nil })
+	alice.wants(t, "3 unavailable")
+	refuse(2)
+	g.set(func() { g.over[2] = true }) // in place of the lane's acknowledgement
+	delivered(t, bob, 1, 2, 4)
 }
 
 func TestOrderHoldEndsWithTheTimeOut(t *testing.T) {

@@ -71,6 +71,9 @@ func (r *Router) sendToClient(s Sender, o *Order, m *wire.Forward, timeout time.
 			}
 		}
 	}
+	if behind == nil {
+		behind = rec.stillInLane()
+	}
 	r.retries.add(r, f, 0, behind)
 }
 
