@@ -23,12 +23,19 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/node/datadir"
+	"imroute/testdata/ports"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newWorld returns a World with the command "node start", whose server comes from start.
+// newWorld returns a World with the command "node start", whose server comes from start. It replaces the default
+// addresses, which the tests of another package may take at any time.
 func newWorld(t *testing.T, start serverStarter) *clitest.World {
+	defaults := defaultBinds
+	t.Cleanup(func() { defaultBinds = defaults })
+	for _, addr := range kit.Listeners(&defaultBinds) {
+		*addr = ports.Free(t)
+	}
 	return clitest.NewWorld(t, func(a *kit.App) []*cobra.Command {
 		return []*cobra.Command{kit.Group("node", "Nodes", startCmd(a, start))}
 	})
