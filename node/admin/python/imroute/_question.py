@@ -109,7 +109,8 @@ class Question:
         self._client = client
         self._assistant = assistant
         self._change = change
-        # Prompts set the first two, and the worker the others: see Worker._call_handler.
+        # Prompts set the first three, and the worker the others: see Worker._call_handler.
+        self._keeps_failed = False  # a prompt has a question whose answer has failed
         self._may_repeat = False  # a second call would get another prompt
         self._may_be_stuck = False  # a prompt could be reduced, and the last answer has failed
         self._is_repeated = False
@@ -135,7 +136,7 @@ class Question:
         begins, and neighbours of one role are joined.
 
         `keep_failed` decides on earlier questions whose answer failed. By default they stay. If the
-        handler then raises an error with the HTTP status 400, 413 or 422, before it has written
+        handler then raises an error with the `status_code` 400, 413 or 422, before it has written
         anything, it is called once more: without them, and without earlier reasoning and images.
 
         Reasoning, tool calls and images take the form of OpenAI's chat completions. The `format`
@@ -164,6 +165,7 @@ class Question:
             turns = [reduced(turn, format, files=m.seq <= reduce_to) for turn, m in pairs]
 
         has_failed = keep_failed is None and len(answered) < len(context)
+        self._keeps_failed |= has_failed
         if has_failed or any(reduced(turn, format, files=True) != turn for turn in turns[1:]):
             self._may_repeat |= keep_failed is None
             self._may_be_stuck |= bool(answers) and _has_failed(answers[0])

@@ -15,17 +15,27 @@ def is_refusal(error: BaseException) -> bool | None:
 
     None means unknown: a model in this process raises the same types as a faulty program.
     """
-    for _ in range(_MAX_CAUSES):
-        if isinstance(error, Error) and not error.__cause__:
+    for cause in _causes(error):
+        if isinstance(cause, Error) and not cause.__cause__:
             return False
-        if status := _status_of(error):
+        if status := _status_of(cause):
             return status in _REFUSING
-        if isinstance(error, OSError | httpx.TransportError):
+        if isinstance(cause, OSError | httpx.TransportError):
             return False
-        if not error.__cause__:
-            break
-        error = error.__cause__
     return None
+
+
+def has_status_code(error: BaseException) -> bool:
+    """Most models' SDKs set `status_code`. The HTTP clients that a handler's tools use do not."""
+    return any(getattr(cause, "status_code", None) in _REFUSING for cause in _causes(error))
+
+
+def _causes(error: BaseException) -> list[BaseException]:
+    """Returns the error, and those that it was raised from."""
+    causes = [error]
+    while (cause := causes[-1].__cause__) and len(causes) < _MAX_CAUSES:
+        causes.append(cause)
+    return causes
 
 
 def _status_of(error: BaseException) -> int:

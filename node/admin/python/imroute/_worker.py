@@ -13,7 +13,7 @@ from ._client import AsyncClient
 from ._errors import AnswerError, Error, NotAuthorError, StoppedError, UnavailableError
 from ._question import Question, answer_fields
 from ._queue import Pending, Queue
-from ._refusal import is_refusal
+from ._refusal import has_status_code, is_refusal
 from ._stream import AsyncStream
 from ._text import well_formed
 from ._types import Fields
@@ -258,6 +258,7 @@ class Worker:
         keep all three, because most models accept them and the user may say "try again". After a
         proven refusal, the handler is called once more with a reduced prompt. After an unexplained
         error it is not, because it may already have run a tool: only later prompts are reduced.
+        An HTTP client's status may be a tool's too, so it counts only after a failed question.
         """
         try:
             await self._handler(question, answer)
@@ -267,7 +268,8 @@ class Worker:
             refused = is_refusal(error)
             if is_over or not answer._writer.is_empty or refused is False:
                 raise
-            if not (refused and question._may_repeat):
+            is_of_model = question._keeps_failed or has_status_code(error)
+            if not (refused and is_of_model and question._may_repeat):
                 question._maybe_refused = refused or question._may_repeat
                 raise
             _log.warning(

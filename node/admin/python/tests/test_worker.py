@@ -363,6 +363,7 @@ IMAGE = {"type": "file", "url": "https://example.com/a.png", "mediaType": "image
     ("error", "keep_failed", "calls", "failed"),
     [
         (http_error(400), None, "abbccddee", ""),
+        (error_with(response=httpx.Response(400)), None, "abccddee", "b"),  # may be a tool's
         (http_error(400), False, "abcde", "bc"),
         (ValueError(), None, "abcde", "bc"),
         (ValueError(), True, "abcde", "bcde"),
