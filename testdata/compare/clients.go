@@ -35,8 +35,7 @@ func measureClients(out io.Writer, wanted selection) error {
 		return nil
 	}
 	fmt.Fprint(out, "\nEach row is a single run.\n\n")
-	fmt.Fprintln(out, "| `imctl bench` | per second | p50 | p99 | also measured |")
-	fmt.Fprintln(out, "| --- | --- | --- | --- | --- |")
+	printRow := startTable(out, "`imctl bench`", "per second", "p50", "p99", "also measured")
 	for _, args := range loads {
 		var r clientsResult
 		printed, err := output(*imctl, strings.Fields("bench "+args+" --output json")...)
@@ -46,7 +45,7 @@ func measureClients(out io.Writer, wanted selection) error {
 		if err != nil {
 			return fmt.Errorf("imctl bench %s: %w", args, err)
 		}
-		fmt.Fprintf(out, "| `%s` | %s | %s ms | %s ms | %s |\n", args, number(r.Rate), number(r.P50/1000), number(r.P99/1000), r.details(args))
+		printRow("`"+args+"`", number(r.Rate), number(r.P50/1000)+" ms", number(r.P99/1000)+" ms", r.details(args))
 	}
 	return nil
 }

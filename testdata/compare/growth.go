@@ -44,23 +44,29 @@ func scenesTable(name string, scenes []scene) table {
 
 // measureScenes prints the table of a set, if any of its rows is wanted.
 func measureScenes(out io.Writer, set string, scenes []scene, wanted selection) error {
-	heading := sync.OnceFunc(func() {
+	start := sync.OnceValue(func() rowPrinter {
 		fmt.Fprintf(out, "\nEach figure and each ratio is the median of %d turns.\n\n", *turns)
-		fmt.Fprintln(out, "| work | cost | worst turn | against | its cost | ratio |")
-		fmt.Fprintln(out, "| --- | --- | --- | --- | --- | --- |")
+		columns := []string{"work", "cost", "worst turn"}
+		if slices.ContainsFunc(scenes, scene.compares) {
+			columns = append(columns, "compared with", "its cost", "ratio")
+		}
+		return startTable(out, columns...)
 	})
 	var failures []error
 	for _, s := range scenes {
-		s.rows = slices.DeleteFunc(s.rows, func(r growthRow) bool { return !wanted(r.name, set) })
+		s.rows = slices.DeleteFunc(slices.Clone(s.rows), func(r growthRow) bool { return !wanted(r.name, set) })
 		if len(s.rows) > 0 {
-			heading()
-			failures = append(failures, s.measure(out))
+			failures = append(failures, s.measure(start()))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (s scene) measure(out io.Writer) error {
+func (s scene) compares() bool {
+	return slices.ContainsFunc(s.rows, func(r growthRow) bool { return r.reference != nil })
+}
+
+func (s scene) measure(printRow rowPrinter) error {
 	var servers rig
 	defer servers.stop()
 	var unprepared error
@@ -75,17 +81,17 @@ func (s scene) measure(out io.Writer) error {
 	for _, r := range s.rows {
 		err := unprepared
 		if err == nil {
-			err = r.measure(out)
+			err = r.measure(printRow)
 		}
 		if err != nil {
-			fmt.Fprintf(out, "| %s | failed | | | | |\n", r.name)
+			printRow(r.name, "failed")
 			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (r growthRow) measure(out io.Writer) error {
+func (r growthRow) measure(printRow rowPrinter) error {
 	probes := []probe{r.work}
 	if r.reference != nil {
 		probes = append(probes, r.reference)
@@ -106,12 +112,11 @@ func (r growthRow) measure(out io.Writer) error {
 	for i, reference := range references {
 		ratios = append(ratios, works[i]/reference)
 	}
-	fmt.Fprintf(out, "| %s | %.2f %s | %.2f |", r.name, median(works), r.unit, slices.Max(works))
-	if r.reference == nil {
-		fmt.Fprintln(out, " | | |")
-		return nil
+	cells := []string{r.name, number(median(works)) + " " + r.unit, number(slices.Max(works))}
+	if r.reference != nil {
+		cells = append(cells, r.against, number(median(references))+" "+r.unit, ratio(median(ratios)))
 	}
-	fmt.Fprintf(out, " %s | %.2f %s | %.2f × |\n", r.against, median(references), r.unit, median(ratios))
+	printRow(cells...)
 	return nil
 }
 

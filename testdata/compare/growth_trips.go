@@ -45,7 +45,7 @@ func roundTripScene() scene {
 	withoutStore := func() (node, error) { return nodes[1], nil }
 	withStore := sync.OnceValues(func() (node, error) { return followerOfBoth(nodes) })
 	row := func(name string, place func() (node, error), step func(at node) (float64, error)) growthRow {
-		return growthRow{name: "round trips: " + name, unit: "round trips", work: func(int) (float64, error) {
+		return growthRow{name: name, unit: "round trips", work: func(int) (float64, error) {
 			at, err := place()
 			if err != nil {
 				return 0, err

@@ -22,7 +22,7 @@ const (
 // of its own: with a slot for each id, or with a subscription.
 func holdersRow() row {
 	return row{
-		name: fmt.Sprintf("two holders with %d ids each, %d at a time", *heldIDs, holdersWindow), peerName: "NATS",
+		name: fmt.Sprintf("two holders with %s ids each, %s acknowledged messages at a time", thousands(*heldIDs), thousands(holdersWindow)), peerName: "NATS",
 		ours: measureHolders, peer: measureSubscribers,
 	}
 }

@@ -31,7 +31,7 @@ func holdingScene() scene {
 		{" again at another node, while the former connection is open", func(*holder) {}},
 	} {
 		slots := twoProbes(func() ([2]float64, error) { return costOfHolding(nodes, work.former) })
-		name := fmt.Sprintf("holding %d ids%s", *heldIDs, work.name)
+		name := fmt.Sprintf("holding %s ids%s", thousands(*heldIDs), work.name)
 		for i, figure := range []string{": time", ": processor time of the nodes"} {
 			rows = append(rows, growthRow{name: name + figure, unit: "ms", against: "as many clients", work: slots[i], reference: clients[i]})
 		}
@@ -140,7 +140,7 @@ func idleIDsScene() scene {
 	}
 	cpu := twoProbes(func() ([2]float64, error) { return growthOf(cpuNanos, 1e-6, pids) })
 	return scene{prepare: prepare, rows: []growthRow{{
-		name: fmt.Sprintf("processor time of a node with %d idle ids of a holder", *idleIDs), unit: "millicores",
+		name: fmt.Sprintf("processor time of a node with %s idle ids of a holder", thousands(*idleIDs)), unit: "millicores",
 		against: "a holder without ids", work: cpu[0], reference: cpu[1],
 	}}}
 }

@@ -120,12 +120,15 @@ func peersTable(name string, all func() []row, version func() (string, error)) t
 
 func measurePeers(out io.Writer, rows []row, peer string) error {
 	fmt.Fprintf(out, "\nCompared with %s, in %d turns of %v.\n\n", peer, *turns, *duration)
-	fmt.Fprintln(out, "| work | compared with | per second | ratio | p50 | p50, worst turn | p99 | CPU µs: nodes + generator |")
-	fmt.Fprintln(out, "| --- | --- | --- | --- | --- | --- | --- | --- |")
+	columns := []string{"work", "compared with", "per second", "ratio", "p50", "p99"}
+	if slices.ContainsFunc(rows, func(r row) bool { return r.args != "" }) { // only "imctl bench" measures it
+		columns = append(columns, "CPU µs: nodes + generator")
+	}
+	printRow := startTable(out, columns...)
 	var failures []error
 	for _, r := range rows {
-		if err := r.measure(out); err != nil { // the other rows are still of use
-			fmt.Fprintf(out, "| %s | %s | failed | | | | | |\n", r.name, r.peerName)
+		if err := r.measure(printRow); err != nil { // the other rows are still of use
+			printRow(r.name, r.peerName, "failed")
 			failures = append(failures, fmt.Errorf("%s: %w", r.name, err))
 		}
 	}
@@ -133,7 +136,7 @@ func measurePeers(out io.Writer, rows []row, peer string) error {
 }
 
 // measure prints the row. The sides take turns in going first, so that a drift favours neither.
-func (r row) measure(out io.Writer) error {
+func (r row) measure(printRow rowPrinter) error {
 	if r.prepare != nil {
 		stop, err := r.prepare()
 		if err != nil {
@@ -153,23 +156,22 @@ func (r row) measure(out io.Writer) error {
 		}
 		*results = append(*results, got)
 	}
-	each := func(figure func(ours, peer result) float64) (all []float64) {
+	over := func(figure func(ours, peer result) float64) float64 {
+		var all []float64
 		for i := range ours {
 			all = append(all, figure(ours[i], peers[i]))
 		}
-		return all
+		return median(all)
 	}
-	over := func(figure func(ours, peer result) float64) float64 { return median(each(figure)) }
-	p50 := each(func(a, b result) float64 { return a.P50 / b.P50 })
-	cpu := "" // only "imctl bench" measures it
+	cpu := ""
 	if nodes := over(func(a, _ result) float64 { return a.ServerCPU }); nodes > 0 {
-		cpu = fmt.Sprintf("%.2f + %.2f", nodes, over(func(a, _ result) float64 { return a.LoadCPU }))
+		cpu = number(nodes) + " + " + number(over(func(a, _ result) float64 { return a.LoadCPU }))
 	}
-	fmt.Fprintf(out, "| %s | %s | %s | %.2f × | %.2f × | %.2f × | %.2f × | %s |\n", r.name, r.peerName,
+	printRow(r.name, r.peerName,
 		number(over(func(a, _ result) float64 { return a.Rate })),
-		over(func(a, b result) float64 { return a.Rate / b.Rate }),
-		median(p50), slices.Max(p50),
-		over(func(a, b result) float64 { return a.P99 / b.P99 }),
+		ratio(over(func(a, b result) float64 { return a.Rate / b.Rate })),
+		ratio(over(func(a, b result) float64 { return a.P50 / b.P50 })),
+		ratio(over(func(a, b result) float64 { return a.P99 / b.P99 })),
 		cpu)
 	return nil
 }

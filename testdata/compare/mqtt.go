@@ -39,7 +39,7 @@ func mqttRows() (rows []row) {
 		lonePersistent = "mqtt --qos 1 --persistent --clients 1 --window 1 --warm 1.5s"
 		loneStored     = "send --ack stored --pairs 1 --window 1 --warm 1.5s"
 	)
-	rows = append(rows, benchRow(lonePersistent, "`"+loneStored+"`", benchSide(*imctl, loneStored)).in(setLone))
+	rows = append(rows, benchRow(lonePersistent, benchName(loneStored), benchSide(*imctl, loneStored)).in(setLone))
 	const filters = pairs + " --clients 100 --filters "
 	return append(rows, benchRow(filters+"100000", "1,000 filters", benchSide(*imctl, filters+"1000")))
 }

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	restTime    = flag.Duration("rest", 30*time.Second, "measured time of a run at rest; clients ping every 10 s")
+	restTime    = flag.Duration("rest", 10*time.Second, "measured time of a run at rest; clients ping every 10 s")
 	idleClients = flag.Int("clients", 15_000, "idle TLS clients")
 )
 
@@ -149,7 +149,7 @@ func numberAfter(label, path string) (number float64, err error) {
 
 func idleClientsScene() scene {
 	r := growthRow{
-		name: fmt.Sprintf("processor time of three nodes with %d idle TLS clients", *idleClients),
+		name: fmt.Sprintf("processor time of three nodes with %s idle TLS clients", thousands(*idleClients)),
 		unit: "millicores", work: idleClientsProbe(*imctl),
 	}
 	if *release != "" {

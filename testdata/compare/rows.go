@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
 )
 
@@ -74,8 +75,14 @@ func benchSide(binary, args string) side {
 	return func() (result, error) { return bench(binary, args) }
 }
 
+// usualFlags are defaults of "imctl bench send" and "imctl bench group".
+var usualFlags = regexp.MustCompile(` --(ack none|pairs 100|transport tcp|size 128|window 327)\b`)
+
+// benchName is the name of a load in a table.
+func benchName(args string) string { return "`" + usualFlags.ReplaceAllString(args, "") + "`" }
+
 func benchRow(args, peerName string, peer side) row {
-	return row{name: "`" + args + "`", args: args, peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
+	return row{name: benchName(args), args: args, peerName: peerName, ours: benchSide(*imctl, args), peer: peer}
 }
 
 // natsRows compare with NATS, then imroute with itself under another load.

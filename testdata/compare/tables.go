@@ -89,12 +89,3 @@ func (t table) update(path, origin string) error {
 	}
 	return os.WriteFile(path, fmt.Appendf(nil, "%s\n\n%s %s\n\n%s", before, origin, strings.TrimSpace(rows.String()), after), 0o644)
 }
-
-// number rounds x, and separates its thousands.
-func number(x float64) string {
-	text := fmt.Sprintf("%.0f", x)
-	for i := len(text) - 3; i > 0; i -= 3 {
-		text = text[:i] + "," + text[i:]
-	}
-	return text
-}
