@@ -64,8 +64,8 @@ func (n *Node) withdrawFromReplays(gone *removed.Set) {
 // ending is raftfsm.FSMConfig.Ending.
 func (n *Node) ending(e *raftfsm.Ending) {
 	n.router.Ending(e)
-	if l := n.present.Load(); l != nil && !e.Orderly {
-		l.Replay.NodeCrashed()
+	if l := n.present.Load(); l != nil {
+		l.Replay.NodeEnded()
 	}
 }
 

@@ -212,6 +212,21 @@ func TestHoldEndsWithAGap(t *testing.T) {
 	}, testcluster.KeepLease)
 }
 
+// The node stops in good order, but a message is still in its lane to the client's list.
+func TestStopDuringAReturnIsAGap(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		ann, bob := r.app(r.config("ann", 2, false)), r.app(r.config("bob", 1, true, "room"))
+		bob.leave()
+		r.Net.Set(r.Host("n3"), r.Host("n2"), simnet.Path{Loss: 1})
+		_, err := ann.SendTo(r.Ctx, room, []byte("lost"), client.WithAck(wire.AckNone))
+		r.Must(err)
+		bob.Restore()
+		wait.Until(t, "the login", func() bool { return bob.State().Kind == client.Connected })
+		r.Stop(r.Nodes[2])
+		bob.sees("gap")
+	})
+}
+
 func TestFullQueueIsAGap(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
 		ann, events := r.app(r.config("ann", 1, false)), &app{r: r}

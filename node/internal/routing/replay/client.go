@@ -66,8 +66,8 @@ func (c *Client) CountGap() { c.sv.cfg.Stats.Gaps.Add(1) }
 
 func (c *Client) Opened(q Queue) (hold bool) {
 	if c.Resumes() {
-		crashes := c.sv.crashes.Load()
-		return c.sv.tasks.Go(func() { c.resume(q, crashes) })
+		endings := c.sv.endings.Load()
+		return c.sv.tasks.Go(func() { c.resume(q, endings) })
 	}
 	if c.member.ID().Attempt == 1 && !c.handsOver { // it has had no session before
 		return false

@@ -59,7 +59,7 @@ type Service struct {
 	bans    *raftfsm.Subscription
 	memory  memory
 	serial  atomic.Uint64 // of the last ticket
-	crashes atomic.Uint64 // see NodeCrashed
+	endings atomic.Uint64 // see NodeEnded
 	wake    chan struct{} // capacity 1: there is a list
 
 	mu        sync.Mutex
@@ -93,9 +93,9 @@ func (sv *Service) Run(ctx context.Context) {
 	sv.cfg.Stats.Bytes.Store(0)
 }
 
-// NodeCrashed notes that an incarnation ends without having stopped in good order. Its last messages may have
-// reached only some nodes, so the returns in progress report a gap.
-func (sv *Service) NodeCrashed() { sv.crashes.Add(1) }
+// NodeEnded notes that an incarnation ends. Its last messages may have reached only some nodes, even if it stops
+// in good order, so the returns in progress report a gap.
+func (sv *Service) NodeEnded() { sv.endings.Add(1) }
 
 // Withdraw forgets the messages and the lists of deleted users.
 func (sv *Service) Withdraw(gone *removed.Set) {

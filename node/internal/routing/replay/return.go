@@ -74,11 +74,11 @@ func (c *Client) Resume(ticket string, received uint64, syncing func() bool) {
 	}
 }
 
-// resume is the return of a client with resume. crashes is Service.crashes when its session opened.
+// resume is the return of a client with resume. endings is Service.endings when its session opened.
 //
 // After a gap the application reloads its state, and relies on live messages from then on. So a gap is reported only when
 // all nodes know the session's groups. If the hold cannot last that long, the gap is reported twice.
-func (c *Client) resume(q Queue, crashes uint64) {
+func (c *Client) resume(q Queue, endings uint64) {
 	sv := c.sv
 	ctx, cancel := context.WithTimeout(sv.ctx, resumeHold)
 	defer cancel()
@@ -112,7 +112,7 @@ func (c *Client) resume(q Queue, crashes uint64) {
 	unlisted := func(t wire.Topic) bool {
 		return !listed[t.Name] && (c.member.Lasting(t) || slices.Contains(r.groups, t))
 	}
-	gap := !list.Complete || slices.ContainsFunc(groupsOf(c.member), unlisted) || sv.crashes.Load() != crashes
+	gap := !list.Complete || slices.ContainsFunc(groupsOf(c.member), unlisted) || sv.endings.Load() != endings
 	late := gap && !c.awaitGroups(ctx, rejoinTime, r)
 	if q.Release(c.allowed(list), gap) && list.Found {
 		sv.start(t.source, stepDone, key)
