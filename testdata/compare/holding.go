@@ -138,7 +138,7 @@ func idleIDsScene() scene {
 		time.Sleep(settling)
 		return nil
 	}
-	cpu := twoProbes(func() ([2]float64, error) { return growthOf(cpuNanos, 1e-6, pids) })
+	cpu := twoProbes(func() ([2]float64, error) { return growthOf(cpuNanos, *restTime, 1e-6, pids) })
 	return scene{prepare: prepare, rows: []growthRow{{
 		name: fmt.Sprintf("processor time of a node with %s idle ids of a holder", thousands(*idleIDs)), unit: "millicores",
 		against: "a holder without ids", work: cpu[0], reference: cpu[1],

@@ -23,6 +23,9 @@ var (
 // settling lets servers finish what follows their start, such as the search for the largest packet.
 const settling = 10 * time.Second
 
+// diskTime is the measured time of a turn for disk writes, which are rare.
+const diskTime = 30 * time.Second
+
 // restScenes measure servers that have nothing to do. They need the counters of Linux.
 func restScenes() []scene {
 	if runtime.GOOS != "linux" {
@@ -46,10 +49,10 @@ func noClientScene() scene {
 		time.Sleep(settling)
 		return err
 	}
-	perSecond := func(read counter, scale float64) [2]probe {
-		return twoProbes(func() ([2]float64, error) { return growthOf(read, scale, [2][]string{ours, peers}) })
+	perSecond := func(read counter, over time.Duration, scale float64) [2]probe {
+		return twoProbes(func() ([2]float64, error) { return growthOf(read, over, scale, [2][]string{ours, peers}) })
 	}
-	cpu, disk := perSecond(cpuNanos, 1e-6), perSecond(writtenBytes, 24*60*60/1e6)
+	cpu, disk := perSecond(cpuNanos, *restTime, 1e-6), perSecond(writtenBytes, diskTime, 24*60*60/1e6)
 	cpuRow := growthRow{
 		name: "processor time of a node with a store and no client", unit: "millicores",
 		against: "NATS with JetStream", work: cpu[0], reference: cpu[1],
@@ -101,7 +104,7 @@ func (r *rig) restingNATS() (pids []string, err error) {
 type counter func(pid string) (float64, error)
 
 // growthOf returns by how much a counter grows per second and process on each side, times scale.
-func growthOf(read counter, scale float64, sides [2][]string) (rates [2]float64, err error) {
+func growthOf(read counter, over time.Duration, scale float64, sides [2][]string) (rates [2]float64, err error) {
 	add := func(factor float64) {
 		for side, pids := range sides {
 			for _, pid := range pids {
@@ -111,9 +114,9 @@ func growthOf(read counter, scale float64, sides [2][]string) (rates [2]float64,
 			}
 		}
 	}
-	add(-scale / restTime.Seconds())
-	time.Sleep(*restTime)
-	add(scale / restTime.Seconds())
+	add(-scale / over.Seconds())
+	time.Sleep(over)
+	add(scale / over.Seconds())
 	return rates, err
 }
 
