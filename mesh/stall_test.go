@@ -45,9 +45,16 @@ func TestStalledConnectionIsReplaced(t *testing.T) {
 	}
 	link.largest.Store(1000)
 	large := make([]byte, 5000)
-	if _, err := a.Call(testContext(t), 2, wire.CallDetail, large); err == nil || !strings.Contains(err.Error(), stallReason) {
-		t.Fatalf("the call ended with %v", err)
-	}
+	// One call may not be enough: the peer resets its stream after streamHeadWait, also before the stall is certain.
+	wait.Until(t, "the end of the stalled connection", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*streamHeadWait)
+		defer cancel()
+		_, err := a.Call(ctx, 2, wire.CallDetail, large)
+		if err == nil {
+			t.Fatal("a large call passed")
+		}
+		return strings.Contains(err.Error(), stallReason) || endedByStall(conn)
+	})
 	link.largest.Store(0)
 	callUntilAnswered(t, a, 2)
 }
