@@ -36,6 +36,7 @@ type live struct {
 func (w *Workload) useLive(t testing.TB) {
 	t.Helper()
 	w.live = &live{mode: w.o.live}
+	w.live.AttemptsMayFail = w.o.live == liveBroken
 	var steps []func()
 	for i := range 4 {
 		name, home := fmt.Sprint("live", i), i%len(w.c.Nodes)

@@ -249,15 +249,19 @@ func TestFullQueueIsAGap(t *testing.T) {
 func TestOvertakenMessageIsAGap(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
 		bob, attempt := r.app(r.config("bob", 1, true, "room")), uint64(0)
-		say := func(id uint64, text string) {
+		say := func(id uint64, text string) (missed uint32) {
 			attempt++
 			ann := r.RawLogin(r.Nodes[0], "ann", 7, attempt)
 			ann.Want(wire.TypeWelcome)
-			ann.Ask(wire.Frame{Type: wire.TypeSend, Kind: wire.ToGroup, To: "room", ID: id, Ack: wire.AckOwner, Payload: []byte(text)})
+			result, _ := ann.Ask(wire.Frame{Type: wire.TypeSend, Kind: wire.ToGroup, To: "room", ID: id, Ack: wire.AckOwner, Payload: []byte(text)})
+			return result.Missed
 		}
 		say(2, "two")
 		say(4, "four")
-		say(1, "one") // a former session of bob may have had it
+		// A former session of bob may have had this one, so only the sender is told.
+		if missed := say(1, "one"); missed != 1 {
+			t.Errorf("the result counts %d clients as missed", missed)
+		}
 		bob.sees("two", "four")
 		say(3, "three")
 		bob.sees("gap")

@@ -12,6 +12,8 @@ import (
 type Line struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error) // nil: a net.Dialer
 
+	opened atomic.Int64 // connections so far
+
 	mu    sync.Mutex
 	down  bool
 	conns []*conn
@@ -49,6 +51,7 @@ func (l *Line) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	if l.down {
 		return nil, errors.Join(errors.New("the line is down"), opened.Close())
 	}
+	l.opened.Add(1)
 	c := &conn{Conn: opened}
 	l.conns = append(l.conns, c)
 	return c, nil

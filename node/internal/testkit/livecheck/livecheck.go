@@ -19,6 +19,12 @@ const gapDelay = 2 * time.Second
 
 // Record has what was sent and received. The zero value is ready, and several goroutines may use it.
 type Record struct {
+	// AttemptsMayFail is for a cluster with faults, where a message can be refused or time out while the next one
+	// passes. If its sender reconnects before it learns that, it repeats the message too late for the order, and a gap
+	// may not follow. So a message whose sender has reconnected before the result need only reach each member, or
+	// name it as missed. Absent members are named too, so the other messages are the ones that check the replay.
+	AttemptsMayFail bool
+
 	mu       sync.Mutex
 	messages []*message
 	members  []*Member
@@ -35,6 +41,9 @@ type message struct {
 	number int
 	sent   time.Time
 	code   wire.Code // None: there is no result yet
+
+	reconnected bool     // AttemptsMayFail is set, and its sender has reconnected before the result
+	missed      []string // in the result
 }
 
 // Member is a client whose messages are recorded.
@@ -48,6 +57,7 @@ type Member struct {
 
 	// Guarded by Record.mu.
 	got     map[int]time.Time
+	late    map[int]bool // after a later message of their stream
 	last    map[stream]int
 	gaps    []time.Time
 	returns int
@@ -57,7 +67,7 @@ type Member struct {
 
 // Join logs a member in, before the first message. It must get the messages to cfg.Groups, and to the further addresses.
 func (r *Record) Join(ctx context.Context, cfg client.Config, more ...client.Address) (m *Member, err error) {
-	m = &Member{r: r, name: cfg.Client, wants: slices.Clone(more), got: map[int]time.Time{}, last: map[stream]int{}}
+	m = &Member{r: r, name: cfg.Client, wants: slices.Clone(more), got: map[int]time.Time{}, late: map[int]bool{}, last: map[stream]int{}}
 	for _, group := range cfg.Groups {
 		m.wants = append(m.wants, client.ToGroup(group))
 	}
@@ -90,11 +100,12 @@ func (m *Member) receive(got client.Message) {
 		return // of another workload
 	}
 	s, now := m.r.messages[number].stream, time.Now()
-	if _, twice := m.got[number]; twice {
+	if _, twice := m.got[number]; twice || m.late[number] {
 		m.wrong = fmt.Errorf("%s got message %d to %v twice", m.name, number, s.to)
 	}
 	if last, known := m.last[s]; known {
-		if number < last { // its sender has repeated it. It was missing in its place, which only a gap excuses
+		if number < last { // it was missing in its place
+			m.late[number] = true
 			return
 		}
 		m.pause = max(m.pause, now.Sub(m.got[last]))
@@ -110,17 +121,33 @@ func (r *Record) Send(from *client.Client, to client.Address, ack wire.AckMode) 
 	r.mu.Lock()
 	m := &message{stream: stream{from, to}, number: len(r.messages), sent: time.Now()}
 	r.messages = append(r.messages, m)
+	connections := r.connectionsLocked(from)
 	r.mu.Unlock()
 	done := func(result client.Result) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		m.code = result.Code
+		if r.connectionsLocked(from) != connections {
+			m.reconnected, m.missed = true, result.MissedIDs
+		}
 	}
 	if _, err := from.SendToAsync(to, strconv.AppendInt(nil, int64(m.number), 10), ack, 5*time.Second, done); err != nil {
 		done(client.Result{Code: wire.Unavailable})
 	} else if ack == wire.AckNone { // the test must not move such a sender
 		done(client.Result{Code: wire.Delivered})
 	}
+}
+
+// connectionsLocked returns how many connections a member has opened, or 0 without AttemptsMayFail.
+func (r *Record) connectionsLocked(c *client.Client) int64 {
+	if r.AttemptsMayFail {
+		for _, m := range r.members {
+			if m.Client == c {
+				return m.opened.Load()
+			}
+		}
+	}
+	return 0
 }
 
 // Check returns a violation, or nil. Messages may still be on their way, so repeat it for a while.
@@ -152,6 +179,9 @@ func (m *Member) checkLocked(sent []*message) error {
 			continue
 		}
 		later, continued := next[msg.stream]
+		if continued && msg.reconnected && (m.late[msg.number] || slices.Contains(msg.missed, m.name)) {
+			continue
+		}
 		covers := func(gap time.Time) bool { return !gap.Before(msg.sent) && (!continued || gap.Sub(later) <= gapDelay) }
 		if msg.code == wire.Delivered && !slices.ContainsFunc(m.gaps, covers) {
 			return fmt.Errorf("%s lacks message %d to %v, sent at %s and delivered, and no gap followed",

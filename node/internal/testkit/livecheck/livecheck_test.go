@@ -14,18 +14,24 @@ func TestCheck(t *testing.T) {
 	for events, sound := range map[string]bool{
 		"0 1 2": true, "0 gap 2": true, "0 2 gap": true, "0 1 wait gap": true, "0 gap 2 1": true,
 		"0 2": false, "0 1": false, "0 2 wait gap": false, "0 1 1 2": false, "0 2 1": false,
+		"0 2 repeat 1": true, "0 2 repeat missed": true,
+		"0 2 repeat": false, "0 2 missed": false, "0 2 repeat 1 1": false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, room := new(Record), client.ToGroup("room")
-			m := &Member{r: r, wants: []client.Address{room}, got: map[int]time.Time{}, last: map[stream]int{}}
+			m := &Member{r: r, name: "bob", wants: []client.Address{room}, got: map[int]time.Time{}, late: map[int]bool{}, last: map[stream]int{}}
 			r.members = append(r.members, m)
 			for i := range 3 {
-				r.messages = append(r.messages, &message{stream{to: room}, i, time.Now(), wire.Delivered})
+				r.messages = append(r.messages, &message{stream: stream{to: room}, number: i, sent: time.Now(), code: wire.Delivered})
 			}
 			for event := range strings.FieldsSeq(events) {
 				switch event {
 				case "gap":
 					m.Resumed(true)
+				case "repeat":
+					r.messages[1].reconnected = true
+				case "missed":
+					r.messages[1].missed = []string{"bob"}
 				case "wait":
 					time.Sleep(2 * gapDelay)
 				default:
