@@ -21,6 +21,10 @@ var corrected = map[string]string{
 	"^TestEmbeddedStore$/^MQTT_3.1_is_refused": "a client of MQTT 3.1",
 }
 
+// racingStory subscribes right after a stored message, and expects not to get it, although a node may hear of it
+// later. That can fail both tries. From 0.5.0 on, the story sends that message to another group.
+const racingStory = "^TestThreeNodes$/^stored_group_messages$"
+
 // released says where a release has its stories.
 type released struct {
 	number, commit string
@@ -52,6 +56,9 @@ func TestStoriesOfReleases(t *testing.T) {
 func storiesOf(t *testing.T, r released) {
 	dir := workspace(t, r.commit)
 	skip := strings.Join(append(slices.Sorted(maps.Keys(r.corrected)), "^$"), "|")
+	if r.commit == release.Format3 || r.commit == release.Format4 {
+		skip += "|" + racingStory
+	}
 	stories := func(name, pkg, run string) {
 		t.Run(name, func(t *testing.T) { releasedTests(t, dir, "-run", run, "-skip", skip, pkg) })
 	}
