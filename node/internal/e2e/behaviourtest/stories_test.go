@@ -22,7 +22,7 @@ var corrected = map[string]string{
 }
 
 // racingStory subscribes right after a stored message, and expects not to get it, although a node may hear of it
-// later. That can fail both tries. From 0.5.0 on, the story sends that message to another group.
+// later. That can fail both tries. From 0.4.0 on, the story sends that message to another group.
 const racingStory = "^TestThreeNodes$/^stored_group_messages$"
 
 // released says where a release has its stories.
@@ -56,7 +56,7 @@ func TestStoriesOfReleases(t *testing.T) {
 func storiesOf(t *testing.T, r released) {
 	dir := workspace(t, r.commit)
 	skip := strings.Join(append(slices.Sorted(maps.Keys(r.corrected)), "^$"), "|")
-	if r.commit == release.Format3 || r.commit == release.Format4 {
+	if r.commit == release.Format3 {
 		skip += "|" + racingStory
 	}
 	stories := func(name, pkg, run string) {
