@@ -52,6 +52,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("TMPDIR", filepath.Join(env.WorkDir, ".tmp"))
 			env.Setenv("CHART", kit.Absolute("deploy/chart"))
 			env.Values[jobsKey{}] = &jobs{byName: map[string]*job{}}
+			env.Defer(func() { logErrorOutputs(env.T().(testing.TB), env.WorkDir) })
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
@@ -59,6 +60,20 @@ func TestScripts(t *testing.T) {
 			"waitline": scriptWaitLine, "waitfor": scriptWaitFor, "waitcode": scriptWaitCode, "exitcode": scriptExitCode, "http": scriptHTTP, "port": scriptPort, "udpport": scriptUDPPort,
 		},
 	})
+}
+
+// logErrorOutputs shows the ends of the nodes' logs, and of the other error outputs, if a story has failed.
+func logErrorOutputs(t testing.TB, dir string) {
+	const tailBytes = 8 << 10
+	if !t.Failed() {
+		return
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*.err"))
+	for _, file := range files {
+		if text, _ := os.ReadFile(file); len(text) > 0 {
+			t.Logf("the end of %s:\n%s", filepath.Base(file), text[max(0, len(text)-tailBytes):])
+		}
+	}
 }
 
 // mainStory matches the folders of the stories that "make test" runs.
