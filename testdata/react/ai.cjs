@@ -24,8 +24,11 @@ async function conversation(bot, user) {
 }
 
 async function resumesTwiceWithoutStopping({ openPage, answer, stored }) {
-  (await openPage()).sendMessage({ text: "Hi" }, { body: { tone: "dry" } });
+  const chat = await openPage();
+  chat.sendMessage({ text: "Hi" }, { body: { tone: "dry" } });
   await eventually(() => assert.deepEqual(stored(0).data.body, { tone: "dry" }));
+  // The pages share a thread, which may get the question after the bot does.
+  await eventually(() => assert.equal(chat.transport.pendingQuestion(), stored(0).seq));
   const reloaded = await openPage();
   reloaded.resumeStream(); // twice, as under StrictMode
   reloaded.resumeStream();
@@ -80,6 +83,7 @@ async function keepsWhatAQuestionHas({ openPage, answer, stored }) {
   chat.sendMessage({ text: "Hi", files: [FILE], metadata: attached.metadata }, { body: attached.body });
   await (await answer(0, "1")).end();
   await hasAll(0);
+  await shows(chat, "ready", "Hi", "1");
 
   chat = await openPage({ storeMetadata: true });
   assert.deepEqual([chat.messages[0].parts[0], chat.messages[0].metadata.page], [FILE, "/faq"]);
