@@ -401,8 +401,10 @@ func (s *Session) paceChange(f *wire.Frame) {
 	}
 }
 
-// paceBy waits until charge succeeds.
+// paceBy waits until charge succeeds. The client's pings go unread meanwhile, so it gets a pong about once a
+// second. Otherwise it would take the node for dead, and move.
 func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64) (int64, Drop), size int) {
+	var silent time.Duration
 	for {
 		wait, _ := charge(s.tenant, s.meter, size, int64(s.g.coarseNow()))
 		if wait == 0 {
@@ -413,6 +415,10 @@ func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64)
 		select {
 		case <-t.C:
 			s.keepStreamsAlive(pause)
+			if silent += pause; silent >= time.Second && s.upload.shown {
+				silent = 0
+				s.pongUnasked()
+			}
 		case <-s.fenced:
 			t.Stop()
 			return

@@ -247,6 +247,27 @@ func TestPacedJoins(t *testing.T) {
 	<-s.Done()
 }
 
+func TestPongsWhileALimitDelaysARequest(t *testing.T) {
+	clock := newManualClock()
+	r := newRig(t, manual(clock, func(c *Config, _ *fakeNode) {
+		c.Limits = Limiting{Limits: Limits{ClientRate: 1}, Burst: time.Second}
+	}))
+	plain, withProgress := r.dial(), r.dial()
+	r.login(plain, "ann")
+	withProgress.send(&wire.Frame{Type: wire.TypeLogin, Client: "bob", Instance: 1, Attempt: 1, Version: wire.ProtocolVersion, Progress: 1})
+	expect(t, withProgress, wire.TypeWelcome)
+	clients := []client{plain, withProgress}
+	for _, c := range clients {
+		c.send(&wire.Frame{Type: wire.TypeJoin, To: "first", ID: 1})
+		expect(t, c, wire.TypeResult)
+		c.send(&wire.Frame{Type: wire.TypeJoin, To: "second", ID: 2})
+	}
+	expect(t, withProgress, wire.TypePong)
+	expect(t, withProgress, wire.TypePong)
+	clock.advance(2 * time.Second)
+	expect(t, plain, wire.TypeResult)
+}
+
 // If a client sends without reading its results, the gateway stops reading from the client. The
 // session continues, and no result is lost.
 func TestAnswersHoldUpSender(t *testing.T) {

@@ -72,6 +72,11 @@ func (s *Session) AskForPatience() {
 	if needed && left > s.g.patience()/3 || !needed && left <= 0 {
 		return
 	}
+	s.pongUnasked()
+}
+
+// pongUnasked is only for a client whose login has asked for progress.
+func (s *Session) pongUnasked() {
 	f := frames.Get().(*wire.Frame)
 	defer frames.Put(f)
 	s.makePong(f)
