@@ -402,7 +402,8 @@ func (s *Session) paceChange(f *wire.Frame) {
 }
 
 // paceBy waits until charge succeeds. The client's pings go unread meanwhile, so it gets a pong about once a
-// second. Otherwise it would take the node for dead, and move.
+// second. Otherwise it would take the node for dead, and move. These pongs ask for patience, because plain ones
+// mean a slow upload, after which a client is slow to leave a frozen node.
 func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64) (int64, Drop), size int) {
 	var silent time.Duration
 	for {
@@ -417,7 +418,7 @@ func (s *Session) paceBy(charge func(t *tenant, own *meter, size int, now int64)
 			s.keepStreamsAlive(pause)
 			if silent += pause; silent >= time.Second && s.upload.shown {
 				silent = 0
-				s.pongUnasked()
+				s.pongUnasked(time.Second)
 			}
 		case <-s.fenced:
 			t.Stop()

@@ -262,8 +262,11 @@ func TestPongsWhileALimitDelaysARequest(t *testing.T) {
 		expect(t, c, wire.TypeResult)
 		c.send(&wire.Frame{Type: wire.TypeJoin, To: "second", ID: 2})
 	}
-	expect(t, withProgress, wire.TypePong)
-	expect(t, withProgress, wire.TypePong)
+	for range 2 {
+		if pong := expect(t, withProgress, wire.TypePong); pong.RetryMS != 1000 {
+			t.Fatalf("retry_ms is %d, want 1000", pong.RetryMS)
+		}
+	}
 	clock.advance(2 * time.Second)
 	expect(t, plain, wire.TypeResult)
 }

@@ -72,13 +72,14 @@ func (s *Session) AskForPatience() {
 	if needed && left > s.g.patience()/3 || !needed && left <= 0 {
 		return
 	}
-	s.pongUnasked()
+	s.pongUnasked(0)
 }
 
 // pongUnasked is only for a client whose login has asked for progress.
-func (s *Session) pongUnasked() {
+func (s *Session) pongUnasked(minPatience time.Duration) {
 	f := frames.Get().(*wire.Frame)
 	defer frames.Put(f)
 	s.makePong(f)
+	f.RetryMS = max(f.RetryMS, uint32(minPatience.Milliseconds()))
 	s.control(f)
 }
