@@ -51,6 +51,9 @@ func (m *things) judge(t testing.TB) (wrong []Violation, operations int) {
 				err = errors.New("messages are on their way")
 			}
 		})
+		if err != nil {
+			m.w.c.Wait(250 * time.Millisecond) // the check holds the lock that clients need for each message
+		}
 		return err
 	})
 	if m.w.o.values {

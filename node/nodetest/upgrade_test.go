@@ -47,7 +47,13 @@ func stopRelease(t *testing.T, n *Node) {
 func rollingUpgrade(t *testing.T, old string, mqtt bool, args ...string) {
 	current := Binary(t)
 	c := Start(t, Options{Binary: old, Timings: CalmTimings(), MQTT: mqtt, Args: args})
-	w := c.Load(t, LoadOptions{Clients: 6, Writers: 2, MQTT: mqtt, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second})
+	load := LoadOptions{Clients: 6, Writers: 2, MQTT: mqtt, Pause: 50 * time.Millisecond, Timeout: 5 * time.Second}
+	if raceEnabled {
+		// Pebble then records a stack trace for each read from a file, and a restart moves all rows into
+		// files. Under the full load, reads of the store would time out for as long as the load lasts.
+		load.Pause, load.Lookers, load.sparse = 250*time.Millisecond, len(c.Nodes), true
+	}
+	w := c.Load(t, load)
 	clients := startOldClients(t, c, old)
 	step := func(name string, do func()) {
 		w.Inject(t, Fault{Name: name, Do: func(testing.TB, *Cluster) time.Duration {
