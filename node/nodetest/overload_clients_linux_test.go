@@ -84,10 +84,10 @@ const (
 	crowdUsers    = 300 // in the password file
 )
 
-func startCrowd(t testing.TB, nodes int, encrypted bool) *crowd {
+func startCrowd(t testing.TB, nodes int, cores float64, encrypted bool) *crowd {
 	c, dir := new(crowd), t.TempDir()
 	for range nodes {
-		c.cgroups = append(c.cgroups, cpuGroup(t, crowdCores))
+		c.cgroups = append(c.cgroups, cpuGroup(t, cores))
 	}
 	save := func(name string, text []byte) string {
 		path := filepath.Join(dir, name)

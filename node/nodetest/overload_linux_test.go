@@ -2,6 +2,9 @@ package nodetest
 
 import (
 	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
 	"fmt"
 	"os"
 	"strings"
@@ -39,12 +42,32 @@ func TestOverloadPasses(t *testing.T) {
 }
 
 func limitedCrowd(t *testing.T, encrypted bool) *crowd {
-	c := startCrowd(t, 3, encrypted)
+	c := startCrowd(t, 3, scaledCores(t), encrypted)
 	c.connect(t, crowdSize)
 	for _, n := range c.Nodes {
 		c.limitCPU(t, n)
 	}
 	return c
+}
+
+// scaledCores raises crowdCores on a processor that needs over a millisecond for an RSA signature, the
+// largest cost of a login. The clients' time-outs are fixed, so the nodes' capacity must be so too.
+func scaledCores(t *testing.T) float64 {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const signatures = 200
+	began := time.Now()
+	for range signatures {
+		if _, err := key.Sign(rand.Reader, make([]byte, crypto.SHA256.Size()), crypto.SHA256); err != nil {
+			t.Fatal(err)
+		}
+	}
+	each := time.Since(began) / signatures
+	cores := crowdCores * max(1, float64(each)/float64(time.Millisecond))
+	t.Logf("a signature takes %v, so each node gets %.2f cores", each, cores)
+	return cores
 }
 
 // watch returns a check that the nodes have kept their leases since, and these members their connections.
@@ -151,7 +174,7 @@ func (c *crowd) flood(t *testing.T) {
 // rate while ten times as many are offered. Run it with -benchtime 1x.
 func BenchmarkLoginsUnderOverload(b *testing.B) {
 	const warmUp, measured = 4 * time.Second, 10 * time.Second
-	c := startCrowd(b, 1, true)
+	c := startCrowd(b, 1, crowdCores, true)
 	c.limitCPU(b, c.Nodes[0])
 	var ids, logins atomic.Int64
 	logIn := func() {
