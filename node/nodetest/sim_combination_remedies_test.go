@@ -40,7 +40,7 @@ func limitDisk(cfg *node.Config, size uint64) {
 }
 
 // outgrowDisks moves one or two nodes to small disks of different sizes, and stores more than these may hold. If n
-// misses the second half, it needs a whole copy beside its outdated one. Only deleting messages ends this fault.
+// misses the second half, it needs a whole copy beside its outdated one. Only followHealth ends this fault.
 func (c *combination) outgrowDisks(n *simNode) (end func()) {
 	for _, small := range []*simNode{n, c.anyNode()} {
 		size := storeBytes(small.config().Data) + 3<<19 + c.random.Uint64N(3<<20)
@@ -71,6 +71,8 @@ func (c *combination) outgrowDisks(n *simNode) (end func()) {
 // followHealth carries out the remedies that health names for disks and clocks, and nothing else.
 func (c *combination) followHealth() {
 	status, _ := c.health() // the next call tries again
+	// A damaged copy and one without space leave no majority that could delete messages.
+	cannotDelete := strings.Contains(strings.Join(status.Problems, "\n"), "no majority of sound copies")
 	for _, problem := range status.Problems {
 		if at := c.operatorsNode(); at != nil && !c.deleted && strings.Contains(problem, "delete messages") {
 			err := at.SetStoreRule(c.ctx, admin.StoreRule{Tenant: bulkTenant, Count: 1})
@@ -86,6 +88,10 @@ func (c *combination) followHealth() {
 			case strings.Contains(problem, "Free disk space") && m.full:
 				c.note("the operator frees a disk: %s", problem)
 				m.full = false
+				c.switchOff(n)()
+			case strings.Contains(problem, "Check the disk and its free space") && m.disk > 0 && cannotDelete:
+				c.note("the operator enlarges a disk: %s", problem)
+				m.disk = 0
 				c.switchOff(n)()
 			}
 		}
