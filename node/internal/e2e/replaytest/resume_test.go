@@ -202,8 +202,7 @@ func TestHoldEndsWithAGap(t *testing.T) {
 		bob := r.app(r.config("bob", 1, true, "room"))
 		bob.leave()
 		r.Net.Isolate(r.Host("n3"))
-		bob.Restore()
-		wait.Until(t, "the login", func() bool { return bob.State().Kind == client.Connected })
+		bob.returnTo(1)
 		began := time.Now()
 		wait.Until(t, "a gap", func() bool { return slices.Contains(bob.seen(), "gap") })
 		if held := time.Since(began).Round(time.Second); held != 10*time.Second {
@@ -212,18 +211,40 @@ func TestHoldEndsWithAGap(t *testing.T) {
 	}, testcluster.KeepLease)
 }
 
-// The node stops in good order, but a message is still in its lane to the client's list.
+// n3 stops in good order during a return, while a message is still in its lane to the client's list at n2.
 func TestStopDuringAReturnIsAGap(t *testing.T) {
+	for at, name := range []string{"at another node", "at the former node"} {
+		t.Run(name, func(t *testing.T) {
+			three(t, func(_ *testing.T, r *rig) {
+				ann, bob := r.app(r.config("ann", 2, false)), r.app(r.config("bob", 1, true, "room"))
+				bob.leave()
+				r.Net.Set(r.Host("n3"), r.Host("n2"), simnet.Path{Loss: 1})
+				_, err := ann.SendTo(r.Ctx, room, []byte("lost"), client.WithAck(wire.AckNone))
+				r.Must(err)
+				bob.returnTo(at)
+				r.Stop(r.Nodes[2])
+				bob.sees("gap")
+			})
+		})
+	}
+}
+
+// The return ends with its node, and the next one begins after the stop. So there is no gap, just as for a member that
+// stays connected, and both get the message because its sender repeats it.
+func TestReturnToANodeThatStops(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
-		ann, bob := r.app(r.config("ann", 2, false)), r.app(r.config("bob", 1, true, "room"))
+		ann := r.app(r.config("ann", 2, false))
+		bob, cat := r.app(r.config("bob", 1, true, "room")), r.app(r.config("cat", 1, true, "room"))
 		bob.leave()
 		r.Net.Set(r.Host("n3"), r.Host("n2"), simnet.Path{Loss: 1})
-		_, err := ann.SendTo(r.Ctx, room, []byte("lost"), client.WithAck(wire.AckNone))
-		r.Must(err)
-		bob.Restore()
-		wait.Until(t, "the login", func() bool { return bob.State().Kind == client.Connected })
+		result := make(chan client.Result, 1)
+		go func() { result <- ann.say(room, "repeated") }()
+		bob.returnTo(2)
 		r.Stop(r.Nodes[2])
-		bob.sees("gap")
+		wantResult(t, <-result, wire.Delivered, 1, 1)
+		cat.sees("repeated")
+		bob.returnTo(0)
+		bob.sees("back", "repeated")
 	})
 }
 

@@ -3,8 +3,10 @@ package replaytest
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,7 +94,8 @@ func (r *rig) complete() livecheck.Totals {
 type app struct {
 	*client.Client
 	livecheck.Line
-	r *rig
+	r      *rig
+	pinned atomic.Pointer[node.Node] // see returnTo
 
 	mu     sync.Mutex
 	events []string
@@ -101,7 +104,14 @@ type app struct {
 func (r *rig) app(cfg client.Config) *app {
 	r.T.Helper()
 	a := &app{r: r}
-	a.Dial, cfg.DialContext = cfg.DialContext, a.DialContext
+	dial := cfg.DialContext
+	a.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		if n := a.pinned.Load(); n != nil {
+			addr = n.Addrs().ClientTCP
+		}
+		return dial(ctx, network, addr)
+	}
+	cfg.DialContext = a.DialContext
 	cfg.OnMessage = func(m client.Message) { a.add(fmt.Sprintf("%.20s", m.Payload)) }
 	cfg.OnResume = func(gap bool) { a.add(map[bool]string{false: "back", true: "gap"}[gap]) }
 	var err error
@@ -128,6 +138,15 @@ func (a *app) seen() []string {
 func (a *app) leave() {
 	a.Cut()
 	time.Sleep(time.Second)
+}
+
+// returnTo restores the line, and waits for the login. All further connections go to one node: the SDK would choose any.
+func (a *app) returnTo(at int) {
+	a.r.T.Helper()
+	a.pinned.Store(a.r.Nodes[at])
+	time.Sleep(100 * time.Millisecond) // an attempt that has chosen its node must still find the line broken
+	a.Restore()
+	wait.Until(a.r.T, "the login", func() bool { return a.State().Kind == client.Connected })
 }
 
 // sees restores the line, and compares all events since the last call.
