@@ -30,19 +30,19 @@ func TestOverloadPasses(t *testing.T) {
 		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes two to three minutes")
 	}
 	t.Run("TLS", func(t *testing.T) {
-		c := limitedCrowd(t, true)
+		c := limitedCrowd(t, scaledCores(t), true)
 		c.loseFollower(t)
 		c.restartAll(t)
 	})
 	t.Run("plain", func(t *testing.T) {
-		c := limitedCrowd(t, false)
+		c := limitedCrowd(t, crowdCores, false)
 		c.flood(t)
 		c.loseFollower(t)
 	})
 }
 
-func limitedCrowd(t *testing.T, encrypted bool) *crowd {
-	c := startCrowd(t, 3, scaledCores(t), encrypted)
+func limitedCrowd(t *testing.T, cores float64, encrypted bool) *crowd {
+	c := startCrowd(t, 3, cores, encrypted)
 	c.connect(t, crowdSize)
 	for _, n := range c.Nodes {
 		c.limitCPU(t, n)
@@ -51,7 +51,7 @@ func limitedCrowd(t *testing.T, encrypted bool) *crowd {
 }
 
 // scaledCores raises crowdCores on a processor that needs over a millisecond for an RSA signature, the
-// largest cost of a login. The clients' time-outs are fixed, so the nodes' capacity must be so too.
+// largest cost of a TLS login. The clients' time-outs are fixed, so the nodes' capacity must be so too.
 func scaledCores(t *testing.T) float64 {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
