@@ -185,6 +185,15 @@ func (r *trio) snapshot() {
 	}
 }
 
+// finishCompactions leaves members 1 and 2 with files that do not change until more is stored.
+func (r *trio) finishCompactions() {
+	for id := range wire.NodeID(2) {
+		state := r.member(id + 1).machine.state
+		succeed(r.t, state.compact(r.t.Context()))
+		wait.Until(r.t, "the end of all compactions", func() bool { return state.db.Metrics().Compact.NumInProgress == 0 })
+	}
+}
+
 // awaitSame waits until all members have the same rows.
 func (r *trio) awaitSame() {
 	r.t.Helper()

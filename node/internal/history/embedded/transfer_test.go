@@ -142,6 +142,7 @@ func TestLogForAbsentMemberIsBounded(t *testing.T) {
 func TestBrokenTransferContinues(t *testing.T) {
 	t.Parallel()
 	r := lagging(t)
+	r.finishCompactions() // the files that one replaces would be sent again
 	var copied, breaks atomic.Int64
 	var down atomic.Bool
 	r.onLink.Store(new(func(b []byte) error {
