@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -248,13 +249,27 @@ func (c *combination) storesAgain() func(context.Context) error {
 // tryHealthsClaim kills any node if health says that one may fail. The others must go on.
 func (c *combination) tryHealthsClaim() {
 	status, err := c.health()
-	c.note("health: %s, and %d nodes may fail (%v)", status.Health, status.MayFail, err)
+	c.note("health: %s, and %d nodes may fail: %q (%v)", status.Health, status.MayFail, status.Problems, err)
 	if err != nil || status.MayFail == 0 {
 		return
 	}
 	end := c.switchOff(c.nodes[c.random.IntN(len(c.nodes))])
-	c.await("a stored message after a failure that health has allowed", time.Minute, c.storesAgain())
+	if strings.Contains(strings.Join(status.Problems, "\n"), "has no room for stored conversations") {
+		c.await("a change of a full store after a failure that health has allowed", time.Minute, c.setsARule)
+	} else {
+		c.await("a stored message after a failure that health has allowed", time.Minute, c.storesAgain())
+	}
 	end()
+}
+
+// setsARule holds if the store commits a retention rule, with which an operator makes room. This one deletes nothing.
+func (c *combination) setsARule(ctx context.Context) error {
+	at := c.operatorsNode()
+	if at == nil {
+		return errors.New("no node runs")
+	}
+	c.c.changes.Add(1)
+	return at.SetStoreRule(ctx, admin.StoreRule{Tenant: "unused", Count: 1})
 }
 
 func (c *combination) membersReady(ctx context.Context) error {
