@@ -68,11 +68,25 @@ func (c *combination) outgrowDisks(n *simNode) (end func()) {
 	return func() {}
 }
 
+// limitedDisks counts the small and the full ones. A single one must not stop the store.
+func (c *combination) limitedDisks() (count int) {
+	for _, m := range c.machines {
+		if m.full || m.disk > 0 {
+			count++
+		}
+	}
+	return count
+}
+
+func reportsProblem(status admin.ClusterStatus, text string) bool {
+	return strings.Contains(strings.Join(status.Problems, "\n"), text)
+}
+
 // followHealth carries out the remedies that health names for disks and clocks, and nothing else.
 func (c *combination) followHealth() {
 	status, _ := c.health() // the next call tries again
 	// A damaged copy and one without space leave no majority that could delete messages.
-	cannotDelete := strings.Contains(strings.Join(status.Problems, "\n"), "no majority of sound copies")
+	cannotDelete := reportsProblem(status, "no majority of sound copies")
 	for _, problem := range status.Problems {
 		if at := c.operatorsNode(); at != nil && !c.deleted && strings.Contains(problem, "delete messages") {
 			err := at.SetStoreRule(c.ctx, admin.StoreRule{Tenant: bulkTenant, Count: 1})
