@@ -116,7 +116,7 @@ func TestBrowserConsole(t *testing.T) {
 		t.Errorf("a client that came before the page was opened is connected since %q", since)
 	}
 	p.pictures("online")
-	p.do(chromedp.SendKeys(chromedp.CSS("#client"), "<img"))
+	p.typeInto("#client", "<img")
 	p.sees("#online-note", "1")
 	p.click("#online-list a")
 	p.sees("#one-name", hostile)

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"imroute/mesh/wire"
 	"imroute/node/admin"
 	"imroute/testdata/testcluster"
@@ -36,7 +34,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 	logIn := func(key string) {
 		t.Helper()
 		p.sees("#door h2", "Log in")
-		p.do(chromedp.SendKeys(chromedp.CSS("#token"), key+"\r"))
+		p.typeInto("#token", key+"\r")
 	}
 	newKey := func(tenant *string, scopes ...string) admin.APIKey {
 		t.Helper()
@@ -103,7 +101,7 @@ func TestBrowserConsoleKeys(t *testing.T) {
 
 	acme := "acme"
 	logIn(newKey(&acme, "presence", "kick").Key)
-	p.do(chromedp.SendKeys(chromedp.CSS("#client"), "ann\r"))
+	p.typeInto("#client", "ann\r")
 	p.sees("#one-state", "Offline")
 	p.sees("#one-facts", acme)
 	if got := hidden(); got != "#nodes #nodes button #online" {

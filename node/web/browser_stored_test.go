@@ -13,7 +13,7 @@ import (
 // goTo opens a conversation through the page's form.
 func (p *tab) goTo(name, title string) {
 	p.t.Helper()
-	p.do(chromedp.SendKeys(chromedp.CSS("#whom"), name+"\r"))
+	p.typeInto("#whom", name+"\r")
 	p.sees("#title", title)
 }
 

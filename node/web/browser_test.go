@@ -149,6 +149,12 @@ func (p *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
+// typeInto avoids chromedp.SendKeys, which in 0.23.0 reads the element's attributes without their lock.
+func (p *tab) typeInto(selector, text string) {
+	p.t.Helper()
+	p.do(chromedp.Focus(chromedp.CSS(selector), chromedp.NodeVisible), chromedp.KeyEvent(text))
+}
+
 // eval evaluates an expression that gives a string, or a promise of one.
 func (p *tab) eval(js string) string {
 	p.t.Helper()
@@ -187,7 +193,7 @@ func (p *tab) sees(selector, want string) {
 func (p *tab) say(text string) {
 	p.t.Helper()
 	p.eval(`document.querySelector("#text").value = ""`)
-	p.do(chromedp.SendKeys(chromedp.CSS("#text"), text+"\r"))
+	p.typeInto("#text", text+"\r")
 }
 
 // enter logs in through the page's form.
@@ -284,7 +290,7 @@ func TestBrowserChat(t *testing.T) {
 	bob.sees("#people", "ann")
 
 	// The other tab first sees the typing, and then the text.
-	ann.do(chromedp.SendKeys(chromedp.CSS("#text"), "hel"))
+	ann.typeInto("#text", "hel")
 	bob.sees("#typing", "ann is typing…")
 	ann.say("hello bob, can you hear me on n3?")
 	bob.sees("#log", "hello bob, can you hear me on n3?")

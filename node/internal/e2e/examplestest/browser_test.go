@@ -138,7 +138,8 @@ func (p *tab) submit(form, text, button string) {
 		_, err := p.eval(fmt.Sprintf(`document.querySelector(%q).select(), ""`, field))
 		return err
 	})
-	p.do(chromedp.SendKeys(chromedp.CSS(field), text))
+	// In 0.23.0, chromedp.SendKeys reads the element's attributes without their lock.
+	p.do(chromedp.Focus(chromedp.CSS(field), chromedp.NodeVisible), chromedp.KeyEvent(text))
 	p.click(form + " " + button)
 }
 
