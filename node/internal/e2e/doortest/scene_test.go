@@ -189,6 +189,7 @@ func (s *scene) mqtt(hello packet.Connect, filters ...string) *device {
 
 func (d *device) send(p packet.Packet) {
 	if !d.ended {
+		_ = d.Conn.SetWriteDeadline(time.Now().Add(mqtttest.Patience))
 		_, _ = d.Conn.Write(p.Append(nil, packet.V5)) // the next read tells of an end
 	}
 }
