@@ -22,7 +22,14 @@ import (
 
 // This file tries the largest payload together with the longest names, from one node to another.
 
-const highestPayload = 16 << 20
+// highestPayload returns the --max-payload to try. With the race detector, 16 MiB may take longer from
+// one node to another than a read of the store allows.
+func highestPayload() int {
+	if testing.Short() || raceEnabled {
+		return 3 << 20
+	}
+	return 16 << 20
+}
 
 // pair is two nodes. The first one writes to the store.
 type pair struct {
@@ -61,11 +68,7 @@ func startPair(t *testing.T, maxPayload int, change func(*node.Config)) *pair {
 }
 
 func TestLargestPayload(t *testing.T) {
-	size := highestPayload
-	if testing.Short() {
-		size = 3 << 20
-	}
-	p := startPair(t, size, func(*node.Config) {})
+	p := startPair(t, highestPayload(), func(*node.Config) {})
 	t.Run("SDK over TCP", func(t *testing.T) {
 		p.betweenClients(t, "tcp", p.nodes[0].Addrs().ClientTCP, p.nodes[1].Addrs().ClientTCP)
 	})
@@ -84,7 +87,7 @@ func TestLargestPayloadInPostgreSQL(t *testing.T) {
 		t.Skip("long: two nodes and a database")
 	}
 	database := pgtest.Start(t)
-	p := startPair(t, highestPayload, func(cfg *node.Config) { cfg.Store = database.URL() })
+	p := startPair(t, highestPayload(), func(cfg *node.Config) { cfg.Store = database.URL() })
 	t.Run("stored conversation", p.inConversation)
 	t.Run("MQTT 3.1.1", func(t *testing.T) { p.overMQTT(t, packet.V311) })
 	t.Run("persistent groups", p.joinAtOnce)
