@@ -67,9 +67,14 @@ type crowd struct {
 	*Cluster
 	cgroups   []string    // of each node
 	trust     *tls.Config // nil: the listeners are plain
+	slowdown  float64     // see measureSlowdown
 	members   []*crowdMember
 	connected atomic.Int64
 	devices   sync.WaitGroup
+}
+
+func (c *crowd) scaled(d time.Duration) time.Duration {
+	return time.Duration(float64(d) * c.slowdown)
 }
 
 type crowdMember struct {
@@ -84,10 +89,10 @@ const (
 	crowdUsers    = 300 // in the password file
 )
 
-func startCrowd(t testing.TB, nodes int, cores float64, encrypted bool) *crowd {
-	c, dir := new(crowd), t.TempDir()
+func startCrowd(t testing.TB, nodes int, slowdown float64, encrypted bool) *crowd {
+	c, dir := &crowd{slowdown: slowdown}, t.TempDir()
 	for range nodes {
-		c.cgroups = append(c.cgroups, cpuGroup(t, cores))
+		c.cgroups = append(c.cgroups, cpuGroup(t, crowdCores))
 	}
 	save := func(name string, text []byte) string {
 		path := filepath.Join(dir, name)
@@ -162,7 +167,7 @@ func (c *crowd) connect(t testing.TB, count int) {
 func (c *crowd) awaitAll(t testing.TB, limit time.Duration) {
 	t.Helper()
 	began := time.Now()
-	c.Await(t, "all clients", limit, func(context.Context) error {
+	c.Await(t, "all clients", c.scaled(limit), func(context.Context) error {
 		if n := int(c.connected.Load()); n < len(c.members) {
 			return fmt.Errorf("%d of %d are connected", n, len(c.members))
 		}
@@ -215,14 +220,15 @@ func (c *crowd) dialSDK(t testing.TB, m *crowdMember, i int) error {
 	return nil
 }
 
-// runDevice keeps a persistent session with a will. It tries the next node every second, and never backs off.
+// runDevice keeps a persistent session with a will. It tries the next node every scaled second,
+// and never backs off.
 func (c *crowd) runDevice(ctx context.Context, m *crowdMember, i int) {
 	hello := deviceHello(m.id, i/2%crowdUsers)
 	hello.CleanStart = false
 	hello.Will = &mqtt.Will{Topic: "state/" + m.id, Payload: []byte("gone"), QoS: 1, Retain: true}
 	subscribe := &mqtt.Subscribe{PacketID: 1, Subscriptions: []mqtt.Subscription{{Filter: "orders/" + m.id, QoS: 1}}}
 	for ; ctx.Err() == nil; i++ {
-		n, retry := c.Nodes[i%len(c.Nodes)], time.Now().Add(time.Second)
+		n, retry := c.Nodes[i%len(c.Nodes)], time.Now().Add(c.scaled(time.Second))
 		if conn, in := c.logInDevice(n, hello); conn != nil {
 			stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 			_, err := conn.Write(subscribe.Append(nil, hello.Version))
@@ -246,9 +252,9 @@ func deviceHello(id string, user int) *mqtt.Connect {
 	}
 }
 
-// logInDevice returns nil unless the node accepts the login within a second. Devices speak TLS 1.2.
+// logInDevice returns nil unless the node accepts the login within a scaled second. Devices speak TLS 1.2.
 func (c *crowd) logInDevice(n *Node, hello *mqtt.Connect) (net.Conn, *bufio.Reader) {
-	dialer := net.Dialer{Deadline: time.Now().Add(time.Second)}
+	dialer := net.Dialer{Deadline: time.Now().Add(c.scaled(time.Second))}
 	conn, err := dialer.Dial("tcp", n.MQTT)
 	if err != nil {
 		return nil, nil

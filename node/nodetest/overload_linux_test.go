@@ -27,22 +27,22 @@ const (
 // TestOverloadPasses gives nodes with little processor time far more work than they can do at once.
 func TestOverloadPasses(t *testing.T) {
 	if os.Getenv("IMROUTE_FAULTS") == "" || raceEnabled {
-		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes two to three minutes")
+		t.Skip("part of make faults (IMROUTE_FAULTS=1), without the race detector: it takes some minutes")
 	}
 	t.Run("TLS", func(t *testing.T) {
-		c := limitedCrowd(t, scaledCores(t), true)
+		c := limitedCrowd(t, measureSlowdown(t), true)
 		c.loseFollower(t)
 		c.restartAll(t)
 	})
 	t.Run("plain", func(t *testing.T) {
-		c := limitedCrowd(t, crowdCores, false)
+		c := limitedCrowd(t, 1, false)
 		c.flood(t)
 		c.loseFollower(t)
 	})
 }
 
-func limitedCrowd(t *testing.T, cores float64, encrypted bool) *crowd {
-	c := startCrowd(t, 3, cores, encrypted)
+func limitedCrowd(t *testing.T, slowdown float64, encrypted bool) *crowd {
+	c := startCrowd(t, 3, slowdown, encrypted)
 	c.connect(t, crowdSize)
 	for _, n := range c.Nodes {
 		c.limitCPU(t, n)
@@ -50,9 +50,10 @@ func limitedCrowd(t *testing.T, cores float64, encrypted bool) *crowd {
 	return c
 }
 
-// scaledCores raises crowdCores on a processor that needs over a millisecond for an RSA signature, the
-// largest cost of a TLS login. The clients' time-outs are fixed, so the nodes' capacity must be so too.
-func scaledCores(t *testing.T) float64 {
+// measureSlowdown compares the processor with one that needs a millisecond for an RSA signature, the largest
+// cost of a TLS login. The test and its MQTT devices wait that much longer, so the devices offer the same
+// multiple of the nodes' capacity. A larger quota would instead starve the clients on a small machine.
+func measureSlowdown(t *testing.T) float64 {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -65,9 +66,9 @@ func scaledCores(t *testing.T) float64 {
 		}
 	}
 	each := time.Since(began) / signatures
-	cores := crowdCores * max(1, float64(each)/float64(time.Millisecond))
-	t.Logf("a signature takes %v, so each node gets %.2f cores", each, cores)
-	return cores
+	slowdown := max(1, float64(each)/float64(time.Millisecond))
+	t.Logf("a signature takes %v, so the devices wait %.1f times as long", each, slowdown)
+	return slowdown
 }
 
 // watch returns a check that the nodes have kept their leases since, and these members their connections.
@@ -124,7 +125,7 @@ func (c *crowd) restartAll(t *testing.T) {
 
 func (c *crowd) awaitShedding(t *testing.T) {
 	t.Helper()
-	c.Await(t, "health to report the overload", 30*time.Second, func(ctx context.Context) error {
+	c.Await(t, "health to report the overload", c.scaled(30*time.Second), func(ctx context.Context) error {
 		status, err := c.Nodes[0].Admin().ClusterStatus(ctx)
 		if err == nil && !strings.Contains(fmt.Sprint(status.Problems), "shedding load") {
 			err = fmt.Errorf("the problems are %q", status.Problems)
@@ -174,7 +175,7 @@ func (c *crowd) flood(t *testing.T) {
 // rate while ten times as many are offered. Run it with -benchtime 1x.
 func BenchmarkLoginsUnderOverload(b *testing.B) {
 	const warmUp, measured = 4 * time.Second, 10 * time.Second
-	c := startCrowd(b, 1, crowdCores, true)
+	c := startCrowd(b, 1, 1, true)
 	c.limitCPU(b, c.Nodes[0])
 	var ids, logins atomic.Int64
 	logIn := func() {
