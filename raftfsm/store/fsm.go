@@ -22,6 +22,14 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return f.BatchingFSM.ApplyBatch(logs)
 }
 
+func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
+	snapshot, err := f.BatchingFSM.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return ownSnapshot{snapshot}, nil
+}
+
 func (f *fsm) Restore(r io.ReadCloser) error {
 	err := f.BatchingFSM.Restore(r)
 	// The state machine may stop reading early. The checksum is compared only after the last byte,

@@ -33,6 +33,9 @@ type installCall struct {
 // sendSnapshot brings a follower to the index of a snapshot.
 func (s *Store) sendSnapshot(c installCall, snapshot io.Reader) error {
 	if s.snaps.state == nil || s.cfg.Copier == nil && c.args.Size > MarkSize {
+		if done, err := s.hasSnapshot(c); done || err != nil {
+			return err
+		}
 		return s.trans.NetworkTransport.InstallSnapshot(c.id, c.target, c.args, c.resp, snapshot)
 	}
 	var mark [MarkSize]byte
@@ -48,6 +51,9 @@ func (s *Store) sendSnapshot(c installCall, snapshot io.Reader) error {
 	// A heartbeat shows that the follower's Raft runs. Only then does a closed side stream mean an
 	// older release.
 	if _, err := s.appendTo(c, position{}, nil); err != nil || c.resp.Term > c.args.Term {
+		return err
+	}
+	if done, err := s.hasSnapshot(c); done || err != nil {
 		return err
 	}
 	if done, err := s.continueFromLog(c); done || err != nil {
@@ -68,8 +74,8 @@ func (s *Store) appendTo(c installCall, prev position, entries []*raft.Log) (boo
 }
 
 // continueFromLog sends entries instead of a second copy to a follower that has installed one. Raft
-// asks for a second copy if the answer to the first came too late. It also does so if the first
-// one's snapshot has no entry in the log, as after Replace, and is no longer the newest.
+// asks for a second copy if the first one's snapshot is no longer the newest, and either its answer
+// came too late, or it has no entry in the log, as after Replace.
 func (s *Store) continueFromLog(c installCall) (done bool, err error) {
 	var at position
 	s.trans.update(c, func(p *progress) { at = p.offered })
@@ -116,7 +122,7 @@ func (s *Store) sendCopy(c installCall) error {
 			p.copying, p.offered = at.index, position{}
 		}
 	})
-	if !began { // see transport.InstallSnapshot
+	if !began { // see latesnapshot.go
 		return errors.New("another copy is on its way to this member")
 	}
 	defer s.trans.update(c, func(p *progress) { p.copying = 0 })

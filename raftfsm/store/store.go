@@ -62,7 +62,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s.trans = newTransport(s.cfg)
 	s.trans.reach, s.trans.durable, s.trans.configs = s.reach, s.disk.durable, s.disk.configs
-	s.trans.leader, s.trans.sendSnapshot = &s.leader, s.sendSnapshot
+	s.trans.leader, s.trans.sendSnapshot, s.trans.ownEntry = &s.leader, s.sendSnapshot, s.ownEntry
 	s.trans.conns.serveSide.Store(new(s.serveSide))
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
@@ -235,7 +235,7 @@ func (s *Store) startRaft() error {
 		return err
 	}
 	s.raft, err = apart(s, func() (*raft.Raft, error) {
-		return raft.NewRaft(s.raftConfig(), s.fsm, retainingLog{logs, s}, s.stable, s.snaps, s.trans)
+		return raft.NewRaft(s.raftConfig(), s.fsm, retainingLog{logs, s}, s.stable, guardedSnapshots{s.snaps, s.disk}, s.trans)
 	})
 	switch {
 	case s.fail.hasFailed() != nil:

@@ -27,7 +27,8 @@ type transport struct {
 	configs *configTracker
 	leader  *atomic.Pointer[published]
 
-	sendSnapshot func(installCall, io.Reader) error // fixed before Raft starts
+	sendSnapshot func(installCall, io.Reader) error        // fixed before Raft starts
+	ownEntry     func(index, term uint64) (position, bool) // fixed before Raft starts
 
 	mu        sync.Mutex
 	followers map[raft.ServerAddress]progress      // guarded by mu
@@ -100,7 +101,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	t.reach(target, args.Term)
 	for {
 		part, rest := splitRequest(args)
-		if err := t.appendPart(id, target, part, resp); err != nil || !resp.Success || rest == nil {
+		if err := t.appendMissing(id, target, part, resp); err != nil || !resp.Success || rest == nil {
 			return err
 		}
 		args = rest
@@ -137,18 +138,10 @@ func (t *transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 	return nil
 }
 
-// InstallSnapshot sends nothing to a follower that has confirmed the snapshot's last entry. When a member
-// is removed and added again, its former replication may still be running beside the new one.
+// InstallSnapshot leaves it to the store what the follower gets.
 func (t *transport) InstallSnapshot(
 	id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	t.mu.Lock()
-	p := t.followers[target]
-	t.mu.Unlock()
-	if p.term == args.Term && min(p.has, p.lastLog) >= args.LastLogIndex {
-		resp.Term, resp.Success = args.Term, true
-		return nil
-	}
 	return t.sendSnapshot(installCall{id, target, args, resp}, data)
 }
 
