@@ -59,7 +59,9 @@ type guardedSnapshots struct {
 
 // Create guards only a state that is known to be committed, because a leader may overrule a Replace. After
 // a start or an installation, that takes the leader's next commit index.
-func (g guardedSnapshots) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport) (raft.SnapshotSink, error) {
+func (g guardedSnapshots) Create(
+	version raft.SnapshotVersion, index, term uint64, c raft.Configuration, cIndex uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
 	sink, err := g.snapStore.Create(version, index, term, c, cIndex, t)
 	if r := g.disk.raft.Load(); err == nil && r != nil && index < r.AppliedIndex() && r.AppliedIndex() <= r.CommitIndex() {
 		return outdatedSink{sink}, nil
