@@ -128,7 +128,7 @@ func (l *link) serveLane(p *peer, st *quic.Stream) {
 		return
 	}
 	_ = st.SetReadDeadline(time.Time{})
-	if err := s.Attach(l.laneCtx, &bothWays{Stream: st}, false); l.laneCtx.Err() == nil && p.ctx.Err() == nil {
+	if err := s.AttachProcess(l.laneCtx, &bothWays{Stream: st}, false, l.process); l.laneCtx.Err() == nil && p.ctx.Err() == nil {
 		p.m.log.Debug("a lane's stream ended", "peer", p.id, "lane", k[0], "err", err)
 	}
 }
@@ -146,7 +146,7 @@ func (l *link) keepLane(p *peer, k int) {
 			if _, err = st.Write([]byte{streamLane, byte(k)}); err != nil {
 				resetStream(st)
 			} else {
-				err = s.Attach(l.laneCtx, &bothWays{Stream: st}, true)
+				err = s.AttachProcess(l.laneCtx, &bothWays{Stream: st}, true, l.process)
 			}
 		}
 		select {

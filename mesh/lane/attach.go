@@ -21,6 +21,8 @@ type attachment struct {
 	ended  chan struct{} // closed when no goroutine of this attachment runs any more
 	timer  *time.Timer   // of a delayed ack: the reader starts the timer, the writer waits for it
 
+	process uint64 // of the peer; fixed too
+
 	// Owned by the reader, which is the goroutine of Attach.
 	in                      recordReader
 	nextMessage, nextStatus uint64 // sequence numbers of the next records; 0 before resume
@@ -45,8 +47,13 @@ type attachment struct {
 //
 // A second Attach ends the first with ErrSuperseded, waits for its end and takes over.
 func (s *Session) Attach(ctx context.Context, stream Stream, opener bool) error {
+	return s.AttachProcess(ctx, stream, opener, 0)
+}
+
+// AttachProcess is Attach for a caller that knows which process of the peer is at the other end. See Resender.
+func (s *Session) AttachProcess(ctx context.Context, stream Stream, opener bool, process uint64) error {
 	a := &attachment{
-		s: s, stream: stream, opener: opener,
+		s: s, stream: stream, opener: opener, process: process,
 		done: make(chan struct{}), ended: make(chan struct{}),
 		timer: time.NewTimer(time.Hour),
 		in:    recordReader{r: stream, maxMessage: maxMessage},
@@ -187,11 +194,11 @@ func (a *attachment) meet(h hello) ([]byte, error) {
 	known := h.known == s.id
 	another := s.peer.id != 0 && h.session != s.peer.id
 	if another || s.peer.knewUs && !known {
-		s.lose()
+		s.lose(a.process != s.peer.process)
 		s.peer = peerState{}
 		s.cfg.Handler.PeerRestarted(s)
 	}
-	s.peer.id = h.session
+	s.peer.id, s.peer.process = h.session, a.process
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,7 +232,7 @@ func (a *attachment) meet(h hello) ([]byte, error) {
 // their counters, every further stream would fail alike. The new id makes the peer begin anew as
 // well.
 func (s *Session) beginAnew() {
-	s.lose()
+	s.lose(false)
 	s.id, s.peer = wire.NewID(), peerState{}
 	s.cfg.Handler.PeerRestarted(s)
 }

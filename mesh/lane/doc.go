@@ -11,7 +11,7 @@
 //
 //   - The Handler sees each message at most once, in the order of Send, and each status exactly
 //     once, in the order of Say. If the peer's session ends, Lost reports each message with
-//     unknown fate.
+//     unknown fate, unless a Resender keeps it for the next process.
 //   - Acked(n) follows all refusals of messages up to n, even if the refusals had to be repeated.
 //   - Receiving never waits for sending. Two lanes that are full in both directions cannot block
 //     each other.

@@ -41,7 +41,7 @@ type Handler interface {
 	// The calls come in order. If it was not sent, the peer has never had it.
 	Lost(s *Session, seq uint64, m *wire.Forward, sent bool)
 	// PeerRestarted follows the Lost calls. No ref given to the former peer session will be
-	// answered.
+	// answered, unless a Resender has kept its message.
 	PeerRestarted(s *Session)
 	// Clock returns the time on a clock that goes on while the machine sleeps. agreed: every node
 	// of the cluster understands deadlines in lanes. Clock may be called while a lock is held.

@@ -154,10 +154,9 @@ func (l *sendLog) detach() *chunk {
 	return c
 }
 
-// each calls f for every record of a detached list with a number above after, and releases the
-// memory.
+// each calls f for every record of a detached list with a number above after.
 func each(c *chunk, after uint64, f func(seq uint64, kind byte, body []byte)) {
-	for c != nil {
+	for ; c != nil; c = c.next {
 		off := 0
 		for i := range c.count {
 			kind, body := readHead(c.buf.B[off:])
@@ -166,7 +165,12 @@ func each(c *chunk, after uint64, f func(seq uint64, kind byte, body []byte)) {
 			}
 			off += headBytes + body
 		}
+	}
+}
+
+// release frees the memory of a detached list.
+func release(c *chunk) {
+	for ; c != nil; c = c.next {
 		c.buf.Release()
-		c = c.next
 	}
 }

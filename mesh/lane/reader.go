@@ -170,7 +170,7 @@ func (a *attachment) ack(body []byte) error {
 	s.mu.Unlock()
 	if news {
 		s.cfg.Handler.Acked(s, message)
-		s.settled.Store(message)
+		s.settle(message)
 	}
 	return nil
 }

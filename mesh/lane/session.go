@@ -10,8 +10,8 @@ import (
 
 // Session is one end of a lane. Several goroutines may call its methods.
 //
-// Lock order: mu, then attachment.mu. No Handler is called while a lock is held. Nothing is read or
-// written either, except by tryDirectLocked, which never waits.
+// Lock order: mu, then attachment.mu. Of a Handler, only Clock and Resend are called while a lock is held.
+// Nothing is read or written then, except by tryDirectLocked, which never waits.
 type Session struct {
 	// Fixed after construction.
 	cfg  Config
@@ -27,7 +27,8 @@ type Session struct {
 	peer peerState
 	fwd  wire.Forward // reused for calls of the Handler
 
-	settled atomic.Uint64 // see Settled
+	settled    atomic.Uint64 // see Settled
+	lastResent uint64        // see settle; owned like peer
 
 	mu         sync.Mutex
 	closed     bool
@@ -48,6 +49,7 @@ type Session struct {
 // peerState is what this side knows of the peer's session.
 type peerState struct {
 	id      uint64
+	process uint64
 	knewUs  bool // the peer has read our resume record; if it no longer knows us, it has restarted
 	resumed bool // this side has read the peer's resume: message and status are valid
 
@@ -200,18 +202,23 @@ func (s *Session) Close() error {
 			cur.stop(ErrClosed)
 			<-cur.ended
 		}
-		s.lose()
+		s.lose(false)
 	})
 	return nil
 }
 
-// lose reports all unacknowledged messages as lost and drops all statuses. No writer may run.
-func (s *Session) lose() {
+// lose reports all unacknowledged messages as lost and drops all statuses. With newProcess, a Resender
+// may keep some of the messages. No writer may run.
+func (s *Session) lose(newProcess bool) {
 	s.mu.Lock()
 	acked, sent := s.msgs.acked, s.msgs.sentEver
 	messages, statuses := s.msgs.detach(), s.statuses.detach()
 	defs := s.defs
 	s.defs = definitions{ids: defs.ids}
+	var resent map[uint64]bool
+	if r, ok := s.cfg.Handler.(Resender); ok && newProcess {
+		resent = s.resendLocked(r, messages, max(acked, s.peer.nacked), sent)
+	}
 	s.mu.Unlock()
 
 	if s.peer.nacked > acked { // the peer also took all messages before the refused one
@@ -219,20 +226,31 @@ func (s *Session) lose() {
 		s.cfg.Handler.Acked(s, acked)
 	}
 	each(messages, acked, func(seq uint64, kind byte, body []byte) {
+		if resent[seq] {
+			return
+		}
 		if err := defs.decodeKept(kind, body, &s.fwd); err != nil { // memory was overwritten
 			s.cfg.Logger.Error("a queued message cannot be read", "seq", seq, "err", err)
 		}
 		remaining(&s.fwd, s.millis())
 		s.cfg.Handler.Lost(s, seq, &s.fwd, seq <= sent)
 	})
-	each(statuses, ^uint64(0), nil)
+	release(messages)
+	release(statuses)
 	s.fwd = wire.Forward{}
 
 	s.mu.Lock()
-	s.settled.Store(max(s.settled.Load(), s.msgs.acked))
+	s.settle(s.msgs.acked)
 	s.mu.Unlock()
 }
 
 // Settled is a message number. The Handler knows the fate of all messages up to this number: taken,
 // refused or lost.
 func (s *Session) Settled() uint64 { return s.settled.Load() }
+
+// settle advances Settled, but not before all resent messages are acknowledged: callers may wait for their former numbers.
+func (s *Session) settle(acked uint64) {
+	if acked >= s.lastResent {
+		s.settled.Store(acked)
+	}
+}

@@ -321,12 +321,12 @@ func (t *inFlightTable) expired(last, now time.Duration) (out []*inFlight) {
 	return out
 }
 
-// doubtAll notes that a node's incarnations up to inc will never answer. It returns the messages
-// that the node has, with the incarnation that got them.
-func (t *inFlightTable) doubtAll(node wire.NodeID, inc wire.Incarnation) map[*inFlight]wire.Incarnation {
+// doubtAll notes that a node will never answer those of its messages that match. It returns
+// them, with the incarnation that got them.
+func (t *inFlightTable) doubtAll(node wire.NodeID, match func(*inFlight) bool) map[*inFlight]wire.Incarnation {
 	out := map[*inFlight]wire.Incarnation{}
 	t.each(func(f *inFlight) {
-		if f.sent && f.node == node && f.inc <= inc {
+		if f.sent && f.node == node && match(f) {
 			f.doubt, out[f] = true, f.inc
 		}
 	})

@@ -43,7 +43,10 @@ func TestInFlightTable(t *testing.T) {
 		refs[p.ref] = true
 	}
 	p := all[3]
-	if !ps.sending(p, 7, 2) || len(ps.doubtAll(7, 1)) != 0 || len(ps.doubtAll(6, 9)) != 0 {
+	upTo := func(inc wire.Incarnation) func(*inFlight) bool {
+		return func(f *inFlight) bool { return f.inc <= inc }
+	}
+	if !ps.sending(p, 7, 2) || len(ps.doubtAll(7, upTo(1))) != 0 || len(ps.doubtAll(6, upTo(9))) != 0 {
 		t.Error("sent to the wrong node")
 	}
 	ps.refused(p.ref, 6)
@@ -54,7 +57,7 @@ func TestInFlightTable(t *testing.T) {
 		t.Error("refused, but still marked as sent")
 	}
 	ps.sending(p, 7, 2)
-	if got := ps.doubtAll(7, 2); len(got) != 1 || got[p] != 2 || !p.doubt {
+	if got := ps.doubtAll(7, upTo(2)); len(got) != 1 || got[p] != 2 || !p.doubt {
 		t.Errorf("sent to 7: %v", got)
 	}
 	if ps.take(p.ref) != p || ps.take(p.ref) != nil || ps.get(p.ref) != nil || ps.sending(p, 7, 2) {

@@ -184,6 +184,10 @@ func (r *Router) Status(l *lane.Session, st wire.Status, m *wire.Forward) {
 // ack, nothing is delivered twice.
 func (r *Router) Lost(l *lane.Session, seq uint64, m *wire.Forward, sent bool) {
 	switch {
+	case m.Ref != 0 && !sent && r.mayHaveAudience(l, m):
+		r.answered(0, wire.Status{Ref: m.Ref, Code: wire.Unavailable})
+	case m.Ref != 0 && len(m.Props) > 0 && r.mayHaveAudience(l, m): // a publish takes Unknown for the end of the node
+		r.answered(0, wire.Status{Ref: m.Ref, Code: wire.Timeout})
 	case m.Ref != 0:
 		if sent {
 			r.inFlight.doubted(m.Ref)
@@ -243,13 +247,15 @@ func (r *Router) Clock() (now time.Duration, agreed bool) {
 // Acked implements lane.Handler. The lane itself keeps the unacknowledged messages.
 func (r *Router) Acked(*lane.Session, uint64) {}
 
-// PeerRestarted implements lane.Handler. The peer's former process sends no more answers.
-func (r *Router) PeerRestarted(l *lane.Session) { r.NodeEnded(l.Peer(), ^wire.Incarnation(0)) }
-
 // NodeEnded tells the router that a node's incarnations up to inc will send no more answers. Their
 // messages are sent again.
 func (r *Router) NodeEnded(node wire.NodeID, inc wire.Incarnation) {
-	for f, had := range r.inFlight.doubtAll(node, inc) {
+	r.stopAwaiting(node, func(f *inFlight) bool { return f.inc <= inc })
+}
+
+// stopAwaiting gives up on a node's answers to the messages that match.
+func (r *Router) stopAwaiting(node wire.NodeID, match func(*inFlight) bool) {
+	for f, had := range r.inFlight.doubtAll(node, match) {
 		if l := r.Lane(node, wire.ClientID{Tenant: f.m.Tenant, ID: f.m.To}); l != nil {
 			// Earlier messages without ack may still be in the lane, and f now overtakes them.
 			if st := l.Stats(); st.AckedSeq < st.LastSeq {
