@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"imroute/mesh/wire"
 	"imroute/node/datadir"
 )
 
@@ -12,6 +13,9 @@ func (k *Keeper) setDefaults() {
 	cfg := &k.cfg
 	if cfg.FreeDisk == nil {
 		cfg.FreeDisk = func() (uint64, error) { return datadir.Free(cfg.Dir) }
+	}
+	if cfg.CopyNeeded == nil {
+		cfg.CopyNeeded = func(context.Context, wire.NodeID) bool { return false }
 	}
 	if cfg.CopiesSuffice == nil {
 		cfg.CopiesSuffice = k.isSoundMajority

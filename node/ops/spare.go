@@ -108,6 +108,9 @@ func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 		return "no node writes to the stored conversations, so it may have the only complete copy", nil
 	}
 	if !s.isUp(id) {
+		if l == losesCopy && !s.commitsWithout(id) {
+			return "the other copies of the store lack a majority", nil
+		}
 		return "", nil
 	}
 	if own := cmp.Or(s.answers[id].Disk, s.answers[id].Damage); l == stops && own != "" {
@@ -125,6 +128,25 @@ func (s *survey) needed(id wire.NodeID, l loss) (why string, faults []string) {
 		}
 	}
 	return "", nil
+}
+
+// commitsWithout tells whether the store's other voters could commit the demotion of a node. Raft counts only them
+// from the moment it is proposed, so without their majority even the node's return would not help. That there is a
+// writer proves nothing: it steps down only a while after it has lost its majority.
+//
+// A damaged copy counts while it is open, because it can be replaced only after the group has shrunk.
+func (s *survey) commitsWithout(id wire.NodeID) bool {
+	others, open := 0, 0
+	for voter := range s.store {
+		if voter == id {
+			continue
+		}
+		others++
+		if c := s.copyOf(voter); c.Err == nil && c.Copy && c.Transfer.ShortBy == 0 && s.answers[voter].Disk == "" {
+			open++
+		}
+	}
+	return open > others/2
 }
 
 // down names the members of a need that are down.

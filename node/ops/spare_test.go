@@ -46,6 +46,19 @@ func TestNeeded(t *testing.T) {
 		"one has the key": {3, func(s *survey) {
 			s.loads[1], s.loads[3] = wire.NodeLoad{Keyless: true}, wire.NodeLoad{Keyless: true}
 		}, ids{2}, ids{2}, nil, nil},
+		"one is down, and another copy is closed": {3, func(s *survey) {
+			s.up, s.copies[1].Copy = s.up[:2], false
+		}, ids{1, 2}, ids{1, 2}, ids{1, 2}, ids{1, 2, 3}},
+		"two are down, and their successors are being filled": {7, func(s *survey) {
+			s.up, s.voters, s.able = s.up[:5], s.voters[:5], s.able[:5]
+			s.copies[5].Copy, s.copies[6].Copy = false, false
+			delete(s.store, 4)
+			delete(s.store, 5)
+		}, ids{1, 2, 3, 4, 5}, nil, nil, ids{1, 2, 3, 4, 5}},
+		"two are down, and a damaged copy is open": {5, func(s *survey) {
+			s.up, s.voters, s.able = s.up[:3], s.voters[:3], s.able[:3]
+			s.copies[2].Damaged, s.copies[3].Copy, s.copies[4].Copy = true, false, false
+		}, ids{1, 2, 3}, ids{1, 2, 3}, nil, ids{1, 2, 3}},
 		"a former voter has a needed copy": {3, func(s *survey) {
 			s.voters, s.able, s.copies[2].Damaged = s.voters[1:], s.able[1:], true
 		}, ids{1, 2, 3}, ids{1, 2}, nil, ids{1, 2}},

@@ -18,7 +18,7 @@ import (
 
 // follow makes one change that brings the members of the store's group closer to the voters of the
 // routing table. A new member gets its vote once it has caught up. Before that, no other one that
-// is up loses its vote: there would be fewer copies. Nor does one whose copy is needed.
+// is up loses its vote: there would be fewer copies. A member whose copy is needed always keeps its vote.
 func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) error {
 	h.changing <- struct{}{} // Dismiss frees it within its own deadline
 	defer func() { <-h.changing }()
@@ -32,9 +32,12 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 		node, in := h.Table.Node(id)
 		return (!in || node.State == raftfsm.Down) && id != h.Self && !h.Mesh.Connected(id)
 	}
-	// First, so that nothing is left to do once a new member has its vote.
+	// First, so that usually nothing is left to do once a new member has its vote.
 	for _, m := range members {
 		if m.Voter && !slices.Contains(voters, m.ID) && down(m.ID) {
+			if h.CopyNeeded(ctx, m.ID) {
+				break // so is every other one that is down
+			}
 			return named("demote", m.ID, c.Demote(ctx, m.ID))
 		}
 	}
@@ -58,7 +61,7 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 		_, in := h.Table.Node(m.ID)
 		switch {
 		case slices.Contains(voters, m.ID):
-		case m.Voter && h.CopyNeeded(ctx, m.ID):
+		case m.Voter && (down(m.ID) || h.CopyNeeded(ctx, m.ID)):
 		case m.Voter && m.ID == h.Self:
 			if err := c.TransferLeadership(ctx, 0); !errors.Is(err, store.ErrNoTarget) {
 				return named("hand over to another node than", m.ID, err)
