@@ -29,6 +29,7 @@ func (c *Client) handlerContext() context.Context {
 
 func (c *Client) attachHolder() {
 	c.in.transient, c.inFlight.byRecipient = true, map[string]int{}
+	c.in.forgetAfter = &c.cfg.Holder.ForgetAfter
 	c.cfg.Holder.Tell, c.cfg.Holder.Flush = c.tellStep, c.flush
 	c.cfg.Holder.Waiting = func() int { return int(c.in.waiting.Load()) }
 }

@@ -35,7 +35,8 @@ type inbox struct {
 	at          uint64 // the last stored message
 	void        uint64 // the position at the last reset that kept it
 	seen        dedupe
-	toMany      *heldDedupe // nil until a held id gets a live message to many
+	toMany      *heldDedupe   // nil until a held id gets a live message to many
+	forgetAfter *atomic.Int64 // of a held id: see handover.Link
 }
 
 // block holds messages in order: m[from:to].

@@ -38,6 +38,11 @@ type Handler struct {
 	// or Close has a later deadline. Without Finish, the move also ends in time for the context of a Hold
 	// that takes the id over.
 	FinishTimeout time.Duration
+
+	// ForgetAfter saves memory in busy groups: the id forgets which live messages to many it had from a sender
+	// that has been silent for so long, at least a minute. A later retry is delivered again. With 0, only their
+	// number is limited.
+	ForgetAfter time.Duration
 }
 
 const defaultFinishTimeout = 5 * time.Second
@@ -48,6 +53,9 @@ func (h *Handler) complete() error {
 	if h.FinishTimeout < time.Millisecond || h.FinishTimeout > handover.MaxTimeout {
 		return wire.Errorf(wire.BadRequest, "FinishTimeout is %v: want 1ms to %v, or 0 for the default",
 			h.FinishTimeout, handover.MaxTimeout)
+	}
+	if h.ForgetAfter != 0 && h.ForgetAfter < time.Minute {
+		return wire.Errorf(wire.BadRequest, "ForgetAfter is %v: want at least a minute, or 0 for no limit", h.ForgetAfter)
 	}
 	return nil
 }

@@ -84,6 +84,7 @@ func (p *Program) newHeld(id string, handler Handler, how login) *Held {
 		Sealed: h.onSealed, TakenOver: h.onTakenOver, Wanted: h.onWanted, Withdrawn: h.onWithdrawn,
 		Panicked: func(value any) { h.onPanic("Message", value) },
 	}
+	h.link.ForgetAfter.Store(int64(handler.ForgetAfter))
 	return h
 }
 

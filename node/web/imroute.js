@@ -2057,7 +2057,7 @@ const checkedKeys = new WeakMap();
 
 /** @type {(f: Frame) => MessageKey} */
 function checkDeliver(f) {
-  const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), toMany: TO_MANY.has(f.kind) };
+  const key = { instance: numeral(f, "instance"), id: numeral(f, "id"), to: text(f.to), toMany: TO_MANY.has(f.kind) };
   if (!text(f.from) || !key.instance || !key.id || !numeral(f, "epoch")) throw new Malformed("deliver without from, instance, id or epoch");
   if (f.to_slots) checkedKeys.set(f, key);
   return key;
@@ -2066,7 +2066,7 @@ function checkDeliver(f) {
 class Receiver {
   #core;
   /** @type {(m: Message) => void} */
-  #ack = ({ instance, id, kind }) => this.#acknowledge({ instance, id, toMany: TO_MANY.has(kind) });
+  #ack = ({ instance, id, to, kind }) => this.#acknowledge({ instance, id, to, toMany: TO_MANY.has(kind) });
   /** @type {(m: Message, payload: Encoded, fault: number) => void} */
   #reply = (m, payload, fault) => this.#core.sender.reply(m, payload, fault);
 

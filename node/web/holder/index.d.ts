@@ -57,6 +57,11 @@ export interface HolderConfig extends Pick<Config, "tenant" | "timeout" | "maxIn
   addrs: string[];
   /** Begins at a random one of `addrs`, so that servers with the same list spread over the nodes. */
   spread?: boolean;
+  /**
+   * Forgets the ids of live messages after so many milliseconds, at least 60,000. That saves memory, but a
+   * later retry is delivered again. By default, only their number is limited.
+   */
+  forgetAfter?: number;
   /** The user under which the connection itself logs in, with a random device. No real user may have this name. Default `holder`. */
   name?: string;
   /** Is called with `name` for the connection, and with each id. Nodes in development mode need none. */

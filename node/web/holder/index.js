@@ -42,6 +42,8 @@ export class Holder {
     if (typeof WebSocket !== "function") throw new TypeError("WebSocket: this runtime has none, so pass the class of the package ws");
     if (typeof name !== "string" || name.includes("/")) throw new TypeError("name: want a user's id, without '/'");
     if (tokenSource !== undefined && typeof tokenSource !== "function") throw new TypeError("tokenSource: want a function, such as the result of signer");
+    const { forgetAfter = Infinity } = config;
+    if (typeof forgetAfter !== "number" || !(forgetAfter >= 60_000)) throw new TypeError("forgetAfter: want at least 60000 milliseconds");
     const shared = { tenant, tokenSource, fenced, log, timeout, maxInFlight, queueBytes };
     this.#uplinks = new Uplinks({ ...shared, addrs: config.addrs, spread: config.spread, name, WebSocket }, {
       welcomed: (uplink) => this.#welcomed(uplink),
@@ -59,7 +61,7 @@ export class Holder {
       ...shared,
       resume,
       uplinks: this.#uplinks,
-      seen: new SeenByIDs(),
+      seen: new SeenByIDs(forgetAfter),
       turns: fenced ? new Turns() : undefined,
       ended: (holding) => this.#holdings.delete(holding),
     };

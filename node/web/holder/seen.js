@@ -4,13 +4,9 @@
 /** @import { MessageKey, Seen } from "../sdk/types.js" */
 
 export const SWEEP_EVERY = 2_000;
-const MINUTE = 60_000 / SWEEP_EVERY; // in sweeps; a node repeats a message for so long at most
-const TO_MANY_AGE = 2 * MINUTE;
-const DIRECT_AGE = 10 * MINUTE; // a sender repeats for as long as its own time-out lasts
-const SMALL = 20_000; // messages, words of sets and numbers of ended ids; up to them, nothing ages
-const CROWDED = 50_000; // messages; beyond them, a minute must do
-const MAX_MESSAGES = 1024; // of one sender to one address
-const MAX_SENDERS = 1 << 20;
+const MINUTE = 60_000 / SWEEP_EVERY; // in sweeps
+const AGE_EVERY = MINUTE / 2;
+const LIMIT = 1024; // of the audiences of an id, the senders to an audience, and the messages of a sender
 const PER_WORD = 15; // two bits for each id, in an integer that V8 need not box
 const SEEN = 1;
 const ACKNOWLEDGED = 2;
@@ -19,103 +15,125 @@ const ACKNOWLEDGED = 2;
  * @typedef {Map<number, number>} Recipients the words of a bit set that are not 0, by their index
  * @typedef {object} Entry one message
  * @property {number} sweep the last one before it came
- * @property {number} state of a direct message
- * @property {Recipients | undefined} recipients of a message to many
- * @property {boolean} shared other entries may have the same recipients, so a change needs a copy
+ * @property {number} first word 0 of its recipients
+ * @property {Recipients | undefined} rest the other words
+ * @property {boolean} shared other entries may have the same rest, so a change needs a copy
  */
 
 /**
- * A message to many has one entry for all ids, with a bit set of its recipients. Most messages of a room
+ * @typedef {string | SeenByID} Address that of a message to many, or the recipient of a direct one
+ * @typedef {object} Audience the ids that have had messages to one address
+ * @property {Address} address
+ * @property {Map<string, Map<string, Entry>>} senders by instance and message id, oldest first
+ * @property {Set<SeenByID>} members
+ * @property {number} numbers given out so far. None is used again, so a new member inherits nothing
+ */
+
+/** @typedef {{audience: Audience, number: number}} Member */
+
+/**
+ * Makes a key the newest one, and returns the value that no longer fits.
+ * @type {<K, V>(map: Map<K, V>, key: K, value: V) => V | undefined}
+ */
+function setNewest(map, key, value) {
+  map.delete(key);
+  map.set(key, value);
+  if (map.size <= LIMIT) return undefined;
+  const [[oldest, dropped]] = map;
+  map.delete(oldest);
+  return dropped;
+}
+
+/**
+ * A message has one entry for its whole audience, with a bit set of its recipients. Most messages of a room
  * reach the same ids, so each sweep lets the entries with equal sets share one. Memory therefore grows with
- * members plus messages. A back end may retry at any time, so entries age only while the record is large.
- * The number of an id that has ended is given out again only when all entries that could name it are gone.
+ * members plus messages, and by one set for each change of members. An audience is freed with its last member.
+ * A back end may retry at any time, so entries age only if the application asks for that.
  */
 export class SeenByIDs {
-  /** @type {Map<string, Map<string, Entry>>} by sender and message id, oldest first */
-  #senders = new Map();
-  /** @type {Entry[]} whose recipients have changed since the last sweep */
+  /** @type {Map<Address, Audience>} */
+  #audiences = new Map();
+  /** @type {Entry[]} whose rest has changed since the last sweep */
   #changed = [];
-  /** @type {Map<number, {recipients: Recipients, sweep: number}>} the sets of the last minute, by their hash */
+  /** @type {Map<number, {rest: Recipients, sweep: number}>} the sets of the last minute, by their hash */
   #sets = new Map();
-  #size = 0; // of all entries
   #sweep = 0;
-  #numbers = 0;
-  /** @type {number[]} */
-  #free = [];
-  /** @type {number[][]} the numbers of ids that have ended, by sweep and newest first */
-  #ended = [[]];
+  #maxAge; // in sweeps
 
-  takeNumber() {
-    return this.#free.pop() ?? this.#numbers++;
+  constructor(forgetAfter = Infinity) {
+    this.#maxAge = Math.ceil(forgetAfter / SWEEP_EVERY);
   }
 
-  /** @param {number} number */
-  returnNumber(number) {
-    this.#ended[0].push(number);
+  /** @type {(address: Address, id: SeenByID) => Member} */
+  join(address, id) {
+    const audience = this.#audiences.get(address) ?? { address, senders: new Map(), members: new Set(), numbers: 0 };
+    this.#audiences.set(address, audience);
+    audience.members.add(id);
+    return { audience, number: audience.numbers++ };
   }
 
-  /** @type {(key: MessageKey, number: number, bits: number) => number} sets bits, and returns the former ones */
-  mark({ instance, id, toMany }, number, bits) {
-    const sender = toMany ? instance : `${instance} ${number}`; // a sender has an instance for each group
-    let entries = this.#senders.get(sender);
-    if (!entries) this.#senders.set(sender, (entries = new Map()));
+  /** @type {(member: Member, id: SeenByID) => void} */
+  leave({ audience }, id) {
+    audience.members.delete(id);
+    if (audience.members.size === 0) this.#audiences.delete(audience.address);
+  }
+
+  /** @type {(key: MessageKey, member: Member, bits: number) => number} sets bits, and returns the former ones */
+  mark({ instance, id }, { audience, number }, bits) {
+    const entries = audience.senders.get(instance) ?? new Map();
+    /** @type {Entry | undefined} */
     let entry = entries.get(id);
     if (!entry) {
-      entries.set(id, (entry = { sweep: this.#sweep, state: 0, recipients: undefined, shared: false }));
-      this.#size++;
-    }
-    if (!toMany) {
-      const before = entry.state;
-      entry.state |= bits;
-      return before;
-    }
-    if (!entry.recipients || entry.shared) {
-      entry.recipients = new Map(entry.recipients);
-      entry.shared = false;
-      this.#changed.push(entry);
+      entry = { sweep: this.#sweep, first: 0, rest: undefined, shared: false };
+      setNewest(entries, id, entry);
+      setNewest(audience.senders, instance, entries);
     }
     const index = Math.floor(number / PER_WORD);
     const shift = 2 * (number % PER_WORD);
-    const word = entry.recipients.get(index) ?? 0;
-    entry.recipients.set(index, word | (bits << shift));
+    const word = index === 0 ? entry.first : (entry.rest?.get(index) ?? 0);
+    if (index === 0) entry.first |= bits << shift;
+    else this.#ownRest(entry).set(index, word | (bits << shift));
     return (word >> shift) & (SEEN | ACKNOWLEDGED);
+  }
+
+  /** @param {Entry} entry */
+  #ownRest(entry) {
+    if (!entry.rest || entry.shared) {
+      entry.rest = new Map(entry.rest);
+      entry.shared = false;
+      this.#changed.push(entry);
+    }
+    return entry.rest;
   }
 
   sweep() {
     this.#share();
-    const ages = this.#weight() > SMALL;
-    if (ages) this.#sweep++;
-    for (const [sender, entries] of this.#senders) {
-      for (const [id, entry] of entries) {
-        const usual = entry.recipients ? TO_MANY_AGE : DIRECT_AGE;
-        const young = this.#sweep - entry.sweep <= (this.#size > CROWDED ? MINUTE : usual);
-        if (young && entries.size <= MAX_MESSAGES && this.#senders.size <= MAX_SENDERS) break;
-        entries.delete(id);
-        this.#size--;
-      }
-      if (entries.size === 0) this.#senders.delete(sender);
-    }
-    if (!ages) return;
-    this.#ended.unshift([]);
-    for (const number of this.#ended.splice(DIRECT_AGE + 1).flat()) this.#free.push(number);
+    this.#sweep++;
+    if (this.#sweep > this.#maxAge && this.#sweep % AGE_EVERY === 0) this.#age();
   }
 
-  #weight() {
-    let weight = this.#size;
-    for (const { recipients } of this.#sets.values()) weight += recipients.size;
-    for (const numbers of this.#ended) weight += numbers.length;
-    return weight;
+  #age() {
+    for (const { address, senders, members } of this.#audiences.values()) {
+      for (const [instance, entries] of senders) {
+        for (const [id, entry] of entries) {
+          if (this.#sweep - entry.sweep <= this.#maxAge) break;
+          entries.delete(id);
+        }
+        if (entries.size === 0) senders.delete(instance);
+      }
+      if (senders.size === 0) for (const id of members) id.forget(address);
+    }
   }
 
   #share() {
     for (const [hash, { sweep }] of this.#sets) if (this.#sweep - sweep > MINUTE) this.#sets.delete(hash);
     for (const entry of this.#changed.splice(0)) {
-      const own = /** @type {Recipients} */ (entry.recipients);
+      const own = /** @type {Recipients} */ (entry.rest);
       let hash = 0;
       for (const [index, word] of own) hash = (hash + Math.imul(word ^ (word >> 15), 2 * index + 0x9e3779b1)) | 0;
-      const other = this.#sets.get(hash)?.recipients;
-      entry.recipients = other?.size === own.size && [...own].every(([index, word]) => other.get(index) === word) ? other : own;
-      this.#sets.set(hash, { recipients: entry.recipients, sweep: this.#sweep });
+      const other = this.#sets.get(hash)?.rest;
+      entry.rest = other?.size === own.size && [...own].every(([index, word]) => other.get(index) === word) ? other : own;
+      this.#sets.set(hash, { rest: entry.rest, sweep: this.#sweep });
       entry.shared = true;
     }
   }
@@ -125,28 +143,50 @@ export class SeenByIDs {
 export class SeenByID {
   /** @type {SeenByIDs | undefined} */
   #all;
-  #number;
+  /** @type {Map<Address, Member>} */
+  #memberships = new Map();
+  /** @type {Member | undefined} the newest of them */
+  #last;
 
   /** @param {SeenByIDs} all */
   constructor(all) {
     this.#all = all;
-    this.#number = all.takeNumber();
   }
 
   /** @type {Seen["add"]} */
   add(key) {
-    const before = this.#all?.mark(key, this.#number, SEEN);
+    const before = this.#mark(key, SEEN);
     if (!before) return "new";
     return before & ACKNOWLEDGED ? "acknowledged" : "seen";
   }
 
   /** @param {MessageKey} key */
   acknowledge(key) {
-    this.#all?.mark(key, this.#number, ACKNOWLEDGED);
+    this.#mark(key, ACKNOWLEDGED);
+  }
+
+  /** @type {(key: MessageKey, bits: number) => number} */
+  #mark(key, bits) {
+    if (!this.#all) return 0;
+    const address = key.toMany ? key.to : this;
+    if (!this.#last || this.#last.audience.address !== address) {
+      this.#last = this.#memberships.get(address) ?? this.#all.join(address, this);
+      const dropped = setNewest(this.#memberships, address, this.#last);
+      if (dropped) this.#all.leave(dropped, this);
+    }
+    return this.#all.mark(key, this.#last, bits);
+  }
+
+  /** @param {Address} address */
+  forget(address) {
+    const member = this.#memberships.get(address);
+    if (member) this.#all?.leave(member, this);
+    this.#memberships.delete(address);
+    this.#last = undefined;
   }
 
   end() {
-    this.#all?.returnNumber(this.#number);
+    for (const address of this.#memberships.keys()) this.forget(address);
     this.#all = undefined;
   }
 }

@@ -89,7 +89,7 @@ export interface Connector {
   checkNow?(): void;
 }
 
-export type MessageKey = { instance: string; id: string; toMany: boolean };
+export type MessageKey = { instance: string; id: string; to: string; toMany: boolean };
 
 /** Remembers live messages, so that their repeats are dropped. */
 export interface Seen {

@@ -94,18 +94,6 @@ test("credit that a slot returns twice in one tick adds up", async (t) => {
   assert.deepEqual(line.written, [{ type: "credit", credit: 64, to_slots: [1] }]);
 });
 
-test("a direct message is remembered for good, and for ten minutes beside many others", () => {
-  const all = new SeenByIDs();
-  const [bob, key] = [new SeenByID(all), { instance: "5", id: "1", toMany: false }];
-  bob.add(key);
-  for (let ms = 0; ms < 3_600_000; ms += SWEEP_EVERY) all.sweep();
-  for (const n of upTo(21_000)) bob.add({ instance: `other ${n % 100}`, id: String(n), toMany: false });
-  for (let ms = 0; ms < 600_000; ms += SWEEP_EVERY) all.sweep();
-  assert.equal(bob.add(key), "seen");
-  all.sweep();
-  assert.equal(bob.add(key), "new");
-});
-
 test("an ack names at most 4,096 slots", async (t) => {
   const { line, slots } = await holdMany(t, 4_100, () => ({ async onMessage() {} }));
   for (const part of [slots.slice(0, 100), slots.slice(100)]) broadcast(line, 1, part, { ack: "client" });
@@ -177,29 +165,51 @@ test("a message is remembered beyond two minutes and an outage, and only for tho
   assert.equal(onMessage.mock.callCount(), 3);
 });
 
-for (const load of ["messages", "sets", "ended ids"]) {
-  test(`a message to many ages only in a holder with many ${load}`, () => {
+for (const toMany of [false, true]) {
+  const key = (/** @type {number} */ sender, id = 1, to = "lobby") => ({ instance: String(sender), id: String(id), to, toMany });
+
+  test(`a late retry is dropped, however busy the other ids are: to many ${toMany}`, () => {
     const all = new SeenByIDs();
-    const key = (/** @type {number} */ sender, id = 1) => ({ instance: String(sender), id: String(id), toMany: true });
-    const pass = (/** @type {number} */ ms) => upTo(ms / SWEEP_EVERY).forEach(() => all.sweep());
-    const [bob, gone] = [new SeenByID(all), new SeenByID(all)];
-    for (const id of [bob, gone]) id.add(key(0));
-    gone.end();
-    pass(3_600_000);
-    assert.deepEqual([bob.add(key(0)), new SeenByID(all).add(key(0))], ["seen", "new"]);
-    for (const minute of upTo(2)) {
-      for (const n of upTo(21_000)) {
-        if (load === "messages") bob.add(key(minute * 100 + (n % 100), n));
-        else if (load === "sets") all.mark(key(minute), 15 * n + minute, 1);
-        else new SeenByID(all).end();
-      }
-      pass(60_000);
+    const [bob, busy] = [new SeenByID(all), new SeenByID(all)];
+    for (const n of upTo(1_024)) bob.add(key(1, n));
+    for (const n of upTo(1_024)) bob.add(key(n));
+    for (const n of upTo(60_000)) busy.add(key(n % 2_000, n, "other"));
+    for (let ms = 0; ms < 3_600_000; ms += SWEEP_EVERY) all.sweep();
+    assert.deepEqual([bob.add(key(1)), new SeenByID(all).add(key(1))], ["seen", "new"]);
+    bob.add(key(1, 1_025));
+    bob.add(key(1_025));
+    assert.deepEqual([bob.add(key(1)), bob.add(key(2))], ["new", "new"]);
+  });
+
+  test(`ids that end leave nothing behind: to many ${toMany}`, () => {
+    const all = new SeenByIDs();
+    const before = heap();
+    for (const round of upTo(30)) {
+      const id = new SeenByID(all);
+      for (const n of upTo(2_000)) id.add(key(n, 1, `room ${round} ${n}`));
+      id.end();
     }
-    assert.equal(bob.add(key(0)), "seen");
-    pass(SWEEP_EVERY);
-    assert.equal(bob.add(key(0)), "new");
+    const grown = heap() - before;
+    all.sweep(); // so that it is alive until here
+    assert.ok(grown < 1 << 20, `${grown} bytes`);
+  });
+
+  test(`forgetAfter lets a message age: to many ${toMany}`, async (t) => {
+    const onMessage = t.mock.fn();
+    const { line, pass } = await holdMany(t, 1, () => ({ onMessage }), { forgetAfter: 60_000 });
+    const counts = [];
+    for (const ms of [58_000, 34_000, 0, 0]) {
+      broadcast(line, 1, [1], toMany ? {} : { kind: "client" });
+      await pass(ms);
+      counts.push(onMessage.mock.callCount());
+    }
+    assert.deepEqual(counts, [1, 1, 2, 2]);
   });
 }
+
+test("forgetAfter in seconds is refused", () => {
+  assert.throws(() => new Holder({ addrs: ["127.0.0.1:1"], WebSocket: class {}, forgetAfter: 600 }), /forgetAfter: want at least/);
+});
 
 for (const style of ["onMessage", "async onMessage", "listener", "onFinish", "open"]) {
   test(`a burst of short calls keeps the lease: ${style}`, async (t) => {

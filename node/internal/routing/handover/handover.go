@@ -4,6 +4,7 @@ package handover
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"imroute/mesh/wire"
@@ -58,6 +59,8 @@ const Lease = 3 * time.Second
 
 // Link connects a held id with its client.
 type Link struct {
+	ForgetAfter atomic.Int64 // see hold.Handler. An id on demand gets it after its login
+
 	// Set by package hold.
 	Login     uint32 // Offer, Paused or 0
 	Timeout   time.Duration
