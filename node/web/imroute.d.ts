@@ -511,7 +511,8 @@ export type EnqueueOptions = Pick<SendOptions, "key" | "data" | "refs" | "tracep
 /**
  * One conversation. It loads its latest 30 messages and stays current while it has subscribers. For a
  * group without a persistent membership, it has no messages and the error `forbidden`. The 10 threads
- * that lost their subscribers last keep their last page.
+ * that lost their subscribers last keep their last page for the next subscriber. Without `saveViews`, they
+ * show it only if there is no connection, or if loading takes over a second.
  */
 export interface Thread extends ClientStore<ThreadSnapshot> {
   readonly with: Conversation;

@@ -62,6 +62,10 @@ export class Saved {
     this.#queue = this.#loaded = this.#loadOutbox().then(() => this.#loadViews());
   }
 
+  get savesViews() {
+    return this.#savesViews;
+  }
+
   async #loadOutbox() {
     if (!this.#savesOutbox) return;
     try {

@@ -2,7 +2,8 @@
 // The messages of one conversation, without gaps, kept current while somebody subscribes.
 //
 // A closed thread keeps its last page. It applies news, so that no recalled text stays, but reads only if it
-// may have missed some: after a login, when all other calls have had their turn.
+// may have missed some: after a login, when all other calls have had their turn. Programs may take a thread's
+// first messages for current ones, so without saveViews that page appears only if a read is not done soon.
 
 /** @import { Client, Conversation, Message, Payload, Revision, SendOptions, Summary, Thread, ThreadSnapshot } from "../imroute.js" */
 /** @import { Core } from "./core.js" */
@@ -27,6 +28,7 @@ import { PRIORITY } from "./stored.js";
  */
 
 const AT_END = "end";
+const SHOW_COPY_AFTER = 1_000; // while connected
 /** @type {ThreadSnapshot} */
 const UNLOADED = {
   ...EMPTY, moreNewer: false, outbox: Object.freeze([]), unread: 0, seen: "", data: null, muted: false, ownData: "",
@@ -45,6 +47,8 @@ export class ThreadView {
   #snapshots = new Snapshots(UNLOADED, (any) => this.#setOpen(any));
   #range = EMPTY;
   #loaded = false;
+  /** @type {unknown} not null while an open thread hides its copy */
+  #copyTimer = null;
 
   // What the next read is for.
   #target = AT_END; // or a seq: the messages there replace the range. Empty once they have
@@ -100,6 +104,7 @@ export class ThreadView {
     this.reader.rest();
     this.#mark.retries.rest();
     this.#outbox.end();
+    this.#stopHiding();
   }
 
   get range() {
@@ -154,6 +159,8 @@ export class ThreadView {
   #setOpen(open) {
     if (open === this.open) return;
     this.open = open;
+    this.#stopHiding();
+    if (open && !this.#core.saved?.savesViews && this.#range.messages.length > 0) this.#hideCopy();
     this.#loaded = this.#wantsOlder = false;
     this.reader.error = null;
     if (open || this.#range.moreNewer || !this.reader.current) this.#stale = true;
@@ -162,6 +169,23 @@ export class ThreadView {
     this.#list.used();
     if (open && !this.#list.summary()) this.#list.refresh();
     this.publish();
+  }
+
+  /** Even offline, the copy waits for a timer, so that no listener gets it before subscribe has returned. */
+  #hideCopy() {
+    this.#copyTimer = this.#core.env.setTimeout(() => {
+      this.#copyTimer = null;
+      this.publish();
+    }, this.#core.connected ? SHOW_COPY_AFTER : 0);
+  }
+
+  #stopHiding() {
+    if (this.#copyTimer !== null) this.#core.env.clearTimeout(this.#copyTimer);
+    this.#copyTimer = null;
+  }
+
+  #shown() {
+    return this.#core.saved?.savesViews || (this.open && this.#copyTimer === null) ? this.#range : EMPTY;
   }
 
   async #loadMore() {
@@ -220,7 +244,7 @@ export class ThreadView {
     const read = summary?.read ?? "";
     // A mark would cancel the push at the end of an open message, which the user may not stay for.
     // Only the last messages are spared, because an open one must not keep later ones unread.
-    const messages = this.open ? [...this.#range.messages] : [];
+    const messages = this.open ? [...this.#shown().messages] : [];
     while (messages.at(-1)?.open && !messages.at(-1)?.mine) messages.pop();
     const seq = (this.open ? messages.at(-1) : summary)?.seq ?? "";
     const unread = summary?.unread || messages.some((m) => !m.mine && isAfter(m.seq, read));
@@ -326,6 +350,7 @@ export class ThreadView {
     const keep = (/** @type {Message} */ m) => (sameMessage(known.get(m.seq), m) && known.get(m.seq)) || m;
     this.#range = { ...range, messages: range.messages.map(keep) };
     this.#loaded = this.open;
+    this.#stopHiding();
     if (this.open) this.#target = "";
   }
 
@@ -335,11 +360,12 @@ export class ThreadView {
     const summary = this.open ? this.#list.summary() : undefined;
     const error = this.open ? this.reader.error : null;
     const former = this.#snapshots.getSnapshot();
+    const shown = this.#shown();
     this.#snapshots.set({
-      messages: stableList(former.messages, this.#range.messages),
-      outbox: stableList(former.outbox, this.#outbox.after(this.#range.messages)),
-      more: this.#range.more,
-      moreNewer: this.#range.moreNewer ?? false,
+      messages: stableList(former.messages, shown.messages),
+      outbox: stableList(former.outbox, this.#outbox.after(shown.messages)),
+      more: shown.more,
+      moreNewer: shown.moreNewer ?? false,
       unread: summary?.unread ?? 0,
       seen: summary?.seen ?? "",
       data: summary?.data ?? null,

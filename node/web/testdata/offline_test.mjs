@@ -46,8 +46,9 @@ const unsent = (thread) => thread.getSnapshot().outbox.map((m) => m.text);
  * Starts a client whose timers never fire.
  * @param {TestContext} t
  * @param {Partial<Config>} [config]
+ * @param {Map<number, () => void>} [timers] gets the last one for each delay
  */
-async function start(t, config) {
+async function start(t, config, timers = new Map()) {
   /** @type {Line[]} */
   const lines = [];
   class WebSocket extends Line {
@@ -56,7 +57,9 @@ async function start(t, config) {
       lines.unshift(this);
     }
   }
-  const environment = { WebSocket, now: () => 0, random: () => 0, setTimeout: () => 1, clearTimeout() {} };
+  /** @type {(fire: () => void, ms: number) => unknown} */
+  const setTimeout = (fire, ms) => timers.set(ms, fire);
+  const environment = { WebSocket, now: () => 0, random: () => 0, setTimeout, clearTimeout() {} };
   const client = new Client({ client: "ann/phone", addrs: ["n1:1"], environment, ...config });
   t.after(() => client.abandon());
   const bob = client.inbox.thread("bob");
@@ -190,8 +193,25 @@ test("cancel is certain only before a message is written", async (t) => {
   assert.deepEqual(line.take("send").map((f) => f.payload), ["b"]);
 });
 
+test("without saveViews, a reopened thread shows its copy only if the read is slow", async (t) => {
+  /** @type {Map<number, () => void>} */
+  const timers = new Map();
+  const { bob, login, answer } = await start(t, {}, timers);
+  await login();
+  const close = bob.subscribe(() => {});
+  await answer({ fetch: [entry(1, { payload: "hi" })] });
+  close();
+  await settle();
+  assert.deepEqual(texts(bob), []);
+  bob.subscribe(() => {});
+  await settle();
+  assert.deepEqual(texts(bob), []);
+  timers.get(1_000)?.();
+  assert.deepEqual(texts(bob), ["hi"]);
+});
+
 test("ten closed threads keep 128 KiB each, and are read after the open one", async (t) => {
-  const { client, bob, login, answer } = await start(t);
+  const { client, bob, login, answer } = await start(t, { storage: new Storage(), saveViews: true });
   await login();
   const fetch = [1, 2, 3].map((seq) => entry(seq, { payload: "x".repeat(50_000) }));
   const names = [..."abcdefghijk"];

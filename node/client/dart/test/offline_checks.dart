@@ -16,6 +16,7 @@ final offlineChecks = <String, Future<void> Function()>{
   'views give way to the outbox in a full storage': fullStorage,
   'what is saved stays with the tenant that the token has named': owners,
   'closed threads keep a bounded copy': bounds,
+  'a reopened thread begins empty while connected': reopened,
   'an open thread skips no message after an outage': longGap,
   'a message says why it waits, and can be cancelled': waiting,
   'a storage that has lost its owner is erased too': eraseWithoutOwner,
@@ -160,6 +161,15 @@ Future<void> bounds() async {
   expect([for (final thread in threads.take(4)) thread.snapshot.messages.length], [0, 2, 30, 1]);
   await client.close();
   expect(storage.entries.keys.where((key) => key.contains('-view-')).length, 1 + 10);
+}
+
+Future<void> reopened() async {
+  final client = connect('reopener');
+  await store(client, 'reopened', 'hello');
+  final thread = client.inbox.thread(const Recipient.user('reopened'));
+  await thread.snapshots.firstWhere((s) => s.messages.isNotEmpty);
+  expect(thread.snapshot.messages.length, 0);
+  expect((await thread.snapshots.first).messages.length, 0);
 }
 
 Future<void> longGap() async {

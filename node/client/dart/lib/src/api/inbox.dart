@@ -32,7 +32,7 @@ final class Inbox {
 Inbox createInbox(Views views) => Inbox._(views);
 
 /// One conversation with its outbox. It stays current while [snapshots] has a listener. The ten
-/// threads that have last lost theirs keep up to 30 messages, and show them to the next one at once.
+/// threads that have last lost theirs keep up to 30 messages, and show them to the next one.
 final class Thread {
   Thread._(this._views, this.peer) : _view = _views.thread(peer);
 

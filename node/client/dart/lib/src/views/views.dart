@@ -28,6 +28,7 @@ final class Views implements ViewListener {
   }
 
   static const _maxRecent = 10;
+  static const _showCopyAfter = Duration(seconds: 1);
 
   final Session session;
   late final SavedViews _saved;
@@ -38,6 +39,7 @@ final class Views implements ViewListener {
   final _threads = <Recipient, ThreadView>{};
   final _open = <Recipient>{};
   final _outdated = <Recipient>{}; // closed threads that wait for their turn
+  final _hiding = <Recipient, Timer>{}; // see _hideCopy
 
   /// The threads that have messages, with a number that rises at each opening and closing.
   final _recent = <Recipient, int>{};
@@ -66,7 +68,7 @@ final class Views implements ViewListener {
 
   void markRead(Recipient peer) {
     final seq = _timeline(peer).messages.reversed.where((m) => !m.isOpen).firstOrNull?.seq;
-    if (seq == null || !_open.contains(peer) || rows.lacks(peer)) return;
+    if (seq == null || !_open.contains(peer) || _isHidden(peer) || rows.lacks(peer)) return;
     if (seq > (rows[peer]?.read ?? BigInt.zero)) _marks.add(peer, seq);
   }
 
@@ -74,15 +76,26 @@ final class Views implements ViewListener {
     final timeline = _timeline(peer);
     final isClosed = !_open.contains(peer);
     return ThreadSnapshot(
-      messages: List.unmodifiable(timeline.messages),
+      messages: List.unmodifiable(_isHidden(peer) ? const [] : timeline.messages),
       outbox: outbox.of(peer),
       conversation: rows[peer],
       isLoading: isClosed ? session.ended == null : timeline.isLoading,
       isStale: isClosed || timeline.isStale,
-      hasMore: timeline.hasMore,
+      hasMore: !_isHidden(peer) && timeline.hasMore,
       hasNewer: timeline.hasNewer,
       error: session.ended ?? (isClosed ? null : timeline.error),
     );
+  }
+
+  bool _isHidden(Recipient peer) =>
+      !_saved.isEnabled && (!_open.contains(peer) || _hiding.containsKey(peer));
+
+  /// Programs may take a thread's first messages for current ones, so a quick read goes first.
+  void _hideCopy(Recipient peer) {
+    _hiding[peer] = Timer(_showCopyAfter, () {
+      _hiding.remove(peer);
+      _onThreadChanged(peer);
+    });
   }
 
   void _setOpen(Recipient peer, bool isOpen) {
@@ -92,6 +105,8 @@ final class Views implements ViewListener {
       _open.add(peer);
       _outdated.remove(peer);
       timeline.open();
+      if (!_saved.isEnabled && session.isOnline && timeline.messages.isNotEmpty) _hideCopy(peer);
+      thread(peer).live.invalidate();
       rows.require(peer);
     } else {
       _open.remove(peer);
@@ -123,7 +138,10 @@ final class Views implements ViewListener {
 
   void _onThreadChanged(Recipient peer) {
     final (:timeline, :live) = thread(peer);
-    outbox.settle(peer, timeline.messages, areCurrent: timeline.isIdle || !_open.contains(peer));
+    if (timeline.isLoaded || !_open.contains(peer)) _hiding.remove(peer)?.cancel();
+    if (!_hiding.containsKey(peer)) {
+      outbox.settle(peer, timeline.messages, areCurrent: timeline.isIdle || !_open.contains(peer));
+    }
     live.invalidate();
     _saved.onChanged(peer);
     _readClosed();
@@ -150,6 +168,10 @@ final class Views implements ViewListener {
 
   void _close() {
     list.close();
+    for (final timer in _hiding.values) {
+      timer.cancel();
+    }
+    _hiding.clear();
     for (final thread in _threads.values) {
       thread.live.close();
     }

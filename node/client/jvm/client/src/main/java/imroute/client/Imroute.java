@@ -190,7 +190,7 @@ public final class Imroute extends Endpoint implements AutoCloseable {
   Views views() {
     if (views == null) {
       boolean hadSync = session.hasSync();
-      views = new Views(session, outbox);
+      views = new Views(session, outbox, saveViews);
       outbox.onChange = views::outboxChanged;
       Sync sync = sync();
       sync.fromNow |= !hadSync;

@@ -17,9 +17,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class Views {
   private static final int MAX_COPIES = 10;
+  private static final long SHOW_COPY_AFTER_MILLIS = 1000;
 
   private final Session session;
   private final Outbox outbox;
+  private final boolean areSaved;
   private final Rows list;
   private final Observers<InboxState> listObservers;
 
@@ -38,6 +40,7 @@ final class Views {
     final Timeline timeline;
     final Rows row;
     long lastUse;
+    Loop.@Nullable Timer hiding;
 
     ThreadView(Recipient with) {
       this.with = with;
@@ -49,7 +52,32 @@ final class Views {
       return timeline.reader.isObserved();
     }
 
+    /** Programs may take the first messages for current ones, so a quick read goes first. */
+    void hideCopy() {
+      hiding =
+          session.shared.loop.after(
+              SHOW_COPY_AFTER_MILLIS,
+              () -> {
+                hiding = null;
+                observers.changed();
+              });
+    }
+
+    List<Message> shown() {
+      return hiding == null ? new ArrayList<>(timeline.messages.values()) : new ArrayList<>();
+    }
+
+    void stopHiding() {
+      if (hiding != null) {
+        hiding.cancel();
+        hiding = null;
+      }
+    }
+
     void changed() {
+      if (timeline.reader.isLoaded()) {
+        stopHiding();
+      }
       if (!isObserved()) {
         timeline.trim();
       }
@@ -63,20 +91,21 @@ final class Views {
     }
 
     ThreadState state() {
-      List<Message> messages = new ArrayList<>(timeline.messages.values());
+      List<Message> messages = shown();
       return new ThreadState(
           Collections.unmodifiableList(messages),
           outbox.beside(with, messages, timeline.isBehind()),
           conversation(),
           timeline.isLoading() || row.isLoading(),
-          timeline.hasEarlier(),
+          hiding == null && timeline.hasEarlier(),
           timeline.hasNewer(),
           timeline.isStale() || row.reader.isStale(),
           session.endedBy() == null ? timeline.reader.error : session.endedBy());
     }
   }
 
-  Views(Session session, Outbox outbox) {
+  Views(Session session, Outbox outbox, boolean areSaved) {
+    this.areSaved = areSaved;
     this.session = session;
     this.outbox = outbox;
     this.list = new Rows(session, null, this::listChanged);
@@ -168,7 +197,11 @@ final class Views {
 
   void observe(Recipient with, Observers.Observer<ThreadState> observer) {
     ThreadView thread = use(with);
+    boolean reopens = !thread.isObserved() && !thread.timeline.isEmpty();
     thread.timeline.reader.setObserved(true);
+    if (reopens && !areSaved && session.channel() != null) {
+      thread.hideCopy();
+    }
     thread.row.reader.setObserved(true);
     thread.observers.add(observer);
   }
@@ -176,6 +209,7 @@ final class Views {
   void forget(Recipient with, Observers.Observer<ThreadState> observer) {
     ThreadView thread = threads.get(with);
     if (thread != null && thread.observers.remove(observer)) {
+      thread.stopHiding();
       thread.timeline.reader.setObserved(false);
       thread.row.reader.setObserved(false);
       openAt(with, 0);
@@ -232,7 +266,7 @@ final class Views {
   long lastUnread(Recipient with) {
     ThreadView thread = threads.get(with);
     Conversation row = thread == null ? list.get(with) : thread.conversation();
-    long seq = thread == null ? 0 : Marks.lastComplete(thread.timeline.messages.values());
+    long seq = thread == null ? 0 : Marks.lastComplete(thread.shown());
     Message last = row == null ? null : row.getLast();
     if (last != null && !last.isOpen() && !isObserved(with)) {
       seq = Unsigned.max(seq, last.getSeq());

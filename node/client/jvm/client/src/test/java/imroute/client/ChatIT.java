@@ -73,6 +73,18 @@ final class ChatIT {
   }
 
   @Test
+  void aReopenedThreadBeginsEmptyWhileConnected() throws Exception {
+    storeForBob(connect("ann"), 1, 2);
+    MessageThread thread = connect("bob").inbox().thread(user("ann"));
+    BlockingQueue<ThreadState> states = new LinkedBlockingQueue<>();
+    Subscription first = thread.observe(Runnable::run, states::add);
+    awaitRange(states, 1, 2);
+    first.close();
+    ThreadState shown = Await.next(observe(thread), any -> true);
+    assertTrue(shown.getMessages().isEmpty() || !shown.isStale());
+  }
+
+  @Test
   void aThreadKeepsItsRangeThroughOutages() throws Exception {
     Imroute ann = connect("ann");
     storeForBob(ann, 1, 80);
