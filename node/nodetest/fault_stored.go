@@ -104,15 +104,37 @@ func farBehind(name string, starts int) Fault {
 				n.Kill(t)
 			}
 		}
+		// A kill may come between the installation of the files and its line in the log.
 		n.c.Await(t, n.Name+" to get the files", startWait, func(context.Context) error {
-			if !strings.Contains(n.wholeLog(t)[from:], "got the stored conversations from another member") {
+			if !strings.Contains(n.wholeLog(t)[from:], "receiving the stored conversations from another member") {
 				return errors.New("nothing in its log")
 			}
 			return nil
 		})
+		n.awaitCaughtUp(t)
 	}), nil)
 	f.Options.Args = []string{"--store-log", "32768"}
 	return f
+}
+
+// awaitCaughtUp waits until the node's copy has the changes that the writer had at its first answer.
+func (n *Node) awaitCaughtUp(t testing.TB) {
+	t.Helper()
+	var want uint64
+	n.c.Await(t, n.Name+" to catch up", startWait, func(ctx context.Context) error {
+		status, err := n.admin.StoreStatus(ctx)
+		changes := map[string]uint64{}
+		for _, member := range status.Nodes {
+			changes[member.Name] = member.Changes
+		}
+		if want == 0 {
+			want = changes[status.Writer]
+		}
+		if want == 0 || changes[n.Name] < want {
+			return errors.Join(err, fmt.Errorf("want %d changes: %+v", want, status))
+		}
+		return nil
+	})
 }
 
 // outgrowLog stores more than the log keeps for an absent node under farBehind. The messages compress
