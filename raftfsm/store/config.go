@@ -79,7 +79,7 @@ type Config struct {
 	SnapshotBytes int64
 	// TrailingLogs is the least number of entries that stay in the log after a snapshot, for
 	// members that lag. The store keeps twice the distance to the snapshot before if that is
-	// more. Default (0): 1,024.
+	// more. With Spare, a large log soon drops that surplus unless a member needs it. Default (0): 1,024.
 	TrailingLogs uint64
 
 	// StoreDeadline is how long one write to the log may take. A longer one is fatal: otherwise a

@@ -26,9 +26,9 @@ import (
 const (
 	longestAbsence = time.Hour
 	// smallLog times Config.SnapshotBytes is a log that is kept for an absent member however small the
-	// state is. A larger log leaves as much of Config.Spare to the state.
+	// state is. A larger log leaves as much of Config.Spare to the state, and is checked by mayRelease.
 	smallLog = 8
-	// releaseEvery is how often a log that keeps entries for a member checks whether it still must.
+	// releaseEvery is how often a member checks whether its log is longer than it must be.
 	releaseEvery = 5 * time.Second
 	// answerLasts is how long a follower relies on the leader's answer, such as during an election.
 	answerLasts = time.Minute
@@ -184,22 +184,25 @@ func (s *Store) cheaperThanCopy(logBytes uint64) bool {
 	return logBytes <= s.smallLogBytes() || s.cfg.Copier != nil && 2*logBytes <= s.cfg.Copier.Size()
 }
 
-// noteKeptLog takes a large log at the start for one that a former process has kept for a member.
-func (s *Store) noteKeptLog() {
-	if files, ok := s.readLogFiles(); ok && files.bytesFrom(files.first) > s.smallLogBytes() {
-		s.retention.holds.Store(true)
-	}
-}
-
-// mayRelease reports whether a snapshot would halve a log that has kept entries for a member. An idle
-// store would otherwise keep them forever.
+// mayRelease reports whether snapshots would halve a log that is large, or has kept entries for a member.
+// An idle store would otherwise never shorten it. A large log may stem from a former process, or from a
+// late snapshot, which keeps twice the entries that it covers.
 func (s *Store) mayRelease() bool {
-	if !s.retention.holds.Load() {
+	files, ok := s.readLogFiles()
+	if !ok {
+		return false
+	}
+	size := files.bytesFrom(files.first)
+	if size <= s.smallLogBytes() && !s.retention.holds.Load() {
+		return false
+	}
+	last := s.LastIndex()
+	keep := s.trailingFor(last - min(last, s.raft.AppliedIndex())) // once a snapshot has all that is applied
+	if 2*files.bytesFrom(last+1-min(last, keep)) > size {
 		return false
 	}
 	s.askLeader()
-	files, ok := s.readLogFiles()
-	return ok && 2*files.bytesFrom(s.neededFrom()) <= files.bytesFrom(files.first)
+	return 2*files.bytesFrom(s.neededFrom()) <= size
 }
 
 // retainingLog is the log as Raft sees it. It shortens the deletion that follows a snapshot.

@@ -16,10 +16,13 @@ import (
 // is new. It continues in the background if ctx ends.
 func (s *Store) Snapshot(ctx context.Context) error {
 	s.askLeader()
-	// Twice the distance to the snapshot before: a follower that is receiving that one then still
-	// finds the entries after it. Not more, because later entries may be much larger.
-	return s.snapshot(ctx, max(s.cfg.TrailingLogs, 2*s.sinceSnapshot()))
+	return s.snapshot(ctx, s.trailingFor(s.sinceSnapshot()))
 }
+
+// trailingFor returns how many entries a snapshot keeps: twice the distance to the snapshot before. A
+// follower that is receiving that one then still finds the entries after it. Not more, because later
+// entries may be much larger.
+func (s *Store) trailingFor(distance uint64) uint64 { return max(s.cfg.TrailingLogs, 2*distance) }
 
 // snapshot takes a snapshot, and keeps the last entries of the log.
 func (s *Store) snapshot(ctx context.Context, keep uint64) error {
@@ -65,7 +68,7 @@ func (s *Store) takeSnapshots() {
 	defer retry.Stop()
 	for {
 		var release <-chan time.Time
-		if s.retention.holds.Load() {
+		if s.cfg.Spare != nil {
 			release = time.After(releaseEvery)
 		}
 		select {

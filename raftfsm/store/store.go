@@ -67,7 +67,6 @@ func Open(cfg Config) (*Store, error) {
 	if err := s.startRaft(); err != nil {
 		return nil, errors.Join(err, s.abort())
 	}
-	s.noteKeptLog()
 	s.loops.Go(s.watchLeader)
 	s.loops.Go(s.takeSnapshots)
 	return s, nil

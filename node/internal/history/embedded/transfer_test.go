@@ -128,8 +128,10 @@ func TestLogForAbsentMemberIsBounded(t *testing.T) {
 			r.stop(3)
 			installs := r.installs.Load()
 			r.storeUpTo(testStore * 3 / 2)
-			r.snapshot() // a late one would keep twice the entries that it covers
-			wait.Until(t, "a snapshot that shortens the log", func() bool { return r.writer().Stats().StoreBytes <= testStore })
+			wait.Until(t, "a snapshot that shortens the log", func() bool {
+				r.snapshot() // a late one keeps twice the entries that it covers
+				return r.writer().Stats().StoreBytes <= testStore
+			})
 			r.expect("bytes of the log", r.writer().Stats().StoreBytes, testStore/2, testStore)
 			exceed(r)
 			r.start(3)
