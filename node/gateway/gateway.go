@@ -223,6 +223,15 @@ func (g *Gateway) addrLocked(front string) string {
 // Count returns the number of sessions that are logged in.
 func (g *Gateway) Count() int { return int(g.st.sessions.Load()) }
 
+// Has reports whether s is still at the gateway. A session that is fenced stays until its connection
+// is closed. Once Has is false, Count leaves s out.
+func (g *Gateway) Has(s *Session) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	_, ok := g.all[s]
+	return ok
+}
+
 // Capacity returns how many sessions the gateway can have, with its present slots.
 func (g *Gateway) Capacity() int {
 	slots, holders := g.slots.read()

@@ -269,12 +269,7 @@ func newRig(t *testing.T, change func(c *Config, n *fakeNode)) *rig {
 }
 
 // gone reports whether the session has ended and the gateway has forgotten it.
-func (s *Session) gone() bool {
-	s.g.mu.Lock()
-	defer s.g.mu.Unlock()
-	_, there := s.g.all[s]
-	return !there
-}
+func (s *Session) gone() bool { return !s.g.Has(s) }
 
 // Done returns a channel that is closed once the session is gone.
 func (s *Session) Done() <-chan struct{} {

@@ -142,22 +142,23 @@ type sentTo struct {
 
 // moveClients asks sessions to move until no more than the target are left. The gateway closes a
 // session that is still here after member.DrainGrace.
+//
+// A session stays in asked for as long as the gateway may count it. Otherwise it would look like one
+// that has yet to be asked, and another client would move in its place.
 func (o *Ops) moveClients(ctx context.Context) {
 	r := &o.rebalance
 	m := &mover{o: o, asked: map[*gateway.Session]bool{}}
 	credit, lastMove := 0.0, clock.Now()
 	for {
 		for s := range m.asked {
-			select {
-			case <-s.Fenced():
+			if !o.Gateway.Has(s) {
 				delete(m.asked, s)
-			default:
 			}
 		}
 		r.mu.Lock()
 		m.target = r.target
 		excess := o.Gateway.Count() - len(m.asked) - r.target
-		stuck := len(m.asked) == 0 && clock.Now()-lastMove > movePatience
+		stuck := excess > 0 && len(m.asked) == 0 && clock.Now()-lastMove > movePatience
 		if o.Member.Draining() || excess <= 0 && len(m.asked) == 0 || stuck {
 			r.moving = false
 			if stuck {
