@@ -70,6 +70,11 @@ func (o *Ops) Trace(ctx context.Context, client wire.ClientID, emit func(admin.T
 			ahead := asked - r.Now
 			if old, known := behind[node.ID]; known {
 				ahead = max(ahead, old-traceEvery/10_000)
+				for k := range waiting { // one difference for all steps of a node keeps their order
+					if waiting[k].node == node.ID {
+						waiting[k].At += ahead - old
+					}
+				}
 			}
 			behind[node.ID] = ahead
 			for _, s := range r.Steps {
@@ -150,7 +155,8 @@ func causes(a, b *placed, first bool) bool {
 	near := a.At-b.At < clockError
 	switch {
 	case a.node == b.node: // the answer can overtake the note about the write
-		return a.Event == trace.Written && b.Event == trace.Acknowledged
+		confirmed := b.Event == trace.Told && b.Code == wire.Delivered && b.Ack == wire.AckClient
+		return a.Event == trace.Written && (b.Event == trace.Acknowledged || confirmed)
 	case a.Event == trace.Received:
 		return true
 	case a.Event == trace.Sent:

@@ -49,3 +49,22 @@ func TestInOrder(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", text, want)
 	}
 }
+
+// On one node, both the receipt and the result can be recorded before the write that caused them.
+func TestInOrderWithLateWrite(t *testing.T) {
+	var steps []placed
+	for i, event := range []string{trace.Received, trace.Queued, trace.Acknowledged, trace.Told, trace.Written} {
+		s := trace.Step{Event: event, At: time.Duration(i), ID: wire.MessageID{Counter: 1}, Ack: wire.AckClient}
+		if event == trace.Told {
+			s.Code = wire.Delivered
+		}
+		steps = append(steps, placed{s, 1})
+	}
+	var events []string
+	for _, s := range inOrder(steps) {
+		events = append(events, s.Event)
+	}
+	if got := strings.Join(events, " "); got != "received queued written acknowledged told" {
+		t.Error(got)
+	}
+}

@@ -157,7 +157,7 @@ func (r *Router) Message(l *lane.Session, _ uint64, m *wire.Forward) (code wire.
 		in.refuse(m)
 	}
 	r.stats.Refusals.Add(code)
-	r.note(trace.Refused, m, 0, code)
+	r.note(trace.Refused, m, code)
 	return code, r.Table.Applied()
 }
 

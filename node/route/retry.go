@@ -77,7 +77,7 @@ func (qs *retryQueues) add(r *Router, f *inFlight, index uint64, behind *path) {
 			return
 		}
 	}
-	r.note(trace.Retried, &f.m, 0, wire.None)
+	r.note(trace.Retried, &f.m, wire.None)
 	q.mu.Lock()
 	q.index = max(q.index, index)
 	if f.queue.CompareAndSwap(nil, q) {

@@ -7,6 +7,7 @@ import (
 
 	"imroute/mesh/lane"
 	"imroute/mesh/wire"
+	"imroute/node/clock"
 	"imroute/node/own"
 	"imroute/node/trace"
 	"imroute/raftfsm"
@@ -97,7 +98,7 @@ func (r *Router) hand(
 	m.Incarnation, m.Epoch = route.Incarnation, route.Epoch
 	if route.Node == r.Self {
 		if code = r.deliver(m, r, cork); code != wire.None {
-			r.note(trace.Refused, m, 0, code)
+			r.note(trace.Refused, m, code)
 		}
 		return code, nil, 0
 	}
@@ -108,9 +109,21 @@ func (r *Router) hand(
 	if m.Re != 0 {
 		c = nil // messages that share a context differ in their ids only
 	}
-	l = r.Lane(route.Node, to)
+	return r.sendToNode(route.Node, to, m, c)
+}
+
+// sendToNode queues m in the lane that key selects among those to a node. The answer can arrive
+// before put returns, so the step of a traced message takes its time first.
+func (r *Router) sendToNode(node wire.NodeID, key wire.ClientID, m *wire.Forward, c *lane.Context) (code wire.Code, l *lane.Session, seq uint64) {
+	var began time.Duration
+	if m.Traced {
+		began = clock.Now()
+	}
+	l = r.Lane(node, key)
 	code, seq = r.put(l, m, c)
-	r.note(trace.Sent, m, route.Node, code)
+	if m.Traced {
+		r.noteSent(m, node, code, began)
+	}
 	return code, l, seq
 }
 

@@ -11,7 +11,6 @@ import (
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	"imroute/node/own"
-	"imroute/node/trace"
 	"imroute/raftfsm"
 )
 
@@ -276,8 +275,7 @@ func (r *Router) toNode(m *wire.Forward, h raftfsm.Holder) wire.Code {
 	} else {
 		key.ID = strings.ReplaceAll(m.To, "/", "|")
 	}
-	code, _ := r.put(r.Lane(h.Node, key), m, nil)
-	r.note(trace.Sent, m, h.Node, code)
+	code, _, _ := r.sendToNode(h.Node, key, m, nil)
 	return code
 }
 

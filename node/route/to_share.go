@@ -12,7 +12,6 @@ import (
 	"imroute/node/internal/routing/filter"
 	"imroute/node/internal/routing/once"
 	"imroute/node/own"
-	"imroute/node/trace"
 	"imroute/raftfsm"
 )
 
@@ -187,8 +186,7 @@ func (o *offer) hand(h raftfsm.Holder) (code wire.Code, open bool) {
 	case r.incarnationOver(h.Node, h.Incarnation): // NodeEnded may have come before sending
 		code = wire.NotOwner
 	default:
-		code, _ = r.put(r.Lane(h.Node, wire.ClientID{Tenant: m.Tenant, ID: m.From}), &m, nil)
-		r.note(trace.Sent, &m, h.Node, code)
+		code, _, _ = r.sendToNode(h.Node, wire.ClientID{Tenant: m.Tenant, ID: m.From}, &m, nil)
 	}
 	return code, code == wire.None || r.inFlight.take(f.ref) == nil
 }

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"time"
+
 	"imroute/mesh/wire"
 	"imroute/node/clock"
 	refusals "imroute/node/internal/api/refusal"
@@ -73,11 +75,18 @@ func (f *followed) MaySendTo(client string) bool {
 	return !ok || limited.MaySendTo(client)
 }
 
-// note records a step of m. peer is the node that m left for, if any. code says why that failed.
-func (r *Router) note(event string, m *wire.Forward, peer wire.NodeID, code wire.Code) {
+// note records a step of m. code says why it failed, if it did.
+func (r *Router) note(event string, m *wire.Forward, code wire.Code) {
 	if m.Traced {
 		s := trace.Of(event, m)
-		s.Peer, s.Code = peer, code
+		s.Code = code
 		r.Trace.Add(s)
 	}
+}
+
+// noteSent records that a traced message left for peer at the given time. code says why that failed.
+func (r *Router) noteSent(m *wire.Forward, peer wire.NodeID, code wire.Code, at time.Duration) {
+	s := trace.Of(trace.Sent, m)
+	s.Peer, s.Code = peer, code
+	r.Trace.AddAt(s, at)
 }

@@ -71,7 +71,11 @@ func (p *Spans) add(s *Step) {
 	case steps == nil && len(p.open) >= maxSpans:
 		p.lost++
 	case len(steps) < maxEvents:
-		p.open[s.ID] = append(steps, *s)
+		i := len(steps)
+		for i > 0 && steps[i-1].At > s.At {
+			i--
+		}
+		p.open[s.ID] = slices.Insert(steps, i, *s)
 	}
 }
 
@@ -154,7 +158,8 @@ func ended(steps []Step, now time.Duration) bool {
 	switch last.Event {
 	case Told, Refused, Dropped, Acknowledged, Kept:
 	case Written:
-		if last.Ack == wire.AckClient && steps[max(0, len(steps)-2)].Event != Acknowledged {
+		answered := func(s Step) bool { return s.Event == Acknowledged && s.Client == last.Client }
+		if last.Ack == wire.AckClient && !slices.ContainsFunc(steps, answered) {
 			return quiet > spanEnd
 		}
 	default:

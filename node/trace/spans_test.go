@@ -50,3 +50,21 @@ func TestLostSpansAreReported(t *testing.T) {
 		t.Errorf("%d spans are lost, want 3", lost)
 	}
 }
+
+// TestLateStepDelaysNoSpan: a message has ended, even if a cause was recorded after its result.
+func TestLateStepDelaysNoSpan(t *testing.T) {
+	for name, steps := range map[string][]Step{
+		"sent":    {{Event: Received, At: 1}, {Event: Told, At: 3}, {Event: Sent, At: 2}},
+		"written": {{Event: Acknowledged, At: 1}, {Event: Told, At: 2}, {Event: Written, At: 3}},
+	} {
+		l := Log{Spans: NewSpans(Export{URL: "http://127.0.0.1:0"}, "n1", slog.New(slog.DiscardHandler))}
+		began := clock.Now() - 2*spanQuiet
+		for _, s := range steps {
+			s.Ack, s.Parent = wire.AckClient, "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+			l.AddAt(s, began+s.At)
+		}
+		if messages, _ := l.Spans.take(false); len(messages) != 1 {
+			t.Errorf("%s: %d spans have ended, want 1", name, len(messages))
+		}
+	}
+}

@@ -19,7 +19,7 @@ import (
 // Step is one thing that happened to a message or to a session on this node.
 type Step struct {
 	Event  string         `cbor:"1,keyasint"` // see below
-	At     time.Duration  `cbor:"2,keyasint"` // by clock.Now; set by Add
+	At     time.Duration  `cbor:"2,keyasint"` // by clock.Now; set by Add or AddAt
 	ID     wire.MessageID `cbor:"3,keyasint,omitzero"`
 	Tenant string         `cbor:"4,keyasint,omitempty"`
 	From   string         `cbor:"5,keyasint,omitempty"`
@@ -134,13 +134,16 @@ func (l *Log) Follows(tenant, a, b, parent string) bool {
 }
 
 // Add records a step.
-func (l *Log) Add(s Step) {
+func (l *Log) Add(s Step) { l.AddAt(s, clock.Now()) }
+
+// AddAt records a step that happened earlier. Its effects may have been recorded already.
+func (l *Log) AddAt(s Step, at time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.Text == "" {
 		s.Text = reasons[reason{s.Event, s.Code}]
 	}
-	s.At = clock.Now() // under the lock, so that steps are in the order of their times
+	s.At = at
 	if s.Parent != "" && l.Spans != nil {
 		l.Spans.add(&s)
 	}
@@ -151,7 +154,7 @@ func (l *Log) Add(s Step) {
 	l.steps[l.last%maxSteps] = &s
 }
 
-// Reply has the steps of a client in the order in which they happened.
+// Reply has the steps of a client in the order in which they were recorded.
 type Reply struct {
 	Now  time.Duration `cbor:"1,keyasint"`
 	Last uint64        `cbor:"2,keyasint,omitempty"` // number of the last step that was looked at
