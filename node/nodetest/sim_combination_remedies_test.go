@@ -94,6 +94,7 @@ func (c *combination) followHealth() {
 			c.c.changes.Add(2) // the rule and its deletion
 			c.deleted = err == nil
 		}
+		needsSpace := strings.Contains(problem, "Check the disk and its free space") || strings.Contains(problem, "free some there")
 		for i, n := range c.nodes {
 			switch m := &c.machines[i]; {
 			case !strings.Contains(problem, "node "+n.name):
@@ -103,7 +104,7 @@ func (c *combination) followHealth() {
 				c.note("the operator frees a disk: %s", problem)
 				m.full = false
 				c.switchOff(n)()
-			case strings.Contains(problem, "Check the disk and its free space") && m.disk > 0 && cannotDelete:
+			case needsSpace && m.disk > 0 && cannotDelete:
 				c.note("the operator enlarges a disk: %s", problem)
 				m.disk = 0
 				c.switchOff(n)()
