@@ -60,6 +60,7 @@ type Client struct {
 	inFlight    inFlightList
 	late        recent.Map[uint64, struct{}] // ids of messages that timed out: see maxLate
 	controls    map[uint64]func(*wire.Frame) // by id: join, leave and watch frames without a result
+	afterResult func()                       // set by one of controls, for settle to call without mu
 	groups      map[string]*membership       // that the application wants to be in
 	services    map[string]*Service
 	asks        map[uint64]*asking // by id: requests without an answer

@@ -96,9 +96,13 @@ func (c *Client) Join(ctx context.Context, group string) error {
 
 func (c *Client) joinGroupLocked(s *session, m *membership, group string) {
 	c.joinLocked(s, m, wire.Frame{To: group}, func(why *wire.Error) {
-		if c.groups[group] == m {
-			c.dropGroupLocked(group, why)
+		if c.groups[group] != m {
+			return
 		}
+		if len(m.waiters) == 0 && c.cfg.OnLeft != nil { // no call of Join returns the refusal
+			c.afterResult = func() { c.cfg.OnLeft(group, why) }
+		}
+		c.dropGroupLocked(group, why)
 	})
 }
 

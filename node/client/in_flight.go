@@ -133,7 +133,12 @@ func (c *Client) settle(s *session, f *wire.Frame) {
 	if done := c.controls[f.ID]; done != nil {
 		delete(c.controls, f.ID)
 		done(f)
+		after := c.afterResult
+		c.afterResult = nil
 		c.mu.Unlock()
+		if after != nil {
+			after()
+		}
 		return
 	}
 	p := c.inFlight.byID[f.ID]

@@ -170,10 +170,20 @@ func (s *Session) answer(result wire.Frame) {
 	frames.Put(f)
 }
 
-// Left tells the client that it is no longer in a group, though it did not leave.
+// Left tells the client that it is no longer in a group, though it did not leave. A client that is logging in learns
+// it right after its welcome.
 func (s *Session) Left(group string, code wire.Code, text string) {
-	s.noteRemoval(group, code, text)
-	s.control(&wire.Frame{Type: wire.TypeLeave, To: group, Code: code, Text: clip(text)})
+	f := &wire.Frame{Type: wire.TypeLeave, To: group, Code: code, Text: clip(text)}
+	s.mu.Lock()
+	early := s.phase == loggingIn && s.spoken == nil
+	if early {
+		s.earlyLeaves = append(s.earlyLeaves, f)
+	}
+	s.mu.Unlock()
+	if !early {
+		s.noteRemoval(group, code, text)
+		s.control(f)
+	}
 }
 
 // NoInstance tells the client that it no longer serves a service, though it did not stop.

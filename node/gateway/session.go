@@ -113,6 +113,7 @@ type Session struct {
 	backlog     backlog
 	rhythm      direct.Rhythm
 	cancelLogin context.CancelCauseFunc
+	earlyLeaves []*wire.Frame // that wait for the welcome; only the login's groups can have one
 	ctl         queue         // all frames but deliver frames
 	room        chan struct{} // the read goroutine waits for ctl to empty; nil: it does not
 	dlv         queue         // deliver frames
@@ -234,11 +235,19 @@ func (s *Session) Open(epoch wire.Epoch) {
 		s.beginHoldLocked(&f)
 		s.controlLocked(&f)
 	}
+	leaves := s.earlyLeaves
+	s.earlyLeaves = nil
+	for _, leave := range leaves {
+		s.controlLocked(leave)
+	}
 	s.wakeLocked()
 	s.g.st.sessions.Add(1)
 	s.rearmLocked()
 	s.mu.Unlock()
 	s.noteLogin(epoch)
+	for _, leave := range leaves {
+		s.noteRemoval(leave.To, leave.Code, leave.Text)
+	}
 }
 
 // clockField is the clock of the deadlines that clients may name. It goes on while the machine

@@ -157,15 +157,11 @@ func (h hooked) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, wa
 		} else if why.Code != wire.Forbidden {
 			h.Registrations.Add(wire.Busy)
 			return 0, &wire.Error{Code: wire.Busy, Text: why.Text}
-		}
-	}
-	epoch, err := h.Clients.Login(ctx, s, &login, waiting)
-	for i, why := range refusals {
-		if err == nil && why != nil {
+		} else {
 			s.Left(named[i], why.Code, why.Text)
 		}
 	}
-	return epoch, err
+	return h.Clients.Login(ctx, s, &login, waiting)
 }
 
 func (h hooked) Closed(s *gateway.Session) {

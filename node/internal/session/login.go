@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"imroute/mesh/wire"
@@ -46,8 +45,7 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	if len(f.Groups) > 0 {
 		l.Gather() // until the registration
 	}
-	refused, err := c.joinAtLogin(ctx, s, a, f.Groups)
-	if err != nil {
+	if err := c.joinAtLogin(ctx, s, a, f.Groups); err != nil {
 		c.Registrations.Add(codeOf(err))
 		return 0, err
 	}
@@ -55,7 +53,6 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 	a.metAnother = met
 	c.Registrations.Add(codeOf(err))
 	if err == nil {
-		refused()
 		c.Backends.Connected(s.Client(), s.Epoch())
 		a.counted = true
 		c.Seen.Count(s.Client(), 1)
@@ -69,19 +66,15 @@ func (c *Clients) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, 
 
 // joinAtLogin makes a session a member of the groups that its login named. The caller registers the
 // session next. The cluster then has agreed to the memberships before it answers the registration.
-// After the welcome, the caller tells the client with refused which groups it is not in. An error
+// A join can fail before or after the welcome, and the client is told either way. An error
 // means that the members of a private group cannot be read, so the client has to try again.
-func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state, groups []string) (refused func(), err error) {
-	var mu sync.Mutex
-	failed := map[string]*wire.Error{}
+func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state, groups []string) error {
 	var late []chan struct{} // of joins that may be answered only after the registration
 	for _, g := range groups {
 		answered := make(chan struct{})
 		tell := func(why *wire.Error) {
-			if why != nil {
-				mu.Lock()
-				failed[g] = why
-				mu.Unlock()
+			if why != nil && why.Code != wire.Left { // otherwise the client has left, or whoever removed it tells it
+				s.Left(g, why.Code, why.Text)
 			}
 			close(answered)
 		}
@@ -93,7 +86,7 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 		switch {
 		case why == nil:
 		case why.Code == wire.Unavailable:
-			return nil, &wire.Error{Code: wire.Busy, Text: why.Text}
+			return &wire.Error{Code: wire.Busy, Text: why.Text}
 		default:
 			tell(why)
 		}
@@ -104,13 +97,7 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 		case <-ctx.Done():
 		}
 	}
-	return func() {
-		mu.Lock()
-		defer mu.Unlock()
-		for g, why := range failed {
-			s.Left(g, why.Code, why.Text)
-		}
-	}, nil
+	return nil
 }
 
 func (c *Clients) Closed(s *gateway.Session) {
