@@ -69,7 +69,7 @@ type Config struct {
 	// Groups are joined with the first login. See Client.Join.
 	Groups []string
 	// OnLeft gets the groups that this Client had to leave: an operator closed them, or the cluster
-	// refused them after a reconnect. It must return soon.
+	// refused them while no call of Join was waiting. It must return soon.
 	OnLeft func(group string, why *wire.Error)
 	// Resume asks for the live messages to groups, to all and to prefixes that this Client misses while its
 	// connection is broken for up to 30 s. They arrive once and in order, even after their time-outs.

@@ -91,7 +91,14 @@ func (c *Client) Join(ctx context.Context, group string) error {
 		c.joinGroupLocked(c.cur, m, group)
 	}
 	c.mu.Unlock()
-	return c.answered(ctx, answer)
+	err := c.answered(ctx, answer)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	m.waiters = slices.DeleteFunc(m.waiters, func(w chan error) bool { return w == answer }) // OnLeft gets a later refusal
+	if len(answer) > 0 {
+		return <-answer
+	}
+	return err
 }
 
 func (c *Client) joinGroupLocked(s *session, m *membership, group string) {

@@ -34,6 +34,9 @@ type Member struct {
 
 	// moving is held while the session joins or leaves a topic. Take it before mu.
 	moving sync.Mutex
+	// answering keeps a membership while its join is confirmed, so that no confirmation follows the notice of a
+	// removal. Take it after moving, and before mu.
+	answering sync.Mutex
 
 	joining atomic.Int32 // joins without an answer
 	absent  atomic.Bool
@@ -85,6 +88,11 @@ func (m *Member) join(t wire.Topic, lasting bool, limit int, answered func(*wire
 	return m.life.Topics.Join(t, m, func(why *wire.Error) {
 		if why != nil && !(why.Code == wire.GroupClosed && m.Lasting(t)) { // see Removed
 			m.forget(t)
+		}
+		m.answering.Lock()
+		defer m.answering.Unlock()
+		if why == nil && !m.Has(t) {
+			why = &wire.Error{Code: wire.Left, Text: "removed before the join was answered"}
 		}
 		answered(why)
 		m.joining.Add(-1)
@@ -257,6 +265,8 @@ func (m *Member) enter(t wire.Topic, lasting bool, limit int) *wire.Error {
 }
 
 func (m *Member) forget(t wire.Topic) {
+	m.answering.Lock()
+	defer m.answering.Unlock()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.hasLocked(t) {

@@ -152,13 +152,14 @@ func (h hooked) Login(ctx context.Context, s *gateway.Session, f *wire.Frame, wa
 	login := *f
 	login.Groups = nil
 	for i, why := range refusals {
-		if why == nil {
+		switch {
+		case why == nil:
 			login.Groups = append(login.Groups, named[i])
-		} else if why.Code != wire.Forbidden {
+		case why.Code == wire.Forbidden:
+			s.Left(named[i], why.Code, why.Text)
+		default:
 			h.Registrations.Add(wire.Busy)
 			return 0, &wire.Error{Code: wire.Busy, Text: why.Text}
-		} else {
-			s.Left(named[i], why.Code, why.Text)
 		}
 	}
 	return h.Clients.Login(ctx, s, &login, waiting)

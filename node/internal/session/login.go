@@ -73,7 +73,8 @@ func (c *Clients) joinAtLogin(ctx context.Context, s *gateway.Session, a *state,
 	for _, g := range groups {
 		answered := make(chan struct{})
 		tell := func(why *wire.Error) {
-			if why != nil && why.Code != wire.Left { // otherwise the client has left, or whoever removed it tells it
+			// After Left, the client has left by itself, or whoever removed it tells it.
+			if why != nil && why.Code != wire.Left && !a.member.Lasting(groupOf(s, g)) {
 				s.Left(g, why.Code, why.Text)
 			}
 			close(answered)

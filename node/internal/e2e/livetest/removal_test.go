@@ -1,8 +1,11 @@
 package livetest
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,10 +67,33 @@ func closeDuringLogin(t *testing.T, c *testcluster.Cluster, n *node.Node, group 
 	defer bob.HangUp()
 	select {
 	case got := <-left:
-		if got != group+" group_closed over" || slices.Contains(bob.Groups(), group) {
+		raced := len(others) > 0 && strings.HasPrefix(got, group+" left ") // with the answer to the join frame
+		if got != group+" group_closed over" && !raced || slices.Contains(bob.Groups(), group) {
 			t.Errorf("%s: the client was told %q, and is in %v", group, got, bob.Groups())
 		}
 	case <-time.After(patience):
 		t.Fatalf("%s: the client was not told", group)
 	}
+}
+
+func TestJoinRefusedAfterItsCallHasEnded(t *testing.T) {
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		_, n, _ := c.Three()
+		left := make(chan string, 1)
+		cfg, bob := testcluster.DialConfig("bob", n)
+		cfg.OnLeft = func(group string, _ *wire.Error) { left <- group }
+		c.Must(c.TryDial(cfg, bob))
+		c.Net.SetAll(simnet.Path{Delay: 20 * time.Millisecond})
+		ctx, cancel := context.WithTimeout(c.Ctx, 30*time.Millisecond)
+		defer cancel()
+		if err := bob.Join(ctx, "lobby"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("the join ended with %v", err)
+		}
+		n.Parts().Routed.Topics.Clear(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, wire.GroupClosed, "")
+		select {
+		case <-left:
+		case <-time.After(patience):
+			t.Fatal("the client was not told")
+		}
+	})
 }
