@@ -34,8 +34,8 @@ type Member struct {
 
 	// moving is held while the session joins or leaves a topic. Take it before mu.
 	moving sync.Mutex
-	// answering keeps a membership while its join is confirmed, so that no confirmation follows the notice of a
-	// removal. Take it after moving, and before mu.
+	// answering keeps a membership while the callback of its join runs, so that the notice of a removal follows
+	// that call. Take it after moving, and before mu.
 	answering sync.Mutex
 
 	joining atomic.Int32 // joins without an answer

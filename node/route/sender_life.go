@@ -59,6 +59,24 @@ func (r *Router) awaitSender(s Sender, life *Life, deadline time.Duration) bool 
 	return false
 }
 
+// confirmLater holds back the result Delivered of a message to many until the lease is back. No flush waits for an
+// incarnation that has expired, but its lanes outlive it. So the message may have reached a replay list that its client
+// had already fetched. A sender whose session ends with the incarnation repeats the message at another node.
+func (p groupPart) confirmLater(counter uint64, delivered wire.Outcome) {
+	unknown := delivered
+	unknown.Code, unknown.Text = wire.Unknown, "the sender's node lost its lease, so clients that have moved may lack the message"
+	code := p.r.start(&p.r.groups.unconfirmed, func() {
+		if p.r.awaitSender(p.sender, p.chosenIn, p.deadline) {
+			p.r.tell(p.sender, counter, delivered)
+		} else {
+			p.r.tell(p.sender, counter, unknown)
+		}
+	})
+	if code != wire.None {
+		p.r.tell(p.sender, counter, unknown)
+	}
+}
+
 // endUnsent ends a message that awaitSender has stopped.
 func (r *Router) endUnsent(f *inFlight) {
 	if r.inFlight.take(f.ref) == nil {

@@ -25,6 +25,7 @@ type groupMessage struct {
 	deadline time.Duration
 
 	returning uint32 // see returningRecipients
+	chosenIn  *Life  // that chose the targets; nil for a publish
 
 	publish  bool
 	pinned   *Pinned  // or nil
@@ -41,6 +42,8 @@ func (g *groupMessage) missShare(row string) {
 // linearizable read. The read is needed if the sender asks for the outcome. Then the message must
 // reach every client that had joined before.
 type groupQueues struct {
+	unconfirmed atomic.Int64 // see confirmLater
+
 	tasks atomic.Int64 // running
 	mu    sync.Mutex
 	by    map[uint64][]*groupMessage // by the sender's instance for the address (wire.CastSender)
@@ -195,6 +198,7 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	defer r.sending.begin().Add(-1)
 	room := holdersPool.Get().(*someHolders)
 	defer holdersPool.Put(room)
+	life := r.Life()
 	to, shares := r.targets(m, room[:0])
 	if m.Ack == wire.AckNone && len(shares) == 0 { // nothing outlives the call
 		r.withoutAck(s, m, to, nil)
@@ -202,7 +206,7 @@ func (r *Router) toNodes(s Sender, m *wire.Forward, deadline time.Duration) {
 	}
 	g := &groupMessage{sender: s, m: *m, deadline: deadline}
 	if m.Ack != wire.AckNone {
-		g.returning = r.returningRecipients(m)
+		g.chosenIn, g.returning = life, r.returningRecipients(m)
 	}
 	r.toTargets(g, to, new(Publishing).choose(shares), nil)
 }
@@ -315,6 +319,10 @@ func (p groupPart) end(counter uint64, o wire.Outcome) {
 		sum.Code, sum.Text = wire.Timeout, "there are recipients, but none was reached within the time-out"
 	default:
 		sum.Code = wire.Offline
+	}
+	if sum.Code == wire.Delivered && p.chosenIn != nil && (!p.r.HasLease() || p.r.Life() != p.chosenIn) {
+		p.confirmLater(counter, sum)
+		return
 	}
 	p.r.tell(p.sender, counter, sum)
 }
