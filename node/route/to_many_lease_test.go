@@ -3,6 +3,7 @@ package route
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"imroute/mesh/wire"
 	"imroute/node/own"
@@ -20,31 +21,45 @@ func (s *slowMember) DeliverCast(c *own.Cast) wire.Code {
 }
 
 func TestMessageToManyIsConfirmedOnlyUnderTheLease(t *testing.T) {
-	for name, ends := range map[string]bool{"the lease returns": false, "the incarnation ends": true} {
+	type state struct{ noLease, nextIncarnation bool }
+	for name, test := range map[string]struct {
+		atReceipt, later state
+		want             wire.Code
+	}{
+		"the lease returns":         {state{noLease: true}, state{}, wire.Delivered},
+		"the lease stays away":      {state{noLease: true}, state{noLease: true}, wire.Unknown},
+		"the incarnation ends":      {state{noLease: true}, state{nextIncarnation: true}, wire.Unknown},
+		"the incarnation has ended": {state{nextIncarnation: true}, state{nextIncarnation: true}, wire.Unknown},
+	} {
 		t.Run(name, func(t *testing.T) {
 			g := newPublishRig(t)
 			var life atomic.Pointer[Life]
 			life.Store(g.life)
 			g.Life = life.Load
+			enter := func(s state) {
+				if s.nextIncarnation {
+					life.Store(newLife(g))
+				}
+				g.set(func() { g.noLease = s.noLease })
+			}
 			bob := &slowMember{casts: make(chan *own.Cast, 1)}
 			g.life.NewMember(bob).Join(wire.Topic{Kind: wire.TopicGroup, Name: "lobby"}, func(*wire.Error) {})
-			g.Send(g.sender, nil, &wire.Forward{Kind: wire.ToGroup, To: "lobby", From: "ann", Instance: 1, Counter: 1, Ack: wire.AckOwner}, patience)
+			timeout := patience
+			if test.later.noLease {
+				timeout = 5 * time.Second // the test waits for its end
+			}
+			g.Send(g.sender, nil, &wire.Forward{Kind: wire.ToGroup, To: "lobby", From: "ann", Instance: 1, Counter: 1, Ack: wire.AckOwner}, timeout)
 			cast := <-bob.casts
 			if err := g.AwaitFanout(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			g.set(func() { g.noLease = true })
+			enter(test.atReceipt)
 			cast.Receipt.Receipt(wire.ClientID{ID: "bob"}, cast.Ref, wire.Delivered)
-			if len(g.sender) > 0 {
+			if test.atReceipt.noLease && len(g.sender) > 0 {
 				t.Fatalf("the result without a lease: %v", (<-g.sender).Code)
 			}
-			want := wire.Delivered
-			if ends {
-				life.Store(newLife(g))
-				want = wire.Unknown
-			}
-			g.set(func() { g.noLease = false })
-			g.wants(want, 1)
+			enter(test.later)
+			g.wants(test.want, 1)
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 // A client learns that a group was closed, whatever point its login and its join have reached.
 func TestGroupClosedDuringLogin(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
 	var fullLogin []string // a further group needs a join frame
 	for i := range 64 {
 		fullLogin = append(fullLogin, fmt.Sprint("a", i))
@@ -52,13 +54,15 @@ func TestGroupClosedDuringLogin(t *testing.T) {
 func closeDuringLogin(t *testing.T, c *testcluster.Cluster, n *node.Node, group string, others []string, delay time.Duration) {
 	topics, topic := n.Parts().Routed.Topics, wire.Topic{Kind: wire.TopicGroup, Name: group}
 	before := topics.Count(topic)
-	go func() {
+	var closing sync.WaitGroup
+	t.Cleanup(closing.Wait)
+	closing.Go(func() {
 		for topics.Count(topic) == before && t.Context().Err() == nil {
 			time.Sleep(time.Millisecond)
 		}
 		time.Sleep(delay)
 		topics.Clear(topic, wire.GroupClosed, "over")
-	}()
+	})
 	left := make(chan string, 2)
 	cfg, bob := testcluster.DialConfig("bob-"+group, n)
 	cfg.Groups = append(slices.Clone(others), group)
@@ -77,6 +81,7 @@ func closeDuringLogin(t *testing.T, c *testcluster.Cluster, n *node.Node, group 
 }
 
 func TestJoinRefusedAfterItsCallHasEnded(t *testing.T) {
+	testcluster.NeedsVirtualTime(t)
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
 		_, n, _ := c.Three()
 		left := make(chan string, 1)
