@@ -62,10 +62,12 @@ func (s *Server) Standby() *Server {
 	return standby
 }
 
-// Promote makes a standby the primary.
+// Promote makes a standby the primary. It avoids pg_promote(), whose snapshot can block the replay
+// that it waits for.
 func (s *Server) Promote() {
 	s.t.Helper()
-	s.Exec("select pg_promote()")
+	s.run("pg_ctl", "promote", "-D", s.data(), "--wait")
+	s.await("the standby has left recovery", func() bool { return s.Value("select pg_is_in_recovery()") == "f" })
 }
 
 // Bouncer starts PgBouncer in transaction mode before s, with two connections to it for each user.
