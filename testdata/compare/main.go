@@ -75,11 +75,14 @@ func compare() error {
 	}
 	chosen := tables()
 	isSet := *only == setPeers || *only == setLone || slices.ContainsFunc(chosen, func(t table) bool { return t.name == *only })
+	anyWanted := false
 	wanted := func(name string, sets ...string) bool {
+		matches := pattern.MatchString(name)
 		if isSet {
-			return slices.Contains(sets, *only)
+			matches = slices.Contains(sets, *only)
 		}
-		return pattern.MatchString(name)
+		anyWanted = anyWanted || matches
+		return matches
 	}
 	if *page != "" {
 		if *release != "" {
@@ -100,6 +103,9 @@ func compare() error {
 		} else {
 			err = errors.Join(err, t.measure(os.Stdout, wanted))
 		}
+	}
+	if err == nil && *page == "" && !anyWanted {
+		return fmt.Errorf("-only %q selects no row: see \"Choosing rows\" in testdata/compare/README.md", *only)
 	}
 	return err
 }
