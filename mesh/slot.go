@@ -80,7 +80,7 @@ func (s *slot) current() *link {
 }
 
 // get returns the connection. If there is none, get waits for a dial that begins after the call,
-// and returns the error of that dial.
+// and returns the error of that dial if it fails.
 func (s *slot) get(ctx context.Context) (*link, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -93,10 +93,10 @@ func (s *slot) get(ctx context.Context) (*link, error) {
 			return s.cur, nil
 		}
 		if s.finished >= need {
-			if !errors.Is(s.lastErr, errCrossed) {
+			if s.lastErr != nil && !errors.Is(s.lastErr, errCrossed) {
 				return nil, s.lastErr
 			}
-			need = s.started + 1 // the connection that won is gone again
+			need = s.started + 1 // there was a connection, but it is gone again
 		}
 		select {
 		case s.kick <- struct{}{}:
