@@ -1,6 +1,8 @@
 package nodetest
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"testing"
@@ -18,7 +20,8 @@ func TestPublishToNodeThatRestartedUnseen(t *testing.T) {
 		near, far := s.c.Others(leader)[0], s.c.Others(leader)[1]
 		s.c.Net.Isolate(near.Index)
 		time.Sleep(2 * s.c.Timings.Lease) // a subscription does not wait for a node that is down
-		s.nodes[far.Index].restart()
+		// If far led or wrote, near could serve only through a detour, which would show it the new process.
+		s.restartAsFollower(far, leader)
 		panel := s.connect(&thing{hello: mqtt.Connect{Version: mqtt.V5, ClientID: "panel", CleanStart: true}}, far)
 		defer panel.drop()
 		var got, want []string
@@ -58,4 +61,22 @@ func TestPublishToNodeThatRestartedUnseen(t *testing.T) {
 			t.Errorf("got %v, want %v; %d are unanswered", got, want, len(lamp.flights))
 		}
 	})
+}
+
+// restartAsFollower restarts a node so that another one leads the table and writes to the store. No command
+// moves the writer, so a node that wins the store's election is restarted again.
+func (s *simulation) restartAsFollower(n, leader *Node) {
+	s.t.Helper()
+	s.nodes[n.Index].restart()
+	s.c.Await(s.t, leader.Name+" to write", startWait, func(ctx context.Context) error {
+		status, err := leader.admin.StoreStatus(ctx)
+		switch status.Writer {
+		case leader.Name:
+			return nil
+		case n.Name:
+			s.nodes[n.Index].restart()
+		}
+		return fmt.Errorf("the writer is %q (%v)", status.Writer, err)
+	})
+	s.c.lead(s.t, leader)
 }
