@@ -128,6 +128,16 @@ func (d *dedupe) tookAnyOrder(known *peer, instance, counter uint64, p *awaited)
 	}
 }
 
+// tookOvertaken is took for a message that a hold puts back in order. It forgets no id, or the next overtaken
+// messages would look like repeats. The room for held messages bounds the excess, and took removes it.
+func (p *peer) tookOvertaken(counter uint64, result *awaited) {
+	i, _ := p.find(counter)
+	p.seen = slices.Insert(p.seen, i, seen{counter, wire.Unknown, result})
+	if result != nil {
+		result.peer = p
+	}
+}
+
 // passed is took for a message whose result nobody will ask for: its own entry is not worth the
 // memory.
 func (d *dedupe) passed(known *peer, instance, counter uint64) {

@@ -47,6 +47,7 @@ const (
 	inOrder               // see dedupe.took
 	anyOrder              // see dedupe.tookAnyOrder
 	withoutResult         // see dedupe.passed
+	reordered             // see peer.tookOvertaken
 )
 
 // maxRepeats bounds how many repeats of one message wait for its result.
@@ -83,6 +84,9 @@ func (s *Session) admitLocked(o *offer) (code wire.Code, admitted bool) {
 			return wire.BadRequest, false // clients close the connection over such a frame
 		}
 		state, sender, first := s.dedupe.look(o.id.Instance, o.id.Counter)
+		if state == overtaken && s.canReorderLocked(o) {
+			state, o.repeats = fresh, reordered
+		}
 		if o.repeats == anyOrder && state != repeated {
 			state = fresh
 		}
@@ -169,6 +173,8 @@ func (s *Session) acceptLocked(o *offer) item {
 		s.dedupe.took(o.sender, o.id.Instance, o.id.Counter, it.p)
 	case anyOrder:
 		s.dedupe.tookAnyOrder(o.sender, o.id.Instance, o.id.Counter, it.p)
+	case reordered:
+		o.sender.tookOvertaken(o.id.Counter, it.p)
 	case withoutResult:
 		s.dedupe.passed(o.sender, o.id.Instance, o.id.Counter)
 	}

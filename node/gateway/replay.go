@@ -70,6 +70,13 @@ func (s *Session) addSharedLocked(f *wire.Shared, size int, it item) {
 	s.dlv.addShared(f, size, it)
 }
 
+// canReorderLocked reports whether an overtaken message can be admitted instead of causing a gap. During the hold, the
+// session has written no message to many, and endHoldLocked restores each sender's order.
+func (s *Session) canReorderLocked(o *offer) bool {
+	r := s.replay
+	return o.cast != nil && o.ack != wire.AckNone && r != nil && r.resumes && r.holding && s.dedupe.hasEarlier(o.id)
+}
+
 // castRefusedLocked returns the result for the sender of a message that was not admitted with this code.
 func (s *Session) castRefusedLocked(o *offer, code wire.Code) wire.Code {
 	if code == wire.Overloaded || code == wire.OutOfOrder && s.dedupe.hasEarlier(o.id) {

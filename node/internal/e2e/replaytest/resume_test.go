@@ -289,6 +289,38 @@ func TestOvertakenMessageIsAGap(t *testing.T) {
 	})
 }
 
+func TestHoldRestoresTheOrderOfOvertakenMessages(t *testing.T) {
+	three(t, func(t *testing.T, r *rig) {
+		bob := r.RawLoginFrame(r.Nodes[1], &wire.Frame{
+			Type: wire.TypeLogin, Client: "bob", Instance: 8, Attempt: 1, Version: 1, Resume: 1, Groups: []string{"room"},
+		})
+		bob.Want(wire.TypeWelcome) // the hold lasts until bob sends resume
+		attempt := uint64(0)
+		say := func(first, last uint64) {
+			attempt++
+			ann := r.RawLogin(r.Nodes[0], "ann", 7, attempt)
+			ann.Want(wire.TypeWelcome)
+			for id := first; id <= last; id++ {
+				ann.Write(&wire.Frame{Type: wire.TypeSend, Kind: wire.ToGroup, To: "room", ID: id, Ack: wire.AckOwner})
+			}
+			time.Sleep(100 * time.Millisecond) // a message that is held back has no result yet
+		}
+		say(2, 2)
+		say(40, 102) // these fill the session's memory for repeats
+		say(1, 39)   // the first is left out, because a former session of bob may have had it
+		say(2, 103)
+		bob.Write(&wire.Frame{Type: wire.TypeResume})
+		if bob.Want(wire.TypeResume).Gap != 0 {
+			t.Fatal("bob is told of a gap")
+		}
+		for want := uint64(2); want <= 103; want++ {
+			if got := bob.Want(wire.TypeDeliver).ID; got != want {
+				t.Fatalf("bob got message %d, want %d", got, want)
+			}
+		}
+	})
+}
+
 func TestTicketBelongsToOneClient(t *testing.T) {
 	three(t, func(t *testing.T, r *rig) {
 		attempt := uint64(0)
