@@ -143,9 +143,11 @@ var (
 	}
 	// The link from each node to one neighbour is slow. After a client moves there, new messages
 	// arrive on the new path before old messages have returned from the old path.
+	// A client moves about as often as a message can be retried, so the time-out must cover many
+	// moves in a row.
 	slowLinks = trouble{
 		name: "takeovers, 40 ms of delay in one direction between each two nodes", peaceful: true,
-		load: LoadOptions{Clients: 9, Steady: 5, Takeovers: 40, Burst: 16, Pause: 8 * time.Millisecond, Timeout: 2 * time.Second},
+		load: LoadOptions{Clients: 9, Steady: 5, Takeovers: 40, Burst: 16, Pause: 8 * time.Millisecond, Timeout: 5 * time.Second},
 		do: func(_ testing.TB, c *Cluster, _ *Workload) {
 			for i := range c.Nodes {
 				c.Net.Set(i, (i+1)%len(c.Nodes), Path{Delay: 40 * time.Millisecond})
