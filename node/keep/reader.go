@@ -88,6 +88,7 @@ type Reader struct {
 
 	wantsRecounts bool                     // the last sync has asked for them
 	recounts      map[history.Address]bool // that are due, true after a user's deletion; nil unless recountAll runs
+	deletedIn     []history.Address        // groups that have lost a user while the client was behind
 
 	exclusions uint64 // their number when the last read began; guarded by mu
 
@@ -399,6 +400,7 @@ func (r *Reader) passLaterLocked() bool {
 		}
 	}
 	r.behind, r.later, r.size = false, nil, 0
+	r.planDeletedUsersLocked()
 	return true
 }
 

@@ -2,6 +2,7 @@ package keep
 
 import (
 	"errors"
+	"slices"
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
@@ -39,12 +40,30 @@ func (k *Keeper) noteDeletedUser(h own.Holder, group history.Address) {
 		return
 	}
 	if r := k.syncedReader(s); r != nil {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.wantsRecounts {
-			r.planRecountLocked(group, true)
-		}
+		r.noteDeletedUser(group)
 	}
+}
+
+// noteDeletedUser plans that head once the client has the recalls. A view that has none yet would ignore it.
+func (r *Reader) noteDeletedUser(group history.Address) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.wantsRecounts {
+		return
+	}
+	if !slices.Contains(r.deletedIn, group) {
+		r.deletedIn = append(r.deletedIn, group)
+	}
+	if !r.behind {
+		r.planDeletedUsersLocked()
+	}
+}
+
+func (r *Reader) planDeletedUsersLocked() {
+	for _, group := range r.deletedIn {
+		r.planRecountLocked(group, true)
+	}
+	r.deletedIn = nil
 }
 
 func (r *Reader) planRecountLocked(with history.Address, userDeleted bool) {
