@@ -105,7 +105,7 @@ func (s *Session) onAck(id wire.MessageID) {
 	if p := s.unacked[id]; p != nil && p.taken { // the client cannot have what was not written
 		notes = s.resolveLocked(p, code, notes)
 	}
-	last := s.awaitsAcks && len(s.unacked) == 0
+	last := s.awaitsAcks && !s.expectsAckLocked()
 	s.mu.Unlock()
 	if len(notes) == 0 {
 		s.g.st.drop(DropStrayAck, 1)
@@ -114,6 +114,16 @@ func (s *Session) onAck(id wire.MessageID) {
 	if last {
 		s.Close(wire.Superseded, "")
 	}
+}
+
+// expectsAckLocked reports whether the client may have a message that it has yet to acknowledge.
+func (s *Session) expectsAckLocked() bool {
+	for _, p := range s.unacked {
+		if p.taken {
+			return true
+		}
+	}
+	return false
 }
 
 // resolveLocked sets the outcome of p and appends the receipts to be given.

@@ -26,6 +26,9 @@ func TestMovedClientMayStillAcknowledge(t *testing.T) {
 			}
 			f := expect(t, c, wire.TypeDeliver)
 			s.Close(wire.Superseded, "a later connection")
+			var gotLate receipts
+			late := message(2, wire.AckClient, "for the next session")
+			isQueued := s.Deliver(late, &gotLate, nil) == wire.None
 			switch name {
 			case "in time":
 				c.send(&wire.Frame{Type: wire.TypeAck, Instance: f.Instance, ID: f.ID})
@@ -35,6 +38,9 @@ func TestMovedClientMayStillAcknowledge(t *testing.T) {
 			expectKick(t, c, wire.Superseded)
 			<-s.Fenced()
 			got.wait(t, m.Ref, want)
+			if isQueued {
+				gotLate.wait(t, late.Ref, wire.NotOwner)
+			}
 		})
 	}
 }

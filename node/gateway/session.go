@@ -227,7 +227,8 @@ func (s *Session) openWith(epoch wire.Epoch, welcomeLocked func()) {
 func clockField() uint32 { return wire.ClockField(int64(nodeclock.Now() / time.Millisecond)) }
 
 // ackWait is how long a client that has moved as it was asked to may still acknowledge messages at its former session.
-// Their senders would otherwise get Unknown. To the fence, the wait is the same as a late call of Close.
+// Their senders would otherwise get Unknown. The session writes no further messages meanwhile, because the client may no
+// longer read. To the fence, the wait is the same as a late call of Close.
 const ackWait = 100 * time.Millisecond
 
 // Close ends the session and returns at once. Messages that were not written are reported as
@@ -243,7 +244,7 @@ func (s *Session) Close(code wire.Code, text string) {
 		code = wire.Superseded
 	}
 	moved := code == wire.Superseded && s.goawayAt != 0 && !s.deaf
-	if moved && !s.awaitsAcks && len(s.unacked) > 0 {
+	if moved && !s.awaitsAcks && s.expectsAckLocked() {
 		s.awaitsAcks = true
 		s.g.cfg.clock.AfterFunc(ackWait, func() { s.Close(code, text) })
 		s.mu.Unlock()
