@@ -126,7 +126,7 @@ func (p *Parts) replays(v *metrics.Values) {
 		return
 	}
 	metrics.Counter(v, "imroute_replays_total", "Sessions of this node that have fetched the replay list of their client's former session.", st.Replays.Load())
-	metrics.Counter(v, "imroute_replayed_messages_total", "Live messages to many in those replay lists.", st.Messages.Load())
+	metrics.Counter(v, "imroute_replayed_messages_total", "Messages to many, live or stored, in those replay lists.", st.Messages.Load())
 	metrics.Counter(v, "imroute_gaps_total", "How often this node has told a client with resume that messages may be missing.", st.Gaps.Load())
 	metrics.Gauge(v, "imroute_replay_lists", "Ended sessions for which this node collects live messages to many.", st.Absent.Load())
 	metrics.Gauge(v, "imroute_replay_bytes",

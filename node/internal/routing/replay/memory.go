@@ -3,6 +3,7 @@ package replay
 import (
 	"bytes"
 	"hash/maphash"
+	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -193,6 +194,14 @@ func (m *memory) addedBy(r *ring, number uint32) time.Duration {
 		return e.added
 	}
 	return r.evicted
+}
+
+// firstSince returns the number from which on messages were added at a time or later. It is unknown if one of those is evicted.
+func (m *memory) firstSince(r *ring, since time.Duration) (number uint32, known bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i := sort.Search(len(r.entries), func(i int) bool { return r.entries[i].added >= since })
+	return r.first + 2*uint32(i), r.evicted < since
 }
 
 // expire drops the messages that are too old, and returns the bytes that are still in use.

@@ -3,8 +3,10 @@ package replay
 import (
 	"context"
 	"encoding/hex"
+	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -113,6 +115,25 @@ func TestListWithStoredMessages(t *testing.T) {
 			t.Fatal("a node of release 0.7.0 gets stored messages")
 		}
 	})
+}
+
+func TestEvictionOfAReadMessageIsNoGap(t *testing.T) {
+	for name, wasRead := range map[string]bool{"read": true, "unread": false} {
+		sv := newService(1 << 20)
+		l := &List{client: &Client{sv: sv}, ring: sv.memory.ringOf("")}
+		l.stored.readUntil = math.MaxInt64
+		l.Add(storedCast("room", 1))
+		sv.memory.number(l.ring, cast(2, 10)) // for another session of the tenant
+		l.ring.entries[0].added, l.ring.entries[1].added = 10*time.Second, 30*time.Second
+		if l.limitRead(20 * time.Second); !wasRead {
+			l.limitRead(10 * time.Second)
+		}
+		sv.memory.expire(time.Minute + maxAge)
+		l.trim()
+		if _, complete := l.after(listKey{Stored: needsMessages}); complete != wasRead {
+			t.Errorf("%s: complete is %t", name, complete)
+		}
+	}
 }
 
 func TestNoMoreRepeatsThanAnSDKRecognises(t *testing.T) {

@@ -38,6 +38,8 @@ type storedState struct {
 	dropped   storedPlace   // the last one before those in List.numbers; nth is 0 if there is none
 	since     time.Duration // the last ticket
 	readUntil time.Duration // a client that does not count is taken to have what was queued before; 0 without resume
+	unread    uint32        // the ring's first number since readUntil, which outlasts the times of evicted messages
+	hasUnread bool          // that number is known
 	queued    uint32        // how many there were when a session with resume ended
 	visited   uint64        // see listReply.Visited
 	stale     bool          // see StoreSkipped
@@ -130,7 +132,10 @@ func (l *List) Heard(ago time.Duration) {
 func (l *List) limitRead(until time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.stored.readUntil = min(l.stored.readUntil, until)
+	if until < l.stored.readUntil {
+		l.stored.readUntil = until
+		l.stored.unread, l.stored.hasUnread = l.client.sv.memory.firstSince(l.ring, until)
+	}
 }
 
 func (l *List) storedNow() storedState {
@@ -146,8 +151,12 @@ func (l *List) lacksLocked(k listKey, p storedPlace) bool {
 		return false
 	case k.NextStored > 0:
 		return p.nth >= k.NextStored
+	case l.stored.since >= l.stored.readUntil:
+		return true
+	case l.stored.hasUnread && int32(p.number-l.stored.unread) < 0:
+		return false
 	}
-	return max(l.stored.since, l.client.sv.memory.addedBy(l.ring, p.number)) >= l.stored.readUntil
+	return l.client.sv.memory.addedBy(l.ring, p.number) >= l.stored.readUntil
 }
 
 // awaitStore reports whether the lists have every message that was stored before the request, with its present text.
