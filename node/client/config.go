@@ -52,7 +52,7 @@ type Config struct {
 	// next token then replaces that one on the open connection. Calls never overlap, and their
 	// context ends with the login's time-out. After an error the Client tries again, unless a login
 	// gets a *wire.Error of class Final. It also tries again if a node refuses a result that cannot be
-	// a token, such as an error page.
+	// a token, such as an error page, until that has happened 15 times in a row.
 	TokenSource func(context.Context) (string, error)
 
 	// TLS is for tls:// and wss://. Default: the system's roots, and the host name of the address.

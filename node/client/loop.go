@@ -33,6 +33,7 @@ type loop struct {
 	attempt  uint64
 	failures int // since the last stable session
 	here     int // logins in a row at one address
+	noTokens int // logins in a row for which TokenSource returned something else than a token
 	times    loginTimes
 	dueAt    int64
 	timer    *time.Timer // pokes the loop; nil until Dial starts it
@@ -293,6 +294,7 @@ func (c *Client) welcome(s *session, addrs []string) {
 	}
 	l.epoch, l.dialTook = s.epoch, s.dialTook
 	l.times.answered()
+	l.noTokens = 0
 	l.next, l.dueAt, l.leaving, l.here, l.keyless = nil, never, wire.None, 0, nil
 	l.beginRound(nil)
 	l.book.welcomed(s.addr, s.own)

@@ -133,7 +133,13 @@ func (c *Client) classify(s *session, e *ending) wire.Class {
 	case e.code == wire.Superseded:
 		return wire.RetryHere // by an abandoned login of this Client
 	case c.isFailedFetch(s, e.code):
+		if c.loop.noTokens++; c.loop.noTokens >= maxFailedFetches {
+			return wire.Final
+		}
 		return wire.RetryHere
+	}
+	c.loop.noTokens = 0
+	switch {
 	case e.code == wire.BadToken && s.state == loggingIn && len(c.loop.plan) > 0:
 		return wire.RetryElsewhere // that node may lack a key, or belong to another cluster
 	case e.code == wire.TokenExpired && s.state == loggingIn && c.cfg.TokenSource == nil:

@@ -108,6 +108,9 @@ func sourceEnding(err error) *ending {
 // after a logout, to end the client.
 var bearerToken = regexp.MustCompile(`^[\w.~+/=-]*$`)
 
+// maxFailedFetches ends a Client whose source keeps returning an error page: its user may have been signed out.
+const maxFailedFetches = 15
+
 // isFailedFetch reports whether a login was refused because TokenSource returned something else than
 // a token, such as an error page. The node is asked first, because in development mode it accepts any text.
 func (c *Client) isFailedFetch(s *session, code wire.Code) bool {

@@ -201,7 +201,7 @@ Object.assign(window, {
 	logOut,
 	write: (to, text) => thread(to).enqueue(text),
 	texts: (to) => thread(to).getSnapshot().messages.map((m) => m.text).join(),
-	unsent: () => client.inbox.getSnapshot().unsent.map((m) => m.text).sort().join(),
+	unsent: () => client.inbox.unsent.getSnapshot().map((m) => m.text).sort().join(),
 	saved: () => Object.values(localStorage).join(),
 	cut: () => sockets.map((socket) => socket.close()).join(),
 	async asUser(name, act) {

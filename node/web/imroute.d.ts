@@ -475,17 +475,17 @@ export interface ClientStorage {
 export interface InboxSnapshot extends Loading {
   /** The conversation with the latest message comes first. */
   readonly conversations: readonly Summary[];
-  /**
-   * The pending and failed messages of all threads, also of conversations that are not listed. To retry or
-   * discard one, use `inbox.thread(message.with)`. Always set.
-   */
-  readonly unsent?: readonly Outgoing[];
   /** As `Client.unread`: it includes conversations that are not loaded, except at nodes up to 0.3.0. */
   readonly unread: number;
 }
 
 /** The conversations of this user, kept current across tabs, devices and reconnects. It begins with 50. */
 export interface Inbox extends ClientStore<InboxSnapshot> {
+  /**
+   * The pending and failed messages of all threads, also of conversations that are not listed. To retry or
+   * discard one, use `inbox.thread(message.with)`. Always set.
+   */
+  readonly unsent?: ClientStore<readonly Outgoing[]>;
   /** Adds the next 50 conversations. */
   readonly loadMore: () => Promise<void>;
   /** Returns the same object for the same conversation, so a component may call it while it renders. */

@@ -193,6 +193,7 @@ const MAX_MOVE_PAUSE = 500; // between two tries to move through a balancer
 const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
 const RENEW_AT_LEAST = 100; // between two calls of tokenSource
 const RENEW_OVERDUE = 5_000; // the same once the token should have expired
+const MAX_FAILED_FETCHES = 15; // refused answers in a row that cannot be tokens; the app may have been signed out
 const MAX_TOKEN = 24 << 10;
 const ASK_AFTER = 1_000; // of silence while a result is awaited: ping
 const CLOCK_AGE = 120_000; // clocks drift apart: a reading counts no longer
@@ -2989,6 +2990,7 @@ class Sessions {
   /** @type {ImrouteError | null} set once the client begins to stop */
   error = null;
   isShutOut = false; // the cluster or tokenSource has ended the client because of who it is
+  #failedFetches = 0; // in a row
 
   #core;
   /** @type {readonly AnySession[]} replaced by each change, so that a loop may end sessions */
@@ -3129,7 +3131,7 @@ class Sessions {
     if (s.ended) return;
     this.next = null;
     this.dueAt = NEVER;
-    this.leaving = 0;
+    this.leaving = this.#failedFetches = 0;
     s.up = this.welcomed = true;
     s.since = core.env.now();
     s.phase = "arriving";
@@ -3195,7 +3197,8 @@ class Sessions {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
     if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
-    if (isFailedFetch(this.#core, s, e.code)) return "retry-here";
+    this.#failedFetches = isFailedFetch(this.#core, s, e.code) ? this.#failedFetches + 1 : 0;
+    if (this.#failedFetches > 0) return this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
     if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
     if (e.code === codes.token_expired && !s.up && !this.#core.cfg.tokenSource) return "final"; // there is no other
     return codeClass(e.code);
@@ -3255,7 +3258,7 @@ class Sessions {
 
   /** @param {Ending} e */
   stop(e) {
-    if (!this.error) this.isShutOut = (e.told || e.final) && SHUTS_OUT.has(e.code);
+    if (!this.error) this.isShutOut = (e.told ? this.#failedFetches === 0 : e.final) && SHUTS_OUT.has(e.code);
     this.error ??= new ImrouteError(e.code, e.text);
     for (const s of this.#live) this.end(s, e);
   }
@@ -6527,7 +6530,9 @@ class InboxView {
   #reader;
   #total;
   /** @type {Snapshots<InboxSnapshot>} */
-  #snapshots = new Snapshots({ conversations: Object.freeze([]), unsent: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
+  /** @type {Snapshots<readonly Outgoing[]>} apart from the list, whose listeners may enqueue */
+  #unsentSnapshots = new Snapshots(Object.freeze([]));
   /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
   #summaries = new Map();
   /** @type {Map<string, ThreadView>} */
@@ -6573,6 +6578,11 @@ class InboxView {
     subscribe: this.#snapshots.subscribe,
     getSnapshot: this.#snapshots.getSnapshot,
     getServerSnapshot: this.#snapshots.getServerSnapshot,
+    unsent: Object.freeze({
+      subscribe: this.#unsentSnapshots.subscribe,
+      getSnapshot: this.#unsentSnapshots.getSnapshot,
+      getServerSnapshot: this.#unsentSnapshots.getServerSnapshot,
+    }),
     loadMore: () => this.#loadMore(),
     thread: (/** @type {import("../imroute.js").ConversationName} */ conversation) => this.#thread(checkConversation(conversation)).api,
   });
@@ -6605,8 +6615,7 @@ class InboxView {
   #showUnsent(key, unsent) {
     if (unsent.length > 0) this.#unsent.set(key, unsent);
     else if (!this.#unsent.delete(key)) return;
-    const former = this.#snapshots.getSnapshot();
-    this.#snapshots.set({ ...former, unsent: stableList(former.unsent ?? [], [...this.#unsent.values()].flat()) });
+    this.#unsentSnapshots.set([...this.#unsent.values()].flat());
   }
 
   get outboxWeight() {
@@ -6901,7 +6910,6 @@ class InboxView {
     const sum = listed.reduce((n, c) => n + (c.muted ? 0 : c.unread), 0);
     this.#snapshots.set({
       conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
-      unsent: this.#snapshots.getSnapshot().unsent,
       unread: this.#next ? (this.#total.count ?? sum) : sum,
       loading: !this.#loaded && !error,
       stale: !(this.#reader.current && this.#core.connected),
@@ -7090,10 +7098,15 @@ class Directory {
     return [...new Set([...this.#ids, ...found.filter((id) => this.#isOfUser(id))])];
   }
 
-  /** @param {string} id */
+  /**
+   * Writes the record even if it has the id, because a storage may let unchanged records expire. A new record counts
+   * once it has been read back: a storage that drops or delays it must not seem erased.
+   * @param {string} id
+   */
   async add(id) {
     await this.#refresh();
-    if (!this.has(id)) await this.#write([...this.#ids, id], this.generation || randomID());
+    await this.#write([...new Set([...this.#ids, id])], this.generation || randomID());
+    await this.#refresh();
   }
 
   /** @param {string} id */
@@ -7104,14 +7117,15 @@ class Directory {
 
   /** @param {string[]} kept ids whose outboxes have the messages of another tenant */
   async erase(kept) {
-    await (kept.length > 0 ? this.#write(kept, randomID()) : this.#storage.write(this.key, null));
+    if (kept.length === 0) return void (await this.#storage.write(this.key, null));
+    this.generation = randomID();
+    await this.#write(kept, this.generation);
   }
 
   /** @type {(ids: string[], generation: string) => Promise<void>} */
   async #write(ids, generation) {
     await this.#storage.write(this.key, encodeRecord("", { generation, ids }));
     this.#ids = ids;
-    this.generation = generation;
   }
 }
 
@@ -7241,8 +7255,8 @@ class RecordStorage {
   /** @returns {Promise<readonly string[]>} none, unless the storage can list them as localStorage or AsyncStorage do */
   keys() {
     const storage = Object(this.#storage);
-    return this.#call("its keys", () => {
-      if (typeof storage.getAllKeys === "function") return storage.getAllKeys();
+    return this.#call("its keys", async () => {
+      if (typeof storage.getAllKeys === "function") return Array.from(await storage.getAllKeys(), String);
       if (typeof storage.key !== "function" || typeof storage.length !== "number") return [];
       return Array.from({ length: storage.length }, (_, i) => String(storage.key(i)));
     });

@@ -91,10 +91,15 @@ export class Directory {
     return [...new Set([...this.#ids, ...found.filter((id) => this.#isOfUser(id))])];
   }
 
-  /** @param {string} id */
+  /**
+   * Writes the record even if it has the id, because a storage may let unchanged records expire. A new record counts
+   * once it has been read back: a storage that drops or delays it must not seem erased.
+   * @param {string} id
+   */
   async add(id) {
     await this.#refresh();
-    if (!this.has(id)) await this.#write([...this.#ids, id], this.generation || randomID());
+    await this.#write([...new Set([...this.#ids, id])], this.generation || randomID());
+    await this.#refresh();
   }
 
   /** @param {string} id */
@@ -105,13 +110,14 @@ export class Directory {
 
   /** @param {string[]} kept ids whose outboxes have the messages of another tenant */
   async erase(kept) {
-    await (kept.length > 0 ? this.#write(kept, randomID()) : this.#storage.write(this.key, null));
+    if (kept.length === 0) return void (await this.#storage.write(this.key, null));
+    this.generation = randomID();
+    await this.#write(kept, this.generation);
   }
 
   /** @type {(ids: string[], generation: string) => Promise<void>} */
   async #write(ids, generation) {
     await this.#storage.write(this.key, encodeRecord("", { generation, ids }));
     this.#ids = ids;
-    this.generation = generation;
   }
 }

@@ -29,7 +29,9 @@ export class InboxView {
   #reader;
   #total;
   /** @type {Snapshots<InboxSnapshot>} */
-  #snapshots = new Snapshots({ conversations: Object.freeze([]), unsent: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
+  #snapshots = new Snapshots({ conversations: Object.freeze([]), unread: 0, loading: true, stale: true, more: false, error: null });
+  /** @type {Snapshots<readonly Outgoing[]>} apart from the list, whose listeners may enqueue */
+  #unsentSnapshots = new Snapshots(Object.freeze([]));
   /** @type {Map<string, Summary>} by key; also those of threads beyond the loaded pages */
   #summaries = new Map();
   /** @type {Map<string, ThreadView>} */
@@ -75,6 +77,11 @@ export class InboxView {
     subscribe: this.#snapshots.subscribe,
     getSnapshot: this.#snapshots.getSnapshot,
     getServerSnapshot: this.#snapshots.getServerSnapshot,
+    unsent: Object.freeze({
+      subscribe: this.#unsentSnapshots.subscribe,
+      getSnapshot: this.#unsentSnapshots.getSnapshot,
+      getServerSnapshot: this.#unsentSnapshots.getServerSnapshot,
+    }),
     loadMore: () => this.#loadMore(),
     thread: (/** @type {import("../imroute.js").ConversationName} */ conversation) => this.#thread(checkConversation(conversation)).api,
   });
@@ -107,8 +114,7 @@ export class InboxView {
   #showUnsent(key, unsent) {
     if (unsent.length > 0) this.#unsent.set(key, unsent);
     else if (!this.#unsent.delete(key)) return;
-    const former = this.#snapshots.getSnapshot();
-    this.#snapshots.set({ ...former, unsent: stableList(former.unsent ?? [], [...this.#unsent.values()].flat()) });
+    this.#unsentSnapshots.set([...this.#unsent.values()].flat());
   }
 
   get outboxWeight() {
@@ -403,7 +409,6 @@ export class InboxView {
     const sum = listed.reduce((n, c) => n + (c.muted ? 0 : c.unread), 0);
     this.#snapshots.set({
       conversations: stableList(this.#snapshots.getSnapshot().conversations, listed),
-      unsent: this.#snapshots.getSnapshot().unsent,
       unread: this.#next ? (this.#total.count ?? sum) : sum,
       loading: !this.#loaded && !error,
       stale: !(this.#reader.current && this.#core.connected),

@@ -21,6 +21,7 @@ export const MAX_MOVE_PAUSE = 500; // between two tries to move through a balanc
 export const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
 export const RENEW_AT_LEAST = 100; // between two calls of tokenSource
 export const RENEW_OVERDUE = 5_000; // the same once the token should have expired
+export const MAX_FAILED_FETCHES = 15; // refused answers in a row that cannot be tokens; the app may have been signed out
 export const MAX_TOKEN = 24 << 10;
 export const ASK_AFTER = 1_000; // of silence while a result is awaited: ping
 export const CLOCK_AGE = 120_000; // clocks drift apart: a reading counts no longer

@@ -38,8 +38,8 @@ export class RecordStorage {
   /** @returns {Promise<readonly string[]>} none, unless the storage can list them as localStorage or AsyncStorage do */
   keys() {
     const storage = Object(this.#storage);
-    return this.#call("its keys", () => {
-      if (typeof storage.getAllKeys === "function") return storage.getAllKeys();
+    return this.#call("its keys", async () => {
+      if (typeof storage.getAllKeys === "function") return Array.from(await storage.getAllKeys(), String);
       if (typeof storage.key !== "function" || typeof storage.length !== "number") return [];
       return Array.from({ length: storage.length }, (_, i) => String(storage.key(i)));
     });

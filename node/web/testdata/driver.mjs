@@ -172,8 +172,9 @@ const keyOf = (user, c) => threadOf(user, c).getSnapshot().outbox.find((m) => m.
 const views = {
   inbox({ client, report }) {
     observe(client.inbox, (s) => {
-      report("inbox", { ...s, conversations: s.conversations.map(summarize), unsent: s.unsent?.map(describeOutgoing), error: s.error?.reason });
+      report("inbox", { ...s, conversations: s.conversations.map(summarize), error: s.error?.reason });
     });
+    if (client.inbox.unsent) observe(client.inbox.unsent, (all) => report("unsent", { messages: all.map(describeOutgoing) }));
   },
   thread(user, c) {
     const thread = (user.thread = threadOf(user, c));

@@ -248,6 +248,41 @@ for (const [name, erase] of Object.entries(erasures)) {
   });
 }
 
+test("a storage that drops the list of ids keeps the outbox", async (t) => {
+  const storage = new Storage();
+  storage.setItem = async (key, value) => void (key === DEVICES || (storage.records[key] = value));
+  const app = await start(t, { storage });
+  for (const text of ["one", "two", "three"]) {
+    app.bob.enqueue(text);
+    await settle();
+  }
+  assert.deepEqual(unsent((await start(t, { storage })).bob), ["one", "two", "three"]);
+});
+
+test("each start writes the list of ids, so that it does not expire", async (t) => {
+  const storage = new Storage();
+  await start(t, { storage });
+  const setItem = t.mock.method(storage, "setItem");
+  await start(t, { storage });
+  assert.deepEqual(setItem.mock.calls.map((call) => call.arguments), [[DEVICES, storage.records[DEVICES]]]);
+});
+
+test("eraseSaved takes any kind of keys from getAllKeys", async (t) => {
+  const storage = Object.assign(sample(), { getAllKeys: () => new Set([1, ...Object.keys(storage.records)]).values() });
+  await (await start(t, { storage, client: "ann/tablet" })).client.eraseSaved();
+  assert.deepEqual(storage.records, {});
+});
+
+test("enqueue does not call the list's listeners, which may answer each unread conversation", async (t) => {
+  const { client, bob } = await start(t);
+  const calls = { list: 0, unsent: 0 };
+  client.inbox.subscribe(() => calls.list++);
+  client.inbox.unsent?.subscribe(() => calls.unsent++);
+  bob.enqueue("I am away");
+  await settle();
+  assert.deepEqual(calls, { list: 0, unsent: 1 });
+});
+
 test("two clients that both make the list of ids have erased nothing", async (t) => {
   const config = { storage: sample(), saveViews: true };
   const apps = await Promise.all([start(t, config), start(t, { ...config, client: "ann/tablet" })]);
@@ -293,7 +328,7 @@ test("the sample with a closed tab opens, and only a free id of that tab sends i
   const { client, bob, lines, login } = await start(t, { storage, client: "ann", autoDevice: true, saveViews: true }, timers);
   timers.get(300)?.(); // without Web Locks: no tab has answered
   await settle();
-  assert.deepEqual([texts(bob).at(-1), bob.getSnapshot().moreNewer, client.inbox.getSnapshot().unsent?.[0].with?.to], ["m31", true, "bob"]);
+  assert.deepEqual([texts(bob).at(-1), bob.getSnapshot().moreNewer, client.inbox.unsent?.getSnapshot()[0].with?.to], ["m31", true, "bob"]);
   assert.deepEqual((await login()).take("send"), []);
   const written = t.mock.method(lines[0], "send");
   await lines[0].open({ revision: 5, tenant: "acme" });

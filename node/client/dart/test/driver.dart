@@ -194,6 +194,7 @@ final class User {
         await _writer.close();
       case 'inbox':
         _client.inbox.snapshots.listen(_showInbox);
+        _client.inbox.unsentSnapshots.listen(_showUnsent);
       case 'mute':
         await _client.setMuted(c.to, c.flag('on'));
       case 'background':
@@ -291,11 +292,14 @@ final class User {
     'error': inbox.error?.code.name,
     'more': inbox.hasMore,
     'conversations': inbox.conversations.map(summarize).toList(),
-    'unsent': [
-      for (final MapEntry(key: peer, value: messages) in inbox.unsent.entries)
+    'unread': inbox.unread,
+  });
+
+  void _showUnsent(Map<Recipient, List<OutgoingMessage>> unsent) => _report('unsent', {
+    'messages': [
+      for (final MapEntry(key: peer, value: messages) in unsent.entries)
         for (final m in messages) {'to': peer.name, ...describeOutgoing(m)},
     ],
-    'unread': inbox.unread,
   });
 
   void _showThread(Command c, ThreadSnapshot thread) => _report('thread', {

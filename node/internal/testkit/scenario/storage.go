@@ -31,13 +31,13 @@ func (e *execution) hasInactiveTab(c *client) bool {
 	return c.isTab && slices.ContainsFunc(e.sharing(c), func(tab *client) bool { return tab.user != "" && !e.isActive(tab) })
 }
 
-// unsentTexts returns what the lists of c and its tabs show as unsent, and whether all of them report that. The
+// unsentTexts returns what the inboxes of c and its tabs show as unsent, and whether all of them report that. The
 // caller holds journal.mu.
 func (e *execution) unsentTexts(c *client) (texts []string, isListed bool) {
 	isListed = true
 	for _, tab := range e.sharing(c) {
 		if tab == c || c.isTab && tab.user != "" {
-			unsent := tab.latest("inbox")["unsent"]
+			unsent := tab.latest("unsent")["messages"]
 			isListed = isListed && unsent != nil
 			for _, m := range objects(unsent) {
 				texts = append(texts, plain(m["text"]))

@@ -17,6 +17,13 @@ final class Inbox {
   /// The present [snapshot], and then each new one. It may have many listeners.
   Stream<InboxSnapshot> get snapshots => _views.list.stream;
 
+  /// The messages that wait or were refused, by their conversation, even if that is not listed. To
+  /// retry or cancel one, use the thread of its conversation.
+  Map<Recipient, List<OutgoingMessage>> get unsent => _views.unsent.value;
+
+  /// The present [unsent], and then each change. It may have many listeners.
+  Stream<Map<Recipient, List<OutgoingMessage>>> get unsentSnapshots => _views.unsent.stream;
+
   /// Adds the next 50 conversations to the list, if it has more.
   void loadMore() {
     _views.session.rest.wake();

@@ -1,14 +1,12 @@
 import 'conversation.dart';
 import 'errors.dart';
 import 'message.dart';
-import 'recipient.dart';
 
 /// The list of conversations at one moment. It never changes.
 final class InboxSnapshot {
   /// A snapshot with these values.
   const InboxSnapshot({
     this.conversations = const [],
-    this.unsent = const {},
     this.unread = 0,
     this.isLoading = false,
     this.isStale = false,
@@ -18,10 +16,6 @@ final class InboxSnapshot {
 
   /// The conversations that were loaded, the one with the latest message first.
   final List<Conversation> conversations;
-
-  /// The messages that wait or were refused, by their conversation, even if that is not listed. To
-  /// retry or cancel one, use the thread of its conversation.
-  final Map<Recipient, List<OutgoingMessage>> unsent;
 
   /// The unread messages of all conversations that are not muted, also of those not loaded.
   final int unread;

@@ -35,6 +35,9 @@ abstract interface class ConnectorListener {
 
   /// The cluster has refused the client permanently.
   void onRefused(ImrouteException error);
+
+  /// The source of tokens has kept returning something else: its user may have been signed out.
+  void onNoToken(ImrouteException error);
 }
 
 /// Keeps one link logged in.
@@ -52,6 +55,7 @@ final class Connector implements LinkListener {
   static const _drainMillis = 2000;
   static const _checkMillis = 1000;
   static const _maxHeld = 10000;
+  static const _maxFailedFetches = 15;
   static const _protocolError = Code(110);
 
   final Dialer _dialer;
@@ -73,6 +77,7 @@ final class Connector implements LinkListener {
   bool _hasSentLogin = false;
   int _openMillis = 0; // that the last link took
   int _failures = 0;
+  int _failedFetches = 0; // in a row
   int _timeouts = 0;
   int _notBefore = 0;
 
@@ -212,7 +217,7 @@ final class Connector implements LinkListener {
     _epoch = welcome.big('epoch');
     _node = welcome.text('node');
     _welcomedAt = now;
-    _timeouts = 0;
+    _timeouts = _failedFetches = 0;
     _drainingNode = null;
     _addresses.onWelcome(link.url, welcome);
     _listener.onWelcome(link, welcome);
@@ -276,6 +281,8 @@ final class Connector implements LinkListener {
     // Even such a text goes to the node, because in development mode it accepts any.
     final mayBeAboutToken = !wasCurrent && [Code.badToken, _protocolError].contains(error.code);
     final isFailedFetch = mayBeAboutToken && _listener.isFailedFetch(_token);
+    if (mayBeAboutToken) _failedFetches = isFailedFetch ? _failedFetches + 1 : 0;
+    if (_failedFetches >= _maxFailedFetches) return _listener.onNoToken(error);
     if (!isFailedFetch && _isFinal(error, link.url)) return _listener.onRefused(error);
     if (error.code.retryClass == RetryClass.retryHere && addrs.isEmpty) {
       _addresses.stay(link.url);

@@ -362,4 +362,7 @@ final class Session implements ConnectorListener {
     if (isShutOut && ended == null) sync.views.onShutOut();
     _end(error);
   }
+
+  @override
+  void onNoToken(ImrouteException error) => _end(error);
 }

@@ -42,12 +42,11 @@ final class Rows extends View {
   /// What a row adds to the unread total.
   static int _counted(Conversation? row) => row == null || row.isMuted ? 0 : row.unread;
 
-  InboxSnapshot snapshot({Map<Recipient, List<OutgoingMessage>> unsent = const {}}) {
+  InboxSnapshot snapshot() {
     final next = _next;
     final listed = [..._rows.values.where((row) => next == null || row.at >= next)];
     return InboxSnapshot(
       conversations: List.unmodifiable(listed..sort((a, b) => b.at.compareTo(a.at))),
-      unsent: unsent,
       unread: next == null ? listed.fold(0, (sum, row) => sum + _counted(row)) : _total,
       isLoading: isLoading,
       isStale: isStale,

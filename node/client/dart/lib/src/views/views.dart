@@ -35,7 +35,8 @@ final class Views implements ViewListener {
   late final SavedViews _saved;
   late final Outbox outbox = Outbox(session, _onOutboxChanged);
   late final Rows rows = Rows(session, _onRowsChanged, () => _open);
-  late final list = Live(() => rows.snapshot(unsent: outbox.unsent));
+  late final list = Live(rows.snapshot);
+  late final unsent = Live(() => outbox.unsent);
   late final _marks = Marks(session);
   final _threads = <Recipient, ThreadView>{};
   final _open = <Recipient>{};
@@ -144,7 +145,7 @@ final class Views implements ViewListener {
   }
 
   void _onOutboxChanged(Recipient peer) {
-    list.invalidate();
+    unsent.invalidate();
     _onThreadChanged(peer);
   }
 
@@ -153,7 +154,7 @@ final class Views implements ViewListener {
     if (timeline.isLoaded || !_open.contains(peer)) _hiding.remove(peer)?.cancel();
     if (!_hiding.containsKey(peer)) {
       final areCurrent = timeline.isIdle || !_open.contains(peer);
-      if (outbox.settle(peer, timeline.messages, areCurrent: areCurrent)) list.invalidate();
+      if (outbox.settle(peer, timeline.messages, areCurrent: areCurrent)) unsent.invalidate();
     }
     live.invalidate();
     _saved.onChanged(peer);
@@ -181,6 +182,7 @@ final class Views implements ViewListener {
 
   void _close() {
     list.close();
+    unsent.close();
     for (final timer in _hiding.values) {
       timer.cancel();
     }
@@ -216,6 +218,7 @@ final class Views implements ViewListener {
   @override
   void onStateChanged() {
     list.invalidate();
+    unsent.invalidate();
     for (final thread in _threads.values) {
       thread.live.invalidate();
     }

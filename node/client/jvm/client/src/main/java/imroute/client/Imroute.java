@@ -351,7 +351,8 @@ public final class Imroute extends Endpoint implements AutoCloseable {
     @Override
     public void refused(ImrouteException why) {
       Code code = why.getCode();
-      if (saveViews && (code == Code.KICKED || code == Code.FORBIDDEN || code == Code.BAD_TOKEN)) {
+      boolean isShutOut = code == Code.KICKED || code == Code.FORBIDDEN || code == Code.BAD_TOKEN;
+      if (saveViews && isShutOut && !session.renewal.gotNoToken()) {
         views().reset(); // the user may be deleted, and no recall would reach the saved views
       }
       end(why);

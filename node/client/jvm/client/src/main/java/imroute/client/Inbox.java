@@ -1,6 +1,7 @@
 package imroute.client;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
 
@@ -20,17 +21,23 @@ public final class Inbox {
     Observers.Observer<InboxState> added =
         new Observers.Observer<>(client.loop, executor, observer);
     if (!client.loop.post(() -> client.views().observe(added))) {
-      added.show(
-          new InboxState(
-              Collections.emptyList(),
-              Collections.emptyList(),
-              0,
-              false,
-              false,
-              true,
-              client.whyEnded()));
+      added.show(new InboxState(Collections.emptyList(), 0, false, false, true, client.whyEnded()));
     }
     return added.subscription(client.loop, () -> client.views().forget(added));
+  }
+
+  /**
+   * Shows the messages of all outboxes that wait or have failed, the oldest first, now and after
+   * each change. That includes conversations that are not listed. To retry or cancel one, use the
+   * thread of its conversation.
+   */
+  public Subscription observeUnsent(Executor executor, Consumer<List<Outgoing>> observer) {
+    Observers.Observer<List<Outgoing>> added =
+        new Observers.Observer<>(client.loop, executor, observer);
+    if (!client.loop.post(() -> client.views().unsentObservers.add(added))) {
+      added.show(Collections.emptyList());
+    }
+    return added.subscription(client.loop, () -> client.views().unsentObservers.remove(added));
   }
 
   /** Adds 50 conversations to the list that is observed. */

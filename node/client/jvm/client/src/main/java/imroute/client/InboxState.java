@@ -6,7 +6,6 @@ import org.jspecify.annotations.Nullable;
 /** The list of conversations at one moment. It never changes. */
 public final class InboxState {
   private final List<Conversation> conversations;
-  private final List<Outgoing> unsent;
   private final int unread;
   private final boolean loading;
   private final boolean more;
@@ -15,14 +14,12 @@ public final class InboxState {
 
   InboxState(
       List<Conversation> conversations,
-      List<Outgoing> unsent,
       int unread,
       boolean loading,
       boolean more,
       boolean stale,
       @Nullable ImrouteException error) {
     this.conversations = conversations;
-    this.unsent = unsent;
     this.unread = unread;
     this.loading = loading;
     this.more = more;
@@ -33,14 +30,6 @@ public final class InboxState {
   /** Returns the conversations that are loaded, the latest first. */
   public List<Conversation> getConversations() {
     return conversations;
-  }
-
-  /**
-   * Returns the messages of all outboxes that wait or have failed, the oldest first. That includes
-   * conversations that are not listed. To retry or cancel one, use the thread of its conversation.
-   */
-  public List<Outgoing> getUnsent() {
-    return unsent;
   }
 
   /** Returns the unread total of all conversations that are not muted, loaded or not. */

@@ -407,7 +407,7 @@ final class Outbox {
       boolean isPassed = entry.seq != 0 && !(isBehind && Unsigned.above(entry.seq, last));
       if (isPassed || (!own.isEmpty() && own.contains(session.instanceOfKey(entry.key)))) {
         if (!entry.removed) {
-          loop.post(() -> onChange.accept(to)); // the list still has it as unsent
+          loop.post(() -> onChange.accept(to)); // the inbox still has it as unsent
         }
         unsave(entry);
         unlist(entry);

@@ -11,6 +11,9 @@ final class Renewal {
   /** A source that only returns expired tokens is given up after so many logins in a row. */
   private static final int MAX_EXPIRED = 10;
 
+  /** So is one that only returns error pages: its user may have been signed out. */
+  private static final int MAX_FAILED_FETCHES = 15;
+
   /** The characters that RFC 6750 allows. A source may return an empty text after a logout. */
   private static final Pattern BEARER_TOKEN = Pattern.compile("[A-Za-z0-9_.~+/=-]*");
 
@@ -18,6 +21,7 @@ final class Renewal {
   private Loop.Timer timer;
   private long expiresAt;
   private int expiredLogins;
+  private int failedFetches;
   private boolean mayBeToken;
 
   /** Only a hash of the token in force is kept, because a holder has many. */
@@ -33,6 +37,7 @@ final class Renewal {
     expiredLogins = hash == tokenHash ? expiredLogins : 0;
     tokenHash = hash;
     mayBeToken = session.tokenSource == null || BEARER_TOKEN.matcher(token).matches();
+    failedFetches = mayBeToken ? 0 : failedFetches;
   }
 
   /**
@@ -43,14 +48,24 @@ final class Renewal {
     return atLogin && !mayBeToken && (code == Code.BAD_TOKEN || code == Code.PROTOCOL_ERROR);
   }
 
-  /** Counts the logins that failed with one and the same expired token. */
+  /** Returns whether the session has ended for lack of a token, so that no node knows its user. */
+  boolean gotNoToken() {
+    return failedFetches >= MAX_FAILED_FETCHES;
+  }
+
+  /** Counts the logins that failed with one and the same expired token, or for lack of a token. */
   boolean isHopeless(Code code, boolean atLogin) {
+    if (isFailedFetch(code, atLogin)) {
+      failedFetches++;
+      return gotNoToken();
+    }
     return atLogin && code == Code.TOKEN_EXPIRED && ++expiredLogins >= MAX_EXPIRED;
   }
 
   /** Takes the {@code token_ms} of a welcome or of a result. */
   void accepted(Channel channel, Frame frame) {
     timer.cancel();
+    failedFetches = 0;
     long left = frame.getLong("token_ms");
     expiresAt = Loop.now() + left;
     if (left > 0 && session.tokenSource != null) {

@@ -59,11 +59,10 @@ final class Rows implements ViewReader.View {
     return sorted;
   }
 
-  InboxState state(List<Outgoing> unsent) {
+  InboxState state() {
     ImrouteException error = session.endedBy() == null ? reader.error : session.endedBy();
     return new InboxState(
         Collections.unmodifiableList(sorted()),
-        unsent,
         unread(),
         isLoading(),
         next != 0,

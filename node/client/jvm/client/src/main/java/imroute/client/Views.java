@@ -25,6 +25,7 @@ final class Views {
   private final boolean newestFirst;
   private final Rows list;
   private final Observers<InboxState> listObservers;
+  final Observers<List<Outgoing>> unsentObservers;
 
   /** The one that was opened or closed last comes last. */
   private final Map<Recipient, ThreadView> threads = new LinkedHashMap<>();
@@ -111,7 +112,8 @@ final class Views {
     this.session = session;
     this.outbox = outbox;
     this.list = new Rows(session, null, this::listChanged);
-    this.listObservers = new Observers<>(session.shared.loop, () -> list.state(outbox.unsent()));
+    this.listObservers = new Observers<>(session.shared.loop, list::state);
+    this.unsentObservers = new Observers<>(session.shared.loop, outbox::unsent);
   }
 
   private void listChanged() {
@@ -277,7 +279,7 @@ final class Views {
   }
 
   void outboxChanged(Recipient with) {
-    listObservers.changed();
+    unsentObservers.changed();
     ThreadView thread = observed(with);
     if (thread == null) {
       outbox.dropStored(with);
@@ -310,6 +312,7 @@ final class Views {
     List<ViewReader> readers = readers();
     readers.forEach(ViewReader::invalidate);
     readers.forEach(ViewReader::proceed);
+    unsentObservers.changed(); // they say why they wait
   }
 
   /** Tries once to read the observed views, ahead of a sync that may take long. */

@@ -122,6 +122,9 @@ final class ClientActor implements Driver.Actor, Listener {
 
   private void observeInbox() {
     client.inbox().observe(Runnable::run, state -> connect.report("inbox", Reports.inbox(state)));
+    client
+        .inbox()
+        .observeUnsent(Runnable::run, all -> connect.report("unsent", Reports.unsent(all)));
   }
 
   private ThreadScreen screen(Command command) {

@@ -78,8 +78,11 @@ final class Reports {
         "error", reason(state.getError()),
         "more", state.hasMore(),
         "conversations", conversations(state.getConversations()),
-        "unsent", state.getUnsent().stream().map(Reports::outgoing).toList(),
         "unread", state.getUnread());
+  }
+
+  static Map<String, Object> unsent(List<Outgoing> messages) {
+    return Map.of("messages", messages.stream().map(Reports::outgoing).toList());
   }
 
   static Map<String, Object> thread(ThreadState state) {
