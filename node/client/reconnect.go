@@ -123,6 +123,9 @@ func (c *Client) sessionEnded(s *session, e *ending) {
 // classify returns what to do after an ending: the class of its code, unless this Client knows
 // better.
 func (c *Client) classify(s *session, e *ending) wire.Class {
+	if e.told && s.state == loggingIn && mayBeToken(s.token) {
+		c.loop.noTokens = 0
+	}
 	switch {
 	case !e.told && e.final:
 		return wire.Final
@@ -137,9 +140,6 @@ func (c *Client) classify(s *session, e *ending) wire.Class {
 			return wire.Final
 		}
 		return wire.RetryHere
-	}
-	c.loop.noTokens = 0
-	switch {
 	case e.code == wire.BadToken && s.state == loggingIn && len(c.loop.plan) > 0:
 		return wire.RetryElsewhere // that node may lack a key, or belong to another cluster
 	case e.code == wire.TokenExpired && s.state == loggingIn && c.cfg.TokenSource == nil:

@@ -108,6 +108,8 @@ func sourceEnding(err error) *ending {
 // after a logout, to end the client.
 var bearerToken = regexp.MustCompile(`^[\w.~+/=-]*$`)
 
+func mayBeToken(text string) bool { return bearerToken.MatchString(strings.TrimSpace(text)) }
+
 // maxFailedFetches ends a Client whose source keeps returning an error page: its user may have been signed out.
 const maxFailedFetches = 15
 
@@ -117,7 +119,7 @@ func (c *Client) isFailedFetch(s *session, code wire.Code) bool {
 	if c.cfg.TokenSource == nil || s.state != loggingIn || code != wire.BadToken && code != wire.ProtocolError {
 		return false
 	}
-	return !bearerToken.MatchString(strings.TrimSpace(s.token))
+	return !mayBeToken(s.token)
 }
 
 // renewIn returns how long to wait before TokenSource is asked, for a token with this time left.

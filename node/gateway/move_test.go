@@ -26,9 +26,11 @@ func TestMovedClientMayStillAcknowledge(t *testing.T) {
 			}
 			f := expect(t, c, wire.TypeDeliver)
 			s.Close(wire.Superseded, "a later connection")
-			var gotLate receipts
-			late := message(2, wire.AckClient, "for the next session")
-			isQueued := s.Deliver(late, &gotLate, nil) == wire.None
+			for i, ack := range []wire.AckMode{wire.AckNone, wire.AckClient} {
+				if code := s.Deliver(message(uint64(2+i), ack, "for the next session"), &got, nil); code != wire.NotOwner {
+					t.Errorf("a later message with ack %v gets %v", ack, code)
+				}
+			}
 			switch name {
 			case "in time":
 				c.send(&wire.Frame{Type: wire.TypeAck, Instance: f.Instance, ID: f.ID})
@@ -38,9 +40,6 @@ func TestMovedClientMayStillAcknowledge(t *testing.T) {
 			expectKick(t, c, wire.Superseded)
 			<-s.Fenced()
 			got.wait(t, m.Ref, want)
-			if isQueued {
-				gotLate.wait(t, late.Ref, wire.NotOwner)
-			}
 		})
 	}
 }

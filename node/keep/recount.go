@@ -48,9 +48,6 @@ func (k *Keeper) noteDeletedUser(h own.Holder, group history.Address) {
 func (r *Reader) noteDeletedUser(group history.Address) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.wantsRecounts {
-		return
-	}
 	if !slices.Contains(r.deletedIn, group) {
 		r.deletedIn = append(r.deletedIn, group)
 	}
@@ -61,7 +58,9 @@ func (r *Reader) noteDeletedUser(group history.Address) {
 
 func (r *Reader) planDeletedUsersLocked() {
 	for _, group := range r.deletedIn {
-		r.planRecountLocked(group, true)
+		if r.wantsRecounts {
+			r.planRecountLocked(group, true)
+		}
 	}
 	r.deletedIn = nil
 }

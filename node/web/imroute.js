@@ -2916,8 +2916,11 @@ function fetchToken(core, s) {
  */
 function isFailedFetch(core, s, code) {
   if (!core.cfg.tokenSource || s.up || (code !== codes.bad_token && code !== codes.protocol_error)) return false;
-  return !BEARER_TOKEN.test(s.token.trim());
+  return !mayBeToken(s.token);
 }
+
+/** @type {(answer: string) => boolean} */
+const mayBeToken = (answer) => BEARER_TOKEN.test(answer.trim());
 
 /** @type {(core: Core, token: unknown) => Promise<void>} */
 async function renewToken(core, token) {
@@ -3197,8 +3200,8 @@ class Sessions {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
     if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
-    this.#failedFetches = isFailedFetch(this.#core, s, e.code) ? this.#failedFetches + 1 : 0;
-    if (this.#failedFetches > 0) return this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
+    if (mayBeToken(s.token)) this.#failedFetches = 0;
+    if (isFailedFetch(this.#core, s, e.code)) return ++this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
     if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
     if (e.code === codes.token_expired && !s.up && !this.#core.cfg.tokenSource) return "final"; // there is no other
     return codeClass(e.code);
@@ -3258,7 +3261,7 @@ class Sessions {
 
   /** @param {Ending} e */
   stop(e) {
-    if (!this.error) this.isShutOut = (e.told ? this.#failedFetches === 0 : e.final) && SHUTS_OUT.has(e.code);
+    if (!this.error) this.isShutOut = (e.told ? this.#failedFetches < MAX_FAILED_FETCHES : e.final) && SHUTS_OUT.has(e.code);
     this.error ??= new ImrouteError(e.code, e.text);
     for (const s of this.#live) this.end(s, e);
   }
@@ -7020,6 +7023,7 @@ class Directory {
   generation = ""; // as last read; empty without a record
   /** @type {"none" | "removed" | "replaced"} */
   #change = "none";
+  #proposed = ""; // the generation of a new record, until one has been read
   #storage;
   #outboxPrefix;
   #user;
@@ -7069,6 +7073,7 @@ class Directory {
   /** @param {string} generation */
   #found(generation) {
     if (this.generation && generation !== this.generation && this.#change !== "removed") this.#change = generation ? "replaced" : "removed";
+    if (generation) this.#proposed = "";
     this.generation = generation;
   }
 
@@ -7105,7 +7110,7 @@ class Directory {
    */
   async add(id) {
     await this.#refresh();
-    await this.#write([...new Set([...this.#ids, id])], this.generation || randomID());
+    await this.#write([...new Set([...this.#ids, id])], this.generation || (this.#proposed ||= randomID()));
     await this.#refresh();
   }
 

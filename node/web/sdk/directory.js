@@ -13,6 +13,7 @@ export class Directory {
   generation = ""; // as last read; empty without a record
   /** @type {"none" | "removed" | "replaced"} */
   #change = "none";
+  #proposed = ""; // the generation of a new record, until one has been read
   #storage;
   #outboxPrefix;
   #user;
@@ -62,6 +63,7 @@ export class Directory {
   /** @param {string} generation */
   #found(generation) {
     if (this.generation && generation !== this.generation && this.#change !== "removed") this.#change = generation ? "replaced" : "removed";
+    if (generation) this.#proposed = "";
     this.generation = generation;
   }
 
@@ -98,7 +100,7 @@ export class Directory {
    */
   async add(id) {
     await this.#refresh();
-    await this.#write([...new Set([...this.#ids, id])], this.generation || randomID());
+    await this.#write([...new Set([...this.#ids, id])], this.generation || (this.#proposed ||= randomID()));
     await this.#refresh();
   }
 

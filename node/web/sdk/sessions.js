@@ -9,7 +9,7 @@ import { NOTHING } from "./events.js";
 import { Malformed, isAfter, number, numeral, text } from "./frames.js";
 import { DRAIN_OLD, DRAIN_POLL, LINGER_BYE, MAX_AFTER, MAX_FAILED_FETCHES, NEVER, STABLE_AFTER } from "./limits.js";
 import { ending, kicked } from "./session.js";
-import { fetchToken, isFailedFetch, renewFromSource } from "./tokens.js";
+import { fetchToken, isFailedFetch, mayBeToken, renewFromSource } from "./tokens.js";
 
 const SHUTS_OUT = new Set([codes.kicked, codes.forbidden, codes.bad_token]);
 
@@ -239,8 +239,8 @@ export class Sessions {
     if (!e.told) return e.final ? "final" : e.here ? "retry-here" : "retry-elsewhere";
     if (e.code === codes.superseded) return "retry-here"; // by an abandoned login of this client; the next one has a higher number
     if (e.code === codes.protocol_error && s.exchanged) return "retry-here"; // that costs the call, not the client
-    this.#failedFetches = isFailedFetch(this.#core, s, e.code) ? this.#failedFetches + 1 : 0;
-    if (this.#failedFetches > 0) return this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
+    if (mayBeToken(s.token)) this.#failedFetches = 0;
+    if (isFailedFetch(this.#core, s, e.code)) return ++this.#failedFetches < MAX_FAILED_FETCHES ? "retry-here" : "final";
     if (e.code === codes.bad_token && !s.up && hasUntried) return "retry-elsewhere"; // that node may lack a key
     if (e.code === codes.token_expired && !s.up && !this.#core.cfg.tokenSource) return "final"; // there is no other
     return codeClass(e.code);
@@ -300,7 +300,7 @@ export class Sessions {
 
   /** @param {Ending} e */
   stop(e) {
-    if (!this.error) this.isShutOut = (e.told ? this.#failedFetches === 0 : e.final) && SHUTS_OUT.has(e.code);
+    if (!this.error) this.isShutOut = (e.told ? this.#failedFetches < MAX_FAILED_FETCHES : e.final) && SHUTS_OUT.has(e.code);
     this.error ??= new ImrouteError(e.code, e.text);
     for (const s of this.#live) this.end(s, e);
   }

@@ -43,8 +43,11 @@ export function fetchToken(core, s) {
  */
 export function isFailedFetch(core, s, code) {
   if (!core.cfg.tokenSource || s.up || (code !== codes.bad_token && code !== codes.protocol_error)) return false;
-  return !BEARER_TOKEN.test(s.token.trim());
+  return !mayBeToken(s.token);
 }
+
+/** @type {(answer: string) => boolean} */
+export const mayBeToken = (answer) => BEARER_TOKEN.test(answer.trim());
 
 /** @type {(core: Core, token: unknown) => Promise<void>} */
 export async function renewToken(core, token) {

@@ -259,6 +259,22 @@ test("a storage that drops the list of ids keeps the outbox", async (t) => {
   assert.deepEqual(unsent((await start(t, { storage })).bob), ["one", "two", "three"]);
 });
 
+test("a storage that writes late keeps the outbox", async (t) => {
+  const storage = new Storage();
+  /** @type {[string, string][]} */
+  const writes = [];
+  storage.setItem = async (key, value) => void writes.push([key, value]);
+  /** @param {number} most */
+  const land = (most) => Object.assign(storage.records, Object.fromEntries(writes.splice(0, most)));
+  const app = await start(t, { storage });
+  for (const [text, landed] of Object.entries({ one: 1, two: 2, three: 1, four: Infinity })) {
+    app.bob.enqueue(text);
+    await settle();
+    land(landed);
+  }
+  assert.deepEqual(unsent((await start(t, { storage })).bob), ["one", "two", "three", "four"]);
+});
+
 test("each start writes the list of ids, so that it does not expire", async (t) => {
   const storage = new Storage();
   await start(t, { storage });

@@ -39,7 +39,7 @@ type storedState struct {
 	since     time.Duration // the last ticket
 	readUntil time.Duration // a client that does not count is taken to have what was queued before; 0 without resume
 	unread    uint32        // the ring's first number since readUntil, which outlasts the times of evicted messages
-	hasUnread bool          // that number is known
+	hasUnread bool          // that number is known; otherwise an evicted message may cause a needless gap
 	queued    uint32        // how many there were when a session with resume ended
 	visited   uint64        // see listReply.Visited
 	stale     bool          // see StoreSkipped

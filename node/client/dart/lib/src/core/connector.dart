@@ -281,8 +281,8 @@ final class Connector implements LinkListener {
     // Even such a text goes to the node, because in development mode it accepts any.
     final mayBeAboutToken = !wasCurrent && [Code.badToken, _protocolError].contains(error.code);
     final isFailedFetch = mayBeAboutToken && _listener.isFailedFetch(_token);
-    if (mayBeAboutToken) _failedFetches = isFailedFetch ? _failedFetches + 1 : 0;
-    if (_failedFetches >= _maxFailedFetches) return _listener.onNoToken(error);
+    if (!_listener.isFailedFetch(_token)) _failedFetches = 0;
+    if (isFailedFetch && ++_failedFetches >= _maxFailedFetches) return _listener.onNoToken(error);
     if (!isFailedFetch && _isFinal(error, link.url)) return _listener.onRefused(error);
     if (error.code.retryClass == RetryClass.retryHere && addrs.isEmpty) {
       _addresses.stay(link.url);
