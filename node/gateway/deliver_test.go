@@ -177,6 +177,25 @@ func TestQueueBound(t *testing.T) {
 	expectKick(t, c, wire.Kicked)
 }
 
+func TestUnwrittenMessagesAreRefusedBeforeTheFence(t *testing.T) {
+	r := newRig(t, func(_ *Config, n *fakeNode) { n.mayNot.Store(true) })
+	s := r.login(r.dial(), "bob")
+	var rc receipts
+	acks := []wire.AckMode{wire.AckOwner, wire.AckClient}
+	for i, ack := range acks {
+		if code := s.Deliver(message(uint64(i+1), ack, "x"), &rc, nil); code != wire.None {
+			t.Fatal(code)
+		}
+	}
+	s.Close(wire.Replaced, "")
+	<-s.Fenced()
+	for i, ack := range acks {
+		if code := rc.of(uint64(i + 1)); code != wire.NotOwner {
+			t.Errorf("with ack %v, the receipt is %v", ack, code)
+		}
+	}
+}
+
 func TestUnackedBound(t *testing.T) {
 	clock := newManualClock()
 	r := newRig(t, func(c *Config, _ *fakeNode) { c.maxUnacked = 2; c.clock = clock; c.Idle = time.Hour })

@@ -36,7 +36,11 @@ func mutations() []mutation {
 		{name: "revoke-without-fence", rule: "a Revoke is answered after its session is fenced", trouble: moves},
 		{name: "register-over-live", rule: "only its own node or a fence may replace a live row", trouble: moves},
 		{name: "unregister-any-epoch", rule: "Unregister compares the epoch", trouble: swaps},
-		{name: "revoked-queue-dropped", rule: "a closing session refuses its unwritten messages", trouble: slowLinks},
+		{
+			name: "revoked-queue-dropped", rule: "a closing session refuses its unwritten messages",
+			standIn: [2]string{"./node/gateway", "TestUnwrittenMessagesAreRefusedBeforeTheFence"},
+			why:     "a takeover seldom finds a message in the queue of a client that reads",
+		},
 		{name: "nack-is-delivered", rule: "a refusal is not a delivery", trouble: moves},
 		{name: "nack-is-offline", rule: "a refusal does not mean offline", trouble: moves},
 		{name: "nack-ignored", rule: "every refusal leads to a retry or an answer", trouble: slowLinks},
