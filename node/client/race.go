@@ -4,13 +4,21 @@ import (
 	"context"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
 const (
 	stagger   = 250 * time.Millisecond // how long an address that does not answer delays the next one
 	minRedial = 25 * time.Millisecond  // between two dials of a node that may be restarting
+
+	maxRaces = 256
 )
+
+// races counts those that run in this process, whose Clients share processors and open files. When thousands of them return at
+// once, the process is so late that every address seems silent, and each further dial would make it later still. So a race
+// that begins beside maxRaces others dials one address at a time.
+var races atomic.Int32
 
 // race opens one TCP connection, to whichever of several addresses accepts first. The next address is dialled when
 // the previous one fails, or stays silent. Handshakes are left to the caller, so a busy node causes no
@@ -25,6 +33,7 @@ type race struct {
 	last  address
 	pause time.Duration // the least between those dials. A long one delays the other addresses too
 
+	inTurn  bool      // the next address waits until the previous one has failed
 	tried   []address // the winner, and those that have failed
 	late    int       // dials that have timed out
 	newest  address
@@ -53,13 +62,15 @@ func newRace(cfg *Config, plan []address, timeout time.Duration) *race {
 
 // run returns the first connection, or else the first failure that is no time-out. All other dials have ended by then.
 func (r *race) run(ctx context.Context) dialled {
+	r.inTurn = races.Add(1) > maxRaces
+	defer races.Add(-1)
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.closeLosers()
 	defer cancel()
 	began := time.Now()
 	var failure dialled
 	var redial <-chan time.Time
-	if slices.Contains(r.known, r.last) {
+	if !r.inTurn && slices.Contains(r.known, r.last) {
 		redial = time.After(r.pause)
 	}
 	r.startNext(ctx)
@@ -100,7 +111,10 @@ func (r *race) run(ctx context.Context) dialled {
 func (r *race) startNext(ctx context.Context) {
 	for _, a := range r.plan {
 		if !r.running[a] && !slices.Contains(r.tried, a) {
-			r.newest, r.tick = a, time.After(max(stagger, r.pause))
+			r.newest = a
+			if !r.inTurn {
+				r.tick = time.After(max(stagger, r.pause))
+			}
 			r.start(ctx, a)
 			return
 		}

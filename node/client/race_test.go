@@ -256,6 +256,34 @@ func TestRaceRedialsOnlyTheLastNodeAndReportsARefusal(t *testing.T) {
 	})
 }
 
+func TestManyClientsOfOneProcessDialInTurn(t *testing.T) {
+	for others, want := range map[int]time.Duration{maxRaces - 1: stagger, maxRaces: defaultDialTimeout} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNetwork(t, "b:1")
+			cfg := n.racing()
+			gone, last, b := address{host: "gone:1"}, address{host: "last:1"}, address{host: "b:1"}
+			for range others {
+				go newRace(&cfg, []address{gone}, defaultDialTimeout).run(t.Context())
+			}
+			synctest.Wait()
+			r, began := newRace(&cfg, []address{gone, b}, defaultDialTimeout), time.Now()
+			r.known, r.last, r.pause = []address{b, last}, last, minRedial
+			d := r.run(t.Context())
+			if d.err != nil {
+				t.Fatal(d.err)
+			}
+			d.conn.Close()
+			took, redialled := time.Since(began), slices.Contains(n.dialed(), last.host)
+			if took != want || redialled != (others < maxRaces) {
+				t.Errorf("beside %d others: connected after %s, want %s; dialled the last node: %t", others, took, want, redialled)
+			}
+		})
+	}
+	if n := races.Load(); n != 0 {
+		t.Errorf("%d races still count", n)
+	}
+}
+
 func TestLoginTimeoutEndsNoRace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNetwork(t, "a:1")
