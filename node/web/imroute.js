@@ -189,6 +189,7 @@ const BALANCER_TRIES = 4; // logins in a row at a balancer, which may choose a n
 const STAGGER = 250; // how long an address that does not answer delays the next one
 const MIN_REDIAL = 25; // between two dials of a node that may be restarting
 const MAX_DIALS = 3; // WebSockets that are opening at once
+const MAX_RACES = 256; // clients of one process that dial their addresses side by side
 const MAX_MOVE_PAUSE = 500; // between two tries to move through a balancer
 const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
 const RENEW_AT_LEAST = 100; // between two calls of tokenSource
@@ -4846,6 +4847,13 @@ function followPage(core) {
  * @typedef {{plan: string[], known: string[], last: string, usual: number, timeout: number, tokenTimeout: number}} Course
  */
 
+/**
+ * The races that run in this process. When thousands of its clients return at once, it is so late that every address seems
+ * silent, and each further dial would make it later still. So a race that begins beside MAX_RACES others dials in turn.
+ * @type {Set<Race>}
+ */
+const races = new Set();
+
 class Race {
   /** @type {Set<string>} the addresses whose dials have failed */
   failed = new Set();
@@ -4884,9 +4892,10 @@ class Race {
     this.#course = course;
     this.#won = won;
     this.#began = core.env.now();
+    const inTurn = races.add(this).size > MAX_RACES;
     // The dials slow down with each failure, so that an overloaded cluster gets fewer at once.
-    this.#stagger = Math.max(STAGGER, core.sessions.backoff(core.sessions.failures));
-    if (course.known.includes(course.last)) this.#planRedial();
+    this.#stagger = inTurn ? NEVER : Math.max(STAGGER, core.sessions.backoff(core.sessions.failures));
+    if (!inTurn && course.known.includes(course.last)) this.#planRedial();
   }
 
   /** When act is due. While tokenSource runs, only the session's deadline counts. */
@@ -4944,6 +4953,7 @@ class Race {
 
   /** Closes the dials that still run. */
   stop() {
+    races.delete(this);
     for (const d of this.#running) this.#close(d);
     this.#tickAt = this.#redialAt = NEVER;
   }

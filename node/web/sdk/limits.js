@@ -17,6 +17,7 @@ export const BALANCER_TRIES = 4; // logins in a row at a balancer, which may cho
 export const STAGGER = 250; // how long an address that does not answer delays the next one
 export const MIN_REDIAL = 25; // between two dials of a node that may be restarting
 export const MAX_DIALS = 3; // WebSockets that are opening at once
+export const MAX_RACES = 256; // clients of one process that dial their addresses side by side
 export const MAX_MOVE_PAUSE = 500; // between two tries to move through a balancer
 export const RENEW_AHEAD = 120_000; // before a token expires, or a third of its time if that is less
 export const RENEW_AT_LEAST = 100; // between two calls of tokenSource

@@ -8,7 +8,7 @@
 /** @import { Probes } from "./probes.js" */
 /** @import { Session } from "./session.js" */
 import { codes } from "./codes.js";
-import { BINARY_SUBPROTOCOL, MAX_DIALS, MIN_REDIAL, NEVER, STAGGER, SUBPROTOCOL } from "./limits.js";
+import { BINARY_SUBPROTOCOL, MAX_DIALS, MAX_RACES, MIN_REDIAL, NEVER, STAGGER, SUBPROTOCOL } from "./limits.js";
 import { dialFailure, unanswered } from "./session.js";
 
 /** @typedef {{addr: string, began: number, deadline: number, cancel: AbortController, ws?: WebSocket}} Dial */
@@ -18,6 +18,13 @@ import { dialFailure, unanswered } from "./session.js";
  * restarting, so it is dialled again and again beside the others. usual is how long that session took to open.
  * @typedef {{plan: string[], known: string[], last: string, usual: number, timeout: number, tokenTimeout: number}} Course
  */
+
+/**
+ * The races that run in this process. When thousands of its clients return at once, it is so late that every address seems
+ * silent, and each further dial would make it later still. So a race that begins beside MAX_RACES others dials in turn.
+ * @type {Set<Race>}
+ */
+const races = new Set();
 
 export class Race {
   /** @type {Set<string>} the addresses whose dials have failed */
@@ -57,9 +64,10 @@ export class Race {
     this.#course = course;
     this.#won = won;
     this.#began = core.env.now();
+    const inTurn = races.add(this).size > MAX_RACES;
     // The dials slow down with each failure, so that an overloaded cluster gets fewer at once.
-    this.#stagger = Math.max(STAGGER, core.sessions.backoff(core.sessions.failures));
-    if (course.known.includes(course.last)) this.#planRedial();
+    this.#stagger = inTurn ? NEVER : Math.max(STAGGER, core.sessions.backoff(core.sessions.failures));
+    if (!inTurn && course.known.includes(course.last)) this.#planRedial();
   }
 
   /** When act is due. While tokenSource runs, only the session's deadline counts. */
@@ -117,6 +125,7 @@ export class Race {
 
   /** Closes the dials that still run. */
   stop() {
+    races.delete(this);
     for (const d of this.#running) this.#close(d);
     this.#tickAt = this.#redialAt = NEVER;
   }

@@ -692,6 +692,21 @@ const tests = {
     equal(dials, [250, 750, 1_750]);
   },
 
+  async "a client dials in turn while 256 others of its process dial"(m, w) {
+    const dialsOf = async (name) => {
+      const c = w.client(m, { addrs: [`${name}1:1`, `${name}2:1`] });
+      outcome(c.connect());
+      await w.clock.advance(250);
+      return w.sockets.filter((s) => s.url.includes(name)).length;
+    };
+    const others = Array.from({ length: 256 }, () => w.client(m, { addrs: ["gone:1"] }));
+    for (const c of others) outcome(c.connect());
+    await w.clock.advance(0);
+    equal(await dialsOf("crowded"), 1);
+    await Promise.all(others.map((c) => c.close()));
+    equal(await dialsOf("alone"), 2);
+  },
+
   async "a silent address does not hide why another has failed"(m, w) {
     const c = w.client(m, { addrs: ["n1:1", "gone:1"] });
     c.connect();

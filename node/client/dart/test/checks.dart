@@ -13,6 +13,7 @@ import 'package:imroute/src/api/conversation.dart';
 import 'package:imroute/src/api/message.dart';
 import 'package:imroute/src/core/frame.dart';
 import 'package:imroute/src/core/hash.dart';
+import 'package:imroute/src/core/race.dart';
 
 import 'fake_node.dart';
 import 'offline_checks.dart';
@@ -43,6 +44,7 @@ final checks = <String, FutureOr<void> Function()>{
   'a login avoids a draining node only while the old connection lasts': avoidsNode,
   'former nodes delay no return, and get few handshakes': formerNodes,
   'a slow node gets its turn after a quick one has refused the token': slowNode,
+  'a client dials in turn while 256 others dial': manyRaces,
   'a client rests in the background, and catches up': rest,
   'the position waits for the listener, and survives a restart': position,
   'a slow listener loses no stored message': slowListener,
@@ -146,6 +148,38 @@ Future<void> formerNodes() async {
     socket.destroy();
   }
   await [node.close(), ...former.map((server) => server.close())].wait;
+}
+
+Future<void> manyRaces() async {
+  Race race() => Race(
+    (_) => throw StateError('no address to dial'),
+    plan: [],
+    known: [],
+    last: null,
+    timeout: 0,
+    pause: 0,
+  );
+  final others = [for (var i = 0; i < 256; i++) race()];
+  expect(await dialsOfALogin(const Duration(milliseconds: 500)), 1);
+  others.removeLast().stop();
+  expect(await dialsOfALogin(const Duration(seconds: 2)), 2);
+  for (final other in others) {
+    other.stop();
+  }
+}
+
+/// Logs in with the addresses of two nodes that have this latency.
+Future<int> dialsOfALogin(Duration latency) async {
+  final (a, b) = await (FakeNode.start(), FakeNode.start()).wait;
+  for (final node in [a, b]) {
+    node.latency = latency;
+    node.next('login').ignore();
+  }
+  final client = Imroute(urls: [a.url, b.url], id: 'one-of-many');
+  await client.connected;
+  await client.close();
+  await [a.close(), b.close()].wait;
+  return a.handshakes + b.handshakes;
 }
 
 Future<void> slowNode() async {

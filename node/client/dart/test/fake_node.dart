@@ -7,7 +7,10 @@ typedef Json = Map<String, Object?>;
 /// A server that welcomes each login and answers pings. Otherwise it sends only what a check tells it to.
 final class FakeNode {
   FakeNode._(this._server) {
-    final requests = _server.asyncMap((request) => Future.delayed(latency, () => request));
+    final requests = _server.asyncMap((request) {
+      handshakes++;
+      return Future.delayed(latency, () => request);
+    });
     requests.transform(WebSocketTransformer()).listen((socket) {
       socket.done.ignore();
       socket.listen((Object? text) {
@@ -30,6 +33,7 @@ final class FakeNode {
   bool answersPings = true;
   bool lacksKey = false;
   Duration latency = Duration.zero; // of a handshake
+  int handshakes = 0;
   String tenant = '';
 
   String get url => 'ws://127.0.0.1:${_server.port}';

@@ -18,14 +18,21 @@ final class Race {
     required this.last,
     required this.timeout,
     required this.pause,
-  }) {
+  }) : _isInTurn = _races.length >= _maxRaces {
     _startNext();
-    if (known.contains(last)) _planRedial();
+    _races.add(this);
+    if (!_isInTurn && known.contains(last)) _planRedial();
   }
 
   static const staggerMillis = 250;
   static const _maxDials = 3;
+  static const _maxRaces = 256;
   static const _isBrowser = bool.fromEnvironment('dart.library.js_interop');
+
+  /// The races that run in this isolate. When thousands of its clients return at once, it is so late
+  /// that every address seems silent, and each further dial would make it later still. So a race that
+  /// begins beside [_maxRaces] others dials in turn.
+  static final _races = <Race>{};
 
   final Link Function(Uri url) _dial;
   final List<Uri> plan;
@@ -50,6 +57,7 @@ final class Race {
   /// The first failure that is no time-out.
   ImrouteException? failure;
 
+  final bool _isInTurn;
   final _running = <Link, Timer>{};
   final int _began = now;
   Link? _newest;
@@ -62,14 +70,16 @@ final class Race {
 
   void _startNext() {
     _tick?.cancel();
-    _tick = after(max(staggerMillis, pause), () {
-      plan.insertAll(0, known);
-      known.clear();
-      _startNext();
-    });
+    if (!_isInTurn) _tick = after(max(staggerMillis, pause), _stalled);
     plan.removeWhere((url) => tried.contains(url) || _isDialling(url));
     final isFull = _running.keys.where((link) => link.url != last).length >= _maxDials;
     if (plan.isNotEmpty && !isFull) _newest = _start(plan.first);
+  }
+
+  void _stalled() {
+    plan.insertAll(0, known);
+    known.clear();
+    _startNext();
   }
 
   /// The pause grows, so that a node is found within a fifth of the time that it was away. In a
@@ -103,6 +113,7 @@ final class Race {
 
   /// Closes all links but that of the [winner].
   void stop([Link? winner]) {
+    _races.remove(this);
     _tick?.cancel();
     _redial?.cancel();
     for (final MapEntry(key: link, value: deadline) in _running.entries) {

@@ -5,6 +5,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import okhttp3.HttpUrl;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +25,14 @@ final class Race {
 
   static final long STAGGER_MILLIS = 250;
   static final long MIN_REDIAL_MILLIS = 25;
+  static final int MAX_RACES = 256;
+
+  /**
+   * Counts the races that run in this process. When thousands of its clients return at once, it is
+   * so late that every address seems silent, and each further dial would make it later still. So a
+   * race that begins beside {@link #MAX_RACES} others dials in turn.
+   */
+  private static final AtomicInteger races = new AtomicInteger();
 
   /** The addresses whose dials have failed. */
   final Set<HttpUrl> failed = new HashSet<>();
@@ -37,6 +46,7 @@ final class Race {
   private final Map<Link, Loop.Timer> running = new LinkedHashMap<>();
   private final Set<HttpUrl> late = new HashSet<>();
   private final long began = Loop.now();
+  private final boolean inTurn = races.incrementAndGet() > MAX_RACES;
   private @Nullable Link newest;
   private Loop.Timer tick;
   private Loop.Timer redial;
@@ -66,7 +76,9 @@ final class Race {
     plan.removeIf(url -> !isDue(url) || failed.contains(url));
     if (!plan.isEmpty()) {
       tick.cancel();
-      tick = loop.after(Math.max(STAGGER_MILLIS, pauseMillis), this::stalled);
+      if (!inTurn) {
+        tick = loop.after(Math.max(STAGGER_MILLIS, pauseMillis), this::stalled);
+      }
       newest = start(plan.get(0));
     }
   }
@@ -76,6 +88,9 @@ final class Race {
    * that it is found within a fifth of the time that it was away.
    */
   void keepDialling(HttpUrl url) {
+    if (inTurn) {
+      return;
+    }
     Runnable again =
         () -> {
           keepDialling(url);
@@ -120,8 +135,9 @@ final class Race {
     return !running.isEmpty();
   }
 
-  /** Ends all links but the winner. */
+  /** Ends all links but the winner. It is called once for each race. */
   void stop(@Nullable Link winner) {
+    races.decrementAndGet();
     tick.cancel();
     redial.cancel();
     running.values().forEach(Loop.Timer::cancel);

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
@@ -150,6 +151,50 @@ final class ConnectTest {
         Await.result(client.connected());
       }
     }
+  }
+
+  @Test
+  void aClientDialsInTurnWhileManyOthersDial() throws Exception {
+    Loop loop = new Loop(error -> {});
+    Race.Dialer unused =
+        new Race.Dialer() {
+          @Override
+          public Link dial(HttpUrl url) {
+            throw new AssertionError("no address to dial");
+          }
+
+          @Override
+          public void timeOut(Link link) {}
+        };
+    List<Race> others = new ArrayList<>();
+    while (others.size() < Race.MAX_RACES) {
+      others.add(new Race(loop, unused, List.of(), List.of(), 0, 0));
+    }
+    try {
+      assertEquals(1, dialsOfALogin(2 * Race.STAGGER_MILLIS));
+      others.remove(0).stop(null);
+      assertEquals(2, dialsOfALogin(8 * Race.STAGGER_MILLIS));
+    } finally {
+      others.forEach(other -> other.stop(null));
+    }
+  }
+
+  /** Logs in with two addresses, each of which answers after so many milliseconds. */
+  private int dialsOfALogin(long latencyMillis) throws Exception {
+    AtomicInteger dials = new AtomicInteger();
+    OkHttpClient http =
+        resolving(
+            host -> {
+              dials.incrementAndGet();
+              LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(latencyMillis));
+              return List.of(InetAddress.getByName("127.0.0.1"));
+            });
+    String a = node.url().replace("127.0.0.1", "a.test");
+    String b = node.url().replace("127.0.0.1", "b.test");
+    try (Imroute client = Imroute.builder().url(a).url(b).okHttp(http).client("ann").start()) {
+      Await.result(client.connected());
+    }
+    return dials.get();
   }
 
   @Test
