@@ -156,6 +156,16 @@ func (p *tab) converse(from, to, text string) {
 	p.until(fmt.Sprintf("%s.innerText.includes(%q)", inChat(to, "#log"), text))
 }
 
+// killSoonAfterLogins is the event of a node that stops before any sample has counted the ids of ann at n1 and of bob at n3.
+const killSoonAfterLogins = `import("/console/events.js").then(({ Events }) => {
+	const events = new Events();
+	[["up", 0, 0, 0], ["stopped", 1, 0, 1], ["stopped", 1, 1, 0]].forEach(([state, ...counts], turn) => {
+		const nodes = counts.map((ids, i) => ({ name: "n" + (i + 1), state: i === 2 ? state : "up", incarnation: "1", ids }));
+		events.observe(nodes, 2500 * turn);
+	});
+	return events.lines[0].text;
+})`
+
 // TestBrowserDev does what the page of "imctl dev" suggests, by keyboard. Then it kills all nodes, and starts them again.
 func TestBrowserDev(t *testing.T) {
 	tier.Long(t, "starts a cluster and a browser")
@@ -198,6 +208,9 @@ func TestBrowserDev(t *testing.T) {
 	p.typeInto("#add", "\r")
 	p.sees(card("n4"), "up · 0 ids")
 	p.sees("#next", "imctl chat")
+	if got, want := p.eval(killSoonAfterLogins), "n3 stopped. 1 id moved to n2 within 5.0 s."; got != want {
+		t.Errorf("after a kill soon after the logins: got %q, want %q", got, want)
+	}
 
 	p.do(chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
 		_, err := cdp.Call(ctx, target, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{

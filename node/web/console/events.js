@@ -52,8 +52,11 @@ export class Events {
       if (!was) this.#add(`${name} joined.`);
       else if (!n) this.#add(`${name} left the cluster.`);
       else if (!serves(was) && n.state === "up") this.#add(`${name} takes clients.`);
-      else if (serves(was) && serves(n) && was.incarnation !== n.incarnation) this.#begin(name, "restarted");
-      else if (n.state !== was.state && reasons[n.state] && (serves(was) || was.ids > 0)) this.#begin(name, reasons[n.state]);
+      else if (serves(was) && serves(n) && was.incarnation !== n.incarnation) this.#begin(name, "restarted", this.#last);
+      else if (n.state !== was.state && reasons[n.state] && (serves(was) || was.ids > 0)) {
+        // If the node has gained ids, the last sample is older than their logins, and none of them has moved yet.
+        this.#begin(name, reasons[n.state], n.ids > was.ids ? now : this.#last);
+      }
     }
     this.#last = now;
     this.#lastAt = at;
@@ -66,9 +69,12 @@ export class Events {
     return this.lines[0];
   }
 
-  /** Nodes that fail together share a line, because their ids cannot be told apart. @type {(name: string, reason: string) => void} */
-  #begin(name, reason) {
-    this.#failover ??= { line: this.#add(""), sources: new Map(), before: this.#last, moved: 0, lastMove: this.#lastAt };
+  /**
+   * Nodes that fail together share a line, because their ids cannot be told apart.
+   * @type {(name: string, reason: string, before: Map<string, NodeSample>) => void}
+   */
+  #begin(name, reason, before) {
+    this.#failover ??= { line: this.#add(""), sources: new Map(), before, moved: 0, lastMove: this.#lastAt };
     if (!this.#failover.sources.has(name)) this.#failover.sources.set(name, reason);
   }
 
