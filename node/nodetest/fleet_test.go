@@ -51,7 +51,9 @@ func (f *fleet) run(events int, load LoadOptions) *Workload {
 	w.wg.Go(func() {
 		for w.ctx.Err() == nil {
 			up := f.running()
-			f.c.lookUp(w.ctx, w.clients[random.IntN(len(w.clients))], up[random.IntN(len(up))])
+			client, asked := w.clients[random.IntN(len(w.clients))], up[random.IntN(len(up))]
+			// A look-up that waits for a dead owner's confirmation must not delay the next, or it would count as an outage.
+			w.wg.Go(func() { f.c.lookUp(w.ctx, client, asked) })
 			w.rest(random, f.c.Timings.Election)
 		}
 	})
