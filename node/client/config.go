@@ -61,6 +61,7 @@ type Config struct {
 	DialContext func(ctx context.Context, network, addr string) (net.Conn, error)
 	// ConcurrentDials says that DialContext is safe for concurrent use, and returns when its context ends. Without
 	// it, a Client with a DialContext dials one address at a time, and each that does not answer costs DialTimeout.
+	// Any Client does that if it begins to dial while 256 others of its process are dialling.
 	ConcurrentDials bool
 	// OnlyJSON makes ws:// and wss:// carry frames as JSON text, for a proxy that reads them. Default: the
 	// faster binary form, where the node has it.
