@@ -36,6 +36,7 @@ func (m *Member) BeginLeaving(ctx context.Context) (finish func()) {
 			m.log.Warn("this node stops without leaving the cluster, and is still a member at its next start", "reason", err,
 				"hint", "if its machine is gone, `imctl node remove` takes it out, and so does --remove-after once three other voters are sound")
 		}
+		m.awaitCleanUp(ctx) // the caller closes the node next, which must end as one that has left
 	}
 }
 

@@ -78,6 +78,7 @@ type Member struct {
 	ending    atomic.Bool      // this process is about to end; see StepDown
 	refused   chan struct{}    // capacity 1: a peer says that this node is no member
 	out       atomic.Bool      // this node is no longer a member, and about to end
+	cleanedUp chan struct{}    // closed after out is set, once the folder says so too and Stop was called
 	caFile    sync.Mutex       // held while the file with the CA keys changes
 	// Since when the newest CA's key is missing, or 0. Owned by keepSecrets.
 	orphaned time.Duration
@@ -99,6 +100,7 @@ func New(self *Self, parts Parts) *Member {
 		refusals:  guard.NewLog(parts.Audit),
 		restart:   make(chan wire.NodeID, 1),
 		refused:   make(chan struct{}, 1),
+		cleanedUp: make(chan struct{}),
 	}
 	parts.Mesh.Handle(wire.CallSecrets, wire.Answer(m.handleSecrets))
 	parts.Mesh.Handle(wire.CallWhere, wire.Answer(m.handleWhere))
@@ -120,6 +122,9 @@ func (m *Member) Run(ctx context.Context) {
 		wg.Go(func() { f(ctx) })
 	}
 	wg.Wait()
+	if m.out.Load() { // a renewal or a repair that was under way may have stored a secret again
+		m.removeSecrets()
+	}
 }
 
 // fail stops the node, whose folder can no longer be trusted, and returns err.

@@ -41,10 +41,12 @@ func (m *Member) Removed() {
 }
 
 // endMembership lets the next start ask whether the node may return, unless an operator is known to be the cause.
+// Several goroutines may learn of the removal. The first does the work, and the others return at once: see awaitCleanUp.
 func (m *Member) endMembership(how removal) {
 	if m.out.Swap(true) {
 		return
 	}
+	defer close(m.cleanedUp)
 	if asked, err := m.self.cfg.Dir.Leaving(); err != nil || asked != datadir.Stays { // also if the leave did not finish
 		how = removedByOperator
 	}
@@ -58,9 +60,7 @@ func (m *Member) endMembership(how removal) {
 	if err := m.self.Peers.leave(); err != nil {
 		m.log.Error("keeping the list of members", "err", err)
 	}
-	if err := m.self.cfg.Dir.RemoveSecrets(); err != nil {
-		m.log.Error("deleting this node's secrets; the next start tries again", "err", err)
-	}
+	m.removeSecrets()
 	// For "imctl node leave" on this machine, which has other sources if this fails.
 	_ = m.self.cfg.Dir.SetSecret(datadir.Left, []byte(m.self.ID.String()+"\n"))
 	switch {
@@ -74,6 +74,25 @@ func (m *Member) endMembership(how removal) {
 		m.Stop(own.ErrRemoved)
 	default:
 		m.Stop(own.ErrRemoved)
+	}
+}
+
+func (m *Member) removeSecrets() {
+	if err := m.self.cfg.Dir.RemoveSecrets(); err != nil {
+		m.log.Error("deleting this node's secrets; the next start tries again", "err", err)
+	}
+}
+
+// awaitCleanUp waits for a call of endMembership that has begun. A disk may hang, so it waits only for removalTime.
+func (m *Member) awaitCleanUp(ctx context.Context) {
+	if !m.out.Load() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, removalTime)
+	defer cancel()
+	select {
+	case <-m.cleanedUp:
+	case <-ctx.Done():
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -314,5 +315,27 @@ func TestVoterCannotRemoveItselfAtItsStop(t *testing.T) {
 		removal := &raftfsm.Command{Kind: raftfsm.KindNodeRemove, Node: row.ID, By: row.ID, Incarnation: row.Incarnation, Automatic: true}
 		_, err = n3.Parts().Quorum.Propose(c.Ctx, removal)
 		c.Must(testcluster.IsError(err, "still votes"))
+	})
+}
+
+// A voter may be renewing or repairing its secrets at the moment of its removal.
+func TestASecretStoredDuringTheRemovalIsDeleted(t *testing.T) {
+	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {
+		var dir atomic.Pointer[datadir.Dir]
+		stored := make(chan error, 1)
+		c.OnLog = func(line string) {
+			if strings.Contains(line, `msg="left the cluster"`) {
+				stored <- dir.Load().SetSecret(datadir.CAKey, []byte("late\n"))
+			}
+		}
+		n4 := c.Start(4, leavesOnStop)[3]
+		dir.Store(n4.Parts().Dir)
+		if left := sigterm(c, n4); len(left) == 0 || len(stored) == 0 {
+			t.Fatal("it has not left")
+		}
+		c.Must(<-stored)
+		if dir.Load().HasSecret(datadir.CAKey) {
+			t.Error("the folder of a former member has a key of the CA")
+		}
 	})
 }
