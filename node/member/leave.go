@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,8 @@ import (
 
 // leave is how far this node has come with leaving.
 type leave struct {
+	recording sync.Mutex // held by Leave, so that a repeated call returns no earlier than the first
+
 	asked atomic.Bool
 	now   chan struct{} // capacity 1
 	final atomic.Bool   // the last sessions are being closed, and nothing takes the removal back
@@ -33,19 +36,29 @@ func (m *Member) Leaving() bool { return m.leave.final.Load() }
 // Leave makes this node leave the cluster, and continue with that after a restart. It returns once
 // that is recorded, and may be repeated.
 func (m *Member) Leave(by wire.NodeID) error {
+	m.leave.recording.Lock()
+	defer m.leave.recording.Unlock()
 	if !m.leave.asked.CompareAndSwap(false, true) {
 		return nil
 	}
 	m.log.Info("this node was asked to leave the cluster", "asked_at", by)
+	if err := m.recordLeave(); err != nil {
+		m.leave.asked.Store(false)
+		return m.fail(err)
+	}
+	m.leave.now <- struct{}{} // never blocks: only one caller at a time gets past asked
+	return nil
+}
+
+func (m *Member) recordLeave() error {
 	if !m.leave.force.Load() {
 		if err := m.self.cfg.Dir.RemoveSecret(forcedFile); err != nil {
-			return m.fail(fmt.Errorf("forgetting an earlier --force: %w", err))
+			return fmt.Errorf("forgetting an earlier --force: %w", err)
 		}
 	}
 	if err := m.self.cfg.Dir.SetLeaving(datadir.AskedLeave); err != nil {
-		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
+		return fmt.Errorf("remembering that this node leaves: %w", err)
 	}
-	m.leave.now <- struct{}{} // never blocks: only one caller at a time gets past asked
 	return nil
 }
 
