@@ -429,7 +429,7 @@ func (n *Node) Wait() error {
 // Config.DrainTimeout, or else for two thirds of the time until the deadline of ctx. With a deadline, it also waits for
 // the program's ids whose Handler.FinishTimeout is longer.
 //
-// With Config.LeaveOnStop, the node also leaves its cluster in that time, if it can. It has then ended.
+// With Config.LeaveOnStop, the node also leaves its cluster, if it can give up its duties in that time. It has then ended.
 func (n *Node) StepDown(ctx context.Context) {
 	finished := n.program.StepDown(ctx)
 	if n.cfg.LeaveOnStop && n.ctx.Err() == nil {

@@ -83,6 +83,9 @@ func (n *Node) closeParts(ctx context.Context) error {
 	if n.mesh != nil {
 		errs = append(errs, n.mesh.Close())
 	}
+	if n.member != nil {
+		n.member.RemoveLateSecrets()
+	}
 	errs = append(errs, n.journal.Close(), n.audit.Close())
 	if n.dir != nil {
 		errs = append(errs, n.dir.Close())

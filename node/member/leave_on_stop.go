@@ -14,7 +14,7 @@ import (
 // safe, and the node removes itself once it has no duties. Unlike an operator's leave, none of this outlasts the
 // incarnation. So whenever the attempt ends early, the node has simply stopped, and is a member at its next start.
 
-// removalTime is for the last step, because moving the clients may have taken all of StepDown's time.
+// removalTime is for the removal, and again for the clean-up, because moving the clients may have taken all of StepDown's time.
 const removalTime = 3 * time.Second
 
 // BeginLeaving begins to give up the duties of a node that is about to call StepDown with the same context. finish

@@ -122,9 +122,6 @@ func (m *Member) Run(ctx context.Context) {
 		wg.Go(func() { f(ctx) })
 	}
 	wg.Wait()
-	if m.out.Load() { // a renewal or a repair that was under way may have stored a secret again
-		m.removeSecrets()
-	}
 }
 
 // fail stops the node, whose folder can no longer be trusted, and returns err.

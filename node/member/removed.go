@@ -83,7 +83,15 @@ func (m *Member) removeSecrets() {
 	}
 }
 
-// awaitCleanUp waits for a call of endMembership that has begun. A disk may hang, so it waits only for removalTime.
+// RemoveLateSecrets deletes the secrets of a former member once more, because a renewal or a repair that was under way
+// at its removal may have stored one again. Call it when nothing else writes to the folder.
+func (m *Member) RemoveLateSecrets() {
+	if m.out.Load() {
+		m.removeSecrets()
+	}
+}
+
+// awaitCleanUp waits for a call of endMembership that has begun. A disk may hang, so it gives up with ctx or after removalTime.
 func (m *Member) awaitCleanUp(ctx context.Context) {
 	if !m.out.Load() {
 		return
