@@ -184,7 +184,8 @@ const (
 	ReplayFeatureLevel uint32 = 14
 
 	// MembershipFeatureLevel covers zones, automatic removals and the settings that run without an operator.
-	// From this level on, the leader also demotes voters beyond the target, unless Settings.KeepsSurplus is set.
+	// From this level on, the leader also demotes voters beyond the target, unless Settings.KeepsSurplus is set,
+	// and the store refuses to register an MQTT connection's will a second time.
 	MembershipFeatureLevel uint32 = 15
 
 	MaxFeatureLevel uint32 = 15 // the highest this program can read

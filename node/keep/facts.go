@@ -57,6 +57,7 @@ func (w *writer) withFacts(c history.Storage, ops []history.Op) ([]history.Op, e
 	facts.Indexed = w.k.cfg.Table.FeatureLevel() >= raftfsm.ChatFeatureLevel
 	facts.WholeStreams = whole
 	facts.Hidden = hidden
+	facts.OpensOnce = w.k.cfg.Table.FeatureLevel() >= raftfsm.MembershipFeatureLevel
 	if w.k.cfg.Table.FeatureLevel() >= raftfsm.ClockFeatureLevel {
 		facts.Corrections = walltime.ReadCorrections(w.k.cfg.Corrections)
 	}

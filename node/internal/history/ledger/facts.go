@@ -27,6 +27,8 @@ type Facts struct {
 	WholeStreams bool `cbor:"12,keyasint,omitempty"`
 	// Corrections are those that the writer knows, from raftfsm.ClockFeatureLevel on.
 	Corrections walltime.Corrections `cbor:"13,keyasint,omitempty"`
+	// OpensOnce says that a repeated Open does not bring back a will, from raftfsm.MembershipFeatureLevel on.
+	OpensOnce bool `cbor:"14,keyasint,omitempty"`
 }
 
 // Encode returns what Input.Facts takes. It is never empty.
@@ -136,6 +138,7 @@ type facts struct {
 
 	wholeStreams bool
 	corrections  walltime.Corrections
+	opensOnce    bool
 }
 
 // readFacts returns nil for a batch without any.
@@ -147,7 +150,10 @@ func readFacts(encoded []byte) (*facts, error) {
 	if err := decode(encoded, &given); err != nil {
 		return nil, err
 	}
-	f := &facts{given.Private, map[Topic]bool{}, map[string]bool{}, given.Indexed, map[string][]uint64{}, given.WholeStreams, given.Corrections}
+	f := &facts{
+		speakers: given.Private, private: map[Topic]bool{}, barred: map[string]bool{}, indexed: given.Indexed, hidden: map[string][]uint64{},
+		wholeStreams: given.WholeStreams, corrections: given.Corrections, opensOnce: given.OpensOnce,
+	}
 	for _, h := range given.Hidden {
 		f.hidden[string(h.Topic)] = h.Sessions
 	}

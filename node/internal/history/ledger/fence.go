@@ -64,6 +64,13 @@ func (f *fence) shutsOut(c *Connection) bool {
 	return f != nil && f.Cluster == c.Cluster && (f.Epoch > c.Epoch || f.Epoch == c.Epoch && f.Halted)
 }
 
+// hasOpened reports whether an Open with a will has taken effect for this connection before. A node repeats an Open
+// whose answer is lost. By then the writer may have sent the will and deleted the session, but the fence still stands.
+// f may be nil.
+func (b *batch) hasOpened(f *fence, c *Connection) bool {
+	return b.revised() && b.facts.opensOnce && f != nil && f.Cluster == c.Cluster && f.Epoch == c.Epoch
+}
+
 // raise lets a fence reach up to a connection.
 func (b *batch) raise(name string, c *Connection, halted bool) {
 	f := b.fences.latest[name]

@@ -58,6 +58,33 @@ func TestLateOpenLeavesNoWill(t *testing.T) {
 	r.want("wills", r.wills(), "offline")
 }
 
+// The node has not heard the answer to its Open, and the writer closes the connection because the node's lease has ended.
+func TestRepeatedOpenSendsNoSecondWill(t *testing.T) {
+	for _, c := range []struct {
+		expiry  uint32
+		reopens bool
+		wills   string
+	}{{0, false, "offline"}, {Never, false, "offline"}, {0, true, "offline offline"}} {
+		r := newRig(t)
+		r.reopens = c.reopens
+		open := r.openOp("pub", Open{Expiry: c.expiry, Will: willOf("offline", 0)})
+		closed := r.op("pub", Command{Close: &Close{Unseen: true}})
+		for _, a := range r.batch([]Op{open, open, closed}) {
+			r.want("before the session has ended", a.Code, wire.OK)
+		}
+		r.want("refused afterwards", r.batch([]Op{open, closed})[0].Code == wire.NotOwner, !c.reopens)
+		r.want("wills", r.wills(), c.wills)
+		r.want("the next connection", r.open("pub", Open{Will: willOf("again", 0)}).Code, wire.OK)
+	}
+}
+
+func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
+	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
+	if err != nil || facts == nil || !facts.opensOnce {
+		t.Errorf("%+v, %v", facts, err)
+	}
+}
+
 func TestNothingOvertakesARefusal(t *testing.T) {
 	r := newRig(t)
 	r.quota = 1000

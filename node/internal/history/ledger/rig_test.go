@@ -31,6 +31,7 @@ type rig struct {
 	epoch  wire.Epoch
 
 	unindexed bool // see Facts.Indexed
+	reopens   bool // see Facts.OpensOnce
 	defers    bool // see Input.Defers
 
 	corrections walltime.Corrections
@@ -63,6 +64,7 @@ func (r *rig) effects(l *Ledger, ops []Op, kept []Kept) (e *Effects) {
 		facts := r.facts(l, ops, kept)
 		facts.Corrections = r.corrections
 		facts.Indexed = !r.unindexed
+		facts.OpensOnce = !r.reopens
 		in.Facts = facts.Encode()
 	}
 	if err := l.Apply(&r.rows, in, func(effects *Effects) error { e = effects; return nil }); err != nil {

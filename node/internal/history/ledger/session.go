@@ -153,7 +153,7 @@ func (b *batch) open(op *Op, epoch wire.Epoch, c *Open) Answer {
 		return Answer{Code: wire.BadRequest}
 	}
 	from := &Connection{Cluster: c.Cluster, Epoch: epoch}
-	if b.fences.latest[fenceName(op.Client)].shutsOut(from) {
+	if f := b.fences.latest[fenceName(op.Client)]; f.shutsOut(from) || c.Will != nil && b.hasOpened(f, from) {
 		return Answer{Code: wire.NotOwner}
 	}
 	s = b.takeOver(s, c.CleanStart)
