@@ -22,7 +22,7 @@ import (
 
 // leave is how far this node has come with leaving.
 type leave struct {
-	recording sync.Mutex // held by Leave, so that a repeated call returns no earlier than the first
+	recording sync.Mutex // held by Leave and ResumeLeaving, so that Leave never relies on a record that is not settled
 
 	asked atomic.Bool
 	now   chan struct{} // capacity 1
@@ -86,6 +86,8 @@ func (m *Member) staysForStore() bool {
 // ResumeLeaving continues a leave that a restart interrupted, unless the drain was cancelled
 // meanwhile. Call it when the table holds this start: then it also holds every earlier decision.
 func (m *Member) ResumeLeaving() error {
+	m.leave.recording.Lock()
+	defer m.leave.recording.Unlock()
 	dir := m.self.cfg.Dir
 	was, err := dir.Leaving()
 	if err != nil || was == datadir.Stays || !m.leave.asked.CompareAndSwap(false, true) {
