@@ -78,10 +78,14 @@ func TestRepeatedOpenSendsNoSecondWill(t *testing.T) {
 	}
 }
 
-func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
-	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
-	if err != nil || facts == nil || !facts.opensOnce {
-		t.Errorf("%+v, %v", facts, err)
+// A clean start that an outage has put off comes after the connection's first messages.
+func TestOpenWithoutAWillMayFollowItsMessages(t *testing.T) {
+	r := newRig(t)
+	open := r.openOp("pub", Open{CleanStart: true})
+	online := Connection{Epoch: r.epochs["pub"]}
+	delete(r.epochs, "pub")
+	for _, a := range r.batch([]Op{r.from(online, "status", "online"), open}) {
+		r.want("code", a.Code, wire.OK)
 	}
 }
 

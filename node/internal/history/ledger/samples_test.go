@@ -97,3 +97,10 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 		}
 	}
 }
+
+func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
+	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
+	if err != nil || facts == nil || !facts.opensOnce {
+		t.Errorf("%+v, %v", facts, err)
+	}
+}
