@@ -22,7 +22,7 @@ import (
 
 // leave is how far this node has come with leaving.
 type leave struct {
-	recording sync.Mutex // held by Leave and ResumeLeaving, so that Leave never relies on a record that is not settled
+	recording sync.Mutex // held while Leave or ResumeLeaving updates the folder, so that Leave answers only afterwards
 
 	asked atomic.Bool
 	now   chan struct{} // capacity 1

@@ -78,7 +78,7 @@ type Member struct {
 	ending    atomic.Bool      // this process is about to end; see StepDown
 	refused   chan struct{}    // capacity 1: a peer says that this node is no member
 	out       atomic.Bool      // this node is no longer a member, and about to end
-	cleanedUp chan struct{}    // closed after out is set, once the folder says so too and Stop was called
+	cleanedUp chan struct{}    // closed when endMembership has done its work
 	caFile    sync.Mutex       // held while the file with the CA keys changes
 	// Since when the newest CA's key is missing, or 0. Owned by keepSecrets.
 	orphaned time.Duration
