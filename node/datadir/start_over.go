@@ -12,7 +12,7 @@ import (
 var memberFiles = []string{
 	raftDir, raftDir + ".damaged", "history", "history.old", "history.backup", "backup.tmp", identityDir, secretsDir,
 	recoveredFile, leavingFile, membersFile, string(GivenUp), string(Founded), string(Left),
-	"forced.txt", "restoring.txt", "restored.json", "backups.json", "corrections.json", "agreed-time.json",
+	"forced.txt", "former-role.txt", "restoring.txt", "restored.json", "backups.json", "corrections.json", "agreed-time.json",
 }
 
 // StartOver deletes the state of a former member, and gives the folder a new id. Call it before anything else

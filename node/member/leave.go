@@ -17,15 +17,17 @@ import (
 	"imroute/node/internal/base/backoff"
 	"imroute/node/internal/seam"
 	"imroute/node/quorum"
+	"imroute/node/work"
 	"imroute/raftfsm"
 )
 
 // leave is how far this node has come with leaving.
 type leave struct {
-	recording sync.Mutex // held while Leave or ResumeLeaving updates the folder, so that Leave answers only afterwards
+	recording sync.Mutex // held while asked changes along with the folder, so that Leave answers only afterwards
 
 	asked atomic.Bool
 	now   chan struct{} // capacity 1
+	stays chan struct{} // capacity 1; a start has found no leave to continue
 	final atomic.Bool   // the last sessions are being closed, and nothing takes the removal back
 	force atomic.Bool   // see ForceLeave
 }
@@ -90,15 +92,19 @@ func (m *Member) ResumeLeaving() error {
 	defer m.leave.recording.Unlock()
 	dir := m.self.cfg.Dir
 	was, err := dir.Leaving()
-	if err != nil || was == datadir.Stays || !m.leave.asked.CompareAndSwap(false, true) {
+	switch {
+	case err != nil || m.leave.asked.Load():
 		return err
-	}
-	if was == datadir.DrainAgreed && !m.drains() {
-		m.log.Info(errStays.Error(), "hint", promoteHint)
-		m.leave.asked.Store(false)
+	case was == datadir.Stays:
+		work.Wake(m.leave.stays)
+		return nil
+	case was == datadir.DrainAgreed && !m.drains():
+		m.log.Info(errStays.Error())
+		work.Wake(m.leave.stays)
 		return dir.SetLeaving(datadir.Stays)
 	}
 	m.log.Info("this node was asked to leave before it was restarted, and goes on with that", "hint", "`imctl node drain --cancel` takes it back")
+	m.leave.asked.Store(true)
 	m.leave.now <- struct{}{}
 	return nil
 }
@@ -106,14 +112,14 @@ func (m *Member) ResumeLeaving() error {
 // errStays ends a leave whose drain was cancelled.
 var errStays = errors.New("the drain was cancelled, so this node stays")
 
-// promoteHint is for a leave that a restart interrupted: the node has forgotten its former role.
-const promoteHint = "if this node has lost its vote, run `imctl node promote`"
-
 // leaveWhenAsked leaves when an operator asks for it.
 func (m *Member) leaveWhenAsked(ctx context.Context) {
 	for {
 		select {
 		case <-m.leave.now:
+		case <-m.leave.stays:
+			m.restoreRole(ctx)
+			continue
 		case <-ctx.Done():
 			return
 		}
@@ -129,16 +135,23 @@ func (m *Member) leaveWhenAsked(ctx context.Context) {
 		m.leave.final.Store(false)
 		m.leave.force.Store(false)
 		if errors.Is(err, errStays) {
-			m.log.Info(err.Error(), "hint", promoteHint)
+			m.log.Info(err.Error())
 		} else {
 			m.log.Error("leaving failed; ask again", "err", err)
 		}
-		if err := m.self.cfg.Dir.SetLeaving(datadir.Stays); err != nil {
+		if err := m.forgetLeave(); err != nil {
 			m.Stop(fmt.Errorf("forgetting that this node leaves: %w", err))
 			return
 		}
-		m.leave.asked.Store(false)
+		m.restoreRole(ctx)
 	}
+}
+
+func (m *Member) forgetLeave() error {
+	m.leave.recording.Lock()
+	defer m.leave.recording.Unlock()
+	defer m.leave.asked.Store(false)
+	return m.self.cfg.Dir.SetLeaving(datadir.Stays)
 }
 
 // leaveCluster empties this node, hands leadership over and removes the node from the cluster. It
@@ -167,19 +180,15 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	}
 	// A voter must give up its vote before it goes. Of two voters, the one that stays could
 	// otherwise not even agree on the removal.
-	was, _ := m.Table.Node(m.self.ID)
-	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: raftfsm.RoleNonVoter}); err != nil {
+	if err := m.becomeNonVoter(ctx); err != nil {
 		return fmt.Errorf("becoming a non-voter: %w", err)
-	}
-	stay := func() error {
-		return cmp.Or(m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: was.Role}), errStays)
 	}
 	if !m.LeavesByForce() && m.Needed() {
 		m.log.Info("this node stays until the others have all stored conversations", "hint", "`imctl store status` shows how far they are")
 	}
 	for try := 0; m.hasDuties(ctx); try++ {
 		if !m.drains() {
-			return stay()
+			return errStays
 		}
 		if !clock.Sleep(ctx, dutyPauses.Pause(try)) {
 			return context.Cause(ctx)
@@ -187,7 +196,7 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	}
 	err := m.removeSelf(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRemove, Node: m.self.ID, By: m.self.ID})
 	if why, ok := errors.AsType[*wire.Error](err); ok && why.Code == wire.Refused {
-		return stay() // the table removes only a node that drains
+		return errStays // the table removes only a node that drains
 	}
 	if err != nil {
 		return fmt.Errorf("leaving: %w", err)

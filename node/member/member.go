@@ -96,7 +96,7 @@ func New(self *Self, parts Parts) *Member {
 	m := &Member{
 		Parts: parts, self: self, log: self.cfg.Log,
 		adminCert: adminCert{names: parts.AdminNames, ready: make(chan struct{})},
-		leave:     leave{now: make(chan struct{}, 1)},
+		leave:     leave{now: make(chan struct{}, 1), stays: make(chan struct{}, 1)},
 		refusals:  guard.NewLog(parts.Audit),
 		restart:   make(chan wire.NodeID, 1),
 		refused:   make(chan struct{}, 1),
