@@ -34,6 +34,10 @@ func (c storedCluster) Upgraded() bool { return c.n.fsm.FeatureLevel() >= raftfs
 
 func (c storedCluster) TakesLarge() bool { return c.n.fsm.FeatureLevel() >= raftfsm.SizeFeatureLevel }
 
+func (c storedCluster) DiscardsByNumber() bool {
+	return c.n.fsm.FeatureLevel() >= raftfsm.MembershipFeatureLevel
+}
+
 func (c storedCluster) Incarnation() wire.Incarnation {
 	if l := c.n.routed(); l != nil {
 		return l.Incarnation()

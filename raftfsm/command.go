@@ -185,7 +185,7 @@ const (
 
 	// MembershipFeatureLevel covers zones, automatic removals and the settings that run without an operator.
 	// From this level on, the leader also demotes voters beyond the target, unless Settings.KeepsSurplus is set,
-	// and the store refuses to register an MQTT connection's will a second time.
+	// and the store ignores a repeated command that would bring back an MQTT will or delete a newer session.
 	MembershipFeatureLevel uint32 = 15
 
 	MaxFeatureLevel uint32 = 15 // the highest this program can read

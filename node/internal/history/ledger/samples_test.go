@@ -98,6 +98,14 @@ func TestSamplesHaveEveryRowAndField(t *testing.T) {
 	}
 }
 
+func TestFrozenDiscardOfOneSession(t *testing.T) {
+	var c Command
+	err := decode(readAll(t, "../../../../testdata/formats/8/ledger-discard/command"), &c)
+	if err != nil || !reflect.DeepEqual(c, Command{Discard: &Discard{Exact: true, Number: 7}}) {
+		t.Errorf("%+v, %v", c.Discard, err)
+	}
+}
+
 func TestFrozenFactsAboutRepeatedOpens(t *testing.T) {
 	facts, err := readFacts(readAll(t, "../../../../testdata/formats/8/ledger-opens/facts"))
 	if err != nil || facts == nil || !facts.opensOnce {

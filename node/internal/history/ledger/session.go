@@ -270,7 +270,7 @@ func (b *batch) expire(s *session) {
 // discard looks at all sessions for those of a user, because that is rare.
 func (b *batch) discard(whose wire.ClientID, c *Discard) {
 	if c.Exact {
-		if s := b.sessions[whose]; s != nil {
+		if s := b.sessions[whose]; s != nil && (c.Number == 0 || c.Number == s.number) {
 			b.endAtOnce(s)
 		}
 		return

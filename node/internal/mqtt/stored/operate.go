@@ -30,7 +30,11 @@ func (st *Store) DeleteSession(ctx context.Context, client wire.ClientID) (bool,
 	if err != nil || !h.Persistent {
 		return false, err
 	}
-	_, err = st.do(ctx, client, &ledger.Command{Discard: &ledger.Discard{Exact: true}})
+	discard := &ledger.Discard{Exact: true}
+	if st.cfg.Cluster.DiscardsByNumber() {
+		discard.Number = h.Number
+	}
+	_, err = st.do(ctx, client, &ledger.Command{Discard: discard})
 	return err == nil, err
 }
 

@@ -191,6 +191,8 @@ func (v view) Flush(ctx context.Context) error {
 
 func (view) Term() uint64 { return 1 }
 
+func (view) DiscardsByNumber() bool { return true }
+
 func (view) Announces() bool { return true }
 
 func (v view) Leased() wire.Incarnation {

@@ -58,6 +58,8 @@ type Cluster interface {
 	Upgraded() bool
 	// TakesLarge reports whether all nodes can read commands beyond ledger.MaxOlderCommand.
 	TakesLarge() bool
+	// DiscardsByNumber reports whether all nodes heed ledger.Discard.Number.
+	DiscardsByNumber() bool
 	// Incarnation returns that of this node, or 0.
 	Incarnation() wire.Incarnation
 	// Leased is Incarnation while the node's lease is valid, and otherwise 0.

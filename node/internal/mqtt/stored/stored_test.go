@@ -152,6 +152,34 @@ func TestRepeatedOpsTakeEffectOnce(t *testing.T) {
 	})
 }
 
+func TestRepeatedDeletionSparesTheNextSession(t *testing.T) {
+	inWorld(t, func(w *world) {
+		a := wire.ClientID{ID: "a"}
+		var deletion *ledger.Command
+		w.change(func() {
+			w.fate = func(c *ledger.Command) fate {
+				if c.Discard != nil {
+					deletion = c
+				}
+				return arrives
+			}
+		})
+		exists := func() bool {
+			h, err := w.nodes[1].Head(w.t.Context(), a)
+			w.want("error", err, nil)
+			return h.Persistent
+		}
+		w.subscriber("a", "t")
+		_, err := w.nodes[1].DeleteSession(w.t.Context(), a)
+		w.want("error", err, nil)
+		w.want("the first session exists", exists(), false)
+		w.subscriber("a", "t")
+		_, err = w.nodes[1].do(w.t.Context(), a, deletion)
+		w.want("error", err, nil)
+		w.want("the next session exists", exists(), true)
+	})
+}
+
 func TestRefusalsLetThePublisherGoOn(t *testing.T) {
 	inWorld(t, func(w *world) {
 		c := w.subscriber("a", "t")
