@@ -175,7 +175,9 @@ func (l *Leader) HandlePropose(ctx context.Context, from wire.NodeID, q *wire.Pr
 		err = l.reserveName(cmd.Name, cmd.Node)
 	case raftfsm.KindNodeRemove:
 		if cmd.Automatic {
-			err = l.checkLeaver(cmd.Node)
+			if err = l.checkLeaver(ctx, cmd.Node); ctx.Err() != nil {
+				return nil, context.Cause(ctx) // no refusal, so the node asks again
+			}
 		}
 	}
 	if err != nil {

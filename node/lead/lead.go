@@ -77,7 +77,7 @@ type Leader struct {
 	proven  chan struct{} // capacity 1: gone has changed
 	ending  chan struct{} // capacity 1: see beginEnding
 
-	promoting sync.Mutex // see promote
+	promoting chan struct{} // capacity 1: see promote
 
 	mu      sync.Mutex
 	loads   map[wire.NodeID]load      // from the renewals
@@ -112,7 +112,7 @@ const (
 func New(ctx context.Context, cfg Config) *Leader {
 	l := &Leader{cfg: cfg, log: cfg.Log.With("part", "lead"), loads: map[wire.NodeID]load{}, joiners: map[string]joiner{}}
 	l.gone = map[wire.NodeID]wire.Boot{}
-	l.proven, l.ending = make(chan struct{}, 1), make(chan struct{}, 1)
+	l.proven, l.ending, l.promoting = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
 	l.confirm = quorum.NewConfirmer(ctx, quorum.ConfirmConfig{
 		Self: cfg.Self, Leading: l.Term, Timeout: max(cfg.Election, 250*time.Millisecond), Took: cfg.Confirmed,
 		Voters: cfg.Store.Voters,

@@ -144,24 +144,40 @@ func (l *Leader) change(ctx context.Context, p plan, row raftfsm.Node) error {
 // promote and checkLeaver exclude each other. A stopping node removes itself once it has no vote, and a plan from
 // before its stop could give it one at that moment. The voters would then wait for a process that has ended.
 func (l *Leader) promote(ctx context.Context, id wire.NodeID) error {
-	l.promoting.Lock()
-	defer l.promoting.Unlock()
+	if err := l.lockPromotions(ctx); err != nil {
+		return err
+	}
+	defer l.unlockPromotions()
 	if row, member := l.cfg.Table.Node(id); !member || row.Stopping {
 		return errors.New("it has begun to leave")
 	}
 	return l.cfg.Store.Promote(ctx, id)
 }
 
-// checkLeaver returns an error unless a stopping node may remove itself. It waits for a promotion, which has a deadline.
-func (l *Leader) checkLeaver(id wire.NodeID) error {
-	l.promoting.Lock()
-	defer l.promoting.Unlock()
+// checkLeaver returns an error unless a stopping node may remove itself. It waits for a promotion that is under way.
+func (l *Leader) checkLeaver(ctx context.Context, id wire.NodeID) error {
+	if err := l.lockPromotions(ctx); err != nil {
+		return err
+	}
+	defer l.unlockPromotions()
 	voters, err := l.cfg.Store.Voters()
 	if slices.Contains(voters, id) {
 		return errors.New("the node still votes")
 	}
 	return err
 }
+
+// lockPromotions is no mutex, because its holder waits for the network.
+func (l *Leader) lockPromotions(ctx context.Context) error {
+	select {
+	case l.promoting <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+func (l *Leader) unlockPromotions() { <-l.promoting }
 
 // found writes the first entries of a cluster. It is repeated until all are applied.
 func (l *Leader) found(ctx context.Context) error {

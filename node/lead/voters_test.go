@@ -1,8 +1,11 @@
 package lead
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode"
 
@@ -190,4 +193,19 @@ func TestVoterWithoutStoreWaitsForTheThird(t *testing.T) {
 	if got := planMembership(facts); got != (plan{}) {
 		t.Errorf("before it is ready: %v", got)
 	}
+}
+
+// With a mutex in its place, this wait would stop virtual time.
+func TestLeaverWaitsForAPromotionUntilItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &Leader{promoting: make(chan struct{}, 1)}
+		if err := l.lockPromotions(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := l.checkLeaver(ctx, 1); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("during a promotion: %v", err)
+		}
+	})
 }
