@@ -169,11 +169,11 @@ func (r *report) read(line []byte) {
 		if e.Test != "" {
 			fmt.Fprint(r.out, r.output[key])
 		}
-		r.failed = append(r.failed, strings.TrimSpace(e.Package+" "+e.Test)+said(r.output[key]))
+		r.failed = append(r.failed, strings.TrimSpace(e.Package+" "+e.Test)+said(r.output[key])+crash(r.output[key]))
 		for k, output := range r.output { // a panic or a time-out ended the process
 			if e.Test == "" && k.Package == e.Package && k.Test != "" {
 				fmt.Fprint(r.out, output)
-				r.failed = append(r.failed, k.Package+" "+k.Test+", which did not end")
+				r.failed = append(r.failed, k.Package+" "+k.Test+", which did not end"+crash(output))
 			}
 		}
 	case "skip":
