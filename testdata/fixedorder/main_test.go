@@ -77,6 +77,15 @@ func TestStallsFindARaceAndItsCommandRepeatsIt(t *testing.T) {
 	}
 }
 
+func TestStallsHideNoLockThatWouldStopTime(t *testing.T) {
+	needsOverlay(t)
+	inSample(t)
+	out, err := command(t, "-v -seed 1 . TestLockDuringSleep")
+	if err == nil || !strings.Contains(out, "waits for a lock") || !strings.Contains(out, "TestLockDuringSleep.func1.1") {
+		t.Errorf("want the cause, and the goroutines: %v\n%s", err, out)
+	}
+}
+
 func TestSearchNeedsATestInVirtualTime(t *testing.T) {
 	needsOverlay(t)
 	inSample(t)

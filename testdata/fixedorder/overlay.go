@@ -39,6 +39,8 @@ var edits = []edit{
 	{"runtime/chan.go", "func closechan(c *hchan) {", "$0 orderPoint()"},
 	{"runtime/select.go", "nsends, nrecvs int, block bool) (int, bool) {", "$0 orderPoint()"},
 	{"runtime/synctest.go", "if bubble.done {\n\t\t\t// Time stops", "if bubble.done && !bubble.order.hasStalled() {\n// Time stops"},
+	{"runtime/sema.go", "lifo bool, skipframes int) {", "$0 o := orderOf(getg()); o.countLockedOut(1); defer o.countLockedOut(-1)"},
+	{"runtime/synctest.go", "bubble.now = next", "bubble.order.checkLocks(); $0"},
 
 	// Random numbers come from the seed. A map from outside of the bubble may be used inside.
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if r := orderRandom(); r != nil { return r.next() }"},

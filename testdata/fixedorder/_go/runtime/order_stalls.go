@@ -44,3 +44,18 @@ func orderPoint() {
 
 // hasStalled keeps time going at the end of a bubble, because a stalled goroutine would else count as a leak.
 func (o *order) hasStalled() bool { return o != nil && o.stalled > 0 }
+
+// countLockedOut counts the goroutines that wait for a lock.
+func (o *order) countLockedOut(change int) {
+	if o != nil {
+		o.lockedOut += change
+	}
+}
+
+// checkLocks precedes each step of time. Only a stall may let time pass while a goroutine waits for a lock: in Go's own
+// order, time would stand still for good, and the test would hang.
+func (o *order) checkLocks() {
+	if o != nil && o.lockedOut > 0 && o.stalled == 0 {
+		throw("a goroutine waits for a lock whose holder is blocked, so virtual time would stand still")
+	}
+}

@@ -35,15 +35,16 @@ func orderInit() {
 // ends, so preemption, system calls and the garbage collector cannot change the order. The process has one P, which
 // makes a lock unnecessary.
 type order struct {
-	random  orderRand
-	shuffle bool // the next goroutine is any that is ready, and not the one that has waited longest
-	turn    guintptr
-	turns   uint64 // so far; also the index of the first goroutine in ready
-	end     uint64 // the index behind the last one
-	trace   uint64
-	stalled int
-	visits  orderTable // by place in the code
-	ready   [orderMaxReady]guintptr
+	random    orderRand
+	shuffle   bool // the next goroutine is any that is ready, and not the one that has waited longest
+	turn      guintptr
+	turns     uint64 // so far; also the index of the first goroutine in ready
+	end       uint64 // the index behind the last one
+	trace     uint64
+	stalled   int
+	lockedOut int        // goroutines that wait for a lock
+	visits    orderTable // by place in the code
+	ready     [orderMaxReady]guintptr
 }
 
 // orderMaxReady is fixed, because the scheduler must not allocate.
