@@ -185,7 +185,7 @@ const (
 
 	// MembershipFeatureLevel covers zones, automatic removals and the settings that run without an operator.
 	// From this level on, the leader also demotes voters beyond the target, unless Settings.KeepsSurplus is set,
-	// and the store ignores a repeated command that would bring back an MQTT will or delete a newer session.
+	// and the store applies the Open of an MQTT connection with a will, and the deletion of one session, only once.
 	MembershipFeatureLevel uint32 = 15
 
 	MaxFeatureLevel uint32 = 15 // the highest this program can read

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/raftfsm"
 )
@@ -16,7 +15,7 @@ import (
 
 const formerRoleFile datadir.Secret = "former-role.txt"
 
-// becomeNonVoter keeps the record of an earlier attempt to leave, after which the node may be a non-voter already.
+// becomeNonVoter records the role and gives it up. If an interrupted leave has done so already, its record stays.
 func (m *Member) becomeNonVoter(ctx context.Context) error {
 	if row, _ := m.Table.Node(m.self.ID); row.Role == raftfsm.RoleAuto || row.Role == raftfsm.RoleVoter {
 		if err := m.self.cfg.Dir.SetSecret(formerRoleFile, []byte(row.Role.String()+"\n")); err != nil {
@@ -30,37 +29,25 @@ func (m *Member) takeRole(ctx context.Context, role raftfsm.Role) error {
 	return m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: m.self.ID, Role: role})
 }
 
-// restoreRole undoes becomeNonVoter, unless an operator has chosen another role since. It tries until that is done, or
-// until the node is asked to leave again.
+// restoreRole undoes becomeNonVoter. After a failure, the next incarnation tries again.
 func (m *Member) restoreRole(ctx context.Context) {
 	former, err := formerRole(m.self.cfg.Dir)
 	if errors.Is(err, datadir.ErrMissing) {
 		return
 	}
-	if err != nil {
-		m.log.Warn("this node cannot tell which role it had before it began to leave", "err", err,
+	// An operator may have promoted the node since. If the table has the former role, it may only be behind.
+	if row, _ := m.Table.Node(m.self.ID); err == nil && (row.Role == raftfsm.RoleNonVoter || row.Role == former) {
+		err = m.takeRole(ctx, former)
+	}
+	if err != nil && ctx.Err() == nil {
+		m.log.Warn("this node cannot take the role again that it had before it began to leave", "err", err,
 			"hint", "if it has lost its vote, run `imctl node promote`")
 	}
-	for try := 0; err == nil && !m.hasRoleAgain(ctx, former); try++ {
-		if m.leave.asked.Load() || !clock.Sleep(ctx, dutyPauses.Pause(try)) {
-			return
+	if err == nil || errors.Is(err, datadir.ErrDamaged) {
+		if err := m.self.cfg.Dir.RemoveSecret(formerRoleFile); err != nil {
+			m.Stop(fmt.Errorf("forgetting this node's former role: %w", err))
 		}
 	}
-	if err := m.self.cfg.Dir.RemoveSecret(formerRoleFile); err != nil {
-		m.Stop(fmt.Errorf("forgetting this node's former role: %w", err))
-	}
-}
-
-// hasRoleAgain makes one attempt. It proposes also if the table shows the former role, because the table may be behind.
-func (m *Member) hasRoleAgain(ctx context.Context, former raftfsm.Role) bool {
-	if row, _ := m.Table.Node(m.self.ID); row.Role != former && row.Role != raftfsm.RoleNonVoter {
-		return true
-	}
-	err := m.takeRole(ctx, former)
-	if err != nil {
-		m.log.Debug("cannot take the former role yet", "err", err)
-	}
-	return err == nil
 }
 
 func formerRole(dir *datadir.Dir) (raftfsm.Role, error) {

@@ -27,7 +27,7 @@ type leave struct {
 
 	asked atomic.Bool
 	now   chan struct{} // capacity 1
-	stays chan struct{} // capacity 1; a start has found no leave to continue
+	stays chan struct{} // capacity 1; ResumeLeaving has found no leave to continue
 	final atomic.Bool   // the last sessions are being closed, and nothing takes the removal back
 	force atomic.Bool   // see ForceLeave
 }
@@ -158,11 +158,8 @@ func (m *Member) forgetLeave() error {
 // returns errStays if the drain is cancelled before that.
 func (m *Member) leaveCluster(ctx context.Context) error {
 	m.log.Info("leaving the cluster")
-	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: m.self.ID}); err != nil {
-		return fmt.Errorf("drain: %w", err)
-	}
-	if err := m.self.cfg.Dir.SetLeaving(datadir.DrainAgreed); err != nil {
-		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
+	if err := m.agreeOnDrain(ctx); err != nil {
+		return err
 	}
 	leaving := m.clientIDs()
 	for end := clock.Now() + drainSpread + DrainGrace + 5*time.Second; m.awaitsClients(end) && m.drains(); {
@@ -200,6 +197,20 @@ func (m *Member) leaveCluster(ctx context.Context) error {
 	}
 	if err != nil {
 		return fmt.Errorf("leaving: %w", err)
+	}
+	return nil
+}
+
+// agreeOnDrain does nothing for a resumed leave that has come this far, because that could undo a cancellation.
+func (m *Member) agreeOnDrain(ctx context.Context) error {
+	if was, err := m.self.cfg.Dir.Leaving(); err == nil && was == datadir.DrainAgreed {
+		return nil
+	}
+	if err := m.agree(ctx, &raftfsm.Command{Kind: raftfsm.KindNodeDrain, Node: m.self.ID}); err != nil {
+		return fmt.Errorf("drain: %w", err)
+	}
+	if err := m.self.cfg.Dir.SetLeaving(datadir.DrainAgreed); err != nil {
+		return m.fail(fmt.Errorf("remembering that this node leaves: %w", err))
 	}
 	return nil
 }

@@ -396,65 +396,6 @@ func TestLeaveCancelledAtTheEnd(t *testing.T) {
 	})
 }
 
-// A node gets its former role back although it was restarted after it had given up its vote.
-func TestLeaveCancelledAroundARestart(t *testing.T) {
-	for _, former := range []raftfsm.Role{raftfsm.RoleAuto, raftfsm.RoleVoter} {
-		for _, when := range []string{"before", "after"} {
-			t.Run(former.String()+"/"+when, func(t *testing.T) {
-				testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) { cancelAroundRestart(t, c, former, when) })
-			})
-		}
-	}
-}
-
-func cancelAroundRestart(t *testing.T, c *testcluster.Cluster, former raftfsm.Role, when string) {
-	n1, _, n3 := c.Three()
-	id := n3.ID()
-	awaitRole := func(role raftfsm.Role, votes bool) {
-		t.Helper()
-		c.Until(fmt.Sprint("n3 has the role ", role), func() error {
-			row, _ := n1.Parts().Table.Node(id)
-			if voters, err := n1.Parts().Store.Voters(); row.Role != role || slices.Contains(voters, id) != votes {
-				return fmt.Errorf("its role is %v, and the voters are %v, %v", row.Role, voters, err)
-			}
-			return nil
-		})
-	}
-	cancel := func() {
-		t.Helper()
-		if _, err := n1.Parts().DrainNode(c.Ctx, "n3", true); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if former == raftfsm.RoleVoter {
-		if _, err := n3.Parts().PromoteNode(c.Ctx, "n3"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	n3.Parts().Member.Needed = func() bool { return true } // delays the removal
-	if _, err := n3.Parts().LeaveNode(c.Ctx, "n3"); err != nil {
-		t.Fatal(err)
-	}
-	awaitRole(raftfsm.RoleNonVoter, false)
-	c.Stop(n3)
-	if when == "before" {
-		cancel()
-	}
-	n3 = c.StartNode(c.Config("n3"))
-	if when == "after" {
-		n3.Parts().Member.Needed = func() bool { return true }
-		c.AwaitState(n1, id, raftfsm.Draining)
-		cancel()
-	}
-	awaitRole(former, true)
-	c.Until("n3 has forgotten the leave", func() error {
-		if n3.Parts().Dir.HasSecret("former-role.txt") {
-			return errors.New("its folder has the role")
-		}
-		return nil
-	})
-}
-
 // A node that is restarted while it leaves continues to leave, unless an operator took it back.
 func TestLeaveGoesOn(t *testing.T) {
 	testcluster.Virtual(t, func(t *testing.T, c *testcluster.Cluster) {

@@ -142,7 +142,7 @@ type Expire struct{}
 // Discard ends the sessions of all devices of a user, without their wills.
 type Discard struct {
 	Exact bool `cbor:"1,keyasint,omitempty"` // only the session of this very client
-	// Number narrows Exact to one session, so that a repeat spares the client's next one. Copies heed it from
+	// Number narrows Exact to one session, so that a repeat spares the client's next one. Nodes set it from
 	// raftfsm.MembershipFeatureLevel on.
 	Number uint64 `cbor:"2,keyasint,omitempty"`
 }
