@@ -16,7 +16,7 @@ func TestAddressesOutlastARestart(t *testing.T) {
 	start := func() *Peers {
 		p, err := newPeers(d, e.fsm)
 		if err == nil {
-			_, err = p.update()
+			err = p.update()
 		}
 		if err != nil {
 			t.Fatal(err)

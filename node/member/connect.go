@@ -24,13 +24,15 @@ func (m *Member) connectPeers(ctx context.Context) {
 	changes := m.Table.Subscribe(1024, raftfsm.NodeChanged, raftfsm.NodeRemoved)
 	defer changes.Close()
 	for {
-		removed, err := m.self.Peers.update()
-		if err != nil {
+		if err := m.self.Peers.update(); err != nil {
 			m.Stop(fmt.Errorf("keeping the list of members: %w", err))
 			return
 		}
-		for _, id := range removed {
-			m.Mesh.Drop(id)
+		// A table that catches up may gain and lose a member between two rounds, so only the mesh knows all that it has contacted.
+		for _, peer := range m.Mesh.Peers() {
+			if _, member := m.self.Peers.Addr(peer.ID); !member {
+				m.Mesh.Drop(peer.ID)
+			}
 		}
 		for _, id := range m.self.Peers.Others() {
 			m.Mesh.Connect(id)

@@ -131,10 +131,10 @@ func TestPeers(t *testing.T) {
 			t.Errorf("%v is at %q (%v), want %q (%v)", id, addr, ok, want, member)
 		}
 	}
-	keep := func(gone ...wire.NodeID) {
+	keep := func() {
 		t.Helper()
-		if got, err := b.update(); err != nil || !slices.Equal(got, gone) {
-			t.Errorf("gone: %v, %v, want %v", got, err, gone)
+		if err := b.update(); err != nil {
+			t.Error(err)
 		}
 	}
 	at(2, "old:2", true) // before Raft has replayed anything
@@ -168,7 +168,7 @@ func TestPeers(t *testing.T) {
 	at(3, "three:3", true)
 	e.apply(&raftfsm.Command{Kind: raftfsm.KindNodeRemove, Node: 3})
 	at(3, "", false) // at once, before it is written down
-	keep(3)
+	keep()
 	names := func() (out []string) {
 		members, err := d.Members()
 		if err != nil {

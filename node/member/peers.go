@@ -124,14 +124,14 @@ func (p *Peers) known() (out []datadir.Member) {
 	return out
 }
 
-// update writes the table's members down and returns those that were removed.
+// update writes the table's members down, and forgets those that were removed.
 //
 // The table forgets automatic removals after a while. But once it has a new start of this node, it has all that was
 // agreed before, so a node that it lacks is no member.
-func (p *Peers) update() (removed []wire.NodeID, err error) {
+func (p *Peers) update() error {
 	nodes := p.table.Nodes()
 	if len(nodes) == 0 {
-		return nil, nil // nothing was applied yet: the old list is better
+		return nil // nothing was applied yet: the old list is better
 	}
 	now := map[wire.NodeID]datadir.Member{}
 	for _, node := range nodes {
@@ -140,7 +140,7 @@ func (p *Peers) update() (removed []wire.NodeID, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.final {
-		return nil, nil
+		return nil
 	}
 	boot := now[p.self].Boot
 	caughtUp := boot > p.current
@@ -149,18 +149,15 @@ func (p *Peers) update() (removed []wire.NodeID, err error) {
 		if fresh, ok := now[id]; ok {
 			fresh.Seen = m.Seen
 			now[id] = fresh
-			continue
-		}
-		if caughtUp || p.table.Removed(id) {
-			removed = append(removed, id)
-			delete(p.found, id)
-			delete(p.reported, id)
-		} else {
+		} else if !caughtUp && !p.table.Removed(id) {
 			now[id] = m // this table has not applied its joining yet
 		}
 	}
+	isGone := func(id wire.NodeID, _ string) bool { return now[id].ID == 0 }
+	maps.DeleteFunc(p.found, isGone)
+	maps.DeleteFunc(p.reported, isGone)
 	if maps.Equal(now, p.kept) {
-		return nil, nil
+		return nil
 	}
 	for id, m := range now {
 		if m.Mesh != p.kept[id].Mesh {
@@ -168,7 +165,7 @@ func (p *Peers) update() (removed []wire.NodeID, err error) {
 		}
 	}
 	p.kept = now
-	return removed, p.storeLocked()
+	return p.storeLocked()
 }
 
 // leave takes this node off the list for good. The next start sees that and ends at once, instead
