@@ -247,6 +247,10 @@ func (n *Node) makeParts(ctx context.Context) (err error) {
 		Blocks: n.tableRules(), Open: n.openMembers, Enter: n.enterWatch, Refresh: n.refresh,
 		Ages: func(ctx context.Context, of []raftfsm.Route) []time.Duration { return n.own.Ages(ctx, of) }, NodeName: n.nameOf, Friends: n.cfg.Friends, Log: n.log,
 	})
+	n.counts.InCluster = func(id wire.NodeID) bool {
+		_, member := n.self.Peers.Addr(id)
+		return member
+	}
 	if n.mesh, err = mesh.New(mesh.Config{
 		Bind: n.cfg.Mesh.Bind, Listen: n.cfg.Host.ListenPacket, Identity: n.self.Identity(), ResetKey: n.dir.ResetKey(), Banished: n.banished,
 		Standing: n.standing,

@@ -39,6 +39,9 @@ const maxTopics = 50_000
 
 // Counts has what the nodes have reported. The zero value is ready for concurrent use.
 type Counts struct {
+	// InCluster, if set before the first use, lets each report delete those of nodes that have left.
+	InCluster func(wire.NodeID) bool
+
 	mu     sync.Mutex // for changes
 	latest atomic.Pointer[map[wire.NodeID]*report]
 }
@@ -74,6 +77,9 @@ func (c *Counts) note(from wire.NodeID, r *report) {
 	}
 	if old := next[from]; old != nil && old.Incarnation == r.Incarnation && old.Version > r.Version {
 		return
+	}
+	if c.InCluster != nil {
+		maps.DeleteFunc(next, func(id wire.NodeID, _ *report) bool { return !c.InCluster(id) })
 	}
 	next[from] = r
 	c.latest.Store(&next)

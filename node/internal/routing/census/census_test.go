@@ -73,3 +73,15 @@ func TestCountsReachEveryNode(t *testing.T) {
 		}
 	})
 }
+
+func TestReportsOfFormerNodesGo(t *testing.T) {
+	cluster := map[wire.NodeID]bool{1: true, 2: true, 3: true}
+	c := Counts{InCluster: func(id wire.NodeID) bool { return cluster[id] }}
+	c.note(1, &report{})
+	c.note(2, &report{})
+	delete(cluster, 2)
+	c.note(3, &report{})
+	if kept := *c.latest.Load(); len(kept) != 2 || kept[2] != nil {
+		t.Errorf("it keeps %v", kept)
+	}
+}
