@@ -144,6 +144,7 @@ func (n *Node) outgrowLog(t testing.TB) {
 	m := admin.SendRequest{Kind: "user", To: "nobody", Keep: true, Payload: new(strings.Repeat("x", 100<<10))}
 	for range 20 {
 		n.c.Await(t, "a large message to be stored", recoverWait, func(ctx context.Context) error {
+			n.c.changes.Add(1)
 			r, err := n.admin.Send(ctx, m)
 			if err == nil && r.Code != wire.Stored {
 				err = errors.New(r.Result)
