@@ -115,6 +115,7 @@ func TestWhichStoredMessagesAreRepeated(t *testing.T) {
 				}
 				r.Must(bob.Conn.Close())
 				ann.store("2", room)
+				r.Must(r.Nodes[2].Parts().Keeper.AwaitChanges(r.Ctx, 0)) // a node that lags delivers its own copies, whatever the list has
 				if bob = r.rawReturn(0, 2, 2, tc.request); bob.Want(wire.TypeResume).Gap != 0 {
 					t.Fatal("the client is told of a gap")
 				}
