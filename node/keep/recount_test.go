@@ -3,8 +3,6 @@ package keep
 import (
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"imroute/mesh/wire"
 	"imroute/node/internal/history"
 	"imroute/raftfsm"
@@ -17,12 +15,7 @@ func (memberOfAll) Lasting(wire.Topic) bool { return true }
 
 // recountingReader returns a Reader whose recounts stay in its map, as they do while one is being read.
 func recountingReader(t *testing.T) *Reader {
-	k := &Keeper{cfg: withTable()}
-	found, err := raftfsm.Encode(&raftfsm.Command{Kind: raftfsm.KindInit, ClusterID: 1, Level: raftfsm.RevisionFeatureLevel})
-	if err != nil {
-		t.Fatal(err)
-	}
-	k.cfg.Table.Apply(&raft.Log{Index: 1, Term: 1, Data: found})
+	k := &Keeper{cfg: atLevel(t, raftfsm.RevisionFeatureLevel)}
 	return &Reader{k: k, s: &notingSession{}, groups: memberOfAll{}, wantsRecounts: true, recounts: map[history.Address]bool{}}
 }
 
