@@ -41,9 +41,15 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if flags.NArg() != 2 || s.runs < 1 || s.workers < 1 {
+	if flags.NArg() != 2 {
 		flags.Usage()
-		return errors.New("want a package and a pattern for its tests, and at least one run and one worker")
+		return errors.New("want the flags first, and then a package and a pattern for its tests")
+	}
+	if s.runs < 1 || s.workers < 1 {
+		return errors.New("-runs and -workers must be at least 1")
+	}
+	if s.first == 0 && isGiven(flags, "seed") {
+		return errors.New("seeds begin at 1; leave out -seed for a random one")
 	}
 	s.pkg, s.test = flags.Arg(0), flags.Arg(1)
 	if s.first == 0 {
@@ -65,4 +71,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return fmt.Errorf("-runs has no traces to compare: %w", errMisfit)
 	}
 	return s.run(ctx)
+}
+
+func isGiven(flags *flag.FlagSet, name string) (given bool) {
+	flags.Visit(func(f *flag.Flag) { given = given || f.Name == name })
+	return given
 }

@@ -123,3 +123,15 @@ func TestWholeClustersRepeat(t *testing.T) {
 		}
 	}
 }
+
+func TestBadArgumentsAreNamed(t *testing.T) {
+	for args, want := range map[string]string{
+		"-seed 0 . TestRace": "seeds begin at 1",
+		"-runs 0 . TestRace": "at least 1",
+		". TestRace -seed 7": "flags first",
+	} {
+		if _, err := command(t, args); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", args, err, want)
+		}
+	}
+}
