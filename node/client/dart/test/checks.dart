@@ -40,6 +40,7 @@ final checks = <String, FutureOr<void> Function()>{
   'a private authority can be trusted': privateAuthority,
   'a failure to connect names its cause': causes,
   'with resume, a join outlasts its call, and a dropped message is a gap': resume,
+  'stored messages with the lower numbers of another cluster are new': lowerNumbers,
   'checkNow replaces a dead connection': checkNow,
   'a login avoids a draining node only while the old connection lasts': avoidsNode,
   'former nodes delay no return, and get few handshakes': formerNodes,
@@ -380,6 +381,22 @@ Future<void> causes() async {
     ).states.firstWhere((state) => state is Connecting && '${state.error}'.contains(cause));
   }
   await connect('marked', at: tlsUrl, authorities: '\ufeff$authority').connected;
+}
+
+Future<void> lowerNumbers() async {
+  final node = await FakeNode.start();
+  final client = Imroute(urls: [node.url], id: 'bob');
+  clients.add(client);
+  final messages = client.events.where((event) => event is MessageReceived).cast<MessageReceived>();
+  final texts = messages.take(5).map((event) => event.message.text).join(' ');
+  client.join('lobby').ignore();
+  await node.next('join');
+  const deliver = {'type': 'deliver', 'kind': 'group', 'to': 'lobby', 'from': 'ann', 'epoch': '1'};
+  for (final at in [50, 52, 7, 7, 8, 52, 53]) {
+    node.send({...deliver, 'seq': '$at', 'at': '$at', 'payload': '$at'});
+  }
+  expect(await texts, '50 52 7 8 53');
+  await node.close();
 }
 
 Future<void> resume() async {

@@ -17,6 +17,12 @@ final class Receiver {
   final _seen = <String, Map<String, Link?>>{};
   bool _isDropping = false;
 
+  /// The first and the highest `at` that were passed on without sync. Stored messages come in that
+  /// order, so the range recognises repeats that [_seen] has forgotten. A number below the range
+  /// may be a new one from another cluster.
+  BigInt? _firstStored;
+  BigInt _lastStored = BigInt.zero;
+
   /// Of the newest session whose frames are being handled.
   BigInt epoch = BigInt.zero;
 
@@ -29,6 +35,7 @@ final class Receiver {
       if (_seen['stored']?.containsKey(at) ?? false) return;
       return _session.sync.onChange(deliver);
     }
+    if (at != null && _isInStoredRange(deliver.big('at'))) return;
     final ids = _idsOf(at == null ? deliver.text('instance') : 'stored');
     final id = at ?? deliver.text('id');
     final wantsAck = at == null && deliver.text('ack') == 'client';
@@ -51,6 +58,7 @@ final class Receiver {
       if (isCovered && _isDropping) _session.resume?.report(gap: true);
       return;
     }
+    if (at != null) _extendStoredRange(deliver.big('at'));
     ids[id] = wantsAck ? link : null;
     if (ids.length > _remembered) ids.remove(ids.keys.first);
     if (isAnswer || isRequest) {
@@ -60,6 +68,13 @@ final class Receiver {
       final event = MessageReceived(messageOf(deliver, _session.user));
       _session.events.add(event, size: deliver.payload.size, onHandled: acknowledge);
     }
+  }
+
+  bool _isInStoredRange(BigInt at) => at >= (_firstStored ?? at) && at <= _lastStored;
+
+  void _extendStoredRange(BigInt at) {
+    _firstStored ??= at;
+    if (at > _lastStored) _lastStored = at;
   }
 
   Map<String, Link?> _idsOf(String instance) {

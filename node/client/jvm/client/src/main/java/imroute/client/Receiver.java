@@ -46,6 +46,10 @@ final class Receiver {
   /** Owned by the loop. What was handled, by audience. The key null has all other messages. */
   private final Map<@Nullable String, Repeats.Reader> repeats = new HashMap<>(2);
 
+  // Owned by the listener's queue. The first and the highest at that were handled without sync.
+  private long firstStored;
+  private long lastStored;
+
   // The loop writes the first, and the listener's queue the second.
   private long receivedBytes;
   private volatile long settledBytes;
@@ -113,7 +117,7 @@ final class Receiver {
   }
 
   private void deliverOnce(Channel from, Delivery delivery, Message message, Repeats.Reader seen) {
-    if (seen.contains(delivery.sender, delivery.id)) {
+    if (isInStoredRange(delivery) || seen.contains(delivery.sender, delivery.id)) {
       settle(from, delivery, message.wantsAck());
     } else if (admits(message)) {
       handle(
@@ -121,6 +125,7 @@ final class Receiver {
           handled -> {
             if (handled) {
               seen.add(delivery.sender, delivery.id);
+              extendStoredRange(delivery);
             } else {
               failed(message);
             }
@@ -131,6 +136,23 @@ final class Receiver {
         message.fail(Faults.DROPPED, "the id has ended before it could begin this request");
       }
       settle(from, delivery, false);
+    }
+  }
+
+  /**
+   * Stored messages come in the order of their at, so the range recognises repeats that {@link
+   * Repeats} has forgotten. A number below the range may be a new one from another cluster.
+   */
+  private boolean isInStoredRange(Delivery delivery) {
+    return delivery.isStored
+        && !Unsigned.above(firstStored, delivery.id)
+        && !Unsigned.above(delivery.id, lastStored);
+  }
+
+  private void extendStoredRange(Delivery delivery) {
+    if (delivery.isStored) {
+      firstStored = firstStored == 0 ? delivery.id : firstStored;
+      lastStored = Unsigned.max(lastStored, delivery.id);
     }
   }
 

@@ -87,6 +87,19 @@ final class ResumeTest {
   }
 
   @Test
+  void storedMessagesWithTheLowerNumbersOfAnotherClusterAreNew() throws Exception {
+    try (Imroute client = builder().start()) {
+      FakeNode.Peer peer = join(client);
+      for (int at : new int[] {50, 52, 7, 7, 8, 52, 53}) {
+        peer.write(new Frame("deliver").put("kind", "group").putLong("seq", at).putLong("at", at));
+      }
+      for (String at : new String[] {"50", "52", "7", "8", "53"}) {
+        assertEquals(at, Await.next(events));
+      }
+    }
+  }
+
+  @Test
   void aReturnWithoutATicketIsAGap() throws Exception {
     try (Imroute client = builder().start()) {
       Await.result(client.connected());
