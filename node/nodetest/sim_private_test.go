@@ -136,7 +136,7 @@ func (p *privateRooms) device(ctx context.Context, id, group string, syncs bool,
 		return
 	}
 	defer closeNow(c)
-	for ; ctx.Err() == nil; w.rest(random, 150*time.Millisecond) {
+	for ; ctx.Err() == nil && w.ctx.Err() == nil; w.rest(random, 150*time.Millisecond) { // rest follows w.ctx, which ends before ctx
 		try, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
 		_ = c.Join(try, group)
 		cancel()
