@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/clock"
 	"imroute/node/datadir"
 	"imroute/node/gateway"
 	"imroute/node/internal/access"
@@ -40,6 +41,7 @@ func (n *Node) newKeeper() *keep.Keeper {
 		MaxOpenStreams: n.cfg.MaxOpenStreams,
 		Hides:          n.accounts.Hides,
 		Life:           n.routed,
+		HasLease:       func() bool { return n.lease.Holds(clock.Now()) },
 		ToFilters:      n.router.ToFilters,
 		Now:            n.wall.Now,
 		Corrections:    n.wall.Corrections,

@@ -71,6 +71,8 @@ type Config struct {
 	Unnoticed time.Duration
 	// Life returns the present incarnation; nil: the node holds no ids.
 	Life func() *route.Life
+	// HasLease tells whether the node has a lease now; nil: it always has.
+	HasLease func() bool
 	// Hides returns the rule by which the queues of MQTT sessions skip a topic now, or nil. It may be nil itself.
 	Hides func() func(client wire.ClientID, topic string) bool
 	// ToFilters is route.Router.ToFilters; nil: no session has a filter.

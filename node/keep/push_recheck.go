@@ -16,6 +16,9 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 	if k.ctx.Err() != nil {
 		return nil, webhook.ErrGivenUp // the next writer repeats the events
 	}
+	if err := k.awaitRules(ctx); err != nil {
+		return nil, err
+	}
 	p := k.prover.prove(ctx)
 	if p.err != nil {
 		return nil, p.err

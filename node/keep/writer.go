@@ -136,7 +136,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
 	c, stored := w.k.home.Storage(), make(chan struct{})
-	unrecorded := w.recordRules(c) // first, because refuse needs the rules that it takes over
+	unready := cmp.Or(w.awaitRulesFor(batch), w.recordRules(c)) // first, because refuse needs the rules that they bring
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
@@ -153,8 +153,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		w.lines.Wake()
 	}
-	err := cmp.Or(unrecorded, history.ErrNotWriter)
-	if c != nil && len(ops) > 0 && unrecorded == nil {
+	err := cmp.Or(unready, history.ErrNotWriter)
+	if c != nil && len(ops) > 0 && unready == nil {
 		ops, err = w.withFacts(c, ops)
 	}
 	if err != nil {

@@ -1,0 +1,149 @@
+package keep
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/hashicorp/raft"
+
+	"imroute/mesh/wire"
+	"imroute/node/internal/history"
+	"imroute/node/internal/history/ledger"
+	"imroute/node/internal/routing/message"
+	"imroute/node/quorum"
+	"imroute/node/webhook"
+	"imroute/raftfsm"
+	"imroute/raftfsm/store"
+)
+
+// lateRules is the cluster of a node whose table gets some rules only when it asks the leader.
+type lateRules struct {
+	table   *raftfsm.FSM
+	rules   []raftfsm.GroupRule
+	noReply bool
+}
+
+func (*lateRules) Leader() (wire.NodeID, bool) { return 2, true }
+
+func (*lateRules) WaitLeadership(ctx context.Context, known store.Leadership) (store.Leadership, error) {
+	<-ctx.Done()
+	return known, ctx.Err()
+}
+
+func (l *lateRules) Call(ctx context.Context, from wire.NodeID, _ wire.CallKind, req []byte) ([]byte, error) {
+	return wire.Answer(func(_ context.Context, _ wire.NodeID, q *wire.ReadRequest) (*wire.ReadReply, error) {
+		if l.noReply {
+			return nil, errors.New("no leader")
+		}
+		return &wire.ReadReply{Code: wire.OK, Index: 2, Owners: make([]wire.Owner, len(q.Clients))}, nil
+	})(ctx, from, req)
+}
+
+func (l *lateRules) WaitApplied(_ context.Context, index uint64) error {
+	entry, err := raftfsm.Encode(&raftfsm.Command{Kind: raftfsm.KindGroupRules, GroupRules: l.rules, Scopes: wire.ScopeAdmin})
+	l.table.Apply(&raft.Log{Index: index, Term: 1, Data: entry})
+	return err
+}
+
+// appended is a store that keeps the ops of its last batch.
+type appended struct {
+	batches
+	ops []history.Op
+}
+
+func (a *appended) Append(ops []history.Op, done func([]history.Answer, error)) {
+	a.ops = ops
+	a.batches.Append(ops, done)
+}
+
+func (*appended) Ask(context.Context, history.Query, history.At) (history.Reply, error) {
+	return history.Reply{}, nil
+}
+
+// lateWriter is a writer whose table lacks that the club is private, and that eve is muted in the lobby.
+type lateWriter struct {
+	Keeper
+	cluster lateRules
+	stored  appended
+}
+
+func withLateWriter(t *testing.T, hasLease bool, test func(*testing.T, *lateWriter)) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &lateWriter{}
+		w.ctx, w.cfg = t.Context(), atLevel(t, raftfsm.MembershipFeatureLevel)
+		w.cluster = lateRules{table: w.cfg.Table, rules: []raftfsm.GroupRule{
+			{Group: "club", Flags: raftfsm.GroupPrivate}, {Group: "lobby", User: "eve", Flags: raftfsm.GroupMuted},
+		}}
+		w.cfg.HasLease = func() bool { return hasLease }
+		w.cfg.Quorum = quorum.New(w.ctx, quorum.Config{Self: 1, Mesh: &w.cluster, Raft: &w.cluster, Table: &w.cluster, ReadTimeout: defaultTimeout})
+		w.stored.ledger = ledger.New()
+		w.home = openHome{storage: &w.stored}
+		w.writer.init(&w.Keeper)
+		test(t, w)
+	})
+}
+
+func (w *lateWriter) write(op history.Op) (answer history.Answer, err error) {
+	w.writer.append([]written{{op, func(a history.Answer, e error) { answer, err = a, e }, w.ctx}})
+	return answer, err
+}
+
+var (
+	evesJoin    = history.Op{Kind: history.Join, From: "eve", Sender: 7, To: history.AddressOf(wire.ToGroup, "club")}
+	evesMessage = history.Op{Kind: history.Send, From: "eve", To: history.AddressOf(wire.ToGroup, "club")}
+	evesPublish = history.CommandOf(ledger.Op{
+		Client:  wire.ClientID{ID: "eve"},
+		Command: (&ledger.Command{Epoch: 1, Publish: &ledger.Publish{Message: (&message.Message{Topic: "lobby", QoS: 1}).Append(nil)}}).Encode(),
+	})
+)
+
+func TestWriterWithoutALeaseFetchesTheRules(t *testing.T) {
+	withLateWriter(t, false, func(t *testing.T, w *lateWriter) {
+		if a, err := w.write(evesJoin); a.Code != wire.Forbidden || err != nil {
+			t.Errorf("the join of a private group has the answer %+v, %v", a, err)
+		}
+	})
+	withLateWriter(t, false, func(t *testing.T, w *lateWriter) {
+		if _, err := w.write(evesPublish); err != nil {
+			t.Fatal(err)
+		}
+		want := ledger.FactsOf(w.rules(), []ledger.Speech{{Client: wire.ClientID{ID: "eve"}, Topic: "lobby"}})
+		if len(want.Barred) != 1 || !bytes.Contains(w.stored.ops[1].Payload, want.Barred[0]) {
+			t.Errorf("the facts of the batch %+v do not bar a muted user", w.stored.ops)
+		}
+	})
+}
+
+func TestWriterWithoutALeaderStoresOnlyWhatNeedsNoRules(t *testing.T) {
+	direct := history.Op{Kind: history.Send, From: "eve", To: history.Address{Name: "bob"}}
+	for name, c := range map[string]struct {
+		op       history.Op
+		hasLease bool
+		want     error
+	}{
+		"a join":                 {evesJoin, false, history.ErrNotWriter},
+		"a message to a group":   {evesMessage, false, history.ErrNotWriter},
+		"a command":              {evesPublish, false, history.ErrNotWriter},
+		"a direct message":       {direct, false, nil},
+		"a command with a lease": {evesPublish, true, nil},
+	} {
+		withLateWriter(t, c.hasLease, func(t *testing.T, w *lateWriter) {
+			w.cluster.noReply = true
+			if _, err := w.write(c.op); !errors.Is(err, c.want) || (len(w.stored.ops) > 0) != (c.want == nil) {
+				t.Errorf("%s: the error is %v, want %v; %d ops are stored", name, err, c.want, len(w.stored.ops))
+			}
+		})
+	}
+}
+
+func TestNoPushWithoutTheRules(t *testing.T) {
+	withLateWriter(t, false, func(t *testing.T, w *lateWriter) {
+		w.cluster.noReply = true
+		if due, err := w.stillDue(w.ctx, []webhook.Event{{Client: "bob", From: "eve"}}); err == nil || errors.Is(err, webhook.ErrGivenUp) {
+			t.Errorf("%v are due, with the error %v; want one after which the webhook tries again", due, err)
+		}
+	})
+}
