@@ -36,6 +36,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.BoolVar(&s.stalls, "stalls", true, "stall goroutines at locks and channels")
 	flags.IntVar(&s.runs, "runs", 1, "run each seed so often, and fail if the traces differ")
 	flags.IntVar(&s.workers, "workers", runtime.GOMAXPROCS(0), "how many seeds run at once")
+	flags.Int64Var(&s.memoryMiB, "memory", defaultMemoryMiB, "fail a seed that takes more MiB, on Linux")
 	flags.BoolVar(&s.keepGoing, "keep-going", false, "do not stop at the first failing seed")
 	flags.BoolVar(&s.verbose, "v", false, "show the output of passing seeds too")
 	if err := flags.Parse(args); err != nil {
@@ -45,8 +46,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		flags.Usage()
 		return errors.New("want the flags first, and then a package and a pattern for its tests")
 	}
-	if s.runs < 1 || s.workers < 1 {
-		return errors.New("-runs and -workers must be at least 1")
+	if s.runs < 1 || s.workers < 1 || s.memoryMiB < 1 {
+		return errors.New("-runs, -workers and -memory must be at least 1")
 	}
 	if s.first == 0 && isGiven(flags, "seed") {
 		return errors.New("seeds begin at 1; leave out -seed for a random one")

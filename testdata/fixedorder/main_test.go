@@ -86,6 +86,15 @@ func TestStallsHideNoLockThatWouldStopTime(t *testing.T) {
 	}
 }
 
+func TestSeedThatTakesTooMuchMemoryFails(t *testing.T) {
+	needsOverlay(t)
+	inSample(t)
+	out, err := command(t, "-memory 64 . TestGrowth")
+	if err == nil || !strings.Contains(out, "more than the 64 MiB") || !strings.Contains(out, "TestGrowth.func1") {
+		t.Errorf("want the cause, and the goroutines: %v\n%s", err, out)
+	}
+}
+
 func TestSearchNeedsATestInVirtualTime(t *testing.T) {
 	needsOverlay(t)
 	inSample(t)

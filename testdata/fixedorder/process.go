@@ -37,8 +37,17 @@ func (s *search) runOnce(ctx context.Context, seed uint64, events io.Writer) (ou
 		cmd.Env, cmd.Stderr = append(cmd.Env, "IMROUTE_ORDER_LOG=1"), events
 		return "", cmd.Run()
 	}
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	var out strings.Builder
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		return "", err
+	}
+	stop := limitMemory(cmd.Process, s.memoryMiB<<20)
+	err = cmd.Wait()
+	if stop() && err != nil {
+		err = fmt.Errorf("it took more than the %d MiB of -memory; look for a goroutine that is running or runnable", s.memoryMiB)
+	}
+	return out.String(), err
 }
 
 // tempDir makes a folder for one run, because a seed also decides the names of temporary files. All such folders have

@@ -21,6 +21,7 @@ type search struct {
 	length       time.Duration
 	runs         int
 	workers      int
+	memoryMiB    int64
 	stalls       bool
 	keepGoing    bool
 	verbose      bool
@@ -108,6 +109,9 @@ func (s *search) command(seed uint64) string {
 	words = append(words, fmt.Sprint("go run ./testdata/fixedorder -seed ", seed))
 	if !s.stalls {
 		words = append(words, "-stalls=false")
+	}
+	if s.memoryMiB != defaultMemoryMiB {
+		words = append(words, fmt.Sprint("-memory ", s.memoryMiB))
 	}
 	if s.runs > 1 {
 		words = append(words, fmt.Sprint("-runs ", s.runs))
