@@ -2,43 +2,54 @@ package keep
 
 import (
 	"context"
-	"slices"
+	"log/slog"
+	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/clock"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/line"
 )
 
-// awaitRules returns nil once the routing table has every rule that was in force before the call.
-//
-// A rule is in force when each node has applied it or has lost its incarnation. So a node with a lease has all such rules.
-// But the store has its own elections, and may choose a writer without one, such as a node that has just started and has
-// only an old snapshot of the table.
-func (k *Keeper) awaitRules(ctx context.Context) error {
-	if k.hasLease() {
-		return nil
-	}
-	return k.cfg.Quorum.Refresh(ctx)
-}
+// A rule, such as a mute or a block, is in force when each node has applied it or has lost its incarnation. So a node with a
+// lease has all rules that are in force. But the store needs no lease: a node that has just started, and has only an old snapshot
+// of the routing table, may be elected as its writer, and may take the calls of back ends. Such a node must first bring its
+// table up to date.
 
-func (k *Keeper) hasLease() bool { return k.cfg.HasLease == nil || k.cfg.HasLease() }
+const rulesPause = 50 * time.Millisecond
 
-// awaitRulesFor is awaitRules for a batch. Its nodes send the ops again after an error.
-func (w *writer) awaitRulesFor(batch []written) error {
-	if w.k.hasLease() || !slices.ContainsFunc(batch, needsRules) {
-		return nil
+var errNoRules = wire.Errorf(wire.Unavailable, "nothing was stored: no majority of the nodes can be reached")
+
+// AwaitRules returns nil once the routing table has every rule that was in force before the call, and with that what is
+// left of the timeout. It must precede a Send or a Do for which the caller has not checked the lease.
+func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
+	if k.cfg.HasLease == nil || k.cfg.HasLease() {
+		return timeout, nil
 	}
-	ctx, cancel := context.WithTimeout(w.k.ctx, line.Silence/2)
+	deadline := clock.Now() + timeout
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if w.k.awaitRules(ctx) != nil {
-		return history.ErrNotWriter
+	for k.cfg.Quorum.Refresh(ctx) != nil {
+		if !clock.Sleep(ctx, rulesPause) {
+			return 0, errNoRules
+		}
 	}
-	return nil
+	return max(deadline-clock.Now(), time.Millisecond), nil
 }
 
-// needsRules reports whether the policy may decide what becomes of an op: see withFacts and joinsPrivateGroup.
-func needsRules(r written) bool {
-	op := &r.op
-	asks := op.Kind == history.Command || bringsMessage(op) && op.To.Kind == wire.ToGroup || op.Kind == history.Join && op.Sender != 0
-	return asks && r.line.Err() == nil
+// hasRules is AwaitRules for the writer's own work, which is tried again. It waits less long than a line does for an answer.
+func (k *Keeper) hasRules(ctx context.Context) bool {
+	_, why := k.AwaitRules(ctx, line.Silence/2)
+	return why == nil
+}
+
+// awaitRules precedes each batch. After an error, the nodes send its ops again.
+func (w *writer) awaitRules() error {
+	if w.k.hasRules(w.k.ctx) {
+		return nil
+	}
+	if w.k.ctx.Err() == nil {
+		w.k.log.Write(slog.LevelWarn, "rules", "this node stores nothing until it has a lease, or reaches the routing table's leader")
+	}
+	return history.ErrNotWriter
 }

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 
 	"imroute/mesh/wire"
+	"imroute/node/guard"
 	"imroute/node/internal/history"
 	"imroute/node/internal/history/ledger"
 	"imroute/node/internal/routing/message"
@@ -77,6 +79,7 @@ func withLateWriter(t *testing.T, hasLease bool, test func(*testing.T, *lateWrit
 		w.cluster = lateRules{table: w.cfg.Table, rules: []raftfsm.GroupRule{
 			{Group: "club", Flags: raftfsm.GroupPrivate}, {Group: "lobby", User: "eve", Flags: raftfsm.GroupMuted},
 		}}
+		w.log = guard.NewLog(slog.New(slog.DiscardHandler))
 		w.cfg.HasLease = func() bool { return hasLease }
 		w.cfg.Quorum = quorum.New(w.ctx, quorum.Config{Self: 1, Mesh: &w.cluster, Raft: &w.cluster, Table: &w.cluster, ReadTimeout: defaultTimeout})
 		w.stored.ledger = ledger.New()
@@ -93,7 +96,6 @@ func (w *lateWriter) write(op history.Op) (answer history.Answer, err error) {
 
 var (
 	evesJoin    = history.Op{Kind: history.Join, From: "eve", Sender: 7, To: history.AddressOf(wire.ToGroup, "club")}
-	evesMessage = history.Op{Kind: history.Send, From: "eve", To: history.AddressOf(wire.ToGroup, "club")}
 	evesPublish = history.CommandOf(ledger.Op{
 		Client:  wire.ClientID{ID: "eve"},
 		Command: (&ledger.Command{Epoch: 1, Publish: &ledger.Publish{Message: (&message.Message{Topic: "lobby", QoS: 1}).Append(nil)}}).Encode(),
@@ -117,26 +119,27 @@ func TestWriterWithoutALeaseFetchesTheRules(t *testing.T) {
 	})
 }
 
-func TestWriterWithoutALeaderStoresOnlyWhatNeedsNoRules(t *testing.T) {
-	direct := history.Op{Kind: history.Send, From: "eve", To: history.Address{Name: "bob"}}
-	for name, c := range map[string]struct {
-		op       history.Op
-		hasLease bool
-		want     error
-	}{
-		"a join":                 {evesJoin, false, history.ErrNotWriter},
-		"a message to a group":   {evesMessage, false, history.ErrNotWriter},
-		"a command":              {evesPublish, false, history.ErrNotWriter},
-		"a direct message":       {direct, false, nil},
-		"a command with a lease": {evesPublish, true, nil},
-	} {
-		withLateWriter(t, c.hasLease, func(t *testing.T, w *lateWriter) {
+func TestWriterNeedsALeaseOrALeader(t *testing.T) {
+	for hasLease, want := range map[bool]error{false: history.ErrNotWriter, true: nil} {
+		withLateWriter(t, hasLease, func(t *testing.T, w *lateWriter) {
 			w.cluster.noReply = true
-			if _, err := w.write(c.op); !errors.Is(err, c.want) || (len(w.stored.ops) > 0) != (c.want == nil) {
-				t.Errorf("%s: the error is %v, want %v; %d ops are stored", name, err, c.want, len(w.stored.ops))
+			for range 3 { // more than the writer has slots
+				if _, err := w.write(evesPublish); !errors.Is(err, want) || (len(w.stored.ops) > 0) != hasLease {
+					t.Errorf("lease %v: the error is %v, want %v; %d ops are stored", hasLease, err, want, len(w.stored.ops))
+				}
 			}
 		})
 	}
+}
+
+func TestCallThatABlockConcernsNeedsTheRules(t *testing.T) {
+	withLateWriter(t, false, func(t *testing.T, w *lateWriter) {
+		w.cluster.noReply = true
+		direct := history.Op{Kind: history.Send, From: "eve", To: history.AddressOf(wire.ToClient, "bob")}
+		if _, err := w.DoAll(w.ctx, defaultTimeout, direct); !errors.Is(err, errNoRules) {
+			t.Errorf("the error is %v", err)
+		}
+	})
 }
 
 func TestNoPushWithoutTheRules(t *testing.T) {

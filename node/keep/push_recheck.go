@@ -16,8 +16,8 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 	if k.ctx.Err() != nil {
 		return nil, webhook.ErrGivenUp // the next writer repeats the events
 	}
-	if err := k.awaitRules(ctx); err != nil {
-		return nil, err
+	if !k.hasRules(ctx) {
+		return nil, errNoRules
 	}
 	p := k.prover.prove(ctx)
 	if p.err != nil {

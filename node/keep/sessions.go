@@ -142,20 +142,28 @@ func (k *Keeper) Do(op history.Op, timeout time.Duration, answer func(history.An
 
 // withholds reports whether a block keeps an op from the other user.
 func (k *Keeper) withholds(op *history.Op) bool {
-	blocks := history.TraitsOf(op.Kind).Blocks
-	if op.To.Kind != wire.ToClient || blocks == history.NoBlock {
+	if !mayBeBlocked(op) {
 		return false
 	}
 	to := wire.ClientID{Tenant: op.Tenant, ID: op.To.Name}
-	if blocks == history.EitherBlock {
+	if history.TraitsOf(op.Kind).Blocks == history.EitherBlock {
 		return k.rules().EitherBlocks(to, op.From)
 	}
 	return k.rules().Blocks(to, op.From)
 }
 
+func mayBeBlocked(op *history.Op) bool {
+	return op.To.Kind == wire.ToClient && history.TraitsOf(op.Kind).Blocks != history.NoBlock
+}
+
 // DoAll carries out ops, and returns their answers. It returns after the first error. Up to 250 ops are on
 // their way at the same time, and the timeout applies to each.
 func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...history.Op) ([]history.Answer, error) {
+	if slices.ContainsFunc(ops, func(op history.Op) bool { return mayBeBlocked(&op) }) {
+		if _, why := k.AwaitRules(ctx, timeout); why != nil {
+			return nil, why
+		}
+	}
 	all := make([]history.Answer, 0, len(ops))
 	for some := range slices.Chunk(ops, history.StepOps) {
 		answers, err := k.doTogether(ctx, timeout, some)

@@ -136,7 +136,15 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
 	c, stored := w.k.home.Storage(), make(chan struct{})
-	unready := cmp.Or(w.awaitRulesFor(batch), w.recordRules(c)) // first, because refuse needs the rules that they bring
+	if err := w.awaitRules(); err != nil {
+		for _, r := range batch {
+			r.done(history.Answer{}, err)
+		}
+		<-w.slots
+		close(stored)
+		return stored
+	}
+	unrecorded := w.recordRules(c) // first, because refuse needs the rules that it takes over
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
 	done := func(answers []history.Answer, err error) {
 		for i := range batch {
@@ -153,8 +161,8 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		w.lines.Wake()
 	}
-	err := cmp.Or(unready, history.ErrNotWriter)
-	if c != nil && len(ops) > 0 && unready == nil {
+	err := cmp.Or(unrecorded, history.ErrNotWriter)
+	if c != nil && len(ops) > 0 && unrecorded == nil {
 		ops, err = w.withFacts(c, ops)
 	}
 	if err != nil {

@@ -54,7 +54,7 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 		}
 		return s.cfg.TokenCheck(token)
 	}
-	if !known() {
+	if !known() || s.recheck(r, token) && !known() {
 		ctx, cancel := context.WithTimeout(r.Context(), KeyWait)
 		defer cancel()
 		if err := s.cfg.KeyCatchUp(ctx, token); err != nil {
@@ -72,6 +72,15 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 		who = caller{key: &k, holds: func() bool { _, ok := check(token); return ok }}
 	}
 	return who, nil
+}
+
+func (s *Server) recheck(r *http.Request, token string) (learnt bool) {
+	if s.cfg.KeyRecheck == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), KeyWait)
+	defer cancel()
+	return s.cfg.KeyRecheck(ctx, token)
 }
 
 // checkLocal refuses requests that a web page may have caused. Development mode has no token, and a

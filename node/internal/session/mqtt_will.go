@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/clock"
 	"imroute/node/internal/mqtt"
 	"imroute/node/internal/routing/message"
 	"imroute/node/route"
@@ -21,6 +22,9 @@ const sharePatience = time.Second
 // Nodes recognise a repeat, but a share might give it to another member. So shares get the will
 // last, when no error can follow.
 func (c *Clients) PublishWill(ctx context.Context, tenant string, m *message.Message, skip []string) error {
+	if !c.Lease.Holds(clock.Now()) { // a mute that was lifted would drop the will for good
+		return ErrNoLease
+	}
 	from := wire.ClientID{Tenant: tenant, ID: m.From}
 	if why := c.Policy.MayPublishWill(ctx, from, m.Topic); why != nil {
 		return why

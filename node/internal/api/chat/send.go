@@ -46,7 +46,12 @@ func (a *Calls) SendMessage(ctx context.Context, m Message, open bool, terms *wi
 	id := envelope.Seen(m.ID)
 	end := make(outcome, 1)
 	if m.Keep {
-		a.Keeper.Send(a.Ops.Router.FollowStored(end, &f, id), &f, id, m.Refs, m.Timeout)
+		sender := a.Ops.Router.FollowStored(end, &f, id)
+		if left, why := a.Keeper.AwaitRules(ctx, m.Timeout); why != nil {
+			sender.Ended(f.Counter, wire.Outcome{Code: why.Code, Text: why.Text})
+		} else {
+			a.Keeper.Send(sender, &f, id, m.Refs, left)
+		}
 	} else {
 		a.Ops.Router.Send(end, nil, &f, m.Timeout)
 	}

@@ -31,7 +31,7 @@ func (st *Store) compareACLs() {
 		return
 	}
 	for running := true; running; running = clock.Tick(st.ctx, compareEvery) {
-		if st.answerer() == st.cfg.Self {
+		if st.answerer() == st.cfg.Self && st.cfg.Cluster.Incarnation() != 0 { // until then, the table may lack nodes
 			st.cfg.ACL.SetPeers(st.peerDigests())
 		} else {
 			st.cfg.ACL.SetPeers(nil, false)
