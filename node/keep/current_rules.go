@@ -18,8 +18,6 @@ import (
 
 const rulesPause = 50 * time.Millisecond
 
-var errNoRules = wire.Errorf(wire.Unavailable, "nothing was stored: no majority of the nodes can be reached")
-
 // AwaitRules returns nil once the routing table has every rule that was in force before the call, and with that what is
 // left of the timeout. It must precede a Send or a Do for which the caller has not checked the lease.
 func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
@@ -31,7 +29,7 @@ func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left ti
 	defer cancel()
 	for k.cfg.Quorum.Refresh(ctx) != nil {
 		if !clock.Sleep(ctx, rulesPause) {
-			return 0, errNoRules
+			return 0, errStarting
 		}
 	}
 	return max(deadline-clock.Now(), time.Millisecond), nil

@@ -136,7 +136,7 @@ func TestCallThatABlockConcernsNeedsTheRules(t *testing.T) {
 	withLateWriter(t, false, func(t *testing.T, w *lateWriter) {
 		w.cluster.noReply = true
 		direct := history.Op{Kind: history.Send, From: "eve", To: history.AddressOf(wire.ToClient, "bob")}
-		if _, err := w.DoAll(w.ctx, defaultTimeout, direct); !errors.Is(err, errNoRules) {
+		if _, err := w.DoAll(w.ctx, defaultTimeout, direct); !errors.Is(err, errStarting) {
 			t.Errorf("the error is %v", err)
 		}
 	})

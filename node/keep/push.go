@@ -108,7 +108,7 @@ func (k *Keeper) push(ctx context.Context, c history.Storage) error {
 		switch {
 		case !leads():
 			return history.ErrNotWriter
-		case !k.hasRules(ctx): // a block that was lifted would drop an event for good
+		case k.cfg.Webhook.Wants(webhook.Kept) && !k.hasRules(ctx): // a block that was lifted would drop an event for good
 		case c.Life() != life: // a restored backup may have due messages below the pusher's position
 			life, settled = c.Life(), nil
 			noted, err = c.Pushed(ctx, walltime.Read(k.cfg.Now).Add(-firstPush))

@@ -17,7 +17,7 @@ func (k *Keeper) stillDue(ctx context.Context, events []webhook.Event) (due []we
 		return nil, webhook.ErrGivenUp // the next writer repeats the events
 	}
 	if !k.hasRules(ctx) {
-		return nil, errNoRules
+		return nil, errStarting
 	}
 	p := k.prover.prove(ctx)
 	if p.err != nil {

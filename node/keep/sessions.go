@@ -157,7 +157,7 @@ func mayBeBlocked(op *history.Op) bool {
 }
 
 // DoAll carries out ops, and returns their answers. It returns after the first error. Up to 250 ops are on
-// their way at the same time, and the timeout applies to each.
+// their way at the same time, and the timeout applies to each, and to a wait for the blocks: see AwaitRules.
 func (k *Keeper) DoAll(ctx context.Context, timeout time.Duration, ops ...history.Op) ([]history.Answer, error) {
 	if slices.ContainsFunc(ops, func(op history.Op) bool { return mayBeBlocked(&op) }) {
 		if _, why := k.AwaitRules(ctx, timeout); why != nil {

@@ -135,7 +135,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 	for i := range batch {
 		w.waiting.Add(-weight(&batch[i].op))
 	}
-	c, stored := w.k.home.Storage(), make(chan struct{})
+	stored := make(chan struct{})
 	if err := w.awaitRules(); err != nil {
 		for _, r := range batch {
 			r.done(history.Answer{}, err)
@@ -144,6 +144,7 @@ func (w *writer) store(batch []written) <-chan struct{} {
 		close(stored)
 		return stored
 	}
+	c := w.k.home.Storage()
 	unrecorded := w.recordRules(c) // first, because refuse needs the rules that it takes over
 	batch, ops := w.screen(c, w.refuseExcessJoins(c, slices.DeleteFunc(batch, w.refuse)))
 	done := func(answers []history.Answer, err error) {

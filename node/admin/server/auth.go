@@ -74,11 +74,16 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 	return who, nil
 }
 
+// recheck leaves a read half of its caller's time. A short time-out must not spare a change the check.
 func (s *Server) recheck(r *http.Request, token string) (learnt bool) {
 	if s.cfg.KeyRecheck == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), KeyWait)
+	wait := KeyWait
+	if r.Method == http.MethodGet {
+		wait = callTimeout(r, 2*KeyWait) / 2
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	return s.cfg.KeyRecheck(ctx, token)
 }

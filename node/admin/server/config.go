@@ -42,7 +42,7 @@ type Config struct {
 	// TokenCheck.
 	KeyCatchUp func(ctx context.Context, key string) error
 	// KeyRecheck is called after KeyCheck or TokenCheck has accepted a secret. If it reports that they know
-	// more now, they are asked again. ctx ends after KeyWait. It may be nil.
+	// more now, they are asked again. ctx ends within KeyWait. It may be nil.
 	KeyRecheck func(ctx context.Context, key string) (learnt bool)
 	// DevMode accepts every program on this machine without a token. Requests that a web page could
 	// have caused are refused. Bind must be loopback.

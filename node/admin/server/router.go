@@ -150,6 +150,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	}
 	defer s.running.Done()
 
+	arrived := time.Now()
 	rt, params, bad := s.find(hr.Method, escapedPath(hr))
 	var who caller
 	if rt == nil || !rt.open {
@@ -201,17 +202,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		}
 		defer calls.Give(holder, 1)
 	}
-	s.call(r)
+	s.call(r, arrived)
 }
 
-// call runs a handler and writes its answer.
-func (s *Server) call(r *request) {
-	start := time.Now()
+// call runs a handler and writes its answer. Its time counts from start, because the check of a key may have waited.
+func (s *Server) call(r *request, start time.Time) {
 	most := s.cfg.CallTimeout
 	if r.rt.long {
 		most = admin.LongCall
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), callTimeout(r.Request, most))
+	ctx, cancel := context.WithDeadline(r.Context(), start.Add(callTimeout(r.Request, most)))
 	defer cancel()
 	r.ctx = ctx
 	var out any
