@@ -153,7 +153,7 @@ sim-large: export IMROUTE_SIM_NODES ?= 100
 sim-large: ## simulate one cluster of IMROUTE_SIM_NODES nodes (default 100), and kill its leader and its writer
 	$(GO) test -count=1 -timeout 0 -run TestLargeCluster -v ./node/nodetest
 
-mutations: ## disable each rule of the program and check that a test fails; about 6 minutes
+mutations: ## disable each rule of the program and check that a test fails; about 11 minutes
 	IMROUTE_MUTATIONS=1 $(GO) test -count=1 -timeout 30m -run 'TestMutations$$' -v ./node/nodetest
 
 model: ## run the large model check of lease, ConfirmTerm and takeover; some minutes
