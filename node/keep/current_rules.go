@@ -18,8 +18,8 @@ import (
 
 const rulesPause = 50 * time.Millisecond
 
-// AwaitRules returns nil once the routing table has every rule that was in force before the call, and with that what is
-// left of the timeout. It must precede a Send or a Do for which the caller has not checked the lease.
+// AwaitRules waits until the routing table has every rule that was in force before the call, and returns the rest of the
+// timeout. Call it before Send or Do, unless you have checked the lease.
 func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left time.Duration, why *wire.Error) {
 	if k.cfg.HasLease == nil || k.cfg.HasLease() {
 		return timeout, nil
@@ -35,7 +35,7 @@ func (k *Keeper) AwaitRules(ctx context.Context, timeout time.Duration) (left ti
 	return max(deadline-clock.Now(), time.Millisecond), nil
 }
 
-// hasRules is AwaitRules for the writer's own work, which is tried again. It waits less long than a line does for an answer.
+// hasRules is AwaitRules for the writer's own work, which is tried again. It gives up before a line would count as silent.
 func (k *Keeper) hasRules(ctx context.Context) bool {
 	_, why := k.AwaitRules(ctx, line.Silence/2)
 	return why == nil

@@ -74,7 +74,7 @@ func (s *Server) authenticate(r *http.Request) (who caller, refused *admin.Error
 	return who, nil
 }
 
-// recheck leaves a read half of its caller's time. A short time-out must not spare a change the check.
+// recheck takes at most half of a read's time. A change gets the whole wait, or a short time-out would let a revoked key make it.
 func (s *Server) recheck(r *http.Request, token string) (learnt bool) {
 	if s.cfg.KeyRecheck == nil {
 		return false
