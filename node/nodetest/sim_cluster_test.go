@@ -60,7 +60,8 @@ type simNode struct {
 	expecting atomic.Bool   // a stop is expected
 	leaving   atomic.Bool   // the node was asked to leave, and may do so at any time, even after a restart
 	hardware  hardware
-	released  bool // the cluster confirmed the leave, so the node is about to end
+	released  bool // the cluster confirmed the leave, and nobody has cancelled its drain, so the node is about to end
+	cancelled bool // the operator has tried to cancel a drain, and faults may have prevented that
 }
 
 func newSimulation(t *testing.T, seed uint64, now func() time.Duration) *simulation {
@@ -310,7 +311,7 @@ func (s *simulation) awaitWhole() {
 			if r, err := s.c.Nodes[i].admin.Ready(ctx); err != nil {
 				return err
 			} else if !r.Ready {
-				if !n.leaving.Load() && slices.Contains(r.Reasons, "draining") { // faults prevented the end of the node's drain
+				if (n.cancelled || !n.leaving.Load()) && slices.Contains(r.Reasons, "draining") { // faults prevented the end of the node's drain
 					_, err := s.c.Nodes[i].admin.Drain(ctx, n.name, true)
 					return errors.Join(err, fmt.Errorf("%s was draining", n.name))
 				}

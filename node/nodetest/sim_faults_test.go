@@ -122,6 +122,8 @@ func (s *simulation) tormentNodes(r *rand.Rand, until time.Time) {
 		case k < 15:
 			s.ask(n, "drain", func(ctx context.Context, c *admin.Client) error { _, err := c.Drain(ctx, n.name, false); return err })
 			s.passes(s.upTo(r, 1), until)
+			// Cancelling takes a leave back too, even if the answer is lost.
+			n.released, n.cancelled = false, true
 			for range 5 { // a draining node refuses clients
 				if s.ask(n, "cancel the drain", func(ctx context.Context, c *admin.Client) error { _, err := c.Drain(ctx, n.name, true); return err }) == nil {
 					break
