@@ -50,6 +50,7 @@ func (n *Node) newMember() *member.Member {
 		Moving: n.gateway.ClientsMove, DrainTimeout: n.cfg.DrainTimeout,
 		Lineage: n.lineage, Zone: n.cfg.Zone,
 		KeepsVote: func(ctx context.Context) string { return n.ops.KeepsVote(ctx) },
+		Promote:   func(ctx context.Context, id wire.NodeID) error { return n.lead.Promote(ctx, id) },
 		Elsewhere: func() bool {
 			takers := func() int { return len(n.ops.Takers(gateway.TransportTCP)) + len(n.ops.Takers(gateway.TransportWS)) }
 			return takers() > 0 || n.ops.Unreported() || takers() > 0 || // a report may arrive in between

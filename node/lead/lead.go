@@ -77,7 +77,7 @@ type Leader struct {
 	proven  chan struct{} // capacity 1: gone has changed
 	ending  chan struct{} // capacity 1: see beginEnding
 
-	promoting chan struct{} // capacity 1: see promote
+	promoting chan struct{} // capacity 1: see Promote
 
 	mu      sync.Mutex
 	loads   map[wire.NodeID]load      // from the renewals

@@ -262,19 +262,29 @@ func (m *Member) handOver(ctx context.Context) error {
 	return nil
 }
 
-// promoteSuccessor gives a vote to another node if this one is the only voter.
+// promoteSuccessor gives a vote to another node if this one is the only voter. It also returns nil if that is
+// worth another try, because a node that counts as up does not answer.
 func (m *Member) promoteSuccessor(ctx context.Context) error {
 	voters, err := m.Store.Voters()
 	if err != nil || slices.ContainsFunc(voters, func(id wire.NodeID) bool { return id != m.self.ID }) {
 		return nil //nolint:nilerr // TransferLeadership reports what is wrong
 	}
+	silent := false
 	for _, node := range m.Table.Nodes() {
-		if node.ID == m.self.ID || node.State == raftfsm.Down || node.Role == raftfsm.RoleNonVoter {
+		if node.ID == m.self.ID || node.State == raftfsm.Down || node.Role == raftfsm.RoleNonVoter || node.Stopping {
 			continue
 		}
-		if err := m.Store.Promote(ctx, node.ID); err != nil {
+		err := m.Promote(ctx, node.ID)
+		if why, ok := errors.AsType[*wire.Error](err); ok && why.Code == wire.Unavailable {
+			silent = true
+			continue
+		}
+		if err != nil {
 			return fmt.Errorf("promote %s to hand over to: %w", node.Name, err)
 		}
+		return nil
+	}
+	if silent {
 		return nil
 	}
 	return errors.New("no other node that may vote is up to hand over to")

@@ -58,6 +58,8 @@ type Parts struct {
 
 	// KeepsVote returns why a node that stops should no longer wait to lose its vote, or "". Only BeginLeaving needs it.
 	KeepsVote func(context.Context) string
+	// Promote gives a node a vote, or fails with wire.Unavailable if it does not answer. Nil: Store.Promote.
+	Promote func(context.Context, wire.NodeID) error
 	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
 	Lineage *Lineage
 	// Zone is announced once the feature level allows it. It may be empty.
@@ -93,6 +95,9 @@ type Member struct {
 
 // New returns a Member that does nothing yet but answer: see Run.
 func New(self *Self, parts Parts) *Member {
+	if parts.Promote == nil {
+		parts.Promote = parts.Store.Promote
+	}
 	m := &Member{
 		Parts: parts, self: self, log: self.cfg.Log,
 		adminCert: adminCert{names: parts.AdminNames, ready: make(chan struct{})},

@@ -71,6 +71,16 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("reading the voters: %w", err)
 	}
 	started := time.Now()
+	if err := c.ConfirmBy(ctx, term, voters); err != nil {
+		return 0, err
+	}
+	c.cfg.Took(time.Since(started))
+	return term, nil
+}
+
+// ConfirmBy asks these nodes now, and returns nil once a majority of them has confirmed term. Its error has the code
+// wire.Unavailable.
+func (c *Confirmer) ConfirmBy(ctx context.Context, term uint64, voters []wire.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, patientTimes*c.cfg.Timeout)
 	late := time.NewTicker(c.cfg.Timeout)
 	defer late.Stop()
@@ -105,11 +115,10 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 		}
 	}
 	if !IsMajority(yes, len(voters)) {
-		return 0, wire.Errorf(wire.Unavailable,
+		return wire.Errorf(wire.Unavailable,
 			"%d of %d voters confirmed term %d: no quorum", yes, len(voters), term)
 	}
-	c.cfg.Took(time.Since(started))
-	return term, nil
+	return nil
 }
 
 // Confirms tells whether a voter's answer belongs to this round and the voter knows no newer term.
