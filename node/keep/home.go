@@ -18,7 +18,7 @@ func (k *Keeper) host() history.Host {
 		Table: cfg.Table, Mesh: cfg.Mesh, Routing: cfg.Routing, Raft: cfg.Raft, Now: cfg.Now, Corrections: cfg.Corrections,
 		Generation: cfg.Generation, WasMember: cfg.WasMember, NoteMember: cfg.NoteMember, HasRoom: cfg.HasRoom,
 		Voters: k.storeVoters, Choose: k.choose, Survey: k.Nodes, Reached: k.reached,
-		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded,
+		InspectAll: k.inspectAll, Resign: k.resign, CopyNeeded: cfg.CopyNeeded, ConfirmWithout: k.confirmWithout,
 		CopiesSuffice: cfg.CopiesSuffice, AskToCompact: k.askToCompact, FreeDisk: cfg.FreeDisk,
 		Started:     func() bool { return cfg.Life() != nil },
 		FullChanged: func() { k.line.Wake() },
@@ -29,6 +29,13 @@ func (k *Keeper) host() history.Host {
 // reached tells whether the copy of another node has a change.
 func (k *Keeper) reached(ctx context.Context, id wire.NodeID, at history.At) bool {
 	return k.callHistory(ctx, id, &askRequest{Known: at}, &history.Reply{}) == nil
+}
+
+func (k *Keeper) confirmWithout(ctx context.Context, id wire.NodeID) error {
+	if !k.revised() { // older nodes do not know the call
+		return nil
+	}
+	return k.prover.confirm.ConfirmWithout(ctx, k.home.Election().Term(), id)
 }
 
 func (k *Keeper) inspectAll(ctx context.Context) []Copy {

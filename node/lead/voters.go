@@ -141,33 +141,23 @@ func (l *Leader) change(ctx context.Context, p plan, row raftfsm.Node) error {
 	return cmp.Or(err, r.Err())
 }
 
-// Raft counts by the new voters from the moment a change is proposed. Without a majority of them, the change can be
-// neither committed nor taken back. A plan's facts do not show that majority: a dead node counts as up until its lease
-// ends, and the answers of the others may be seconds old. So the nodes are asked last. The invariant is that no change
-// costs a majority that exists at that moment. A new voter that answers keeps it. Before a vote goes, the others must
-// show that they have one.
-
 // shrink takes a node's vote or its place in the configuration, by calling change.
 func (l *Leader) shrink(ctx context.Context, id wire.NodeID, change func(context.Context, wire.NodeID) error) error {
-	voters, err := l.cfg.Store.Voters()
-	if err != nil {
+	if err := l.confirm.ConfirmWithout(ctx, l.cfg.Store.Term(), id); err != nil {
 		return err
-	}
-	if i := slices.Index(voters, id); i >= 0 {
-		if err := l.confirm.ConfirmBy(ctx, l.cfg.Store.Term(), slices.Concat(voters[:i], voters[i+1:])); err != nil {
-			return fmt.Errorf("too few of the other voters answer: %w", err)
-		}
 	}
 	return change(ctx, id)
 }
 
-// Promote gives a node a vote. If the node does not answer, the error has the code wire.Unavailable.
+// Promote gives a node a vote if it answers now. A dead node counts as up until its lease ends, and its vote could cost
+// the majority for good. A live one never does.
 //
 // Promote and checkLeaver exclude each other. A stopping node removes itself once it has no vote, and a plan from
 // before its stop could give it one at that moment. The voters would then wait for a process that has ended.
 func (l *Leader) Promote(ctx context.Context, id wire.NodeID) error {
-	if l.confirm.ConfirmBy(ctx, l.cfg.Store.Term(), []wire.NodeID{id}) != nil {
-		return wire.Errorf(wire.Unavailable, "it does not answer")
+	term := l.cfg.Store.Term()
+	if l.confirm.ConfirmBy(ctx, term, []wire.NodeID{id}) != nil {
+		return fmt.Errorf("it has not confirmed term %d", term)
 	}
 	if err := l.lockPromotions(ctx); err != nil {
 		return err

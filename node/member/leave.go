@@ -262,32 +262,26 @@ func (m *Member) handOver(ctx context.Context) error {
 	return nil
 }
 
-// promoteSuccessor gives a vote to another node if this one is the only voter. It also returns nil if that is
-// worth another try, because a node that counts as up does not answer.
+// promoteSuccessor tries to give a vote to another node if this one is the only voter. It fails only if no node is left to try.
 func (m *Member) promoteSuccessor(ctx context.Context) error {
 	voters, err := m.Store.Voters()
 	if err != nil || slices.ContainsFunc(voters, func(id wire.NodeID) bool { return id != m.self.ID }) {
 		return nil //nolint:nilerr // TransferLeadership reports what is wrong
 	}
-	silent := false
-	for _, node := range m.Table.Nodes() {
-		if node.ID == m.self.ID || node.State == raftfsm.Down || node.Role == raftfsm.RoleNonVoter || node.Stopping {
-			continue
-		}
+	candidates := slices.DeleteFunc(slices.Clone(m.Table.Nodes()), func(n raftfsm.Node) bool {
+		return n.ID == m.self.ID || n.State == raftfsm.Down || n.Role == raftfsm.RoleNonVoter || n.Stopping
+	})
+	if len(candidates) == 0 {
+		return errors.New("no other node that may vote is up to hand over to")
+	}
+	for _, node := range candidates {
 		err := m.Promote(ctx, node.ID)
-		if why, ok := errors.AsType[*wire.Error](err); ok && why.Code == wire.Unavailable {
-			silent = true
-			continue
+		if err == nil || ctx.Err() != nil || !m.Store.IsLeader() {
+			break
 		}
-		if err != nil {
-			return fmt.Errorf("promote %s to hand over to: %w", node.Name, err)
-		}
-		return nil
+		m.log.Warn("promoting a successor failed, trying again", "peer", node.ID, "err", err)
 	}
-	if silent {
-		return nil
-	}
-	return errors.New("no other node that may vote is up to hand over to")
+	return nil
 }
 
 // removeSelf proposes this node's removal until it is agreed. The other nodes cut a removed node

@@ -58,7 +58,7 @@ type Parts struct {
 
 	// KeepsVote returns why a node that stops should no longer wait to lose its vote, or "". Only BeginLeaving needs it.
 	KeepsVote func(context.Context) string
-	// Promote gives a node a vote, or fails with wire.Unavailable if it does not answer. Nil: Store.Promote.
+	// Promote gives a node a vote if it answers. Nil: Store.Promote, which does not check that.
 	Promote func(context.Context, wire.NodeID) error
 	// Lineage is this node's. With nil, the node neither makes nor answers inquiries.
 	Lineage *Lineage

@@ -78,8 +78,27 @@ func (c *Confirmer) round(ctx context.Context) (uint64, error) {
 	return term, nil
 }
 
-// ConfirmBy asks these nodes now, and returns nil once a majority of them has confirmed term. Its error has the code
-// wire.Unavailable.
+// ConfirmWithout returns nil if id is no voter, or once a majority of the other voters has confirmed term.
+//
+// Call it right before a vote is taken away. Raft counts by the new voters from the moment a change is proposed, so without
+// their majority the change can be neither committed nor taken back. Earlier answers do not show that majority: asking all
+// nodes takes seconds if one is dead, and another may die meanwhile.
+func (c *Confirmer) ConfirmWithout(ctx context.Context, term uint64, id wire.NodeID) error {
+	voters, err := c.cfg.Voters()
+	if err != nil {
+		return fmt.Errorf("reading the voters: %w", err)
+	}
+	i := slices.Index(voters, id)
+	if i < 0 {
+		return nil
+	}
+	if err := c.ConfirmBy(ctx, term, slices.Concat(voters[:i], voters[i+1:])); err != nil {
+		return fmt.Errorf("without its vote: %w", err)
+	}
+	return nil
+}
+
+// ConfirmBy asks these nodes now, and returns nil once a majority of them has confirmed term.
 func (c *Confirmer) ConfirmBy(ctx context.Context, term uint64, voters []wire.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, patientTimes*c.cfg.Timeout)
 	late := time.NewTicker(c.cfg.Timeout)

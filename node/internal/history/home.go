@@ -113,6 +113,8 @@ type Host struct {
 	InspectAll func(context.Context) []Copy
 	// CopyNeeded tells whether a node must keep its vote in the store. It asks the other nodes.
 	CopyNeeded func(context.Context, wire.NodeID) bool
+	// ConfirmWithout returns nil if a majority of the store's other voters answers now. Only the writer may call it.
+	ConfirmWithout func(context.Context, wire.NodeID) error
 	// CopiesSuffice tells whether the store continues with only these copies. Package ops decides that.
 	CopiesSuffice func([]Copy) bool
 	// AskToCompact calls Home.Compact at another node, if that answers.

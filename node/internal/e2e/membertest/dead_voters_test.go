@@ -21,6 +21,13 @@ func unplug(c *testcluster.Cluster, nodes ...*node.Node) {
 	}
 }
 
+// askForRole records an operator's command without the command's own checks and waits.
+func askForRole(c *testcluster.Cluster, at, n *node.Node, role raftfsm.Role) {
+	c.T.Helper()
+	r, err := at.Parts().Quorum.Propose(c.Ctx, &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: n.ID(), Role: role})
+	c.Must(err, r.Err())
+}
+
 // Two of five voters die, and so does the node that would be the best successor of a third.
 func TestStoppingVoterGetsALiveSuccessor(t *testing.T) {
 	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
@@ -49,9 +56,7 @@ func TestOperatorPromotesADeadNode(t *testing.T) {
 		n4 := c.Join("n4", n1)
 		time.Sleep(time.Second) // the leader hears that it has caught up
 		unplug(c, n3, n4)
-		role := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: n4.ID(), Role: raftfsm.RoleVoter}
-		r, err := n1.Parts().Quorum.Propose(c.Ctx, role)
-		c.Must(err, r.Err())
+		askForRole(c, n1, n4, raftfsm.RoleVoter)
 		c.AwaitState(n1, n4.ID(), raftfsm.Down)
 		c.AwaitVoters(3, n1)
 	})
@@ -79,12 +84,32 @@ func TestDemotionKeepsTheMajority(t *testing.T) {
 		leader := c.Leader(nodes...)
 		others := slices.DeleteFunc(slices.Clone(nodes), func(n *node.Node) bool { return n == leader })
 		unplug(c, others[0])
-		role := &raftfsm.Command{Kind: raftfsm.KindNodeRole, Node: others[2].ID(), Role: raftfsm.RoleNonVoter}
-		r, err := leader.Parts().Quorum.Propose(c.Ctx, role)
-		c.Must(err, r.Err())
+		askForRole(c, leader, others[2], raftfsm.RoleNonVoter)
 		time.Sleep(time.Second)
 		unplug(c, others[1])
 		c.AwaitState(leader, others[1].ID(), raftfsm.Down)
 		c.AwaitVoters(5, leader)
+	})
+}
+
+// The same for the copies of the store, which follow the routing table's voters later. The table keeps two of three.
+func TestDemotionKeepsTheMajorityOfTheCopies(t *testing.T) {
+	testcluster.Simulated(t, func(t *testing.T, c *testcluster.Cluster) {
+		nodes := c.Start(5)
+		leader := c.Leader(nodes...)
+		c.Dial("alice", leader).Stores(client.ToClient("carol"), "before")
+		awaitStatus(c, leader, "five sound copies", func(s admin.ClusterStatus) bool { return s.MayFail == 2 })
+		others := slices.DeleteFunc(slices.Clone(nodes), func(n *node.Node) bool { return n == leader || n.ID() == leader.Parts().Keeper.Writer() })
+		live, dead, dying := others[0], others[1], others[2]
+
+		unplug(c, dead)
+		for _, n := range []*node.Node{live, dead} {
+			askForRole(c, leader, n, raftfsm.RoleNonVoter)
+			c.Must(leader.Parts().Store.Demote(c.Ctx, n.ID())) // the leader would wait as long as the writer does
+			time.Sleep(time.Second / 2)
+		}
+		unplug(c, dying)
+		c.AwaitState(leader, dying.ID(), raftfsm.Down)
+		c.Dial("bob", leader).Stores(client.ToClient("carol"), "after")
 	})
 }

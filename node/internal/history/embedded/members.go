@@ -67,6 +67,9 @@ func (h *home) follow(ctx context.Context, c *member, voters []wire.NodeID) erro
 				return named("hand over to another node than", m.ID, err)
 			}
 		case m.Voter:
+			if err := h.ConfirmWithout(ctx, m.ID); err != nil {
+				return named("demote", m.ID, err)
+			}
 			return named("demote", m.ID, c.Demote(ctx, m.ID))
 		case !in:
 			// Not earlier: a node that leaves must hear that it has no vote any more.
