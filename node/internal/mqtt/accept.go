@@ -94,8 +94,11 @@ func (c *conn) match(m *message.Message) (d *delivery, queued, persistent bool) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, sub := range c.subs.plain.Matching(m.Topic) {
-		if m.Retain && m.At != 0 && m.At <= sub.retainedAt { // the subscription gets this or a later one as retained
+		if sub.leavesToScan(m) {
 			continue
+		}
+		if m.Retain && sub.retainedAt == 0 { // a read may be under way
+			sub.needsDeletions = true
 		}
 		found = how.Add(&sub.Subscription, m, own) || found
 	}

@@ -17,8 +17,9 @@ import (
 type latest struct {
 	seed maphash.Seed
 
-	mu     sync.Mutex
-	topics recent.Map[uint64, newest] // by the hash of tenant and topic
+	mu      sync.Mutex
+	highest uint64                     // the position of the newest live one
+	topics  recent.Map[uint64, newest] // by the hash of tenant and topic
 }
 
 type newest struct {
@@ -69,7 +70,15 @@ func (l *latest) outdated(tenant string, m *message.Message) bool {
 	}
 	n.live, n.from, n.sender = position{m.At, len(m.Payload) == 0}, from, m.Sender
 	l.topics.Put(key, n)
+	l.highest = max(l.highest, m.At)
 	return false
+}
+
+// highestLive returns the highest position of a value that has come live.
+func (l *latest) highestLive() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.highest
 }
 
 // source says how a value comes to a client.
@@ -132,13 +141,26 @@ func (d *delivery) source() source {
 	return onlyLive
 }
 
+// successorLocked returns the position up to which a later value may have passed d, or the zero position. Its
+// empty is that of the latest such value that this node has had.
+func (c *conn) successorLocked(d *delivery) (later position) {
+	if d.corrects != 0 {
+		return later
+	}
+	if d.m.At < c.out.newest {
+		later = c.server.latest.successor(c.host.Client().Tenant, d.m, d.source())
+	}
+	later.at = max(later.at, c.scannedPastLocked(d))
+	return later
+}
+
 // wroteValueLocked notes a value that is about to be written.
 func (c *conn) wroteValueLocked(d *delivery) {
 	m, o := d.m, &c.out
-	var later position
-	if m.At < o.newest && d.corrects == 0 {
-		later = c.server.latest.successor(c.host.Client().Tenant, m, d.source())
+	if o.subscribed { // the client has missed the node's earlier values, but may still get older ones
+		o.subscribed, o.newest = false, max(o.newest, c.server.latest.highestLive())
 	}
+	later := c.successorLocked(d)
 	o.newest = max(o.newest, m.At)
 	s := o.stale[m.Topic]
 	switch {

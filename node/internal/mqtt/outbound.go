@@ -23,18 +23,20 @@ const maxAliased = 512
 
 // outbound is the state of the messages to a client. Guarded by conn.mu.
 type outbound struct {
-	flights  map[uint16]flight // by packet id
-	aliases  map[string]uint16
-	stale    map[string]*stale // by topic
-	newest   uint64            // the highest position of a retained message that was written
-	window   window
-	owed     int // bytes of the flights' owed
-	lastID   uint16
-	maxAlias uint16
+	flights    map[uint16]flight // by packet id
+	aliases    map[string]uint16
+	stale      map[string]*stale // by topic
+	newest     uint64            // the highest position of a retained message that was written, or that preceded a subscription
+	retainedAt uint64            // the highest that a scan has given to a subscription
+	window     window
+	owed       int // bytes of the flights' owed
+	lastID     uint16
+	maxAlias   uint16
 
-	welcomed bool // CONNACK is queued
-	paused   bool // CONNACK or SUBACK must be written before the next message
-	stalled  bool // a letter waits for Host.Resume
+	subscribed bool // a SUBSCRIBE has added a filter since the last retained message was written
+	welcomed   bool // CONNACK is queued
+	paused     bool // CONNACK or SUBACK must be written before the next message
+	stalled    bool // a letter waits for Host.Resume
 }
 
 // flight is a message with QoS 1 or 2 that the client has not finished with.
@@ -52,6 +54,7 @@ type delivery struct {
 	share    *subscription // set if another member may get the message instead
 	corrects uint64        // not 0: the position of an outdated message of the topic, see latest.go
 	storedID uint16        // the packet id of a message from the store
+	scanned  bool          // it comes from a scan, and not live
 	dup      bool          // the client may have it from an earlier connection
 	awaited  bool          // a sender waits for the acknowledgement
 	void     bool          // a later retained message has replaced it, or it was removed; guarded by conn.mu

@@ -13,6 +13,7 @@ import (
 
 // A subscription is live before its retained messages are read, so it misses none. The first read
 // gives a position in the store. Messages up to there come as retained ones, and later ones live.
+// See subscription.leavesToScan for the exceptions.
 //
 // As many as fit are queued before the client's next packet takes effect. Another goroutine queues the
 // others as the client makes room. A read also brings the first pages of the subscriptions that come next.
@@ -57,11 +58,25 @@ type scan struct {
 
 // placeLocked notes the position of the first read. After SUBACK the client is promised every message, and
 // not only the last one of each topic, so a late read stands in for no live message.
-func (s *scan) placeLocked(at uint64) {
+func (c *conn) placeLocked(s *scan, at uint64) {
 	s.at, s.placed = at, true
 	if !s.late {
-		s.sub.retainedAt = at
+		s.sub.retainedAt, c.out.retainedAt = at, max(c.out.retainedAt, at)
 	}
+}
+
+// scannedPastLocked returns the position of a scan that may have seen a successor of a live value, or 0. The
+// client may have that successor already, and its subscription drops the live copy.
+func (c *conn) scannedPastLocked(d *delivery) (at uint64) {
+	if d.m.At > c.out.retainedAt || d.scanned || d.storedID != 0 {
+		return 0
+	}
+	for _, sub := range c.subs.plain.Matching(d.m.Topic) {
+		if sub.retainedAt >= d.m.At {
+			at = max(at, sub.retainedAt)
+		}
+	}
+	return at
 }
 
 // noteLiveLocked notes a message with the retain flag that the client gets live.
@@ -119,8 +134,12 @@ func (c *conn) newScans(attempts []*attempt) (scans []*scan, busy bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, a := range attempts {
-		if a.why == nil && a.retained && c.subs.get(a.sub.Filter) == a.sub {
-			scans = append(scans, &scan{sub: a.sub})
+		if a.why != nil || !a.retained {
+			continue
+		}
+		if sub := c.subs.get(a.sub.Filter); sub != nil && !sub.hasScan { // a later attempt may have replaced a.sub
+			sub.hasScan = true
+			scans = append(scans, &scan{sub: sub})
 		}
 	}
 	if len(scans) == 0 {
@@ -228,7 +247,7 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 		if !c.mayReceive(m.Topic) {
 			continue
 		}
-		d := &delivery{c: c, m: m}
+		d := &delivery{c: c, m: m, scanned: true}
 		wanted := m.At <= s.at && m.At > live[m.Topic] && d.how.Add(&s.sub.Subscription, m, own)
 		queued := m.At > s.sub.unqueued && c.comesFromStoreLocked(m, d.how)
 		if wanted && !queued {

@@ -32,7 +32,7 @@ func (c *conn) nextPage(s *scan) (stored.Page, *wire.Error) {
 	for i, first := range page.Others {
 		c.scanner.ahead[others[i]] = first
 		if !others[i].placed {
-			others[i].placeLocked(first.At)
+			c.placeLocked(others[i], first.At)
 		}
 	}
 	return page, why
@@ -84,7 +84,7 @@ func (c *conn) readRetained(s *scan, others []*scan) (page stored.Page, why *wir
 	defer c.mu.Unlock()
 	for _, u := range unplaced {
 		if why == nil {
-			u.placeLocked(page.At)
+			c.placeLocked(u, page.At)
 		} else {
 			u.late = true
 		}

@@ -27,10 +27,38 @@ func TestOnlyAReadBeforeSubackStandsInForLiveMessages(t *testing.T) {
 		c := &conn{host: &meter{}, node: unfenced{}}
 		sub := &subscription{Subscription: message.Subscription{Filter: "state", QoS: 1}}
 		c.subs.put(sub)
-		(&scan{sub: sub, late: row.late}).placeLocked(readAt)
-		d, _, _ := c.match(&message.Message{Topic: "state", QoS: 1, Retain: true, At: row.at})
+		c.placeLocked(&scan{sub: sub, late: row.late}, readAt)
+		d, _, _ := c.match(&message.Message{Topic: "state", QoS: 1, Retain: true, At: row.at, Payload: []byte("on")})
 		if live := d != nil; live != row.live {
 			t.Errorf("%+v: delivered live: %v", row, live)
+		}
+	}
+}
+
+// A live value that was matched during a read can be written after the read's own message.
+func TestWhichValuesAScanMayHavePassed(t *testing.T) {
+	const readAt = 10
+	value := func(topic string, at uint64) *message.Message {
+		return &message.Message{Topic: topic, Retain: true, At: at, Payload: []byte("on")}
+	}
+	c := &conn{}
+	sub := &subscription{Subscription: message.Subscription{Filter: "state"}}
+	c.subs.put(sub)
+	c.subs.put(&subscription{Subscription: message.Subscription{Filter: "other"}})
+	c.placeLocked(&scan{sub: sub}, readAt)
+	for what, row := range map[string]struct {
+		d    *delivery
+		want uint64
+	}{
+		"before the read":         {&delivery{m: value("state", readAt-1)}, readAt},
+		"after the read":          {&delivery{m: value("state", readAt+1)}, 0},
+		"of another subscription": {&delivery{m: value("other", readAt-1)}, 0},
+		"from the scan":           {&delivery{m: value("state", readAt-1), scanned: true}, 0},
+		"from the queue":          {&delivery{m: value("state", readAt-1), storedID: 1}, 0},
+		"a correction":            {&delivery{m: value("state", readAt-1), corrects: 1}, 0},
+	} {
+		if got := c.successorLocked(row.d); got != (position{at: row.want}) {
+			t.Errorf("%s: the successor is %+v, want one at %d", what, got, row.want)
 		}
 	}
 }

@@ -122,7 +122,11 @@ func (c *conn) planRound(attempts []*attempt) int {
 	added, bytes := 0, 0
 	for i, a := range attempts {
 		text := a.asked.Filter
-		a.isNew = c.subs.get(text) == nil
+		former := c.subs.get(text)
+		a.isNew = former == nil
+		a.sub.continues = !a.isNew && former.QoS > 0 && !c.persistent // a persistent session has them in its queue
+		a.sub.needsDeletions = !a.isNew || c.persistent || c.out.newest != 0
+		c.out.subscribed = c.out.subscribed || a.isNew
 		fits := !a.isNew || c.subs.hasRoom(added+1, bytes+len(text))
 		switch {
 		case i == maxRound, seen[text], !fits && added > 0:

@@ -19,9 +19,25 @@ type subscription struct {
 	// because they were too many. They come as for a clean session. Fixed once the session has it.
 	unqueued uint64
 
-	// retainedAt is the position of the store up to which the subscription gets retained messages only
-	// from its scan. Later ones come live. Guarded by conn.mu.
+	// continues says that it replaces a subscription which was promised live messages with QoS 1 or 2. Fixed.
+	continues bool
+
+	// Guarded by conn.mu:
+
+	// retainedAt is the position of the store up to which the subscription gets retained messages from its
+	// scan. Later ones come live.
 	retainedAt uint64
+	hasScan    bool
+	// needsDeletions says that the client may have values from elsewhere than the scan, which shows no deletions.
+	needsDeletions bool
+}
+
+// leavesToScan reports whether the subscription drops a live message, because its scan brings this value or a
+// later one.
+func (s *subscription) leavesToScan(m *message.Message) bool {
+	promised := s.continues && m.QoS > 0
+	needed := s.needsDeletions && len(m.Payload) == 0
+	return isValue(m) && m.At <= s.retainedAt && !promised && !needed
 }
 
 // subscriptions are those of one connection. Guarded by conn.mu.

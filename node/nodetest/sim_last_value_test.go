@@ -1,0 +1,202 @@
+package nodetest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"imroute/node/internal/mqtt/mqtttest"
+	mqtt "imroute/node/internal/mqtt/packet"
+)
+
+// crossing has a publisher whose live messages reach the subscribers' node long after the store has them.
+type crossing struct {
+	*trips
+	slow, fast *mqtttest.Client // publishers
+}
+
+const (
+	crossingStep  = roundTrip / 2 // between two SUBSCRIBEs, so that some read is under way at every moment
+	crossingDelay = 30            // of the slow publisher's live messages, in steps
+	crossingGap   = 10            // between two messages, in steps
+)
+
+func withCrossing(t *testing.T, test func(*crossing)) {
+	withTrips(t, func(r *trips) {
+		writer, third := r.writer().i, 0
+		for third == r.far || third == writer {
+			third++
+		}
+		c := &crossing{trips: r, slow: r.connect(third, "slow", false), fast: r.connect(writer, "fast", false)}
+		r.connect(r.far, "bystander", false).Subscribe("lamp", 0) // so that node gets all messages
+		r.c.Net.Set(third, r.far, Path{Delay: crossingDelay * crossingStep})
+		test(c)
+	})
+}
+
+// dashboards connects one client for each step of subscribeDuring.
+func (c *crossing) dashboards(persistent bool) (all []*mqtttest.Client) {
+	for i := range 2 * crossingDelay {
+		conn, err := c.net.DialContext(c.ctx, "tcp", c.c.Nodes[c.far].MQTT)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		hello := mqtt.Connect{Version: mqtt.V5, ClientID: fmt.Sprint("dashboard", i)}
+		if persistent {
+			hello.SessionExpiry = 3600
+		}
+		d := mqtttest.Over(c.t, conn, mqtt.V5)
+		if ack := d.Login(hello); ack.Reason != mqtt.Success {
+			c.t.Fatalf("%s was refused: %v", hello.ClientID, ack.Reason)
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+// subscribed is dashboards with clean sessions that have the subscription already.
+func (c *crossing) subscribed(qos byte) []*mqtttest.Client {
+	all := c.dashboards(false)
+	for _, d := range all {
+		d.Subscribe("lamp", qos)
+	}
+	return all
+}
+
+// lampValue is a retained message. An empty one deletes the value.
+type lampValue struct {
+	from    *mqtttest.Client
+	payload string
+	qos     byte
+}
+
+func (v lampValue) packet() *mqtt.Publish {
+	p := &mqtt.Publish{Topic: "lamp", Payload: []byte(v.payload), QoS: v.qos, Retain: true}
+	if v.qos > 0 {
+		p.PacketID = v.from.NewID()
+	}
+	return p
+}
+
+// subscribeDuring publishes some values, and lets the clients subscribe one after the other meanwhile. It
+// returns what each has got, after checking that none is left with another value than the last.
+func (c *crossing) subscribeDuring(clients []*mqtttest.Client, how mqtt.Subscription, values ...lampValue) (got [][]string) {
+	how.Filter = "lamp"
+	last := values[len(values)-1].payload
+	for i, client := range clients {
+		if i%crossingGap == 0 && len(values) > 0 {
+			values[0].from.Send(values[0].packet())
+			values = values[1:]
+		}
+		client.Send(&mqtt.Subscribe{PacketID: client.NewID(), Subscriptions: []mqtt.Subscription{how}})
+		time.Sleep(crossingStep)
+	}
+	time.Sleep(time.Second)
+	for i, client := range clients {
+		client.Expect(mqtt.SUBACK)
+		payloads := receivedBy(client)
+		none := len(payloads) == 0 && (last == "" || how.RetainHandling == mqtt.SendNoRetained)
+		if !none && (len(payloads) == 0 || payloads[len(payloads)-1] != last) {
+			c.t.Errorf("dashboard%d got %q, but the last value is %q", i, payloads, last)
+		}
+		got = append(got, payloads)
+	}
+	return got
+}
+
+func receivedBy(client *mqtttest.Client) (payloads []string) {
+	for client.Ping(); len(client.Pending()) > 0; {
+		payloads = append(payloads, string(client.Receive().Payload))
+	}
+	return payloads
+}
+
+// wantSome fails unless some client has got these payloads, which shows that the messages have crossed.
+func (c *crossing) wantSome(got [][]string, want ...string) {
+	c.t.Helper()
+	if !slices.ContainsFunc(got, func(one []string) bool { return slices.Equal(one, want) }) {
+		c.t.Errorf("no dashboard got %q: %q", want, got)
+	}
+}
+
+// A value comes live while a subscription's read is under way, and the read has already seen its deletion.
+func TestNewSubscriberKeepsNoDeletedValue(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		c.subscribeDuring(c.dashboards(false), mqtt.Subscription{}, lampValue{c.slow, "on", 1}, lampValue{c.slow, "", 1})
+	})
+}
+
+// The store queues the value for a new subscription, and its deletion with QoS 0 comes only live.
+func TestPersistentSubscriberKeepsNoDeletedValue(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		c.subscribeDuring(c.dashboards(true), mqtt.Subscription{QoS: 1}, lampValue{c.fast, "on", 1}, lampValue{c.slow, "", 0})
+	})
+}
+
+func TestOldDeletionDoesNotOutlastTheRetainedMessage(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		got := c.subscribeDuring(c.subscribed(0), mqtt.Subscription{}, lampValue{c.slow, "", 1}, lampValue{c.slow, "on", 1})
+		c.wantSome(got, "on", "", "on")
+	})
+}
+
+func TestFirstSubscriptionGetsNoOldDeletion(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		d := c.connect(c.far, "dashboard", false)
+		c.slow.Send(lampValue{c.slow, "", 1}.packet(), lampValue{c.slow, "on", 1}.packet())
+		time.Sleep(crossingGap * crossingStep)
+		d.Subscribe("lamp", 0)
+		time.Sleep(time.Second)
+		if got := receivedBy(d); slices.Index(got, "") > 0 || len(got) == 0 || got[len(got)-1] != "on" {
+			c.t.Errorf("the dashboard got %q, want the value, and no deletion after it", got)
+		}
+	})
+}
+
+// The later value has passed the node before the subscription begins.
+func TestSubscriberWithoutRetainedMessagesKeepsNoOldValue(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		how := mqtt.Subscription{RetainHandling: mqtt.SendNoRetained}
+		c.wantSome(c.subscribeDuring(c.dashboards(false), how, lampValue{c.slow, "on", 1}, lampValue{c.fast, "off", 1}), "on", "off")
+	})
+}
+
+func TestRepeatedSubscribeLosesNoValue(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		values := []lampValue{{c.slow, "on", 1}, {c.slow, "off", 1}, {c.slow, "dim", 0}}
+		for i, got := range c.subscribeDuring(c.subscribed(1), mqtt.Subscription{QoS: 1}, values...) {
+			if !slices.Contains(got, "on") || !slices.Contains(got, "off") {
+				c.t.Errorf("dashboard%d got %q, want both values with QoS 1", i, got)
+			}
+		}
+	})
+}
+
+func TestSubscribeRightAfterOtherPackets(t *testing.T) {
+	withCrossing(t, func(c *crossing) {
+		subscribe := func(d *mqtttest.Client, handling mqtt.RetainHandling) *mqtt.Subscribe {
+			return &mqtt.Subscribe{PacketID: d.NewID(), Subscriptions: []mqtt.Subscription{{Filter: "lamp", RetainHandling: handling}}}
+		}
+		c.fast.PublishWith(*lampValue{c.fast, "on", 1}.packet())
+		dashboards := c.dashboards(false)
+
+		twice := dashboards[0]
+		both := subscribe(twice, mqtt.SendRetainedIfNew)
+		both.Subscriptions = slices.Repeat(both.Subscriptions, 2)
+		twice.Send(both)
+		twice.Expect(mqtt.SUBACK)
+		time.Sleep(time.Second)
+		if got := receivedBy(twice); !slices.Equal(got, []string{"on"}) {
+			c.t.Errorf("the same filter twice brought %q, want the retained message once", got)
+		}
+
+		deleter := dashboards[1]
+		deleter.Send(lampValue{}.packet(), subscribe(deleter, mqtt.SendRetained))
+		deleter.Expect(mqtt.SUBACK)
+		time.Sleep(time.Second)
+		if got := receivedBy(deleter); len(got) > 0 {
+			c.t.Errorf("a subscription after the client's own deletion brought %q", got)
+		}
+	})
+}
