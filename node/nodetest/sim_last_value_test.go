@@ -35,22 +35,27 @@ func withCrossing(t *testing.T, test func(*crossing)) {
 	})
 }
 
+// dashboard connects a client with MQTT 5 to the node that neither leads nor writes.
+func (r *trips) dashboard(id string, persistent bool) *mqtttest.Client {
+	conn, err := r.net.DialContext(r.ctx, "tcp", r.c.Nodes[r.far].MQTT)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	hello := mqtt.Connect{Version: mqtt.V5, ClientID: id}
+	if persistent {
+		hello.SessionExpiry = 3600
+	}
+	d := mqtttest.Over(r.t, conn, mqtt.V5)
+	if ack := d.Login(hello); ack.Reason != mqtt.Success {
+		r.t.Fatalf("%s was refused: %v", id, ack.Reason)
+	}
+	return d
+}
+
 // dashboards connects one client for each step of subscribeDuring.
 func (c *crossing) dashboards(persistent bool) (all []*mqtttest.Client) {
 	for i := range 2 * crossingDelay {
-		conn, err := c.net.DialContext(c.ctx, "tcp", c.c.Nodes[c.far].MQTT)
-		if err != nil {
-			c.t.Fatal(err)
-		}
-		hello := mqtt.Connect{Version: mqtt.V5, ClientID: fmt.Sprint("dashboard", i)}
-		if persistent {
-			hello.SessionExpiry = 3600
-		}
-		d := mqtttest.Over(c.t, conn, mqtt.V5)
-		if ack := d.Login(hello); ack.Reason != mqtt.Success {
-			c.t.Fatalf("%s was refused: %v", hello.ClientID, ack.Reason)
-		}
-		all = append(all, d)
+		all = append(all, c.dashboard(fmt.Sprint("dashboard", i), persistent))
 	}
 	return all
 }
@@ -198,5 +203,58 @@ func TestSubscribeRightAfterOtherPackets(t *testing.T) {
 		if got := receivedBy(deleter); len(got) > 0 {
 			c.t.Errorf("a subscription after the client's own deletion brought %q", got)
 		}
+	})
+}
+
+// repeatOldValue lets a publisher store "on" with QoS 2 and lose its connection, and another one store "off".
+// No node has a subscriber then. The result repeats "on", which goes live with its first position.
+func (r *trips) repeatOldValue() (repeat func()) {
+	lamp := r.connect(r.other, "lamp", true)
+	on := lampValue{lamp, "on", 2}.packet()
+	lamp.Send(on)
+	lamp.ExpectAck(mqtt.PUBREC, on.PacketID)
+	lamp.Drop()
+	remote := r.connect(r.other, "remote", false)
+	remote.PublishWith(*lampValue{remote, "off", 1}.packet())
+	return func() {
+		on.Dup = true
+		lamp = r.connect(r.other, "lamp", true)
+		lamp.Send(on)
+		lamp.ExpectAck(mqtt.PUBREC, on.PacketID)
+		time.Sleep(time.Second)
+	}
+}
+
+func wantCorrected(t *testing.T, dashboard *mqtttest.Client) {
+	t.Helper()
+	if got, want := receivedBy(dashboard), []string{"off", "on", "off"}; !slices.Equal(got, want) {
+		t.Errorf("the dashboard got %q, want %q", got, want)
+	}
+}
+
+// A read that an outage has put off drops no live message, so an older value can follow it.
+func TestValueFromAReadAfterAnOutageIsCorrected(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		repeat := r.repeatOldValue()
+		dashboard := r.dashboard("dashboard", false)
+		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendNoRetained}, 0) // so the next one needs no leader
+		r.c.Net.SetAll(Path{Cut: true})
+		time.Sleep(5 * time.Second)
+		dashboard.Subscribe("lamp", 0)
+		r.c.Net.SetAll(Path{Delay: roundTrip / 2})
+		time.Sleep(5 * time.Second)
+		repeat()
+		wantCorrected(r.t, dashboard)
+	})
+}
+
+func TestValueFromTheReadOfAReplacedSubscriptionIsCorrected(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		repeat := r.repeatOldValue()
+		dashboard := r.dashboard("dashboard", false)
+		dashboard.Subscribe("lamp", 0)
+		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendRetainedIfNew}, 0)
+		repeat()
+		wantCorrected(r.t, dashboard)
 	})
 }

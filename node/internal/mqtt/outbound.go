@@ -23,15 +23,15 @@ const maxAliased = 512
 
 // outbound is the state of the messages to a client. Guarded by conn.mu.
 type outbound struct {
-	flights    map[uint16]flight // by packet id
-	aliases    map[string]uint16
-	stale      map[string]*stale // by topic
-	newest     uint64            // the highest position of a retained message that was written, or that preceded a subscription
-	retainedAt uint64            // the highest that a scan has given to a subscription
-	window     window
-	owed       int // bytes of the flights' owed
-	lastID     uint16
-	maxAlias   uint16
+	flights  map[uint16]flight // by packet id
+	aliases  map[string]uint16
+	stale    map[string]*stale // by topic
+	newest   uint64            // the highest position of a retained message that was written, or that preceded a subscription
+	readAt   uint64            // the highest subscription.readAt
+	window   window
+	owed     int // bytes of the flights' owed
+	lastID   uint16
+	maxAlias uint16
 
 	subscribed bool // a SUBSCRIBE has added a filter since the last retained message was written
 	welcomed   bool // CONNACK is queued

@@ -60,20 +60,21 @@ type scan struct {
 // not only the last one of each topic, so a late read stands in for no live message.
 func (c *conn) placeLocked(s *scan, at uint64) {
 	s.at, s.placed = at, true
+	s.sub.readAt, c.out.readAt = max(s.sub.readAt, at), max(c.out.readAt, at)
 	if !s.late {
-		s.sub.retainedAt, c.out.retainedAt = at, max(c.out.retainedAt, at)
+		s.sub.retainedAt = at
 	}
 }
 
 // scannedPastLocked returns the position of a scan that may have seen a successor of a live value, or 0. The
-// client may have that successor already, and its subscription drops the live copy.
+// client may have that successor already, and its live copy may be dropped, or never reach this node.
 func (c *conn) scannedPastLocked(d *delivery) (at uint64) {
-	if d.m.At > c.out.retainedAt || d.scanned || d.storedID != 0 {
+	if d.m.At > c.out.readAt || d.scanned || d.storedID != 0 {
 		return 0
 	}
 	for _, sub := range c.subs.plain.Matching(d.m.Topic) {
-		if sub.retainedAt >= d.m.At {
-			at = max(at, sub.retainedAt)
+		if sub.readAt >= d.m.At {
+			at = max(at, sub.readAt)
 		}
 	}
 	return at

@@ -27,7 +27,10 @@ type subscription struct {
 	// retainedAt is the position of the store up to which the subscription gets retained messages from its
 	// scan. Later ones come live.
 	retainedAt uint64
-	hasScan    bool
+	// readAt is the position up to which the client may have values from a scan: its own, even a late one, or
+	// that of a subscription which it has replaced.
+	readAt  uint64
+	hasScan bool
 	// needsDeletions says that the client may have values from elsewhere than the scan, which shows no deletions.
 	needsDeletions bool
 }
@@ -76,7 +79,9 @@ func (s *subscriptions) hasRoom(count, bytes int) bool {
 // put adds or replaces a subscription.
 func (s *subscriptions) put(sub *subscription) {
 	text := sub.Text()
-	if s.get(text) == nil {
+	if former := s.get(text); former != nil {
+		sub.readAt = former.readAt
+	} else {
 		s.bytes += len(text)
 	}
 	if sub.Share == "" {
