@@ -225,11 +225,23 @@ func (r *trips) repeatOldValue() (repeat func()) {
 	}
 }
 
-func wantCorrected(t *testing.T, dashboard *mqtttest.Client) {
+func wantLamp(t *testing.T, dashboard *mqtttest.Client, want ...string) {
 	t.Helper()
-	if got, want := receivedBy(dashboard), []string{"off", "on", "off"}; !slices.Equal(got, want) {
+	if got := receivedBy(dashboard); !slices.Equal(got, want) {
 		t.Errorf("the dashboard got %q, want %q", got, want)
 	}
+}
+
+// duringOutage lets a client subscribe to "lamp" while no node reaches another, and waits for the store's return.
+func (r *trips) duringOutage(client *mqtttest.Client, handlings ...mqtt.RetainHandling) {
+	r.connect(r.far, "bystander", false).Subscribe("lamp", 0) // so these subscriptions need no leader
+	r.c.Net.SetAll(Path{Cut: true})
+	time.Sleep(5 * time.Second)
+	for _, handling := range handlings {
+		client.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: handling}, 0)
+	}
+	r.c.Net.SetAll(Path{Delay: roundTrip / 2})
+	time.Sleep(10 * time.Second)
 }
 
 // A read that an outage has put off drops no live message, so an older value can follow it.
@@ -237,14 +249,9 @@ func TestValueFromAReadAfterAnOutageIsCorrected(t *testing.T) {
 	withTrips(t, func(r *trips) {
 		repeat := r.repeatOldValue()
 		dashboard := r.dashboard("dashboard", false)
-		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendNoRetained}, 0) // so the next one needs no leader
-		r.c.Net.SetAll(Path{Cut: true})
-		time.Sleep(5 * time.Second)
-		dashboard.Subscribe("lamp", 0)
-		r.c.Net.SetAll(Path{Delay: roundTrip / 2})
-		time.Sleep(5 * time.Second)
+		r.duringOutage(dashboard, mqtt.SendRetained)
 		repeat()
-		wantCorrected(r.t, dashboard)
+		wantLamp(r.t, dashboard, "off", "on", "off")
 	})
 }
 
@@ -255,6 +262,34 @@ func TestValueFromTheReadOfAReplacedSubscriptionIsCorrected(t *testing.T) {
 		dashboard.Subscribe("lamp", 0)
 		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendRetainedIfNew}, 0)
 		repeat()
-		wantCorrected(r.t, dashboard)
+		wantLamp(r.t, dashboard, "off", "on", "off")
+	})
+}
+
+func TestRepeatedSubscribeKeepsAnUnfinishedRead(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		repeat := r.repeatOldValue()
+		dashboard := r.dashboard("dashboard", false)
+		r.duringOutage(dashboard, mqtt.SendRetainedIfNew, mqtt.SendRetainedIfNew)
+		repeat()
+		wantLamp(r.t, dashboard, "off", "on", "off")
+	})
+}
+
+// A publisher repeats two values. That with QoS 1 is stored again, and so becomes newer than that with QoS 2.
+func TestRepeatsWithMixedQoSEndWithTheRetainedMessage(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		lamp := r.connect(r.other, "lamp", true)
+		on, off := lampValue{lamp, "on", 1}.packet(), lampValue{lamp, "off", 2}.packet()
+		lamp.Send(on, off)
+		lamp.ExpectAck(mqtt.PUBREC, off.PacketID)
+		lamp.Drop()
+		dashboard := r.dashboard("dashboard", false)
+		dashboard.Subscribe("lamp", 0)
+		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendRetainedIfNew}, 0)
+		on.Dup, off.Dup = true, true
+		r.connect(r.other, "lamp", true).Send(on, off)
+		time.Sleep(time.Second)
+		wantLamp(r.t, dashboard, "off", "on", "off", "on")
 	})
 }

@@ -26,7 +26,7 @@ type newest struct {
 	live         position
 	queued, read position // what a persistent session got from its queue, or for a new subscription
 	from         uint64   // the hash of the client that has published live
-	sender       uint64   // its message.Message.Sender
+	sender       uint64   // its message.Message.Sender; 0: an older value has followed from there
 }
 
 // position is that of a retained message.
@@ -62,6 +62,10 @@ func (l *latest) outdated(tenant string, m *message.Message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, _ := l.topics.Get(key)
+	if m.At < n.live.at && m.Sender == n.sender { // a repeat with QoS 2, after one with QoS 1 that was stored again
+		n.sender = 0
+		l.topics.Put(key, n)
+	}
 	if m.At <= n.live.at {
 		return again || from == n.from && m.QoS < 2
 	}
@@ -123,7 +127,8 @@ func (l *latest) successor(tenant string, m *message.Message, from source) (late
 
 // stale is a topic whose last message to the client may not be its value. Guarded by conn.mu.
 type stale struct {
-	at        uint64 // of that message; 0: a later one has followed
+	number    uint64 // of that message, see outbound.values; 0: a later one has followed
+	at        uint64 // its position, which may be written more than once
 	successor position
 	reading   bool // the store is being asked for the value
 }
@@ -162,27 +167,28 @@ func (c *conn) wroteValueLocked(d *delivery) {
 	}
 	later := c.successorLocked(d)
 	o.newest = max(o.newest, m.At)
+	o.values++
 	s := o.stale[m.Topic]
 	switch {
 	case later.at == 0 && s != nil:
-		s.at = 0
+		s.number = 0
 		c.settleStaleLocked(m.Topic, s)
 	case later.at != 0 && s != nil:
-		s.at, s.successor = m.At, later
+		s.number, s.at, s.successor = o.values, m.At, later
 		c.rereadLocked(strings.Clone(m.Topic), s)
 	case later.at != 0 && len(o.stale) < maxStale:
 		if o.stale == nil {
 			o.stale = map[string]*stale{}
 		}
 		topic := strings.Clone(m.Topic)
-		o.stale[topic] = &stale{at: m.At, successor: later}
+		o.stale[topic] = &stale{number: o.values, at: m.At, successor: later}
 		c.rereadLocked(topic, o.stale[topic])
 	}
 }
 
 // settleStaleLocked forgets a topic that needs nothing more.
 func (c *conn) settleStaleLocked(topic string, s *stale) {
-	if s.at != 0 || s.reading || c.out.stale[topic] != s {
+	if s.number != 0 || s.reading || c.out.stale[topic] != s {
 		return
 	}
 	if delete(c.out.stale, topic); len(c.out.stale) == 0 {
@@ -195,39 +201,39 @@ func (c *conn) rereadLocked(topic string, s *stale) {
 	if s.reading {
 		return
 	}
-	at := s.at
+	number := s.number
 	needed := func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return s.at == at
+		return s.number == number
 	}
 	s.reading = c.server.Store().Reread(c.host.Client().Tenant, topic, needed, func(value *message.Message, read bool) {
 		if c.host.CloseCode() != wire.None {
 			return
 		}
-		if d := c.correction(topic, s, at, value, read); d != nil && !c.putBehindQueue(d) {
+		if d := c.correction(topic, s, number, value, read); d != nil && !c.putBehindQueue(d) {
 			d.Post()
 		}
 	})
 }
 
-// correction returns the delivery of a topic's value after the message at, or nil. value is nil if the topic
-// has none, or if it was not read.
-func (c *conn) correction(topic string, s *stale, at uint64, value *message.Message, read bool) *delivery {
+// correction returns the delivery of a topic's value after the message with this number, or nil. value is nil
+// if the topic has none, or if it was not read.
+func (c *conn) correction(topic string, s *stale, number uint64, value *message.Message, read bool) *delivery {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.reading = false
-	if s.at != 0 && (s.at != at || !read) {
+	if s.number != 0 && (s.number != number || !read) {
 		c.rereadLocked(topic, s)
 		return nil
 	}
 	if value == nil && s.successor.empty {
 		value = &message.Message{Topic: topic, Retain: true, At: s.successor.at}
 	}
-	d := &delivery{c: c, m: value, corrects: at}
+	d := &delivery{c: c, m: value, corrects: number}
 	coming := value != nil && value.At > s.successor.at // the client gets that one anyway
-	if s.at == 0 || value == nil || value.At == at || coming || !c.addMatchesLocked(d) {
-		s.at = 0
+	if s.number == 0 || value == nil || value.At == s.at || coming || !c.addMatchesLocked(d) {
+		s.number = 0
 		c.settleStaleLocked(topic, s)
 		return nil
 	}
@@ -249,5 +255,5 @@ func (d *delivery) needlessLocked() bool {
 		return false
 	}
 	s := d.c.out.stale[d.m.Topic]
-	return s == nil || s.at != d.corrects
+	return s == nil || s.number != d.corrects
 }

@@ -16,6 +16,9 @@ func TestLateValues(t *testing.T) {
 	}
 	l.note("", value("lamp", 0, 11, 1), fromQueue)
 	l.note("", value("lamp", 0, 12, 0), besideQueue)
+	if later := l.successor("", value("lamp", 2, 8, 1), onlyLive); later.at != 0 {
+		t.Errorf("a value of the same connection may have been passed by that at %d", later.at)
+	}
 	again := func(m *message.Message) *message.Message {
 		m.Counter = message.Again
 		return m
@@ -31,7 +34,7 @@ func TestLateValues(t *testing.T) {
 	}{
 		{"of a former connection", "", value("lamp", 1, 9, 1), onlyLive, true, 10},
 		{"the same with QoS 2", "", value("lamp", 1, 9, 2), onlyLive, false, 10},
-		{"of the same connection", "", value("lamp", 2, 9, 2), onlyLive, false, 0},
+		{"that the same connection repeats", "", value("lamp", 2, 9, 2), onlyLive, false, 10},
 		{"of another client", "", value("panel", 3, 9, 0), onlyLive, false, 10},
 		{"the same beside a queue", "", value("panel", 3, 9, 0), besideQueue, false, 11},
 		{"from a queue", "", value("panel", 0, 9, 1), fromQueue, false, 12},
@@ -43,5 +46,30 @@ func TestLateValues(t *testing.T) {
 		if outdated != c.outdated || later.at != c.successor {
 			t.Errorf("a late value %s: outdated %v, successor %d", c.what, outdated, later.at)
 		}
+	}
+}
+
+// A queue can have one message twice. A read for the first copy may miss a value that is written between them.
+func TestCorrectionBelongsToOneCopyOfAValue(t *testing.T) {
+	value := func(at uint64) *message.Message {
+		return &message.Message{Topic: "t", Retain: true, At: at, Payload: []byte("x")}
+	}
+	c := &conn{host: &meter{}, server: &server{latest: newLatest()}}
+	s := &stale{reading: true}
+	c.out.stale = map[string]*stale{"t": s}
+	write := func(at uint64) {
+		c.server.latest.outdated(c.host.Client().Tenant, value(at))
+		c.wroteValueLocked(&delivery{c: c, m: value(at)})
+	}
+	write(2)
+	write(1)
+	correction := &delivery{c: c, m: value(2), corrects: s.number}
+	if correction.needlessLocked() {
+		t.Fatal("the correction of the first copy is needless at once")
+	}
+	write(3)
+	write(1)
+	if !correction.needlessLocked() {
+		t.Error("the correction of the first copy is written after a newer value")
 	}
 }

@@ -27,6 +27,7 @@ type outbound struct {
 	aliases  map[string]uint16
 	stale    map[string]*stale // by topic
 	newest   uint64            // the highest position of a retained message that was written, or that preceded a subscription
+	values   uint64            // how many retained messages were written
 	readAt   uint64            // the highest subscription.readAt
 	window   window
 	owed     int // bytes of the flights' owed
@@ -52,7 +53,7 @@ type delivery struct {
 	m        *message.Message
 	how      message.Match
 	share    *subscription // set if another member may get the message instead
-	corrects uint64        // not 0: the position of an outdated message of the topic, see latest.go
+	corrects uint64        // not 0: the number of an outdated message of the topic, see latest.go
 	storedID uint16        // the packet id of a message from the store
 	scanned  bool          // it comes from a scan, and not live
 	dup      bool          // the client may have it from an earlier connection

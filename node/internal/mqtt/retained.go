@@ -57,24 +57,25 @@ type scan struct {
 }
 
 // placeLocked notes the position of the first read. After SUBACK the client is promised every message, and
-// not only the last one of each topic, so a late read stands in for no live message.
+// not only the last one of each topic, so a late read stands in for no live message. An older value may
+// follow either kind of read.
 func (c *conn) placeLocked(s *scan, at uint64) {
 	s.at, s.placed = at, true
-	s.sub.readAt, c.out.readAt = max(s.sub.readAt, at), max(c.out.readAt, at)
+	s.sub.readAt, c.out.readAt = at, max(c.out.readAt, at)
 	if !s.late {
 		s.sub.retainedAt = at
 	}
 }
 
 // scannedPastLocked returns the position of a scan that may have seen a successor of a live value, or 0. The
-// client may have that successor already, and its live copy may be dropped, or never reach this node.
+// client may have that successor already, and the successor's live copy may be dropped, or never reach this node.
 func (c *conn) scannedPastLocked(d *delivery) (at uint64) {
 	if d.m.At > c.out.readAt || d.scanned || d.storedID != 0 {
 		return 0
 	}
 	for _, sub := range c.subs.plain.Matching(d.m.Topic) {
-		if sub.readAt >= d.m.At {
-			at = max(at, sub.readAt)
+		if owner := sub.scanOwner; owner != nil && owner.readAt >= d.m.At {
+			at = max(at, owner.readAt)
 		}
 	}
 	return at
@@ -138,8 +139,8 @@ func (c *conn) newScans(attempts []*attempt) (scans []*scan, busy bool) {
 		if a.why != nil || !a.retained {
 			continue
 		}
-		if sub := c.subs.get(a.sub.Filter); sub != nil && !sub.hasScan { // a later attempt may have replaced a.sub
-			sub.hasScan = true
+		if sub := c.subs.get(a.sub.Filter); sub != nil && sub.scanOwner != sub { // a later attempt may have replaced a.sub
+			sub.scanOwner = sub
 			scans = append(scans, &scan{sub: sub})
 		}
 	}
@@ -166,7 +167,11 @@ func (c *conn) addScans(added []*scan) (only bool) {
 	return len(scans) == 0
 }
 
-func (c *conn) outdatedLocked(s *scan) bool { return c.subs.get(s.sub.Filter) != s.sub }
+// outdatedLocked reports whether the client has unsubscribed, or has asked for the retained messages again.
+func (c *conn) outdatedLocked(s *scan) bool {
+	sub := c.subs.get(s.sub.Filter)
+	return sub == nil || sub.scanOwner != s.sub
+}
 
 // nextScan ends the first scan, and returns the following one or nil.
 func (c *conn) nextScan() *scan {

@@ -43,6 +43,7 @@ func TestWhichValuesAScanMayHavePassed(t *testing.T) {
 	}
 	c := &conn{}
 	sub := &subscription{Subscription: message.Subscription{Filter: "state"}}
+	sub.scanOwner = sub
 	c.subs.put(sub)
 	c.subs.put(&subscription{Subscription: message.Subscription{Filter: "other"}})
 	c.placeLocked(&scan{sub: sub}, readAt)

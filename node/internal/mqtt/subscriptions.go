@@ -27,10 +27,9 @@ type subscription struct {
 	// retainedAt is the position of the store up to which the subscription gets retained messages from its
 	// scan. Later ones come live.
 	retainedAt uint64
-	// readAt is the position up to which the client may have values from a scan: its own, even a late one, or
-	// that of a subscription which it has replaced.
-	readAt  uint64
-	hasScan bool
+	readAt     uint64 // the position of its scan's first read, even if that was late
+	// scanOwner is the subscription with the filter's latest scan: this one, one that it has replaced, or nil.
+	scanOwner *subscription
 	// needsDeletions says that the client may have values from elsewhere than the scan, which shows no deletions.
 	needsDeletions bool
 }
@@ -80,7 +79,7 @@ func (s *subscriptions) hasRoom(count, bytes int) bool {
 func (s *subscriptions) put(sub *subscription) {
 	text := sub.Text()
 	if former := s.get(text); former != nil {
-		sub.readAt = former.readAt
+		sub.scanOwner = former.scanOwner
 	} else {
 		s.bytes += len(text)
 	}
