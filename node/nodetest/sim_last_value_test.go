@@ -233,12 +233,14 @@ func wantLamp(t *testing.T, dashboard *mqtttest.Client, want ...string) {
 }
 
 // duringOutage lets a client subscribe to "lamp" while no node reaches another, and waits for the store's return.
-func (r *trips) duringOutage(client *mqtttest.Client, handlings ...mqtt.RetainHandling) {
+// The subscriptions get the ids 1, 2 and so on.
+func (r *trips) duringOutage(client *mqtttest.Client, subscriptions ...mqtt.Subscription) {
 	r.connect(r.far, "bystander", false).Subscribe("lamp", 0) // so these subscriptions need no leader
 	r.c.Net.SetAll(Path{Cut: true})
 	time.Sleep(5 * time.Second)
-	for _, handling := range handlings {
-		client.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: handling}, 0)
+	for i, how := range subscriptions {
+		how.Filter = "lamp"
+		client.SubscribeWith(how, uint32(i+1))
 	}
 	r.c.Net.SetAll(Path{Delay: roundTrip / 2})
 	time.Sleep(10 * time.Second)
@@ -249,7 +251,7 @@ func TestValueFromAReadAfterAnOutageIsCorrected(t *testing.T) {
 	withTrips(t, func(r *trips) {
 		repeat := r.repeatOldValue()
 		dashboard := r.dashboard("dashboard", false)
-		r.duringOutage(dashboard, mqtt.SendRetained)
+		r.duringOutage(dashboard, mqtt.Subscription{})
 		repeat()
 		wantLamp(r.t, dashboard, "off", "on", "off")
 	})
@@ -270,9 +272,22 @@ func TestRepeatedSubscribeKeepsAnUnfinishedRead(t *testing.T) {
 	withTrips(t, func(r *trips) {
 		repeat := r.repeatOldValue()
 		dashboard := r.dashboard("dashboard", false)
-		r.duringOutage(dashboard, mqtt.SendRetainedIfNew, mqtt.SendRetainedIfNew)
+		how := mqtt.Subscription{RetainHandling: mqtt.SendRetainedIfNew}
+		r.duringOutage(dashboard, how, how)
 		repeat()
 		wantLamp(r.t, dashboard, "off", "on", "off")
+	})
+}
+
+func TestUnfinishedReadTakesTheNewOptions(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		remote := r.connect(r.other, "remote", false)
+		remote.PublishWith(*lampValue{remote, "on", 1}.packet())
+		dashboard := r.dashboard("dashboard", false)
+		r.duringOutage(dashboard, mqtt.Subscription{QoS: 1}, mqtt.Subscription{RetainHandling: mqtt.SendRetainedIfNew})
+		if p := dashboard.Take("lamp", "on"); p.QoS != 0 || !slices.Equal(p.SubscriptionIDs, []uint32{2}) {
+			r.t.Errorf("the retained message has QoS %d and the ids %v, want those of the second subscription", p.QoS, p.SubscriptionIDs)
+		}
 	})
 }
 

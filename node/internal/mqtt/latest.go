@@ -26,7 +26,7 @@ type newest struct {
 	live         position
 	queued, read position // what a persistent session got from its queue, or for a new subscription
 	from         uint64   // the hash of the client that has published live
-	sender       uint64   // its message.Message.Sender; 0: an older value has followed from there
+	sender       uint64   // its message.Message.Sender, or 0 once that connection has sent an older value after it
 }
 
 // position is that of a retained message.

@@ -155,7 +155,7 @@ func (c *conn) newScans(attempts []*attempt) (scans []*scan, busy bool) {
 }
 
 // addScans reports whether these are the only scans, which the caller must then serve. It drops waiting
-// scans whose subscription has ended, so that they cannot pile up.
+// scans that are outdated, so that they cannot pile up.
 func (c *conn) addScans(added []*scan) (only bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -249,13 +249,18 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 	}
 	s.next, s.last = page.Next, page.Next == ""
 	c.scanner.due = make(map[string]*delivery, len(page.Messages))
+	present := c.subs.get(s.sub.Filter) // it may have replaced s.sub
+	if present == nil {
+		return nil
+	}
 	for _, m := range page.Messages {
-		if !c.mayReceive(m.Topic) {
+		var asked message.Match // by which the store has queued the message or not
+		if !c.mayReceive(m.Topic) || !asked.Add(&s.sub.Subscription, m, own) {
 			continue
 		}
 		d := &delivery{c: c, m: m, scanned: true}
-		wanted := m.At <= s.at && m.At > live[m.Topic] && d.how.Add(&s.sub.Subscription, m, own)
-		queued := m.At > s.sub.unqueued && c.comesFromStoreLocked(m, d.how)
+		wanted := m.At <= s.at && m.At > live[m.Topic] && d.how.Add(&present.Subscription, m, own)
+		queued := m.At > s.sub.unqueued && c.comesFromStoreLocked(m, asked)
 		if wanted && !queued {
 			d.how.Retain = true
 			s.page = append(s.page, d)
