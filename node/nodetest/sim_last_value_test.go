@@ -246,37 +246,30 @@ func (r *trips) duringOutage(client *mqtttest.Client, subscriptions ...mqtt.Subs
 	time.Sleep(10 * time.Second)
 }
 
-// A read that an outage has put off drops no live message, so an older value can follow it.
-func TestValueFromAReadAfterAnOutageIsCorrected(t *testing.T) {
-	withTrips(t, func(r *trips) {
-		repeat := r.repeatOldValue()
-		dashboard := r.dashboard("dashboard", false)
-		r.duringOutage(dashboard, mqtt.Subscription{})
-		repeat()
-		wantLamp(r.t, dashboard, "off", "on", "off")
-	})
-}
-
-func TestValueFromTheReadOfAReplacedSubscriptionIsCorrected(t *testing.T) {
-	withTrips(t, func(r *trips) {
-		repeat := r.repeatOldValue()
-		dashboard := r.dashboard("dashboard", false)
-		dashboard.Subscribe("lamp", 0)
-		dashboard.SubscribeWith(mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendRetainedIfNew}, 0)
-		repeat()
-		wantLamp(r.t, dashboard, "off", "on", "off")
-	})
-}
-
-func TestRepeatedSubscribeKeepsAnUnfinishedRead(t *testing.T) {
-	withTrips(t, func(r *trips) {
-		repeat := r.repeatOldValue()
-		dashboard := r.dashboard("dashboard", false)
-		how := mqtt.Subscription{RetainHandling: mqtt.SendRetainedIfNew}
-		r.duringOutage(dashboard, how, how)
-		repeat()
-		wantLamp(r.t, dashboard, "off", "on", "off")
-	})
+// None of these subscriptions drops the live copy of a value that is older than its read.
+func TestOldValueAfterAReadIsCorrected(t *testing.T) {
+	ifNew := mqtt.Subscription{Filter: "lamp", RetainHandling: mqtt.SendRetainedIfNew}
+	for _, row := range []struct {
+		name      string
+		subscribe func(*trips, *mqtttest.Client)
+	}{
+		{"read after an outage", func(r *trips, d *mqtttest.Client) { r.duringOutage(d, ifNew) }},
+		{"replaced before its read", func(r *trips, d *mqtttest.Client) { r.duringOutage(d, ifNew, ifNew) }},
+		{"replaced after its read", func(_ *trips, d *mqtttest.Client) {
+			d.SubscribeWith(ifNew, 0)
+			d.SubscribeWith(ifNew, 0)
+		}},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			withTrips(t, func(r *trips) {
+				repeat := r.repeatOldValue()
+				dashboard := r.dashboard("dashboard", false)
+				row.subscribe(r, dashboard)
+				repeat()
+				wantLamp(r.t, dashboard, "off", "on", "off")
+			})
+		})
+	}
 }
 
 func TestUnfinishedReadTakesTheNewOptions(t *testing.T) {
@@ -291,7 +284,7 @@ func TestUnfinishedReadTakesTheNewOptions(t *testing.T) {
 	})
 }
 
-// A publisher repeats two values. That with QoS 1 is stored again, and so becomes newer than that with QoS 2.
+// A publisher repeats two values. The one with QoS 1 is stored again, and so becomes newer than the one with QoS 2.
 func TestRepeatsWithMixedQoSEndWithTheRetainedMessage(t *testing.T) {
 	withTrips(t, func(r *trips) {
 		lamp := r.connect(r.other, "lamp", true)
