@@ -284,6 +284,30 @@ func TestUnfinishedReadTakesTheNewOptions(t *testing.T) {
 	})
 }
 
+// The store queues nothing for a subscription with QoS 0, so it could not send a message with a higher QoS again.
+func TestUnfinishedReadKeepsItsLowerQoS(t *testing.T) {
+	withTrips(t, func(r *trips) {
+		const topics = 300
+		remote := r.connect(r.other, "remote", false)
+		for i := range topics {
+			remote.PublishWith(mqtt.Publish{Topic: fmt.Sprint("maps/", i), Payload: make([]byte, 64<<10), QoS: 1, Retain: true})
+		}
+		dashboard := r.dashboard("dashboard", true)
+		dashboard.SubscribeWith(mqtt.Subscription{Filter: "maps/#"}, 1)
+		raised := mqtt.Subscription{Filter: "maps/#", QoS: 1, RetainHandling: mqtt.SendRetainedIfNew}
+		dashboard.SubscribeWith(raised, 2)
+		var p *mqtt.Publish
+		for range topics {
+			if p = dashboard.Receive(); p.QoS != 0 {
+				r.t.Fatalf("%s has QoS %d, want 0", p.Topic, p.QoS)
+			}
+		}
+		if !slices.Equal(p.SubscriptionIDs, []uint32{2}) {
+			r.t.Errorf("the last message has the ids %v: the read had ended before the second SUBSCRIBE", p.SubscriptionIDs)
+		}
+	})
+}
+
 // A publisher repeats two values. The one with QoS 1 is stored again, and so becomes newer than the one with QoS 2.
 func TestRepeatsWithMixedQoSEndWithTheRetainedMessage(t *testing.T) {
 	withTrips(t, func(r *trips) {

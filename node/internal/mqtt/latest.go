@@ -62,7 +62,7 @@ func (l *latest) outdated(tenant string, m *message.Message) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n, _ := l.topics.Get(key)
-	if m.At < n.live.at && m.Sender == n.sender { // a repeat with QoS 2, after one with QoS 1 that was stored again
+	if m.At < n.live.at && m.Sender == n.sender { // such as a repeat with QoS 2, after one with QoS 1 that was stored again
 		n.sender = 0
 		l.topics.Put(key, n)
 	}

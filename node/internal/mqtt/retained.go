@@ -263,6 +263,7 @@ func (c *conn) turnPage(s *scan) *wire.Error {
 		queued := m.At > s.sub.unqueued && c.comesFromStoreLocked(m, asked)
 		if wanted && !queued {
 			d.how.Retain = true
+			d.how.QoS = min(d.how.QoS, asked.QoS) // the store cannot send again what it has not queued
 			s.page = append(s.page, d)
 			c.scanner.due[m.Topic] = d
 		}
