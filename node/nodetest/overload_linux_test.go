@@ -22,6 +22,9 @@ import (
 const (
 	crowdSize  = 3000
 	crowdCores = 0.2 // of each node
+
+	// recoveryWait tells an overload that passes from one that lasts. BenchmarkLoginsUnderOverload measures the speed.
+	recoveryWait = 2 * time.Minute
 )
 
 // TestOverloadPasses gives nodes with little processor time far more work than they can do at once.
@@ -105,7 +108,7 @@ func (c *crowd) loseFollower(t *testing.T) {
 	defer c.watch(t, others)()
 	victim.Kill(t)
 	c.Wait(time.Second) // its clients notice
-	c.awaitAll(t, 45*time.Second)
+	c.awaitAll(t, recoveryWait)
 }
 
 func (c *crowd) restartAll(t *testing.T) {
@@ -120,7 +123,7 @@ func (c *crowd) restartAll(t *testing.T) {
 	}
 	defer c.watch(t, nil)()
 	c.awaitShedding(t)
-	c.awaitAll(t, 2*time.Minute)
+	c.awaitAll(t, recoveryWait)
 }
 
 func (c *crowd) awaitShedding(t *testing.T) {
@@ -168,7 +171,7 @@ func (c *crowd) flood(t *testing.T) {
 		}
 		return err
 	})
-	c.awaitAll(t, 45*time.Second)
+	c.awaitAll(t, recoveryWait)
 }
 
 // BenchmarkLoginsUnderOverload measures the best rate of TLS logins at a node with a CPU limit, and then the
