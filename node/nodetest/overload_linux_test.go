@@ -23,7 +23,7 @@ const (
 	crowdSize  = 3000
 	crowdCores = 0.2 // of each node
 
-	// recoveryWait tells an overload that passes from one that lasts. BenchmarkLoginsUnderOverload measures the speed.
+	// recoveryWait is far above the usual time, so only a lasting overload fails. BenchmarkLoginsUnderOverload measures the speed.
 	recoveryWait = 2 * time.Minute
 )
 

@@ -253,7 +253,7 @@ func TestOldValueAfterAReadIsCorrected(t *testing.T) {
 		name      string
 		subscribe func(*trips, *mqtttest.Client)
 	}{
-		{"read after an outage", func(r *trips, d *mqtttest.Client) { r.duringOutage(d, ifNew) }},
+		{"read after an outage", func(r *trips, d *mqtttest.Client) { r.duringOutage(d, mqtt.Subscription{}) }},
 		{"replaced before its read", func(r *trips, d *mqtttest.Client) { r.duringOutage(d, ifNew, ifNew) }},
 		{"replaced after its read", func(_ *trips, d *mqtttest.Client) {
 			d.SubscribeWith(ifNew, 0)
