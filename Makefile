@@ -222,7 +222,7 @@ crowd: build ## run 100,000 chat clients on this machine and kill a node, for do
 compare: build ## measure in turns with etcd, NATS and Mosquitto, or with another imctl: make compare ARGS="-release /path/to/imctl"
 	$(GO) run -C testdata/compare . $(ARGS)
 
-RELEASE ?= a168224c
+RELEASE ?= ed10d6e5
 compare-release: build ## build the last release, or the commit RELEASE, and measure in turns with it
 	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
 	git archive -o "$$dir/source.tar" $(RELEASE) && tar -xf "$$dir/source.tar" -C "$$dir" && \

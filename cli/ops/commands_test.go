@@ -326,7 +326,7 @@ func TestExitCodes(t *testing.T) {
 		{"node remove n9 --yes", kit.ExitNotFound, "", "there is no node n9"},
 		{"node remove node-two", kit.ExitError, "", "the input is no terminal"},
 		{"node demote n1", kit.ExitError, "", "add --yes to go on"},
-		{"version", kit.ExitOK, "imctl v0.8.0-dev (", ""},
+		{"version", kit.ExitOK, "imctl v0.9.0-dev (", ""},
 		{"version --server", kit.ExitOK, "node n1: v1", ""},
 		{"__complete node show ", kit.ExitOK, "n1\tleader, up", ""},
 		{"__complete route get b", kit.ExitOK, "bob\ton n1", ""},

@@ -20,8 +20,9 @@ const (
 	Format5 = "77d2bdaa" // 0.5.0
 	Format6 = "f95d405c" // 0.6.0
 	Format7 = "a168224c" // 0.7.0
+	Format8 = "ed10d6e5" // 0.8.0
 
-	Last = Format7
+	Last = Format8
 )
 
 // Binary returns the path of a release's imctl. If the variable IMROUTE_RELEASES names a folder
