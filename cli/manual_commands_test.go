@@ -35,7 +35,7 @@ var foreignSpans = []string{
 func TestManualNamesRealCommands(t *testing.T) {
 	all := allCommands(compatRoot(t))
 	for _, name := range projectFiles(t) {
-		if path.Ext(name) != ".md" || name == "docs/reference/releases.md" { // it names removed commands
+		if path.Ext(name) != ".md" || name == "docs/changelog.md" { // it names removed commands
 			continue
 		}
 		for _, mention := range mentions(readText(t, "../"+name)) {

@@ -6,5 +6,5 @@
 // tests lacked.
 //
 // If a story fails, fix the code. If the release's result was wrong, list the correction on
-// docs/reference/releases.md, and the story in the table corrected.
+// docs/changelog.md, and the story in the table corrected.
 package behaviourtest

@@ -16,7 +16,7 @@ import (
 )
 
 // corrected has the stories of 0.3.0 that expect a wrong result, each with the words by
-// which docs/reference/releases.md lists the correction. A key is a pattern for "go test -skip".
+// which docs/changelog.md lists the correction. A key is a pattern for "go test -skip".
 var corrected = map[string]string{
 	"^TestLogins$/^token$":  "a forbidden or oversized publish of MQTT 3.1.1",
 	"^TestLimits$/^packet$": "a forbidden or oversized publish of MQTT 3.1.1",
@@ -86,11 +86,11 @@ func storiesOf(t *testing.T, r released) {
 }
 
 func TestCorrectionsAreListed(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(today, "docs/reference/releases.md"))
+	page, err := os.ReadFile(filepath.Join(today, "docs/changelog.md"))
 	check(t, err)
 	for story, words := range corrected {
 		if !strings.Contains(string(page), words) {
-			t.Errorf("%s is left out, but docs/reference/releases.md does not say %q", story, words)
+			t.Errorf("%s is left out, but docs/changelog.md does not say %q", story, words)
 		}
 	}
 }
