@@ -1,13 +1,14 @@
 package cli
 
 // These tests fail when a program, script or dashboard that was written against the last release
-// would break. The folder testdata/baseline lists what that release offered. Additions pass without
-// a change there.
+// would break without an upgrade step. The folder testdata/baseline lists what that release offered.
+// Additions pass without a change there.
 
 import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
 
 	"imroute/cli/clitest"
 	"imroute/cli/kit"
@@ -38,7 +40,8 @@ func TestCompatExportedNames(t *testing.T) {
 	if _, err := os.Stat(file); err != nil && !*writeBaselines {
 		t.Fatal(err)
 	}
-	inAPIDiff(t, "run", ".", fmt.Sprint("-write=", *writeBaselines), "../..", kit.Absolute(file))
+	breaks := inAPIDiff(t, "run", ".", fmt.Sprint("-write=", *writeBaselines), "../..", kit.Absolute(file))
+	wantUpgradeSteps(t, "go.txt", strings.FieldsFunc(breaks, func(r rune) bool { return r == '\n' }))
 }
 
 // TestCompatExportedNamesFires runs the tests of the tool, which is a module of its own.
@@ -47,13 +50,16 @@ func TestCompatExportedNamesFires(t *testing.T) {
 	inAPIDiff(t, "test", ".")
 }
 
-func inAPIDiff(t *testing.T, args ...string) {
+func inAPIDiff(t *testing.T, args ...string) string {
 	t.Helper()
+	var stderr strings.Builder
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Dir = "../testdata/apidiff"
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+	cmd.Dir, cmd.Stderr = "../testdata/apidiff", &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v\n%s%s", err, out, &stderr)
 	}
+	return string(out)
 }
 
 func TestCompatCommands(t *testing.T) { keepsBaseline(t, "commands.txt", commandFacts(compatRoot(t))) }
@@ -74,7 +80,7 @@ func TestCompatFields(t *testing.T) { keepsBaseline(t, "fields.txt", fieldFacts(
 
 func TestCompatMetrics(t *testing.T) { keepsBaseline(t, "metrics.txt", metricFacts(t, sourceFiles(t))) }
 
-// keepsBaseline fails if a line of the baseline is not among the facts.
+// keepsBaseline fails if a line of the baseline is not among the facts, and has no upgrade step.
 func keepsBaseline(t *testing.T, name string, facts []string) {
 	t.Helper()
 	file := filepath.Join(baselines, name)
@@ -84,8 +90,48 @@ func keepsBaseline(t *testing.T, name string, facts []string) {
 			t.Fatal(err)
 		}
 	}
-	if gone := goneFrom(t, name, facts); len(gone) > 0 {
-		t.Errorf("the last release had these, and this build has not (see %s/README.md):\n%s", baselines, strings.Join(gone, "\n"))
+	wantUpgradeSteps(t, name, goneFrom(t, name, facts))
+}
+
+// wantUpgradeSteps fails unless changed.yaml lists exactly these breaks of a baseline.
+func wantUpgradeSteps(t *testing.T, name string, breaks []string) {
+	t.Helper()
+	var changed map[string]map[string]string
+	if err := yaml.Unmarshal([]byte(readText(t, filepath.Join(baselines, "changed.yaml"))), &changed); err != nil {
+		t.Fatal(err)
+	}
+	if problems := unannounced(breaks, changed[name], readText(t, "../docs/changelog.md")); len(problems) > 0 {
+		t.Errorf("%s (see %s/README.md):\n%s", name, baselines, strings.Join(problems, "\n"))
+	}
+}
+
+// unannounced compares breaks with the intended ones. Each of those comes with words of its line in the changelog.
+func unannounced(breaks []string, intended map[string]string, changelog string) (problems []string) {
+	for _, b := range breaks {
+		if words := intended[b]; words == "" {
+			problems = append(problems, "gone or changed since the last release: "+b)
+		} else if !strings.Contains(changelog, words) {
+			problems = append(problems, fmt.Sprintf("the changelog does not say %q: %s", words, b))
+		}
+	}
+	for _, b := range slices.Sorted(maps.Keys(intended)) {
+		if !slices.Contains(breaks, b) {
+			problems = append(problems, "in changed.yaml, but not changed: "+b)
+		}
+	}
+	return problems
+}
+
+func TestBreaksNeedUpgradeSteps(t *testing.T) {
+	intended := map[string]string{"imctl --old": "Use `--new`", "imctl --silent": "`--silent` is gone", "imctl --kept": "Use `--new`"}
+	got := unannounced([]string{"imctl --old", "imctl --silent", "imctl --lost"}, intended, "- `--old` is gone. Use `--new`.")
+	want := []string{
+		"the changelog does not say \"`--silent` is gone\": imctl --silent",
+		"gone or changed since the last release: imctl --lost",
+		"in changed.yaml, but not changed: imctl --kept",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

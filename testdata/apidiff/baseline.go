@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"go/constant"
+	"go/token"
 	"go/types"
 	"maps"
 	"regexp"
@@ -12,37 +13,51 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-const preface = `The exported Go names of the last release, as declarations without bodies.
+const preface = `The Go names that the last release offered to users, as declarations without bodies.
 "make baselines" writes this file at a release. Additions need no change here.
 
 `
 
-// baseline returns an archive with one file of declarations for each package. Beside the exported
-// names it has the unexported and internal types that those mention.
-func (m *module) baseline() ([]byte, error) {
-	all := &stubs{module: m, of: map[string]*stub{}}
-	for _, path := range m.public {
+// baseline returns an archive with one file of declarations for each package. Beside the offered
+// names it has the module's types that those mention, with their constants.
+func (m *module) baseline(offered offer) ([]byte, error) {
+	all := &stubs{module: m, plumbing: offered.plumbing, of: map[string]*stub{}}
+	for path, names := range offered.packages {
 		pkg, err := m.Import(path)
 		if err != nil {
 			return nil, err
 		}
-		for _, name := range pkg.Scope().Names() {
-			if obj := pkg.Scope().Lookup(name); obj.Exported() {
-				all.add(obj)
+		if names == nil {
+			names = slices.DeleteFunc(pkg.Scope().Names(), func(name string) bool {
+				return !token.IsExported(name) || all.omits(pkg, name)
+			})
+		}
+		for _, name := range names {
+			obj := pkg.Scope().Lookup(name)
+			if obj == nil {
+				return nil, fmt.Errorf("%s has no %s", path, name)
 			}
+			all.add(obj)
 		}
 	}
 	archive := &txtar.Archive{Comment: []byte(preface)}
 	for _, path := range slices.Sorted(maps.Keys(all.of)) {
 		archive.Files = append(archive.Files, txtar.File{Name: path, Data: all.of[path].source()})
 	}
-	return txtar.Format(archive), nil
+	return txtar.Format(archive), all.err
 }
 
 // stubs collects the declarations of a module.
 type stubs struct {
 	*module
-	of map[string]*stub // by relative path
+	plumbing map[string][]string
+	of       map[string]*stub // by relative path
+	err      error
+}
+
+// omits reports whether a name, or a member in the form Type.Name, is plumbing.
+func (all *stubs) omits(pkg *types.Package, name string) bool {
+	return slices.Contains(all.plumbing[all.relative(pkg.Path())], name)
 }
 
 // stub is one package in a baseline.
@@ -79,6 +94,23 @@ func (all *stubs) add(obj types.Object) {
 		}
 		if t, ok := pkg.Scope().Lookup(m[2]).(*types.TypeName); ok {
 			all.add(t)
+		}
+	}
+	if _, isType := obj.(*types.TypeName); isType {
+		all.addConstants(path, obj.Type())
+	}
+}
+
+// addConstants declares the exported values of a type, such as the result codes.
+func (all *stubs) addConstants(path string, of types.Type) {
+	pkg, err := all.Import(path) // until then, a package has only the names that others mention
+	if err != nil {
+		all.err = err
+		return
+	}
+	for _, name := range pkg.Scope().Names() {
+		if c, ok := pkg.Scope().Lookup(name).(*types.Const); ok && c.Exported() && c.Type() == of && !all.omits(pkg, name) {
+			all.add(c)
 		}
 	}
 }
@@ -133,7 +165,7 @@ func (s *stub) declare(obj types.Object) string {
 	named := obj.Type().(*types.Named)
 	decl := "type " + obj.Name() + s.parameters(named.TypeParams()) + " " + s.underlying(named)
 	for method := range named.Methods() {
-		if method.Exported() {
+		if method.Exported() && !s.all.omits(s.pkg, obj.Name()+"."+method.Name()) {
 			decl += "\nfunc (" + s.text(method.Signature().Recv().Type()) + ") " + method.Name() + s.signature(method)
 		}
 	}
@@ -182,7 +214,7 @@ func (s *stub) underlying(named *types.Named) string {
 		switch {
 		case f.Embedded():
 			fields = append(fields, s.text(f.Type()))
-		case f.Exported():
+		case f.Exported() && !s.all.omits(s.pkg, named.Obj().Name()+"."+f.Name()):
 			fields = append(fields, f.Name()+" "+s.text(f.Type()))
 		}
 	}

@@ -18,18 +18,29 @@ const Share, Separator = 0.25, '/'
 var Version string
 type Code int
 type ID struct { Name string; hash int }
-type Node struct { inner; Limits q.Limits; stop func() }
+type Node struct { inner; Limits q.Limits; Link *q.Link; stop func() }
 type inner struct{}
 func (*inner) Close() error
 func (*Node) Send(to ID, payload []byte) error
+func (*Node) Parts() int
+func Wire()
 type Holder interface { Deliver(ID) }
 type Set[K comparable] struct { keys map[K]bool }
 func (*Set[K]) Has(K) bool
 func Open[T any](name string, more ...T) *Node {}
 // next package
 package q
-type Limits struct { Rate int }
+type Limits struct { Rate int; Mode Mode }
+type Mode int
+const Strict Mode = 1
+type Link struct { Up bool }
+func Helper()
 `
+
+var offered = offer{
+	packages: map[string][]string{"./p": nil},
+	plumbing: map[string][]string{"./p": {"Wire", "Node.Parts", "Node.Link"}},
+}
 
 type packages map[string]*types.Package
 
@@ -56,11 +67,11 @@ func compile(t *testing.T, source string) *module {
 			t.Fatal(err)
 		}
 	}
-	return &module{path: "m", public: []string{"m/p"}, importer: all}
+	return &module{path: "m", importer: all}
 }
 
 func TestBreaks(t *testing.T) {
-	baseline, err := compile(t, released).baseline()
+	baseline, err := compile(t, released).baseline(offered)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,6 +82,11 @@ func TestBreaks(t *testing.T) {
 		{"unexported field", "stop func()", "done chan int; all []int", ""},
 		{"limit rises", "Level = 7", "Level = 8", ""},
 		{"unexported type", "type inner struct{}", "type inner struct{ all []int }", ""},
+		{"function that is plumbing", "func Wire()", "", ""},
+		{"method that is plumbing", "Parts() int", "Parts() string", ""},
+		{"type that only plumbing mentions", "Up bool", "", ""},
+		{"function of another package", "func Helper()", "", ""},
+		{"constant of a mentioned type", "Mode = 1", "Mode = 2", "Strict: value changed"},
 		{"limit falls", "Level = 7", "Level = 6", "MaxFeatureLevel: value changed"},
 		{"code rises", "Code = 3", "Code = 4", "Offline: value changed"},
 		{"name removed", "var Version string", "", "Version: removed"},
@@ -98,7 +114,7 @@ func TestBreaks(t *testing.T) {
 
 // TestMovedTypes: a type may move behind an alias, and is still compared.
 func TestMovedTypes(t *testing.T) {
-	baseline, err := compile(t, released).baseline()
+	baseline, err := compile(t, released).baseline(offered)
 	if err != nil {
 		t.Fatal(err)
 	}

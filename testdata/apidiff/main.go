@@ -1,15 +1,13 @@
-// Command apidiff compares the exported Go names of a module with those of its last release.
+// Command apidiff compares the Go names that a module offers to its users with those of its last release.
 //
 //	go run . [-write] MODULE_FOLDER BASELINE
 //
-// It prints each incompatible change, and each new name in a package that is not for users, unless
-// added.txt beside the baseline lists it. It exits with 1 if there is one. With -write it replaces the
-// baseline instead, and empties the list.
-// TestCompatExportedNames in package cli runs it.
+// It prints each incompatible change on a line. With -write it replaces the baseline instead.
+// TestCompatExportedNames in package cli runs it, and judges the changes.
 package main
 
 import (
-	"errors"
+	"cmp"
 	"flag"
 	"fmt"
 	"go/importer"
@@ -19,7 +17,6 @@ import (
 	"log"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 )
 
@@ -40,28 +37,19 @@ func run(dir, file string, write bool) error {
 	if err != nil {
 		return err
 	}
-	list := filepath.Join(filepath.Dir(file), "added.txt")
 	if write {
-		baseline, err := m.baseline()
+		baseline, err := m.baseline(imroute)
 		if err != nil {
 			return err
 		}
-		return errors.Join(os.WriteFile(file, baseline, 0o644), os.WriteFile(list, nil, 0o644))
+		return os.WriteFile(file, baseline, 0o644)
 	}
 	baseline, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
-	if breaks := m.breaks(baseline); len(breaks) > 0 {
-		return fmt.Errorf("incompatible changes:\n%s", strings.Join(breaks, "\n"))
-	}
-	listed, err := os.ReadFile(list)
-	if err != nil {
-		return err
-	}
-	if added := unlisted(m.forbiddenAdditions(baseline), string(listed)); len(added) > 0 {
-		return fmt.Errorf("the next release would freeze these names; put them under internal, or list them in %s:\n%s",
-			list, strings.Join(added, "\n"))
+	for _, b := range m.breaks(baseline) {
+		fmt.Println(b)
 	}
 	return nil
 }
@@ -69,33 +57,26 @@ func run(dir, file string, write bool) error {
 // module is a compiled Go module.
 type module struct {
 	path     string
-	public   []string        // paths of the packages that other modules can import
-	closed   map[string]bool // by path: the package says that it is not for users
 	importer types.Importer
 }
 
 // load compiles the module in dir, or takes it from the build cache.
 func load(dir string) (*module, error) {
-	const format = `{{.ImportPath}}	{{.Export}}	{{.Name}}	{{if not .DepOnly}}{{.Module.Path}}{{end}}	{{.Doc}}`
-	list := exec.Command("go", "list", "-export", "-deps", "-f", format, "./...")
+	const format = `{{.ImportPath}}	{{.Export}}	{{if not .DepOnly}}{{.Module.Path}}{{end}}`
+	list := exec.Command("go", "list", "-export", "-deps", "-f", format, "./node/...", "./mesh/...")
 	list.Dir = dir
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {
 		return nil, fmt.Errorf("go list: %w", err)
 	}
-	m := &module{closed: map[string]bool{}}
+	m := new(module)
 	exports := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		f := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
-		path, export, name, own, doc := f[0], f[1], f[2], f[3], f[4]
+		path, export, own := f[0], f[1], f[2]
 		exports[path] = export
-		if own == "" || export == "" || name == "main" || strings.Contains(path+"/", "/internal/") {
-			continue
-		}
-		m.path = own
-		m.public = append(m.public, path)
-		m.closed[path] = strings.HasPrefix(doc, "Package "+name+" is not for users")
+		m.path = cmp.Or(m.path, own)
 	}
 	m.importer = importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 		if exports[path] == "" {
