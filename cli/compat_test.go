@@ -211,10 +211,10 @@ func TestCompatFires(t *testing.T) {
 
 	root := compatRoot(t)
 	root.RemoveCommand(commandAt(t, root, "doctor"))
-	commandAt(t, root, "version").Flags().Lookup("server").NoOptDefVal = ""
+	root.PersistentFlags().Lookup("timeout").NoOptDefVal = "1s"
 	root.PersistentFlags().Lookup("output").Shorthand = ""
 	fires("commands.txt", commandFacts(root), "imctl doctor")
-	fires("commands.txt", commandFacts(root), "imctl version --server")
+	fires("commands.txt", commandFacts(root), "imctl --timeout VALUE")
 	fires("commands.txt", commandFacts(root), "imctl --output -o")
 
 	if isConfigKey(t, "no-such-key") {
