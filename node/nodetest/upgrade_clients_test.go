@@ -18,7 +18,7 @@ import (
 	"imroute/node/client"
 )
 
-// oldClients are imctl processes of an earlier release. Two devices of one of the workload's
+// oldClients are imctl processes of the last release. Two devices of one of the workload's
 // readers stay connected, over TCP and over WebSocket. That release's `client send` stores messages
 // for the readers' group, so checkStored sees them too. This release's SDK sends to each device.
 type oldClients struct {

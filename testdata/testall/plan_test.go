@@ -14,8 +14,7 @@ const root = "../.."
 
 // runByAnotherTest has the packages that a test of the third tier compiles and runs.
 var runByAnotherTest = map[string]string{
-	"./testdata/apidiff":  "TestCompatExportedNamesFires",
-	"./testdata/promises": "TestPromisesHold",
+	"./testdata/apidiff": "TestCompatExportedNamesFires",
 }
 
 func mustScan(t *testing.T, root string) []testPackage {

@@ -36,7 +36,7 @@ func copyFile(t *testing.T, from, to string) {
 // watches the files that a test looks at, but not those that the test's commands read.
 func dependOnSources(t *testing.T) {
 	t.Helper()
-	for _, dir := range []string{"cli", "mesh", "node", "raftfsm", promises} {
+	for _, dir := range []string{"cli", "mesh", "node", "raftfsm"} {
 		check(t, filepath.WalkDir(filepath.Join(today, dir), func(path string, _ fs.DirEntry, err error) error {
 			if err == nil {
 				_, err = os.Stat(path)
@@ -46,21 +46,18 @@ func dependOnSources(t *testing.T) {
 	}
 }
 
-// goTest runs "go test" in a folder, and reports each story that fails. At least one must run.
-func goTest(t *testing.T, dir string, args ...string) {
-	t.Helper()
-	for _, failure := range failuresOf(t, dir, args...) {
-		t.Error(failure)
-	}
-}
-
-// releasedTests is goTest with a second try. A few tests of a release race with the product of that
-// release, too, and cannot be repaired any more. A change of behaviour fails both times.
+// releasedTests runs "go test" in a folder, and reports each story that fails twice. At least one must run.
+// A few tests of a release race with the product of that release, too, and cannot be repaired any more.
+// A change of behaviour fails both times.
 func releasedTests(t *testing.T, dir string, args ...string) {
 	t.Helper()
-	if failures := failuresOf(t, dir, args...); len(failures) > 0 {
-		t.Logf("the first of two tries has failed:\n%s", strings.Join(failures, "\n"))
-		goTest(t, dir, args...)
+	failures := failuresOf(t, dir, args...)
+	if len(failures) == 0 {
+		return
+	}
+	t.Logf("the first of two tries has failed:\n%s", strings.Join(failures, "\n"))
+	for _, failure := range failuresOf(t, dir, args...) {
+		t.Error(failure)
 	}
 }
 

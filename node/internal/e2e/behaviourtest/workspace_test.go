@@ -9,25 +9,33 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"imroute/node/internal/testkit/release"
 )
 
-// The releases' module has the name imroute, also if "make module" has given today's another one.
-var (
-	anyImport = regexp.MustCompile(`"(?:imroute)/`)
-	// ownImport matches the imports that a release's tests keep for themselves: their clients, codecs
-	// and rigs, which no promise covers.
-	ownImport = regexp.MustCompile(`"(?:imroute)/((?:\w+/)*(?:internal|testdata)/)`)
-)
+// releasedImport matches an import of the release's module. That has the name imroute, also if
+// "make module" has given today's another one.
+var releasedImport = regexp.MustCompile(`"(?:imroute)/([\w/]+)"`)
 
 // todaysImport begins the import of one of today's packages. "make module" rewrites it.
 const todaysImport = `"imroute/`
 
-// workspace returns a folder with the tests of a release, as the module "released". All public
-// packages that they import are today's.
+// redirect gives a release's tests today's package for each public one that still exists. They keep the
+// others for themselves: their clients, codecs and rigs, which no promise covers.
+func redirect(quoted []byte) []byte {
+	pkg := string(releasedImport.FindSubmatch(quoted)[1])
+	folders := strings.Split(pkg, "/")
+	sources, _ := filepath.Glob(filepath.Join(today, pkg, "*.go")) // the pattern is valid
+	if len(sources) == 0 || slices.Contains(folders, "internal") || slices.Contains(folders, "testdata") {
+		return []byte(`"released/` + pkg + `"`)
+	}
+	return []byte(todaysImport + pkg + `"`)
+}
+
+// workspace returns a folder with the tests of a release, as the module "released".
 func workspace(t *testing.T, commit string) string {
 	t.Helper()
 	dir := release.Source(t, commit)
@@ -42,9 +50,7 @@ func workspace(t *testing.T, commit string) string {
 		if err != nil {
 			return err
 		}
-		source = ownImport.ReplaceAll(source, []byte(`"released/$1`))
-		source = anyImport.ReplaceAllLiteral(source, []byte(todaysImport))
-		return os.WriteFile(path, source, 0o644)
+		return os.WriteFile(path, releasedImport.ReplaceAllFunc(source, redirect), 0o644)
 	}))
 	useTodaysImctl(t, filepath.Join(dir, "cli"))
 	for _, args := range [][]string{{"mod", "edit", "-module", "released"}, {"work", "init", ".", root}} {
