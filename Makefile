@@ -3,6 +3,7 @@ GO ?= go
 # It allocates much, so its garbage collector runs less often while there is memory.
 STATICCHECK := GOGC=300 GOMEMLIMIT=4GiB $(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2
 GOFUMPT := $(GO) run mvdan.cc/gofumpt@v0.12.0
+GOVULNCHECK := $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0
 # The version is the commit's tag. Without one, it is a pre-release of the next release, and sorts by
 # the commit's time.
 UNTAGGED = $(shell sed -n 's/^const untagged = "\(.*\)"/\1/p' node/version.go)
@@ -50,7 +51,7 @@ docs: ## write the generated pages of the manual anew
 	$(GO) test -count=1 -run TestManualReference ./cli -update-manual
 	$(GO) test -count=1 -run '^TestPageOf' ./node/nodetest -update-pages
 
-FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/promises testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
+FORMATTED = cli mesh node raftfsm $(TEST_HELPERS) testdata/nostore testdata/compare testdata/apidiff testdata/openapi/go testdata/formats/*.go
 fmt: ## format the Go files
 	$(GOFUMPT) -l -w $(FORMATTED)
 
@@ -168,8 +169,8 @@ lint: ## run the linters of all languages, two at a time; EXCEPT names targets t
 lint-go: export CGO_ENABLED = 0
 lint-go: ## check formatting, and run vet and staticcheck
 	@out=$$($(GOFUMPT) -l $(FORMATTED)) || exit 1; if [ -n "$$out" ]; then echo "not formatted (make fmt):"; echo "$$out"; exit 1; fi
-	$(GO) vet -tags long ./... $(TEST_HELPERS) ./testdata/promises
-	$(STATICCHECK) -tags long ./... $(TEST_HELPERS) ./testdata/promises
+	$(GO) vet -tags long ./... $(TEST_HELPERS)
+	$(STATICCHECK) -tags long ./... $(TEST_HELPERS)
 	$(GO) vet -tags imroute_nostore,long ./node/internal/history/homes ./node/internal/history/nostore ./testdata/nostore
 	$(STATICCHECK) -tags imroute_nostore,long ./node/internal/history/homes ./testdata/nostore
 	for module in compare apidiff; do (cd testdata/$$module && $(GO) vet . && $(STATICCHECK) .) || exit 1; done
@@ -207,6 +208,11 @@ lint-js: $(JS_TOOLS) $(REACT) ## run ESLint and tsc
 		$(JS_TOOLS)/.bin/eslint --config testdata/jslint/eslint.config.js cli/dev/page node/web node/client/jvm/internal node/nodetest/testdata testdata/examples testdata/react $(MQTT_STORIES) && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/react-chat.json && \
 		$(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai.json && $(JS_TOOLS)/.bin/tsc --project testdata/jslint/ai6.json; fi
+
+# It is not among the linters, because its result changes without a commit.
+vulncheck: export CGO_ENABLED = 0
+vulncheck: ## look up the Go code's dependencies in Go's database of vulnerabilities; needs the internet, or ARGS="-db URL"
+	$(GOVULNCHECK) $(ARGS) ./...
 
 ##@ Measure
 
@@ -258,14 +264,13 @@ pgo: build ## renew the compiler's profile from a mix of work, on an idle machin
 baselines: ## at a release: record its Go names, commands, routes, fields and metrics in testdata/baseline
 	$(GO) test -count=1 -run '^TestCompat' ./cli -write-baselines
 
-E2E = ./node/internal/e2e
-# These tests run earlier releases. Elsewhere they skip all but the last one.
-RELEASE_TESTS = ^Test(ClusterOfFormat|CopiesBetweenReleases|GuestAtANodeOfFormat|IssuerAloneKeeps|RollingUpgrade|StoriesOfReleases|PromisesWereMade|ClientsOfTheFirstRelease)
+# These tests run the releases before the last one. Elsewhere they are skipped.
+RELEASE_TESTS = ^Test(ClustersOfEarlierReleases|NewNodeBesideOlderOnes|IssuerAloneKeeps)
 release-check release-rename release-race: STRICT = 1
 release-check: tools-gradle ## what only a release needs beside the three tiers: the builds for all systems, all earlier releases, release-rename and release-race
 	GOFLAGS= $(MAKE) dist
 	@IMROUTE_RELEASE_CHECK=1 $(TESTALL) \
-		"CGO_ENABLED=0 -tags long -timeout 60m -run $(RELEASE_TESTS) $(E2E)/livetest ./node/nodetest ./node/internal/e2e/upgradetest ./node/internal/e2e/behaviourtest" \
+		"CGO_ENABLED=0 -tags long -timeout 60m -run $(RELEASE_TESTS) ./node/internal/e2e/upgradetest" \
 		"CGO_ENABLED=0 -tags long -timeout 60m -run ^Test(Outside|ThreeInstances|Released) ./node/client/jvm/... ./node/client/dart/... ./node/web"
 	@$(MAKE) --no-print-directory release-rename
 	@$(MAKE) --no-print-directory release-race

@@ -1,5 +1,5 @@
-# The steps of .ci/run, one job each, and every night the third tier of tests. actionlint accepts this
-# file, but no hosted service has run it.
+# The steps of .ci/run, one job each, and every night the third tier of tests, the packages and
+# govulncheck. actionlint accepts this file, but no hosted service has run it.
 name: CI
 
 on:
@@ -25,7 +25,7 @@ jobs:
       matrix:
         target: >-
           ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["test-long", "dist TARGETS=linux/amd64"]'
+          && '["test-long", "dist TARGETS=linux/amd64", "vulncheck"]'
           || '["build PGO=off", "lint", "test", "test-ci"]') }}
     runs-on: ubuntu-latest
     timeout-minutes: 120
