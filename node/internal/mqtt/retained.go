@@ -139,11 +139,14 @@ func (c *conn) newScans(attempts []*attempt) (scans []*scan, busy bool) {
 		if a.why != nil || !a.retained {
 			continue
 		}
-		if sub := c.subs.get(a.sub.Filter); sub != nil && sub.scanOwner != sub { // a later attempt may have replaced a.sub
-			sub.scanOwner = sub
-			scans = append(scans, &scan{sub: sub})
+		// A later attempt may have replaced a.sub. The scan still belongs to a.sub, whose options decided
+		// what the store has queued.
+		if present := c.subs.get(a.sub.Filter); present != nil {
+			present.scanOwner = a.sub
+			scans = append(scans, &scan{sub: a.sub})
 		}
 	}
+	scans = slices.DeleteFunc(scans, c.outdatedLocked)
 	if len(scans) == 0 {
 		return nil, false
 	}
