@@ -11,7 +11,7 @@ COMMIT_TIME = $(shell TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M%S --forma
 COMMIT = $(shell git describe --always --dirty --exclude '*' 2>/dev/null)
 VERSION ?= $(shell git describe --tags --exact-match --dirty 2>/dev/null || echo $(UNTAGGED)$(COMMIT_TIME)$(COMMIT))
 FUZZTIME ?= 20s
-# Whether "make build" uses the compiler's profile: auto or off. With it, Go compiles all packages a second
+# Whether "make build" and "make dist" use the compiler's profile: auto or off. With it, Go compiles all packages a second
 # time. The file is not named default.pgo, because "go test ./..." would then do that too.
 PGO ?= auto
 PROFILE = cli/imctl/imctl.pgo
@@ -242,7 +242,7 @@ figures: build ## measure the tables of docs/reference/performance.md, and write
 
 TARGETS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 dist: maven ## write archives, packages and checksums for TARGETS to dist/; minutes for each new target
-	CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -version "$(VERSION)" $(TARGETS)
+	CGO_ENABLED=0 $(GO) run -trimpath ./cli/internal/dist -version "$(VERSION)" -pgo=$(PGO:auto=$(PROFILE)) $(TARGETS)
 
 cross: dist ## the same as dist
 

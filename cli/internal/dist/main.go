@@ -21,6 +21,7 @@ import (
 // release is one run of the command.
 type release struct {
 	version string
+	profile string // for the compiler, or "off"
 	out     string // absolute
 	work    string // a temporary folder
 	files   []string
@@ -36,6 +37,7 @@ func main() {
 	log.SetFlags(0)
 	version := flag.String("version", node.Version, "version of the release, such as v1.2.0")
 	out := flag.String("out", "dist", "folder for the files")
+	profile := flag.String("pgo", "cli/imctl/imctl.pgo", "the compiler's profile, or off")
 	npm := flag.Bool("npm", false, "write only the npm package")
 	wheel := flag.Bool("wheel", false, "write only the Python package")
 	flag.Parse()
@@ -46,7 +48,7 @@ func main() {
 	if *wheel {
 		only = append(only, writeWheel)
 	}
-	if err := run(*version, *out, only, flag.Args()); err != nil {
+	if err := run(*version, *profile, *out, only, flag.Args()); err != nil {
 		log.Fatal("dist: ", err)
 	}
 }
@@ -61,7 +63,7 @@ func numbered(version string) string {
 	return node.Version + "." + version
 }
 
-func run(version, out string, only []sdkWriter, names []string) (err error) {
+func run(version, profile, out string, only []sdkWriter, names []string) (err error) {
 	version = numbered(version)
 	if !validVersion.MatchString(version) {
 		return fmt.Errorf("version %q: want at most 64 letters, digits, dots, hyphens and plus signs", version)
@@ -77,7 +79,7 @@ func run(version, out string, only []sdkWriter, names []string) (err error) {
 	if err != nil {
 		return err
 	}
-	r := &release{version: version}
+	r := &release{version: version, profile: profile}
 	if r.out, err = filepath.Abs(out); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func (r *release) build(t target, dir string) error {
 		return err
 	}
 	link := fmt.Sprintf("-w -X %s/node.Version=%s", strings.TrimSpace(string(module)), r.version)
-	_, err = output(goCommand(t, "build", "-trimpath", "-pgo=cli/imctl/imctl.pgo", "-ldflags", link, "-o", t.imctl(dir), "./cli/imctl"))
+	_, err = output(goCommand(t, "build", "-trimpath", "-pgo="+r.profile, "-ldflags", link, "-o", t.imctl(dir), "./cli/imctl"))
 	return err
 }
 
