@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -15,12 +16,12 @@ const tmpSuffix = ".tmp"
 // content survives a power loss. If it fails, or the power does, path has either the old or the new
 // content. The folder must exist. Do not call it twice for one path at the same time.
 func WriteFileAtomic(path string, content []byte, mode os.FileMode) error {
-	err := writeTmp(path+tmpSuffix, content, mode)
+	next, err := createAnew(path+tmpSuffix, mode)
 	if err == nil {
-		err = os.Rename(path+tmpSuffix, path)
-	}
-	if err == nil {
-		err = SyncDir(filepath.Dir(path))
+		err = Replace(path, next, func() error {
+			_, err := next.Write(content)
+			return err
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
@@ -28,20 +29,29 @@ func WriteFileAtomic(path string, content []byte, mode os.FileMode) error {
 	return nil
 }
 
-func writeTmp(tmp string, content []byte, mode os.FileMode) error {
-	// Remove an old file first, so that the new one has the right mode from the beginning.
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
+// createAnew removes an old file first, so that the new one has the right mode from the beginning.
+func createAnew(path string, mode os.FileMode) (*os.File, error) {
+	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
 	}
-	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
+	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+}
+
+// Replace calls fill to write next, a new file in the folder of path, and then renames next to path.
+// It has the guarantees of WriteFileAtomic. It closes next, and removes it after an error.
+func Replace(path string, next *os.File, fill func() error) error {
+	err := fill()
 	if err == nil {
-		err = f.Sync()
+		err = next.Sync()
 	}
-	return errors.Join(err, f.Close())
+	err = cmp.Or(err, next.Close()) // Windows cannot rename or remove an open file
+	if err == nil {
+		err = os.Rename(next.Name(), path)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(next.Name()))
+	}
+	return SyncDir(filepath.Dir(path))
 }
 
 // mkdir creates a folder that only its owner may enter, and makes its name survive a power loss.

@@ -40,13 +40,7 @@ func (f Folder) Put(ctx context.Context, name string, content io.Reader, size in
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(fill(ctx, part, content), part.Close()); err == nil {
-		err = os.Rename(part.Name(), f.Path(name))
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(part.Name()))
-	}
-	return datadir.SyncDir(f.Dir)
+	return datadir.Replace(f.Path(name), part, func() error { return fill(ctx, part, content) })
 }
 
 func fill(ctx context.Context, file *os.File, content io.Reader) error {

@@ -28,18 +28,8 @@ func Edit(ctx context.Context, path string, patience time.Duration, change func(
 	if err != nil {
 		return err
 	}
-	err = fill(next, path, change)
-	if closing := next.Close(); err == nil {
-		err = closing
-	}
-	if err == nil {
-		err = os.Rename(next.Name(), path)
-	}
-	if err != nil {
-		_ = os.Remove(next.Name()) // the next editor names a file that is left
-		return err
-	}
-	return errors.Join(user.Restore(), datadir.SyncDir(filepath.Dir(path)))
+	err = datadir.Replace(path, next, func() error { return fill(next, path, change) })
+	return errors.Join(err, user.Restore())
 }
 
 func claim(ctx context.Context, lock string, patience time.Duration) (*os.File, error) {
@@ -78,8 +68,6 @@ func fill(next *os.File, path string, change func([]byte) ([]byte, error)) error
 	if text, err = change(text); err != nil {
 		return err
 	}
-	if _, err := next.Write(text); err != nil {
-		return err
-	}
-	return next.Sync()
+	_, err = next.Write(text)
+	return err
 }
