@@ -22,7 +22,7 @@ func TestImportRules(t *testing.T) {
 	}
 	// The allowed imports of a package and of the packages below it. The longest matching prefix
 	// applies. Every package may import mesh/wire, and those of a node also internal/base/backoff, internal/base/fair,
-	// internal/base/walltime, internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
+	// internal/base/walltime, textfile, internal/api/refusal and internal/seam. Parts of a node may import only parts further down in this list.
 	all := []string{"imroute/"}
 	allowed := map[string][]string{
 		"imroute/cli":           {"imroute/node", "imroute/cli", "imroute/testdata/d1http", "imroute/testdata/ports", "imroute/testdata/tier", "imroute/testdata/wait"},
@@ -75,15 +75,16 @@ func TestImportRules(t *testing.T) {
 			"imroute/node/internal/front/direct", "imroute/node/internal/front/wsconn",
 			"imroute/node/internal/front/jsonframe", "imroute/node/recent", "imroute/node/work",
 		},
-		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/reload", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
+		"imroute/node/webhook": {"imroute/node/admin", "imroute/node/auth", "imroute/node/work", "imroute/node/internal/base/budget"},
 		"imroute/node/admin": {
 			"imroute/node/internal/api/profiles", "imroute/node/admin", "imroute/node/internal/seam/adminseam",
 			"imroute/node/auth", "imroute/node/guard", "imroute/node/work", "imroute/node/reload",
 			"imroute/node/internal/front/proxy", "imroute/node/internal/api/apiid",
 			"imroute/node/internal/base/budget",
 		},
-		"imroute/node/auth":     {"imroute/node/reload"},
-		"imroute/node/passwd":   {"imroute/node/reload"},
+		"imroute/node/auth":     {},
+		"imroute/node/passwd":   {},
+		"imroute/node/textfile": {},
 		"imroute/node/datadir":  {},
 		"imroute/node/discover": {"imroute/node/work", "imroute/node/guard"},
 		"imroute/node/assign":   {},
@@ -156,7 +157,7 @@ func TestImportRules(t *testing.T) {
 	const store = "imroute/node/internal/history"
 	allowed[store+"/embedded"] = append(parts("datadir", "internal/base/scrub"), allowed[store]...)
 	allowed["imroute/node/internal/base/scrub"] = []string{"imroute/node/clock"}
-	allowed[store+"/postgres"] = append([]string{"imroute/node/reload"}, allowed[store]...)
+	allowed[store+"/postgres"] = allowed[store]
 	allowed[store+"/historytest"] = allowed[store]
 	allowed[store+"/homes"] = append([]string{store + "/embedded", store + "/postgres"}, allowed[store]...)
 	seen := 0
@@ -182,7 +183,7 @@ func TestImportRules(t *testing.T) {
 		if strings.HasPrefix(p.ImportPath, "imroute/node/") {
 			common = append(common, "imroute/node/internal/base/backoff", "imroute/node/internal/seam")
 			common = append(common, "imroute/node/internal/base/fair", "imroute/node/internal/api/refusal")
-			common = append(common, "imroute/node/internal/api/order")
+			common = append(common, "imroute/node/internal/api/order", "imroute/node/textfile")
 			common = append(common, "imroute/node/internal/base/walltime")
 		}
 		for _, imp := range p.Imports {

@@ -17,6 +17,7 @@ import (
 	"imroute/node/internal/mqtt/listener"
 	"imroute/node/member"
 	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // Names of the certificates that the cluster issues.
@@ -30,7 +31,7 @@ func (n *Node) trackCertificates() {
 	n.files.Track(meshCertificate, func() []*x509.Certificate { return reload.Chain(&n.self.Identity().Cert) })
 	n.files.Track(adminCertificate, func() []*x509.Certificate { return reload.Chain(n.member.IssuedAdminCertificate()) })
 	for name, path := range n.cfg.outboundCertificates() {
-		text, _ := reload.ReadText(path, 1<<20) // whoever uses the file reports its faults
+		text, _ := textfile.Read(path, 1<<20) // whoever uses the file reports its faults
 		certificates := reload.ParseCertificates(text)
 		n.files.Track(name, func() []*x509.Certificate { return certificates })
 	}

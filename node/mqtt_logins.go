@@ -9,7 +9,7 @@ import (
 	"imroute/node/internal/access/acl"
 	"imroute/node/internal/base/settled"
 	"imroute/node/passwd"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // hasAccounts reports whether MQTT clients can log in by user name, or without one.
@@ -55,7 +55,7 @@ func (n *Node) openAccounts() (d *accounts.Directory, err error) {
 const maxAccountsFile = 256 << 20 // bytes; about two million users
 
 func loaderOf[Content any](path string, parse func([]byte) (Content, error), set func(Content)) func() error {
-	read := func(path string) ([]byte, error) { return reload.ReadText(path, maxAccountsFile) }
+	read := func(path string) ([]byte, error) { return textfile.Read(path, maxAccountsFile) }
 	return settled.Loader(path, read, parse, set)
 }
 

@@ -128,7 +128,11 @@ func newOutputCmd(a *kit.App, o output) *cobra.Command {
 			return kit.Args(0)(cmd, args)
 		},
 		RunE: func(_ *cobra.Command, args []string) (err error) {
-			v.Hosts = append(v.Hosts, kit.SplitAddrs(args...)...)
+			more, err := flagkind.IsAddresses.Split(strings.Join(args, "\n"))
+			if err != nil {
+				return kit.Usage("", "--hosts: %w", err)
+			}
+			v.Hosts = append(v.Hosts, more...)
 			v.dropFinalDots()
 			v.Image = cmp.Or(v.Image, "imroute:"+strings.ReplaceAll(v.Version, "+", "-")) // a tag has no +
 			if err := v.check(o.use); err != nil {

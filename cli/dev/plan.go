@@ -2,7 +2,6 @@ package dev
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"io/fs"
 	"net"
@@ -13,6 +12,7 @@ import (
 	"imroute/cli/kit"
 	"imroute/cli/serve"
 	"imroute/mesh/wire"
+	"imroute/node/textfile"
 )
 
 // portStep is the distance between the ports of two nodes. The last digit of a port tells its
@@ -116,7 +116,7 @@ func readCluster(path string) (c clusterFile, err error) {
 	if err != nil {
 		return c, kit.Fail("data", "check --data", "%w", err)
 	}
-	if err := json.Unmarshal(b, &c); err != nil {
+	if err := textfile.UnmarshalJSON(b, &c); err != nil {
 		return c, kit.Fail("data", "remove that file: only the former port numbers are lost", "%s is damaged: %w", path, err)
 	}
 	return c, nil

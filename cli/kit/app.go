@@ -17,7 +17,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/clock"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // App is one run of imctl. Several goroutines may print at once. All else belongs to the goroutine
@@ -139,8 +139,8 @@ func Interrupted(ctx context.Context) bool { return errors.Is(context.Cause(ctx)
 // maxFile is the most bytes of a file with settings.
 const maxFile = 1 << 20
 
-// ReadFile reads a file with settings, however an editor saved it: see reload.ReadText.
-func ReadFile(path string) ([]byte, error) { return reload.ReadText(path, maxFile) }
+// ReadFile reads a file with settings: see textfile.Read.
+func ReadFile(path string) ([]byte, error) { return textfile.Read(path, maxFile) }
 
 // ReadSecret reads a file that holds one token or secret.
 func ReadSecret(path string) (string, error) {

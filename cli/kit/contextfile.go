@@ -12,9 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"imroute/cli/internal/owner"
 	"imroute/mesh/wire"
 	"imroute/node/datadir"
+	"imroute/node/textfile"
 )
 
 // ClusterContext is what imctl remembers of a cluster, so that commands need no flags.
@@ -123,7 +126,7 @@ func ReadContextFile(path string) (ContextFile, error) {
 
 func parseContextFile(b []byte) (ContextFile, error) {
 	var f ContextFile
-	if err := json.Unmarshal(b, &f); err != nil {
+	if err := textfile.UnmarshalJSON(b, &f); err != nil {
 		return ContextFile{}, err
 	}
 	if f.Version != contextVersion {
@@ -214,7 +217,7 @@ func (a *App) UpdateContext(change func(*ContextFile) error) error {
 	if err := change(&f); err != nil {
 		return err
 	}
-	b, err := json.MarshalIndent(f, "", "  ")
+	b, err := textfile.MarshalJSON(f, jsontext.WithIndent("  "))
 	if err != nil {
 		return Fail("context", "", "cannot write the context file: %w", err)
 	}

@@ -2,13 +2,14 @@ package ops
 
 import (
 	"context"
-	"encoding/json"
 
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
 
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/admin"
+	"imroute/node/textfile"
 )
 
 // checkRoom checks the flags of "group set" that the store keeps.
@@ -16,8 +17,11 @@ func checkRoom(cmd *cobra.Command, change *admin.GroupChange) error {
 	if cmd.Flags().Changed("history") && change.History != admin.HistoryAll && change.History != admin.HistoryJoined {
 		return kit.Usage("", "--history is %q: want all or joined", change.History)
 	}
-	if cmd.Flags().Changed("data") && !json.Valid([]byte(change.Data)) {
-		return kit.Usage(`write it as in --data '{"title":"Billing"}'; --data null removes it`, "--data is not JSON")
+	if !cmd.Flags().Changed("data") {
+		return nil
+	}
+	if err := textfile.UnmarshalJSON([]byte(change.Data), new(jsontext.Value)); err != nil {
+		return kit.Usage(`write it as in --data '{"title":"Billing"}'; --data null removes it`, "--data is not JSON: %w", err)
 	}
 	return nil
 }

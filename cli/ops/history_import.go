@@ -2,19 +2,19 @@ package ops
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/spf13/cobra"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"imroute/cli/kit"
 	"imroute/node/admin"
+	"imroute/node/textfile"
 )
 
 // importBytes is the size of input after which a request is sent. Its last message may exceed that.
@@ -23,9 +23,10 @@ const importBytes = 128 << 10
 func (o *historyOptions) newImportCmd() *cobra.Command {
 	return &cobra.Command{
 		Use: "import", Short: "Store messages from another system, with their original times",
-		Long: `Import reads messages from standard input, one JSON object each, the oldest first. It appends them
-to their conversations. They cause no push and do not count as unread. Each has a key, such as its id
-in the other system, so after an error the same input can be imported again.`,
+		Long: `Import reads messages from standard input, one JSON object each, the oldest first. The objects follow
+each other, or are in a JSON array. Import appends them to their conversations. They cause no push and
+do not count as unread. Each has a key, such as its id in the other system, so after an error the same
+input can be imported again.`,
 		Example: `  echo '{"key":"1","from":"ann","kind":"user","to":"bob","time":"2024-05-01T12:00:00Z","payload":"hi"}' | imctl conversation import`,
 		Args:    kit.Args(0),
 		RunE:    func(cmd *cobra.Command, _ []string) error { return o.importAll(cmd.Context()) },
@@ -33,13 +34,16 @@ in the other system, so after an error the same input can be imported again.`,
 }
 
 func (o *historyOptions) importAll(ctx context.Context) error {
-	input := json.NewDecoder(transform.NewReader(o.IO.In, unicode.BOMOverride(transform.Nop)))
-	input.DisallowUnknownFields()
+	input := jsontext.NewDecoder(textfile.NewReader(o.IO.In))
 	done := 0
 	for {
 		some, err := readImported(input)
 		if err != nil {
-			return kit.Usage("", "message %d of the input: %v", done+len(some)+1, err)
+			hint := ""
+			if done > 0 {
+				hint = fmt.Sprintf("the first %d messages are imported; correct the input, and import all of it again", done)
+			}
+			return kit.Usage(hint, "message %d of the standard input: %v", done+len(some)+1, err)
 		}
 		if len(some) == 0 {
 			return o.Answer(map[string]int{"messages": done}, func() { o.Printf("%s imported\n", kit.Plural(done, "message", "messages")) })
@@ -59,17 +63,20 @@ func (o *historyOptions) importAll(ctx context.Context) error {
 }
 
 // readImported returns the messages of the next request, and none at the end of the input.
-func readImported(input *json.Decoder) (some []admin.ImportedMessage, _ error) {
+func readImported(input *jsontext.Decoder) (some []admin.ImportedMessage, _ error) {
 	for start := input.InputOffset(); len(some) < admin.MaxImport && input.InputOffset()-start < importBytes; {
-		var m struct {
-			admin.ImportedMessage
-			Time importedTime `json:"time"`
-		}
-		err := input.Decode(&m)
+		value, err := nextImported(input)
 		if errors.Is(err, io.EOF) {
 			break
 		}
 		if err != nil {
+			return some, textfile.JSONError(err)
+		}
+		var m struct {
+			admin.ImportedMessage
+			Time importedTime `json:"time"`
+		}
+		if err := textfile.UnmarshalJSON(value, &m, json.RejectUnknownMembers(true)); err != nil {
 			return some, err
 		}
 		m.ImportedMessage.Time = time.Time(m.Time)
@@ -78,16 +85,25 @@ func readImported(input *json.Decoder) (some []admin.ImportedMessage, _ error) {
 	return some, nil
 }
 
+// nextImported returns the next value, and skips the brackets of an array around the values.
+func nextImported(input *jsontext.Decoder) (jsontext.Value, error) {
+	for kind := input.PeekKind(); kind == ']' || kind == '[' && input.StackDepth() == 0; kind = input.PeekKind() {
+		if _, err := input.ReadToken(); err != nil {
+			return nil, err
+		}
+	}
+	return input.ReadValue()
+}
+
 // importedTime reads the spellings of admin.ParseTime.
 type importedTime time.Time
 
 func (t *importedTime) UnmarshalJSON(value []byte) error {
-	text := string(value)
-	_ = json.Unmarshal(value, &text) // a value that is no string stays, and is refused
-	parsed, err := admin.ParseTime(text)
+	text, err := jsontext.AppendUnquote(nil, value)
 	if err != nil {
-		return fmt.Errorf(`field "time": %w`, err)
+		text = value // it is no string, and is refused
 	}
+	parsed, err := admin.ParseTime(string(text))
 	*t = importedTime(parsed)
-	return nil
+	return err
 }

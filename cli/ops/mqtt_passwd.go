@@ -16,7 +16,7 @@ import (
 	"imroute/cli/internal/flagkind"
 	"imroute/cli/kit"
 	"imroute/node/passwd"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 type passwdOptions struct {
@@ -109,6 +109,9 @@ func (o *passwdOptions) run(ctx context.Context) error {
 }
 
 func (o *passwdOptions) edit(text []byte, hash passwd.Hash) (edited []byte, done string, err error) {
+	if text, err = textfile.Decode(text); err != nil {
+		return nil, "", kit.Fail("passwd", "", "%s: %w", o.file, err)
+	}
 	rest, known := passwd.Delete(text, o.user)
 	switch {
 	case o.fromText:
@@ -143,7 +146,10 @@ func (o *passwdOptions) readPassword(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	password := strings.TrimSuffix(strings.TrimSuffix(string(reload.UTF8(text)), "\n"), "\r")
+	if text, err = textfile.DecodeMarked(text); err != nil { // MQTT allows any bytes in a password
+		return "", kit.Usage("", "the standard input: %w", err)
+	}
+	password := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")
 	if len(password) > maxPassword || strings.ContainsAny(password, "\r\n") {
 		return "", kit.Usage("", "the standard input must have one line with the password, of at most %d bytes", maxPassword)
 	}

@@ -67,6 +67,15 @@ func TestPasswd(t *testing.T) {
 	}
 }
 
+func TestPasswdKeepsTheBytesOfAPassword(t *testing.T) {
+	for input, want := range map[string]string{"gr\xfc\xdfe\n": "gr\xfc\xdfe", "\xff\xfe\xfc\x00\r\x00\n\x00": "ü"} {
+		file := filepath.Join(t.TempDir(), "passwords")
+		if code, said := runPasswd(t, input, "-c", file, "ann"); code != 0 || !usersOf(t, file)["ann"].Matches(want) {
+			t.Errorf("%q: exit code %d, %s", input, code, said)
+		}
+	}
+}
+
 func TestPasswdKeepsTheFile(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("needs links and permissions")

@@ -18,6 +18,7 @@ import (
 	"imroute/cli/internal/owner"
 	"imroute/cli/kit"
 	"imroute/node/member"
+	"imroute/node/textfile"
 )
 
 type raftRecoverOptions struct {
@@ -220,7 +221,6 @@ func readPeers(path string) ([]member.RecoverPeer, error) {
 //     with such a list in "peers", like the output of "raft peers --output json". A comma before
 //     the end of a list is allowed, because users delete lines from that output.
 func parsePeers(b []byte) ([]member.RecoverPeer, error) {
-	b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf")) // some editors write a byte order mark
 	if s := bytes.TrimSpace(b); len(s) > 0 && (s[0] == '{' || s[0] == '[') {
 		return parsePeersJSON(s)
 	}
@@ -255,7 +255,7 @@ func parsePeersJSON(b []byte) ([]member.RecoverPeer, error) {
 	var list struct {
 		Peers []json.RawMessage `json:"peers"`
 	}
-	if err := json.Unmarshal(b, &list); err != nil {
+	if err := textfile.UnmarshalJSON(b, &list); err != nil {
 		return nil, err
 	}
 	var peers []member.RecoverPeer
@@ -263,10 +263,10 @@ func parsePeersJSON(b []byte) ([]member.RecoverPeer, error) {
 		p := struct {
 			Name  string `json:"name"`
 			ID    string `json:"id"`
-			Voter bool   `json:"voter"`
-		}{Voter: true}
+			Voter *bool  `json:"voter"`
+		}{Voter: new(true)}
 		if json.Unmarshal(raw, &p.Name) != nil {
-			if err := json.Unmarshal(raw, &p); err != nil {
+			if err := textfile.UnmarshalJSON(raw, &p); err != nil {
 				return nil, fmt.Errorf("peer %d: %w", i+1, err)
 			}
 		}
@@ -274,7 +274,10 @@ func parsePeersJSON(b []byte) ([]member.RecoverPeer, error) {
 		if node == "" {
 			return nil, fmt.Errorf("peer %d has neither a name nor an id", i+1)
 		}
-		peers = append(peers, member.RecoverPeer{Node: node, Voter: p.Voter})
+		if p.Voter == nil {
+			return nil, fmt.Errorf(`peer %d: field "voter": want true or false`, i+1)
+		}
+		peers = append(peers, member.RecoverPeer{Node: node, Voter: *p.Voter})
 	}
 	return peers, nil
 }

@@ -13,8 +13,8 @@ import (
 func TestParsePeers(t *testing.T) {
 	a, b := member.RecoverPeer{Node: "n1", Voter: true}, member.RecoverPeer{Node: "n4", Voter: false}
 	for in, want := range map[string][]member.RecoverPeer{
-		"n1\nn4 non-voter\n": {a, b},
-		"\ufeff# left\r\n n1 voter # first\r\n\r\nn4 non-voter": {a, b},
+		"n1\nn4 non-voter\n":                              {a, b},
+		"# left\r\n n1 voter # first\r\n\r\nn4 non-voter": {a, b},
 		`["n1"]`: {a},
 		`[{"name":"n1"},{"id":"n4","name":"x","voter":false}]`: {a, b},
 		// Output of "raft peers --output json", after the last two entries were deleted.
@@ -26,7 +26,7 @@ func TestParsePeers(t *testing.T) {
 			t.Errorf("%q: %v, %v, want %v", in, got, err, want)
 		}
 	}
-	for _, in := range []string{"n1 n2", "n1 nonvoter", "{", `[{"voter":true}]`, `[3]`, `[""]`, `{"peers":3}`} {
+	for _, in := range []string{"n1 n2", "n1 nonvoter", "{", `[{"voter":true}]`, `[3]`, `[""]`, `{"peers":3}`, `[{"name":"n1","voter":null}]`} {
 		if got, err := parsePeers([]byte(in)); err == nil {
 			t.Errorf("%q was taken for %v", in, got)
 		}

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"imroute/cli/kit"
+	"imroute/node/reload"
 )
 
 // readFile sets the flags that a configuration file names.
@@ -40,8 +41,8 @@ func (s *sources) applyFile(b []byte) error {
 	if doc.Kind == yaml.MappingNode && len(doc.Content)/2 > maxKeys {
 		return fmt.Errorf("the file has more than %d keys", maxKeys)
 	}
-	var file map[string]yaml.Node
-	if err := doc.Decode(&file); err != nil {
+	file, err := reload.YAMLMapping(doc)
+	if err != nil {
 		return err
 	}
 	for _, key := range slices.Sorted(maps.Keys(file)) {

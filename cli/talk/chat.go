@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -159,6 +161,10 @@ func (o *chatOptions) sayAll(ctx context.Context, room *chatRoom, lines *chatLin
 			continue
 		case words[0][0] == '/':
 			room.told(chatEvent{Event: "unknown", Text: "unknown command " + words[0] + ", /help lists them (//… sends a line that begins with /)"})
+			continue
+		}
+		if !utf8.ValidString(text) {
+			room.told(chatEvent{Event: "unsent", Text: strconv.QuoteToASCII(text), Reason: "not valid UTF-8"})
 			continue
 		}
 		if len(text) > chatMaxText {

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -275,8 +276,11 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 		return errors.New("not valid UTF-8")
 	}
 	var m map[string]json.RawMessage
-	if err := json.Unmarshal(b, &m); err != nil {
-		return fmt.Errorf("not a JSON object: %w", err)
+	err := json.Unmarshal(b, &m)
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("not a JSON object: %w", syntax)
+	} else if err != nil {
+		return errors.New("not a JSON object")
 	}
 	maps.DeleteFunc(m, func(_ string, raw json.RawMessage) bool { return string(raw) == "null" })
 	var name string
@@ -317,7 +321,6 @@ func unmarshalFrameJSON(b []byte, f *Frame) error {
 	if m["payload"] != nil && m["payload_b64"] != nil {
 		return errors.New("payload: give either payload or payload_b64")
 	}
-	var err error
 	if text != "" {
 		f.Payload = []byte(text)
 	} else if f.Payload, err = base64.StdEncoding.DecodeString(b64); err != nil {
@@ -349,6 +352,12 @@ func readBundleJSON(raw json.RawMessage, slots *[]uint32) error {
 func readJSON(raw json.RawMessage, field any) (err error) {
 	if raw == nil {
 		return nil
+	}
+	switch field.(type) {
+	case *string, *[]string, *[]Ref, *[]Reaction: // encoding/json would put U+FFFD in its place
+		if bytes.Contains(raw, []byte(`\u`)) && !jsontext.Value(raw).IsValid(jsontext.AllowDuplicateNames(true)) {
+			return errors.New("half of a surrogate pair is no text")
+		}
 	}
 	switch v := field.(type) {
 	case *string:

@@ -106,6 +106,29 @@ func TestUnmarshalFrameJSON(t *testing.T) {
 	}
 }
 
+func TestFrameJSONChangesNoText(t *testing.T) {
+	for member, want := range map[string]string{
+		`"payload":"a\ud83d"`:            "payload",
+		`"to":"\ude00"`:                  "to",
+		`"ids":["a","\ud83d\u0041"]`:     "ids",
+		`"refs":[{"to":"\ud83d"}]`:       "refs",
+		`"reactions":[{"key":"\ud83d"}]`: "reactions",
+	} {
+		err := UnmarshalFrameJSON([]byte(`{"type":"send",`+member+`}`), new(Frame))
+		if err == nil || !strings.HasSuffix(err.Error(), want+": half of a surrogate pair is no text") {
+			t.Errorf("%s: %v", member, err)
+		}
+	}
+	var f Frame
+	err := UnmarshalFrameJSON([]byte(`{"type":"send","unknown":"\ud83d","payload":"\ud83d\ude00\ufffd\\ud83d"}`), &f)
+	if err != nil || string(f.Payload) != "😀\uFFFD\\ud83d" {
+		t.Errorf("%q, %v", f.Payload, err)
+	}
+	if err := UnmarshalFrameJSON([]byte(`[]`), &f); err == nil || !strings.HasSuffix(err.Error(), "not a JSON object") {
+		t.Errorf("an array: %v", err)
+	}
+}
+
 func FuzzFrameJSON(f *testing.F) {
 	for _, fr := range sampleFrames() {
 		b, err := AppendFrameJSON(nil, &fr)

@@ -42,8 +42,8 @@ func EachMember(b []byte, f func(name string, value json.RawMessage) error) erro
 // Strings reads a JSON list of strings. Null is an error, as the list and as an element.
 func Strings(value json.RawMessage) ([]string, error) {
 	var list []*string
-	if err := json.Unmarshal(value, &list); err != nil {
-		return nil, err
+	if jsonv2.Unmarshal(value, &list) != nil {
+		return nil, errors.New("want a list of strings")
 	}
 	if list == nil {
 		return nil, errors.New("null is no list")

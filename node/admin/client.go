@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
+	"imroute/node/textfile"
 )
 
 // ClientConfig configures a Client.
@@ -177,9 +178,9 @@ func (c *Client) do(ctx context.Context, k call) error {
 	}
 	var body *content
 	if k.in != nil {
-		b, err := json.Marshal(k.in)
+		b, err := textfile.MarshalJSON(k.in)
 		if err != nil {
-			return &Error{Code: wire.Internal, Status: StatusInternal, Text: "encode the request: " + err.Error(), Err: err}
+			return &Error{Code: wire.BadRequest, Status: StatusBadRequest, Text: "the request cannot be written as JSON: " + err.Error(), Err: err}
 		}
 		body = &content{bytes.NewReader(b), int64(len(b)), "application/json"}
 	} else if k.upload != nil {

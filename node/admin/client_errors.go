@@ -57,8 +57,12 @@ func parseError(code int, raw []byte) *Error {
 
 // notOurs is the error for an answer that is not JSON of this API.
 func notOurs(base string, err error) *Error {
+	why := err.Error()
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok { // its text names Go types
+		why = "it has an unexpected " + e.Value
+	}
 	return &Error{
-		Status: StatusInternal, Text: fmt.Sprintf("the answer of %s cannot be read: %v", hostOf(base), err),
+		Status: StatusInternal, Text: fmt.Sprintf("the answer of %s cannot be read: %s", hostOf(base), why),
 		Hint: "is this the admin address of an imroute node?", Err: err,
 	}
 }

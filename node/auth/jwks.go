@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/MicahParks/jwkset"
+
+	"imroute/node/textfile"
 )
 
 // parseJWKS reads a JSON Web Key Set. As RFC 7517 says in section 5, it leaves out the keys that it
@@ -17,7 +19,7 @@ import (
 // publishes them. secrets allows shared secrets, which are worthless once they are published.
 func parseJWKS(b []byte, secrets bool) (keys []Key, skipped []string, err error) {
 	var top map[string]json.RawMessage
-	if err := json.Unmarshal(b, &top); err != nil {
+	if err := textfile.UnmarshalJSON(b, &top); err != nil {
 		return nil, nil, fmt.Errorf("it is not a JSON Web Key Set: %w", err)
 	}
 	var entries []json.RawMessage

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
-	"imroute/node/reload"
+	"github.com/go-json-experiment/json"
+
+	"imroute/node/textfile"
 )
 
 // maxKeyFile bounds a key file in bytes.
@@ -27,9 +27,13 @@ const maxKeyFile = 1 << 20
 // In the list, kid may be left out. Base64 may use the standard or the URL alphabet, with or without
 // padding. PEM is a public key or a certificate, for EdDSA also a PKCS #8 "PRIVATE KEY". Unknown
 // fields and repeated kids are errors. Errors name the entry and never show key material. The
-// text may have a byte order mark, and may be UTF-16.
+// text is UTF-8, or UTF-16 with a byte order mark.
 func ParseKeys(b []byte) ([]Key, error) {
-	keys, skipped, err := parseKeyFile(reload.UTF8(b))
+	text, err := textfile.Decode(b)
+	if err != nil {
+		return nil, fmt.Errorf("key file: %w", err)
+	}
+	keys, skipped, err := parseKeyFile(text)
 	if err == nil && len(keys) == 0 {
 		err = fmt.Errorf("key file: %w", errNoKeys(skipped))
 	}
@@ -70,13 +74,8 @@ type listedKey struct {
 
 func parseKeyList(b []byte) ([]Key, error) {
 	var list []listedKey
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&list); err != nil {
+	if err := textfile.UnmarshalJSON(b, &list, json.RejectUnknownMembers(true)); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, keyForms)
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("unexpected data after the list")
 	}
 	keys := make([]Key, 0, len(list))
 	known := make(map[string]bool, len(list))

@@ -14,3 +14,19 @@ func TestParseKeysReadsAnyEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestParseKeysChangesNoText(t *testing.T) {
+	for file, want := range map[string]string{
+		"[{\"kid\":\"m\xfcller\"}]":   "line 1: the text is not valid UTF-8",
+		"[\x00]\x00":                  "UTF-16 without a byte order mark",
+		`[{"kid":"\ud83d"}]`:          `field "0/kid": not valid JSON: invalid surrogate pair`,
+		`{"keys":[{"kid":"\ud83d"}]}`: "invalid surrogate pair",
+		`[{"kid":"a","kid":"b"}]`:     `"kid" is given twice`,
+		`[{"kid":1}]`:                 `field "0/kid": want text`,
+		`[[]]`:                        `field "0": want an object`,
+	} {
+		if _, err := ParseKeys([]byte(file)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", file, err, want)
+		}
+	}
+}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // keySet is the keys of a Verifier. It never changes.
@@ -35,7 +35,7 @@ func (v *Verifier) SetKeys(keys []Key) error {
 // ReadKeys replaces all keys by those of a key file: see ParseKeys. After an error the old ones stay.
 // A list or set without keys revokes all keys, and is an error only the first time.
 func (v *Verifier) ReadKeys(file string) error {
-	b, err := reload.ReadText(file, maxKeyFile)
+	b, err := textfile.Read(file, maxKeyFile)
 	if err != nil {
 		return err
 	}

@@ -132,7 +132,7 @@ func TestParseKeys(t *testing.T) {
 		asSecret("\n" + pemPublic):                                                                          "openssl rand",
 		`[{"kid":"a","alg":"EdDSA","key":"-----BEGIN nothing"}]`:                                            "PEM",
 		strings.TrimSuffix(string(file), "]") + "," + string(file[1:]):                                      "given twice",
-		string(file) + "x": "after the list",
+		string(file) + "x": "after top-level value",
 	} {
 		_, err := ParseKeys([]byte(in))
 		if err == nil || !strings.Contains(err.Error(), want) {

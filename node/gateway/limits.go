@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"imroute/mesh/wire"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // Limits bound what clients may use. Zero in any field means no limit.
@@ -77,7 +77,7 @@ func (l *Limiting) Validate() error {
 		return err
 	}
 	if l.File != "" && l.Tenants == nil {
-		b, err := reload.ReadText(l.File, maxTenantsFile)
+		b, err := textfile.Read(l.File, maxTenantsFile)
 		if err != nil {
 			return fmt.Errorf("tenants: %w", err)
 		}

@@ -59,13 +59,14 @@ func addTenants(out map[string]Limits, tenants *yaml.Node, rest Limits) error {
 	var merged map[string]yaml.Node // by the key <<
 	for pair := range slices.Chunk(tenants.Content, 2) {
 		if pair[0].ShortTag() == "!!merge" {
-			if err := (&yaml.Node{Kind: yaml.MappingNode, Content: pair}).Decode(&merged); err != nil {
+			var err error
+			if merged, err = reload.YAMLMapping(&yaml.Node{Kind: yaml.MappingNode, Content: pair}); err != nil {
 				return err
 			}
 			continue
 		}
-		var name string
-		if err := pair[0].Decode(&name); err != nil {
+		name, err := reload.YAMLKey(pair[0])
+		if err != nil {
 			return err
 		}
 		if _, twice := out[name]; twice {
@@ -101,8 +102,8 @@ func tenantLimits(n *yaml.Node, limits Limits) (Limits, error) {
 	if len(n.Content) > 10*len(fields) {
 		return limits, fmt.Errorf("line %d: too many keys (limits are %s)", n.Line, known())
 	}
-	var own map[string]yaml.Node
-	if err := n.Decode(&own); err != nil {
+	own, err := reload.YAMLMapping(n)
+	if err != nil {
 		return limits, fmt.Errorf("%w (limits are %s)", err, known())
 	}
 	for key, value := range own {
@@ -111,7 +112,7 @@ func tenantLimits(n *yaml.Node, limits Limits) (Limits, error) {
 			return limits, fmt.Errorf("line %d: field %.80s not found (limits are %s)", value.Line, key, known())
 		}
 		if err := readLimit(&value, strings.HasSuffix(key, "-bytes"), to); err != nil {
-			return limits, fmt.Errorf("line %d: %.80q: %w", value.Line, value.Value, err)
+			return limits, fmt.Errorf("line %d: %s: %.80q: %w", value.Line, key, value.Value, err)
 		}
 	}
 	return limits, nil
@@ -119,19 +120,19 @@ func tenantLimits(n *yaml.Node, limits Limits) (Limits, error) {
 
 var digits = regexp.MustCompile(`^\d+$`)
 
-// readLimit reads a whole number, or a size. An empty value changes nothing.
+// readLimit reads a whole number, or a size.
 func readLimit(n *yaml.Node, size bool, to *int) (err error) {
 	var text string
 	switch {
-	case n.ShortTag() == "!!null":
-		return nil
-	case n.Decode(&text) != nil:
+	case n.Decode(&text) != nil, text == "":
 	case digits.MatchString(text): // YAML would read 010 as eight
 		if *to, err = strconv.Atoi(text); err == nil {
 			return nil
 		}
 	case n.ShortTag() == "!!int":
-		return n.Decode(to)
+		if n.Decode(to) == nil {
+			return nil
+		}
 	case size:
 		count, err := reload.ParseSize(text)
 		*to = int(min(count, math.MaxInt))

@@ -26,7 +26,7 @@ func TestTenantsAsPeopleSaveThem(t *testing.T) {
 	for _, text := range []string{
 		"acme: {tenant-sessions: 10, client-bytes: 1000000}\n007: {tenant-sessions: 10}",
 		"\uFEFFacme:\r\n  tenant-sessions: \"10\"\r\n  client-bytes: 1MB\r\n007: {tenant-sessions: 010}\r\n",
-		"---\nacme: {tenant-sessions: 10, client-bytes: 1 mb}\n---\n007: {tenant-sessions: 10, client-rate: }\n---\n",
+		"---\nacme: {tenant-sessions: 10, client-bytes: 1 mb}\n---\n007: {tenant-sessions: 10}\n---\n",
 		"007: &small {tenant-sessions: 10}\nacme: {<<: *small, client-bytes: 1_000_000}",
 		"<<: {acme: {}, \"007\": {tenant-sessions: 10}}\nacme: {tenant-sessions: 10, client-bytes: 1MB}",
 	} {

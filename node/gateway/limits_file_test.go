@@ -24,9 +24,13 @@ func TestTenantLimitsFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"acme:\n  tenant-rat: 1": `line 2: field tenant-rat not found`,
 		"a:\n  client-rate: -1":  "client-rate is -1", "\"a:b\": {}": "must not contain", "- a": "line 1",
-		"a: {}\na: {}": "line 2", "b:\na: {client-rate: x}": `line 2: "x": want a whole number, 0 for no limit`,
+		"a: {}\na: {}": "line 2", "b:\na: {client-rate: x}": `line 2: client-rate: "x": want a whole number, 0 for no limit`,
 		"a: 7": "line 1", "a: {client-rate: [1]}": "want a whole number", "a: {client-rate: 1.5}": `"1.5": want a whole number`,
 		"a: {client-rate: 1, client-rate: 2}": "already defined", "x: &x {client-rat: 1}\na: *x": "line 1: field client-rat not found",
+		"a:\n  tenant-rate:": `line 2: tenant-rate: "": want a whole number`, "a: {client-bytes: }": "0 for no limit",
+		"a: {client-rate: ~}": "0 for no limit", `a: {client-bytes: ""}`: "0 for no limit", "a: {client-rate: 0xffffffffffffffff}": "0 for no limit",
+		"null: {client-rate: 1}": "line 1: want a name", "a: {~: 1}": "line 1: want a name", "[a]: {}": "line 1: want a name",
+		"a: [1]": "line 1: want entries", "m\xfcller: {}": "tenants: line 1: the text is not valid UTF-8",
 		"a: {": "yaml: line", strings.Repeat("#", maxTenantsFile+1): "larger",
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

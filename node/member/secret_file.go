@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"imroute/node/discover"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 const maxSecretFile = 8 << 10
@@ -25,7 +25,7 @@ func (s *Self) currentKey() *discover.Key {
 	if info, err := os.Stat(path); s.lan.key == nil || err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
 		return nil
 	}
-	text, err := reload.ReadText(path, maxSecretFile)
+	text, err := textfile.Read(path, maxSecretFile)
 	if err != nil {
 		return nil
 	}

@@ -8,17 +8,21 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // Parse returns the hash of each user in a password file. Of several lines for one user, the last one
 // counts. An error begins with the number of the line.
 //
-// All functions of this package read UTF-8 and UTF-16, with or without a byte order mark, and with the
-// line ends of Unix or Windows. Those that return a file write UTF-8, and keep comments and line ends.
+// All functions of this package read UTF-8, and UTF-16 with a byte order mark, with the line ends of Unix
+// or Windows. They refuse other text. Those that return a file write UTF-8, and keep comments and line ends.
 func Parse(text []byte) (map[string]Hash, error) {
+	lines, err := linesOf(text)
+	if err != nil {
+		return nil, err
+	}
 	users := map[string]Hash{}
-	for i, l := range linesOf(text) {
+	for i, l := range lines {
 		if l.isComment() {
 			continue
 		}
@@ -42,7 +46,11 @@ func Set(text []byte, user string, h Hash) ([]byte, error) {
 	if h.kind == "" {
 		return nil, errors.New("the hash is empty")
 	}
-	lines, found := linesOf(text), false
+	lines, err := linesOf(text)
+	if err != nil {
+		return nil, err
+	}
+	found := false
 	for i, l := range lines {
 		if l.isOf(user) {
 			lines[i], found = lineFor(user, h, l.end()), true
@@ -61,9 +69,12 @@ func Set(text []byte, user string, h Hash) ([]byte, error) {
 	return join(append(lines, lineFor(user, h, end))), nil
 }
 
-// Delete returns a file without a user.
+// Delete returns a file without a user. If the text is not valid, it finds none and returns the file as it is.
 func Delete(text []byte, user string) (rest []byte, found bool) {
-	lines := linesOf(text)
+	lines, err := linesOf(text)
+	if err != nil {
+		return text, false
+	}
 	before := len(lines)
 	lines = slices.DeleteFunc(lines, func(l line) bool { return l.isOf(user) })
 	return join(lines), len(lines) < before
@@ -71,12 +82,14 @@ func Delete(text []byte, user string) (rest []byte, found bool) {
 
 // HashPlain returns a file in which each line USER:PASSWORD has a hash instead. Hashes stay as they are.
 func HashPlain(text []byte, kind Kind) ([]byte, error) {
-	lines := linesOf(text)
+	lines, err := linesOf(text)
+	if err != nil {
+		return nil, err
+	}
 	for i, l := range lines {
 		if l.isComment() {
 			continue
 		}
-		var err error
 		if lines[i], err = l.hashed(kind); err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
@@ -90,8 +103,8 @@ func checkName(user string) error {
 		return errors.New("the user name is empty")
 	case !utf8.ValidString(user) || strings.ContainsFunc(user, unicode.IsControl) || strings.Contains(user, ":"):
 		return fmt.Errorf("user name %.64q: want UTF-8 without a colon or a control character", user)
-	case trim(user) != user || strings.HasPrefix(user, "#"):
-		return fmt.Errorf("user name %.64q: it must not begin with # or have blanks at its ends", user)
+	case trim(user) != user || strings.HasPrefix(user, "#") || strings.HasPrefix(user, textfile.Mark):
+		return fmt.Errorf("user name %.64q: it must not begin with # or a byte order mark, or have blanks at its ends", user)
 	}
 	return nil
 }
@@ -101,11 +114,12 @@ type line string
 
 func lineFor(user string, h Hash, end string) line { return line(user + ":" + h.String() + end) }
 
-func linesOf(text []byte) (lines []line) {
-	for l := range strings.Lines(string(reload.UTF8(text))) {
+func linesOf(file []byte) (lines []line, err error) {
+	text, err := textfile.Decode(file)
+	for l := range strings.Lines(string(text)) {
 		lines = append(lines, line(l))
 	}
-	return lines
+	return lines, err
 }
 
 func join(lines []line) (text []byte) {
@@ -115,8 +129,7 @@ func join(lines []line) (text []byte) {
 	return text
 }
 
-// trim also removes the byte order mark of a file that was appended to another one.
-func trim(s string) string { return strings.Trim(s, " \t\r\n\v\f\uFEFF") }
+func trim(s string) string { return strings.Trim(s, " \t\r\n\v\f") }
 
 func (l line) end() string {
 	switch {
@@ -139,9 +152,6 @@ func (l line) isOf(user string) bool {
 }
 
 func (l line) split() (user, secret string, err error) {
-	if !utf8.ValidString(string(l)) || strings.Contains(string(l), "\x00") {
-		return "", "", errors.New("this is neither UTF-8 nor UTF-16: save the file as UTF-8")
-	}
 	user, secret, _ = strings.Cut(string(l), ":")
 	user, secret = trim(user), trim(secret)
 	if user == "" || secret == "" {

@@ -93,7 +93,7 @@ var faulty = map[string]string{
 	"bob:$6$!$hunter2":         "salt",
 	"bob:$7$0$AAAA$AAAA":       "rounds",
 	"bob:$7$99999999$AAAA$AAA": "rounds",
-	"zo\xeb:" + ofSHA512:       "save the file as UTF-8",
+	"zo\xeb:" + ofSHA512:       "save it as UTF-8",
 
 	"bob:$argon2id$v=19$m=4000000,t=1,p=1$AAAA$AAAAAAAA": "memory",
 	"bob:$argon2id$v=19$m=64,t=1,p=256$AAAA$AAAAAAAA":    "lanes",
@@ -165,9 +165,6 @@ func FuzzParse(f *testing.F) {
 			if again, err := ParseHash(h.String()); err != nil || !again.Equal(h) {
 				t.Fatalf("%s does not come back: %v", h, err)
 			}
-		}
-		if len(users) == 0 { // comments may have any bytes, and an edit can make them look like UTF-16
-			return
 		}
 		edited, _ := Set(text, "ann", added)
 		users["ann"] = added

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"imroute/node/textfile"
 	"imroute/node/work"
 )
 
@@ -128,10 +129,13 @@ func get(ctx context.Context, url string) ([]byte, error) {
 		return nil, fmt.Errorf("%s answered %s", url, a.Status)
 	}
 	b, err := io.ReadAll(io.LimitReader(a.Body, mostBytes+1))
-	if err == nil && len(b) > mostBytes {
-		err = fmt.Errorf("%s answered with more than %d bytes", url, mostBytes)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(b) > mostBytes:
+		return nil, fmt.Errorf("%s answered with more than %d bytes", url, mostBytes)
 	}
-	return UTF8(b), err
+	return textfile.Content(url, b)
 }
 
 // Certificate returns the TLS configuration of a server with the certificate in two PEM files.
@@ -161,11 +165,11 @@ func (f *Files) Certificate(flags, certFile, keyFile string) (*tls.Config, error
 }
 
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := ReadText(certFile, mostBytes)
+	cert, err := textfile.Read(certFile, mostBytes)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := ReadText(keyFile, mostBytes)
+	key, err := textfile.Read(keyFile, mostBytes)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -23,6 +23,7 @@ import (
 	"imroute/node/clock"
 	"imroute/node/internal/base/backoff"
 	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 const (
@@ -68,7 +69,7 @@ const maxPEM = 1 << 20
 func (e *Export) tlsConfig() (*tls.Config, error) {
 	secure := &tls.Config{MinVersion: tls.VersionTLS12}
 	if e.caFile != "" {
-		pem, err := reload.ReadText(e.caFile, maxPEM)
+		pem, err := textfile.Read(e.caFile, maxPEM)
 		if err != nil {
 			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
 		}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"imroute/mesh/wire"
 	"imroute/node/auth"
 	"imroute/node/internal/base/budget"
@@ -144,6 +146,9 @@ func denial(body []byte) string {
 	}
 	if json.Unmarshal(body, &said) != nil {
 		return ""
+	}
+	if !jsontext.Value(body).IsValid(jsontext.AllowDuplicateNames(true)) {
+		return "the back end has refused with a reason that is not valid UTF-8"
 	}
 	text := strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {

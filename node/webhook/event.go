@@ -31,7 +31,7 @@ import (
 
 	"imroute/mesh/wire"
 	"imroute/node/admin"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // Kinds of events.
@@ -130,7 +130,7 @@ var ErrSignature = errors.New("the signature is invalid")
 // Verify checks the value of SignatureHeader against the received body, for back ends in Go. It
 // refuses signatures further than tolerance from now, so that nobody can repeat an old request. A
 // tolerance of 0 accepts any time. The secret may be the content of the nodes' file, with its line
-// end, with a byte order mark or in UTF-16.
+// end and its byte order mark, which UTF-16 needs.
 func Verify(secret, header string, body []byte, now time.Time, tolerance time.Duration) error {
 	var t string
 	var sums []string
@@ -155,7 +155,11 @@ func Verify(secret, header string, body []byte, now time.Time, tolerance time.Du
 			return nil
 		}
 	}
-	if read := strings.TrimSpace(string(reload.UTF8([]byte(secret)))); len(read) >= MinSecret && read != secret {
+	text, err := textfile.DecodeMarked([]byte(secret))
+	if err != nil {
+		return fmt.Errorf("%w: the secret: %w", ErrSignature, err)
+	}
+	if read := strings.TrimSpace(string(text)); len(read) >= MinSecret && read != secret {
 		return Verify(read, header, body, now, tolerance)
 	}
 	return ErrSignature

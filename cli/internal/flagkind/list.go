@@ -1,11 +1,14 @@
 package flagkind
 
 import (
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"io"
 	"strings"
 	"unicode"
+
+	"imroute/node/textfile"
 )
 
 // Split reads the items of a list, which commas or line ends separate. An item in double quotes may
@@ -13,7 +16,11 @@ import (
 //
 // Split never returns nil without an error: an empty list that was given differs from none.
 func (k Kind) Split(text string) ([]string, error) {
-	reader := csv.NewReader(strings.NewReader(text))
+	decoded, err := textfile.Decode([]byte(text)) // "$(cat FILE)" brings the file's encoding along
+	if err != nil {
+		return nil, err
+	}
+	reader := csv.NewReader(bytes.NewReader(decoded))
 	reader.FieldsPerRecord, reader.TrimLeadingSpace = -1, true
 	items := []string{}
 	for {
@@ -36,7 +43,7 @@ func (k Kind) itemsOf(field string) []string {
 	if k != IsNames {
 		return Words(field)
 	}
-	if name := strings.TrimFunc(field, blank); name != "" {
+	if name := strings.TrimSpace(field); name != "" {
 		return []string{name}
 	}
 	return nil
@@ -44,8 +51,5 @@ func (k Kind) itemsOf(field string) []string {
 
 // Words splits text at commas, semicolons and white space.
 func Words(text string) []string {
-	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || blank(r) })
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ';' || unicode.IsSpace(r) })
 }
-
-// blank includes the byte order mark, which "$(cat FILE)" brings along.
-func blank(r rune) bool { return r == '\uFEFF' || unicode.IsSpace(r) }

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // chainsOf returns the lines from whose files Mosquitto may complete a listener's certificate chain. OpenSSL
@@ -45,7 +45,7 @@ func readCertificates(file string) (all []*x509.Certificate, err error) {
 	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 		return nil, err
 	}
-	text, err := reload.ReadText(file, maxFile)
+	text, err := textfile.Read(file, maxFile)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			all = append(all, c)

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // logins say whom a listener admits, and what its clients may do.
@@ -71,8 +71,11 @@ func (b *broker) checkLogins(l *listener, in logins) *obstacle {
 	}
 	if option := l.options["use_username_as_clientid"]; isTrue(option) && in.acl.given() {
 		const maxACL = 64 << 20
-		acl, err := reload.ReadText(b.pathOf(in.acl), maxACL)
-		if err != nil || bytes.Contains(acl, []byte("%c")) {
+		acl, err := textfile.Read(b.pathOf(in.acl), maxACL)
+		if err != nil {
+			return &obstacle{option, "the ACL file cannot be checked for %c: " + err.Error()}
+		}
+		if bytes.Contains(acl, []byte("%c")) {
 			return &obstacle{option, "at a node, clients choose their ids; write %u for %c in the ACL file"}
 		}
 	}

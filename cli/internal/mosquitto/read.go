@@ -15,7 +15,7 @@ import (
 	"strings"
 	"unicode"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // maxFile is the most bytes of one configuration file.
@@ -61,7 +61,7 @@ func splitLines(file, text string) (lines []line) {
 }
 
 func readLines(file string) ([]line, error) {
-	text, err := reload.ReadText(file, maxFile)
+	text, err := textfile.Read(file, maxFile)
 	return splitLines(file, string(text)), err
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"imroute/node/admin"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // decodeBody reads a request body into v, a pointer to a struct. No body counts as {}.
@@ -21,14 +21,17 @@ import (
 // so a proxy that checks the request sees the same values as this server. Text that is not valid
 // Unicode is refused, not changed.
 func decodeBody(raw []byte, v any) error {
-	raw = reload.UTF8(raw)
+	raw, err := textfile.DecodeMarked(raw) // the parser names the field that is not UTF-8
+	if err != nil {
+		return badRequest("the body is not valid JSON: %v", err)
+	}
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return nil
 	}
 	if err := checkCounts(raw); err != nil {
 		return err
 	}
-	err := json.Unmarshal(raw, v, json.RejectUnknownMembers(true), fieldReaders)
+	err = json.Unmarshal(raw, v, json.RejectUnknownMembers(true), fieldReaders)
 	if e, ok := errors.AsType[*admin.Error](err); ok {
 		return e
 	}
@@ -36,7 +39,7 @@ func decodeBody(raw []byte, v any) error {
 		return fieldError(e)
 	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return syntaxError(e)
+		return syntaxError(e, raw)
 	}
 	return err
 }
@@ -82,12 +85,12 @@ func fieldError(e *json.SemanticError) *admin.Error {
 	return badRequest("field %q: want %s, not %s", field, fieldWants(e.GoType), got)
 }
 
-func syntaxError(e *jsontext.SyntacticError) *admin.Error {
+func syntaxError(e *jsontext.SyntacticError, body jsontext.Value) *admin.Error {
 	text := strings.TrimPrefix(e.Error(), "jsontext: ")
 	switch {
 	case errors.Is(e, jsontext.ErrDuplicateName):
 		return badRequest("field %q is given twice", fieldName(e.JSONPointer))
-	case strings.Contains(text, "UTF-8"), strings.Contains(text, "surrogate"):
+	case body.IsValid(jsontext.AllowInvalidUTF8(true)):
 		return badRequest("the body is not valid Unicode: %s", text).WithHint("send binary payloads as payload_b64")
 	}
 	return badRequest("the body is not valid JSON: %s", text)
@@ -148,7 +151,7 @@ func fieldWants(t reflect.Type) string {
 // hasKey tells whether a valid body has a text in its field "key". A SendRequest cannot tell an
 // empty key from none.
 func hasKey(raw []byte) bool {
-	raw = reload.UTF8(raw)
+	raw, _ = textfile.DecodeMarked(raw) // it was decoded before
 	var body struct {
 		Key *string `json:"key"`
 	}

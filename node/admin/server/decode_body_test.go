@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"imroute/node/admin"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // TestBodyTypes: decodeBody can name and describe each field of every body.
@@ -63,7 +63,7 @@ func FuzzDecodeBody(f *testing.F) {
 		}
 		var loose struct{ Payload any }
 		_ = json.Unmarshal([]byte(body), &loose)
-		if _, isText := loose.Payload.(string); !isText && got.Payload != nil || string(reload.UTF8([]byte(body))) != body {
+		if _, isText := loose.Payload.(string); !isText && got.Payload != nil || !utf8.ValidString(body) || strings.HasPrefix(body, textfile.Mark) {
 			return // encoding/json reads neither such a payload nor a byte order mark
 		}
 		var want admin.SendRequest

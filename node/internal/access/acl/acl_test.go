@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 const sample = `topic read public/#
@@ -135,7 +135,7 @@ func TestFilesOfWindows(t *testing.T) {
 		if err := os.WriteFile(path, text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		text, err := reload.ReadText(path, len(text))
+		text, err := textfile.Read(path, len(text))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,23 +146,21 @@ func TestFilesOfWindows(t *testing.T) {
 }
 
 var faulty = map[string]string{
-	"user":              "want user NAME",
-	"topic":             "want topic [read",
-	"pattern  ":         "want pattern [read",
-	"topic reed a":      `"reed" is no access`,
-	"topic a b":         `"a" is no access`,
-	"topic read a/#/b":  "no topic filter",
-	"pattern read %c+":  "no topic filter",
-	"topics a":          `"topics" is unknown`,
-	"topic\ta":          "and then a space",
-	"ann:$6$salt$hash":  `"ann" is unknown`,
-	"user zo\xeb":       "save the file as UTF-8",
-	"t\x00o\x00p\x00ic": "save the file as UTF-8",
+	"user":             "want user NAME",
+	"topic":            "want topic [read",
+	"pattern  ":        "want pattern [read",
+	"topic reed a":     `"reed" is no access`,
+	"topic a b":        `"a" is no access`,
+	"topic read a/#/b": "no topic filter",
+	"pattern read %c+": "no topic filter",
+	"topics a":         `"topics" is unknown`,
+	"topic\ta":         "and then a space",
+	"ann:$6$salt$hash": `"ann" is unknown`,
 }
 
 func TestFaultyLineIsNamed(t *testing.T) {
 	for line, want := range faulty {
-		_, err := Parse([]byte("# f\xfcr alle\ntopic a\n" + line + "\n"))
+		_, err := Parse([]byte("# für alle\ntopic a\n" + line + "\n"))
 		if err == nil || !strings.HasPrefix(err.Error(), "line 3: ") || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", line, err, want)
 		}

@@ -9,10 +9,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
-// Parse reads an ACL file as reload.ReadText returns it. An error begins with the number of the line.
+// Parse reads an ACL file as textfile.Read returns it. An error begins with the number of the line.
 func Parse(text []byte) (*List, error) {
 	p := parser{list: &List{users: map[string][]rule{}}}
 	number := 0
@@ -57,9 +56,6 @@ func trim(s string) string { return strings.Trim(s, " \t\r\n\v\f") }
 func (p *parser) read(line string) error {
 	if line == "" || line[0] == '#' {
 		return nil
-	}
-	if !utf8.ValidString(line) || strings.Contains(line, "\x00") {
-		return errors.New("this is neither UTF-8 nor UTF-16: save the file as UTF-8")
 	}
 	word, rest, _ := strings.Cut(line, " ")
 	switch word {

@@ -11,17 +11,14 @@ import (
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"imroute/node/internal/base/settled"
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // maxFile limits the file in bytes. That is room for about a million entries.
@@ -48,24 +45,16 @@ type Lists struct {
 // certificates. After an error the former lists stay.
 func (l *Lists) Loader(file string) func() error { return settled.Loader(file, read, parse, l.set) }
 
-// plainLines undoes what editors do to PEM files, also to those that were joined.
-var plainLines = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\uFEFF", "")
+// derStart is the tag of the ASN.1 sequence with which a list in DER begins.
+const derStart = "\x30"
 
-// read cannot use reload.ReadText, which would damage DER.
+// read returns DER as it is, and anything else as text.
 func read(file string) ([]byte, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
+	data, err := textfile.ReadBytes(file, maxFile)
+	if err != nil || bytes.HasPrefix(data, []byte(derStart)) {
+		return data, err
 	}
-	defer f.Close()
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if len(data) > maxFile {
-		return nil, fmt.Errorf("%s is larger than %d bytes", file, maxFile)
-	}
-	if text := reload.UTF8(data); bytes.Contains(text, pemBegin) {
-		data = []byte(plainLines.Replace(string(text)))
-	}
-	return data, err
+	return textfile.Content(file, data)
 }
 
 func (l *Lists) set(lists map[string]*list) {

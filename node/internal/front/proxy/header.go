@@ -18,6 +18,9 @@ import (
 //
 //	signature, 12 bytes · version and command · family and protocol · length of the rest, 2 bytes
 //	source · destination · source port · destination port · extensions
+//
+// github.com/pires/go-proxyproto would refuse two headers that are valid here: a line that arrives in
+// pieces, and the command PROXY with an unspecified family.
 const (
 	signature1 = "PROXY "
 	maxLine    = 107

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // maxAddressFile limits the file that has the address, in bytes.
@@ -23,7 +23,7 @@ type credentials struct {
 func (from credentials) refresh(c *pgconn.Config) {
 	url := from.url
 	if from.file != "" {
-		text, err := reload.ReadText(from.file, maxAddressFile)
+		text, err := textfile.Read(from.file, maxAddressFile)
 		if url = strings.TrimSpace(string(text)); err != nil || url == "" {
 			return
 		}

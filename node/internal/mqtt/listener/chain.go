@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // completeChain returns a configuration that also sends the intermediate certificates that it finds in
@@ -105,6 +106,6 @@ func readCertificates(path string) (all []*x509.Certificate, _ error) {
 }
 
 func readPEM(file string) ([]*x509.Certificate, error) {
-	text, err := reload.ReadText(file, maxCAFile)
+	text, err := textfile.Read(file, maxCAFile)
 	return reload.ParseCertificates(text), err
 }

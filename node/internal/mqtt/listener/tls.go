@@ -9,6 +9,7 @@ import (
 
 	"imroute/node/internal/access/revocation"
 	"imroute/node/reload"
+	"imroute/node/textfile"
 )
 
 // TLS makes the TLS configurations of a node's listeners, and keeps them current.
@@ -74,7 +75,7 @@ func (t TLS) askForCertificates(spec Spec, base *tls.Config) (*tls.Config, error
 	var current atomic.Pointer[tls.Config]
 	var authorities atomic.Pointer[[]*x509.Certificate]
 	load := func() error {
-		text, err := reload.ReadText(spec.ClientCA, maxCAFile)
+		text, err := textfile.Read(spec.ClientCA, maxCAFile)
 		if err != nil {
 			return err
 		}
