@@ -100,6 +100,7 @@ func FuzzDecode(f *testing.F) {
 	for _, seed := range []string{"", "secret", Mark + "я😀", "\xff\xfe\xfd\xff", "\xfe\xff\xd8\x3d\xde\x00", "\xff\xfe\xfd\xff\xff", "\xfe\xff\xd8\x3d"} {
 		f.Add([]byte(seed))
 	}
+	f.Add([]byte(inUTF16(Mark+strings.Repeat("\uFFFD😀", 2000), binary.LittleEndian))) // longer than the buffers
 	f.Fuzz(func(t *testing.T, b []byte) {
 		want, valid := strings.TrimPrefix(string(b), Mark), utf8.Valid(b)
 		for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
